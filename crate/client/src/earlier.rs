@@ -1,6 +1,8 @@
 //! Verifies the records before a subscription's stored history.
 //!
 //! The provider chooses where the range starts. It is verified forwards, and its end must be the [`Front`]'s link.
+//! An empty range is only the claim that nothing earlier exists. The reader then reads from the start of the stream, or
+//! from a floor that the owner's facts explain, and only that range ends the history.
 
 use alloc::rc::Rc;
 use alloc::vec::Vec;
@@ -10,18 +12,22 @@ use remuda_position::history::Front;
 use remuda_position::{Boundary, DeliveredRecord, Evidence, PositionKey, StoredItem, StreamPoint};
 use remuda_session::TransportError;
 use remuda_verify::authentic::{Authority, Verified};
+use remuda_verify::fast::FastState;
+use remuda_verify::retention::judge_cursor_too_old;
 use remuda_verify::standard::StandardState;
+use remuda_wire::audit::HeldObject;
 use remuda_wire::bound::MAX_PROOF_LANES_PER_SUBSCRIPTION;
 use remuda_wire::chain::{BrokerState, Purpose};
-use remuda_wire::preimage::{lane_receipt_genesis, stream_receipt_genesis};
+use remuda_wire::preimage::{checkpoint_genesis, lane_receipt_genesis, stream_receipt_genesis};
 use remuda_wire::range::{RangeEnd, RangeEntry, RangePage, RangeQuery, RangeStart, MAX_PAGE_BYTES};
 use remuda_wire::receipt::AppendReceipt;
 use remuda_wire::request::OpenSubscriptionRequest;
 use remuda_wire::scope::LaneScope;
 use remuda_wire::verdict::{ProtocolViolation, Refusal, VerifyError};
-use remuda_wire::{Bytes32, List, VersionOne};
+use remuda_wire::{Bytes32, Canonical, List, Signed, VersionOne};
 
 use crate::archive::ProviderKey;
+use crate::floor_rule::{floor_of, FloorRule};
 use crate::group::Consumer;
 use crate::trail::{Frame, Trail};
 use crate::verifier::{StreamFacts, Verifier};
@@ -34,6 +40,7 @@ pub(crate) const NOWHERE: Boundary = Boundary::empty(PositionKey(Bytes32::ZERO))
 pub struct EarlierReader {
     stream: StreamFacts,
     keys: ProviderKey,
+    provider_key: Bytes32,
     scope: LaneScope,
     verifier: Verifier,
     front: Front,
@@ -47,9 +54,13 @@ pub struct EarlierReader {
     oldest: Vec<Verified<AppendReceipt>>,
     /// The receipts that follow the range. They are judged after its last page, so their place in a page does not matter.
     following: Vec<Verified<AppendReceipt>>,
+    /// The provider's word, which can only make the reader ask again.
     has_earlier: bool,
-    /// No record can have expired, so a standard stream's chains must reach their genesis.
-    keeps_all: bool,
+    floors: FloorRule,
+    /// The start of the retained history, once the range must begin there.
+    origin: Option<StreamPoint>,
+    /// The digests of the last expired receipts of a standard stream. `None` if the provider need not keep them.
+    expired: Option<Vec<Bytes32>>,
     request: OpenSubscriptionRequest,
     trail: Trail,
     read: Option<BrokerState>,
@@ -69,6 +80,7 @@ impl EarlierReader {
             verifier: Verifier::new(spec, &stream, Bytes32::ZERO, &NOWHERE, &mut Consumer::default(), None),
             stream,
             keys: archive.keys(),
+            provider_key: archive.provider_key.0,
             scope: spec.scope(),
             front,
             start: RangeStart::Last(count),
@@ -77,12 +89,19 @@ impl EarlierReader {
             previous_checkpoint: None,
             oldest: Vec::new(),
             following: Vec::new(),
+            floors: FloorRule { expired_before_ms: archive.keeps_all.then_some(0), ..FloorRule::UNKNOWN },
             has_earlier: false,
-            keeps_all: archive.keeps_all && !spec.is_fast(),
+            origin: None,
+            expired: Some(Vec::new()),
             request: Subscription::new(spec.clone(), NOWHERE).request(archive.grant.stream_id, Bytes32::ZERO),
             trail: Trail::default(),
             read: archive.read.clone(),
         }
+    }
+
+    #[doc(hidden)]
+    pub const fn judge_floors_by(&mut self, floors: FloorRule) {
+        self.floors = floors;
     }
 
     /// The request for the next page.
@@ -96,14 +115,16 @@ impl EarlierReader {
     /// # Errors
     /// The verdict on a page that is withheld in part, reordered, foreign or not linked to the front.
     pub fn take(&mut self, page: RangePage) -> Result<Option<(Front, Vec<StoredItem>)>, Finding> {
+        if let RangeEnd::Floor(anchor) = &page.end {
+            let floor = self.pass_floor(anchor, &page)?;
+            return Ok(self.start_at(floor, Some(anchor)));
+        }
         self.has_earlier |= page.has_earlier;
         let is_empty = page.entries.is_empty();
         for entry in page.entries.into_vec() {
             let is_frame = !matches!(entry, RangeEntry::Link(_) | RangeEntry::Skip(_));
             self.verify(entry).map_err(|refusal| match is_frame {
-                true => {
-                    self.trail.prove(refusal.into(), &self.stream.context, self.request.clone(), &|_| self.read.clone())
-                }
+                true => self.prove(refusal.into()),
                 false => refusal.into(),
             })?;
         }
@@ -115,16 +136,69 @@ impl EarlierReader {
                 self.start = RangeStart::Continue(next);
                 Ok(None)
             }
-            RangeEnd::Floor(_) if self.keeps_all => Err(Failure::unexplained_gap().into()),
-            // Retention overtook the read, so it must be repeated.
-            RangeEnd::Floor(_) => Err(RangeFault::Transport(TransportError::Aborted).into()),
-            // The stored receipts show whether anything precedes them, and the provider repeats them after an empty range.
-            _ if self.keeps_all && self.first.is_none() && matches!(self.start, RangeStart::Last(_)) => {
-                self.start = RangeStart::Continue(self.front.until);
-                Ok(None)
+            _ if self.origin.is_none() && (self.first.is_none() || self.records.is_empty() && !self.has_earlier) => {
+                Ok(self.start_at(StreamPoint::START, None))
             }
-            RangeEnd::Done | RangeEnd::Head(_) | RangeEnd::Diverged => Ok(Some(self.finish()?)),
+            _ => Ok(Some(self.finish()?)),
         }
+    }
+
+    fn prove(&self, failure: Failure) -> Finding {
+        self.trail.prove(failure, &self.stream.context, self.request.clone(), &|_| self.read.clone())
+    }
+
+    /// Returns the floor of a page, if the owner's facts explain it.
+    fn pass_floor(&mut self, anchor: &HeldObject, page: &RangePage) -> Result<StreamPoint, Finding> {
+        let is_next = |floor: &StreamPoint| self.records.is_empty() && self.origin.is_some_and(|it| it < *floor);
+        // Otherwise retention has overtaken the read, so it must be repeated.
+        let floor = floor_of(anchor).filter(is_next).ok_or(RangeFault::Transport(TransportError::Aborted))?;
+        let StreamFacts { context, stream_id, .. } = &self.stream;
+        let predecessors = self.floors.predecessors(page, stream_id, &self.provider_key);
+        self.trail = Trail::default();
+        predecessors.last().into_iter().for_each(|receipt| self.trail.push(Frame::Held(*receipt)));
+        self.trail.push(Frame::Floor(*anchor));
+        // The details of a refusal are the anchor without its tag.
+        let details = anchor.to_bytes().split_off(1);
+        judge_cursor_too_old(&self.request, &details, &Authority { context, stream_id, keys: &self.keys })
+            .map_err(|refusal| self.prove(refusal.into()))?;
+        if self.floors.refuses(anchor, self.floors.has_predecessors.then_some(&predecessors), None) {
+            return Err(self.prove(Failure::unexplained_gap()));
+        }
+        let digests = predecessors.iter().filter_map(|object| match object {
+            HeldObject::AppendReceipt(it) if StreamPoint::before(it.record_id) < floor => Some(it.digest()),
+            HeldObject::StandardRetentionAnchor(it) => {
+                Some(it.previous_lane_receipt.unwrap_or(it.previous_global_receipt))
+            }
+            _ => None,
+        });
+        self.expired = self.floors.has_predecessors.then(|| digests.collect());
+        Ok(floor)
+    }
+
+    /// Reads again from the start of the retained history. Returns the result if the stored records reach that far.
+    fn start_at(&mut self, origin: StreamPoint, anchor: Option<&HeldObject>) -> Option<(Front, Vec<StoredItem>)> {
+        (self.origin, self.start, self.trail) = (Some(origin), RangeStart::Continue(origin), Trail::default());
+        (self.first, self.previous_checkpoint) = (None, None);
+        self.following.clear();
+        if let Verifier::Fast(verifier) = &mut self.verifier {
+            let tail = if let Some(HeldObject::FastRetentionAnchor(it)) = anchor {
+                Some(it.previous_checkpoint)
+            } else {
+                None
+            };
+            verifier.restart(FastState {
+                broker_epoch: Some(origin.broker_epoch),
+                next_sequence: Some(origin.next_sequence),
+                tail,
+                last_checkpoint: tail.or(Some(checkpoint_genesis(&self.stream.context, &self.stream.stream_id))),
+                last_durable_sequence: origin.next_sequence.checked_sub(1),
+            });
+        }
+        (origin >= self.front.known_from).then(|| self.ended())
+    }
+
+    fn ended(&self) -> (Front, Vec<StoredItem>) {
+        (Front { has_earlier: false, ..self.front.clone() }, Vec::new())
     }
 
     fn verify(&mut self, entry: RangeEntry) -> Result<(), Refusal> {
@@ -147,11 +221,18 @@ impl EarlierReader {
                     batch.records().partition_point(|it| StreamPoint::before(it.delivery().record_id) < known_from);
                 self.records.extend(batch.into_items(&NOWHERE).into_iter().take(count));
             }
-            (RangeEntry::Transition(transition), Verifier::Fast(verifier)) if self.first.is_some() => {
+            (RangeEntry::Transition(transition), Verifier::Fast(verifier)) if self.first.or(self.origin).is_some() => {
                 self.trail.push(Frame::Transition(transition));
                 verifier.handle_transition(transition, &self.keys)?;
+                self.trail.note(&[transition.into()]);
             }
             (RangeEntry::Skip(claim), Verifier::Fast(verifier)) => {
+                if let (Some(origin), None) = (self.origin, self.first) {
+                    if claim.floor > origin || claim.lanes.iter().any(|lane| lane.head > origin) {
+                        return Err(VerifyError::CheckpointGap.into());
+                    }
+                    verifier.forget();
+                }
                 verifier.handle_skip(claim, &self.keys)?;
                 self.trail = Trail::default();
             }
@@ -193,16 +274,21 @@ impl EarlierReader {
         !self.oldest.iter().any(|it| self.scope == LaneScope::Any || it.lane_id == receipt.lane_id)
     }
 
-    fn is_first_of_chain(&self, receipt: &AppendReceipt) -> bool {
+    /// Whether a receipt follows the genesis of its chain, or an expired record.
+    fn is_first_retained(&self, receipt: &AppendReceipt) -> bool {
         let StreamFacts { context, stream_id, .. } = &self.stream;
-        match self.scope {
-            LaneScope::Any => receipt.previous_global_receipt == stream_receipt_genesis(context, stream_id),
-            _ => receipt.previous_lane_receipt == lane_receipt_genesis(context, stream_id, &receipt.lane_id),
-        }
+        let (previous, genesis) = match self.scope {
+            LaneScope::Any => (receipt.previous_global_receipt, stream_receipt_genesis(context, stream_id)),
+            _ => (receipt.previous_lane_receipt, lane_receipt_genesis(context, stream_id, &receipt.lane_id)),
+        };
+        previous == genesis || self.expired.as_ref().is_none_or(|expired| expired.contains(&previous))
     }
 
     fn finish(&mut self) -> Result<(Front, Vec<StoredItem>), Failure> {
-        self.check_end().map_err(Refusal::from)?;
+        self.check_end().map_err(|error| match self.first {
+            Some(_) => Refusal::from(error).into(),
+            None => Failure::unexplained_gap(),
+        })?;
         // A chain without a record in the range keeps its link.
         let (stored, others) = take(&mut self.following).into_iter().partition::<Vec<_>, _>(|it| self.is_link(it));
         for receipt in stored.into_iter().chain(others) {
@@ -210,11 +296,14 @@ impl EarlierReader {
                 self.oldest.push(receipt);
             }
         }
-        let has_earlier = self.has_earlier && self.first.is_some();
-        if self.keeps_all && !has_earlier && !self.oldest.iter().all(|it| self.is_first_of_chain(it)) {
+        let starts_chains = self.oldest.iter().all(|it| self.is_first_retained(it));
+        if self.origin.is_some() && !starts_chains {
             return Err(Failure::unexplained_gap());
         }
-        let Some(known_from) = self.first else { return Ok((Front { has_earlier, ..self.front.clone() }, Vec::new())) };
+        let Some(known_from) = self.first else { return Ok(self.ended()) };
+        // The receipts of a standard stream name their genesis, so they need no second range.
+        let is_at_genesis = starts_chains && !self.oldest.is_empty() && !self.has_earlier;
+        let has_earlier = self.origin.is_none() && !is_at_genesis;
         let links = self.previous_checkpoint.into_iter().chain(self.oldest.iter().map(Verified::digest)).collect();
         let links = List::new(links).map_err(|_| Refusal::from(ProtocolViolation::OutOfScopeRecord))?;
         Ok((Front { known_from, until: known_from, links, has_earlier }, take(&mut self.records)))
@@ -224,14 +313,14 @@ impl EarlierReader {
         self.front.links.contains(&receipt.digest())
     }
 
-    /// The whole range must end at every link of the front. An empty range is the claim that nothing earlier is retained.
+    /// The whole range must end at every link of the front.
     fn check_end(&self) -> Result<(), VerifyError> {
         match &self.verifier {
             Verifier::Fast(verifier) => {
-                let is_joined = self.first.is_none() || verifier.state().tail == self.front.links.first().copied();
+                let is_joined = verifier.state().tail == self.front.links.first().copied();
                 (is_joined && verifier.waiting() == 0).then_some(()).ok_or(VerifyError::CheckpointPredecessor)
             }
-            Verifier::Standard(verifier) if self.first.is_some() || self.keeps_all => {
+            Verifier::Standard(verifier) => {
                 let state = verifier.state();
                 self.following.iter().try_for_each(|receipt| check_link(state, receipt))?;
                 let is_tail = |link: &Bytes32| match state.global_tail {

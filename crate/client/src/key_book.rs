@@ -20,6 +20,7 @@ use remuda_wire::{Bytes32, Canonical, Signed};
 use vecmap::VecMap;
 
 use crate::failure::Failure;
+use crate::floor_rule::FloorRule;
 use crate::owner_facts::{registry_mismatch, OwnerFacts};
 
 /// Views whose key is remembered: far more than wait at a time, and bounded whatever a provider claims.
@@ -45,12 +46,7 @@ pub struct KeyBook {
     first_key: Option<PublicKey>,
     /// With these, a read is the provider's claim. It is compared with them, and binds no later read.
     pub(crate) owner: Option<OwnerFacts>,
-    /// Only records from before this time can have expired. Zero if none can have, and `None` if the owner does not know.
-    pub(crate) expired_before_ms: Option<u64>,
-    /// Whether the owner says that the provider serves the receipts before a floor and before a page.
-    pub(crate) has_predecessors: bool,
-    /// The floors of a standard stream through this sequence may lack their receipts.
-    pub(crate) undated_floor: u64,
+    pub(crate) floors: FloorRule,
     /// The newest key generation that the owner has activated.
     pub(crate) activated_generation: u64,
     /// Oldest read first.
@@ -68,9 +64,7 @@ impl KeyBook {
             latest: None,
             first_key: None,
             owner: None,
-            expired_before_ms: None,
-            has_predecessors: false,
-            undated_floor: 0,
+            floors: FloorRule::UNKNOWN,
             activated_generation: 0,
             keys: VecMap::new(),
             receipt_batch: ReceiptBatch::EMPTY,

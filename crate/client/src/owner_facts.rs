@@ -57,7 +57,7 @@ impl Failure {
         Self::new(
             "client/unexplained-gap",
             Remedy::Surface,
-            "The provider withholds records that the stream's retention still covers. Tell its operator, and subscribe again later. `acceptGap()` continues without them.",
+            "The provider withholds records that the stream's retention still covers. Tell its operator, and subscribe again later. `acceptGap()` continues without them, and `remuda stream accept-gap` does so for all readers.",
         )
     }
 

@@ -49,6 +49,8 @@ pub(crate) type Reads<'a> = &'a dyn Fn(Option<&FinalizedView>) -> Option<BrokerS
 #[derive(Debug, Default)]
 pub(crate) struct Trail {
     checkpoint: Option<CheckpointReceipt>,
+    /// The last transition after that checkpoint. A new reader may have verified nothing else.
+    transition: Option<BrokerEpochTransition>,
     /// The last receipt of each recent lane of a standard stream, oldest first.
     records: Vec<AppendReceipt>,
     /// The receipt of a group that precedes `frames`.
@@ -61,10 +63,14 @@ impl Trail {
     pub(crate) fn open(&mut self, request: &OpenSubscriptionRequest, durable: Option<&HeldObject>) {
         self.frames.clear();
         match &request.source {
+            // No cursor names the start of an epoch.
+            SubscriptionSource::Fast(source) if source.after.is_none() && self.transition.is_some() => {}
             SubscriptionSource::Fast(source) => {
                 let durable = if let Some(HeldObject::CheckpointReceipt(it)) = durable { Some(*it) } else { None };
                 let is_at_cursor = |it: &CheckpointReceipt| source.after == Some(end_of(it));
                 self.checkpoint = self.checkpoint.filter(is_at_cursor).or(durable.filter(is_at_cursor));
+                // The transitions after a cursor come again.
+                self.transition = None;
             }
             SubscriptionSource::StandardReplay(source) => {
                 self.records.retain(|it| source.after.is_some_and(|after| it.record_id.sequence() <= after.sequence));
@@ -79,7 +85,8 @@ impl Trail {
     pub(crate) fn note(&mut self, receipts: &[HeldObject]) {
         for receipt in receipts {
             match receipt {
-                HeldObject::CheckpointReceipt(receipt) => self.checkpoint = Some(*receipt),
+                HeldObject::CheckpointReceipt(receipt) => (self.checkpoint, self.transition) = (Some(*receipt), None),
+                HeldObject::BrokerEpochTransition(transition) => self.transition = Some(*transition),
                 HeldObject::AppendReceipt(receipt) => {
                     self.records.retain(|it| it.lane_id != receipt.lane_id);
                     self.records.drain(..self.records.len().saturating_sub(MAX_LANES - 1));
@@ -94,7 +101,12 @@ impl Trail {
     pub(crate) fn receipts(&self, scope: &LaneScope) -> Vec<HeldObject> {
         let needless = self.records.len().saturating_sub(scope.lanes().map_or(1, <[_]>::len));
         let records = self.records.iter().skip(needless).copied().map(HeldObject::from);
-        records.chain(self.checkpoint.map(HeldObject::from)).collect()
+        records.chain(self.checkpoint.map(HeldObject::from).or(self.transition.map(HeldObject::from))).collect()
+    }
+
+    /// Whether it has the provider's signature for a record.
+    pub(crate) const fn has_receipt(&self) -> bool {
+        self.checkpoint.is_some() || !self.records.is_empty()
     }
 
     /// Call it before the frame is verified.
@@ -158,16 +170,24 @@ impl Trail {
         mut request: OpenSubscriptionRequest,
         reads: Reads<'_>,
     ) -> Option<Vec<u8>> {
-        let (mut checkpoint, mut record) = (None, None);
+        let (mut checkpoint, mut transition, mut record, mut skipped) = (None, None, None, 0);
         match (&mut request.source, self.frames.last()?) {
             // The id is not signed, and the file replaces it.
             _ if code == "protocol/unknown-subscription" => return None,
             // The anchor is judged by the request's own cursor.
             (_, Frame::Floor(_)) => {}
-            (SubscriptionSource::Fast(source), _) => {
-                checkpoint = if needs_predecessor(code) { Some(self.checkpoint?) } else { None };
-                source.after = checkpoint.as_ref().map(end_of);
-            }
+            (SubscriptionSource::Fast(source), _) => match (&self.checkpoint, &self.transition) {
+                _ if !needs_predecessor(code) => source.after = None,
+                (Some(receipt), None) => (checkpoint, source.after) = (Some(*receipt), Some(end_of(receipt))),
+                (_, Some(last)) => {
+                    let verified = self.frames.split_last()?.1;
+                    skipped = verified.iter().rposition(|it| matches!(it, Frame::Transition(_))).map_or(0, |at| at + 1);
+                    (transition, source.after) = (Some(Frame::Transition(*last)), None);
+                }
+                // The cursor names the epoch.
+                _ if source.after.is_some() && code.contains("/epoch-") => {}
+                _ => return None,
+            },
             (SubscriptionSource::StandardReplay(source), Frame::Delivery(failed)) if needs_predecessor(code) => {
                 let lane = Some(failed.header.lane_id).filter(|_| code == "verify/lane-chain");
                 source.scope = lane.map_or_else(|| source.scope.clone(), LaneScope::Exact);
@@ -187,15 +207,11 @@ impl Trail {
         let mut recorder = Recorder::new(MAX_FILE_BYTES);
         let read = |recorder: &mut Recorder, view| reads(view).into_iter().for_each(|it| recorder.chain_read(it));
         read(&mut recorder, None);
-        if let Some(receipt) = &checkpoint {
-            read(&mut recorder, Some(&receipt.served_at));
-            recorder.held((*receipt).into());
-        }
-        if let Some(receipt) = record {
-            recorder.predecessor((*receipt).into());
+        if let Some(receipt) = checkpoint.map(HeldObject::from).or(record.copied().map(HeldObject::from)) {
+            recorder.predecessor(receipt);
         }
         recorder.subscription(&request);
-        for frame in &self.frames {
+        for frame in transition.iter().chain(self.frames.get(skipped..)?) {
             for view in frame.served_at().into_iter().flatten() {
                 read(&mut recorder, Some(view));
             }

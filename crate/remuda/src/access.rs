@@ -87,7 +87,7 @@ impl Access {
         authors.into_iter().for_each(|authors| remuda.use_authors(authors));
         source.client.replace(Rc::downgrade(remuda.client()));
         source.add_data_keys(&answer)?;
-        remuda.client().commands.send(expiry(&answer));
+        note_facts(remuda.client(), &answer);
         if answer["facts"]["hasPredecessors"] == true {
             let undated_floor = answer["facts"]["undatedFloor"].as_u64().unwrap_or(0);
             remuda.client().commands.send(Command::RequirePredecessors(undated_floor));
@@ -159,7 +159,7 @@ impl Source {
         let answer =
             self.fetch_patiently(&[]).await.ok().filter(|it| it["user"].as_str().unwrap_or("default") == user)?;
         self.add_data_keys(&answer).ok()?;
-        self.client.borrow().upgrade()?.commands.send(expiry(&answer));
+        note_facts(&*self.client.borrow().upgrade()?, &answer);
         if answer["authors"].is_object() {
             self.authors.replace(answer["authors"].clone());
         }
@@ -209,8 +209,14 @@ fn class(object: &Value) -> DeliveryClass {
 }
 
 /// An endpoint of a release before 0.4.0 states no facts.
-fn expiry(answer: &Value) -> Command {
-    Command::Expiry(answer["facts"]["expiredBeforeMs"].as_u64())
+fn note_facts(client: &Client, answer: &Value) {
+    let facts = &answer["facts"];
+    client.note_expiry(
+        facts["expiredBeforeMs"].as_u64(),
+        facts["acceptedFloor"].as_str(),
+        facts["retainedFrom"].as_str(),
+    );
+    client.owner_offset_ms.set(facts["nowMs"].as_i64().map(|owner_ms| owner_ms.saturating_sub_unsigned(now_ms())));
 }
 
 fn owner_facts(answer: &Value) -> Result<Option<OwnerFacts>, Failure> {

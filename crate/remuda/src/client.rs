@@ -6,8 +6,8 @@ use std::rc::Rc;
 use futures_channel::oneshot;
 use remuda_client::member_keys::MemberKeyEvent;
 use remuda_client::{
-    Append, Archive, CommandId, CommandOutcome, Engine, EngineConfig, Event, Failure, GroupNews, Hydrated, Keyring,
-    SnapshotDraft, StalePolicy, VoidPolicy,
+    Append, Archive, CommandId, CommandOutcome, Engine, EngineConfig, Event, Failure, FloorRule, GroupNews, Hydrated,
+    Keyring, SnapshotDraft, StalePolicy, VoidPolicy,
 };
 use remuda_position::outbox::{AppendOrder, OutboxKey};
 use remuda_position::{history, AdmissionBudget, Fence, PositionKey, StoredItem};
@@ -80,6 +80,10 @@ pub struct Client {
     pub(crate) addresses: Addresses,
     pub(crate) keyring: Option<RefCell<Keyring>>,
     pub(crate) members: Option<Rc<Members>>,
+    /// As of the last [`Outcome::Archive`].
+    pub(crate) floors: Cell<FloorRule>,
+    /// The owner's clock minus this device's, if an access endpoint has stated its time.
+    pub(crate) owner_offset_ms: Cell<Option<i64>>,
     credentials: Rc<Credentials>,
     observer: Observer,
     appends: GroupCommit,
@@ -115,6 +119,8 @@ impl Client {
             addresses,
             keyring: config.keyring.or_else(|| members.as_ref().map(|_| Keyring::default())).map(RefCell::new),
             members,
+            floors: Cell::default(),
+            owner_offset_ms: Cell::new(None),
             credentials: Rc::new(config.credentials),
             observer: Box::new(observer),
             appends: GroupCommit::default(),
@@ -330,7 +336,10 @@ impl Client {
             }
             Event::Settled { id, outcome } => self.settle(id, Outcome::Request(outcome.clone())),
             Event::Hydrated { id, outcome } => self.settle(id, Outcome::Hydrated(outcome.clone())),
-            Event::Archive { id, outcome } => self.settle(id, Outcome::Archive(outcome.clone())),
+            Event::Archive { id, outcome } => {
+                self.floors.set(engine.floor_rule());
+                self.settle(id, Outcome::Archive(outcome.clone()));
+            }
             Event::Range { id, outcome } => self.settle(id, Outcome::Range(outcome.clone())),
             Event::Drafted { id, outcome } => self.settle(id, Outcome::Drafted(outcome.clone())),
             Event::Group { news, .. } => news.iter().for_each(|news| {

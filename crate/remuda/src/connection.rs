@@ -223,7 +223,9 @@ impl Remuda {
         let progress = &self.0.progress;
         progress.borrow().ended.clone().map_or(Ok(()), Err)?;
         let client_created_at_ms = now_ms().saturating_add_signed(progress.borrow().clock_offset_ms);
-        let client_message_id = remuda_verify::authors::dated_id(client_created_at_ms, Bytes32(random()?));
+        let owner_ms = self.client().owner_offset_ms.get().map(|offset_ms| now_ms().saturating_add_signed(offset_ms));
+        let client_message_id =
+            remuda_verify::authors::dated_id(owner_ms.unwrap_or(client_created_at_ms), Bytes32(random()?));
         #[cfg(feature = "access")]
         let payload = match self.0.authors.get() {
             Some(authors) => authors.sign(lane_id, client_message_id, &payload)?,

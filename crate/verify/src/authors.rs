@@ -2,6 +2,7 @@
 
 use alloc::string::String;
 use alloc::vec::Vec;
+use core::ops::Range;
 
 use remuda_wire::range::StreamPoint;
 use remuda_wire::verdict::VerifyError;
@@ -93,12 +94,12 @@ pub fn dated_id(at_ms: u64, random: Bytes32) -> Bytes32 {
 struct Rights<'a>(&'a [u8]);
 
 impl Rights<'_> {
-    /// Whether a span has the lane, starts before `start` and lasts through `end`. A malformed span allows nothing.
-    fn allow(self, lane_id: &Bytes32, start: u128, end: u128) -> bool {
+    /// Whether a span has the lane, starts within `starts` and lasts through `end`. A malformed span allows nothing.
+    fn allow(self, lane_id: &Bytes32, starts: Range<u128>, end: u128) -> bool {
         let mut rest = self.0.get(16..).unwrap_or_default();
         while let Some((after, until, lanes)) = take_span(&mut rest) {
             let has_lane = lanes.is_empty() || lanes.chunks(16).any(|lane| lane_id.0.starts_with(lane));
-            if has_lane && after < start && end <= until {
+            if has_lane && starts.contains(&after) && end <= until {
                 return true;
             }
         }
@@ -364,13 +365,19 @@ impl AuthorVerifier {
                 None => {
                     let place = rights.map_or(place, |it| it.place_of_unstamped(place));
                     // A snapshot is published after its checkpoint, so the right may start after that.
-                    (place, rights.is_none_or(|it| it.allow(lane_id, u128::MAX, place)))
+                    (place, rights.is_none_or(|it| it.allow(lane_id, 0..u128::MAX, place)))
                 }
             }
         } else {
-            (place, rights.is_none_or(|it| it.allow(lane_id, place, place)))
+            (place, rights.is_none_or(|it| it.allow(lane_id, 0..place, place)))
         };
-        if !may_write || certificate.and_then(|it| it.until).is_some_and(|until| place > number(until)) {
+        // A readmitted device sends the records that it had queued under its earlier certificate.
+        let is_readmitted = |until: u128| {
+            subject.carrier != Carrier::Snapshot
+                && rights.is_some_and(|it| it.allow(lane_id, until.max(1)..place, place))
+        };
+        let until = certificate.and_then(|it| it.until).map(number);
+        if !may_write || until.is_some_and(|until| place > until && !is_readmitted(until)) {
             return Authorship::Removed;
         }
         if envelope.kind == RELAYED {

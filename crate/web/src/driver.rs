@@ -27,7 +27,7 @@ use remuda_wire::audit::HeldObject;
 use remuda_wire::claim::HeadClaim;
 use remuda_wire::context::FinalizedView;
 use remuda_wire::grant::StreamGrant;
-use remuda_wire::range::RangeQuery;
+use remuda_wire::range::{RangeQuery, StreamPoint};
 use remuda_wire::request::{AppendRequest, RequestBody};
 use remuda_wire::scope::LaneScope;
 use remuda_wire::{bound, Bytes, Bytes32, Remedy, Signature};
@@ -242,6 +242,7 @@ enum Input {
     Committed(Result<Committed, StoreError>),
     Outbox(Result<Vec<OutboxEntry>, StoreError>),
     Settled(Result<(), StoreError>),
+    FloorBounds { accepted: Option<StreamPoint>, retained_from: Option<StreamPoint> },
     Command(Command),
 }
 
@@ -253,6 +254,11 @@ impl Commands {
     /// Queues a command. Nothing happens once the driver has ended.
     pub fn send(&self, command: Command) {
         self.input(Input::Command(command));
+    }
+
+    /// Queues a call of [`Engine::bound_floors`].
+    pub fn bound_floors(&self, accepted: Option<StreamPoint>, retained_from: Option<StreamPoint>) {
+        self.input(Input::FloorBounds { accepted, retained_from });
     }
 
     fn input(&self, input: Input) {
@@ -483,6 +489,7 @@ impl<S: Store + HistoryStore + 'static, H: Holder + 'static> Driver<S, H> {
             Input::Command(Command::Demand(key, count, last)) => engine.demand(key, count, last, now),
             Input::Command(Command::CreateOnDemand(nonce)) => engine.create_on_demand(nonce),
             Input::Command(Command::Enqueued) => engine.handle_enqueued(),
+            Input::FloorBounds { accepted, retained_from } => engine.bound_floors(accepted, retained_from),
             Input::Command(Command::Expiry(before_ms)) => engine.handle_expiry(before_ms),
             Input::Command(Command::Activate(generation)) => engine.activate_generation(generation),
             Input::Command(Command::Reseal) => engine.tell_stale(),

@@ -46,6 +46,7 @@ export async function requestAccess(
   onToken?: (token: string | null | undefined) => void,
 ): Promise<AccessAnswer> {
   const { token, credentials = "same-origin" } = options;
+  const askedAtMs = Date.now();
   const signal = AbortSignal.timeout(timeoutMs);
   // The query may hold a secret.
   const place = url.origin + url.pathname;
@@ -100,7 +101,10 @@ export async function requestAccess(
     throw RemudaError.client("client/access-invalid", cause, response);
   }
   const answer = body as unknown as AccessAnswer;
-  if (answer.facts) answer.facts.deviceAheadMs = Date.now() - Number(`0x${answer.grant.slice(...ISSUED)}`);
+  const { facts } = answer;
+  if (facts) facts.deviceAheadMs = Date.now() - Number(`0x${answer.grant.slice(...ISSUED)}`);
+  // The owner read its clock during the request, so a slow answer does not move a correct clock.
+  if (facts?.nowMs) facts.offsetMs = facts.nowMs - Math.min(Math.max(askedAtMs, facts.nowMs), Date.now());
   answer.cookies &&= await withReadable(answer.cookies, readable);
   return { ...answer, credential: await credentialOf(sent) };
 }

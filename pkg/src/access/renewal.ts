@@ -9,6 +9,7 @@ import { retryAfterMs } from "./endpoint.js";
 import type { AccessAnswer } from "./types.js";
 
 const MAX_DELAY_MS = 15_000;
+const CLOCK_STEP_MS = 30_000;
 const CHECK_TIMEOUT_MS = 15_000;
 /** The hexadecimal digits of a grant that hold its generation, and its holder key. */
 const GENERATION = [146, 162];
@@ -74,6 +75,15 @@ export class Renewal {
     // The worker has the grant and keys from the tab that announced them.
     remuda.addEventListener("grant", () => {
       this.reading = this.#readStored().catch(report);
+    });
+    // The provider's time has jumped. Only the owner can say whether this device's clock was set.
+    let lastMs = Infinity;
+    remuda.addEventListener("status", ({ detail: { connection, clockOffsetMs } }) => {
+      const differs = (offsetMs = clockOffsetMs): boolean => Math.abs(offsetMs - clockOffsetMs) > CLOCK_STEP_MS;
+      if (connection !== "open" || !differs(lastMs)) return;
+      lastMs = clockOffsetMs;
+      // A renewal reports its own failure.
+      if (differs(session.facts?.offsetMs)) void Promise.allSettled([this.renew(remuda)]);
     });
     const refresh = async (): Promise<void> => {
       const known = this.answer;

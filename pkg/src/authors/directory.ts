@@ -29,9 +29,8 @@ export interface CertificateSource {
 
 export type Lookup = Known | "unknown-key" | "unchecked";
 
-/** A removed member gains no more rights. */
-function isChecked({ until, checked = "" }: Known, through: string): boolean {
-  return until !== undefined || checked >= through;
+function isChecked({ checked = "" }: Known, through: string): boolean {
+  return checked >= through;
 }
 
 export class Directory {
@@ -70,7 +69,8 @@ export class Directory {
     }
     const lookUp = (id: string): Lookup => {
       const known = this.#known.get(id);
-      if (known && isChecked(known, through)) return known;
+      // A removal holds until the endpoint says that the member is back.
+      if (known && (known.until !== undefined || isChecked(known, through))) return known;
       return this.#unknown.has(id) ? (known ?? "unknown-key") : "unchecked";
     };
     return new Map(ids.map((id) => [id, lookUp(id)]));
@@ -78,7 +78,7 @@ export class Directory {
 
   #isMissing(id: string, revision: number, through: string): boolean {
     const known = this.#known.get(id);
-    if (known && (known.until !== undefined || known.revision >= revision) && isChecked(known, through)) return false;
+    if (known && known.revision >= revision && isChecked(known, through)) return false;
     return performance.now() > (this.#unknown.get(id) ?? -Infinity) + UNKNOWN_MS;
   }
 

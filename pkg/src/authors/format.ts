@@ -11,6 +11,8 @@ export const SNAPSHOT = 2;
 
 /** Names the authority's own key in place of a certificate. */
 export const OWNER_ID = "0".repeat(32);
+/** Names no certificate. */
+export const UNKNOWN_ID = "00000000000000000000000000000001";
 /** A snapshot has no message id. */
 export const NO_MESSAGE_ID = "0".repeat(64);
 /** The tenure of a certificate under which the owner copies a user's records to a successor stream. */

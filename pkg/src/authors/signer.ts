@@ -4,7 +4,7 @@ import type { AppendRecord } from "../cbqs/types.js";
 import { isName, toId } from "../common/arguments.js";
 import { concatenate } from "../common/concatenate.js";
 import { bytesToHex, hexToBytes } from "../common/hex.js";
-import { datedId, isDatedId } from "../common/message-id.js";
+import { authorTimeMs, datedId, isDatedId } from "../common/message-id.js";
 import { pack } from "../documents/content.js";
 import type { CertificateSource } from "./directory.js";
 import {
@@ -16,6 +16,7 @@ import {
   STAMP,
   sha256,
   signedPayload,
+  UNKNOWN_ID,
   type Unsigned,
   withDate,
 } from "./format.js";
@@ -44,13 +45,15 @@ export class Signer {
 
   /** Calls `send` with the signed record, after the `send` of every earlier call has started. */
   async record<T>(given: AppendRecord, send: (signed: AppendRecord) => Promise<T>): Promise<T> {
-    const nowMs = Date.now() + this.remuda.status.clockOffsetMs - (given.ageMs ?? 0);
-    const { signAs, signedAtMs = nowMs, ...record } = given;
+    const nowMs = authorTimeMs(this.remuda) - (given.ageMs ?? 0);
+    const { signAs, signedAtMs = nowMs, unverified, ...record } = given;
     const messageId = toId(record.messageId ?? datedId(nowMs), "messageId");
     // The caller may reuse its buffer as soon as this method returns.
     const content = new Uint8Array(record.payload);
     const isRelayed = signAs === null || (signAs !== undefined && !this.identity.isOwner);
     const sign = async (): Promise<Uint8Array> => {
+      if (unverified === "unsigned") return content;
+      if (unverified) return this.#sign(record.lane, messageId, { kind: RELAYED, certificateId: UNKNOWN_ID, content });
       if (isRelayed) return this.#sign(record.lane, messageId, { kind: RELAYED, content }, signAs ?? undefined);
       const lacksDate = signedAtMs !== null && !isDatedId(messageId);
       // Readers would cut off an end that looks like a date.
@@ -82,12 +85,12 @@ export class Signer {
   async #sign(
     lane: string,
     messageId: string,
-    unsigned: Omit<Unsigned, "certificateId">,
+    unsigned: Omit<Unsigned, "certificateId"> & Partial<Unsigned>,
     user?: string,
   ): Promise<Uint8Array> {
     const binding = { streamId: this.remuda.session.streamId, lane: await this.#laneId(lane), messageId };
     const certificateId = await this.identity.certificateId(user);
-    return signedPayload(this.identity.key, binding, { ...unsigned, certificateId });
+    return signedPayload(this.identity.key, binding, { certificateId, ...unsigned });
   }
 
   async #laneId(lane: string): Promise<string> {

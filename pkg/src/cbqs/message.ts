@@ -8,7 +8,7 @@ export interface Message<T, Source = RecordItem | StandardRecordItem> {
   data: T;
   /** The user who signed it. It is null on a stream without `authors`. On other streams `record.authorship` says why it is null. */
   author: string | null;
-  /** By the writer's clock. If there is an `author`, it is the date that the author has signed. */
+  /** By the writer's clock, which the access endpoint corrects. If there is an `author`, it is the date that the author has signed. */
   createdAt: Date;
   /**
    * Its place in the lane, the same on every device and after a recovery. A later message has a greater string.
@@ -44,6 +44,8 @@ export type Decodable = Pick<RecordFields, "payload" | "createdAtMs" | "author" 
 };
 
 export const REFUSED_AUTHORSHIPS: unknown[] = ["forged", "repeated", "removed"];
+/** The end of an id of `datedId`. */
+const DATED_ID = /72656d7564610200(.{12})$/;
 const decoder = new TextDecoder("utf-8", { fatal: true });
 
 export function decodeRecord<T, Source extends Decodable>(
@@ -60,7 +62,9 @@ export function decodeRecord<T, Source extends Decodable>(
     const digits = (number: bigint): string => number.toString(16).padStart(16, "0");
     const place = typeof sequence === "bigint" && digits(brokerEpoch ?? 0n) + digits(sequence);
     const position = place && messageId ? positionOf(lineage, place, messageId) : "";
-    return { data, author, createdAt: new Date(Number(createdAtMs)), position, record };
+    // The header has the provider's time, and the id has the writer's.
+    const [, date] = (!author && DATED_ID.exec(messageId ?? "")) || [];
+    return { data, author, createdAt: new Date(Number(date ? `0x${date}` : createdAtMs)), position, record };
   } catch (error) {
     return { reason: "invalid", error };
   }

@@ -27,7 +27,7 @@ export interface Messages<T> extends AsyncIterable<Message<T>> {
   append(data: T, options?: Omit<AppendRecord, "lane" | "payload"> & Abortable): Promise<AppendTicket>;
   /**
    * Resolves to `count` messages before the oldest so far, oldest first. The default is 50.
-   * Fewer mean that the provider retains no more, or that it cannot be reached and no more are stored.
+   * Fewer mean that the retained history starts there, or that the client is not connected and no more are stored.
    */
   loadEarlier(count?: number, options?: Abortable): Promise<Message<T>[]>;
   /** Decodes a record from another source, such as a work queue. Returns null if it is no message. */
@@ -60,7 +60,7 @@ export function openMessages<T>(
     subscription,
     append: async (data, { signal, ...record } = {}) =>
       remuda.append({ ...record, lane, payload: encodeData(data, parse, errors) }, signal && { signal }),
-    loadEarlier: pageBackwards(subscription, toMessages),
+    loadEarlier: pageBackwards(remuda, subscription, toMessages),
     decode(record) {
       const decoded = decodeRecord(record, parse, remuda.session);
       return "reason" in decoded ? null : decoded;
@@ -133,6 +133,7 @@ function keyWait(remuda: Remuda, subscription: Subscription): (item: Item) => Pr
 
 /** Loads further pages in place of skipped records. */
 function pageBackwards<T>(
+  remuda: Remuda,
   subscription: Subscription,
   toMessages: (item: Item) => Message<T>[],
 ): Messages<T>["loadEarlier"] {
@@ -148,7 +149,8 @@ function pageBackwards<T>(
         isFull = items.length >= missing;
       }
     } catch (thrown) {
-      if (found.length === 0 || (thrown as RemudaError | null)?.remedy !== "retry") throw thrown;
+      const isOpen = remuda.status.connection === "open";
+      if (found.length === 0 || isOpen || (thrown as RemudaError | null)?.remedy !== "retry") throw thrown;
     }
     return found.splice(-count);
   };

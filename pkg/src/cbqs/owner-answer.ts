@@ -7,6 +7,6 @@ import type { OwnerFacts } from "./types.js";
 export async function askOwner(client: Client, context: ServiceContext): Promise<Uint8Array> {
   const grant: Uint8Array = await context.callPage("renewGrant");
   const facts: OwnerFacts | undefined = await context.callPage("facts");
-  client.noteExpiry(facts?.expiredBeforeMs);
+  client.noteExpiry(facts ?? {});
   return grant;
 }

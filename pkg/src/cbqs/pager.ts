@@ -164,7 +164,9 @@ export class Pager implements ItemSource {
         if (!(await this.#port.call("loadEarlier", [this.spec, missing], signal))) return;
       } catch (thrown) {
         if ((thrown as RemudaError).evidence) client.report(thrown);
-        if (found.length > 0 && (thrown as RemudaError).remedy === "retry") return;
+        // A connected caller takes a short page for the start of the history.
+        const isOffline = client.status.connection !== "open";
+        if (found.length > 0 && isOffline && (thrown as RemudaError).remedy === "retry") return;
         throw thrown;
       }
     }

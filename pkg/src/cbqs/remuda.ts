@@ -3,6 +3,7 @@ import { deadLetters } from "./dead-letter.js";
 import type { DeadLetter } from "./dead-letter.js";
 import { abortable } from "../common/abort.js";
 import { notLoaded, RemudaError } from "../common/error.js";
+import { authorTimeMs } from "../common/message-id.js";
 import { enqueue } from "./enqueue.js";
 import type { ClientEvent, SignedEvent } from "./events.js";
 import { EvidenceStore } from "./evidence.js";
@@ -394,7 +395,7 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
    */
   async append(record: AppendRecord | TextRecord, options: { signal?: AbortSignal } = {}): Promise<AppendTicket> {
     if (this.#haltedBy?.code === "client/stream-deleted") throw this.#haltedBy;
-    const nowMs = Date.now() + this.#status.clockOffsetMs;
+    const nowMs = authorTimeMs(this);
     const { entry, messageId } = await enqueue(this.worker, this.setup.record(record), nowMs, options.signal);
     const ticket = this.#tickets.get(entry) ?? new AppendTicket(entry, messageId);
     if (this.#ended.signal.aborted) ticket.reject(this.#ended.signal.reason);

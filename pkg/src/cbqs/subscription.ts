@@ -61,11 +61,11 @@ export class Subscription implements AsyncIterable<Item> {
   }
 
   /**
-   * Resolves to `count` records before the oldest item that this object has given, oldest first. Fewer mean that the provider retains no more,
-   * or that it cannot be reached and no more are stored. Stored items are used first. Others are fetched, verified and stored.
+   * Resolves to `count` records before the oldest item that this object has given, oldest first. Fewer mean that the retained history starts there,
+   * or that the client is not connected and no more are stored. Stored items are used first. Others are fetched, verified and stored.
    * With `before`, an item number, it gives the records before that item instead.
    *
-   * Throws `client/range-read` or `client/no-session` when it has no stored item to give and the provider cannot be reached,
+   * Throws `client/range-read` or `client/no-session` when the provider refuses or cannot be reached, `client/unexplained-gap` when it withholds records,
    * `client/no-range-reads` when the provider has none, a `verify/…` or `protocol/…` code for a false page, or a `store/…` code.
    */
   loadEarlier(count: number, { before, signal }: { before?: bigint; signal?: AbortSignal } = {}): Promise<Item[]> {

@@ -165,6 +165,8 @@ export interface AppendRecord {
   ordered?: boolean;
   /** @internal On a stream with authors, null disclaims the record. The owner's client may name a user. */
   signAs?: string | null;
+  /** @internal A copy keeps this verdict of its original, so that documents still skip it. */
+  unverified?: "unsigned" | "unknown-key";
   /** @internal The date to sign if `messageId` has none. Defaults to now. Null signs no date. */
   signedAtMs?: bigint | null;
   /** @internal The client's user is known to have made it, so it is never held. */
@@ -555,6 +557,14 @@ export interface OwnerFacts {
   hasPredecessors?: boolean;
   /** The floors of a standard stream through this sequence are from before 0.5.0, and lack those receipts. */
   undatedFloor?: number;
-  /** @internal How far this device's clock was ahead of the owner's. The client adds it to the answer. */
+  /** The owner has accepted the loss of the records before this point: a broker epoch and a sequence, as 32 hex digits. */
+  acceptedFloor?: string;
+  /** By the owner's clock, the records from this point on are too young to have expired. */
+  retainedFrom?: string;
+  /** The owner's time. */
+  nowMs?: number;
+  /** @internal The owner's clock minus this device's. The client adds it to the answer. */
+  offsetMs?: number;
+  /** @internal How far this device's clock was ahead of the grant's date. The client adds it to the answer. */
   deviceAheadMs?: number;
 }

@@ -8,6 +8,14 @@ export function datedId(atMs: number): string {
   return randomId().slice(0, 36) + DATED_ID + BigInt.asUintN(48, BigInt(atMs)).toString(16).padStart(12, "0");
 }
 
+/** The time by the owner's clock. A client without an access endpoint has only the provider's. */
+export function authorTimeMs(client: {
+  session: { facts: { offsetMs?: number } | undefined };
+  status: { clockOffsetMs: number };
+}): number {
+  return Date.now() + (client.session.facts?.offsetMs ?? client.status.clockOffsetMs);
+}
+
 export function isDatedId(messageId: string): boolean {
   return messageId.startsWith(DATED_ID, 36);
 }

@@ -74,7 +74,7 @@ for (const kind of ["standard", "fast"]) {
     await alice.close();
     await recoverStream({ ...team.owner, confirm: () => true });
     // A copy leaves out the records that readers skip. Any lane of a fast stream may be read as a document.
-    const relayed = kind === "fast" ? [] : ["relayed: plain"];
+    const relayed = kind === "fast" ? ["unsigned: plain"] : ["relayed: plain"];
     expect([await history(await team.join("erin")), team.errors]).toEqual([expected(relayed), []]);
   });
 }

@@ -220,6 +220,7 @@ impl Engine {
                 let starts_at_head = verifier.state().broker_epoch.is_none() && !subscription.catch_up.is_reading;
                 subscription.trail.push(Frame::Transition(*transition));
                 let adopted = verifier.handle_transition(Rc::unwrap_or_clone(transition), &self.keys)?;
+                subscription.trail.note(&[(**adopted.transition()).into()]);
                 if starts_at_head {
                     // The frame may have been sent for another subscription, and the head may lie far after it.
                     verifier.forget();

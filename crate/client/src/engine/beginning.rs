@@ -21,11 +21,11 @@ use remuda_wire::verdict::Refusal;
 use remuda_wire::{Bytes32, Remedy};
 use vecmap::map::Entry;
 
-use super::floor::date;
 use super::{Engine, Output};
 use crate::command::CommandId;
 use crate::event::Event;
 use crate::failure::Failure;
+use crate::floor_rule::date;
 use crate::subscription::{Load, Subscription, SubscriptionSpec, SubscriptionState};
 use crate::trail::Frame;
 use crate::work::{Begun, Told, TooOld, Work};
@@ -74,6 +74,7 @@ impl Engine {
         let Some(refusal) = subscription.floor.take() else { return false };
         subscription.doubt = None;
         let predecessors = subscription.predecessors.take().filter(|it| date(refusal.anchor(), it).is_some());
+        subscription.trail.note(predecessors.as_deref().unwrap_or_default());
         let gap = AcceptedGap::new(refusal, subscription.spec.scope()).with_predecessors(predecessors);
         subscription.state = SubscriptionState::Opening;
         self.work.push_back(Work::Begin(key, Box::new(Beginning::Gap(gap))));

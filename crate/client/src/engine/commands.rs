@@ -256,8 +256,8 @@ impl Engine {
         let Some(subscription) = self.subscriptions.get_mut(&key) else { return Ok(()) };
         let subscription_id = if is_recorded { subscription.name(session, fresh_id) } else { fresh_id };
         let mut request = subscription.open(&stream, subscription_id, after_group_receipt);
-        subscription.trail.open(&request, self.receipts.get(&key).and_then(|receipts| receipts.last()));
         prepare(subscription, &mut request, range.as_ref(), session, self.keys.owner.is_some());
+        subscription.trail.open(&request, self.receipts.get(&key).and_then(|receipts| receipts.last()));
         subscription.consumer.awaits_credit = false;
         if matches!(subscription.spec, SubscriptionSpec::Group(_)) {
             self.channel.set_credit_target(subscription_id, subscription.consumer.credit(self.config.credit), now_ms);

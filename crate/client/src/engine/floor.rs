@@ -6,24 +6,17 @@
 //! ```
 //! The receipt that an anchor names shows how old the last expired record is. Range reads bring it.
 
-use alloc::vec::Vec;
-
 use remuda_position::{PositionKey, StreamPoint};
 use remuda_session::TransportError;
-use remuda_verify::signature::verify_signature;
 use remuda_wire::audit::HeldObject;
-use remuda_wire::bound::MAX_CLOCK_SKEW_MS;
 use remuda_wire::chain::Purpose;
 use remuda_wire::grant::Verb;
-use remuda_wire::range::{RangeEntry, RangePage};
-use remuda_wire::retention::StandardRetentionAnchor;
-use remuda_wire::Signed;
 
 use super::beginning::is_behind_restarts;
 use super::Engine;
 use crate::catch_up::Reason;
 use crate::subscription::{Subscription, SubscriptionState};
-use crate::{Failure, RangeFault};
+use crate::{Failure, FloorRule, RangeFault};
 
 /// A floor that waits for the owner, who may have shortened the retention or deleted records since its last answer.
 #[derive(Debug)]
@@ -37,35 +30,29 @@ pub(crate) struct Doubt {
 impl Engine {
     /// Takes the owner's word that only records from before this time can have expired. `None` means that it is unknown.
     pub fn handle_expiry(&mut self, expired_before_ms: Option<u64>) {
-        self.keys.expired_before_ms = expired_before_ms;
+        self.keys.floors.expired_before_ms = expired_before_ms;
     }
 
     /// Takes the owner's word that the provider has predecessors (`spec/RANGE-READS.md`).
     /// The floors of a standard stream through `undated_floor` are from a release that kept none.
     pub const fn require_predecessors(&mut self, undated_floor: u64) {
-        (self.keys.has_predecessors, self.keys.undated_floor) = (true, undated_floor);
+        (self.keys.floors.has_predecessors, self.keys.floors.undated_floor) = (true, undated_floor);
     }
 
-    /// The predecessors of a page. A floor stands for its receipt only if it is signed, and from before the upgrade.
-    pub(super) fn predecessors_of(&self, page: &RangePage) -> Vec<HeldObject> {
-        let is_undated = |floor: &StandardRetentionAnchor| {
-            let key = self.keys.stream().map(|stream| stream.provider_signing_key.0);
-            (1..=self.keys.undated_floor).contains(&floor.first_retained_sequence)
-                && floor.stream_id == self.config.stream_id
-                && key.is_some_and(|key| verify_signature(&key, &floor.digest().0, &floor.signature).is_ok())
-        };
-        let objects = page.entries.iter().filter_map(|entry| match entry {
-            RangeEntry::Predecessor(HeldObject::StandardRetentionAnchor(floor)) if !is_undated(floor) => None,
-            RangeEntry::Predecessor(object) => Some(*object),
-            _ => None,
-        });
-        objects.collect()
+    /// Takes the owner's word that every floor through `accepted` is explained, and that no other may pass `retained_from`.
+    pub const fn bound_floors(&mut self, accepted: Option<StreamPoint>, retained_from: Option<StreamPoint>) {
+        (self.keys.floors.accepted_floor, self.keys.floors.retained_from) = (accepted, retained_from);
+    }
+
+    #[doc(hidden)]
+    pub fn floor_rule(&self) -> FloorRule {
+        FloorRule { ahead_ms: self.provider_ahead_ms(), ..self.keys.floors }
     }
 
     /// Whether only the age of its last record can explain a floor of this subscription.
     pub(super) fn dates_floors(&self, it: &Subscription) -> bool {
-        self.keys.has_predecessors
-            && self.keys.expired_before_ms.is_some_and(|limit_ms| limit_ms > 0)
+        self.keys.floors.has_predecessors
+            && self.keys.floors.expired_before_ms.is_some_and(|limit_ms| limit_ms > 0)
             && self.is_main()
             && !it.is_internal()
             && it.spec.has_ranges()
@@ -140,48 +127,20 @@ impl Engine {
 
     /// Whether the subscription's floor covers a record that is too young to have expired.
     fn is_unexplained(&self, key: &PositionKey) -> bool {
-        let Some(limit_ms) = self.keys.expired_before_ms else { return false };
         // An internal subscription reports its gaps through its appends.
         let Some(it) = self.subscriptions.get(key).filter(|it| self.is_main() && !it.is_internal()) else {
             return false;
         };
         let Some(anchor) = it.floor.as_ref().map(|floor| &**floor.anchor()) else { return false };
-        let floor = match anchor {
-            // Without REPLAY there are no range reads, and a session serves no cursor from before two restarts.
-            _ if is_behind_restarts(it, anchor) && !self.config.grant.verbs.contains(Verb::Replay) => return false,
-            HeldObject::FastRetentionAnchor(it) => (it.broker_epoch, it.first_retained_sequence),
-            HeldObject::StandardRetentionAnchor(it) => (0, it.first_retained_sequence),
-            _ => return false,
+        // Without REPLAY there are no range reads, and a session serves no cursor from before two restarts.
+        if is_behind_restarts(it, anchor) && !self.config.grant.verbs.contains(Verb::Replay) {
+            return false;
+        }
+        let known = match self.receipts.get(key).and_then(|receipts| receipts.last()) {
+            Some(HeldObject::CheckpointReceipt(it)) => Some((StreamPoint::before_batch(it), it.committed_at_ms)),
+            Some(HeldObject::AppendReceipt(it)) => Some((StreamPoint::before(it.record_id), it.committed_at_ms)),
+            _ => None,
         };
-        let (at, committed_ms) = match self.receipts.get(key).and_then(|receipts| receipts.last()) {
-            Some(HeldObject::CheckpointReceipt(it)) => (StreamPoint::before_batch(it), it.committed_at_ms),
-            Some(HeldObject::AppendReceipt(it)) => (StreamPoint::before(it.record_id), it.committed_at_ms),
-            _ => (StreamPoint::START, 0),
-        };
-        let is_young = |at_ms: u64| at_ms.min(self.clock.our_ms(at_ms)).saturating_sub(MAX_CLOCK_SKEW_MS) >= limit_ms;
-        limit_ms == 0
-            || it.predecessors.as_deref().is_some_and(|it| date(anchor, it).is_none_or(is_young))
-            || (at.broker_epoch, at.next_sequence) < floor && is_young(committed_ms)
+        self.floor_rule().refuses(anchor, it.predecessors.as_deref(), known)
     }
-}
-
-/// When the last record behind a floor was committed. `None` unless the anchor names the last predecessor by its digest.
-/// It is zero for a floor that stands for its own receipt, because the owner has accepted that floor.
-pub(super) fn date(anchor: &HeldObject, predecessors: &[HeldObject]) -> Option<u64> {
-    let (is_named, at_ms) = match (anchor, predecessors.last()) {
-        (HeldObject::FastRetentionAnchor(anchor), Some(HeldObject::CheckpointReceipt(it))) => {
-            let floor = (anchor.broker_epoch, anchor.first_retained_sequence.checked_sub(1));
-            (
-                anchor.previous_checkpoint == it.digest() && floor == (it.broker_epoch, Some(it.last_sequence)),
-                it.committed_at_ms,
-            )
-        }
-        (HeldObject::StandardRetentionAnchor(anchor), Some(HeldObject::AppendReceipt(it))) => {
-            let named = anchor.previous_lane_receipt.unwrap_or(anchor.previous_global_receipt);
-            let last = anchor.first_retained_sequence.checked_sub(1);
-            (named == it.digest() && last == Some(it.record_id.sequence()), it.committed_at_ms)
-        }
-        (_, last) => (last == Some(anchor) && matches!(anchor, HeldObject::StandardRetentionAnchor(_)), 0),
-    };
-    is_named.then_some(at_ms)
 }

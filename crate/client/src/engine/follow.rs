@@ -43,7 +43,7 @@ impl Engine {
             encrypted: stream.encrypted,
             generation: self.keys.encryption_generation(),
             retention_ms: stream.config.retention_ms,
-            keeps_all: self.keys.expired_before_ms == Some(0),
+            keeps_all: self.keys.floors.expired_before_ms == Some(0) && self.keys.floors.accepted_floor.is_none(),
             read: self.keys.latest().cloned(),
         });
         if view.as_ref().is_some_and(|view| !self.keys.knows(view)) {

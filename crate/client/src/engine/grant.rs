@@ -91,6 +91,12 @@ impl Engine {
         self.renewal.device_ahead_ms = ahead_ms;
     }
 
+    /// How far the provider's clock is ahead of the owner's. An honest provider that is further ahead than a grant's life
+    /// serves nothing, so no more than that is believed.
+    pub(super) fn provider_ahead_ms(&self) -> u64 {
+        self.renewal.device_ahead_ms.saturating_add_signed(self.clock.device_offset_ms()).min(self.grant_life_ms())
+    }
+
     /// False once the owner's grant has run out. It then ends the session, as an honest provider does, and asks for another.
     /// A provider that blocks renewals could otherwise make this client use an old key and old rights for ever.
     ///

@@ -86,7 +86,7 @@ impl Engine {
             RangeAsker::Recording => return,
             RangeAsker::Command(id) => {
                 self.record_page(id, answer.ok().filter(|_| matches!(page, Ok(Ok(_)))));
-                let outcome = page.unwrap_or_else(|fault| Err(fault.into())).map(Rc::new);
+                let outcome = page.unwrap_or_else(|fault| Err(self.range_failure(fault))).map(Rc::new);
                 return self.tell(Event::Range { id, outcome });
             }
         };
@@ -154,7 +154,7 @@ impl Engine {
                 let reader = self.routes.get(&id).and_then(|key| self.subscriptions.get(key));
                 reader.map_or((false, false), |it| (it.catch_up.may_skip, it.catch_up.wants_predecessors))
             }
-            RangeAsker::Command(_) => (true, false),
+            RangeAsker::Command(_) => (true, matches!(query.start, RangeStart::Continue(_)) && query.until.is_some()),
             RangeAsker::Probe(id) => (false, self.subscriptions.contains_key(&PositionKey(id))),
             RangeAsker::Recording => (false, false),
         };
@@ -225,7 +225,7 @@ impl Engine {
         };
         let is_last = matches!(start, RangeStart::Last(_));
         let has_lane_chains = !subscription.spec.is_fast() && scope.lanes().is_some_and(|lanes| lanes.len() > 1);
-        catch_up.wants_tails = self.keys.has_predecessors && is_last && has_lane_chains;
+        catch_up.wants_tails = self.keys.floors.has_predecessors && is_last && has_lane_chains;
         catch_up.wants_predecessors = if is_last { catch_up.wants_tails } else { dates_floors };
         let max_bytes = catch_up.ask(from, now_ms);
         let query = RangeQuery { version: VersionOne, scope, start, until: None, max_bytes };
@@ -236,7 +236,8 @@ impl Engine {
         if page.end == RangeEnd::Diverged {
             return Err(diverged(self.subscriptions.get(&key).is_some_and(|it| it.spec.is_fast())));
         }
-        let predecessors = self.predecessors_of(&page);
+        let provider_key = self.keys.stream().map_or(Bytes32::ZERO, |stream| stream.provider_signing_key.0);
+        let predecessors = self.keys.floors.predecessors(&page, &self.config.stream_id, &provider_key);
         let Some(subscription) = self.subscriptions.get_mut(&key) else { return Ok(()) };
         let (catch_up, is_fast) = (&mut subscription.catch_up, subscription.spec.is_fast());
         catch_up.arrived(now_ms);
@@ -445,6 +446,15 @@ impl Engine {
         self.tell(Event::StatusChanged);
     }
 
+    /// The provider of an owner's stream has range reads, so its refusal can be tried again.
+    fn range_failure(&self, fault: RangeFault) -> Failure {
+        match fault {
+            RangeFault::Unsupported if self.keys.owner.is_some() => RangeFault::Transport(TransportError::Other),
+            _ => fault,
+        }
+        .into()
+    }
+
     fn range_failed(&mut self, key: PositionKey, id: Bytes32, fault: RangeFault, now_ms: u64) {
         let (jitter, session) = (self.jitter(), self.session_number());
         let Some(subscription) = self.subscriptions.get_mut(&key) else { return };
@@ -456,20 +466,28 @@ impl Engine {
             && !self.ranges.has_served
             && catch_up.failures >= FAILURES_OF_MISSING_ROUTE;
         let is_missing = fault == RangeFault::Unsupported || seems_missing;
-        if is_missing {
+        let is_given_up = is_missing && self.keys.owner.is_none();
+        if is_given_up {
             self.ranges.missing_in = Some(session);
         }
-        if !catch_up.is_reading {
-            let delay_ms = if is_missing { 0 } else { self.backoff.delay_ms(catch_up.failures, jitter) };
-            catch_up.probe_at_ms = Some(now_ms.saturating_add(delay_ms));
+        // A proxy may block the route for good. Nothing that works without the route waits for it then.
+        let may_be_blocked = is_given_up || is_missing && !self.ranges.has_served;
+        if !catch_up.is_reading && may_be_blocked {
+            catch_up.target = Target::Unknown;
+            self.tell(Event::StatusChanged);
+        } else if !catch_up.is_reading {
+            catch_up.probe_at_ms = Some(now_ms.saturating_add(self.backoff.delay_ms(catch_up.failures, jitter)));
         } else if catch_up.early == Early::Reading {
             // The session knows what to do about a refused grant or a missing route.
             self.switch_source(key, now_ms);
-        } else if is_missing || catch_up.reason == Reason::Speed || is_optional && !subscription.is_internal() {
+        } else if is_given_up
+            || catch_up.reason == Reason::Speed
+            || if subscription.is_internal() { may_be_blocked } else { is_optional }
+        {
             subscription.catch_up.reason = Reason::Skipped;
             self.switch_source(key, now_ms);
         } else {
-            self.work.push_back(Work::Ended(id, fault.into()));
+            self.work.push_back(Work::Ended(id, self.range_failure(fault)));
         }
     }
 }

@@ -51,6 +51,8 @@ pub struct AuditDetails {
     pub has_lane_claim: bool,
     /// The file holds a snapshot, and names its application key itself.
     pub has_snapshot: bool,
+    /// A record has an author's signature, or is encrypted and may have one.
+    pub may_have_authors: bool,
 }
 
 impl AuditDetails {

@@ -17,6 +17,7 @@ use super::judge::Judge;
 use super::provenance::Provenance;
 use super::report::Finding;
 use super::subscription::{LaneRecord, Verifier};
+use crate::authors::Envelope;
 use crate::coverage::Link;
 use crate::fast::FastSubscription;
 use crate::group::{admit_dead_letter, Applied, GroupChain, GroupSubscriptionConfig};
@@ -63,6 +64,7 @@ impl Judge {
             return self.find(item, ProtocolViolation::UnknownSubscription);
         };
         let shape = self.shape();
+        self.provenance.details.may_have_authors |= shape.encrypted || Envelope::parse(&delivery.payload).is_some();
         let Self { subscriptions, provenance, groups, .. } = self;
         let Some(subscription) = subscriptions.get_mut(at) else { return };
         subscription.delivered += 1;

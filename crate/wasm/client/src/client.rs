@@ -65,10 +65,10 @@ impl Client {
         self.0.offer_grant(options::object(&grant.to_vec())?).map_err(|failure| thrown(&failure))
     }
 
-    /// Takes `facts.expiredBeforeMs` from a later answer of the access endpoint.
+    /// Takes the `facts` of a later answer of the access endpoint.
     #[wasm_bindgen(js_name = noteExpiry)]
-    pub fn note_expiry(&self, before_ms: Option<f64>) {
-        self.0.commands.send(Command::Expiry(before_ms.map(crate::config::whole_ms)));
+    pub fn note_expiry(&self, facts: &JsValue) {
+        crate::config::note_expiry(&self.0, facts);
     }
 
     /// Fences off the stream's previous leader. Returns the fence for [`Client::run`].

@@ -130,10 +130,17 @@ pub fn configure(client: &remuda::Client, options: &JsValue) {
     if optional(options, "members").is_some_and(|keys| flag(&keys, "onlyPublishes")) {
         client.skip_key_batches();
     }
-    let facts = optional(options, "facts");
-    let number = |name| facts.as_ref().and_then(|facts| member(facts, name).as_f64()).map(whole_ms);
-    client.commands.send(remuda::Command::Expiry(number("expiredBeforeMs")));
-    if facts.as_ref().is_some_and(|facts| member(facts, "hasPredecessors").is_truthy()) {
+    if let Some(facts) = optional(options, "facts") {
+        note_expiry(client, &facts);
+    }
+}
+
+/// Passes on the owner's facts about expired records.
+pub fn note_expiry(client: &remuda::Client, facts: &JsValue) {
+    let number = |name| member(facts, name).as_f64().map(whole_ms);
+    let point = |name| member(facts, name).as_string();
+    client.note_expiry(number("expiredBeforeMs"), point("acceptedFloor").as_deref(), point("retainedFrom").as_deref());
+    if member(facts, "hasPredecessors").is_truthy() {
         client.commands.send(remuda::Command::RequirePredecessors(number("undatedFloor").unwrap_or(0)));
     }
 }

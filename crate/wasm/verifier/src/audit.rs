@@ -137,6 +137,7 @@ fn write_details(json: &mut Json, details: &AuditDetails) {
     json.flag("hasLaneReplay", details.has_lane_replay);
     json.flag("hasLaneClaim", details.has_lane_claim);
     json.flag("hasSnapshot", details.has_snapshot);
+    json.flag("mayHaveAuthors", details.may_have_authors);
     json.next("signedFaults");
     json.list(&details.signed_faults, |json, item| json.number(*item));
     json.next("recent");

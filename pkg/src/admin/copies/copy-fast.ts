@@ -109,6 +109,7 @@ export async function copyFast(copy: RecordCopy & { splitter: Splitter }): Promi
       unproven.reduce((rest, { records }) => rest - records, counts.records),
     ),
     unreadable,
+    ...(counts.dropped && { dropped: counts.dropped }),
     hasGap: counts.unreadable > 0 || all.some(({ hasGap }) => hasGap),
     documents,
     incomplete: all.filter(({ isDocument, hasGap }) => isDocument && hasGap).map(({ lane }) => lane),

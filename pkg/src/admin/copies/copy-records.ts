@@ -1,7 +1,6 @@
 /** Copies retained records in the order of their stream, and reads them back verified. */
 import { substituteId } from "../../access/place-map.js";
 import { placeBefore, placeOf } from "../../access/stored-items.js";
-import { mayApply } from "../../authors/documents.js";
 import { REFUSED_AUTHORSHIPS } from "../../cbqs/message.js";
 import type { Remuda } from "../../cbqs/remuda.js";
 import { storeClient } from "../../cbqs/store/client.js";
@@ -16,9 +15,10 @@ import { type Copy, requireChecked, signatureOf } from "../records/copy-authors.
 import { isEqual, type LaneCopy, requireListedAsCreated } from "../records/copy-lanes.js";
 import type { AnyRecord, PlaceRecorder } from "../records/copy-places.js";
 import type { Progress } from "../records/copy-progress.js";
-import { type End, markEnd } from "../records/end-place.js";
+import { type End, markEnd, type ProvenPlace, provenPlaceOf } from "../records/end-place.js";
 import { readToEnd } from "../records/read-records.js";
 import { Tally } from "../records/tally.js";
+import type { MigrationResult } from "../state/state.js";
 import type { Splitter } from "./copy-parts.js";
 
 /** `isLeading` marks every part of a split record but its last. */
@@ -49,6 +49,8 @@ export interface RecordCopy {
   skipsUnreadable: boolean;
   /** Whether the stream has had authors since its first record. */
   isStrict: boolean;
+  /** The places of revocations that the source's history must have. A recovery has none, because it expects a loss. */
+  revocations: ProvenPlace[];
   /** Whether the target's records are known to be copies. Their originals may then expire before they are compared. */
   hasBegun: boolean;
   /** Stores that fact for a later run. */
@@ -69,7 +71,7 @@ export interface ArchiveCopy {
 
 type CopyArchives = (stretch: ArchiveCopy) => Promise<void>;
 
-export interface RecordCounts {
+export interface RecordCounts extends Pick<MigrationResult, "dropped"> {
   records: number;
   unreadable: number;
   hasGap: boolean;
@@ -106,9 +108,13 @@ export async function copyRecords(
   await copy.begin();
   const send = senderTo(target, progress);
   const sendOriginal = (original: Readable): Promise<void> => {
-    const { payload, expiresAtMs, messageId } = original;
+    const { payload, expiresAtMs, messageId, authorship } = original;
+    // Any lane of a fast stream may be read as a document, which would apply such a record if the owner relayed it.
+    const isUnverified =
+      copy.isStrict && original.kind === "record" && (authorship === "unsigned" || authorship === "unknown-key");
+    const signature = isUnverified ? { unverified: authorship } : signatureOf(original);
     const lane = lanes.get(original.lane) as string;
-    return send({ lane, payload, expiresAtMs, messageId, ...signatureOf(original) }, substituteOf(original));
+    return send({ lane, payload, expiresAtMs, messageId, ...signature }, substituteOf(original));
   };
   await originals.drain(sendOriginal, copyArchives, async (record) => {
     await expected.add(record.lane, record.payload);
@@ -181,12 +187,18 @@ class Originals {
 async function* originalsOf(copy: RecordCopy, lanes: Map<string, string>, counts?: RecordCounts): Records {
   const store = storeClient(copy.source);
   const listed = new Set(copy.lanes.map(({ from }) => from));
+  const revocations = [...copy.revocations];
+  let foreign: ProvenPlace | undefined;
+  const drop = (reason: keyof Required<RecordCounts>["dropped"]): void => {
+    if (counts) counts.dropped = { ...counts.dropped, [reason]: (counts.dropped?.[reason] ?? 0) + 1 };
+  };
   for await (const item of readToEnd(copy.source, copy.end)) {
     if (item.kind === "transition" || item.kind === "snapshot") continue;
     if (counts) {
       copy.places.see(item);
       counts.hasGap ||= item.kind === "gap";
     }
+    foreign ??= passRevocations(revocations, item);
     if (item.kind === "gap") {
       yield item;
       continue;
@@ -196,19 +208,40 @@ async function* originalsOf(copy: RecordCopy, lanes: Map<string, string>, counts
     if (item.record !== "application") continue;
     if (!listed.has(item.lane))
       throw adminError("admin/copy-incomplete", `lane ${item.lane} has records, but is not listed`);
-    if (!lanes.has(item.lane)) continue;
+    if (!lanes.has(item.lane)) {
+      drop("deleted");
+      continue;
+    }
     if (!item.payload && (!copy.skipsUnreadable || item.sealed === "encryption/no-key"))
       throw adminError("admin/migration-mismatch", `record ${item.sequence} cannot be decrypted; pass \`copy\``);
     requireChecked(store, item);
-    // Any lane of a fast stream may be read as a document, which would accept the owner's copy of a forged edit.
-    if (item.kind === "record" && item.authorship && !mayApply(item.authorship, copy.isStrict)) continue;
+    // A place from another history would make the copy drop honest records.
+    if (foreign && item.authorship === "removed")
+      throw adminError(
+        "admin/copy-incomplete",
+        `its history lacks the revocation ${foreign.digest}; after a restore, run \`remuda stream recover\` first`,
+      );
     // Readers skip these records, and would show a relayed copy.
-    if (REFUSED_AUTHORSHIPS.includes(item.authorship)) continue;
+    if (REFUSED_AUTHORSHIPS.includes(item.authorship)) {
+      drop(item.authorship as "forged" | "repeated" | "removed");
+      continue;
+    }
     if (counts) counts[item.payload ? "records" : "unreadable"] += 1;
     if (!item.payload) continue;
     const parts = (await copy.splitter?.records(item.lane, item as Readable)) ?? [item as Readable];
     for (const part of parts) yield part === parts.at(-1) ? part : { ...part, isLeading: true };
   }
+}
+
+/** Removes the places that `item` has reached. Returns one of them that has another digest. */
+function passRevocations(revocations: ProvenPlace[], item: AnyRecord | GapItem): ProvenPlace | undefined {
+  const here =
+    item.kind === "gap"
+      ? { place: placeBefore(placeKey(item.before.brokerEpoch, item.before.sequence)), digest: null }
+      : provenPlaceOf(item);
+  const next = revocations.findIndex(({ place }) => place > here.place);
+  const reached = revocations.splice(0, next < 0 ? Infinity : next);
+  return reached.find(({ digest }) => here.digest && digest !== here.digest);
 }
 
 /** Pairs each record in the target's lanes with the next original, which it must equal. Null is an expired original. */

@@ -2,6 +2,7 @@
 import { storeClient } from "../../cbqs/store/client.js";
 import { abortable } from "../../common/abort.js";
 import { RemudaError } from "../../common/error.js";
+import { provenPlaces } from "../owner/removal-place.js";
 import { copyLanes, finishLanes } from "../records/copy-lanes.js";
 import { PlaceRecorder } from "../records/copy-places.js";
 import { type CopyOptions, Progress } from "../records/copy-progress.js";
@@ -83,6 +84,7 @@ async function copyContent(from: Side, to: Side | null, progress: Progress, purp
     lanes,
     skipsUnreadable,
     isStrict: authors?.isStrict === true,
+    revocations: purpose === "migration" ? provenPlaces(authors) : [],
     hasBegun: (await to?.admin.state.load())?.copiedFrom === from.admin.streamId,
     async begin(): Promise<void> {
       await to?.admin.state.change((state) => {

@@ -6,6 +6,7 @@ import { RemudaError } from "../../common/error.js";
 import { jsonObject, readBounded } from "../../common/http.js";
 import { each } from "../base/each.js";
 import { type Admission, withRole } from "../members/access.js";
+import { requireAdmission } from "../members/admission.js";
 import type { Chain } from "../provider/chain.js";
 import { DEFAULT_VERBS } from "../provider/grants.js";
 import { announce, type Head, positionsIn, readHeads, resolveLane } from "../provider/heads.js";
@@ -13,6 +14,7 @@ import { expiredBeforeMs } from "../state/facts.js";
 import { checkUser } from "../state/members.js";
 import type { SetState } from "../state/set-state.js";
 import { findCurrentOf, type StoredStream } from "../state/standing.js";
+import { isBlank } from "../state/state.js";
 import { type Decision, type EndpointOptions, jsonEndpoint, type Reply, refusal } from "./access-handler.js";
 
 const PARALLEL_TENANTS = 8;
@@ -31,6 +33,7 @@ export interface UnreadHandlerOptions extends EndpointOptions {
 /** A mark that the user may ask about. `stream` is undefined for a tenant that nobody has opened. */
 interface Question {
   mark: ReadMark;
+  user: string;
   stream: StoredStream | undefined;
   lane: string;
 }
@@ -81,8 +84,22 @@ class Unread {
       if (!(await removal).isRemoved) questions.push(...(await this.#allowed(tenant, admission, own)));
     });
     const heads = await this.#heads(questions);
-    const states = new Map(questions.map((question) => [question.mark, stateOf(question, heads.get(question))]));
+    const admitted = await this.#current(questions, heads);
+    const states = new Map(admitted.map((question) => [question.mark, stateOf(question, heads.get(question))]));
     return marks.flatMap((mark) => states.get(mark) ?? []);
+  }
+
+  /** Leaves out the tenants whose state is behind the generation that came with their heads. */
+  async #current(questions: Question[], heads: Map<Question, Head | null | undefined>): Promise<Question[]> {
+    const refused = new Set<StoredStream | undefined>();
+    await each([...new Map(questions.map((it) => [it.stream, it])).values()], PARALLEL_TENANTS, async (question) => {
+      const [{ stream, user }, generation] = [question, heads.get(question)?.generation];
+      if (!stream || admits(stream, user, generation)) return;
+      // Another member may have been removed since the state was read.
+      const state = await this.state.directory.stream(stream.streamId).load();
+      if (!admits({ ...stream, state }, user, generation)) refused.add(stream);
+    });
+    return questions.filter(({ stream }) => !refused.has(stream));
   }
 
   /** Applies the rules by which the access endpoint would issue a grant. */
@@ -93,11 +110,14 @@ class Unread {
     const { verbs = DEFAULT_VERBS, documents, lanes = documents ? [] : "all" } = withRole(admission);
     if (lanes !== "all" && !Array.isArray(lanes)) throw invalid("lanes", 'a list or "all"', lanes);
     if (spelling !== tenant || !verbs.includes("CONSUME") || !verbs.includes("REPLAY")) return [];
-    if (stream && !admits(stream, tenant, admission.user)) return [];
+    const [{ user }, name] = [admission, tenant.normalize()];
+    if (stream && ((stream.state.name ?? name) !== name || !admits(stream, user))) return [];
     const idOf = (lane: string): Promise<string> =>
       resolveLane(this.chain.platform, stream?.streamId ?? NO_STREAM, lane);
     const granted = lanes === "all" ? null : new Set(await Promise.all(lanes.map(idOf)));
-    const questions = await Promise.all(marks.map(async (mark) => ({ mark, stream, lane: await idOf(mark.lane) })));
+    const questions = await Promise.all(
+      marks.map(async (mark) => ({ mark, user, stream, lane: await idOf(mark.lane) })),
+    );
     return questions.filter(({ lane }) => granted?.has(lane) ?? true);
   }
 
@@ -126,13 +146,16 @@ function streamIdOf({ stream }: Question): string {
   return stream?.streamId ?? NO_STREAM;
 }
 
-/** Outdated state may lack a removal, so it admits nobody. */
-function admits({ state }: StoredStream, tenant: string, user: string): boolean {
-  const { name = tenant.normalize(), members, isListOnly } = state;
-  if (name !== tenant.normalize() || state.isDeleted || state.isClosed || state.isStale || state.isDoubted)
-    return false;
-  const member = members.find((it) => it.user === user);
-  return member ? !member.isRemoved : !isListOnly;
+function admits({ state, streamId }: StoredStream, user: string, generation = 1): boolean {
+  // Only a read of the whole stream record can end either condition, and this route makes none.
+  if (isBlank(state) || state.isDoubted) return false;
+  try {
+    requireAdmission(state, { streamId, authorizationGeneration: BigInt(generation), encryptionGeneration: 0n }, user);
+    return true;
+  } catch (thrown) {
+    if (RemudaError.is(thrown)) return false;
+    throw thrown;
+  }
 }
 
 /** Undefined if the provider has no heads of the stream. */

@@ -9,14 +9,16 @@ import { HourlyLimit } from "../base/hourly-limit.js";
 import { publicKeyHex } from "../base/keys.js";
 import { sharedRead } from "../base/shared-read.js";
 import type { BrokerState, StreamRecord } from "../base/types.js";
+import { BackgroundTask } from "../owner/background-task.js";
 import { settleDeletions } from "../owner/deleted-documents.js";
 import type { Owner } from "../owner/owner.js";
-import { lacksRemovalPlace } from "../owner/removal-place.js";
+import { lacksRemovalPlace, placeRemovals } from "../owner/removal-place.js";
 import { DEFAULT_VERBS, type GrantRequest, type Permissions } from "../provider/grants.js";
 import { account, findRollback, isClosed, isStale, requireCurrent } from "../state/generation.js";
-import { checkUser, memberOf, requireAdmitted } from "../state/members.js";
-import { requireInCharge, requireNotDeleted, unknownStream } from "../state/standing.js";
+import { checkUser, memberOf } from "../state/members.js";
+import { requireNotDeleted, unknownStream } from "../state/standing.js";
 import { isBlank, type StateFile, type StreamState } from "../state/state.js";
+import { requireAdmission } from "./admission.js";
 import { admitDevice, admittedDevice } from "./devices.js";
 import { Envelopes } from "./envelopes.js";
 import { settle } from "./revocation.js";
@@ -85,6 +87,10 @@ export class Access {
   readonly envelopes: Envelopes;
   readonly #newDevices = new HourlyLimit(STORED_DEVICES_PER_HOUR);
   readonly #view = sharedRead(() => this.#readSettled());
+  readonly #placing = new BackgroundTask("Proving the place of a revocation", async () => {
+    const cause = await placeRemovals(this.owner, (edit) => this.file.change(edit));
+    if (cause) throw cause;
+  });
 
   constructor(
     private readonly owner: Owner,
@@ -169,12 +175,15 @@ export class Access {
       });
       const state = await this.#load(current.stream);
       if (state.migration || state.awaits || isStale(state, current.stream)) return { current, keyStream, state };
-      if (state.revoked || lacksRemovalPlace(state)) await file.exclusive((change) => settle(owner, change));
+      const isPlaceOpen = lacksRemovalPlace(state) && state.authors?.isPlaceOpen;
+      if (state.revoked || (lacksRemovalPlace(state) && !isPlaceOpen))
+        await file.exclusive((change) => settle(owner, change));
       else if (!findRollback(state, current.stream)) {
-        if (!isClosed(current.stream))
-          // A server that has no operator token leaves this to the commands.
-          await settleDeletions(owner, state).catch(nullFor("admin/operator-token"));
-        return { current, keyStream, state };
+        if (isClosed(current.stream)) return { current, keyStream, state };
+        // A server that has no operator token leaves this to the commands.
+        await settleDeletions(owner, state).catch(nullFor("admin/operator-token"));
+        const [isDated] = await Promise.all([owner.heads.update(state), isPlaceOpen && this.#placing.run()]);
+        return { current, keyStream, state: isDated || isPlaceOpen ? await file.load() : state };
       } else {
         // A revocation may also have finished between the two reads.
         const rollback = findRollback(state, (await owner.read()).stream);
@@ -197,10 +206,7 @@ export class Access {
 }
 
 function check(state: StreamState, stream: StreamRecord, user: string): void {
-  // Stale state may also lack a readmission, so it must not tell a client that access has ended.
-  if (!state.migration) requireCurrent(state, stream);
-  requireAdmitted(state, user);
-  requireInCharge(state);
-  if (state.isClosed) throw adminError("admin/stream-closed", stream.streamId);
+  requireAdmission(state, stream, user);
+  // A record that is appended during a copy could miss it.
   if (state.migration) throw adminError("admin/migrating");
 }

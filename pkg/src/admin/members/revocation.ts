@@ -1,5 +1,6 @@
 /** Voiding grants and replacing data keys (§9.4). Each intent is stored before the provider sees it. */
 
+import type { Abortable } from "../../common/abort.js";
 import { toId } from "../../common/arguments.js";
 import { RemudaError } from "../../common/error.js";
 import { hasCode } from "../../common/failure.js";
@@ -17,6 +18,16 @@ import { freeShares } from "./shares.js";
 /** A generation that every stream has passed. */
 const NONE = -1;
 
+/** Options of the calls that void grants. */
+export interface RevocationOptions extends Abortable {
+  /**
+   * Called on a stream with `authors` if the provider has not proven the revocation's place, for instance because it is full.
+   * The grants are void and the data key is replaced anyway. Readers refuse the revoked signatures only after that place,
+   * which the access endpoint keeps asking for. Defaults to `console.warn`.
+   */
+  onOpenPlace?: ((cause: RemudaError) => void) | undefined;
+}
+
 /**
  * Stores `edit`, voids every grant, and replaces every data key that has been given out.
  */
@@ -24,13 +35,15 @@ export async function revoke(
   owner: Owner,
   change: Change,
   edit: (state: StreamState) => void = () => undefined,
-  { keepsKey = false } = {},
+  { keepsKey = false, onOpenPlace }: { keepsKey?: boolean } & RevocationOptions = {},
 ): Promise<void> {
   const { stream } = await owner.read();
   await change((state) => {
     account(state, stream);
     const wasDoubted = state.isDoubted;
     edit(state);
+    // The endpoint waits for the first attempt to place this revocation.
+    delete state.authors?.isPlaceOpen;
     // A stream that is being copied takes no more records.
     if (state.authors && !keepsKey && !state.migration) state.authors.lacksRevocationPlace = true;
     if (wasDoubted && !state.isDoubted) adoptUnexplained(state, stream);
@@ -39,18 +52,23 @@ export async function revoke(
     state.revoked = { key: Math.max(key, state.revoked?.key ?? NONE), authorization: state.generation ?? NONE };
     if (state.isDoubted && !keepsKey) state.revoked.claimedKey = possiblyPublished(stream);
   });
-  await settle(owner, change);
+  const cause = await settle(owner, change);
+  if (cause && onOpenPlace) onOpenPlace(cause);
+  else if (cause)
+    console.warn(
+      `remuda: The grants of ${owner.streamId} are void, but the revocation's place stays open until the provider proves it. The access endpoint keeps asking. Cause: ${cause.message}`,
+    );
 }
 
-/** Finishes a revocation, if one is stored. Several processes may do so at once. */
-export async function settle(owner: Owner, change: Change): Promise<void> {
+/** Finishes a revocation, if one is stored. Several processes may do so at once. Returns as `placeRemovals`. */
+export async function settle(owner: Owner, change: Change): Promise<RemudaError | null> {
   for (let hasRevoked = false; ; hasRevoked = true) {
     const { stream } = await owner.read();
     const step = await change((state) => nextStep(state, stream));
     if (!step) {
-      await placeRemovals(owner, change, stream);
+      const cause = await placeRemovals(owner, change);
       if (hasRevoked) await freeShares(owner);
-      return;
+      return cause;
     }
     try {
       const instruction: Instruction = step.recipients

@@ -3,6 +3,7 @@ import {
   COPY_TENURE,
   certificateId,
   certificateMessage,
+  MAX_LOOKUP,
   OWNER_ID,
   STAMP_REQUEST,
   type Statement,
@@ -28,6 +29,7 @@ import {
   hasRecorded,
   isUnlimited,
   joinRights,
+  spansAfterRemoval,
   UNRECORDED,
   withGrant,
 } from "./write-rights.js";
@@ -59,6 +61,8 @@ export async function inheritAuthors(source: AuthorsState | undefined, target: S
   if (!source) return;
   await target.change((state) => {
     state.authors ??= { isStrict: true, removals: [], format2After: 0 };
+    // The copy has the unsigned records that the source's documents skip.
+    state.authors.isStrict ||= source.isStrict;
     if (source.isUpgraded) state.authors.isUpgraded = true;
     if (state.authors.isUpgraded) state.authors.format2After ??= 0;
     else if (source.format2After === undefined) delete state.authors.format2After;
@@ -145,15 +149,18 @@ export class Certificates {
       return { ...statement, rights: { spans: [], generation: granted.generation } };
     // The copy has the rights that a lost or restored state lacks. It can add nothing to those of a new editor.
     const [copy] = known || granted.lanes !== "all" ? await this.#copies.find([id]) : [];
+    const isReadmitted = !known && (await this.#ofDevice(statement, 0, statement.tenure, state)).length > 0;
+    const readmittedAt = isReadmitted && (await headPlace(this.owner, stream, state));
     let head: Promise<PlaceKey> | undefined;
     return this.owner.state.changeEntry<StoredCertificate>(this.#entryKey(id), async (entry) => {
       const earlier = joined(entry, copy)?.rights ?? ((entry ?? copy) && UNRECORDED);
       const rights = earlier
-        ? await withGrant(earlier, granted, state, () => (head ??= headPlace(this.owner, stream)))
+        ? await withGrant(earlier, granted, state, () => (head ??= headPlace(this.owner, stream, state)))
         : {
             spans: granted.lanes.length > 0 ? [{ ...granted, after: "" }] : [],
             generation: granted.generation,
             ...(state.format2After !== undefined && { needsStamps: true as const }),
+            ...(readmittedAt && { readmittedAt }),
           };
       await this.#copies.store(id, { ...statement, rights });
       return { version: 1, ...statement, rights };
@@ -167,6 +174,18 @@ export class Certificates {
     const wanted = ids.filter((_, index) => mayLack(entries[index]));
     const copies = await this.#copies.find(wanted);
     return ids.flatMap((id, index) => joined(entries[index], copies[wanted.indexOf(id)]) ?? []);
+  }
+
+  /** The certificates of a device whose tenure is at least `from`, and below `to`. */
+  async #ofDevice(
+    { user, key }: Statement,
+    from: number,
+    to: number,
+    state: AuthorsState,
+  ): Promise<StoredCertificate[]> {
+    const idOf = (tenure: number): Promise<string> => certificateId(this.owner.streamId, { user, key, tenure });
+    const length = Math.min(to - from, MAX_LOOKUP);
+    return this.#find(await Promise.all(Array.from({ length }, (_, index) => idOf(to - 1 - index))), state);
   }
 
   #entry(id: string): Promise<StoredCertificate | null> {
@@ -186,11 +205,20 @@ export class Certificates {
 
   async #signed(state: AuthorsState, stored: StoredCertificate[]): Promise<AuthorsAnswer> {
     const { isStrict, removals, revocations = [] } = state;
-    const certify = async ({ user, key, tenure, rights }: StoredCertificate): Promise<AuthorCertificate> => {
+    const certify = async ({
+      user,
+      key,
+      tenure,
+      rights = UNRECORDED,
+    }: StoredCertificate): Promise<AuthorCertificate> => {
       const message = certificateMessage(this.owner.streamId, { user, key, tenure });
       const signature = bytesToHex(await sign(this.authority.privateKey, message));
-      const until = removals.filter((removal) => removal.user === user)[tenure]?.until ?? null;
-      const limits = tenure !== COPY_TENURE && { rights: encodeRights(rights ?? UNRECORDED, state) };
+      const own = removals.filter((removal) => removal.user === user);
+      const until = own[tenure]?.until ?? null;
+      const successors = until ? await this.#ofDevice({ user, key, tenure }, tenure + 1, own.length + 1, state) : [];
+      const regained = successors.flatMap((it) => spansAfterRemoval(it.rights ?? UNRECORDED, until ?? ""));
+      const spans = [...rights.spans, ...regained];
+      const limits = tenure !== COPY_TENURE && { rights: encodeRights({ ...rights, spans }, state) };
       return { user, key, tenure, signature, ...(until !== null && { until }), ...limits };
     };
     return {

@@ -20,6 +20,7 @@ import { isClosed } from "../state/generation.js";
 import { unknownStream } from "../state/standing.js";
 import { isBlank, type StateFile, type StateStore, type StreamState, scratchStore, toStore } from "../state/state.js";
 import { Certificates } from "./authors.js";
+import { DatedHeads, youngHeads } from "./dated-heads.js";
 
 const ALL_VERBS: Verb[] = ["APPEND", "CONSUME", "ACKNOWLEDGE", "REPLAY", "GROUP_ADMIN", "REDRIVE", "LANE_ADMIN"];
 /** An answer with this many data keys is larger than a client accepts. */
@@ -40,6 +41,7 @@ export interface Opening {
 
 export class Owner {
   readonly directory: Directory;
+  readonly heads: DatedHeads = new DatedHeads(this);
   #isRegistered = false;
   readonly #tags = new Map<string, Promise<string>>();
   readonly #keys: OwnerKeys;
@@ -178,7 +180,7 @@ export class Owner {
 
   /** The facts that a client compares its chain reads with. */
   async clientFacts(state: StreamState): Promise<OwnerFacts | undefined> {
-    const [{ facts }, beforeMs] = [state, expiredBeforeMs(state)];
+    const [{ facts }, beforeMs, [head]] = [state, expiredBeforeMs(state), youngHeads(state)];
     if (!facts) return undefined;
     this.#rotationKey ??= facts.encrypted ? (await this.publicKeys()).rotationKey : null;
     return {
@@ -189,7 +191,16 @@ export class Owner {
       ...(beforeMs !== undefined && { expiredBeforeMs: beforeMs }),
       ...(state.expiry?.hasPredecessors && { hasPredecessors: true }),
       ...(state.expiry?.undatedFloor && { undatedFloor: state.expiry.undatedFloor }),
+      ...(state.expiry?.acceptedFloor && { acceptedFloor: state.expiry.acceptedFloor }),
+      ...(head && { retainedFrom: head.point }),
+      nowMs: Date.now(),
     };
+  }
+
+  /** The facts for a client on the owner's own clock. */
+  async #ownFacts(state: StreamState): Promise<OwnerFacts | undefined> {
+    const facts = await this.clientFacts(state);
+    return facts && { ...facts, offsetMs: 0 };
   }
 
   submit(instruction: Instruction): Promise<void> {
@@ -277,7 +288,9 @@ export class Owner {
     const kind = isOwner ? "owner" : "server";
     // A record that the application appends during a copy could miss it.
     const grantFor = async (stream: StreamRecord): Promise<Uint8Array> => {
-      const isLocked = onlyReads || (!isOwner && !follower && (await this.state.load()).migration);
+      const stored = onlyReads || isOwner || follower ? null : await this.state.load();
+      if (stored) await this.heads.update(stored);
+      const isLocked = onlyReads || stored?.migration;
       return this.grant(stream, isLocked ? { ...request, verbs: ["CONSUME", "REPLAY"] } : request, kind);
     };
     const endpoint = chain.ownEndpoint(state);
@@ -300,12 +313,12 @@ export class Owner {
       streamId,
       class: state.stream.deliveryClass,
       providerKey: state.stream.providerSigningKey,
-      facts: await this.clientFacts(own),
+      facts: await this.#ownFacts(own),
       signer: holder.privateKey,
       grant: await grantFor(state.stream),
       renewGrant: async () => {
         const { stream } = await this.read();
-        (await connecting).session.facts = await this.clientFacts(await this.state.load());
+        (await connecting).session.facts = await this.#ownFacts(await this.state.load());
         if (stream.encrypted) for (const key of await keysFor(stream)) await (await connecting).addDataKey(key);
         return grantFor(stream);
       },

@@ -9,7 +9,7 @@ export async function storeRequest(
   owner: Owner,
   remuda: Remuda | null,
   route: string,
-  body: string,
+  body: Uint8Array | string,
 ): Promise<Uint8Array> {
   const [{ stream }, { publicKey, privateKey }, member] = await Promise.all([
     owner.read(),
@@ -24,7 +24,7 @@ export async function storeRequest(
     grant: () => owner.grant(stream, { ...keys, verbs: ["REPLAY", "GROUP_ADMIN"] }, "owner"),
     sign: async (digest: Uint8Array) =>
       new Uint8Array(await crypto.subtle.sign("Ed25519", privateKey, new Uint8Array(digest))),
-    nowMs: () => Date.now() + (remuda?.status.clockOffsetMs ?? -owner.chain.providerLagMs),
+    nowMs: () => Date.now() + (remuda?.status.clockOffsetMs ?? owner.chain.providerOffsetMs),
     relearnClock: () => void port?.call("readChain", []).catch((thrown: unknown) => remuda?.report(thrown)),
   };
   return request(access, route, body);

@@ -1,5 +1,5 @@
 /** Which lanes a device could write in which stretch of a stream (`spec/AUTHORS.md`). Nothing here stores or sends. */
-import type { PlaceKey } from "../../common/place.js";
+import { later, type PlaceKey } from "../../common/place.js";
 import type { AuthorsState, Revocation } from "../state/state.js";
 
 export type Lanes = readonly string[] | "all";
@@ -19,6 +19,8 @@ export interface WriteRights {
   generation: number;
   /** The stream had format 2 when the certificate was issued. */
   needsStamps?: true;
+  /** The stream's head when this certificate replaced one that a removal had ended. */
+  readmittedAt?: PlaceKey;
 }
 
 /** An earlier release did not record rights. Its certificates may write everything until the next revocation. */
@@ -61,7 +63,21 @@ export function joinRights(one: WriteRights, other: WriteRights): WriteRights {
     if (lanes.length > 0) spans.push({ ...span, lanes });
   }
   const needsStamps = one.needsStamps && other.needsStamps;
-  return { spans, generation: Math.max(one.generation, other.generation), ...(needsStamps && { needsStamps }) };
+  const readmittedAt = one.readmittedAt ?? other.readmittedAt;
+  return {
+    spans,
+    generation: Math.max(one.generation, other.generation),
+    ...(needsStamps && { needsStamps }),
+    ...(readmittedAt && { readmittedAt }),
+  };
+}
+
+/**
+ * The rights that a certificate passes to an earlier one of its device, which ended at `until`.
+ * The device still has records that it has signed under that one. Those from before its return stay refused.
+ */
+export function spansAfterRemoval({ spans, readmittedAt }: WriteRights, until: PlaceKey): Span[] {
+  return readmittedAt ? spans.map((span) => ({ ...span, after: [span.after, readmittedAt, until].reduce(later) })) : [];
 }
 
 /** A grant as its holder's history records it. */

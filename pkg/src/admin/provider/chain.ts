@@ -51,6 +51,8 @@ export class Chain {
   readonly node: string;
   /** How far the clock of Remuda's provider was behind ours at the last chain read. Zero for a small difference. */
   providerLagMs = 0;
+  /** The provider's clock minus ours at that read. It only dates requests. */
+  providerOffsetMs = 0;
   readonly #options: ChainOptions;
   #context: string | undefined;
   /** The provider's `--url` at the last chain read. It is unsigned, and chooses only where clients connect. */
@@ -203,6 +205,7 @@ export class Chain {
     const providerMs = Number(response.headers.get("remuda-time"));
     if (providerMs > 0) {
       this.providerLagMs = Date.now() - providerMs > NOTABLE_LAG_MS ? Date.now() - providerMs : 0;
+      this.providerOffsetMs = Math.round(providerMs) - Date.now();
       this.#publicUrl = response.headers.get("remuda-url");
     }
     const body = (await readBounded(response, maxBytes).catch(unreachable)) ?? unreachable("the answer is too large");

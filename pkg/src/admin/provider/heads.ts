@@ -16,6 +16,8 @@ export interface Head {
   /** The lane's last application record, if the provider has seen one. */
   last?: { place: string; messageId: string; committedAtMs: number } | null;
   isDocument?: boolean;
+  /** The stream's authorization generation. Absent for the first one, and from release 0.5.0. */
+  generation?: number;
 }
 
 /** Without `lane`, the stream was deleted, or all its lanes follow. */
@@ -78,7 +80,8 @@ export function resolveLane({ use }: Platform, streamId: string, lane: string): 
 
 function isHead(head: Head | null): boolean {
   if (typeof head !== "object" || !head) return false;
-  const { last } = head;
+  const { last, generation = 1 } = head;
+  if (!Number.isSafeInteger(generation)) return false;
   return !last || (matches(PLACE, last.place) && matches(ID, last.messageId) && Number.isFinite(last.committedAtMs));
 }
 

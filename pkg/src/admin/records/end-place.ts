@@ -1,4 +1,5 @@
 /** Finds the end of a stream with a signature, because the protocol has no signed end marker. */
+import { placeOf } from "../../access/stored-items.js";
 import type { Remuda } from "../../cbqs/remuda.js";
 import { storeClient } from "../../cbqs/store/client.js";
 import type { PlaceKey } from "../../cbqs/store/types.js";
@@ -6,8 +7,9 @@ import { RemudaError } from "../../common/error.js";
 import { placeKey } from "../../common/place.js";
 import { adminError } from "../base/error.js";
 import { randomHex } from "../base/keys.js";
-import type { StreamClass, StreamRecord } from "../base/types.js";
+import type { StreamClass } from "../base/types.js";
 import { DEFAULT_LANE, decodeLaneEvent } from "./copy-lanes.js";
+import type { AnyRecord } from "./copy-places.js";
 import type { Goal } from "./read-lane.js";
 
 /** A signed place that lies after every earlier record of a stream. */
@@ -18,44 +20,59 @@ export interface End {
   goal?: Goal;
 }
 
+/** A record of the stream's verified history. */
+export interface ProvenPlace {
+  place: PlaceKey;
+  /** The digest of its checkpoint on a fast stream, and of its receipt on a standard one. */
+  digest: string;
+}
+
+export function provenPlaceOf(record: AnyRecord): ProvenPlace {
+  return { place: placeOf(record), digest: record.kind === "record" ? record.checkpoint : record.receipt };
+}
+
 /** Creates a lane. Its random id makes the receipt new, so every earlier record lies before it. */
 export async function markEnd(remuda: Remuda, streamClass: StreamClass): Promise<End> {
-  if (streamClass === "fast") return provenEnd(remuda);
+  if (streamClass === "fast") {
+    // The receipt of a fast record is not part of the stream's history, so only a checkpoint proves its place.
+    const [{ place, digest }, { receipt }] = await readBack(remuda, (laneNonce) => remuda.createLane({ laneNonce }));
+    return { place, receipt, goal: { place, checkpoint: digest } };
+  }
   const { lane, place, receipt, isCreation } = await remuda.createLane();
   if (!isCreation) throw adminError("admin/unreachable", `it answered for the new lane ${lane} with another receipt`);
   return { place, receipt };
 }
 
-/** The place of a revocation. If the provider refuses the new lane, it is the last place that the provider shows signed. */
-export async function endPlace(remuda: Remuda, stream: StreamRecord): Promise<PlaceKey> {
-  try {
-    return (await markEnd(remuda, stream.deliveryClass)).place;
-  } catch (thrown) {
-    // A full stream must not prevent a removal.
-    if (!RemudaError.from(thrown).code.startsWith("provider/")) throw thrown;
-    // The last records may still await their checkpoint.
-    if (stream.deliveryClass === "fast") await remuda.wait(1_000 + stream.config.fastBatchMaxMs);
-    return claimedHead(remuda, stream.deliveryClass);
-  }
+/** The place of a revocation. A stream that has no lane left gets an empty record in place of a lane's event. */
+export async function endPlace(remuda: Remuda): Promise<ProvenPlace> {
+  const [end] = await readBack(remuda, (nonce) =>
+    remuda.createLane({ laneNonce: nonce }).catch((thrown: unknown) => {
+      if (RemudaError.from(thrown).code !== "provider/lane-limit-exceeded") throw thrown;
+      return remuda.send({ lane: DEFAULT_LANE, messageId: nonce, payload: new Uint8Array(), signedAtMs: null });
+    }),
+  );
+  return end;
 }
 
-/** The receipt of a fast record is not part of the stream's history, so only a checkpoint proves its place. */
-async function provenEnd(remuda: Remuda): Promise<End> {
-  const [laneNonce, stop, spec] = [randomHex(32), new AbortController(), { lanes: [DEFAULT_LANE] }];
-  const [lane, events] = [await remuda.laneId(laneNonce), remuda.subscribe({ ...spec, signal: stop.signal })];
-  const find = async (): Promise<Goal> => {
+/** Finds the record that `write` makes from a random nonce, which is its lane's nonce or its message id. */
+async function readBack<T>(remuda: Remuda, write: (nonce: string) => Promise<T>): Promise<[ProvenPlace, T]> {
+  const [nonce, stop, spec] = [randomHex(32), new AbortController(), { lanes: [DEFAULT_LANE], from: "now" as const }];
+  const lane = await remuda.laneId(nonce);
+  const events = remuda.subscribe({ ...spec, onGap: "accept", signal: stop.signal });
+  const find = async (): Promise<ProvenPlace> => {
     for await (const item of events) {
-      if (item.kind !== "record" || item.record !== "lane-created" || !item.payload) continue;
-      if ((await decodeLaneEvent(remuda, item.payload)).lane === lane)
-        return { place: placeKey(item.brokerEpoch, item.sequence), checkpoint: item.checkpoint };
+      if (item.kind !== "record" && item.kind !== "standard-record") continue;
+      const created =
+        item.record === "lane-created" && item.payload && (await decodeLaneEvent(remuda, item.payload)).lane;
+      if (created === lane || item.messageId === nonce) return provenPlaceOf(item);
     }
     throw RemudaError.client("client/closed");
   };
-  const creation = events.caughtUp().then(() => remuda.createLane({ laneNonce }));
-  const [goal, { receipt }] = await Promise.all([find(), creation]).finally(() => stop.abort());
+  const writing = events.caughtUp().then(() => write(nonce));
+  const found = await Promise.all([find(), writing]).finally(() => stop.abort());
   // The next call must start at the head again, and not download the records in between.
   await remuda.subscribe(spec).remove();
-  return { place: goal.place, receipt, goal };
+  return found;
 }
 
 export async function claimedHead(remuda: Remuda, streamClass: StreamClass): Promise<PlaceKey> {

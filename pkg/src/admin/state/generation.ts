@@ -6,12 +6,14 @@ import { adminError } from "../base/error.js";
 import type { StreamRecord } from "../base/types.js";
 import type { StreamState } from "./state.js";
 
+export type Generations = Pick<StreamRecord, "streamId" | "authorizationGeneration" | "encryptionGeneration">;
+
 export function isClosed({ status }: StreamRecord): boolean {
   return status === "closed" || status === "data-expired";
 }
 
 /** Whether the state may lack a removal. Read `stream` before `state`, so that a removal in progress is accounted for. */
-export function isStale(state: StreamState, stream: StreamRecord): boolean {
+export function isStale(state: StreamState, stream: Generations): boolean {
   if (state.isStale) return true;
   const hasUnknownKey = stream.encryptionGeneration > state.published;
   // State of release 0.2.0 accounts only for key generations.
@@ -34,7 +36,7 @@ export function findRollback({ generation = 0, facts }: StreamState, stream: Str
   return facts.earlierAdminKeys.includes(adminKey) ? differs("admin key", facts.adminKey, adminKey) : null;
 }
 
-export function requireCurrent(state: StreamState, stream: StreamRecord): void {
+export function requireCurrent(state: StreamState, stream: Generations): void {
   if (!isStale(state, stream)) return;
   const cause = state.isStale
     ? "it was missing or outdated when the stream was opened or changed"

@@ -19,7 +19,7 @@ import { Access } from "../members/access.js";
 import type { AdminKeyRotation } from "../members/admin-key.js";
 import { rotateAdminKey } from "../members/admin-key.js";
 import { enrolDevice } from "../members/devices.js";
-import { effectsOf, revoke, settle, submitAccounted } from "../members/revocation.js";
+import { effectsOf, type RevocationOptions, revoke, settle, submitAccounted } from "../members/revocation.js";
 import { freeShares } from "../members/shares.js";
 import type { DeletedDocument, DocumentName } from "../owner/documents.js";
 import { deleteDocument } from "../owner/documents.js";
@@ -80,6 +80,7 @@ export class StreamAdmin {
       requireInCharge(state);
       if (state.migration) throw adminError("admin/migrating");
       const { stream } = await owner.read();
+      await owner.heads.update(state);
       const grant = await owner.grant(stream, request);
       if (request.memberKey)
         await latest.#access.envelopes.send(state, stream, publicKeyHex(request.memberKey, "memberKey"));
@@ -145,14 +146,19 @@ export class StreamAdmin {
    * It also works for a user whom the state has not seen, and while the state is stale.
    * The removed user keeps what they have already received. If this throws, call it again.
    */
-  removeMember(user: string, options: Abortable = {}): Promise<void> {
+  removeMember(user: string, options: RevocationOptions = {}): Promise<void> {
     return this.#changeMembers(options, async (owner, change) => {
       checkUser(user);
       this.#requireDurable();
-      await revoke(owner, change, (state) => {
-        requireInCharge(state);
-        markRemoved(state, user);
-      });
+      await revoke(
+        owner,
+        change,
+        (state) => {
+          requireInCharge(state);
+          markRemoved(state, user);
+        },
+        options,
+      );
       // A store without `compareAndSet` can lose the write to a process whose lock has expired.
       if (!(await owner.state.load()).members.some((member) => member.user === user && member.isRemoved))
         throw adminError("admin/state", "another write replaced the removal; remove the member again");
@@ -164,7 +170,7 @@ export class StreamAdmin {
    * A forgotten removal would look like a new user, so later users need `addMember`.
    * Pass `admitNew` only if your `authorize` itself refuses everybody who was removed.
    */
-  confirmMembers(users: readonly string[], options: { admitNew?: boolean } & Abortable = {}): Promise<void> {
+  confirmMembers(users: readonly string[], options: { admitNew?: boolean } & RevocationOptions = {}): Promise<void> {
     return abortable(options, async () => {
       const [listed, { admitNew = false }] = [checkUsers(users, "users"), options];
       if (typeof admitNew !== "boolean") throw invalid("admitNew", "true or false", admitNew);
@@ -172,10 +178,15 @@ export class StreamAdmin {
       const { owner } = await this.latest();
       await owner.register((await owner.read()).stream, isBlank(await owner.state.load()));
       await this.#changeMembers(options, (owner, change) =>
-        revoke(owner, change, (state) => {
-          requireInCharge(state);
-          confirmList(state, listed, admitNew);
-        }),
+        revoke(
+          owner,
+          change,
+          (state) => {
+            requireInCharge(state);
+            confirmList(state, listed, admitNew);
+          },
+          options,
+        ),
       );
     });
   }
@@ -184,8 +195,8 @@ export class StreamAdmin {
    * Voids every grant and rotates the data key, for instance after a user's rights were reduced or a device was lost.
    * A client of the access endpoint gets the new key only once `authorize` has admitted it again.
    */
-  revokeGrants(options: Abortable = {}): Promise<void> {
-    return this.#changeMembers(options, (owner, change) => revoke(owner, change, requireInCharge));
+  revokeGrants(options: RevocationOptions = {}): Promise<void> {
+    return this.#changeMembers(options, (owner, change) => revoke(owner, change, requireInCharge, options));
   }
 
   /**

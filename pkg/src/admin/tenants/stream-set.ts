@@ -5,6 +5,7 @@ import { each } from "../base/each.js";
 import { adminError, nullFor, nullIfLost } from "../base/error.js";
 import { checkOwnerKeys } from "../base/keys.js";
 import { type UnreadHandlerOptions, unreadHandler } from "../endpoint/unread.js";
+import type { RevocationOptions } from "../members/revocation.js";
 import { Chain } from "../provider/chain.js";
 import { isDeletedAtProvider, listStreams } from "../provider/operator.js";
 import type { Platform } from "../provider/platform.js";
@@ -37,7 +38,7 @@ export interface StreamSet {
    * Only streams that had the user void their grants and rotate their key. It resolves to their names.
    * If it throws or the process dies, call it again in any process.
    */
-  removeMember(user: string, options?: Abortable): Promise<string[]>;
+  removeMember(user: string, options?: RevocationOptions): Promise<string[]>;
   /** Undoes the set's `removeMember`. A removal from a single stream stays. If this throws, call it again. */
   addMember(member: { user: string } & Abortable): Promise<void>;
   /**
@@ -112,7 +113,7 @@ export function streamSet(platform: Platform, given: StreamSetOptions): StreamSe
   }
 
   /** Every intent is stored before the provider is asked, so a stream's next access request can finish its part. */
-  async function removeMember(user: string): Promise<string[]> {
+  async function removeMember(user: string, { onOpenPlace }: RevocationOptions): Promise<string[]> {
     await requireOwnState();
     await state.setRemoved(user, true);
     const involved: string[] = [];
@@ -121,7 +122,7 @@ export function streamSet(platform: Platform, given: StreamSetOptions): StreamSe
     if (involved.length > 0) await state.startRemoval(involved, user);
     const { unfinished, removedFrom } = await state.removalOf(user);
     await each(unfinished, PARALLEL_CHANGES, async (name) => {
-      await ifOpen(name, (stream) => stream.removeMember(user));
+      await ifOpen(name, (stream) => stream.removeMember(user, { onOpenPlace }));
       await state.forget(user, name, "unfinished");
     });
     return removedFrom.sort();
@@ -139,7 +140,7 @@ export function streamSet(platform: Platform, given: StreamSetOptions): StreamSe
   return {
     get: (name, options = {}) => abortable(options, async () => (await get(checkName(name))).latest()),
     removeMember: (user, options = {}) =>
-      abortable(options, () => state.exclusive(checkUser(user), () => removeMember(user))),
+      abortable(options, () => state.exclusive(checkUser(user), () => removeMember(user, options))),
     addMember: (member) =>
       abortable({ ...member }, () => state.exclusive(checkUser(member?.user), () => addMember(member.user))),
     changes: (given) => followChanges(new Chain(platform, options), state.directory, given),

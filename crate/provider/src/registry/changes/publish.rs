@@ -9,7 +9,9 @@ use remuda_broker::signer::random32;
 use remuda_store::Transaction;
 use remuda_wire::Bytes32;
 
-use super::rows::{owner_key, whole, Head, Published, HEADS, LANE, LAST_ID, PENDING, STREAMS};
+use super::rows::{
+    owner_key, whole, Head, Published, FIRST_GENERATION, GENERATIONS, HEADS, LANE, LAST_ID, PENDING, STREAMS,
+};
 use crate::registry::{Entry, Registry, Serving};
 
 /// How many streams share a commit.
@@ -24,7 +26,8 @@ enum Standing {
     /// They have not been compared with the place at which the stream was opened.
     Unchecked,
     /// They lack only the changes in the broker's memory, and include every record through this place.
-    Current(Option<Place>),
+    /// The number is the stored authorization generation.
+    Current(Option<Place>, u64),
     /// Changes were taken from the broker's memory and may not have been stored.
     Behind,
 }
@@ -51,6 +54,8 @@ struct Update {
     id: Bytes32,
     stream: Published,
     is_new: bool,
+    generation: u64,
+    was_generation: u64,
     heads: Vec<(Bytes32, Head)>,
 }
 
@@ -58,6 +63,9 @@ impl Update {
     fn write(&self, transaction: &Transaction<'_>) {
         let (id, owner) = (self.id, self.stream.owner);
         STREAMS.put(transaction, id, &self.stream);
+        if self.generation != self.was_generation {
+            GENERATIONS.put(transaction, id, &self.generation);
+        }
         if self.is_new {
             PENDING.put(transaction, (owner, whole(id), CREATED), &true);
         }
@@ -126,6 +134,7 @@ impl Registry {
                 PENDING.delete(transaction, (stream.owner, (*id, LANE, lane), head.version));
             }
             PENDING.put(transaction, (stream.owner, whole(*id), DELETED), &true);
+            GENERATIONS.delete(transaction, *id);
             STREAMS.put(transaction, *id, &Published { is_deleted: true, ..stream });
             Ok(())
         })
@@ -138,12 +147,16 @@ impl Registry {
     /// The stream stays [`Standing::Behind`] until the update is stored.
     fn prepare(&self, id: Bytes32, Serving { stream, publication, .. }: &Serving) -> Result<Option<Update>> {
         let (exchange, root) = (&stream.exchange, &*self.root);
-        let (known, is_new) = match publication.set(Standing::Behind) {
-            Standing::Current(through) => (Some(through), false),
+        let (known, is_new, was_generation) = match publication.set(Standing::Behind) {
+            Standing::Current(through, generation) => (Some(through), false, generation),
             standing => {
                 let stored = STREAMS.get(root, id)?.map(|it| it.through);
                 let is_current = matches!(standing, Standing::Unchecked) && stored == Some(publication.opened_at);
-                (stored.filter(|_| is_current), stored.is_none())
+                (
+                    stored.filter(|_| is_current),
+                    stored.is_none(),
+                    GENERATIONS.get(root, id)?.unwrap_or(FIRST_GENERATION),
+                )
             }
         };
         // This is read before the lanes, so that they include it.
@@ -160,12 +173,20 @@ impl Registry {
             }
         }
         let through = taken.through.max(before);
-        if heads.is_empty() && known == Some(through) {
-            publication.set(Standing::Current(through));
+        let generation = exchange.env.chain.records().stream.authorization_generation;
+        if heads.is_empty() && known == Some(through) && generation == was_generation {
+            publication.set(Standing::Current(through, generation));
             return Ok(None);
         }
         let owner = owner_key(&exchange.env.chain.records().stream.owner);
-        Ok(Some(Update { id, stream: Published { owner, through, is_deleted: false }, is_new, heads }))
+        Ok(Some(Update {
+            id,
+            stream: Published { owner, through, is_deleted: false },
+            is_new,
+            generation,
+            was_generation,
+            heads,
+        }))
     }
 
     fn store_updates(&self, updates: &[(Update, Arc<Serving>)]) -> Result<()> {
@@ -179,7 +200,7 @@ impl Registry {
             anyhow::Ok(())
         })?;
         for (update, serving) in updates {
-            serving.publication.set(Standing::Current(update.stream.through));
+            serving.publication.set(Standing::Current(update.stream.through, update.generation));
         }
         Ok(())
     }

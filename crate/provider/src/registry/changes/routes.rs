@@ -15,7 +15,7 @@ use serde::Deserialize;
 use serde_json::{json, Value};
 
 use super::log::{Cursor, Entry};
-use super::rows::{owner_key, HEADS, STREAMS};
+use super::rows::{owner_key, GENERATIONS, HEADS, STREAMS};
 use crate::http::bytes32;
 use crate::problem::Problem;
 use crate::registry::Registry;
@@ -99,7 +99,11 @@ impl Registry {
             return Ok(Value::Null);
         }
         let empty = LaneHead { last: None, is_document: false, is_deleted: false };
-        Ok(describe(HEADS.get(&*self.root, (stream, lane))?.map_or(empty, |row| row.head)))
+        let mut head = describe(HEADS.get(&*self.root, (stream, lane))?.map_or(empty, |row| row.head));
+        if let Some(generation) = GENERATIONS.get(&*self.root, stream)? {
+            head["generation"] = generation.into();
+        }
+        Ok(head)
     }
 }
 

@@ -13,6 +13,9 @@ pub(super) const LAST_ID: Bytes32 = Bytes32([0xff; 32]);
 
 /// By stream.
 pub(super) const STREAMS: Table<Bytes32, Published> = Table::new("published-streams");
+/// By stream: its authorization generation, once that is past [`FIRST_GENERATION`].
+pub(super) const GENERATIONS: Table<Bytes32, u64> = Table::new("published-generations");
+pub(super) const FIRST_GENERATION: u64 = 1;
 /// By stream and lane.
 pub(super) const HEADS: Table<(Bytes32, Bytes32), Head> = Table::new("published-heads");
 /// (owner, subject, version) -> true. A reader deletes the rows that it has logged, so each change needs a key of its own.

@@ -1,0 +1,17 @@
+/** The one check by which every route of the owner admits a user to a stream. */
+import { adminError } from "../base/error.js";
+import { type Generations, isStale, requireCurrent } from "../state/generation.js";
+import { requireAdmitted } from "../state/members.js";
+import { requireInCharge, requireNotDeleted } from "../state/standing.js";
+import type { StreamState } from "../state/state.js";
+
+/** Throws an `admin/…` code unless the state is current and admits the user. Read `stream` before `state`. */
+export function requireAdmission(state: StreamState, stream: Generations, user: string): void {
+  requireNotDeleted(state);
+  // Stale state may also lack a readmission, so it must not tell a client that access has ended.
+  if (!state.migration) requireCurrent(state, stream);
+  requireAdmitted(state, user);
+  requireInCharge(state);
+  if (state.isClosed) throw adminError("admin/stream-closed", stream.streamId);
+  if (state.migration && isStale(state, stream)) throw adminError("admin/migrating");
+}
