@@ -17,6 +17,7 @@ const SEARCH = { pages: 40, records: 250, pauseMs: 3_000 };
 const WITHDRAWAL = { attempts: 500, pauseMs: 20 };
 /** Failures that the old stream has caused, not the append. */
 const OF_STREAM = ["provider/stream-*", "provider/authorization-*", "provider/encryption-*"];
+const FALSE_ANSWERS = ["decode/*", "verify/*", "protocol/*", "evidence/*"];
 
 /** The name, or else the new id, of a lane of the earlier stream. */
 export type LaneOf = (lane: string) => string | undefined;
@@ -36,7 +37,7 @@ export interface Carrying {
   openReader(): Promise<Remuda>;
 }
 
-/** Keeps their order and message ids. Returns how many appends stay behind. It waits until the provider answers. */
+/** Keeps their order, dates and message ids. Returns how many appends stay behind. It waits until the provider answers. */
 export async function carryAppends(
   old: Remuda,
   remuda: Remuda,
@@ -57,11 +58,12 @@ export async function carryAppends(
     for (const { message } of found) copied.add(oldLane + message.slice(64));
   }
   const carried = new Set<bigint>();
-  for (const { entry, lane: oldLane, payload, messageId, expiresAtMs } of entries) {
+  for (const { entry, lane: oldLane, payload, messageId, expiresAtMs, createdAtMs } of entries) {
     const lane = laneOf(oldLane);
     if (!lane || !payload) continue;
+    const ageMs = Math.max(0, Date.now() + remuda.status.clockOffsetMs - Number(createdAtMs));
     if (!queued.has(messageId) && !copied.has(oldLane + messageId))
-      await remuda.append({ lane, payload, messageId, expiresAtMs, isConfirmed: true });
+      await remuda.append({ lane, payload, messageId, expiresAtMs, ageMs, isConfirmed: true });
     await old.dismiss(entry);
     carried.add(entry);
   }
@@ -88,6 +90,8 @@ async function lookUp(
       const error = RemudaError.from(thrown);
       if (remuda.ended) throw thrown;
       if (error.code === "client/no-range-reads" && (await offersRanges(remuda))) remuda.report(error);
+      // Giving up after a false answer would let later appends overtake these.
+      else if (hasCode(error, FALSE_ANSWERS)) remuda.report(error);
       // The lane does not exist, or this client cannot read it. A repeat is then better than a loss.
       else if (hasCode(error, ["provider/lane-*", "provider/verb-*", "client/no-range-reads"])) return [];
       else if (error.remedy !== "retry") throw thrown;

@@ -6,6 +6,7 @@ import { RemudaError } from "../common/error.js";
 import { hexToBytes } from "../common/hex.js";
 import type { AccessCache } from "./cache.js";
 import { retryAfterMs } from "./endpoint.js";
+import { watchMovedAppends } from "./moved-appends.js";
 import type { AccessAnswer } from "./types.js";
 
 const MAX_DELAY_MS = 15_000;
@@ -94,6 +95,7 @@ export class Renewal {
       session.facts = this.answer.facts;
     };
     session.extend({ refresh });
+    watchMovedAppends(remuda.port, () => this.#haltIfMoved(remuda).catch(report));
     watchConnection(remuda, async (signal) => {
       if ((this.#pending || remuda.status.connection === "open") && !(await isDeleted(session))) return;
       // The endpoint may name a successor. Its other failures are not reported, because it usually fails with the provider.
@@ -116,6 +118,12 @@ export class Renewal {
     // After a sign-out of the keys' name, a later tab has another holder key.
     const isOwn = stored.grant.slice(...HOLDER) === answer.grant.slice(...HOLDER);
     this.answer = isOwn ? stored : { ...answer, ...(stored.dataKeys && { dataKeys: stored.dataKeys }) };
+  }
+
+  async #haltIfMoved(remuda: Remuda): Promise<void> {
+    const stored = await this.cache?.get("current");
+    if (stored && stored.streamId !== this.answer.streamId && !remuda.ended)
+      await this.#halt(remuda, RemudaError.client("client/stream-changed"));
   }
 
   async #retry(remuda: Remuda): Promise<AccessAnswer> {
