@@ -49,6 +49,25 @@ const RULES = [
     allowed: /^(access\/(connect|renewal)|admin\/owner\/owner|cbqs\/(remuda|outages)|runtime\/page-life)\.ts/,
   },
   {
+    rule: "only the modules of coverage make a proof mark, or call content proven",
+    pattern: /\bPROVEN\b|\bunproven: null|\bisUnprovable: false|(return|=>|[^=!]=|[?:]) "proven"(?! \|)/,
+    example: 'completeness: hasGap ? "expired" : "proven",',
+    allowed: /^documents\/(coverage|proof-mark)\.ts/,
+  },
+  {
+    rule: "Rust decodes the objects that the provider has signed",
+    pattern: /\b(claim|receipt|proof|step|event)\??\.(slice|subarray|indexOf|buffer)\b|\bitem\.payload\.\w+\([1-9]/,
+    example: "claim.indexOf(lane, 442)",
+    allowed: /^admin\/owner\/key-batches\.ts/,
+  },
+  {
+    rule: "no part of a document assigns a field of another",
+    pattern:
+      /\b(document|link|hub|stream|state|history|replica|coverage|publisher|sender|edits|journal|outbox)\.\w+( \S{0,2}(?<![=!<>])= |\+\+|--)/,
+    example: "document.history.proofWaiters += 1;",
+    allowed: /^(?!yjs\/)/,
+  },
+  {
     rule: "nothing replaces a method of a live object",
     pattern:
       /\b(\w+)\.(\w+)\.bind\(\1\)[\s\S]*\b\1\.\2 = |\b(remuda|port|worker|client|service)\.(?!on)\w+ = (async )?(\([^()]*\)|\w+) =>/,

@@ -1,6 +1,24 @@
-/** Translates between proof marks and the lane reader in WebAssembly, which decides whether a lane is complete. */
-import type { Batch, LaneCoverage, LaneVerdict, Point } from "../cbqs/store/types.js";
-import { PROVEN, type ProofState, type ProvenEnd, pointOf, readPoint } from "./proof-mark.js";
+/**
+ * The only module that holds proof marks. The lane reader in WebAssembly decides whether a lane is complete.
+ * This module collects its evidence. It can lower a mark, and carry one across a batch that the verifier has linked.
+ */
+import type { Batch, Checkpoint, Claimed, LaneCoverage, LaneVerdict, PlaceKey, Point } from "../cbqs/store/types.js";
+import type { Entry } from "./message.js";
+import {
+  PROVEN,
+  type ProofState,
+  type ProvenEnd,
+  placeOf,
+  pointOf,
+  readMarks,
+  readPoint,
+  UNPROVEN,
+  weaker,
+} from "./proof-mark.js";
+import type { Row } from "./row-store.js";
+
+/** A longer claim is about many documents, and would be repeated in the rows of each. It stays in memory. */
+const MAX_STORED_CLAIM = 4_096;
 
 /** The coverage of content that ends at `end` and has this mark. Its goal is its own end. */
 export function coverageOf(
@@ -34,4 +52,132 @@ export function markOf({ mark }: LaneVerdict, goal: Point): ProofState | null {
       isUnprovable: mark.isUnprovable,
     }
   );
+}
+
+/** One question to the lane reader. */
+export interface Proof {
+  readonly evidence: LaneCoverage;
+  /** False once the content was cleared, or has grown without a proof. */
+  isCurrent(): boolean;
+  /** Takes the verdict's mark, and returns whether it did. An unfinished proof counts only if the reader `wasStopped`. */
+  accept(verdict: LaneVerdict | undefined, wasStopped?: boolean): boolean;
+}
+
+/** How far a document's verified content reaches, and how much of it is proven. */
+export class Coverage {
+  /** The content is complete through this checkpoint. */
+  end: Checkpoint | null = null;
+  /** Whether batches from the provider's index have expired before this reader could prove them. */
+  hasFailedToProve = false;
+  #revision = 0;
+  /** Null until there is any evidence. */
+  #mark: ProofState | null = null;
+  /** The checkpoints of the unproven content, and how many of them are in rows. */
+  #claimed: Claimed[] = [];
+  #storedClaims = 0;
+  /** Every batch after this place was taken. Of earlier unproven batches, those in `#taken` were. */
+  #followedAfter: PlaceKey = "";
+  readonly #taken = new Set<Point>();
+
+  get place(): PlaceKey {
+    return this.end?.place ?? "";
+  }
+
+  get mark(): ProofState {
+    return this.#mark ?? UNPROVEN;
+  }
+
+  get needsProof(): boolean {
+    return this.mark.unproven !== null;
+  }
+
+  /** The signed objects that the unproven content rests on, and its end. */
+  get sources(): Claimed[] {
+    return this.#claimed.concat(this.end ?? []);
+  }
+
+  /** With `skipsProven`, the reader takes no records from the batches that the mark calls proven. */
+  beginProof(skipsProven = true): Proof {
+    const revision = this.#revision;
+    const evidence = { ...coverageOf(this.mark, this.end), claimed: this.#claimed.map(pointOf), skipsProven };
+    const isCurrent = (): boolean => revision === this.#revision;
+    const accept: Proof["accept"] = (verdict, wasStopped) => {
+      const mark = verdict && markOf(verdict, evidence.goal);
+      if (!mark || !isCurrent() || (verdict.kind === "pending" && !wasStopped)) return false;
+      this.hasFailedToProve ||= mark.isUnprovable && !this.mark.isUnprovable;
+      this.#mark = mark;
+      if (!mark.unproven) this.#taken.clear();
+      this.#claimed = this.#claimed.filter((it) => mark.unproven && pointOf(it) > pointOf(mark.unproven.after));
+      this.#storedClaims = 0;
+      return true;
+    };
+    return { evidence, isCurrent, accept };
+  }
+
+  /** Whether the reader is known to have the lane's records of an unproven batch in the history of `end`. */
+  hasTaken(batch: Point): boolean {
+    return placeOf(batch) > this.#followedAfter || this.#taken.has(batch);
+  }
+
+  restore(rows: Row[]): void {
+    for (const { end = null, unproven = null, isUnprovable = false } of rows)
+      if (end || unproven || isUnprovable) this.#extend(end, { unproven, isUnprovable });
+    const claimed = this.#claimed.concat(rows.flatMap((row) => row.claimed ?? []));
+    this.#claimed = [...new Map(claimed.map((it) => [it.checkpoint + Boolean(it.claim), it])).values()];
+    this.#storedClaims = this.#claimed.length;
+    this.#followedAfter = this.place;
+  }
+
+  /** The fields of the next row. Unless it `replacesAll`, it leaves out the claims that earlier rows have. */
+  store(replacesAll: boolean): Partial<Row> {
+    const claimed = this.#claimed
+      .slice(replacesAll ? 0 : this.#storedClaims)
+      .map((it) => ((it.claim?.length ?? 0) > MAX_STORED_CLAIM ? { ...it, claim: undefined } : it));
+    this.#storedClaims = this.#claimed.length;
+    return { end: this.end, ...this.#mark, claimed };
+  }
+
+  addSnapshot(entries: Entry[], end: Checkpoint): void {
+    this.#extend(end, readMarks(entries));
+    if (this.needsProof) this.#claimed.push(end);
+  }
+
+  /** Moves the end past a batch. Unless the batch names the end as its predecessor, that rests on the provider's word. */
+  advance(batch: Batch): void {
+    const mark = markAfter(this.end, batch);
+    if (mark) this.#extend(batch.end, mark);
+    else this.assume(batch.end);
+    if (this.needsProof && (!mark || batch.records.length > 0)) this.#taken.add(pointOf(batch.end));
+  }
+
+  /** Moves the end on the provider's word that the lane has no further batch through it. */
+  assume(end: Checkpoint | null, claim?: string): void {
+    if (!end || end.place <= this.place) return;
+    if (this.end && !this.needsProof) this.#claimed.push(this.end);
+    this.#claimed.push({ ...end, claim });
+    this.#followedAfter = end.place;
+    this.#extend(end, { unproven: { after: this.end }, isUnprovable: false });
+  }
+
+  /** Forgets every proof, so that the next one starts at the stream's first batch. */
+  distrust(): void {
+    this.#extend(null, UNPROVEN);
+    this.#followedAfter = this.place;
+    this.#taken.clear();
+  }
+
+  clear(): void {
+    this.end = null;
+    this.distrust();
+    this.#mark = null;
+    this.#claimed = [];
+    this.#storedClaims = 0;
+  }
+
+  /** Moves the end forward. The content is then at most as proven as `mark`. */
+  #extend(end: Checkpoint | null, mark: ProofState): void {
+    if (mark.unproven) this.#revision += 1;
+    this.#mark = this.#mark ? weaker(this.#mark, mark) : mark;
+    if (end && end.place > this.place) this.end = end;
+  }
 }

@@ -16,8 +16,7 @@ const FRESH_MS = 5_000;
 
 const earlyRequests = new WeakMap<Remuda, number>();
 
-/** A document whose content is wanted after a place. */
-export type Wanted = ({ lane: string } | { nonce: string }) & { after: PlaceKey };
+type Name = { lane: string } | { nonce: string };
 
 /** The unverified content of a document after a place. The provider may leave out either part. */
 export interface Contents {
@@ -39,7 +38,7 @@ export type EarlyBundle = (remuda: Remuda, replica: Replica) => Promise<Bundle |
 export async function getBundle(
   post: (query: string) => Promise<Uint8Array>,
   query: HeadsQuery,
-  open: Wanted[],
+  open: (Name & { after: PlaceKey })[],
 ): Promise<Bundle | null> {
   try {
     const bytes = await post(JSON.stringify({ ...query, open }));
@@ -58,7 +57,7 @@ export async function getBundle(
 }
 
 /** Asks from the page, while the client's worker starts. `stored` has the document's stored rows. */
-export function askEarly(client: Remuda, wanted: Wanted, { end, last }: Replica): EarlyBundle | null {
+export function askEarly(client: Remuda, name: Name, { end, last, place }: Replica): EarlyBundle | null {
   const { session } = client;
   const { nodes, streamId, grant } = session;
   const count = earlyRequests.get(client) ?? 0;
@@ -73,11 +72,12 @@ export function askEarly(client: Remuda, wanted: Wanted, { end, last }: Replica)
     relearnClock: () => undefined,
   };
   const query = { lanes: [], replay: REPLAY_RECORDS, epoch: Number(end?.brokerEpoch ?? Infinity) };
-  const [answer, askedAtMs] = [getBundle((body) => request(access, "open", body), query, [wanted]), Date.now()];
+  const answer = getBundle((body) => request(access, "open", body), query, [{ ...name, after: place }]);
+  const askedAtMs = Date.now();
   return async (remuda, replica) => {
     const bundle = await answer;
     // Rows that another tab stored since may be newer than the answer, which would look like a rollback.
-    const isSame = remuda === client && replica.place === wanted.after && replica.last === last;
+    const isSame = remuda === client && replica.place === place && replica.last === last;
     return isSame && Date.now() - askedAtMs < FRESH_MS ? bundle : null;
   };
 }

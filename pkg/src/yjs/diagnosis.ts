@@ -39,6 +39,10 @@ export class Diagnosis {
     });
   }
 
+  noteProgress(stage: Stage): void {
+    this.progressMs[stage] = performance.now();
+  }
+
   /** Null if nothing has failed. */
   async cause(): Promise<RemudaError | null> {
     if (this.remuda.status.connection === "open") return fresh(this.#failure);

@@ -1,9 +1,13 @@
 import * as Y from "yjs";
-import type { PlaceKey } from "../cbqs/store/types.js";
+import type { Place } from "../cbqs/snapshots.js";
+import { NEVER, type PlaceKey, placeKey } from "../common/place.js";
 import { type Row, rowId } from "../documents/row-store.js";
 import { findConflict, Move } from "./conflicts.js";
 import type { Replica } from "./replica.js";
 import { contains, merge, waitingDeletions } from "./updates.js";
+
+/** The provisional record that has an edit, and the whole update of that record. */
+export type Sent = { place: PlaceKey; update: Uint8Array };
 
 /** An update that the document shows and that no verified record holds yet. */
 export interface Edit {
@@ -13,8 +17,7 @@ export interface Edit {
   /** Ascending in the order of arrival. */
   number: number;
   needsStoring: boolean;
-  /** The provisional record that has it, and the whole update of that record. */
-  sent: { place: PlaceKey; update: Uint8Array } | null;
+  sent: Sent | null;
   /** When it may be sent, by `performance.now()`. */
   dueMs: number;
 }
@@ -61,6 +64,28 @@ export class Edits {
     const edit = { row, source, number: ++this.count, needsStoring: source === "own", sent: null, dueMs, ...more };
     this.all.push(edit);
     return edit;
+  }
+
+  addTyped(bytes: Uint8Array, client: number | undefined): Edit {
+    this.client = client;
+    return this.add(bytes, "own");
+  }
+
+  /** The first edits were made before the nonce of their lane was known. */
+  setNonce(laneNonce: string | undefined): void {
+    this.laneNonce = laneNonce;
+    for (const { row } of this.all) row.laneNonce = laneNonce;
+  }
+
+  /** Merges edits into the update of one record. It has no place until the provider has answered. */
+  send(edits: Edit[]): Sent {
+    const sent = { place: NEVER, update: merge(edits.map(({ row }) => row.bytes)) };
+    for (const edit of edits) edit.sent = sent;
+    return sent;
+  }
+
+  place(sent: Sent, { brokerEpoch, sequence }: Place): void {
+    sent.place = placeKey(brokerEpoch, sequence);
   }
 
   /** Takes verified content that the provider has lost. It counts as an own edit, because its author may never return. */

@@ -1,6 +1,6 @@
 import { MAX_PROOF_LANES_PER_SUBSCRIPTION } from "../cbqs/limits.js";
 import { checkpointItem, claimItem } from "../cbqs/store/audit-items.js";
-import type { Batch, Checkpoint, FollowedEvent, Heads, Permissions, PlaceKey } from "../cbqs/store/types.js";
+import type { Batch, Checkpoint, FollowedEvent, Heads, PlaceKey } from "../cbqs/store/types.js";
 import type { SubscriptionSpec } from "../cbqs/types.js";
 import { abortable } from "../common/abort.js";
 import { RemudaError } from "../common/error.js";
@@ -8,14 +8,12 @@ import { hasCode } from "../common/failure.js";
 import { randomId } from "../common/hex.js";
 import { NEVER, placeKey } from "../common/place.js";
 import { documentError } from "../documents/error.js";
-import { CatchUps } from "./catch-ups.js";
-import type { Document, DocumentHub } from "./document.js";
+import { CatchUps, MANY_LANES } from "./catch-ups.js";
+import type { Link, Links } from "./link.js";
 import { replaces } from "./rollback.js";
 import { Alarm, endsWithin, serialized } from "./scheduling.js";
 import { Tail } from "./tail.js";
 
-/** A checkpoint carries a proof for each subscribed lane. Above this many, the whole stream is usually smaller. */
-const MANY_LANES = 32;
 /** How long a closed document's lane stays subscribed. */
 const LINGER_MS = 2_000;
 /** How long a catch-up may hold up other documents. Those that open within it share the next request and subscription. */
@@ -50,15 +48,9 @@ const OUTDATED = [
   "admission/lane-scope-denied",
 ];
 
-export interface FollowerHub extends DocumentHub {
-  canAppend: boolean;
-  hasAllLanes: boolean | null;
-  follow(document: Document): void;
-}
-
 /** One verified subscription and one tail, shared by many documents, for the length of one connection. */
 export class Follower {
-  readonly documents = new Set<Document>();
+  readonly links = new Set<Link>();
   readonly #tail: Tail;
   readonly #catchUps: CatchUps;
   readonly #alarm: Alarm;
@@ -68,45 +60,41 @@ export class Follower {
   #heads: Heads | null = null;
   /** The code that ended the last subscription. */
   #refusal = "";
-  /** Whether it subscribes to the whole stream instead of the documents' lanes. */
-  #isWide = false;
   /** A provider is restored between connections, so a second mismatch in one connection is a false proof. */
-  readonly #rolledBack = new WeakSet<Document>();
+  readonly #rolledBack = new WeakSet<Link>();
   #rollback: Promise<RemudaError> | undefined;
 
   constructor(
-    private readonly hub: FollowerHub,
+    private readonly hub: Links,
     private readonly signal: AbortSignal,
   ) {
     this.#isEarly = !hub.isOpen;
-    this.#tail = new Tail(hub.remuda, this.documents, signal);
-    this.#catchUps = new CatchUps(
-      hub,
-      {
-        documents: this.documents,
-        hasMany: () => this.documents.size > MANY_LANES || hub.usesOutline,
-        onHeads: (heads) => this.#takeHeads(heads),
-        rollBack: (document, heads) => this.#rollBack(document, heads),
-      },
-      signal,
-    );
+    this.#tail = new Tail(hub.remuda, this.links, signal);
+    this.#catchUps = new CatchUps(hub, this.links, this.#rollBack, this.#takeHeads, signal);
     this.#alarm = new Alarm(signal, this.wake);
     signal.addEventListener("abort", () => this.#unsubscribe());
+    hub.remuda.addEventListener("status", () => this.#onStatus(), { signal });
+    hub.remuda.addEventListener("followed", (event) => this.#onBatch((event as CustomEvent).detail), { signal });
   }
 
   /** The most documents. A subscription to the whole stream serves any number. */
   get capacity(): number {
-    return this.hub.hasAllLanes === false ? MAX_PROOF_LANES_PER_SUBSCRIPTION : Infinity;
+    return this.hub.permissions?.lanes ? MAX_PROOF_LANES_PER_SUBSCRIPTION : Infinity;
   }
 
-  remove(document: Document): void {
-    this.#catchUps.outdate(document);
-    if (this.documents.delete(document)) this.#alarm.within(this.documents.size > 0 ? LINGER_MS : 0);
+  add(link: Link): void {
+    this.links.add(link);
+    this.wake();
+  }
+
+  remove(link: Link): void {
+    this.#catchUps.outdate(link);
+    if (this.links.delete(link)) this.#alarm.within(this.links.size > 0 ? LINGER_MS : 0);
   }
 
   readonly wake = serialized(() => this.#attempt(() => this.#reconcile()));
 
-  onBatch(batch: FollowedEvent): void {
+  #onBatch(batch: FollowedEvent): void {
     const subscription = this.#subscription;
     if (batch.key !== subscription?.id) return;
     const { end, firstSequence } = batch;
@@ -115,9 +103,8 @@ export class Follower {
     subscription.place = end.place;
     subscription.isAnchored = true;
     subscription.cursor = null;
-    for (const document of this.documents)
-      if (replaces(batch, document.replica.end)) this.#rollBack(document, { checkpoint: end });
-    const byLane = new Map<string, Batch["records"]>([...this.documents].map(({ lane }) => [lane, []]));
+    for (const link of this.links) if (replaces(batch, link.replica.end)) this.#rollBack(link, { checkpoint: end });
+    const byLane = new Map<string, Batch["records"]>([...this.links].map(({ lane }) => [lane, []]));
     for (const record of batch.records) byLane.get(record.lane)?.push(record);
     for (const { lane, history } of this.#followed())
       history.follow({ ...batch, records: byLane.get(lane) ?? [] }, after);
@@ -125,16 +112,13 @@ export class Follower {
     this.#evaluate();
   }
 
-  onStatus(): void {
+  #onStatus(): void {
     // Nothing can be verified before the client's first chain read. A status follows that read.
     if (!this.hub.isOpen) this.wake();
     const subscription = this.#subscription;
     const status = this.hub.remuda.status.subscriptions.find(({ key }) => key === subscription?.id);
-    if (!status && subscription?.isLive !== undefined) {
-      // It ended with this tab's previous worker.
-      this.#restart();
-      this.wake();
-    }
+    // It may have ended with this tab's previous worker.
+    if (!status && subscription?.isLive !== undefined) this.#restart();
     if (!subscription || !status) return;
     if (status.state === "failed" && status.failure) {
       this.#failed(RemudaError.fromFailure(status.failure));
@@ -145,29 +129,26 @@ export class Follower {
     subscription.isLive = isLive;
     if (isLive === wasLive) return;
     subscription.isConfirmed = this.#isEarly = false;
-    for (const { history } of this.documents) {
-      if (isLive) history.retryAtMs = 0;
-      else history.reset();
-    }
+    for (const { document } of this.links) document.apply(isLive ? "hurry" : "interrupt");
     this.#evaluate();
     this.wake();
   }
 
-  #followed(): Document[] {
+  #followed(): Link[] {
     const lanes = this.#subscription?.lanes;
-    return [...this.documents].filter(({ lane }) => lanes === null || lanes?.has(lane));
+    return [...this.links].filter(({ lane }) => lanes === null || lanes?.has(lane));
   }
 
-  #isStale(document: Document): boolean {
-    const { history, replica } = document;
-    if (this.#catchUps.has(document)) return false;
+  #isStale(link: Link): boolean {
+    const { target, setback = {} } = link.document.state;
+    if (this.#catchUps.has(link)) return false;
     // A key may still be on its way while the first session opens, so a retry would only hasten the report.
-    if (history.problem) return this.hub.isOpen && history.retryAtMs <= performance.now();
-    return history.target === null || history.acceptsGap || replica.place < (this.#subscription?.place ?? "");
+    if (setback.problem) return this.hub.isOpen && (setback.retryAtMs ?? 0) <= performance.now();
+    return target === undefined || setback.acceptsGap || link.replica.place < (this.#subscription?.place ?? "");
   }
 
   #wakeIfStale(): void {
-    if ([...this.documents].some((document) => this.#isStale(document))) this.wake();
+    if ([...this.links].some((link) => this.#isStale(link))) this.wake();
   }
 
   #evaluate(): void {
@@ -176,13 +157,13 @@ export class Follower {
     const isFollowing = subscription?.isAnchored
       ? subscription.isLive || this.#isEarly || !this.hub.isOpen
       : subscription?.isLive && subscription.isConfirmed;
-    for (const document of this.#followed()) {
-      if (isFollowing) document.history.evaluate();
-      document.changed();
+    for (const link of this.#followed()) {
+      if (isFollowing) link.history.evaluate();
+      link.document.changed();
     }
-    for (const document of this.documents) {
-      const { problem, retryAtMs } = document.history;
-      if (problem && this.hub.isOpen && !this.#catchUps.has(document))
+    for (const link of this.links) {
+      const { problem, retryAtMs = 0 } = link.document.state.setback ?? {};
+      if (problem && this.hub.isOpen && !this.#catchUps.has(link))
         this.#alarm.within(Math.max(0, retryAtMs - performance.now()));
     }
   }
@@ -194,31 +175,31 @@ export class Follower {
     } catch (thrown) {
       const error = RemudaError.from(thrown);
       if (this.signal.aborted || (!this.hub.isOpen && error.code === "client/no-session")) return;
-      for (const { history } of this.documents) if (!history.synced) history.fail(error);
+      for (const { document } of this.links) if (!document.isSynced) document.miss(error);
     }
     this.#evaluate();
   }
 
   async #reconcile(): Promise<void> {
-    const { hub } = this;
-    const { lanes, canAppend } = await this.#permissions();
-    const granted = lanes && new Set(lanes);
-    hub.canAppend = canAppend;
-    hub.hasAllLanes = !granted;
-    for (const document of this.documents) {
-      const meaning = `The grant does not cover the document's lane ${document.lane}.`;
-      if (granted?.has(document.lane) === false)
-        hub.detach(document, new RemudaError({ code: "provider/lane-scope-denied", remedy: "fix-request", meaning }));
+    const { hub, signal } = this;
+    let granted = await hub.readPermissions(signal);
+    const denied = (): Link[] => [...this.links].filter(({ lane }) => granted?.has(lane) === false);
+    // The user may have been invited since the grant was issued.
+    if (hub.remuda.session.renewsGrant && denied().length > 0) {
+      await hub.remuda.renew({ signal });
+      granted = await hub.readPermissions(signal);
     }
-    for (const document of [...this.documents].slice(this.capacity)) {
-      this.remove(document);
-      document.history.reset();
-      hub.follow(document);
+    for (const link of denied()) {
+      const meaning = `The grant does not cover the document's lane ${link.lane}.`;
+      hub.detach(link, new RemudaError({ code: "provider/lane-scope-denied", remedy: "fix-request", meaning }));
     }
-    this.#isWide = !granted && this.documents.size > MANY_LANES;
-    this.#tail.update(this.#isWide, granted);
+    for (const link of [...this.links].slice(this.capacity)) {
+      this.remove(link);
+      hub.follow(link);
+    }
+    this.#tail.update(!granted && this.links.size > MANY_LANES, granted);
     await this.#confirm();
-    const stale = [...this.documents].filter((document) => this.#isStale(document));
+    const stale = [...this.links].filter((link) => this.#isStale(link));
     const catchUp = abortable({ signal: this.signal }, () => this.#catchUps.run(stale));
     await this.#subscribeAfter(catchUp, stale, PATIENCE_MS);
   }
@@ -227,27 +208,15 @@ export class Follower {
    * Subscribes when `catchUp` has ended, or after `waitMs` for those of its `documents` that are finished by then.
    * It then continues in the background. The wait doubles, because each new subscription may replay the same batches.
    */
-  async #subscribeAfter(catchUp: Promise<void>, documents: Document[], waitMs: number): Promise<void> {
+  async #subscribeAfter(catchUp: Promise<void>, links: Link[], waitMs: number): Promise<void> {
     const hasEnded = await endsWithin(catchUp, waitMs);
     this.signal.throwIfAborted();
     const nextMs = Math.min(2 * waitMs, MAX_WAIT_MS);
-    if (!hasEnded) void this.#attempt(() => this.#subscribeAfter(catchUp, documents, nextMs));
-    this.#catchUps.release(documents);
+    if (!hasEnded) void this.#attempt(() => this.#subscribeAfter(catchUp, links, nextMs));
+    this.#catchUps.release(links);
     await this.#subscribe();
     // A document may have become stale while its catch-up hid that.
     this.#wakeIfStale();
-  }
-
-  /** A lane outside the grant first tries one renewal, because the user may have been invited since. */
-  async #permissions(): Promise<Permissions> {
-    const { remuda, archive } = this.hub;
-    const { signal } = this;
-    const known = await archive.permissions(signal);
-    const granted = known.lanes && new Set(known.lanes);
-    if (!remuda.session.renewsGrant || ![...this.documents].some(({ lane }) => granted?.has(lane) === false))
-      return known;
-    await remuda.renew({ signal });
-    return archive.permissions(signal);
   }
 
   /** No cursor names the start of an epoch. A subscription from the head is good only if the head did not move meanwhile. */
@@ -259,40 +228,40 @@ export class Follower {
     if (subscription === this.#subscription && !subscription.isConfirmed && !subscription.isAnchored) this.#restart();
   }
 
-  #takeHeads(heads: Heads): void {
+  readonly #takeHeads = (heads: Heads): void => {
     if (!this.#heads && !this.#subscription?.isAnchored) this.#unsubscribe();
     this.#heads = heads;
     this.hub.noteGeneration(heads.generation);
-  }
+  };
 
   /** `theirs` is the latest that the provider has signed. One file of evidence serves all documents of a connection. */
-  #rollBack(document: Document, theirs: Pick<Heads, "checkpoint" | "claim"> | null): void {
-    const { lane, replica } = document;
+  readonly #rollBack = (link: Link, theirs: Pick<Heads, "checkpoint" | "claim"> | null): void => {
+    const { lane, replica } = link;
     const [{ end }, error] = [replica, documentError("client/stream-rolled-back")];
     const { checkpoint, claim } = theirs ?? {};
-    this.#rolledBack.add(document);
-    document.rebase();
+    this.#rolledBack.add(link);
+    link.history.rebase();
     if (end) {
       const items = [checkpointItem(end), checkpoint ? checkpointItem(checkpoint) : [], claim ? claimItem(claim) : []];
       this.#rollback ??= this.hub.archive.withEvidence(error, items.flat(), [lane, end.place]);
     }
-    void Promise.resolve(this.#rollback ?? error).then((it) => document.report(it));
-  }
+    void Promise.resolve(this.#rollback ?? error).then((it) => link.document.report(it));
+  };
 
   /** Opens another subscription if the lanes have changed, or if a document needs an earlier start. */
   async #subscribe(): Promise<void> {
     const [current, heads] = [this.#subscription, this.#heads];
     // A document that is catching up neither adds nor removes a lane, and its place is outdated.
-    const ready = [...this.documents].filter((it) => it.history.target !== null && !this.#catchUps.has(it));
-    const retained = this.#followed().filter((document) => this.#catchUps.has(document));
-    if (ready.length === 0) return this.documents.size === 0 ? this.#unsubscribe() : undefined;
+    const ready = [...this.links].filter((it) => it.document.state.target !== undefined && !this.#catchUps.has(it));
+    const retained = this.#followed().filter((link) => this.#catchUps.has(link));
+    if (ready.length === 0) return this.links.size === 0 ? this.#unsubscribe() : undefined;
     const starts = ready
-      .filter(({ history, replica }) => (heads ? !history.problem : replica.end && !this.#refusal))
+      .filter(({ document, replica }) => (heads ? !document.state.setback?.problem : replica.end && !this.#refusal))
       .map(({ replica }) => replica)
       .sort((one, other) => (one.place < other.place ? -1 : 1));
     const start: Checkpoint | null = starts[0] ? starts[0].end : (heads?.checkpoint ?? null);
     const place = start?.place ?? "";
-    const lanes = this.#isWide ? null : new Set([...ready, ...retained].map(({ lane }) => lane));
+    const lanes = this.#tail.lanes === "all" ? null : new Set([...ready, ...retained].map(({ lane }) => lane));
     const hasLanes =
       current?.lanes?.size === lanes?.size && [...(lanes ?? [])].every((lane) => current?.lanes?.has(lane));
     if (current && hasLanes && (starts.length === 0 || current.place <= place)) return;
@@ -319,19 +288,17 @@ export class Follower {
 
   #restart(): void {
     this.#unsubscribe();
-    for (const { history } of this.documents) history.reset();
+    for (const { document } of this.links) document.apply("interrupt");
+    this.wake();
   }
 
   #failed(error: RemudaError): void {
     const followed = this.#followed();
     const cursor = FORKS.includes(error.code) && this.#subscription?.cursor?.checkpoint;
-    const forked = followed.filter(
-      (document) => document.replica.end?.checkpoint === cursor && !this.#rolledBack.has(document),
-    );
+    const forked = followed.filter((link) => link.replica.end?.checkpoint === cursor && !this.#rolledBack.has(link));
     if (forked.length > 0) {
-      for (const document of forked) this.#rollBack(document, this.#heads);
+      for (const link of forked) this.#rollBack(link, this.#heads);
       this.#restart();
-      this.wake();
       return;
     }
     // Retention, a restart or a narrower grant can overtake the answer that the cursor was chosen by.
@@ -339,10 +306,9 @@ export class Follower {
     const mayPass = isOutdated || ["retry", "re-enter-at-boundary"].includes(error.remedy);
     this.#refusal = error.code;
     this.#restart();
-    for (const document of followed) {
-      if (mayPass) document.history.fail(error, !isOutdated);
-      else this.hub.detach(document, error);
+    for (const link of followed) {
+      if (mayPass) link.document.miss(error, !isOutdated);
+      else this.hub.detach(link, error);
     }
-    this.wake();
   }
 }

@@ -1,191 +1,165 @@
 import * as Y from "yjs";
-import type { StoreClient } from "../cbqs/store/client.js";
-import type { Batch, Heads, LaneHead, PlaceKey } from "../cbqs/store/types.js";
+import type { Batch, Heads, PlaceKey } from "../cbqs/store/types.js";
 import { RemudaError } from "../common/error.js";
 import { hasCode, isDamage } from "../common/failure.js";
-import { later, recordsBetween } from "../common/place.js";
+import { later, placeKey, recordsBetween } from "../common/place.js";
 import { unpack } from "../documents/content.js";
+import { markAfter } from "../documents/coverage.js";
 import { documentError } from "../documents/error.js";
 import type { Entry } from "../documents/message.js";
 import { readMarks } from "../documents/proof-mark.js";
-import { authorProblem } from "./author-problem.js";
 import type { Contents } from "./bundle.js";
+import type { Document } from "./document.js";
 import type { Publisher } from "./publisher.js";
-import { GAP_ACCEPTED, type Replica } from "./replica.js";
-import { Alarm, backoffMs, REPORTED_ATTEMPT } from "./scheduling.js";
-import type { ProviderOptions } from "./types.js";
+import { authorProblem } from "./records.js";
+import { GAP_ACCEPTED } from "./replica.js";
+import { Alarm } from "./scheduling.js";
+import type { Stream } from "./stream.js";
 import { applyAll, hasOrphans } from "./updates.js";
 
 /** An update that builds on a missing one waits this long for its author, and then as long for any other member. */
 const ORPHAN_MS = 2_500;
 /** The end of a replay is stored if it lies this many records after the stored one. */
 const STORED_AFTER_RECORDS = 4;
+/** Content that waits for a key or for the store is not lost, so a gap must not replace it. */
+const TEMPORARY = [
+  "encryption/no-key",
+  "client/snapshot-store",
+  "client/snapshot-refused",
+  "client/author-unchecked",
+  "client/authors-off",
+];
 
-export interface HistoryClient {
-  readonly archive: Pick<StoreClient, "history" | "openSnapshot" | "getSnapshot" | "putSnapshot">;
-  readonly generation: number;
-  readonly prover: { wake(delayMs?: number): void } | null;
-  noteGeneration(generation: number): void;
-}
-
-export interface HistoryOwner {
-  readonly hub: HistoryClient | null;
-  readonly signal: AbortSignal;
-  readonly observer: object | null;
-  readonly lane: string;
-  readonly options: Pick<ProviderOptions, "snapshots">;
-  readonly view: Y.Doc | null;
-  readonly replica: Replica;
-  readonly publisher: Publisher;
-  addVerified(entries: Entry[]): void;
-  showVerified(updates: Uint8Array[]): void;
-  repair(theirs: Y.Snapshot): void;
-  report(thrown: unknown): void;
-  changed(): void;
-}
-
-/** Brings the replica of one document up to the head of the stream, and knows whether it is complete. */
+/** Brings the replica of one document up to the head of the stream. */
 export class History {
-  synced = false;
-  /** The stream's head in this connection; null until the document has asked. */
-  target: PlaceKey | null = null;
   /** Every batch through this place that can be had was taken. */
   seen: PlaceKey = "";
-  /** Why the last attempt left the document incomplete. */
-  problem: RemudaError | null = null;
-  /** The problem, once it has lasted long enough to be reported. */
-  error: RemudaError | null = null;
-  retryAtMs = 0;
-  /** Whether the next attempt is to continue without what it cannot get. */
-  acceptsGap = false;
   /** How many callers wait for the proof that no batch was left out. */
   proofWaiters = 0;
   /** Why that proof has failed in this connection. */
-  proofError: RemudaError | null = null;
-  #attempts = 0;
-  /** The index entry under which history was found missing. While it stays the same, nothing is downloaded again. */
+  proofError: RemudaError | undefined;
+  /** The index entry under which history was found missing. A retry under the same one downloads nothing again. */
   #missingAt: string | null = null;
-  /** Since when some updates wait for others that are not there. */
-  orphanedAtMs: number | null = null;
   readonly #alarm: Alarm;
 
-  constructor(private readonly document: HistoryOwner) {
-    this.#alarm = new Alarm(document.signal, () => {
-      this.evaluate();
-      document.changed();
-    });
+  constructor(
+    private readonly document: Document,
+    private readonly stream: Stream,
+    private readonly lane: string,
+    private readonly publisher: Publisher,
+    private readonly wakeProver: () => void,
+  ) {
+    this.#alarm = new Alarm(document.signal, () => this.evaluate());
   }
 
   /** Whether other members are to be asked for content. */
   get needsRepair(): boolean {
-    return this.error !== null || performance.now() > (this.orphanedAtMs ?? Infinity) + ORPHAN_MS;
+    const { error, orphanedAtMs = Infinity } = this.document.state.setback ?? {};
+    return Boolean(error) || performance.now() > orphanedAtMs + ORPHAN_MS;
   }
 
   /** Whether it is known which edits the stream lacks. */
   get isCurrent(): boolean {
-    return this.target !== null && (this.seen >= this.target || this.problem !== null);
+    const { target, setback } = this.document.state;
+    return target !== undefined && (this.seen >= target || Boolean(setback?.problem));
   }
 
-  /** The subscription was interrupted. */
-  reset(): void {
-    this.target = null;
-    this.synced = false;
-    this.#missingAt = null;
-    this.document.changed();
+  /** Has the edits sent again whose provisional record the stream has passed. */
+  requeueLost(): void {
+    const { edits, epoch } = this.document;
+    if (this.isCurrent) edits.requeue((place) => place <= this.seen || place < placeKey(epoch, 0));
   }
 
-  fail(problem: RemudaError, isCertain = false): void {
-    this.#attempts += 1;
-    this.problem = problem;
-    this.synced = false;
-    this.retryAtMs = performance.now() + backoffMs(this.#attempts);
-    if (isCertain || this.#attempts >= REPORTED_ATTEMPT) this.error = problem;
-    this.document.changed();
+  noteProof(error?: RemudaError): void {
+    this.proofError = error;
   }
 
-  /** Decides `synced`, while a subscription follows the document. */
+  /** Has the document proven at any cost until `wait` has ended. */
+  proveFor(wait: () => Promise<void>): Promise<void> {
+    this.proofWaiters += 1;
+    this.proofError = undefined;
+    return wait().finally(() => this.proofWaiters--);
+  }
+
+  /** The stream no longer has the verified history. The content counts as unverified until it is appended again. */
+  rebase(): void {
+    const { document } = this;
+    document.edits.addLost(document.replica.clear());
+    document.apply("interrupt");
+    this.seen = "";
+    this.publisher.forgetPlaces();
+    document.showVerified([]);
+  }
+
+  /** Reports whether the replica has reached its target, while a subscription follows the document. */
   evaluate(): void {
-    const { replica, view } = this.document;
-    if (this.target === null || this.problem) return;
-    this.synced = replica.place >= this.target && replica.isExact;
-    if (!this.synced) return;
-    if (replica.completeness === "indexed") this.document.hub?.prover?.wake();
-    const isOrphaned = !replica.hasAcceptedGap && (!view || hasOrphans(view)) && hasOrphans(replica.doc);
-    if (isOrphaned && !this.#settleOrphans()) return;
-    this.#attempts = 0;
-    this.error = this.orphanedAtMs = null;
+    const { replica, view, state } = this.document;
+    if (state.target === undefined || state.setback?.problem) return;
+    const hasArrived = replica.place >= state.target && replica.isExact;
+    if (hasArrived && replica.coverage.needsProof) this.wakeProver();
+    if (!hasArrived) this.document.apply("fall-behind");
+    else if (!replica.hasAcceptedGap && (!view || hasOrphans(view)) && hasOrphans(replica.doc)) this.#settleOrphans();
+    else this.document.apply("sync");
   }
 
   /**
    * Any writer can append an update that builds on nothing. If a proof shows that the provider has left nothing out,
-   * the document continues without that update. Returns whether it does so now.
+   * the document continues without that update.
    */
-  #settleOrphans(): boolean {
-    const { replica, observer } = this.document;
+  #settleOrphans(): void {
+    const { document } = this;
+    const { needsProof, hasFailedToProve } = document.replica.coverage;
     const cause = "some updates build on others that are not there";
-    const isIndexed = replica.completeness === "indexed";
-    this.orphanedAtMs ??= performance.now();
-    if (isIndexed ? this.proofError || !observer : replica.hasFailedToProve) {
-      this.fail(documentError("client/history-missing", cause));
-    } else if (isIndexed || performance.now() < this.orphanedAtMs + 2 * ORPHAN_MS) {
-      this.synced = false;
+    const sinceMs = document.state.setback?.orphanedAtMs ?? performance.now();
+    document.apply("fall-behind", sinceMs);
+    if (needsProof ? this.proofError || !document.observer : hasFailedToProve) {
+      document.miss(documentError("client/history-missing", cause));
+    } else if (needsProof || performance.now() < sinceMs + 2 * ORPHAN_MS) {
       this.#alarm.within(500);
     } else {
-      this.document.addVerified([GAP_ACCEPTED]);
-      this.document.report(documentError("client/not-an-update", cause));
+      document.apply("sync");
+      document.addVerified([GAP_ACCEPTED]);
+      document.report(documentError("client/not-an-update", cause));
     }
-    return this.synced;
   }
 
   /** Takes a batch of the subscription, which has no batch between the place `after` and this one. */
   follow(batch: Batch, after: PlaceKey): void {
-    const { replica } = this.document;
-    const unreadable = this.#take([batch], after <= replica.place);
+    const unreadable = this.#take([batch], after <= this.document.replica.place);
     this.seen = later(this.seen, batch.end.place);
-    if (unreadable && !this.problem) this.fail(unreadable);
+    if (unreadable && !this.document.state.setback?.problem) this.document.miss(unreadable);
   }
 
   /** Fetches what the subscription will not replay. `signal` is aborted when the connection ends. */
-  async catchUp(hub: HistoryClient, heads: Heads, signal: AbortSignal, contents?: Contents): Promise<void> {
-    const { replica, lane, publisher } = this.document;
+  async catchUp(heads: Heads, signal: AbortSignal, contents?: Contents): Promise<void> {
+    const { replica, state } = this.document;
     const target = heads.checkpoint?.place ?? "";
-    let problem: RemudaError | null = null;
-    try {
-      const head = heads.lanes.find((entry) => entry.lane === lane);
-      if (!head) throw RemudaError.client("client/snapshot-store", `it did not answer for lane ${lane}`);
-      replica.last = later(head.last, replica.last);
-      publisher.noteIndex(head);
-      await this.#fetch(hub, heads, head, signal, contents?.after === replica.place ? contents : undefined);
-    } catch (thrown) {
-      problem = RemudaError.from(thrown);
-    }
+    if (state.kind === "waiting") this.#missingAt = null;
+    const usable = contents?.after === replica.place ? contents : undefined;
+    const problem = await this.#fetch(heads, signal, usable).then(() => null, RemudaError.from);
     if (signal.aborted) return;
-    this.target = target;
     this.seen = later(this.seen, problem ? target : replica.place);
-    this.problem = problem;
-    if (problem) this.fail(problem, problem.code === "client/history-missing");
-    else this.document.changed();
+    this.document.apply("catch-up", target);
+    if (problem) this.document.miss(problem, problem.code === "client/history-missing");
   }
 
-  async #fetch(
-    hub: HistoryClient,
-    heads: Heads,
-    head: LaneHead,
-    signal: AbortSignal,
-    contents?: Contents,
-  ): Promise<void> {
-    const { checkpoint, replayFrom } = heads;
-    const { replica, lane, options } = this.document;
-    const { acceptsGap } = this;
+  async #fetch(heads: Heads, signal: AbortSignal, contents?: Contents): Promise<void> {
+    const { replica, options, state } = this.document;
+    const head = heads.lanes.find(({ lane }) => lane === this.lane);
+    if (!head) throw RemudaError.client("client/snapshot-store", `it did not answer for lane ${this.lane}`);
+    replica.note({ last: head.last });
+    this.publisher.noteIndex(head);
+    const acceptsGap = state.setback?.acceptsGap;
+    const isRetry = (): unknown => this.document.state.setback?.problem;
     // A replay proves that no batch was left out. It is preferred while it is short.
-    const canReplay = (): boolean => !this.problem && !acceptsGap && replica.place >= replayFrom;
-    const needsMore = this.problem || (!canReplay() && head.last > replica.place);
+    const canReplay = (): boolean => !isRetry() && !acceptsGap && replica.place >= heads.replayFrom;
+    const needsMore = isRetry() || (!canReplay() && head.last > replica.place);
     const mayHaveNewer = options.snapshots ? head.last : head.snapshot > (replica.isExact ? "" : replica.place);
-    const unusable = needsMore && mayHaveNewer ? await this.#hydrate(hub, contents?.snapshot) : null;
+    const unusable = needsMore && mayHaveNewer ? await this.#hydrate(contents?.snapshot) : null;
     signal.throwIfAborted();
     // The bundled page starts after the bundled snapshot.
     let page = unusable ? undefined : contents?.page;
-    if (canReplay()) return page && this.#replay(hub, page);
+    if (canReplay()) return page && this.#replay(page);
     const isMissing = (expired: PlaceKey): boolean => expired > later(replica.place, replica.imported ?? "");
     let problem: RemudaError | null = null;
     let after = replica.place;
@@ -195,7 +169,7 @@ export class History {
       if (this.#missingAt === head.expired && !acceptsGap) throw problem;
     }
     while (after < head.last) {
-      const { expired, batches } = await hub.archive.history(lane, after, page, signal);
+      const { expired, batches } = await this.stream.archive.history(this.lane, after, page, signal);
       if (replica.rollbacks !== rollbacks) throw documentError("client/stream-rolled-back");
       page = undefined;
       const end = batches.at(-1)?.end.place ?? expired;
@@ -205,38 +179,27 @@ export class History {
       problem ??= unreadable;
       after = end;
     }
-    // What waits for a key or for the store is not lost, so it must not be replaced.
-    if (
-      problem &&
-      (!acceptsGap ||
-        hasCode(problem, [
-          "encryption/no-key",
-          "client/snapshot-store",
-          "client/snapshot-refused",
-          "client/author-unchecked",
-          "client/authors-off",
-        ]))
-    ) {
+    if (problem && (!acceptsGap || hasCode(problem, TEMPORARY))) {
       this.#missingAt = head.expired;
       throw problem;
     }
-    replica.assume(checkpoint, heads.claim);
+    replica.coverage.assume(heads.checkpoint, heads.claim);
     if (!acceptsGap) return;
-    this.acceptsGap = false;
+    this.document.apply("pass-gap");
     this.document.addVerified([GAP_ACCEPTED]);
-    this.document.publisher.replace();
+    this.publisher.replace();
   }
 
   /** Takes a page that has every batch of the stream after the replica's end. */
-  async #replay({ archive }: HistoryClient, page: Uint8Array): Promise<void> {
-    const { replica, lane } = this.document;
+  async #replay(page: Uint8Array): Promise<void> {
+    const { replica } = this.document;
     const { end, rollbacks } = replica;
     if (!end) return;
     // The subscription replays the same batches if this fails, and tells a rollback from a false proof.
-    const [answer] = await Promise.allSettled([archive.history(lane, end.place, page)]);
+    const [answer] = await Promise.allSettled([this.stream.archive.history(this.lane, end.place, page)]);
     if (answer.status === "rejected" || replica.rollbacks !== rollbacks) return;
     const { batches } = answer.value;
-    if (!batches.every(({ previous }, index) => previous === (batches[index - 1]?.end ?? end).checkpoint)) return;
+    if (!batches.every((batch, index) => markAfter(batches[index - 1]?.end ?? end, batch))) return;
     const unreadable = this.#take(batches, true);
     if (unreadable) throw unreadable;
     // Batches without a record of the lane write no row, so the next start would download them again.
@@ -246,16 +209,16 @@ export class History {
   }
 
   /** Returns why the snapshot cannot be used. The records that it covers may still be there. */
-  async #hydrate(hub: HistoryClient, bundled?: Uint8Array): Promise<RemudaError | null> {
-    const { replica, lane, publisher } = this.document;
+  async #hydrate(bundled?: Uint8Array): Promise<RemudaError | null> {
+    const { stream, lane, publisher } = this;
+    const { replica } = this.document;
     try {
-      const file = bundled ?? (await publisher.withStore(hub.archive, (store) => store.get(lane)));
+      const file = bundled ?? (await publisher.withStore((store) => store.get(lane)));
       if (!file) return null;
-      const { end, generation, content } = await hub.archive.openSnapshot(lane, file);
+      const { end, generation, content } = await stream.archive.openSnapshot(lane, file);
       const updates = replica.hydrate(content, end);
-      hub.noteGeneration(Number(generation));
-      publisher.noteSnapshot(end.place, Number(generation));
-      publisher.awaitsProof = readMarks(unpack(content)).unproven !== null;
+      stream.noteGeneration(Number(generation));
+      publisher.noteSnapshot(end.place, Number(generation), readMarks(unpack(content)).unproven !== null);
       this.document.showVerified(updates);
       if (replica.hasAcceptedGap) {
         // This browser may have what the snapshot's author gave up on.
@@ -277,16 +240,15 @@ export class History {
 
   /** Returns why a record is unreadable. The replica's end never passes such a record. */
   #take(batches: Batch[], isContinuous: boolean): RemudaError | null {
-    const { replica, hub, publisher } = this.document;
+    const { replica } = this.document;
     const entries: Entry[] = [];
     let unreadable: RemudaError | null = null;
     let complete: Batch | undefined;
     for (const batch of batches.filter(({ end }) => end.place > replica.place)) {
       for (const record of batch.records) {
         const { payload, sealed, generation } = record;
-        replica.last = later(replica.last, batch.end.place);
-        hub?.noteGeneration(Number(generation));
-        if (generation < (hub?.generation ?? 0)) publisher.lastOutdated = batch.end.place;
+        replica.note({ last: batch.end.place });
+        this.publisher.noteKey(batch.end.place, Number(generation));
         const problem = authorProblem(record);
         if (problem) unreadable = problem;
         else if (payload) entries.push([payload, Number(batch.committedAtMs), record]);
@@ -296,15 +258,15 @@ export class History {
         }
       }
       if (!isContinuous || unreadable) continue;
-      replica.advance(batch);
+      replica.coverage.advance(batch);
       complete = batch;
     }
     if (entries.length > 0) {
       this.document.addVerified(entries);
-      publisher.noteRecords(entries);
+      this.publisher.noteRecords(entries);
     }
     // The proof may still find the missing parts of an update.
-    if (complete && replica.completeness !== "indexed") replica.joiner.expire(Number(complete.committedAtMs));
+    if (complete && !replica.coverage.needsProof) replica.joiner.expire(Number(complete.committedAtMs));
     return unreadable;
   }
 }

@@ -1,221 +1,186 @@
 import type { Remuda } from "../cbqs/remuda.js";
-import { type StoreClient, storeClient } from "../cbqs/store/client.js";
-import type { FollowedEvent, SnapshotStore } from "../cbqs/store/types.js";
+import type { SnapshotStore } from "../cbqs/store/types.js";
 import { notLoaded, RemudaError } from "../common/error.js";
 import { mayPass } from "../common/restart.js";
 import { WRONG_CLASS, wrongClassError } from "../documents/error.js";
 import { RowStore } from "../documents/row-store.js";
-import { Diagnosis } from "./diagnosis.js";
 import { Document } from "./document.js";
 import { Follower } from "./follower.js";
-import { LaneCreator } from "./lane-creator.js";
+import { Link, type Links } from "./link.js";
 import { MANY_DOCUMENTS } from "./outline-prover.js";
 import { Prover } from "./prover.js";
-import { Alarm, backoffMs, inParallel, limited, REPORTED_ATTEMPT, share, sharedController } from "./scheduling.js";
+import { Alarm, backoffMs, inParallel, REPORTED_ATTEMPT, share } from "./scheduling.js";
+import { isOpened } from "./state.js";
+import { Stream } from "./stream.js";
 import type { Upkeep } from "./upkeep.js";
 
 const hubs = new WeakMap<Remuda, Hub>();
 
-/** What the documents of one client share. */
-export class Hub {
+/** The parts that last while a session is open, and already while the first one opens. */
+interface Connection {
+  readonly end: AbortController;
+  readonly followers: Follower[];
+  readonly prover: Prover;
+  upkeep?: Promise<Upkeep | undefined>;
+  /** The generation whose snapshots were checked. */
+  reencrypted: number;
+}
+
+/** Gives the documents of one client to the parts of each connection. */
+export class Hub extends Stream implements Links {
   readonly store: RowStore;
-  readonly archive: StoreClient;
-  readonly lanes: LaneCreator;
-  /** Many documents take turns, because the client's queue of requests is bounded. No kind delays another. */
-  readonly sending = limited(32);
-  readonly announcing = limited(8);
-  readonly publishing = limited(4);
-  readonly documents = new Set<Document>();
+  readonly attached = new Set<Link>();
   /** The documents that have a provider, attached or not. */
-  readonly provided = new Set<Document>();
+  readonly provided = new Set<Link>();
   /** The application's store, for documents that are opened in the background. */
-  snapshots: SnapshotStore | undefined;
-  canAppend = false;
-  /** Whether the grant covers all lanes. Null until that is known. */
-  hasAllLanes: boolean | null = null;
-  /** The newest encryption generation that was seen in use. */
-  generation = 0;
-  prover: Prover | null = null;
-  #upkeep: Promise<Upkeep | undefined> | null = null;
+  #snapshots: SnapshotStore | undefined;
   /** The first lanes that were opened. */
   readonly #lanes = new Set<string>();
-  #followers: Follower[] = [];
-  /** Lasts while a session is open, and already while the first one opens. */
-  #connection: AbortController | null = null;
-  #state = "";
+  #connection: Connection | undefined;
+  #status = "";
   /** Whether no session has opened or failed yet. */
   #isFirst = true;
-  #reencryptedFor = 0;
 
   static of(remuda: Remuda): Hub {
-    const hub = hubs.get(remuda) ?? new Hub(remuda);
-    hubs.set(remuda, hub);
-    return hub;
+    return hubs.get(remuda) ?? new Hub(remuda);
   }
 
-  private constructor(readonly remuda: Remuda) {
+  private constructor(remuda: Remuda) {
+    super(remuda);
     this.store = RowStore.of(remuda);
-    this.archive = storeClient(remuda);
-    // In a burst of new documents, none is saved until the provider has created many lanes.
-    this.lanes = new LaneCreator(remuda, () => {
-      Diagnosis.of(remuda).progressMs.save = performance.now();
-    });
+    hubs.set(remuda, this);
     share(remuda);
     remuda.addEventListener("status", () => this.#onStatus());
-    remuda.addEventListener("followed", (event) => {
-      for (const follower of this.#followers) follower.onBatch((event as CustomEvent<FollowedEvent>).detail);
-      if (this.usesOutline) this.#wakeUpkeep();
-    });
     remuda.addEventListener("key", () => {
-      for (const document of new Set([...this.documents, ...this.provided])) document.retryWithKey();
+      for (const link of new Set([...this.attached, ...this.provided])) {
+        if (link.outbox.awaitsKey) link.outbox.import().catch((thrown: unknown) => link.document.report(thrown));
+        link.retry();
+      }
       this.wake();
     });
     this.#onStatus();
   }
 
-  get isOpen(): boolean {
-    return this.#state === "open";
-  }
-
-  get isOffline(): boolean {
-    return this.#state === "waiting" || this.#state === "closed";
+  get prover(): Prover | undefined {
+    return this.#connection?.prover;
   }
 
   /** Whether the documents are proven by the stream's outline. It costs the same for any number of them. */
   get usesOutline(): boolean {
-    return this.#lanes.size > MANY_DOCUMENTS && this.hasAllLanes === true;
+    return this.#lanes.size > MANY_DOCUMENTS && this.permissions?.lanes === null;
   }
 
-  /** Why the client has ended, if it has. */
-  get ended(): RemudaError | null {
-    return this.remuda.ended;
+  /** Loads the document of a provider. */
+  provide(link: Link): Promise<void> {
+    this.#snapshots ??= link.document.options.snapshots;
+    return link.load(this.provided.add(link));
   }
 
-  attach(document: Document): void {
-    if (document.isAttached) return;
-    document.failure = this.ended;
-    document.changed();
-    if (document.failure) return;
-    document.isAttached = true;
-    this.documents.add(document);
-    if (this.#lanes.size <= MANY_DOCUMENTS) this.#lanes.add(document.lane);
-    this.follow(document);
+  /** Finishes the document of a destroyed provider. `sends` says whether that was connected. */
+  async release(link: Link, sends: boolean): Promise<void> {
+    const publishes = link.document.hasEdited || link.document.pending > 0;
+    if (sends && publishes) this.attach(link);
+    const error = await link.finish(publishes, () => this.provided.delete(link));
+    if (error && publishes) this.report(error);
   }
 
-  detach(document: Document, failure: RemudaError | null = null): void {
-    document.isAttached = false;
-    document.failure ??= failure?.code === WRONG_CLASS ? wrongClassError() : failure;
-    this.documents.delete(document);
-    for (const follower of this.#followers) follower.remove(document);
-    document.history.reset();
+  attach(link: Link): void {
+    if (this.attached.has(link) || !isOpened(link.document.state)) return;
+    link.document.apply("attach");
+    this.attached.add(link);
+    if (this.#lanes.size <= MANY_DOCUMENTS) this.#lanes.add(link.lane);
+    this.follow(link);
+  }
+
+  detach(link: Link, failure?: RemudaError): void {
+    link.document.apply("detach", failure?.code === WRONG_CLASS ? wrongClassError() : failure);
+    this.attached.delete(link);
+    for (const follower of this.#connection?.followers ?? []) follower.remove(link);
   }
 
   /** Gives the document to a follower that has room. */
-  follow(document: Document): void {
-    if (!this.#connection) return;
-    let follower = this.#followers.find(({ documents, capacity }) => documents.size < capacity);
-    if (!follower) {
-      follower = new Follower(this, this.#connection.signal);
-      this.#followers.push(follower);
-    }
-    follower.documents.add(document);
-    this.#retry(document);
-    follower.wake();
-    // The first documents may have replayed a stretch before the client had many.
-    if (this.#lanes.size > MANY_DOCUMENTS) this.#wakeUpkeep();
+  follow(link: Link): void {
+    const [connection, { ended }] = [this.#connection, this.remuda];
+    link.document.apply("interrupt");
+    if (ended) this.detach(link, ended);
+    if (ended || !connection) return;
+    const { followers, end } = connection;
+    const hasRoom = ({ links, capacity }: Follower): boolean => links.size < capacity;
+    if (!followers.some(hasRoom)) followers.push(new Follower(this, end.signal));
+    link.retry();
+    followers.find(hasRoom)?.add(link);
+    // Only a client with many documents downloads this module. Its first ones may have replayed a stretch by then.
+    if (this.#lanes.size <= MANY_DOCUMENTS) return;
+    connection.upkeep ??= import("./upkeep.js")
+      .then(({ Upkeep }) => new Upkeep(this, end.signal), notLoaded)
+      .catch((thrown: unknown) => void this.report(thrown));
+    void connection.upkeep.then((upkeep) => upkeep?.wake());
   }
 
   wake(): void {
-    for (const follower of this.#followers) follower.wake();
+    for (const follower of this.#connection?.followers ?? []) follower.wake();
   }
 
   /** After a key rotation every snapshot is encrypted again, because a later member gets only the new key. */
-  noteGeneration(generation: number): void {
-    this.generation = Math.max(this.generation, generation);
-    if (this.generation <= this.#reencryptedFor || !this.canAppend || this.provided.size === 0 || !this.isOpen) return;
-    this.#reencryptedFor = this.generation;
+  override noteGeneration(generation: number, known?: number): void {
+    super.noteGeneration(generation, known);
+    const connection = this.isOpen && this.#connection;
+    if (!connection || this.generation <= connection.reencrypted || !this.canAppend || this.provided.size === 0) return;
+    connection.reencrypted = this.generation;
     this.#reencrypt().catch((thrown: unknown) => this.isOpen && this.report(thrown));
   }
 
   /** Opens a document without a provider, sends its stored edits and publishes its snapshot. Returns what prevented that. */
-  async complete(lane: string, store: RowStore, snapshots?: SnapshotStore): Promise<RemudaError | null> {
+  async complete(
+    lane: string,
+    rows = RowStore.inMemory(),
+    snapshots?: SnapshotStore,
+  ): Promise<RemudaError | undefined> {
     // Edits that an earlier release stored have no history mark. The page's open documents show what it would choose.
-    const gc = [...this.provided].some(({ view }) => view?.gc === false) ? false : undefined;
-    const document = new Document(snapshots ? { snapshots } : {}, null, null, gc);
-    await document.load(this, lane, store);
-    this.attach(document);
-    return document.finish(true);
-  }
-
-  /** Reports an error that has no provider as a `failure` event of the client. */
-  report(thrown: unknown): void {
-    const failure = RemudaError.from(thrown).toFailure();
-    if (failure.code === "client/closed") return;
-    this.remuda.dispatchEvent(new CustomEvent("failure", { detail: { type: "failure", key: null, failure } }));
-  }
-
-  /** Only a client with many documents downloads the module. */
-  #wakeUpkeep(): void {
-    const signal = this.#connection?.signal;
-    if (!signal) return;
-    this.#upkeep ??= import("./upkeep.js")
-      .then(({ Upkeep }) => new Upkeep(this, signal), notLoaded)
-      .catch((thrown: unknown) => void this.report(thrown));
-    void this.#upkeep.then((upkeep) => signal.aborted || upkeep?.wake());
-  }
-
-  #retry({ history, sender }: Document): void {
-    history.retryAtMs = 0;
-    sender.retry();
+    const gc = [...this.provided].some(({ document }) => document.view?.gc === false) ? false : undefined;
+    const link = new Link(new Document(snapshots ? { snapshots } : {}, null, null, gc), this, rows, lane);
+    await link.load(this.provided);
+    link.document.apply("open");
+    this.attach(link);
+    return link.finish(true);
   }
 
   #onStatus(): void {
-    const { connection } = this.remuda.status;
-    const { ended } = this;
-    if (connection === this.#state && !ended) {
-      for (const follower of this.#followers) follower.onStatus();
-      return;
-    }
-    this.#state = connection;
-    this.#isFirst &&= connection === "idle" || connection === "connecting";
-    for (const document of [...this.provided, ...this.documents]) {
-      if (this.isOffline) document.early = null;
+    const { status, ended } = this.remuda;
+    if (status.connection === this.#status && !ended) return;
+    this.#status = status.connection;
+    this.#isFirst &&= this.#status === "idle" || this.#status === "connecting";
+    for (const { document } of [...this.provided, ...this.attached]) {
+      if (this.isOffline) document.setEarly(null);
       document.changed();
     }
     if (this.#connection && this.isOpen && !ended) {
       // The first session has opened. The documents continue with what they have read over HTTP.
-      for (const document of this.documents) this.#retry(document);
+      for (const link of this.attached) link.retry();
       this.noteGeneration(this.generation);
       this.wake();
-    } else this.#reconnect(this.isOpen || (this.#isFirst && connection === "connecting"), ended);
-    if (this.#connection && this.isOpen) void this.#sendStoredEdits(this.#connection.signal);
+    } else {
+      this.#connection?.end.abort();
+      this.#connection = this.isOpen || (this.#isFirst && this.#status === "connecting") ? this.#connect() : undefined;
+      for (const link of this.attached) this.follow(link);
+    }
+    if (this.#connection && this.isOpen) void this.#sendStoredEdits(this.#connection.end.signal);
   }
 
-  #reconnect(isConnected: boolean, ended: RemudaError | null): void {
-    this.#connection?.abort();
-    this.#connection = isConnected ? sharedController() : null;
-    this.#followers = [];
-    this.prover = this.#connection && new Prover(this, this.#connection.signal);
-    this.#upkeep = null;
-    this.#reencryptedFor = 0;
-    for (const document of this.documents) {
-      if (ended) this.detach(document, ended);
-      document.history.reset();
-      this.follow(document);
-    }
+  #connect(): Connection {
+    const end = new AbortController();
+    share(end.signal);
+    return { end, followers: [], prover: new Prover(this, end.signal), reencrypted: 0 };
   }
 
   /** Tries until the storage can be read, or the connection ends. */
   async #sendStoredEdits(signal: AbortSignal, failures = 0): Promise<void> {
     try {
-      const lanes = await this.store.lanesWithEdits();
-      await this.#completeAll(lanes, (lane) => this.complete(lane, this.store, this.snapshots));
+      await this.#completeAll(await this.store.lanesWithEdits(), this.store, this.#snapshots);
     } catch (thrown) {
       if (failures === 0) this.report(thrown);
-      if (mayPass(RemudaError.from(thrown)))
-        new Alarm(signal, () => this.#sendStoredEdits(signal, failures + 1)).within(
-          backoffMs(failures + REPORTED_ATTEMPT),
-        );
+      const retry = new Alarm(signal, () => this.#sendStoredEdits(signal, failures + 1));
+      if (mayPass(RemudaError.from(thrown))) retry.within(backoffMs(failures + REPORTED_ATTEMPT));
     }
   }
 
@@ -224,13 +189,13 @@ export class Hub {
     const outdated = lanes.filter((head) => head.generation < generation).map(({ lane }) => lane);
     // Members start at different lanes, and each skips what another has done.
     outdated.push(...outdated.splice(0, Math.random() * outdated.length));
-    await this.#completeAll(outdated, (lane) => this.complete(lane, RowStore.inMemory()));
+    await this.#completeAll(outdated);
   }
 
-  #completeAll(lanes: string[], complete: (lane: string) => Promise<RemudaError | null>): Promise<void> {
+  #completeAll(lanes: string[], store?: RowStore, snapshots?: SnapshotStore): Promise<void> {
     return inParallel(lanes, async (lane) => {
-      if (!this.isOpen || [...this.provided, ...this.documents].some((document) => document.lane === lane)) return;
-      const error = await complete(lane);
+      if (!this.isOpen || [...this.provided, ...this.attached].some((link) => link.lane === lane)) return;
+      const error = await this.complete(lane, store, snapshots);
       if (error) this.report(error);
     });
   }

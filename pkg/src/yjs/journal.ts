@@ -14,7 +14,7 @@ export class Journal {
   #generation: number;
 
   constructor(
-    private readonly store: RowStore,
+    readonly store: RowStore,
     private readonly lane: string,
     private readonly owner: { signal: AbortSignal; rows(): Row[]; changed(): void },
   ) {

@@ -2,7 +2,6 @@ import type { Remuda } from "../cbqs/remuda.js";
 import { type Abortable, abortable } from "../common/abort.js";
 import { invalid } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
-import { RowStore } from "../documents/row-store.js";
 import { Hub } from "./hub.js";
 import { REFUSED_MS } from "./publisher.js";
 import { inParallel } from "./scheduling.js";
@@ -25,12 +24,12 @@ export async function keepDocuments(remuda: Remuda, options: KeeperOptions = {})
   const hub = Hub.of(remuda);
   const { signal, intervalMs = 10_000, onSnapshot, onError = (error) => hub.report(error) } = options;
   if (!(intervalMs >= 1 && intervalMs < 2 ** 31)) throw invalid("intervalMs", "from 1 to 2^31 - 1", intervalMs);
-  const isOver = (): unknown => signal?.aborted || hub.ended;
+  const isOver = (): unknown => signal?.aborted || remuda.ended;
   /** When the snapshot of a lane was last refused. A refusal is reported once. */
   const refused = new Map<string, number>();
   const keep = async ({ lane }: { lane: string }): Promise<void> => {
     if (isOver() || !hub.isOpen || performance.now() < (refused.get(lane) ?? -Infinity) + REFUSED_MS) return;
-    const error = await hub.complete(lane, RowStore.inMemory());
+    const error = await hub.complete(lane);
     if (isOver()) return;
     const wasRefused = refused.delete(lane);
     if (error?.code === "client/snapshot-refused") refused.set(lane, performance.now());
@@ -52,5 +51,5 @@ export async function keepDocuments(remuda: Remuda, options: KeeperOptions = {})
     });
     dueMs = performance.now() + intervalMs;
   }
-  if (remuda.status.halted) throw hub.ended;
+  if (remuda.status.halted) throw remuda.ended;
 }

@@ -1,12 +1,6 @@
-import type { Port } from "../cbqs/port.js";
 import type { Remuda } from "../cbqs/remuda.js";
-import type { Place } from "../cbqs/snapshots.js";
-import type { AppendRecord } from "../cbqs/types.js";
 import { toId } from "../common/arguments.js";
-import { RemudaError } from "../common/error.js";
-import { hasCode } from "../common/failure.js";
 import { bytesToHex } from "../common/hex.js";
-import type { Limited } from "./scheduling.js";
 import type { Room } from "./types.js";
 
 /** The lanes of a document, by id. */
@@ -31,25 +25,4 @@ export async function laneNonce(room: Room, which: keyof Lanes): Promise<string 
   if (name === undefined) return undefined;
   const digest = await crypto.subtle.digest("SHA-256", new TextEncoder().encode(`remuda/yjs/${which}/${name}`));
   return bytesToHex(new Uint8Array(digest));
-}
-
-/** Sends a record once. A missing lane is created first, if `create` is given. */
-export async function sendTo(
-  remuda: Remuda,
-  record: AppendRecord,
-  create: (() => Promise<unknown>) | null,
-  inTurn: Limited,
-): Promise<Place> {
-  const send = (): Promise<Place> => inTurn(() => remuda.send(record));
-  try {
-    return await send();
-  } catch (thrown) {
-    const { code } = RemudaError.from(thrown);
-    const port: Port<"readChain"> = remuda.port;
-    // The next attempt is then encrypted under the active key.
-    if (hasCode({ code }, ["encryption/*", "provider/encryption-*"])) await port.call("readChain", []);
-    if (code !== "provider/lane-not-found" || !create) throw thrown;
-    await create();
-    return send();
-  }
 }

@@ -7,11 +7,11 @@ import { ANSWERED, AWARENESS, decode, encode, type Message, REQUEST, UPDATE } fr
 import { documentChannel } from "../documents/row-store.js";
 import { type Entry, entriesOf, OUTDATED_MS, SharedAwareness, toMessage } from "./awareness.js";
 import { noteDeparture, takeFarewells } from "./departures.js";
-import type { Document } from "./document.js";
 import { isRelayed } from "./edits.js";
 import type { Hub } from "./hub.js";
-import { sendTo } from "./lanes.js";
+import type { Link } from "./link.js";
 import { Relay } from "./relay.js";
+import { serialized } from "./scheduling.js";
 
 /** How often the own presence is checked, by the worker's clock. */
 const RENEW_MS = 5_000;
@@ -39,25 +39,24 @@ export class Members {
   readonly #relay: Relay;
   /** Names the document on an awareness lane that others may share. */
   readonly #room: number;
-  #hasGreeted = false;
+  /** Where this connection has announced the own state. */
+  #greeted: "relay" | "lane" | null = null;
   #hasAsked = false;
-  #hasGreetedLane = false;
   /** Until this time, a member without the relay may be present. */
   #laneUntilMs = 0;
   /** The next record of the own state. Records are sent one at a time, and only the newest matters. */
-  #unsent: Uint8Array | null = null;
-  #isSending = false;
+  #unsent: Uint8Array = new Uint8Array();
+  readonly #sendState = serialized(() => this.#say(this.#unsent));
 
   constructor(
     private readonly hub: Hub,
-    private readonly document: Document,
+    private readonly link: Link,
     private readonly doc: Y.Doc,
     private readonly awareness: Awareness,
-    private readonly laneNonce: string | undefined,
   ) {
-    const [{ remuda }, { signal }] = [hub, this.#end];
+    const [{ remuda }, { document }, { signal }] = [hub, link, this.#end];
     const { store, hold } = remuda.session;
-    this.#tabs = documentChannel(remuda, document.lane);
+    this.#tabs = documentChannel(remuda, link.lane);
     this.#tabs?.addEventListener("message", ({ data }: MessageEvent<TabMessage>) => {
       if (!("unconfirmed" in data)) this.hear(data, true);
       else if (hold?.isActive) {
@@ -66,7 +65,7 @@ export class Members {
       }
     });
     exchanges.set(doc, (exchanges.get(doc) ?? new Set<Members>()).add(this));
-    this.#room = Number.parseInt(document.lane.slice(0, 8), 16);
+    this.#room = Number.parseInt(link.lane.slice(0, 8), 16);
     this.#shared = new SharedAwareness(awareness, () => this.#announce());
     this.#relay = new Relay(remuda, this.#shared, (hasNewcomer) => {
       // The newcomer may have missing history.
@@ -74,8 +73,7 @@ export class Members {
       this.#greetLane();
     });
     const leave = (): void => {
-      const lane = document.awarenessLane;
-      if (lane && this.#usesLane) noteDeparture(store, lane, this.#shared.own());
+      if (link.awareness && this.#usesLane) noteDeparture(store, link.awareness.lane, this.#shared.own());
       this.#announce({ ...this.#shared.own(), state: null });
     };
     globalThis.addEventListener?.("pagehide", leave, { signal });
@@ -86,21 +84,22 @@ export class Members {
     };
     void document.until(() => document.isLoaded).then(() => signal.aborted || shareEarlier());
     remuda.addEventListener("confirmed", shareEarlier, { signal });
-    if (document.awarenessLane) this.#renew().catch(this.#report);
+    if (link.awareness) this.#renew(link.awareness.lane).catch(this.#report);
   }
 
   /** Called after each change of the document. */
   update(): void {
-    const { target, needsRepair } = this.document.history;
-    if (this.#hasGreeted && !this.hub.isOpen) {
-      this.#hasGreeted = this.#hasGreetedLane = this.#hasAsked = false;
+    const { needsRepair } = this.link.history;
+    if (this.#greeted && !this.hub.isOpen) {
+      this.#greeted = null;
+      this.#hasAsked = false;
       this.#relay.leave();
       this.#shared.forget();
     }
-    const lane = this.document.awarenessLane;
-    if (target === null || !lane || !this.hub.isOpen) return;
-    if (!this.#hasGreeted) {
-      this.#hasGreeted = true;
+    const lane = this.link.awareness?.lane;
+    if (this.link.document.state.target === undefined || !lane || !this.hub.isOpen) return;
+    if (!this.#greeted) {
+      this.#greeted = "relay";
       this.#shared.advance();
       this.#relay.set(this.#shared.own());
       this.#relay.refresh();
@@ -123,8 +122,8 @@ export class Members {
     const message = decode(payload);
     if (!message) return;
     try {
-      if (message.kind === UPDATE && isTab) this.document.adopt(message.bytes, "tab");
-      if (!this.document.awarenessLane) return;
+      if (message.kind === UPDATE && isTab) this.link.document.adopt(message.bytes, "tab");
+      if (!this.link.awareness) return;
       if (message.kind === REQUEST && !isTab) this.#answer(message);
       if (message.kind === AWARENESS) this.#hearStates(entriesOf(message.bytes), payload.at(-1) === GREETING, isTab);
     } catch (thrown) {
@@ -135,22 +134,24 @@ export class Members {
   close(): void {
     this.#shared.end();
     const farewell = toMessage({ ...this.#shared.own(), state: null });
-    if (this.document.awarenessLane) this.#tabs?.postMessage(farewell);
+    if (this.link.awareness) this.#tabs?.postMessage(farewell);
     if (this.#usesLane) void this.#say(farewell);
     this.#relay.leave();
     this.#end.abort();
     this.#tabs?.close();
-    if (this.document.awarenessLane) this.#shared.forget();
+    if (this.link.awareness) this.#shared.forget();
     exchanges.get(this.doc)?.delete(this);
     // The farewell has removed their cursor too.
-    for (const other of exchanges.get(this.doc) ?? []) {
-      other.#hasGreeted = other.#hasGreetedLane = false;
-      other.update();
-    }
+    for (const other of exchanges.get(this.doc) ?? []) other.#greetAgain();
+  }
+
+  #greetAgain(): void {
+    this.#greeted = null;
+    this.update();
   }
 
   get #usesLane(): boolean {
-    return this.#hasGreetedLane || performance.now() < this.#laneUntilMs;
+    return this.#greeted === "lane" || performance.now() < this.#laneUntilMs;
   }
 
   get #greeting(): Uint8Array {
@@ -169,7 +170,7 @@ export class Members {
   }
 
   #announce(own: Entry = this.#shared.own()): void {
-    if (!this.document.awarenessLane) return;
+    if (!this.link.awareness) return;
     this.#relay.set(own);
     this.#greetLane();
     if (own.clock === 0) return;
@@ -177,44 +178,34 @@ export class Members {
     this.#tabs?.postMessage(message);
     if (!this.#usesLane) return;
     this.#unsent = message;
-    if (!this.#isSending) void this.#sendStates();
+    this.#sendState();
   }
 
   /** Starts or stops using the lane, by whether the relay carries the own state. */
   #greetLane(): void {
-    const needsLane = this.#hasGreeted && this.#relay.needsLane;
-    if (needsLane && !this.#hasGreetedLane) {
+    const { needsLane } = this.#relay;
+    if (needsLane && this.#greeted === "relay") {
       this.#shared.advance();
       void this.#say(this.#greeting);
     }
-    this.#hasGreetedLane = needsLane;
-  }
-
-  async #sendStates(): Promise<void> {
-    this.#isSending = true;
-    for (let message = this.#unsent; message; message = this.#unsent) {
-      this.#unsent = null;
-      await this.#say(message);
-    }
-    this.#isSending = false;
+    this.#greeted &&= needsLane ? "lane" : "relay";
   }
 
   /** Appends what a member lacks who cannot get it from the store, or who runs version 0.1. */
   #answer({ numbers: [room, client = 0], bytes }: Message): void {
     if (room !== this.#room || client === this.doc.clientID) return;
-    this.document.repair(Y.decodeSnapshot(bytes));
+    this.link.document.repair(Y.decodeSnapshot(bytes));
     void this.#say(encode(ANSWERED, [room, client]));
   }
 
   async #say(payload: Uint8Array): Promise<void> {
     const { hub } = this;
-    const lane = this.document.awarenessLane;
+    const lane = this.link.awareness?.lane;
     if (!lane || this.#end.signal.aborted) return;
     if (!hub.isOpen || !hub.canAppend) return;
     const expiresAtMs = BigInt(Date.now() + OUTDATED_MS + hub.remuda.status.clockOffsetMs);
-    const laneNonce = this.#isWorthLane && this.laneNonce;
-    const create = laneNonce ? () => hub.announcing(() => hub.remuda.createLane({ laneNonce })) : null;
-    await sendTo(hub.remuda, { lane, payload, expiresAtMs }, create, hub.announcing).catch(this.#report);
+    const nonce = this.#isWorthLane ? this.link.awareness?.nonce : undefined;
+    await hub.send("presence", { lane, payload, expiresAtMs }, nonce).catch(this.#report);
   }
 
   get #isWorthLane(): boolean {
@@ -223,17 +214,17 @@ export class Members {
     return Object.keys(this.awareness.getLocalState() ?? {}).length > 0 && remuda.creations.length === 0;
   }
 
-  async #renew(): Promise<void> {
+  async #renew(lane: string): Promise<void> {
     for (;;) {
       await this.hub.remuda.wait(RENEW_MS, { signal: this.#end.signal });
       this.#shared.renew();
-      const lane = this.document.awarenessLane;
-      if (lane && this.#hasGreeted) await this.#relay.join(lane);
+      if (this.#greeted) await this.#relay.join(lane);
     }
   }
 
   readonly #report = (thrown: unknown): void => {
     const error = RemudaError.from(thrown);
-    if (!this.#end.signal.aborted && !isInterruption(error) && !hasCode(error, EXPECTED)) this.document.report(error);
+    if (!this.#end.signal.aborted && !isInterruption(error) && !hasCode(error, EXPECTED))
+      this.link.document.report(error);
   };
 }

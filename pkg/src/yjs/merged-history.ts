@@ -1,9 +1,11 @@
 /** Merges the kept snapshots and records of a document, and finds the content that its readers may lack. */
+
 import * as Y from "yjs";
 import type { Batch, Checkpoint, PlaceKey } from "../cbqs/store/types.js";
 import { later, NEVER } from "../common/place.js";
-import { unpack } from "../documents/content.js";
-import { type Entry, Joiner } from "../documents/message.js";
+import { entriesOf } from "../documents/content.js";
+import { Joiner } from "../documents/message.js";
+import { readableEntries } from "./records.js";
 import { Replica } from "./replica.js";
 import { applyAll, hasOrphans, isUpdate } from "./updates.js";
 
@@ -14,7 +16,7 @@ export class MergedHistory {
   coveredThrough: PlaceKey = "";
   /** The states of readers that lack some content. */
   readonly #behind: Y.Snapshot[] = [];
-  #mergedBatches = 0;
+  #mergedThrough: PlaceKey = "";
 
   /** `batches` are all kept batches of the lane, in order. */
   constructor(private readonly batches: Batch[]) {}
@@ -56,17 +58,17 @@ export class MergedHistory {
   }
 
   #mergeThrough(place: PlaceKey): void {
-    const due = this.batches.slice(this.#mergedBatches).filter(({ end }) => end.place <= place);
-    this.#mergedBatches += due.length;
-    addBatches(this.whole, due);
+    addBatches(this.whole, this.#between(this.#mergedThrough, place));
+    this.#mergedThrough = later(this.#mergedThrough, place);
+  }
+
+  #between(after: PlaceKey, through: PlaceKey): Batch[] {
+    return this.batches.filter(({ end }) => after < end.place && end.place <= through);
   }
 
   /** Gives a reader the records after its snapshot, and remembers it if it then lacks part of `expected`. */
   #noteReader(reader: Replica, expected: Y.Snapshot): void {
-    addBatches(
-      reader,
-      this.batches.filter(({ end }) => end.place > reader.place),
-    );
+    addBatches(reader, this.#between(reader.place, NEVER));
     const state = Y.snapshot(reader.doc);
     if (!covers(state, expected)) this.#behind.push(state);
   }
@@ -76,25 +78,15 @@ export class MergedHistory {
 export function addBatches(replica: Replica, batches: Batch[]): void {
   const last = batches.at(-1);
   if (!last) return;
-  const entries = batches.flatMap(({ records, committedAtMs }) =>
-    records.flatMap((record): Entry[] => (record.payload ? [[record.payload, Number(committedAtMs), record]] : [])),
-  );
-  replica.assume(last.end);
-  replica.add(entries);
+  replica.coverage.assume(last.end);
+  replica.add(batches.flatMap(readableEntries));
   replica.joiner.expire(Number(last.committedAtMs));
 }
 
 /** Whether the bytes are a list of entries that holds at least one update, and no malformed one. */
 export function isContent(bytes: Uint8Array): boolean {
-  let entries: Entry[];
-  try {
-    entries = unpack(bytes);
-  } catch (thrown) {
-    if (thrown instanceof RangeError) return false;
-    throw thrown;
-  }
   const joiner = new Joiner();
-  const updates = entries.flatMap((entry) => joiner.take(...entry) ?? []);
+  const updates = (entriesOf(bytes) ?? []).flatMap((entry) => joiner.take(...entry) ?? []);
   return updates.length > 0 && updates.every(isUpdate) && applyAll(new Y.Doc(), updates).length === 0;
 }
 

@@ -6,34 +6,23 @@ import { RemudaError } from "../common/error.js";
 import { hasCode } from "../common/failure.js";
 import { placeKey } from "../common/place.js";
 import { decode, type Entry, encode, Joiner, PART_BYTES, UPDATE } from "../documents/message.js";
-import { type Edits, isRelayed } from "./edits.js";
-import type { Replica } from "./replica.js";
+import type { Document } from "./document.js";
+import { isRelayed } from "./edits.js";
 import { Alarm, serialized } from "./scheduling.js";
+import { isAttached } from "./state.js";
+import type { Stream } from "./stream.js";
 import { isUpdate, merge } from "./updates.js";
 
 const COPY_MS = 250;
 /** Documents that open together read the outbox once. */
 const readings = new WeakMap<Remuda, Promise<OutboxEntry[]>>();
 
-export interface OutboxOwner {
-  readonly hub: { readonly remuda: Pick<Remuda, "append" | "dismiss" | "ended">; readonly isOpen: boolean } | null;
-  readonly signal: AbortSignal;
-  readonly lane: string;
-  readonly edits: Edits;
-  readonly replica: Replica;
-  readonly isAttached: boolean;
-  readonly hasAuthors: boolean;
-  adopt(update: Uint8Array): void;
-  addVerified(entries: Entry[]): void;
-  report(thrown: unknown): void;
-}
-
 /**
  * Imports the items of a subscription to the document's lane alone. Version 0.1 stored documents that way, and an
  * application that hydrates by hand still does. Returns false if some items wait for their key.
  */
-export async function importItems(remuda: Remuda, document: OutboxOwner, hasBase: boolean): Promise<boolean> {
-  const { replica, lane } = document;
+async function importItems(remuda: Remuda, document: Document, lane: string, hasBase: boolean): Promise<boolean> {
+  const { replica } = document;
   if (replica.end || replica.imported !== null) return true;
   const subscription = remuda.subscribe({ lanes: [lane], verification: "scoped-proofs" });
   const boundary = await subscription.boundary();
@@ -54,7 +43,7 @@ export async function importItems(remuda: Remuda, document: OutboxOwner, hasBase
     }
   }
   isWhole &&= hasBase || entries.length > 0;
-  if (hasKeys) replica.imported = isWhole ? placeKey(boundary.brokerEpoch, boundary.sequence ?? 0) : "";
+  if (hasKeys) replica.note({ imported: isWhole ? placeKey(boundary.brokerEpoch, boundary.sequence ?? 0) : "" });
   document.addVerified(entries);
   return hasKeys;
 }
@@ -66,16 +55,27 @@ export async function importItems(remuda: Remuda, document: OutboxOwner, hasBase
 export class OutboxCopy {
   readonly #alarm: Alarm;
   /** The entries whose updates are among the document's edits. */
-  #entries: bigint[] = [];
+  readonly #entries: bigint[] = [];
   #copiedNumber = 0;
+  /** Whether `import` has left something that lacks its key. */
+  awaitsKey = false;
 
-  constructor(private readonly document: OutboxOwner) {
+  constructor(
+    private readonly document: Document,
+    private readonly stream: Stream,
+    private readonly lane: string,
+  ) {
     this.#alarm = new Alarm(document.signal, this.write);
   }
 
-  /** Takes over the updates that an earlier page left in the outbox. Returns false if some wait for their key. */
-  adopt(outbox: OutboxEntry[]): boolean {
-    const entries = outbox.filter(({ lane }) => lane === this.document.lane);
+  /** Takes over the updates that an earlier page left in the outbox or in a subscription. */
+  async import(): Promise<void> {
+    const { remuda } = this.stream;
+    const items = importItems(remuda, this.document, this.lane, Boolean(await this.document.options.base));
+    const reading = readings.get(remuda) ?? readOutbox(remuda).finally(() => readings.delete(remuda));
+    readings.set(remuda, reading);
+    const [hasItems, outbox] = await Promise.all([items, reading]);
+    const entries = outbox.filter(({ lane }) => lane === this.lane);
     const joiner = new Joiner();
     for (const part of this.document.replica.joiner.unfinished()) joiner.take(...part);
     const partsOf = ({ entry, payload }: OutboxEntry): unknown => (payload && decode(payload)?.numbers[0]) ?? entry;
@@ -85,44 +85,39 @@ export class OutboxCopy {
       this.document.adopt(update);
       for (const part of entries) if (partsOf(part) === partsOf(entry)) this.#entries.push(part.entry);
     }
-    return entries.every(({ sealed }) => sealed !== "encryption/no-key");
+    this.awaitsKey = !hasItems || entries.some(({ sealed }) => sealed === "encryption/no-key");
   }
 
   /** Called after each change of the document. */
   schedule(): void {
-    const { edits, hub, isAttached } = this.document;
+    const { edits, state } = this.document;
     const isOutdated =
-      edits.own.length > 0 ? !hub?.isOpen && edits.count > this.#copiedNumber : this.#entries.length > 0;
-    if (isAttached && isOutdated) this.#alarm.within(COPY_MS);
+      edits.own.length > 0 ? !this.stream.isOpen && edits.count > this.#copiedNumber : this.#entries.length > 0;
+    if (isAttached(state) && isOutdated) this.#alarm.within(COPY_MS);
   }
 
   readonly write = serialized(async () => {
-    const { edits, hub, lane, hasAuthors } = this.document;
-    const updates = edits.own.filter((edit) => !(hasAuthors && isRelayed(edit))).map(({ row }) => row.bytes);
+    const { edits } = this.document;
+    const { remuda, archive } = this.stream;
+    const updates = edits.own.filter((edit) => !(archive.hasAuthors && isRelayed(edit))).map(({ row }) => row.bytes);
     this.#copiedNumber = edits.count;
-    if (!hub || updates.reduce((sum, { length }) => sum + length, 0) > PART_BYTES) return;
+    if (updates.reduce((sum, { length }) => sum + length, 0) > PART_BYTES) return;
     const replaced = this.#entries.splice(0);
     try {
       if (updates.length > 0) {
-        const ticket = await hub.remuda.append({ lane, payload: encode(UPDATE, [], merge(updates)), ordered: false });
-        this.#entries.push(ticket.entry);
+        const payload = encode(UPDATE, [], merge(updates));
+        this.#entries.push((await remuda.append({ lane: this.lane, payload, ordered: false })).entry);
       }
-      for (const entry of replaced) await hub.remuda.dismiss(entry);
+      for (const entry of replaced) await remuda.dismiss(entry);
     } catch (thrown) {
       // The edits are stored, so a copy that is impossible now loses nothing.
-      if (!hub.remuda.ended && !hasCode(RemudaError.from(thrown), ["store/outbox-full", "encryption/no-key"]))
+      if (!remuda.ended && !hasCode(RemudaError.from(thrown), ["store/outbox-full", "encryption/no-key"]))
         this.document.report(thrown);
     }
   });
 }
 
 /** The entries that are not durable yet. */
-export function outboxOf(remuda: Remuda): Promise<OutboxEntry[]> {
-  const reading = readings.get(remuda) ?? readOutbox(remuda).finally(() => readings.delete(remuda));
-  readings.set(remuda, reading);
-  return reading;
-}
-
 async function readOutbox(remuda: Remuda): Promise<OutboxEntry[]> {
   const entries: OutboxEntry[] = [];
   for await (const entry of remuda.outbox()) if (entry.state !== "durable") entries.push(entry);

@@ -1,5 +1,5 @@
 /** Shows a document's stored copy and asks for the rest as soon as `connect(url)` knows the user, while the worker still starts. */
-import type { Remuda } from "../cbqs/remuda.js";
+
 import { RemudaError } from "../common/error.js";
 import { type Row, RowStore } from "../documents/row-store.js";
 import { documentTable } from "../documents/table.js";
@@ -8,6 +8,7 @@ import type { Document } from "./document.js";
 import { laneNonce } from "./lanes.js";
 import { Replica } from "./replica.js";
 import type { Room } from "./types.js";
+import type { EarlyConnection } from "./typist.js";
 
 /** The longest time that the worker's start waits for a stored document. */
 const DELAY_MS = 100;
@@ -27,18 +28,8 @@ interface Stored {
   states: Row[];
 }
 
-/** The members of a promise of `connect(url)`. */
-interface EarlyConnection {
-  created?: Promise<Remuda>;
-  /** The worker starts once this has resolved. */
-  delay?: Promise<unknown>;
-}
-
 export class Preview {
-  /** Undefined unless the connection is a promise of `connect(url)` itself. */
-  readonly #created: Promise<Remuda> | undefined;
   #shownOwner: string | undefined;
-  #isOver = false;
   /** The load is as quick as a preview then. */
   #isConnected = false;
 
@@ -46,15 +37,14 @@ export class Preview {
     private readonly connection: object & EarlyConnection,
     private readonly room: Room,
   ) {
-    this.#created = connection.created;
     void Promise.allSettled([connection]).then(([{ status }]) => {
       this.#isConnected = status === "fulfilled";
     });
   }
 
-  /** It does nothing after `end`. `isConnecting` says whether the provider may use the network. */
+  /** It needs a promise of `connect(url)` itself. `isConnecting` says whether the provider may use the network. */
   run(document: Document, isConnecting: () => boolean, usesDisk: boolean): void {
-    if (!this.#created) return;
+    if (!this.connection.created) return;
     // Most browsers hold the rows of one user and stream. They are read while the access request names the user.
     const likely = usesDisk ? firstOwner() : Promise.resolve(undefined);
     // The load reads the same rows, and reports the same failure.
@@ -77,32 +67,28 @@ export class Preview {
     const guessed = guess && this.#read(guess, nonce);
     // Another owner's rows are dropped, with any failure to read them.
     void Promise.allSettled([guessed]);
-    const client = await this.#created;
+    const client = await this.connection.created;
     if (!client || this.#isConnected) return;
     const store = RowStore.of(client);
     const isGuessed = guess?.table === store.table && guess.owner === store.owner;
     const { lane, edits, states } = await ((isGuessed && guessed) || this.#read(store, nonce));
-    if (this.#isOver) return;
+    if (document.link) return;
     const stored = new Replica();
     const updates = stored.restore(states);
     if (isConnecting() && !document.options.snapshots)
-      document.early = askEarly(client, { ...(nonce ? { nonce } : { lane: `${lane}` }), after: stored.place }, stored);
+      document.setEarly(askEarly(client, nonce ? { nonce } : { lane: `${lane}` }, stored));
     if (edits.length + states.length === 0) return;
     this.#shownOwner = store.owner;
-    document.preview(
-      [...updates, ...edits.map(({ bytes }) => bytes)],
-      states.map(({ id }) => id),
-    );
+    document.preview([...updates, ...edits.map(({ bytes }) => bytes)], states);
   }
 
   /** The client is open. Throws if a later attempt has opened another user's or stream's, which must not get the shown content. */
   end({ owner }: RowStore): void {
-    this.#isOver = true;
     if (this.#shownOwner && this.#shownOwner !== owner) throw RemudaError.client("client/user-changed");
   }
 
   /** Only the WebAssembly derives a lane from a name, so the next preview needs it stored. */
   async remember(store: RowStore, nonce: string | undefined, lane: string): Promise<void> {
-    if (this.#created && nonce && !(await store.laneOf(nonce))) await store.nameLane(nonce, lane);
+    if (this.connection.created && nonce && !(await store.laneOf(nonce))) await store.nameLane(nonce, lane);
   }
 }

@@ -6,21 +6,21 @@
  */
 
 import { checkpointItem, claimItem, pageItem } from "../cbqs/store/audit-items.js";
-import type { StoreClient } from "../cbqs/store/client.js";
 import { historyWithheld } from "../cbqs/store/replay.js";
-import type { AuditItem, Claimed, FollowedEvent, LaneCoverage, LaneVerdict } from "../cbqs/store/types.js";
+import type { AuditItem, Claimed, FollowedEvent } from "../cbqs/store/types.js";
 import { RemudaError } from "../common/error.js";
 import { bytesToHex } from "../common/hex.js";
 import { NEVER } from "../common/place.js";
-import { markOf } from "../documents/coverage.js";
+import type { Proof } from "../documents/coverage.js";
 import { documentError } from "../documents/error.js";
 import { type Entry, Joiner, PART } from "../documents/message.js";
-import { PROVEN, placeOf, pointOf, readPoint } from "../documents/proof-mark.js";
-import { authorProblem } from "./author-problem.js";
-import type { Document } from "./document.js";
-import { OutlineProver, type OutlineProverOwner } from "./outline-prover.js";
+import { placeOf, pointOf, readPoint } from "../documents/proof-mark.js";
+import type { Link, Links } from "./link.js";
+import { OutlineProver } from "./outline-prover.js";
+import { authorProblem, readableEntries } from "./records.js";
 import { updateEntry } from "./replica.js";
 import { Alarm, serialized } from "./scheduling.js";
+import { isOrphaned } from "./state.js";
 import { contains, isUpdate } from "./updates.js";
 
 /** The batches that one connection replays unasked. That is about 2.5 MB for one document. */
@@ -30,17 +30,9 @@ const MAX_LANES = 32;
 /** Documents that open within this time share a replay. */
 const DELAY_MS = 1_000;
 
-export interface ProverOwner extends OutlineProverOwner {
-  readonly archive: OutlineProverOwner["archive"] & Pick<StoreClient, "withEvidence">;
-  /** Lets documents catch up again. */
-  wake(): void;
-}
-
-/** One document's part of a replay. It is void once the replica's `revision` has changed. */
-interface Task {
-  document: Document;
-  revision: number;
-  coverage: LaneCoverage;
+/** One document's part of a replay. */
+interface Task extends Proof {
+  link: Link;
   joiner: Joiner;
   /** The replica's sources that the replay has not passed yet, latest first. */
   ahead: Claimed[];
@@ -56,12 +48,12 @@ export class Prover {
   readonly #alarm: Alarm;
 
   constructor(
-    private readonly owner: ProverOwner,
+    private readonly hub: Links,
     private readonly signal: AbortSignal,
   ) {
-    this.outline = new OutlineProver(owner, signal, () => this.#alarm.within(0));
+    this.outline = new OutlineProver(hub, signal, () => this.#alarm.within(0));
     this.#alarm = new Alarm(signal, this.#run);
-    for (const { history } of owner.documents) history.proofError = null;
+    for (const { history } of hub.attached) history.noteProof();
   }
 
   /** Starts a replay soon, if a document needs one. */
@@ -70,39 +62,37 @@ export class Prover {
     this.outline.wake(delayMs);
   }
 
-  #wantsProof = (document: Document): boolean => {
-    const { replica, history, observer, isAttached } = document;
-    return (
-      Boolean(replica.completeness === "indexed" && isAttached && !history.proofError && observer) &&
-      (history.proofWaiters > 0 || history.orphanedAtMs !== null || (this.#budget > 0 && replica.end !== null)) &&
-      !this.outline.covers(document)
-    );
+  #wantsProof = (link: Link): boolean => {
+    const { replica, history, document } = link;
+    if (!replica.coverage.needsProof || !this.hub.attached.has(link) || history.proofError) return false;
+    const isWorthIt = history.proofWaiters > 0 || isOrphaned(document.state) || (this.#budget > 0 && replica.end);
+    return Boolean(isWorthIt && document.observer) && !this.outline.covers(link);
   };
 
   readonly #run = serialized(async () => {
-    const due = [...this.owner.documents]
+    const due = [...this.hub.attached]
       .filter(this.#wantsProof)
-      .filter(({ history }) => history.synced || (history.orphanedAtMs !== null && !history.problem));
+      .filter(({ document: { state, isSynced } }) => isSynced || (isOrphaned(state) && !state.setback?.problem));
     const asked = due.filter(({ history }) => history.proofWaiters > 0);
     const empty = asked.find(({ replica }) => !replica.end);
-    const documents = empty ? [empty] : (asked.length > 0 ? asked : due).slice(0, MAX_LANES);
-    if (documents.length === 0 || this.signal.aborted) return;
+    const links = empty ? [empty] : (asked.length > 0 ? asked : due).slice(0, MAX_LANES);
+    if (links.length === 0 || this.signal.aborted) return;
     try {
-      await (empty ? this.#proveEmpty(empty) : this.#prove(documents));
+      await (empty ? this.#proveEmpty(empty) : this.#prove(links));
     } catch (thrown) {
       if (this.signal.aborted) return;
-      for (const document of documents.filter(this.#wantsProof)) fail(document, RemudaError.from(thrown));
+      for (const link of links.filter(this.#wantsProof)) fail(link, RemudaError.from(thrown));
     }
-    for (const document of documents.filter(({ isAttached }) => isAttached)) {
-      if (document.replica.end) document.replica.compact();
-      document.showVerified([]);
+    for (const link of links.filter((it) => this.hub.attached.has(it))) {
+      if (link.replica.end) link.replica.compact();
+      link.document.showVerified([]);
     }
     this.wake(empty ? 0 : DELAY_MS);
   });
 
   /** Only the index says that the stream has no checkpoint. The document takes any batch that a replay finds. */
-  async #proveEmpty({ lane, replica, history }: Document): Promise<void> {
-    const { steps } = await this.owner.archive.replay({
+  async #proveEmpty({ lane, replica, history }: Link): Promise<void> {
+    const { steps } = await this.hub.archive.replay({
       lanes: [lane],
       after: null,
       through: NEVER,
@@ -111,18 +101,18 @@ export class Prover {
     });
     if (replica.end) return;
     if (steps.length > 0) throw historyWithheld();
-    replica.prove(PROVEN);
+    const { evidence, accept } = replica.coverage.beginProof();
+    accept((await this.hub.archive.judge([evidence])).verdicts[0]);
   }
 
-  async #prove(documents: Document[]): Promise<void> {
-    const tasks = documents.map(taskOf);
-    const isFromStart = tasks.every(({ coverage }) => coverage.proven === "");
+  async #prove(links: Link[]): Promise<void> {
+    const isFromStart = links.every(({ replica }) => !replica.coverage.mark.unproven?.after);
     try {
-      await this.#replay(tasks, true);
+      await this.#replay(links, true);
     } catch (thrown) {
       if (isFromStart || RemudaError.from(thrown).remedy === "retry") throw thrown;
       // A mark may name a checkpoint of another history, from which no replay leads to the document's end.
-      await this.#replay(documents.filter(this.#wantsProof).map(taskOf), false).catch((second: unknown) =>
+      await this.#replay(links.filter(this.#wantsProof), false).catch((second: unknown) =>
         Promise.reject(RemudaError.from(second).evidence ? second : thrown),
       );
     }
@@ -132,26 +122,25 @@ export class Prover {
    * Ends when every goal is reached, or early with the progress so far. Throws if a proof has failed.
    * With `trustsMarks`, a document skips the batches that its mark calls proven.
    */
-  async #replay(all: Task[], trustsMarks: boolean): Promise<void> {
-    const { archive } = this.owner;
-    const isCurrent = ({ document, revision }: Task): boolean =>
-      document.replica.revision === revision && !document.history.proofError;
-    const isWanted = (task: Task): boolean =>
-      !this.signal.aborted && isCurrent(task) && this.#wantsProof(task.document);
-    const coverages = all.map(({ coverage }) => Object.assign(coverage, { skipsProven: trustsMarks }));
+  async #replay(links: Link[], trustsMarks: boolean): Promise<void> {
+    const { archive } = this.hub;
+    const all = links.map((link) => taskOf(link, trustsMarks));
+    const isCurrent = (task: Task): boolean => task.isCurrent() && !task.link.history.proofError;
+    const isWanted = (task: Task): boolean => !this.signal.aborted && isCurrent(task) && this.#wantsProof(task.link);
+    const coverages = all.map(({ evidence }) => evidence);
     const { next } = await archive.judge(trustsMarks ? coverages : coverages.map((it) => ({ ...it, proven: "" })));
     if (!all.some(isWanted)) return;
     let wasStopped = false;
     const replayed =
       next &&
       (await archive.replay({
-        lanes: [...new Set(all.map(({ document }) => document.lane))],
+        lanes: [...new Set(links.map(({ lane }) => lane))],
         after: readPoint(next.after),
         through: next.through,
         onBatch: (batch) => {
           this.#budget -= 1;
           for (const task of all.filter(isCurrent)) {
-            if (!trustsMarks || batch.end.place > placeOf(task.coverage.proven)) take(task, batch, archive);
+            if (!trustsMarks || batch.end.place > placeOf(task.evidence.proven)) take(task, batch);
             pass(task, batch);
           }
         },
@@ -164,12 +153,10 @@ export class Prover {
     const mixed: Promise<void>[] = [];
     let failed: [task: Task, isShort: boolean] | undefined;
     for (const [index, task] of all.entries()) {
-      const verdict = verdicts[index] as LaneVerdict;
-      const mark = markOf(verdict, task.coverage.goal);
-      if (!isCurrent(task)) continue;
-      if (verdict.kind === "mixed") mixed.push(this.#rollBack(task));
-      else if (mark && (verdict.kind !== "pending" || wasStopped)) task.document.replica.prove(mark);
-      else failed ??= [task, mark !== null && task.ahead.length > 0];
+      const verdict = verdicts[index];
+      if (!isCurrent(task) || task.accept(verdict, wasStopped)) continue;
+      if (verdict?.kind === "mixed") mixed.push(this.#rollBack(task));
+      else failed ??= [task, verdict?.kind === "pending" && task.ahead.length > 0];
     }
     await Promise.all(mixed);
     if (!failed) return;
@@ -179,21 +166,21 @@ export class Prover {
   }
 
   /** The document has content that its history lacks, as after a restored backup. */
-  async #rollBack({ document, revision, fork }: Task): Promise<void> {
+  async #rollBack({ link, isCurrent, fork }: Task): Promise<void> {
     let error = documentError("client/stream-rolled-back");
     // The rows are the only other copy of the evidence, so it is stored before they are cleared.
-    if (fork) error = await this.owner.archive.withEvidence(error, fork);
-    if (document.replica.revision !== revision) return;
-    document.rebase();
-    fail(document, error);
-    this.owner.wake();
+    if (fork) error = await this.hub.archive.withEvidence(error, fork);
+    if (!isCurrent()) return;
+    link.history.rebase();
+    fail(link, error);
+    this.hub.wake();
   }
 }
 
-function taskOf(document: Document): Task {
-  const { revision, coverage, sources } = document.replica;
-  const ahead = sources.sort((one, other) => (one.place < other.place ? 1 : -1));
-  return { document, revision, coverage, ahead, joiner: new Joiner() };
+function taskOf(link: Link, trustsMarks: boolean): Task {
+  const { coverage } = link.replica;
+  const ahead = coverage.sources.sort((one, other) => (one.place < other.place ? 1 : -1));
+  return { ...coverage.beginProof(trustsMarks), link, ahead, joiner: new Joiner() };
 }
 
 const proofItem = ({ proof }: FollowedEvent): AuditItem => pageItem(bytesToHex(proof ?? new Uint8Array()));
@@ -208,17 +195,6 @@ function pass(task: Task, batch: FollowedEvent): void {
   }
 }
 
-/** Whether a claim says that the lane has no record at a place. The offsets are those of `spec/CLAIMS.md`. */
-function denies(claim: string, lane: string, place: string): boolean {
-  const at = claim.indexOf(lane, 442) + 64;
-  const [floor, head, laneHead] = [354, 386, at].map((start) => claim.slice(start, start + 32)) as [
-    string,
-    string,
-    string,
-  ];
-  return at > 64 && floor <= place && laneHead <= place && place < head;
-}
-
 function secondHistory(): RemudaError {
   return new RemudaError({
     code: "verify/checkpoint-predecessor",
@@ -227,54 +203,47 @@ function secondHistory(): RemudaError {
   });
 }
 
-function fail(document: Document, error: RemudaError): void {
-  document.history.proofError = error;
+function fail({ history, document }: Link, error: RemudaError): void {
+  history.noteProof(error);
   if (error.code !== "client/no-range-reads") document.report(error);
   document.changed();
 }
 
 /** Adds the updates of a batch that the document lacks. */
-function take(
-  { document, coverage, joiner, ahead }: Task,
-  batch: FollowedEvent,
-  archive: ProverOwner["archive"],
-): void {
-  const { end, records, committedAtMs } = batch;
-  const { replica, lane } = document;
-  const own = records.filter((record) => record.lane === lane && end.place <= placeOf(coverage.goal));
-  const problem = own.map(authorProblem).find(Boolean);
+function take({ link, evidence, joiner, ahead }: Task, batch: FollowedEvent): void {
+  const { document, replica } = link;
+  const records = batch.records.filter(({ lane }) => lane === link.lane && batch.end.place <= placeOf(evidence.goal));
+  const problem = records.map(authorProblem).find(Boolean);
   if (problem) {
-    fail(document, problem);
+    fail(link, problem);
     return;
   }
-  if (own.some(({ payload }) => !payload)) coverage.unreadable.push(pointOf(end));
-  const missing = own.flatMap((record): Entry[] => {
-    const update = record.payload && joiner.take(record.payload, Number(committedAtMs));
+  const entries = readableEntries({ ...batch, records });
+  if (entries.length < records.length) evidence.unreadable.push(pointOf(batch.end));
+  const isPart = ([payload]: Entry): boolean => payload[0] === PART;
+  const missing = entries.flatMap((entry): Entry[] => {
+    const update = joiner.take(...entry);
     if (!update || !isUpdate(update) || contains(replica.doc, update)) return [];
-    return [
-      record.payload?.[0] === PART
-        ? updateEntry(update)
-        : [record.payload as Uint8Array, Number(committedAtMs), record],
-    ];
+    return [isPart(entry) ? updateEntry(update) : entry];
   });
   // The other parts of an update may lie outside this replay, so the replica joins them.
-  const pieces = own.flatMap((it): Entry[] =>
-    it.payload?.[0] === PART ? [[it.payload, Number(committedAtMs), it]] : [],
-  );
-  if (pieces.length > 0) document.addVerified(pieces);
-  replica.joiner.expire(Number(committedAtMs));
-  if (missing.length === 0) return;
-  document.addVerified(missing);
+  if (entries.some(isPart)) document.addVerified(entries.filter(isPart));
+  replica.joiner.expire(Number(batch.committedAtMs));
+  if (missing.length > 0) document.addVerified(missing);
   // An update that builds on nothing, or that every reader refuses, always seems to be missing.
   if (!missing.some(([payload]) => contains(replica.doc, payload.subarray(1)))) return;
-  document.publisher.replace();
-  const error = new RemudaError({
-    code: "client/index-incomplete",
-    remedy: "surface",
-    meaning: "The provider's index left out edits of this document. They were added. Tell its operator.",
-  });
-  // Without a false claim, nothing that is signed shows whether the provider or a snapshot's author left them out.
-  const claim = ahead.find(({ claim }) => claim && denies(claim, lane, end.place))?.claim;
-  if (claim) void archive.withEvidence(error, [claimItem(claim), proofItem(batch)]).then((it) => document.report(it));
-  else document.report(error);
+  link.publisher.replace();
+  void omission(link, batch, [...ahead]).then((error) => document.report(error));
+}
+
+/** Without a false claim, nothing that is signed shows whether the provider or a snapshot's author left edits out. */
+async function omission({ stream, lane }: Link, batch: FollowedEvent, sources: Claimed[]): Promise<RemudaError> {
+  const meaning = "The provider's index left out edits of this document. They were added. Tell its operator.";
+  const error = new RemudaError({ code: "client/index-incomplete", remedy: "surface", meaning });
+  for (const { claim } of sources) {
+    // The omission itself must be reported, even if the worker has just ended.
+    if (claim && (await stream.archive.denies(claim, lane, batch.end.place).catch(() => false)))
+      return stream.archive.withEvidence(error, [claimItem(claim), proofItem(batch)]);
+  }
+  return error;
 }

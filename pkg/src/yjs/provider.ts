@@ -8,15 +8,15 @@ import { invalid } from "../common/arguments.js";
 import type { RemudaError } from "../common/error.js";
 import { hasCode } from "../common/failure.js";
 import { allowProxy } from "../common/proxy.js";
+import { completenessOf } from "../documents/coverage.js";
 import { mayUseDisk } from "../documents/database.js";
 import { disputedError, documentError, WRONG_CLASS } from "../documents/error.js";
-import { Announcer } from "./announcer.js";
-import { clear } from "./clear.js";
 import { Diagnosis } from "./diagnosis.js";
 import { Document } from "./document.js";
 import { Emitter } from "./emitter.js";
 import { Hub } from "./hub.js";
 import { laneNonce, lanesOf } from "./lanes.js";
+import { Link } from "./link.js";
 import { onLocalUpdate } from "./local-updates.js";
 import { Members } from "./members.js";
 import { onceObserved } from "./observed.js";
@@ -24,12 +24,15 @@ import { Preview } from "./preview.js";
 import { SafetyNet } from "./safety-net.js";
 import { Stall, type Wait } from "./stall.js";
 import { Startup } from "./startup.js";
+import { isOpened, type State } from "./state.js";
 import { claim, Subdocuments } from "./subdocuments.js";
 import type { Completeness, DocumentAuthor, DurablePlace, ProviderOptions, PublishedSnapshot, Room } from "./types.js";
 import { typistOf } from "./typist.js";
 
 const ROLLED_BACK = /* @__PURE__ */ documentError("client/stream-rolled-back");
 const DISPUTED = /* @__PURE__ */ disputedError();
+/** The code of a `closed` event: that of a server which took a decision. */
+const CLOSED = 4_400;
 
 /** The events of a {@link RemudaProvider}, as `y-websocket` has them, and what only a verified stream can tell. */
 export interface ProviderEvents {
@@ -84,13 +87,11 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
   #whenLoaded: Promise<void> | null = null;
   #whenSynced: Promise<void> | null = null;
   #members: Members | null = null;
-  #awarenessNonce: string | undefined;
+  #link: Link<Hub> | undefined;
   #durable: DurablePlace | null = null;
-  readonly #events: Announcer = new Announcer(this);
-  /** The error of the last `closed` event. */
-  #closedWith: RemudaError | null = null;
+  /** The values that the last events carried. */
+  readonly #emitted: Record<string, unknown> = { synced: false, assurance: "lane-set", status: "disconnected" };
   #hasSynced = false;
-  #isCleared = false;
   /** The provider that made this one for a subdocument. */
   #parent: RemudaProvider | null = null;
 
@@ -109,15 +110,15 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
       edited: (row) => {
         this.#begin();
         this.#members?.shareWithTabs(row.bytes);
-        if (!document.journal) this.#safetyNet?.add(row);
+        if (!document.link) this.#safetyNet?.add(row);
       },
       heard: (payload) => this.#members?.hear(payload),
       transition: (item) => {
-        this.#events.emit("epoch", item);
-        if (item.transition === "void") this.#events.emit("void", item);
+        this.#emit("epoch", item);
+        if (item.transition === "void") this.#emit("void", item);
       },
-      published: (snapshot) => this.#events.emit("snapshot", snapshot),
-      error: (error) => this.#events.emit("connection-error", error, this),
+      published: (snapshot) => this.#emit("snapshot", snapshot),
+      error: (error) => this.#emit("connection-error", error, this),
     });
     this.#document = document;
     this.#safetyNet = mayUseDisk(remuda) ? new SafetyNet(document, room, typistOf(remuda)) : null;
@@ -126,9 +127,11 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
     this.#held.signal.addEventListener("abort", preview);
     const { signal } = this.#end;
     const load = (opened: Remuda): Promise<void> => this.#load(opened, room);
-    this.#startup = new Startup(remuda, { signal, load, changed: () => this.#started() });
-    const isQueued = (): boolean => document.sender.isWaitingForTurn;
-    this.#stall = new Stall({ signal, remuda: () => this.remuda, isQueued, changed: () => document.changed() });
+    this.#startup = new Startup(remuda, document, load, () => {
+      if (this.#startFailure) this.#safetyNet?.release();
+      this.#attach();
+    });
+    this.#stall = new Stall(document, () => this.remuda);
     if (doc.store.clients.size > 0) document.type(Y.encodeStateAsUpdate(doc));
     onLocalUpdate(doc, this, signal, (update) => document.type(update));
     doc.on("destroy", this.#destroyed);
@@ -151,10 +154,7 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
 
   /** Resolves when this browser's stored copy is in `doc`, offline too. Rejects if retrying cannot help. */
   get whenLoaded(): Promise<void> {
-    this.#whenLoaded ??= this.#when(
-      () => this.#startup.isLoaded,
-      () => this.#startup.failure,
-    );
+    this.#whenLoaded ??= this.#when(() => isOpened(this.#state));
     return this.#whenLoaded;
   }
 
@@ -163,27 +163,16 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
    * Rejects with a startup error that retrying cannot fix, on a standard stream, or with the error that halted the client.
    */
   get whenSynced(): Promise<void> {
-    this.#whenSynced ??= this.#when(
-      () => this.#hasSynced || this.synced,
-      () =>
-        this.#document.failure?.code === WRONG_CLASS
-          ? this.#document.failure
-          : (this.#startup.failure ?? (this.remuda?.status.halted && this.#document.hub?.ended)),
-    );
+    const obstacle = ({ failure } = this.#state): unknown =>
+      failure?.code === WRONG_CLASS ? failure : this.#link && this.remuda?.status.halted && this.remuda.ended;
+    this.#whenSynced ??= this.#when(() => this.#hasSynced || this.synced, obstacle);
     return this.#whenSynced;
   }
 
   /** Why the document does not load, sync or save now; null if nothing is in its way. It includes a lost connection. */
   get error(): RemudaError | null {
-    return (
-      this.#startup.error ??
-      this.#document.failure ??
-      this.#document.journal?.error ??
-      this.#stall.error ??
-      this.saveError ??
-      this.historyError ??
-      this.#subdocumentError
-    );
+    const own = this.#state.startError ?? this.#state.failure ?? this.#link?.journal.error ?? this.#stall.error;
+    return own ?? this.saveError ?? this.historyError ?? this.#subdocumentError;
   }
 
   /**
@@ -191,8 +180,7 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
    * After a rollback it is false until the stream has the lost content again.
    */
   get synced(): boolean {
-    const { history, edits } = this.#document;
-    return !this.isDestroyed && history.synced && edits.lost.length === 0;
+    return !this.isDestroyed && this.#document.isSynced && this.#document.edits.lost.length === 0;
   }
 
   /** Whether every own edit survives closing the page. */
@@ -207,34 +195,33 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
 
   /** Whether every edit is in a published snapshot, and so safe beyond the stream's retention. */
   get archived(): boolean {
-    const { pending, publisher, replica } = this.#document;
-    return (
-      this.synced && pending === 0 && publisher.covers(replica.last) && this.#children.every(({ archived }) => archived)
-    );
+    const isCovered = this.#document.pending === 0 && Boolean(this.#link?.publisher.covers(this.#link.replica.last));
+    return this.synced && isCovered && this.#children.every(({ archived }) => archived);
   }
 
   /** Why edits cannot be stored or sent now. Being offline is no error. The edits are retained and retried. */
   get saveError(): RemudaError | null {
-    const { journal, sender, pending, failure } = this.#document;
+    const { journal, sender, lane = "" } = this.#link ?? {};
+    const { failure, startError } = this.#state;
     // A client that started offline fails first at its access endpoint.
     const stall = hasCode(this.#stall.error, ["transport/*", "client/access-unreachable"]) ? null : this.#stall.error;
-    const own = journal?.error ?? (pending > 0 ? (failure ?? this.#startup.error ?? stall ?? sender.error) : null);
-    const disputed = this.remuda?.session.disputedLanes.has(this.#document.lane) ? DISPUTED : null;
+    const own =
+      journal?.error ?? (this.#document.pending > 0 ? (failure ?? startError ?? stall ?? sender?.error) : null);
+    const disputed = this.remuda?.session.disputedLanes.has(lane) ? DISPUTED : null;
     return own ?? disputed ?? this.#children.find(({ saveError }) => saveError)?.saveError ?? null;
   }
 
   /** Why `doc` is incomplete, or may be. The provider keeps trying. */
   get historyError(): RemudaError | null {
-    const { history, edits } = this.#document;
-    return history.error ?? (edits.lost.length > 0 ? ROLLED_BACK : null);
+    return this.#state.setback?.error ?? (this.#document.edits.lost.length > 0 ? ROLLED_BACK : null);
   }
 
   /** The checkpoint through which `durableDoc` is complete; null before there is one. */
   get durable(): DurablePlace | null {
-    const { replica, hub } = this.#document;
-    if (hub && replica.end && replica.isExact && replica.end.checkpoint !== this.#durable?.checkpoint) {
+    const { replica, link } = this.#document;
+    if (link && replica.end && replica.isExact && replica.end.checkpoint !== this.#durable?.checkpoint) {
       const { brokerEpoch, sequence, checkpoint } = replica.end;
-      this.#durable = { brokerEpoch, sequence, checkpoint, item: documentItem(hub.remuda.port, replica.end) };
+      this.#durable = { brokerEpoch, sequence, checkpoint, item: documentItem(link.stream.remuda.port, replica.end) };
     }
     return this.#durable;
   }
@@ -246,9 +233,9 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
 
   /** `lane-set` when everything that others wrote in `doc` is verified and nothing is known to be missing. */
   get assurance(): "none" | "lane-set" {
-    const { edits, history, replica } = this.#document;
+    const { edits, state, replica } = this.#document;
     const isUnproven = edits.all.some(({ source, row }) => source === "painted" || row.isLost);
-    return isUnproven || history.problem || history.error || !replica.isExact ? "none" : "lane-set";
+    return isUnproven || state.setback?.problem || state.setback?.error || !replica.isExact ? "none" : "lane-set";
   }
 
   /**
@@ -260,8 +247,9 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
    * - `expired`: it is proven for all retained history. Older batches have expired, so they rest on the index.
    */
   get completeness(): Completeness {
-    const { replica, history, edits } = this.#document;
-    return history.problem || !replica.isExact || edits.lost.length > 0 ? "indexed" : replica.completeness;
+    const { replica, state, edits } = this.#document;
+    const isInDoubt = state.setback?.problem || !replica.isExact || edits.lost.length > 0;
+    return isInDoubt || replica.coverage.needsProof ? "indexed" : completenessOf([replica.coverage.mark]);
   }
 
   /**
@@ -269,15 +257,11 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
    * Rejects with `client/no-range-reads`, with the verdict on a false proof, or with the error that ended the client.
    */
   async whenProven(options: Abortable = {}): Promise<Completeness> {
-    const { history } = this.#document;
-    history.proofWaiters += 1;
-    history.proofError = null;
-    this.#document.hub?.prover?.wake(0);
-    await this.#until(
-      options,
-      () => history.synced && this.completeness !== "indexed",
-      () => history.proofError ?? this.#ended(),
-    ).finally(() => history.proofWaiters--);
+    if (!this.#link) await this.#until(options, () => this.#link, this.#ended);
+    const { history, stream } = this.#link as Link<Hub>;
+    const isProven = (): boolean => this.#document.isSynced && this.completeness !== "indexed";
+    stream.prover?.wake(0);
+    await history.proveFor(() => this.#until(options, isProven, () => history.proofError ?? this.#ended()));
     return this.completeness;
   }
 
@@ -301,24 +285,21 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
 
   /** Resolves when every own edit survives closing the page. Rejects with the storage error. */
   async whenStored(options: Abortable = {}): Promise<void> {
-    const stored = this.#until(
-      options,
-      () => this.#document.isStored,
-      () => this.#document.journal?.error ?? this.#startup.failure,
-    );
+    const obstacle = (): unknown => this.#link?.journal.error ?? this.#startFailure;
+    const stored = this.#until(options, () => this.#document.isStored, obstacle);
     await Promise.all([stored, ...this.#children.map((child) => child.whenStored(options))]);
   }
 
   /** Resolves when every own edit up to now is durable, by the provider's signature. Rejects if it refuses them or the client ends. */
   async whenDurable(options: Abortable = {}): Promise<void> {
     this.#document.flush();
-    const { edits, sender } = this.#document;
+    const { edits } = this.#document;
     let last: number | undefined;
     const isDurable = (): boolean => {
-      if (this.#startup.isLoaded) last ??= edits.count;
+      if (isOpened(this.#state)) last ??= edits.count;
       return last !== undefined && edits.unsaved.every(({ number }) => number > (last as number));
     };
-    const durable = this.#until(options, isDurable, () => sender.refusal ?? this.#ended());
+    const durable = this.#until(options, isDurable, () => this.#link?.sender.refusal ?? this.#ended());
     await Promise.all([durable, ...this.#children.map((child) => child.whenDurable(options))]);
   }
 
@@ -327,18 +308,17 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
    * Rejects if the provider refuses the edits, if the client ends, or with the error that prevents a snapshot.
    */
   async whenArchived(options: Abortable = {}): Promise<void> {
-    const { history, publisher, replica, edits } = this.#document;
-    const obstacle = (): unknown =>
-      [history.error, publisher.error].find((error) => error && error.remedy !== "retry") ?? this.#ended();
-    publisher.retry();
+    const { replica, edits } = this.#document;
+    this.#link?.publisher.retry();
     await this.whenDurable(options);
     await Promise.all(this.#children.map((child) => child.isDestroyed || child.whenArchived(options)));
-    await this.#until(options, () => history.synced, obstacle);
+    const { publisher } = this.#link as Link;
+    const obstacle = (): unknown =>
+      [this.#state.setback?.error, publisher.error].find((error) => error && error.remedy !== "retry") ?? this.#ended();
+    await this.#until(options, () => this.#document.isSynced, obstacle);
     const { last, rollbacks } = replica;
-    publisher.waiters += 1;
-    this.#document.changed();
     const isOver = (): boolean => publisher.isFinished(last) || replica.rollbacks !== rollbacks;
-    await this.#until(options, isOver, obstacle).finally(() => publisher.waiters--);
+    await publisher.hurryFor(this.#until(options, isOver, obstacle));
     if (replica.rollbacks !== rollbacks || edits.lost.length > 0) await this.whenArchived(options);
   }
 
@@ -348,25 +328,24 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
    * After a `closed` event it gives up the verified position instead, and appends what the stream lacks.
    */
   acceptGap(): void {
-    const { history, hub, failure, edits } = this.#document;
-    if (failure && this.#startup.isLoaded) this.#document.rebase();
-    else if (history.error) history.acceptsGap = true;
-    else if (edits.lost.length > 0) edits.acceptLoss();
-    else return;
+    const { state, edits } = this.#document;
+    const hasGap = state.kind !== "failed" && Boolean(state.setback?.error);
+    if (state.kind === "failed") this.#link?.history.rebase();
+    else if (!this.historyError) return;
+    else if (!hasGap) edits.acceptLoss();
     this.#document.showVerified([]);
-    history.error = null;
-    history.retryAtMs = 0;
+    this.#document.apply("dismiss-error", hasGap);
     this.connect();
-    hub?.wake();
+    this.#link?.stream.wake();
   }
 
   /** Connects, or tries again at once: a failed start, a lost connection or refused edits. */
   connect(): void {
     if (this.isDestroyed) return;
     this.shouldConnect = true;
-    this.#document.failure = null;
-    this.#document.sender.retry();
-    if (this.#startup.failure) this.#whenLoaded = this.#whenSynced = null;
+    if (this.#startFailure) this.#whenLoaded = this.#whenSynced = null;
+    this.#document.apply("retry");
+    this.#link?.sender.retry();
     this.#held.abort();
     this.#startup.run();
     for (const child of this.#children) child.connect();
@@ -379,7 +358,7 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
   disconnect(): void {
     if (this.isDestroyed) return;
     for (const child of this.#children) child.disconnect();
-    this.#document.hub?.detach(this.#document);
+    this.#link?.stream.detach(this.#link);
     this.#leave();
   }
 
@@ -394,15 +373,12 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
     this.#end.abort();
     this.#leave();
     this.doc.off("destroy", this.#destroyed);
-    document.view = document.observer = null;
+    document.dropProvider();
     super.destroy();
     void Promise.resolve(this.#startup.attempt).then(async () => {
-      if (!this.#startup.isLoaded) this.#safetyNet?.release();
-      const publishes = document.hasEdited || document.pending > 0;
-      if (sends && publishes && this.#startup.isLoaded) document.hub?.attach(document);
-      const error = await document.finish(publishes);
+      if (!isOpened(this.#state)) this.#safetyNet?.release();
+      await (this.#link ? this.#link.stream.release(this.#link, sends) : document.close());
       if (this.#parent) this.#parent.#document.changed();
-      if (error && publishes) document.report(error);
     });
   }
 
@@ -410,6 +386,15 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
   release(): void {
     this.destroy();
     if (!this.#document.options.awareness) this.awareness.destroy();
+  }
+
+  get #state(): State {
+    return this.#document.state;
+  }
+
+  /** The error of a start that only `connect` repeats. */
+  get #startFailure(): RemudaError | null {
+    return this.#state.kind === "unopened" ? this.#state.failure : null;
   }
 
   get #children(): RemudaProvider[] {
@@ -423,19 +408,15 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
   #openSubdocument(connection: Remuda | PromiseLike<Remuda>, subdocument: Y.Doc): RemudaProvider {
     const { base: _base, awareness: _awareness, ...shared } = this.#document.options;
     const options = { ...shared, presence: false, connect: this.shouldConnect };
-    const child = new RemudaProvider(
-      this.remuda ?? connection,
-      `subdocument/${subdocument.guid}`,
-      subdocument,
-      options,
-    );
-    child.#begin();
-    child.#parent = this;
-    child.on(
-      "connection-error",
-      (error) => error === child.error || this.#events.emit("connection-error", error, this),
-    );
-    return child;
+    const room = `subdocument/${subdocument.guid}`;
+    return new RemudaProvider(this.remuda ?? connection, room, subdocument, options).#reportTo(this);
+  }
+
+  #reportTo(parent: RemudaProvider): this {
+    this.#begin();
+    this.#parent = parent;
+    this.on("connection-error", (error) => error === this.error || parent.#emit("connection-error", error, parent));
+    return this;
   }
 
   /** Starts to load, if that was held back. */
@@ -451,53 +432,37 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
     Diagnosis.of(remuda);
     document.changed();
     const nonces = [laneNonce(room, "document"), laneNonce(room, "awareness")] as const;
-    const [lanes, documentNonce, awarenessNonce] = await Promise.all([lanesOf(remuda, room), ...nonces]);
+    const [lanes, documentNonce, nonce] = await Promise.all([lanesOf(remuda, room), ...nonces]);
     const hub = Hub.of(remuda);
     this.#preview.end(hub.store);
-    hub.provided.add(document);
-    hub.snapshots ??= document.options.snapshots;
-    document.edits.laneNonce = documentNonce;
-    document.awarenessLane = document.options.presence === false ? null : lanes.awareness;
-    this.#awarenessNonce = awarenessNonce;
-    const loading = document.load(hub, lanes.document, hub.store);
+    const awareness = document.options.presence === false ? undefined : { lane: lanes.awareness, nonce };
+    this.#link ??= new Link(document, hub, hub.store, lanes.document, awareness);
+    document.edits.setNonce(documentNonce);
+    const loading = hub.provide(this.#link);
     // Other tabs are heard from before the read, so that no edit falls between the two.
     this.#attach();
     await loading;
-    await this.#safetyNet?.recover(hub.store);
+    await this.#safetyNet?.recover(this.#link);
     // Without it the next start only shows the document later. A full database is reported with the next edit.
     void Promise.allSettled([this.#preview.remember(hub.store, documentNonce, lanes.document)]);
   }
 
-  /** An attempt to start has ended. */
-  #started(): void {
-    const { failure } = this.#startup;
-    if (failure) {
-      this.#document.failure = failure;
-      this.#safetyNet?.release();
-    }
-    this.#attach();
-    this.#document.changed();
-  }
-
   #attach(): void {
-    const { hub } = this.#document;
-    if (!hub || !this.shouldConnect) return;
-    this.#members ??= new Members(Hub.of(hub.remuda), this.#document, this.doc, this.awareness, this.#awarenessNonce);
-    if (this.#startup.isLoaded) hub.attach(this.#document);
+    if (!this.#link || !this.shouldConnect) return;
+    this.#members ??= new Members(this.#link.stream, this.#link, this.doc, this.awareness);
+    this.#link.stream.attach(this.#link);
   }
 
   #leave(): void {
     this.shouldConnect = false;
-    this.#document.early = null;
+    this.#document.setEarly(null);
     this.#members?.close();
     this.#members = null;
     this.#update();
   }
 
-  #ended(): unknown {
-    const { failure, hub, signal } = this.#document;
-    return failure ?? hub?.ended ?? signal.reason;
-  }
+  readonly #ended = (): unknown =>
+    this.#state.failure ?? this.#link?.stream.remuda.ended ?? this.#document.signal.reason;
 
   #until(options: Abortable, isDone: () => unknown, error: () => unknown): Promise<void> {
     this.#begin();
@@ -505,64 +470,94 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
   }
 
   /** Nobody has to await the result: the `closed` event reports the same error. */
-  #when(isDone: () => unknown, error: () => unknown): Promise<void> {
-    const done = this.#until({}, isDone, error);
+  #when(isDone: () => unknown, error?: () => unknown): Promise<void> {
+    const done = this.#until({}, isDone, () => this.#startFailure ?? error?.());
     void Promise.allSettled([done]);
     return done;
   }
 
   /** Null if the document waits for nothing, or if another error explains the wait. */
   #waitsFor(): Wait | null {
-    const { hub, history, replica, sender, edits } = this.#document;
-    if (this.isDestroyed || !this.#held.signal.aborted || this.#startup.error) return null;
-    if (!this.#startup.isLoaded) return [this.remuda ? "load" : "connect"];
-    if (!this.shouldConnect || (hub?.isOpen && (history.error ?? sender.error))) return null;
-    if (!history.synced || !hub?.isOpen) return ["sync", replica.place];
+    const { state, replica, edits } = this.#document;
+    if (this.isDestroyed || !this.#held.signal.aborted || state.startError) return null;
+    if (!this.#link || !isOpened(state)) return [this.remuda ? "load" : "connect"];
+    const { stream, sender } = this.#link;
+    if (!this.shouldConnect || (stream.isOpen && (state.setback?.error ?? sender.error))) return null;
+    if (state.kind !== "synced" || !stream.isOpen) return ["sync", replica.place];
     const [oldest] = edits.unsaved;
     return oldest ? ["save", [oldest.number, sender.partsSent]] : null;
   }
 
   #update(): void {
-    const { hub, failure, journal, sender, history } = this.#document;
+    const { failure } = this.#state;
     if (this.#parent) this.#parent.#document.changed();
-    if (this.remuda?.hasLostUser || this.#startup.failure?.code === "client/signed-out") this.#clear();
+    if (this.remuda?.hasLostUser || this.#startFailure?.code === "client/signed-out") this.#erase();
     if (failure && this.shouldConnect) {
-      this.#closedWith = failure;
+      this.#emitted.closed = failure;
       this.#leave();
-      if (failure.code !== "client/closed") this.#events.closed(failure);
+      if (failure.code === "client/closed") return;
+      this.#emit("connection-error", failure, this);
+      this.#emit("closed", { code: CLOSED, reason: failure.message, error: failure }, this);
       return;
     }
     this.#stall.watch(this.#waitsFor());
     this.#hasSynced ||= this.synced;
     // A document can be synced over HTTP while the first session opens. As in y-websocket, it is connected by then.
-    this.wsconnected = this.shouldConnect && (hub?.isOpen || history.synced);
-    this.wsconnecting = this.shouldConnect && !this.wsconnected && !hub?.isOffline;
+    this.wsconnected = this.shouldConnect && (this.#link?.stream.isOpen || this.#document.isSynced);
+    this.wsconnecting = this.shouldConnect && !this.wsconnected && !this.#link?.stream.isOffline;
     this.#members?.update();
-    this.#events.update({
-      startup: this.#startup.error === this.#closedWith ? null : this.#startup.error,
-      stall: this.#stall.error,
-      journal: journal?.error,
-      sender: sender.error,
-      history: history.error,
-      // A cause that the document shares with its subdocuments is reported once.
-      subdocument: this.error === this.#subdocumentError ? this.error : null,
-    });
+    this.#announce();
   }
 
-  #clear(): void {
-    if (this.#isCleared || this.isDestroyed) return;
-    this.#isCleared = true;
-    for (const child of this.#children) child.#clear();
-    const document = this.#document;
-    document.view = null;
-    for (const doc of [this.doc, document.replica.doc]) {
-      try {
-        clear(doc, this);
-      } catch (thrown) {
-        // An observer of the application threw. The document is empty.
-        document.report(thrown);
-      }
+  /** Emits an event for each value that has changed. */
+  #announce(): void {
+    const errors = {
+      startup: this.#state.startError === this.#emitted.closed ? null : this.#state.startError,
+      stall: this.#stall.error,
+      journal: this.#link?.journal.error,
+      sender: this.#link?.sender.error,
+      history: this.#state.setback?.error,
+      // A cause that the document shares with its subdocuments is reported once.
+      subdocument: this.error === this.#subdocumentError ? this.error : null,
+    };
+    const status = this.wsconnected ? "connected" : this.wsconnecting ? "connecting" : "disconnected";
+    const wasConnected = this.#emitted.status === "connected";
+    if (this.#hasChanged("status", status)) {
+      if (wasConnected) this.#emit("connection-close", null, this);
+      this.#emit("status", { status });
     }
+    const { durable, assurance, synced, pendingDurable: pending } = this;
+    if (durable && this.#hasChanged("durable", durable)) this.#emit("durable", durable);
+    if (this.#hasChanged("assurance", assurance)) this.#emit("assurance", assurance);
+    if (this.#hasChanged("synced", synced)) for (const name of ["synced", "sync"] as const) this.#emit(name, synced);
+    for (const [name, error] of Object.entries(errors))
+      if (this.#hasChanged(name, error?.code) && error) this.#emit("connection-error", error, this);
+    const { stored, archived, saveError, historyError, error } = this;
+    const saving = [pending, stored, archived, synced, saveError?.code, historyError?.code, error?.message];
+    if (this.#hasChanged("saving", `${saving}`)) this.#emit("sync-status", { pending });
+  }
+
+  #hasChanged(name: string, value: unknown): boolean {
+    const before = this.#emitted[name];
+    this.#emitted[name] = value;
+    return before !== value;
+  }
+
+  /** A listener's exception becomes an uncaught error. It must not interrupt storing, or other documents. */
+  #emit<Name extends keyof ProviderEvents>(name: Name, ...args: Parameters<ProviderEvents[Name]>): void {
+    try {
+      this.emit(name, args);
+    } catch (thrown) {
+      queueMicrotask(() => {
+        throw thrown;
+      });
+    }
+  }
+
+  #erase(): void {
+    if (!this.#document.view || this.isDestroyed) return;
+    for (const child of this.#children) child.#erase();
+    this.#document.erase();
   }
 
   readonly #destroyed = (): void => this.destroy();

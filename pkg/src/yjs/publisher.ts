@@ -1,11 +1,10 @@
-import type { StoreClient } from "../cbqs/store/client.js";
 import type { LaneHead, PlaceKey, SnapshotStore } from "../cbqs/store/types.js";
 import { RemudaError } from "../common/error.js";
 import { later, placeKey } from "../common/place.js";
 import type { Entry } from "../documents/message.js";
-import type { Replica } from "./replica.js";
-import { Alarm, backoffMs, type Limited, REPORTED_ATTEMPT } from "./scheduling.js";
-import type { ProviderOptions, PublishedSnapshot } from "./types.js";
+import type { Document } from "./document.js";
+import { Alarm, backoffMs, type Failures, oneMore } from "./scheduling.js";
+import type { Stream } from "./stream.js";
 
 /** A pause of this length publishes a snapshot, if a newcomer would download more without one. */
 const QUIET_MS = 400;
@@ -16,62 +15,51 @@ const RECORD_BYTES = 400;
 /** A refused snapshot is built again after this long, unless the document shrinks or a caller asks. */
 export const REFUSED_MS = 600_000;
 
-type SnapshotRoutes = Pick<StoreClient, "getSnapshot" | "putSnapshot">;
-
-export interface PublisherClient {
-  readonly archive: SnapshotRoutes & Pick<StoreClient, "heads" | "permissions" | "sealSnapshot">;
-  readonly publishing: Limited;
-  readonly canAppend: boolean;
-  generation: number;
-  noteGeneration(generation: number): void;
-}
-
-export interface PublisherOwner {
-  readonly hub: PublisherClient | null;
-  readonly signal: AbortSignal;
-  readonly lane: string;
-  readonly options: Pick<ProviderOptions, "snapshots">;
-  readonly replica: Replica;
-  readonly history: { readonly synced: boolean };
-  readonly hasEdited: boolean;
-  readonly isBeingProven: boolean;
-  readonly observer: { published(snapshot: PublishedSnapshot): void; error(error: RemudaError): void } | null;
-  changed(): void;
-}
-
 /** Publishes the snapshots of one document. Writers wait for different times, and the first one does it for all. */
 export class Publisher {
   /** The place of the newest snapshot that is known to be stored. */
   covered: PlaceKey = "";
-  error: RemudaError | null = null;
   /** How many callers wait for a snapshot. */
-  waiters = 0;
+  #waiters = 0;
   /** The last batch that was taken with a record under an earlier key. A later member cannot read it. */
-  lastOutdated: PlaceKey = "";
+  #lastOutdated: PlaceKey = "";
   /** Whether the stored snapshot says that a proof is outstanding. It is replaced once that proof is made. */
-  awaitsProof = false;
+  #awaitsProof = false;
   readonly #quiet: Alarm;
   readonly #deadline: Alarm;
   /** A snapshot before this place is replaced, although it has every record. */
   #renews: PlaceKey = "";
   #generation = 0;
   #backlogBytes = 0;
-  #attempts = 0;
   #isBusy = false;
   #mustReplace = false;
-  /** The document's size when its snapshot was refused; null unless the last attempt was. */
-  #refusedBytes: number | null = null;
-  /** The code that was reported since the last success. */
-  #reported = "";
+  /** `refusedBytes` is the document's size, if the last attempt was refused. Each code is `reported` once. */
+  #failures: Failures & { refusedBytes?: number | undefined; reported?: string | undefined } = {};
 
-  constructor(private readonly document: PublisherOwner) {
-    this.#quiet = new Alarm(document.signal, () => this.#attempts === 0 && this.#run());
+  constructor(
+    private readonly document: Document,
+    private readonly stream: Stream,
+    private readonly lane: string,
+    private readonly isBeingProven: () => unknown,
+  ) {
+    this.#quiet = new Alarm(document.signal, () => !this.#failures.attempts && this.#run());
     this.#deadline = new Alarm(document.signal, () => this.#run());
+  }
+
+  get error(): RemudaError | undefined {
+    return this.#failures.error;
+  }
+
+  /** Publishes without delay until `wait` has ended. */
+  hurryFor(wait: Promise<void>): Promise<void> {
+    this.#waiters += 1;
+    this.document.changed();
+    return wait.finally(() => this.#waiters--);
   }
 
   /** Whether a snapshot under the active key has every record through `place`. */
   covers(place: PlaceKey): boolean {
-    return place === "" || (this.covered >= place && this.#generation >= (this.document.hub?.generation ?? 0));
+    return place === "" || (this.covered >= place && this.#generation >= this.stream.generation);
   }
 
   /** Whether such a snapshot is stored, and this writer has no finished proof to add to it. */
@@ -86,11 +74,22 @@ export class Publisher {
     this.noteSnapshot(snapshot, generation);
   }
 
-  noteSnapshot(place: PlaceKey, generation: number): void {
+  noteSnapshot(place: PlaceKey, generation: number, awaitsProof = this.#awaitsProof): void {
+    this.#awaitsProof = awaitsProof;
     if (place > this.covered) this.#backlogBytes = 0;
     this.covered = later(this.covered, place);
     this.#generation = Math.max(this.#generation, generation);
     this.#mustReplace = false;
+  }
+
+  noteKey(place: PlaceKey, generation: number): void {
+    this.stream.noteGeneration(generation);
+    if (generation < this.stream.generation) this.#lastOutdated = place;
+  }
+
+  /** The provider has lost its history. */
+  forgetPlaces(): void {
+    this.covered = this.#lastOutdated = "";
   }
 
   noteRecords(entries: Entry[]): void {
@@ -114,39 +113,34 @@ export class Publisher {
 
   /** Forgets a refusal. The quota may have been raised. */
   retry(): void {
-    if (this.#refusedBytes === null) return;
-    this.#refusedBytes = this.error = null;
-    this.#attempts = 0;
+    if (this.#failures.refusedBytes !== undefined) this.#failures = { reported: this.#failures.reported };
   }
 
   /** Called after each change of the document. */
   schedule(): void {
     if (!this.#isDue || this.#isBusy) return;
-    const { replica, hub } = this.document;
-    if (replica.storedBytes < 0.9 * (this.#refusedBytes ?? 0)) this.retry();
+    const { replica } = this.document;
+    if (replica.storedBytes < 0.9 * (this.#failures.refusedBytes ?? 0)) this.retry();
+    const { attempts, refusedBytes } = this.#failures;
     const isUrgent =
-      this.waiters > 0 ||
+      this.#waiters > 0 ||
       this.#mustReplace ||
       this.#lacksProof ||
-      this.#generation < (hub?.generation ?? 0) ||
-      this.covered < this.lastOutdated;
+      this.#generation < this.stream.generation ||
+      this.covered < this.#lastOutdated;
     // A proxy may cut a large upload off instead of refusing it, so each megabyte lengthens the back-off.
-    const retryMs = Math.min(backoffMs(this.#attempts) * (1 + replica.storedBytes / 1e6), REFUSED_MS);
-    if (this.#attempts > 0) this.#deadline.within(this.#refusedBytes === null ? retryMs : REFUSED_MS);
-    else if (isUrgent && hub?.canAppend) void this.#run();
+    const retryMs = Math.min(backoffMs(attempts) * (1 + replica.storedBytes / 1e6), REFUSED_MS);
+    if (attempts) this.#deadline.within(refusedBytes === undefined ? retryMs : REFUSED_MS);
+    else if (isUrgent && this.stream.canAppend) void this.#run();
     else if (isUrgent || !this.covered) this.#deadline.within(this.#delay(2_000));
     else this.#deadline.within(this.#delay(Math.min(LATEST_MS + replica.storedBytes / 20, 300_000)));
   }
 
   /** Gives the errors of an application's store a code. */
-  async withStore<T>(archive: SnapshotRoutes, use: (store: SnapshotStore) => Promise<T>): Promise<T> {
+  async withStore<T>(use: (store: SnapshotStore) => Promise<T>): Promise<T> {
+    const { getSnapshot: get, putSnapshot: put } = this.stream.archive;
     try {
-      return await use(
-        this.document.options.snapshots ?? {
-          get: archive.getSnapshot,
-          put: (lane, file) => archive.putSnapshot(lane, file),
-        },
-      );
+      return await use(this.document.options.snapshots ?? { get, put });
     } catch (thrown) {
       throw RemudaError.is(thrown) ? thrown : RemudaError.client("client/snapshot-store", String(thrown), thrown);
     }
@@ -154,60 +148,52 @@ export class Publisher {
 
   /** A synced replica has no gap and no unreadable record. Without its proof, each newcomer would replay its records. */
   get #isDue(): boolean {
-    const { history, replica, isBeingProven } = this.document;
+    const { isSynced, replica } = this.document;
     const place = this.#renews > replica.place ? replica.last : later(replica.last, this.#renews);
-    return history.synced && replica.isExact && !isBeingProven && !this.isFinished(place);
+    return isSynced && replica.isExact && !this.isBeingProven() && !this.isFinished(place);
   }
 
   get #lacksProof(): boolean {
-    const { replica, hub } = this.document;
-    return this.awaitsProof && replica.completeness !== "indexed" && Boolean(hub?.canAppend);
+    return this.#awaitsProof && !this.document.replica.coverage.needsProof && this.stream.canAppend;
   }
 
   async #run(): Promise<void> {
-    const { hub } = this.document;
-    if (!hub || !this.#isDue) return;
+    if (!this.#isDue) return;
     if (this.#isBusy) return this.#quiet.within(QUIET_MS);
     this.#isBusy = true;
     this.#deadline.cancel();
     try {
-      await hub.publishing(() => this.#publish(hub));
-      this.#attempts = 0;
-      this.#refusedBytes = this.error = null;
-      this.#reported = "";
+      await this.stream.turns.snapshot(() => this.#publish());
+      this.#failures = {};
     } catch (thrown) {
-      const error = RemudaError.from(thrown);
-      const isRefused = error.code === "client/snapshot-refused";
-      this.#refusedBytes = isRefused ? this.document.replica.storedBytes : null;
+      const [problem, { reported }] = [RemudaError.from(thrown), this.#failures];
+      const refusedBytes = problem.code === "client/snapshot-refused" ? this.document.replica.storedBytes : undefined;
+      const { error, ...failures } = oneMore(this.#failures, problem, refusedBytes !== undefined);
+      this.#failures = { ...failures, error, refusedBytes, reported: error?.code ?? reported };
       this.#deadline.cancel();
-      if (++this.#attempts >= REPORTED_ATTEMPT || isRefused) {
-        this.error = error;
-        if (this.#reported !== error.code) this.document.observer?.error(error);
-        this.#reported = error.code;
-      }
+      if (error && error.code !== reported) this.document.observer?.error(error);
     }
     this.#isBusy = false;
     this.document.changed();
   }
 
-  async #publish(hub: PublisherClient): Promise<void> {
-    const { lane, replica } = this.document;
-    const { archive } = hub;
+  async #publish(): Promise<void> {
+    const { stream, lane } = this;
+    const [{ replica }, { archive }] = [this.document, stream];
     const heads = await archive.heads({ lanes: [lane] });
     // A generation that the provider has claimed before, and claims no longer, must not block snapshots.
-    if (heads.generation < hub.generation) hub.generation = Number((await archive.permissions()).generation);
-    hub.noteGeneration(heads.generation);
+    const known = heads.generation < stream.generation ? await archive.permissions() : stream;
+    stream.noteGeneration(heads.generation, Number(known.generation));
     for (const head of heads.lanes) this.noteIndex(head);
-    const [{ end }, { generation }] = [replica, hub];
+    const [{ end }, { generation }] = [replica, stream];
     // The store ignores a snapshot that is older than its own.
     if (end && this.covered > end.place && this.#isDue && !this.covers(replica.last))
       throw RemudaError.client("client/snapshot-store", "its snapshot is ahead of this client");
-    if (!end || !this.#isDue || !hub.canAppend) return;
-    const awaitsProof = replica.completeness === "indexed";
+    if (!end || !this.#isDue || !stream.canAppend) return;
+    const awaitsProof = replica.coverage.needsProof;
     const file = await archive.sealSnapshot(lane, end.receipt, replica.encode(), generation);
-    await this.withStore(archive, (store) => store.put(lane, file, end.place + placeKey(0, generation)));
-    this.noteSnapshot(end.place, generation);
-    this.awaitsProof = awaitsProof;
+    await this.withStore((store) => store.put(lane, file, end.place + placeKey(0, generation)));
+    this.noteSnapshot(end.place, generation, awaitsProof);
     this.document.observer?.published({ brokerEpoch: end.brokerEpoch, sequence: end.sequence, bytes: file.length });
   }
 

@@ -8,10 +8,10 @@ import type { Entry, SharedAwareness } from "./awareness.js";
 const SUBSTITUTES = 2 ** 52;
 
 export class Relay {
-  #room: Presence<Entry> | null = null;
+  /** Null if the connection carries no presence, and undefined until that is known. */
+  #room: Presence<Entry> | null | undefined;
   /** The latest attempt to join. Leaving voids it. */
-  #joining: object | null = null;
-  #isDecided = false;
+  #joining: object | undefined;
   #own: Entry | null = null;
   #isTooLarge = false;
   /** The peer who speaks for each Yjs client. No other member can change that client's state. */
@@ -27,7 +27,7 @@ export class Relay {
 
   /** Whether the own state must travel as records, because the relay cannot carry it. */
   get needsLane(): boolean {
-    if (!this.#room) return this.#isDecided;
+    if (!this.#room) return this.#room === null;
     const { error } = this.#room;
     return this.#isTooLarge || (error !== null && error.code !== "client/presence-unreachable");
   }
@@ -47,7 +47,7 @@ export class Relay {
       this.#room?.addEventListener("change", this.#show);
       this.set(this.#own);
     }
-    this.#isDecided = true;
+    this.#room ??= null;
     this.#show();
   }
 
@@ -78,8 +78,7 @@ export class Relay {
   leave(): void {
     this.#room?.removeEventListener("change", this.#show);
     void this.#room?.leave();
-    this.#room = this.#joining = null;
-    this.#isDecided = false;
+    this.#room = this.#joining = undefined;
     this.#speakers.clear();
     this.#deferred.clear();
   }

@@ -1,8 +1,10 @@
 /** Finds out whether the provider has lost verified history, for example to a restored backup. */
-import type { StoreClient } from "../cbqs/store/client.js";
+
 import type { Checkpoint, FollowedEvent, Heads, LaneHead, PlaceKey } from "../cbqs/store/types.js";
 import { placeKey } from "../common/place.js";
 import { Joiner } from "../documents/message.js";
+import type { Link } from "./link.js";
+import { readableEntries } from "./records.js";
 import type { Replica } from "./replica.js";
 import { contains, hasOrphans, isUpdate } from "./updates.js";
 
@@ -39,22 +41,15 @@ export function replaces({ end, firstSequence }: FollowedEvent, known: Checkpoin
  * A restored provider uses the places of the lost records again, so its index may look right.
  * This reads the lane from the replica's last batch, and compares. A batch that has expired cannot be compared.
  */
-export async function isRewritten(
-  archive: Pick<StoreClient, "history">,
-  lane: string,
-  replica: Replica,
-  { end, last }: Known,
-): Promise<boolean> {
+export async function isRewritten({ stream, lane, replica }: Link, { end, last }: Known): Promise<boolean> {
   const place = end?.place ?? "";
   // A restored provider starts another epoch, so it never rewrites the first one.
   if (last < placeKey(1, 0) || last > place) return false;
-  const { expired, batches } = await archive.history(lane, before(last));
+  const { expired, batches } = await stream.archive.history(lane, before(last));
   if (expired >= last) return false;
   const known = batches.filter(({ end }) => last <= end.place && end.place <= place);
   const joiner = new Joiner();
-  const updates = known.flatMap(({ records }) =>
-    records.flatMap(({ payload }) => (payload && joiner.take(payload)) ?? []),
-  );
+  const updates = known.flatMap(readableEntries).flatMap((entry) => joiner.take(...entry) ?? []);
   return (
     known[0]?.end.place !== last ||
     updates.some((update) => isUpdate(update) && !contains(replica.doc, update) && !hasOrphans(replica.doc))

@@ -4,7 +4,7 @@ import { type Rescued, rescue, rescued } from "../documents/rescued-edits.js";
 import { type Row, RowStore, rowId } from "../documents/row-store.js";
 import { documentTable } from "../documents/table.js";
 import { hold, untilAborted } from "../runtime/locks.js";
-import type { Document } from "./document.js";
+import type { Document, DocumentLink } from "./document.js";
 import { Alarm } from "./scheduling.js";
 import type { Room } from "./types.js";
 import type { Typist } from "./typist.js";
@@ -74,10 +74,10 @@ export class SafetyNet {
   }
 
   /** Gives the loaded document what earlier pages left, and deletes that once the document has stored it. */
-  async recover(store: RowStore): Promise<void> {
+  async recover(link: DocumentLink): Promise<void> {
     const { document } = this;
-    const isHeld = store.holder !== undefined;
-    const found = store.table === documentTable ? await this.#find(store) : [];
+    const isHeld = link.journal.store.holder !== undefined;
+    const found = link.journal.store.table === documentTable ? await this.#find(link) : [];
     for (const { bytes } of found) if (isUpdate(bytes)) document.adopt(bytes);
     const clear = async (): Promise<void> => {
       await Promise.allSettled([...this.#writes, document.until(() => document.isStored)]);
@@ -95,9 +95,9 @@ export class SafetyNet {
     this.#released.abort();
   }
 
-  async #find(store: RowStore): Promise<Found[]> {
-    const { owner, table } = store;
-    const found: Found[] = rescued(owner + this.document.lane);
+  async #find(link: DocumentLink): Promise<Found[]> {
+    const { owner, table } = link.journal.store;
+    const found: Found[] = rescued(owner + link.lane);
     for (const { name, mayHaveRows } of await this.#sources) {
       const early: Found[] = rescued(UNCLAIMED + name);
       if (early.length === 0 && !mayHaveRows) continue;
@@ -105,7 +105,7 @@ export class SafetyNet {
       const isRival = ([other = ""]: string[]): boolean =>
         other !== owner && other !== UNCLAIMED && (name === this.#anonymous || isSameUser(other, owner));
       if ((await table.keys([])).some(isRival)) continue;
-      const rows = await new RowStore(table, UNCLAIMED, true, this.document.hub?.remuda).read(name, "edit");
+      const rows = await new RowStore(table, UNCLAIMED, true, link.stream.remuda).read(name, "edit");
       const { held = [] } = await navigator.locks.query();
       for (const row of rows.filter(({ id }) => !held.some((lock) => id.startsWith(`${lock.name} `)))) {
         const { id, bytes } = row;
@@ -116,15 +116,14 @@ export class SafetyNet {
           remove: () => unclaimed.write(name, [], [row]),
         });
       }
-      found.push(...(name === this.#anonymous ? await this.#claimed(store, early) : early));
+      found.push(...(name === this.#anonymous ? await this.#claimed(link, early) : early));
     }
     return found;
   }
 
   /** Of the edits without a typist, those that count as this user's. */
-  async #claimed(store: RowStore, all: Found[]): Promise<Found[]> {
-    const { hub, lane } = this.document;
-    const { askUser, disputedLanes, answeredAtMs = Infinity } = hub?.remuda.session ?? {};
+  async #claimed({ stream, lane, journal: { store } }: DocumentLink, all: Found[]): Promise<Found[]> {
+    const { askUser, disputedLanes, answeredAtMs = Infinity } = stream.remuda.session;
     const unknown = all.filter(({ id }) => !id?.startsWith(PAGE));
     // Another user may have signed in since the endpoint named this one, so later edits wait for the next start.
     const isLater = ({ atMs }: Found): boolean => atMs > answeredAtMs && atMs <= Date.now();
@@ -133,7 +132,7 @@ export class SafetyNet {
     const isOwn = store.holder ? null : await askUser({ sinceMs, appends: 0, documents: 1 });
     if (isOwn === false) await Promise.all(unknown.map(({ remove }) => remove()));
     else if (isOwn !== true && !store.holder) {
-      disputedLanes?.add(lane);
+      disputedLanes.add(lane);
       this.document.report(disputedError());
     }
     return isOwn === true ? all : all.filter((it) => !unknown.includes(it));
@@ -141,7 +140,7 @@ export class SafetyNet {
 
   /** A failed write is repeated until the journal takes over. */
   #write(rows: Row[]): void {
-    if (this.document.journal) return;
+    if (this.document.link) return;
     const failed = (thrown: unknown): void => {
       if (!this.#hasFailed) this.document.report(thrown);
       this.#hasFailed = true;
@@ -154,12 +153,12 @@ export class SafetyNet {
   }
 
   #rescue(): void {
-    const { hub, lane, journal, edits, isStored } = this.document;
+    const { link, edits, isStored } = this.document;
+    const store = link?.journal.store ?? unclaimed;
     // WebCrypto is asynchronous, so nothing can be encrypted now.
-    if (isStored || (hub && (hub.store.isEncrypted || hub.store.table !== documentTable || hub.store.hasEnded))) return;
-    const updates = edits.rows.filter((row) => !journal?.has(row)).map(({ bytes }) => bytes);
-    const store = hub?.store ?? unclaimed;
-    const name = hub ? lane : this.#name;
+    if (isStored || (link && (store.isEncrypted || store.table !== documentTable || store.hasEnded))) return;
+    const updates = edits.rows.filter((row) => !link?.journal.has(row)).map(({ bytes }) => bytes);
+    const name = link?.lane ?? this.#name;
     if (name) rescue(store.owner + (store.holder ?? "") + name, merge(updates));
   }
 }

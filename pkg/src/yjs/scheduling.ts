@@ -1,3 +1,5 @@
+import type { RemudaError } from "../common/error.js";
+
 /** Lets any number of tasks listen to `target`. Node otherwise warns of a leak at the eleventh listener. */
 export function share(target: EventTarget): void {
   try {
@@ -5,12 +7,6 @@ export function share(target: EventTarget): void {
   } catch {
     // Node refuses the targets of jsdom, which have no such limit.
   }
-}
-
-export function sharedController(): AbortController {
-  const controller = new AbortController();
-  share(controller.signal);
-  return controller;
 }
 
 /** Runs a task once, at the earliest time that was asked for. */
@@ -98,6 +94,22 @@ export function limited(width: number): Limited {
 /** Failures that may pass, such as a key on its way, are reported from this attempt on: after about two seconds. */
 export const REPORTED_ATTEMPT = 4;
 
-export function backoffMs(attempts: number): number {
+export function backoffMs(attempts = 0): number {
   return Math.min(125 * 2 ** attempts, 8_000);
+}
+
+/** The failed attempts since the last success. */
+export interface Failures {
+  attempts?: number;
+  /** Why the last one failed. */
+  problem?: RemudaError | undefined;
+  /** The problem, once it is certain or has lasted long enough to be reported. */
+  error?: RemudaError | undefined;
+  retryAtMs?: number;
+}
+
+export function oneMore(past: Failures | undefined, problem: RemudaError, isCertain: boolean, nowMs = 0): Failures {
+  const attempts = (past?.attempts ?? 0) + 1;
+  const error = isCertain || attempts >= REPORTED_ATTEMPT ? problem : past?.error;
+  return { attempts, problem, error, retryAtMs: nowMs + backoffMs(attempts) };
 }

@@ -1,14 +1,12 @@
-import type { Remuda } from "../cbqs/remuda.js";
 import type { Place } from "../cbqs/snapshots.js";
 import { RemudaError } from "../common/error.js";
 import { hasCode } from "../common/failure.js";
-import { NEVER, placeKey } from "../common/place.js";
+import { NEVER } from "../common/place.js";
 import { ABANDONED_MS, PART_BYTES, split } from "../documents/message.js";
-import { type Edit, type Edits, isRelayed } from "./edits.js";
-import type { LaneCreator } from "./lane-creator.js";
-import { sendTo } from "./lanes.js";
-import { Alarm, backoffMs, type Limited, REPORTED_ATTEMPT, serialized } from "./scheduling.js";
-import { merge } from "./updates.js";
+import type { Document } from "./document.js";
+import { isRelayed, type Sent } from "./edits.js";
+import { Alarm, backoffMs, type Failures, oneMore, serialized } from "./scheduling.js";
+import type { Stream } from "./stream.js";
 
 /** Only another grant or configuration can change these answers. */
 const REFUSALS = ["provider/verb-denied", "provider/lane-*", "provider/message-too-large", "provider/stream-*"];
@@ -16,70 +14,55 @@ const MIN_PART_BYTES = 500;
 /** Small updates that may await their answer, so that a keystroke does not wait a round trip for the one before it. */
 const WINDOW = 4;
 
-export interface SenderClient {
-  readonly remuda: Remuda;
-  readonly lanes: LaneCreator;
-  readonly sending: Limited;
-  readonly isOpen: boolean;
-  readonly canAppend: boolean;
-}
-
-export interface SenderOwner {
-  readonly hub: SenderClient | null;
-  readonly signal: AbortSignal;
-  readonly lane: string;
-  readonly edits: Edits;
-  readonly history: { readonly isCurrent: boolean };
-  readonly hasAuthors: boolean;
-  changed(): void;
-}
-
 /** Sends the stored edits of one document. Edits that find the window full are merged into the next record. */
 export class Sender {
-  /** Why edits are not being sent. Sending is retried. */
-  error: RemudaError | null = null;
   /** How many parts of large updates the provider has taken. */
   partsSent = 0;
   readonly #alarm: Alarm;
   /** The update being sent. A large one resumes at its next part after a reconnect. */
-  #current: { sent: NonNullable<Edit["sent"]>; parts: Uint8Array[]; progressMs: number; relays: boolean } | null = null;
+  #current: { sent: Sent; parts: Uint8Array[]; progressMs: number; relays: boolean } | null = null;
   #partBytes = PART_BYTES;
-  #attempts = 0;
-  #isWaiting = false;
+  #failures: Failures = {};
   #inFlight = 0;
-  /** Whether the provider took the last record. Until it has, the lane may be missing, so records go one at a time. */
-  #isFlowing = false;
+  /** Until the provider has taken a record, the lane may be missing, so records go one at a time. */
+  #pace: "singly" | "window" | "paused" = "singly";
 
-  constructor(private readonly document: SenderOwner) {
-    this.#alarm = new Alarm(document.signal, () => {
-      this.#isWaiting = false;
-      this.wake();
-    });
+  constructor(
+    private readonly document: Document,
+    private readonly stream: Stream,
+    private readonly lane: string,
+    private readonly isCurrent: () => boolean,
+  ) {
+    this.#alarm = new Alarm(document.signal, () => this.retry(this.#failures));
   }
 
-  get refusal(): RemudaError | null {
-    return hasCode(this.error, REFUSALS) ? this.error : null;
+  /** Why edits are not being sent. Sending is retried. */
+  get error(): RemudaError | undefined {
+    return this.#failures.error;
   }
 
-  /** Whether the lane is not created yet because of the grant's rate limit. */
-  get isWaitingForTurn(): boolean {
-    return Boolean(this.document.hub?.lanes.isWaiting(this.document.edits.laneNonce));
+  get refusal(): RemudaError | undefined {
+    return hasCode(this.error, REFUSALS) ? this.error : undefined;
   }
 
-  /** Forgets the last failure and tries now. */
-  retry(): void {
-    this.error = null;
-    this.#attempts = 0;
-    this.#isWaiting = false;
+  /** Called after each change of the document. */
+  schedule(): void {
+    if (this.document.edits.all.length > 0) this.wake();
+    else this.#failures.error = undefined;
+  }
+
+  /** Tries now. By default it forgets the failures so far. */
+  retry(failures: Failures = {}): void {
+    this.#failures = failures;
+    if (this.#pace === "paused") this.#pace = "singly";
     this.wake();
   }
 
   readonly wake = serialized(async () => {
-    const { hub, history, edits } = this.document;
-    if (!hub?.isOpen || !history.isCurrent || this.#isWaiting || this.#inFlight >= WINDOW || edits.all.length === 0)
-      return;
+    const isHeldUp = this.#pace === "paused" || this.#inFlight >= WINDOW;
+    if (!this.stream.isOpen || !this.isCurrent() || isHeldUp || this.document.edits.all.length === 0) return;
     try {
-      if (!(await this.#sendPart(hub))) return;
+      if (!(await this.#sendPart())) return;
       this.retry();
     } catch (thrown) {
       this.#failed(RemudaError.from(thrown));
@@ -88,59 +71,54 @@ export class Sender {
   });
 
   /** Returns whether a part was sent and answered. */
-  async #sendPart({ remuda, lanes, sending }: SenderClient): Promise<boolean> {
-    const { lane, edits } = this.document;
+  async #sendPart(): Promise<boolean> {
+    const { edits } = this.document;
     const isWanted = edits.all.some(({ sent }) => sent === this.#current?.sent);
     if (this.#current && (!isWanted || Date.now() - this.#current.progressMs > ABANDONED_MS / 2)) this.#abandon();
     if (!this.#current) this.#begin();
     const [current, payload] = [this.#current, this.#current?.parts[0]];
     if (!current || !payload) return false;
-    const { laneNonce } = edits;
-    const record = { lane, payload, ...(current.relays && { signAs: null }) };
-    const answer = sendTo(remuda, record, laneNonce ? () => lanes.create(laneNonce) : null, sending);
-    if (this.#isFlowing && current.parts.length === 1 && current.sent.update.length < MIN_PART_BYTES) {
+    const record = { lane: this.lane, payload, ...(current.relays && { signAs: null }) };
+    const answer = this.stream.send("edit", record, edits.laneNonce);
+    if (this.#pace === "window" && current.parts.length === 1 && current.sent.update.length < MIN_PART_BYTES) {
       this.#current = null;
       void this.#awaitInWindow(current.sent, answer);
       return false;
     }
-    const { brokerEpoch, sequence } = await answer;
-    this.#isFlowing = true;
+    const place = await answer;
+    this.#pace = "window";
     current.parts.shift();
     current.progressMs = Date.now();
     if (current.parts.length === 0) {
-      current.sent.place = placeKey(brokerEpoch, sequence);
+      edits.place(current.sent, place);
       this.#current = null;
     } else this.partsSent += 1;
     return true;
   }
 
-  async #awaitInWindow(sent: NonNullable<Edit["sent"]>, answer: Promise<Place>): Promise<void> {
+  async #awaitInWindow(sent: Sent, answer: Promise<Place>): Promise<void> {
     this.#inFlight += 1;
     try {
-      const { brokerEpoch, sequence } = await answer;
-      sent.place = placeKey(brokerEpoch, sequence);
+      this.document.edits.place(sent, await answer);
     } catch (thrown) {
       this.#abandon();
       // The rest of the window usually fails for the same reason.
-      if (this.#isFlowing) this.#failed(RemudaError.from(thrown));
+      if (this.#pace === "window") this.#failed(RemudaError.from(thrown));
     }
     this.#inFlight -= 1;
     this.document.changed();
   }
 
   #begin(): void {
-    const { edits, hub, hasAuthors } = this.document;
-    const unsent = edits.all.filter(
-      ({ sent, source }) => !sent && (source === "own" || source === "tab" || hub?.canAppend),
-    );
+    const { edits } = this.document;
+    const unsent = (this.stream.canAppend ? edits.all : edits.unsaved).filter(({ sent }) => !sent);
     const nowMs = performance.now();
     const ready = unsent.filter(({ dueMs }) => dueMs <= nowMs);
-    const relays = hasAuthors && ready.some(isRelayed);
+    const relays = this.stream.archive.hasAuthors && ready.some(isRelayed);
     const due = relays ? ready.filter(isRelayed) : ready;
     for (const { dueMs } of unsent) if (dueMs > nowMs) this.#alarm.within(dueMs - nowMs);
     if (due.length === 0) return;
-    const sent = { place: NEVER, update: merge(due.map(({ row }) => row.bytes)) };
-    for (const edit of due) edit.sent = sent;
+    const sent = edits.send(due);
     this.#current = { sent, parts: split(sent.update, this.#partBytes), progressMs: Date.now(), relays };
   }
 
@@ -150,15 +128,14 @@ export class Sender {
   }
 
   #failed(error: RemudaError): void {
-    this.#isFlowing = false;
+    this.#pace = "singly";
     if (error.code === "provider/message-too-large" && this.#partBytes > MIN_PART_BYTES) {
       this.#partBytes >>= 1;
       this.#abandon();
       return;
     }
-    this.#attempts += 1;
-    if (hasCode(error, REFUSALS) || this.#attempts >= REPORTED_ATTEMPT) this.error = error;
-    this.#isWaiting = true;
-    this.#alarm.postpone(backoffMs(this.#attempts));
+    this.#failures = oneMore(this.#failures, error, hasCode(error, REFUSALS));
+    this.#pace = "paused";
+    this.#alarm.postpone(backoffMs(this.#failures.attempts));
   }
 }

@@ -1,6 +1,7 @@
 import type { Remuda } from "../cbqs/remuda.js";
 import { RemudaError } from "../common/error.js";
 import { Diagnosis, type Stage } from "./diagnosis.js";
+import type { Document } from "./document.js";
 import { Alarm } from "./scheduling.js";
 
 /** Seconds are counted one by one, so that the time a page was frozen or busy is not taken for a stall. */
@@ -18,16 +19,6 @@ const AWAITED: Record<Stage, string> = {
 /** A stage of a document, and a value that changes when it makes progress there. */
 export type Wait = [stage: Stage, progress?: unknown];
 
-export interface StallOwner {
-  /** Ends the watch. */
-  signal: AbortSignal;
-  remuda(): Remuda | null;
-  /** Whether the document waits for its turn under a rate limit. */
-  isQueued(): boolean;
-  /** `error` has changed. */
-  changed(): void;
-}
-
 /** Reports a document that has made no progress for some seconds. */
 export class Stall {
   error: RemudaError | null = null;
@@ -35,15 +26,18 @@ export class Stall {
   #wait: Wait | null = null;
   #ticks = 0;
 
-  constructor(private readonly owner: StallOwner) {
-    this.#tick = new Alarm(owner.signal, () => this.#check());
+  constructor(
+    private readonly document: Document,
+    private readonly client: () => Remuda | null,
+  ) {
+    this.#tick = new Alarm(document.signal, () => this.#check());
   }
 
   /** Takes what the document waits for now; null for nothing. */
   watch(wait: Wait | null): void {
     if (`${wait}` === `${this.#wait}`) return;
-    const remuda = this.owner.remuda();
-    if (remuda && this.#wait) Diagnosis.of(remuda).progressMs[this.#wait[0]] = performance.now();
+    const remuda = this.client();
+    if (remuda && this.#wait) Diagnosis.of(remuda).noteProgress(this.#wait[0]);
     this.#wait = wait;
     this.#ticks = 0;
     this.error = null;
@@ -52,12 +46,13 @@ export class Stall {
   }
 
   async #check(): Promise<void> {
-    const [wait, remuda] = [this.#wait as Wait, this.owner.remuda()];
+    const [wait, remuda] = [this.#wait as Wait, this.client()];
     const diagnosis = remuda && Diagnosis.of(remuda);
     const isOffline = wait[0] === "sync" && remuda?.status.connection !== "open";
     // A client with many documents serves them in turn.
     const isBehindOthers = (diagnosis?.progressMs[wait[0]] ?? -Infinity) > performance.now() - 2 * TICK_MS;
-    this.#ticks = !isOffline && (isBehindOthers || this.owner.isQueued()) ? 0 : this.#ticks + 1;
+    const isQueued = this.document.link?.stream.isQueued(this.document.edits.laneNonce);
+    this.#ticks = !isOffline && (isBehindOthers || isQueued) ? 0 : this.#ticks + 1;
     this.#tick.within(TICK_MS);
     if (this.#ticks < (isOffline ? OFFLINE_TICKS : SILENT_TICKS)) return;
     const error =
@@ -70,6 +65,6 @@ export class Stall {
       });
     if (wait !== this.#wait || error.message === this.error?.message) return;
     this.error = error;
-    this.owner.changed();
+    this.document.changed();
   }
 }

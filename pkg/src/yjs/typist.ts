@@ -1,6 +1,8 @@
 /** Who makes the edits of a page that has not connected yet, as far as the options of `connect(url)` say. */
+
 import { credentialOf } from "../access/credential.js";
 import type { AccessOptions } from "../access/types.js";
+import type { Remuda } from "../cbqs/remuda.js";
 
 export interface Typist {
   /** Equal for the same `user` option, or else for the same subject of the token. Undefined with a cookie. It never rejects. */
@@ -10,11 +12,13 @@ export interface Typist {
 }
 
 /** The members of a promise of `connect(url)`. */
-interface EarlyConnection {
+export interface EarlyConnection {
   options?: AccessOptions;
   /** The token of the first access request. */
   token?: Promise<string | null | undefined>;
-  created?: Promise<object>;
+  created?: Promise<Remuda>;
+  /** The worker starts once this has resolved. */
+  delay?: Promise<unknown>;
 }
 
 /** A document that is given the open client must find the edits that were made with its promise. */

@@ -1,6 +1,6 @@
 /** Moves the stored copies and the snapshots of idle documents along with their stream, because each proof starts there. */
 import { placeKey, recordsBetween } from "../common/place.js";
-import type { Document } from "./document.js";
+import type { Link, Links } from "./link.js";
 import { Alarm } from "./scheduling.js";
 
 const QUIET_MS = 3_000;
@@ -17,11 +17,12 @@ export class Upkeep {
   readonly #deadline: Alarm;
 
   constructor(
-    private readonly owner: { readonly documents: ReadonlySet<Document>; readonly canAppend: boolean },
+    private readonly hub: Links,
     signal: AbortSignal,
   ) {
     this.#quiet = new Alarm(signal, this.#run);
     this.#deadline = new Alarm(signal, this.#run);
+    hub.remuda.addEventListener("followed", () => hub.usesOutline && this.wake(), { signal });
   }
 
   /** The stream has grown, or a document has opened. */
@@ -32,22 +33,22 @@ export class Upkeep {
 
   readonly #run = (): void => {
     this.#deadline.cancel();
-    const all = [...this.owner.documents];
-    const documents = all.filter(({ history, replica }) => history.synced && replica.completeness !== "indexed");
-    for (const { replica, journal } of documents) {
+    const all = [...this.hub.attached];
+    const links = all.filter(({ document, replica }) => document.isSynced && !replica.coverage.needsProof);
+    for (const { replica, journal } of links) {
       if (ROWS_PER_RECORD * recordsBetween(replica.storedPlace, replica.place) < all.length) continue;
       replica.storeEnd();
-      journal?.save();
+      journal.save();
     }
     // The members who lengthen the stream pay for its snapshots.
-    if (this.owner.canAppend && all.some(({ hasEdited }) => hasEdited)) renewSnapshots(documents);
+    if (this.hub.canAppend && all.some(({ document }) => document.hasEdited)) renewSnapshots(links);
   };
 }
 
 /** A newcomer's proof then costs about a sixth of the snapshots, and renewing them about 400 bytes for each record. */
-function renewSnapshots(documents: Document[]): void {
-  const limit = documents.reduce((sum, { replica }) => sum + 1 + replica.storedBytes / 1_000, MIN_RECORDS);
-  for (const { replica, publisher } of documents) {
+function renewSnapshots(links: Link[]): void {
+  const limit = links.reduce((sum, { replica }) => sum + 1 + replica.storedBytes / 1_000, MIN_RECORDS);
+  for (const { replica, publisher } of links) {
     if (!replica.end || !publisher.covered || recordsBetween(publisher.covered, replica.place) < limit) continue;
     // Another writer's recent snapshot is as good.
     publisher.renew(placeKey(replica.end.brokerEpoch, Math.max(0, Number(replica.end.sequence) - MIN_RECORDS / 2)));

@@ -135,11 +135,10 @@ async function restore(remuda: Remuda, archive: LaneArchive, partBytes: number):
   if (!end || expired > (readThrough?.place ?? ""))
     throw adminError("admin/not-stored", "its newest records expired while it was read");
   addBatches(whole, batches);
-  // With this mark, members who have more of the document append it.
-  whole.hasAcceptedGap = summary.hasGap;
   // The kept snapshots may be of any history, so readers prove the result themselves.
-  whole.distrust();
-  await archive.publish(whole.encode(), end);
+  whole.coverage.distrust();
+  // If the snapshot admits a gap, members who have more of the document append it.
+  await archive.publish(whole.encode(summary.hasGap), end);
   const current = await openVersion(archive);
   if (typeof current === "string" || !covers(Y.snapshot(readerOf(current).doc), restored))
     throw adminError("admin/not-stored", "a member has replaced the restored snapshot");

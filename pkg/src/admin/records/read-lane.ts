@@ -43,7 +43,7 @@ export async function readLane(
   const onBatch = (batch: Batch): unknown => batch.records.length > 0 && retained.push(batch);
   const isThere = after !== null && after.checkpoint === goal?.checkpoint;
   const replayed = isThere
-    ? { steps: [], floor: "" }
+    ? { steps: [], floors: [], floor: "" }
     : await store.client.replay({ lanes: [store.lane], after, through: goal?.place ?? "", onBatch });
   if (!goal && replayed.steps.length > 0) throw historyWithheld();
   const { floor } = replayed;

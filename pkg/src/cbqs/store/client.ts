@@ -43,6 +43,8 @@ export interface StoreClient {
   replay(options: Replay): Promise<Replayed>;
   /** Asks the lane reader in WebAssembly. Without a replay, it only says where one must start. */
   judge(lanes: LaneCoverage[], replayed?: Pick<Replayed, "steps">): Promise<Judgement>;
+  /** Whether a claim says that a lane has no record at a place. */
+  denies(claim: string, lane: string, place: PlaceKey): Promise<boolean>;
   /**
    * Stores signed objects that contradict each other, and resolves to `error` with that `evidence`.
    * With `rival`, it adds what the provider's history has at that place.
@@ -60,6 +62,7 @@ type Reads =
   | "subscribe"
   | "unsubscribe"
   | "judgeLanes"
+  | "denies"
   | "outline"
   | "keepEvidence";
 type Snapshots = `${"get" | "put" | "open" | "seal"}Snapshot`;
@@ -77,13 +80,14 @@ export function storeClient(remuda: Remuda): StoreClient {
     outline: (after, through, signal) => port.call("outline", [after, through], signal),
     dueLanes: () => port.call("dueLanes", []),
     getSnapshot: (lane) => port.call("getSnapshot", [lane]),
-    putSnapshot: (...args) => port.call("putSnapshot", args),
+    putSnapshot: (lane, file) => port.call("putSnapshot", [lane, file]),
     openSnapshot: (...args) => port.call("openSnapshot", args),
     sealSnapshot: (...args) => port.call("sealSnapshot", args),
     follow: (spec) => port.call("subscribe", [spec]),
     unfollow: (id) => port.call("unsubscribe", [id]),
     replay: (options) => replay(remuda, options),
     judge: (lanes, replayed) => port.call("judgeLanes", [lanes, replayed?.steps ?? []]),
+    denies: (claim, lane, place) => port.call("denies", [claim, place + lane]),
     withEvidence: (error, items, rival) =>
       port
         .call("keepEvidence", [errorData(error), items, rival])

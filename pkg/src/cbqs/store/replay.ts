@@ -24,6 +24,8 @@ export interface Replay {
 export interface Replayed {
   /** Its batches and signed floors. */
   steps: Uint8Array[];
+  /** The floors among `steps`. They are evidence for every lane. */
+  floors: Uint8Array[];
   /** The batches through this place have expired. */
   floor: PlaceKey;
 }
@@ -37,7 +39,7 @@ export async function replay(remuda: Remuda, options: Replay): Promise<Replayed>
   const spec = { lanes, verification, from: "start" } as SubscriptionSpec;
   const end = new AbortController();
   const listening = { signal: end.signal };
-  const replayed: Replayed = { steps: [], floor: "" };
+  const replayed: Replayed = { steps: [], floors: [], floor: "" };
   let batches = 0;
   try {
     return await new Promise<Replayed>((resolve, reject) => {
@@ -62,6 +64,7 @@ export async function replay(remuda: Remuda, options: Replay): Promise<Replayed>
       const takeFloor = ({ detail }: CustomEvent<FloorEvent>): void => {
         if (detail.key !== id) return;
         replayed.steps.push(detail.step);
+        replayed.floors.push(detail.step);
         replayed.floor = later(replayed.floor, detail.through);
       };
       remuda.addEventListener("followed", takeBatch as EventListener, listening);
