@@ -6,13 +6,12 @@ use std::fs;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::path::Path;
 
-use anyhow::{ensure, Context, Result};
+use anyhow::{Context, Result};
+use wasm_encoder::{EntityType, ExportSection, ImportSection, Module, RawSection};
+use wasmparser::{Parser, Payload};
 
 use crate::stamp;
 
-const HEADER_BYTES: usize = 8;
-const IMPORT_SECTION: u8 = 2;
-const EXPORT_SECTION: u8 = 7;
 /// The starts of the exports that only the glue calls.
 const INTERNAL_EXPORTS: [&str; 3] = ["wasm_bindgen__convert__closures_", "__wbindgen_", "__externref_"];
 
@@ -47,53 +46,54 @@ fn new_names(script: &str) -> Names {
 }
 
 fn rename_in_module(module: &[u8], names: &Names) -> Result<Vec<u8>> {
-    let (header, mut rest) = module.split_at_checked(HEADER_BYTES).context("the module has no header")?;
-    let mut out = header.to_vec();
-    while let Some((&id, after)) = rest.split_first() {
-        let (body, after) = read_sized(after).context("a section of the module is cut off")?;
-        let mut body = body.to_vec();
-        for (old, new) in names.iter().filter(|_| [IMPORT_SECTION, EXPORT_SECTION].contains(&id)) {
-            let old = sized(old.as_bytes());
-            // wasm-opt may have removed the import.
-            if let Some(at) = body.windows(old.len()).position(|window| window == old) {
-                body.splice(at..at + old.len(), sized(new.as_bytes()));
-                ensure!(!body.windows(old.len()).any(|window| window == old), "the module imports one name twice");
+    let rename = |old| names.get::<str>(old).map_or(old, String::as_str);
+    let mut out = Module::new();
+    for payload in Parser::new(0).parse_all(module) {
+        match payload? {
+            Payload::ImportSection(imports) => {
+                let mut section = ImportSection::new();
+                for import in imports.into_imports() {
+                    let import = import?;
+                    section.import(import.module, rename(import.name), EntityType::try_from(import.ty)?);
+                }
+                out.section(&section);
+            }
+            Payload::ExportSection(exports) => {
+                let mut section = ExportSection::new();
+                for export in exports {
+                    let export = export?;
+                    section.export(rename(export.name), export.kind.into(), export.index);
+                }
+                out.section(&section);
+            }
+            other => {
+                if let Some((id, range)) = other.as_section() {
+                    out.section(&RawSection { id, data: module.get(range).context("a section is cut off")? });
+                }
             }
         }
-        out.push(id);
-        out.extend(sized(&body));
-        rest = after;
     }
-    Ok(out)
-}
-
-/// Splits off bytes that follow their LEB128 length.
-fn read_sized(bytes: &[u8]) -> Option<(&[u8], &[u8])> {
-    let (length, rest) = bytes.split_at(bytes.iter().position(|byte| byte & 0x80 == 0)? + 1);
-    rest.split_at_checked(length.iter().rfold(0, |sum, byte| sum << 7 | usize::from(byte & 0x7f)))
-}
-
-fn sized(bytes: &[u8]) -> Vec<u8> {
-    let (mut out, mut length) = (Vec::new(), bytes.len());
-    while length >= 0x80 {
-        out.push(length.to_le_bytes()[0] | 0x80);
-        length >>= 7;
-    }
-    out.push(length.to_le_bytes()[0]);
-    [&out, bytes].concat()
+    Ok(out.finish())
 }
 
 #[cfg(test)]
 mod tests {
+    use wasm_encoder::{CodeSection, DataSection, ExportKind, FunctionSection};
+
     use super::*;
 
     #[test]
     fn the_data_section_does_not_change_and_builds_get_different_names() {
         let old = "__wbg_get_556f1c9a5c587e8c";
         let names = new_names(&format!("__wbg_ptr; {old}: 1"));
-        let module = |import: &str| {
-            let imports = sized(&[vec![0; 110], sized(import.as_bytes())].concat());
-            [&b"\0asm\x01\0\0\0"[..], &[IMPORT_SECTION], &imports, &[11], &sized(&sized(old.as_bytes()))].concat()
+        let module = |name: &str| {
+            let mut module = Module::new();
+            module.section(ImportSection::new().import("glue", name, EntityType::Function(0)));
+            module.section(FunctionSection::new().function(0));
+            module.section(ExportSection::new().export(name, ExportKind::Func, 0));
+            module.section(CodeSection::new().raw(&[0, 0x0b]));
+            module.section(DataSection::new().passive(old.bytes()));
+            module.finish()
         };
         assert_eq!(names.len(), 1);
         assert_eq!(rename_in_module(&module(old), &names).expect("a module"), module(&names[old]));

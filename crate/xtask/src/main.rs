@@ -79,7 +79,7 @@ enum Command {
     Purity,
     /// Write crate/VALIDATION.md: rule by rule, what refuses its violation and what shows it.
     Validation {
-        /// Only say whether it is up to date and complete.
+        /// Only check that every rule is accounted for.
         #[arg(long)]
         check: bool,
     },

@@ -42,7 +42,7 @@ const SOURCES: [&str; 6] = ["wire", "verify", "session", "position", "streaming"
 /// How many names a cell shows.
 const SHOWN: usize = 3;
 
-/// Writes the page, or with `check` says whether it is as it would be written.
+/// Fails unless every rule is accounted for. Without `check` it also writes the page, which git ignores.
 pub fn run(workspace: &Workspace, check: bool) -> Result<()> {
     let inputs = Inputs::read(&workspace.root)?;
     let mut faults = Vec::new();
@@ -50,17 +50,11 @@ pub fn run(workspace: &Workspace, check: bool) -> Result<()> {
     if !faults.is_empty() {
         bail!("the rules are not all accounted for:\n  {}", faults.join("\n  "));
     }
-    let path = workspace.root.join(OUTPUT);
-    if check {
-        // A checkout may have other line ends than we write.
-        let there = fs::read_to_string(&path).unwrap_or_default().replace("\r\n", "\n");
-        if there != page {
-            bail!("{OUTPUT} is not what `cargo xtask validation` writes: run it");
-        }
-    } else {
-        fs::write(&path, &page).with_context(|| path.display().to_string())?;
+    if !check {
+        fs::write(workspace.root.join(OUTPUT), page).context(OUTPUT)?;
+        println!("wrote {OUTPUT}");
     }
-    println!("{OUTPUT}: {}", inputs.summary());
+    println!("{}", inputs.summary());
     Ok(())
 }
 
@@ -140,7 +134,7 @@ impl Inputs {
         let mut page = String::from(
             "# Validation: every rule, what refuses its violation, and what shows it\n\n\
              Written by `cargo xtask validation` from `spec/conformance-*.tsv`, `spec/VERDICTS.md`, the sources, `vectors/` and\n\
-             `crate/testkit/validation.tsv`; `cargo xtask check` fails when it is not up to date, when a rule has no line, a code no\n\
+             `crate/testkit/validation.tsv`; `cargo xtask check` fails when a rule has no line, a code no\n\
              vector, a mapping no vectors of its very attack, a rule of class N nothing that is accepted, or a test does not exist.\n\
              Vectors run by `cargo xtask vectors`, with `--wasm` in WebAssembly.\n\n",
         );

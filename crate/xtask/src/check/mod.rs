@@ -2,7 +2,6 @@
 
 mod invariants;
 pub mod layers;
-mod module;
 mod provider_layers;
 pub mod purity;
 mod test_modules;

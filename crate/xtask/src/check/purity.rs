@@ -8,8 +8,9 @@ use std::ffi::OsString;
 use std::path::Path;
 
 use anyhow::{ensure, Result};
+use wasmparser::{Parser, Payload};
 
-use super::{module, PURE};
+use super::PURE;
 use crate::setup::Setup;
 use crate::workspace::Workspace;
 use crate::{process, stamp, wasm};
@@ -48,8 +49,32 @@ pub fn run(workspace: &Workspace, setup: &Setup) -> Result<()> {
         rustc.arg("-C").arg(option);
     }
     process::run(&mut rustc)?;
-    let imports = module::imports(&stamp::read(&wasm)?)?;
+    let imports = imports(&stamp::read(&wasm)?)?;
     ensure!(imports.is_empty(), "pure crates need of their host: {}", imports.join(", "));
     println!("{} pure crates in {} archives, no import", PURE.len(), archives.len());
     Ok(())
+}
+
+/// The imports of a module, each as `module.name`.
+fn imports(wasm: &[u8]) -> Result<Vec<String>> {
+    let mut found = Vec::new();
+    for payload in Parser::new(0).parse_all(wasm) {
+        if let Payload::ImportSection(section) = payload? {
+            for import in section.into_imports() {
+                found.push(import.map(|it| format!("{}.{}", it.module, it.name))?);
+            }
+        }
+    }
+    Ok(found)
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn imports_are_listed() {
+        // A type section, then the imports env.now (function 0) and env.memory (a memory of 1 to 2 pages).
+        let wasm =
+            b"\0asm\x01\0\0\0\x01\x05\x01\x60\0\x01\x7e\x02\x1a\x02\x03env\x03now\0\0\x03env\x06memory\x02\x01\x01\x02";
+        assert_eq!(super::imports(wasm).unwrap(), ["env.now", "env.memory"]);
+    }
 }
