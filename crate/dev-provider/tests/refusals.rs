@@ -310,6 +310,8 @@ fn pages_and_origins() {
     for (origin, allowed) in [
         ("http://localhost:5173", true),
         ("http://127.0.0.1:9", true),
+        ("capacitor://localhost", true),
+        ("null", false),
         ("https://localhost.example.com", false),
         ("http://127.0.0.1.example.com", false),
         ("http://localhost:80@example.com", false),

@@ -62,9 +62,10 @@ pub fn cors() -> CorsLayer {
         .max_age(std::time::Duration::from_secs(86_400))
 }
 
-/// Whether a page of this machine asks.
+/// Whether a page of this machine asks, also one in a native shell. Tauri has its own host name on Windows and Android.
 pub fn is_loopback(origin: &HeaderValue) -> bool {
-    origin.to_str().ok().and_then(|origin| origin.strip_prefix("http://")).is_some_and(is_loopback_host)
+    let parts = origin.to_str().ok().and_then(|origin| origin.split_once("://"));
+    parts.is_some_and(|(_, host)| is_loopback_host(host) || host == "tauri.localhost")
 }
 
 /// Whether a host, with its port or without, is this machine.

@@ -31,7 +31,7 @@ impl FromStr for PublicUrl {
         let (origin, path) = split_url(text)?;
         ensure!(!origin.contains('*'), "expected a host name without a wildcard");
         ensure!(
-            origin.starts_with("https:") || http::is_loopback(&origin.parse()?),
+            origin.starts_with("https:") || origin.strip_prefix("http://").is_some_and(http::is_loopback_host),
             "clients need TLS; use an https:// URL"
         );
         Ok(Self(origin + &path))
@@ -49,6 +49,7 @@ pub(super) async fn announce(State(url): State<Option<PublicUrl>>, request: Requ
 }
 
 /// One value of `--origin`. A leading `*.` in its host stands for one or more labels.
+/// A native shell has a scheme of its own, as in `capacitor://localhost`.
 #[derive(Clone, Debug)]
 pub(super) struct OriginPattern(String);
 
@@ -105,13 +106,31 @@ impl Origins {
 /// The origin as a browser writes it, and the path without its final slash.
 fn split_url(text: &str) -> Result<(String, String)> {
     let uri: Uri = text.trim().parse()?;
-    let (Some(scheme @ ("http" | "https")), Some(authority), None) = (uri.scheme_str(), uri.authority(), uri.query())
-    else {
+    let (Some(scheme), Some(authority), None) = (uri.scheme_str(), uri.authority(), uri.query()) else {
         bail!("expected a URL such as https://example.com");
     };
+    let scheme = scheme.to_lowercase();
+    ensure!(is_page_scheme(&scheme), "no page has an origin with the scheme {scheme:?}; expected one such as https");
     ensure!(!authority.as_str().contains('@'), "expected a host name without a user");
-    let authority = authority.as_str().trim_end_matches(if scheme == "https" { ":443" } else { ":80" });
+    let is_host = |host: &str| {
+        !host.is_empty() && host.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.*[:]".contains(&byte))
+    };
+    ensure!(is_host(authority.host()), "expected a host name such as example.com");
+    ensure!(authority.as_str() == authority.host() || authority.port().is_some(), "expected a port up to 65535");
+    let authority = match (scheme.as_str(), authority.port_u16()) {
+        ("https", Some(443)) | ("http", Some(80)) => authority.host(),
+        _ => authority.as_str(),
+    };
     Ok((format!("{scheme}://{}", authority.to_lowercase()), uri.path().trim_end_matches('/').to_owned()))
+}
+
+/// Any scheme can be a native shell's, except a misspelling of `https` and those that never appear in `Origin`.
+fn is_page_scheme(scheme: &str) -> bool {
+    match scheme {
+        "http" | "https" => true,
+        "about" | "blob" | "data" | "file" | "ftp" | "javascript" | "ws" | "wss" => false,
+        _ => !scheme.chars().all(|letter| "htps".contains(letter)),
+    }
 }
 
 #[cfg(test)]
@@ -138,6 +157,24 @@ mod tests {
             assert!(!pattern.matches(origin), "{origin}");
         }
         assert!("http://*.localhost:3000".parse::<OriginPattern>().unwrap().matches("http://acme.localhost:3000"));
+    }
+
+    #[test]
+    fn a_native_shell_has_an_origin() {
+        for origin in ["capacitor://localhost", "tauri://localhost", "app://host:80", "http://[::1]:3000"] {
+            let pattern: OriginPattern = format!("{}/", origin.to_uppercase()).parse().unwrap();
+            assert!(pattern.matches(origin) && !pattern.matches("null"), "{origin}");
+        }
+        assert!("capacitor://localhost".parse::<PublicUrl>().is_err());
+    }
+
+    #[test]
+    fn a_malformed_origin_is_refused() {
+        let texts = "null localhost:3000 capacitor:// capacitor://localhost/app file:// file://localhost \
+            htps://example.com wss://example.com https://:80 https://example.com:99999 https://a.test;b.test";
+        for text in texts.split(' ') {
+            assert!(text.parse::<OriginPattern>().is_err(), "{text}");
+        }
     }
 
     #[test]
