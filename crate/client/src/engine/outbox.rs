@@ -130,7 +130,8 @@ impl Engine {
 
     pub(super) fn outbox_written(&mut self, writer: Writer) {
         let updates = self.outbox.written(writer);
-        let is_news = !updates.is_empty();
+        // Deleting a dismissed entry has no update, but changes the counts.
+        let is_news = !updates.is_empty() || writer == Writer::Settle;
         let is_void = updates.iter().any(|update| matches!(update.state, OutboxState::Void(_)));
         for update in updates {
             self.tell(Event::Append(update));
