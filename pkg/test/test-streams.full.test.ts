@@ -53,3 +53,25 @@ test("only pages on this machine may read an access route's answer", async () =>
 test("a list of users is refused", async () => {
   await expect(provider.createStream({ name: "list", users: ["alice"] as never })).rejects.toThrow(/`users` must be/);
 });
+
+test.each([
+  [{ offline: true }, "`script[1]` must be an object with the fields afterMs, fault"],
+  [{ fault: "offline" }, "`script[1].fault` must be an object"],
+  [{ fault: { ofline: true } }, "not ofline"],
+  [{ afterMs: "soon" }, "`script[1].afterMs` must be a number"],
+  [{ write: { lane: "chat" } }, "must be { lane, text }"],
+  ["restart", "not restart"],
+])("the step %j is refused before the script starts", async (step, message) => {
+  await expect(provider.play([{ afterMs: 3_600_000 }, step as never])).rejects.toThrow(message);
+});
+
+test.each([false, true])("a fault fails the test unless its stream is used: %s", async (isUsed) => {
+  const warn = vi.spyOn(console, "warn").mockReturnValue();
+  onTestFinished(() => warn.mockRestore());
+  const own = await startProvider();
+  await own.createStream({ name: "room", users: { alice: {} } });
+  await own.fault({ delayMs: 1 });
+  if (isUsed) await own.member();
+  const advice = expect.stringContaining("only the stream at `provider.url`");
+  expect([await own.close().catch(String), warn.mock.calls]).toEqual([isUsed ? undefined : advice, [[advice]]]);
+});

@@ -10,7 +10,7 @@ export type { ErrorCode, ErrorData, KnownError, RemedyOf } from "./common-error.
 const CLIENT_CODES = {
   "client/access-denied": ["surface", "The access endpoint refused this user. Sign in, or ask for access."],
   "client/access-invalid": ["fix-request", "The URL did not answer as an access endpoint. Check its path."],
-  "client/access-unreachable": ["retry", "The access endpoint did not answer. Check that it is running and allows this page's origin."],
+  "client/access-unreachable": ["retry", "The access endpoint did not answer. Check the network, and that it is running."],
   "client/data-lost": ["surface", "The browser deleted the stored data, with any unsent changes. Records are fetched again."],
   "client/route-conflict": ["retry", "Another tab has other rights from another access URL. Close it, or connect again."],
   "client/reader-failed": ["retry", "The application's reader failed. It will be called again."],
@@ -21,7 +21,7 @@ const CLIENT_CODES = {
   "client/no-ed25519": ["surface", "WebCrypto has no Ed25519 here. Use HTTPS and a current browser, or pass a `signer` function."],
   "client/no-webcrypto": ["surface", "WebCrypto is unavailable. Serve the page over HTTPS or from localhost."],
   "client/no-locks": ["surface", "Web Locks are unavailable. Serve the page over HTTPS or from localhost, outside a sandboxed frame."],
-  "client/no-worker": ["surface", "The worker did not start. Check that the bundler emits its script and that `worker-src` allows it."],
+  "client/no-worker": ["surface", "A script or worker did not load. Check the network, that the bundler emits it, and that `worker-src` allows it."],
   "client/not-initialised": ["fix-request", "This entry has no WebAssembly of its own: call `init` first."],
   "client/key-not-kept": ["surface", "A stored key is missing or unusable. Call `signOut()` to start afresh, or use a generated key."],
   "client/key-store": ["surface", "IndexedDB refused to store or read a key. Allow site storage, or use `generateHolderKey()`."],
@@ -55,10 +55,29 @@ export type ClientCode = keyof typeof CLIENT_CODES | DocumentCode | Parameters<t
 
 /** Every error that this package throws, abortion by the caller's own signal aside. */
 export class RemudaError extends WorkerError {
+  /** An error of this package itself. */
+  static override client(code: ClientCode, details?: string, cause?: unknown): CommonError {
+    const error = WorkerError.client(code, details, cause);
+    const meaning = knownCause(error);
+    return meaning ? new RemudaError({ ...error, meaning }, { cause }) : error;
+  }
+
   /** A failure that was reported as data. */
   static fromFailure(failure: Failure): RemudaError {
     return new RemudaError({ ...failure, remedy: asRemedy(failure.remedy) });
   }
+}
+
+/** Replaces a message that lists possible causes, where the page knows more. */
+function knownCause({ code, cause, details }: CommonError): string | false {
+  const isOffline = globalThis.navigator?.onLine === false;
+  if (code === "client/no-worker") return isOffline && "The page is offline, and a script or worker is not cached. Cache it in a service worker.";
+  if (code !== "client/access-unreachable") return false;
+  if ((cause as Partial<Response> | undefined)?.headers) return "The access endpoint or a proxy answered with an error. Check its log.";
+  if (isOffline) return "The device is offline. Connect again when it has a network.";
+  // A browser reports a refused origin as a network error.
+  const isForeign = Boolean(globalThis.location) && !details?.startsWith(`${location.origin}/`);
+  return isForeign && "The access endpoint did not answer. Check the network, and that it is running and allows this page's origin.";
 }
 
 /** Types the failure of an `import()`. */

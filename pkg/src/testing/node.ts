@@ -9,6 +9,7 @@ import { delimiter, join } from "node:path";
 import { createInterface } from "node:readline";
 import { generateOwnerKeys } from "../admin/base/keys.js";
 import type { OwnerOptions } from "../admin/streams/open.js";
+import { RemudaError } from "../common/error.js";
 import { packagePath } from "../node/files.js";
 import type { AccessRoute } from "./access-server.js";
 import { AccessServer } from "./access-server.js";
@@ -17,7 +18,7 @@ import type { Met } from "./provider.js";
 import { argumentsOf, Provider, readInfo } from "./provider.js";
 import type { TestStream, TestStreamOptions } from "./test-stream.js";
 import { createTestStream } from "./test-stream.js";
-import type { ProviderOptions } from "./types.js";
+import type { Fault, ProviderOptions } from "./types.js";
 
 export type { AccessRoute } from "./access-server.js";
 export { attachProvider } from "./attach.js";
@@ -28,6 +29,7 @@ export type { TestStream, TestStreamOptions, UserRights } from "./test-stream.js
 export type * from "./types.js";
 
 const LISTENING = " listening on ";
+const UNMET_FAULT = "A fault reaches only the stream at `provider.url`, which this test has not used. For other streams, call `kill`, `stop` or `restart`";
 
 /** Options of `startProvider`: the stream's settings, the program to run and the pages to serve. */
 export interface StartOptions extends ProviderOptions {
@@ -63,19 +65,37 @@ function onPath(name: string): string | undefined {
  * A test provider in a child process, reachable at `url`. Start one with `startProvider`, and `close` it afterwards.
  */
 export class ProviderProcess extends Provider {
-  /** Where its pages and routes are, without a slash at the end. It stays over restarts. */
-  readonly url: string;
   /** `node`, `keys` and `state` for the functions of `remuda/admin`. This provider needs no operator token. */
   readonly owner: OwnerOptions & { node: string; state: string };
   readonly #run: Run;
   readonly #met: Met;
   readonly #access = new AccessServer();
+  #hasOtherStreams = false;
+  #hasFault = false;
 
   /** Made by {@link startProvider}. */
   constructor(url: string, run: Run, met: Met) {
     super(met);
-    [this.url, this.#run, this.#met] = [url, run, met];
+    [this.#run, this.#met] = [run, met];
     this.owner = { node: url, keys: generateOwnerKeys(), state: join(run.data, "owner") };
+  }
+
+  /** Where its pages and routes are, without a slash at the end. It stays over restarts. */
+  get url(): string {
+    this.isOwnStreamUsed = true;
+    return this.owner.node;
+  }
+
+  /** Starts or ends a fault of the provider's own stream. `close` throws if the test has used only other streams. */
+  override async fault(fault: Fault): Promise<void> {
+    await super.fault(fault);
+    this.#hasFault ||= Object.values(fault).some(Boolean);
+    // The test may still connect to that stream, or may time out before `close`.
+    if (this.#isFaultUnmet) console.warn(UNMET_FAULT);
+  }
+
+  get #isFaultUnmet(): boolean {
+    return this.#hasFault && this.#hasOtherStreams && !this.isOwnStreamUsed;
   }
 
   /**
@@ -83,11 +103,13 @@ export class ProviderProcess extends Provider {
    * Throws `client/invalid-argument`, or an `admin/…` code such as `admin/stream-exists`.
    */
   createStream(options: TestStreamOptions): Promise<TestStream> {
+    this.#hasOtherStreams = true;
     return createTestStream(this.owner, this.#access, options);
   }
 
   /** Serves an application's own access route until `close`, and returns its URL. Pages on this machine may call it. */
   serveAccess(route: AccessRoute): Promise<string> {
+    this.#hasOtherStreams = true;
     return this.#access.add(route);
   }
 
@@ -118,11 +140,14 @@ export class ProviderProcess extends Provider {
     await this.start();
   }
 
-  /** Ends it for good, with its data. Then throws if it has told none of the lies that were named. */
+  /** Ends it for good, with its data. Then throws if it has told none of the lies that were named, or if no client could meet its faults. */
   async close(): Promise<void> {
     this.#access.close();
     await this.#collectLies().finally(() => this.#run.dispose());
     this.#met.lies.settle();
+    const isUnmet = this.#isFaultUnmet;
+    this.#hasFault = false;
+    if (isUnmet) throw RemudaError.client("client/invalid-argument", UNMET_FAULT);
   }
 
   /** The process forgets its lies when it ends. */

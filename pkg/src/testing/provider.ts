@@ -5,6 +5,7 @@ import type { ConnectOptions } from "../cbqs/types.js";
 import type { LieRecord } from "./lie-ledger.js";
 import { checkLies, LieLedger } from "./lie-ledger.js";
 import type { Lie } from "./lies.js";
+import { checkFault, checkScript } from "./steps.js";
 import type { ChainOperation, Fault, GrantOptions, Lane, ProviderOptions, Step } from "./types.js";
 
 /** Asks it: null while nobody answers. */
@@ -45,12 +46,19 @@ export class Provider {
   readonly #info: Info;
   readonly #connect: Partial<ConnectOptions>;
   readonly #lies: LieLedger;
-  /** For `connect`: a member with every verb, and a database of its own. */
-  readonly options: ConnectOptions;
+  readonly #options: ConnectOptions;
+  /** @internal Whether the test has taken a way to connect to the provider's own stream. */
+  protected isOwnStreamUsed = false;
 
   protected constructor({ ask, info, connect, options, lies }: Met) {
     this.#lies = lies;
-    [this.#ask, this.#info, this.#connect, this.options] = [ask, info, connect, options];
+    [this.#ask, this.#info, this.#connect, this.#options] = [ask, info, connect, options];
+  }
+
+  /** For `connect`: a member with every verb, and a database of its own. */
+  get options(): ConnectOptions {
+    this.isOwnStreamUsed = true;
+    return this.#options;
   }
 
   /** The lanes that were there from the start. */
@@ -64,6 +72,7 @@ export class Provider {
 
   /** Options for one more client: of another holder, and with another database. */
   member(grant: GrantOptions = {}): Promise<ConnectOptions> {
+    this.isOwnStreamUsed = true;
     return member(this.#ask, this.#info, this.#connect, grant);
   }
 
@@ -79,7 +88,9 @@ export class Provider {
   }
 
   /** Has something go wrong, or mends it. */
-  async fault({ refuse, node, ...link }: Fault): Promise<void> {
+  async fault(fault: Fault): Promise<void> {
+    checkFault(fault);
+    const { refuse, node, ...link } = fault;
     if (refuse !== undefined) await this.#control("refuse", typeof refuse === "object" ? refuse : { code: refuse });
     if (node !== undefined) await this.#control("node", { fault: node });
     if (Object.keys(link).length > 0) await this.#control("link", link);
@@ -105,8 +116,9 @@ export class Provider {
     throw new Error("An attached provider cannot be restarted. Use the object from `startProvider()`.");
   }
 
-  /** Plays a script of faults while your test goes on, and ends after its last step; with the reason of `signal`, before its next one. */
+  /** Plays a script of faults while your test goes on, and ends after its last step; with the reason of `signal`, before its next one. A malformed step throws `client/invalid-argument` before the first one runs. */
   async play(script: readonly Step[], { signal }: { signal?: AbortSignal } = {}): Promise<void> {
+    checkScript(script);
     for (const { afterMs = 0, fault, lie, chain, write, restart } of script) {
       await new Promise((resolve) => setTimeout(resolve, afterMs));
       signal?.throwIfAborted();
