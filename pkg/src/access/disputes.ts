@@ -189,7 +189,10 @@ export async function findUnknown(settling: Settling, all: Left[]): Promise<Unkn
       ];
       for (const lane of edits.keys()) documents.add(lane);
       for (const { lane, messageId } of records) appends.set(messageId, await client.lane(lane));
-      if (edits.size + records.length > 0) unknown.push(left);
+      // A queued file counts as an append.
+      const files = await rows.files();
+      for (const { id } of files) appends.set(id, "");
+      if (edits.size + records.length + files.length > 0) unknown.push(left);
     });
   // A document copies its offline edits to the outbox. They count as the document's.
   const count = [...appends.values()].filter((lane) => !documents.has(lane)).length;

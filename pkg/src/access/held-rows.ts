@@ -83,12 +83,17 @@ export function heldRecord(row: Row): AppendRecord & { messageId: string } {
 /** The held rows of one page. Without a page, they are the edits that release 0.4.0 set aside. */
 export class HeldRows {
   readonly #store: RowStore;
+  /** It has the entries of queued files under the id of their stream. */
+  readonly #files: RowStore;
+  readonly #streamId: string;
 
   constructor(
     remuda: Remuda,
     readonly page: string | undefined,
   ) {
     this.#store = RowStore.confirmed(remuda);
+    this.#files = RowStore.confirmed(remuda, "files");
+    this.#streamId = remuda.session.streamId;
   }
 
   async appends(): Promise<Row[]> {
@@ -119,9 +124,15 @@ export class HeldRows {
     return edits;
   }
 
-  /** Makes the edits the user's own, or deletes them. */
+  async files(): Promise<Row[]> {
+    return (await this.#files.read(this.#streamId, "disputed")).filter(({ page }) => page === this.page);
+  }
+
+  /** Makes the edits and queued files the user's own, or deletes them. */
   async settleEdits(isOwn: boolean): Promise<void> {
-    for (const [lane, rows] of await this.edits())
-      await this.#store.write(lane, isOwn ? rows.map(({ page: _, ...row }) => ({ ...row, kind: "edit" })) : [], rows);
+    const settle = (store: RowStore, lane: string, rows: Row[]): Promise<void> =>
+      store.write(lane, isOwn ? rows.map(({ page: _, ...row }) => ({ ...row, kind: "edit" })) : [], rows);
+    for (const [lane, rows] of await this.edits()) await settle(this.#store, lane, rows);
+    for (const row of await this.files()) await settle(this.#files, this.#streamId, [row]);
   }
 }

@@ -3,17 +3,19 @@ import type { Remuda } from "../cbqs/remuda.js";
 import { CachedFile } from "./cache.js";
 import { ChunkCipher, chunkIndexes, type FileReference, Manifest, toReference } from "./format.js";
 import { LocalStore } from "./local.js";
+import { QueueStore } from "./queue-store.js";
 import { Transfer, type TransferOptions, WINDOW } from "./transfer.js";
 
 /** Media types under which a browser runs no script. */
 const PASSIVE_TYPES = /^(image\/(png|jpeg|gif|webp|avif)|(audio|video)\/(mp4|mpeg|ogg|wav|webm)|text\/plain)$/;
 
 /**
- * Resolves to a stream of a file's bytes, from the cache where it has them. It reads at most 1.5 MiB ahead.
+ * Resolves to a stream of a file's bytes, from the queue or the cache where they have them. It reads at most 1.5 MiB ahead.
  * Every byte is verified before it is returned. The file is complete only when the stream ends without an error.
  *
  * The call and the stream throw:
  * - `client/file-not-found`, `client/file-denied` or `client/file-corrupt`.
+ *   A file from another device's queue is awaited for `retryMs` first.
  * - `client/file-unreachable` after `retryMs`, or `client/file-unsupported`.
  * - `client/invalid-argument` for a malformed reference, the error that ended the client, or the reason of `signal`.
  */
@@ -23,10 +25,19 @@ export async function getFile(
   options: TransferOptions = {},
 ): Promise<ReadableStream<Uint8Array<ArrayBuffer>>> {
   const [transfer, file] = [new Transfer(remuda, options), toReference(reference)];
-  const cached = new CachedFile(new LocalStore(remuda), file, options.cache);
-  const [manifest, cipher] = [await loadManifest(transfer, cached, file), await ChunkCipher.of(file.key, file.size)];
+  const [local, queue] = [new LocalStore(remuda), new QueueStore(remuda)];
+  const cached = new CachedFile(local, file, options.cache);
+  const bytes = await local.read(() => queue.read(file.hash, "manifest"));
+  const queued = bytes && (await Manifest.verify(bytes, file));
+  const manifest = queued ?? (await loadManifest(transfer, cached, file, reference.queued === true));
+  const cipher = await ChunkCipher.of(file.key, file.size);
+  const chunkAt = async (index: number): Promise<Uint8Array> => {
+    // The upload may end during this read. The cache or the provider then has the chunk.
+    const own = queued && (await local.read(() => queue.read(file.hash, index)));
+    return own && (await manifest.lists(index, own)) ? own : loadChunk(transfer, cached, manifest, index);
+  };
   const load = (index: number): Promise<Uint8Array<ArrayBuffer>> => {
-    const loading = loadChunk(transfer, cached, manifest, index).then((chunk) => cipher.decrypt(index, chunk));
+    const loading = chunkAt(index).then((chunk) => cipher.decrypt(index, chunk));
     // The reader gets the failure when it reaches this chunk.
     void Promise.allSettled([loading]);
     return loading;
@@ -40,7 +51,7 @@ export async function getFile(
       const bytes = await ahead.shift();
       transfer.signal.throwIfAborted();
       const ended = remuda.ended;
-      if (ended) throw ended;
+      if (ended && (!queued || remuda.hasLostUser)) throw ended;
       if (!bytes?.length) return controller.close();
       loaded += bytes.length;
       options.onProgress?.({ loaded, total: file.size });
@@ -68,10 +79,15 @@ export async function getFileBlob(remuda: Remuda, reference: FileReference, opti
   return new Blob(parts, { type: PASSIVE_TYPES.test(type) ? type : "application/octet-stream" });
 }
 
-async function loadManifest(transfer: Transfer, cached: CachedFile, file: FileReference): Promise<Manifest> {
+async function loadManifest(
+  transfer: Transfer,
+  cached: CachedFile,
+  file: FileReference,
+  mayArrive: boolean,
+): Promise<Manifest> {
   const bytes = await cached.read("manifest");
   const stored = bytes && (await Manifest.verify(bytes, file));
-  const manifest = stored ?? (await transfer.manifest(file));
+  const manifest = stored ?? (await transfer.manifest(file, mayArrive));
   await (stored ? cached.touch() : cached.write("manifest", manifest.bytes));
   return manifest;
 }

@@ -16,7 +16,7 @@ const CODES = {
   ],
   "client/file-not-found": [
     "surface",
-    "The provider does not have this file. It was deleted, or lost in a restore. Ask its sender to upload it again.",
+    "The provider does not have this file. It is still queued on its sender's device, or was deleted, or was lost in a restore.",
   ],
   "client/file-quota": [
     "surface",

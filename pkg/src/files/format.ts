@@ -29,6 +29,8 @@ export interface FileReference {
   name?: string;
   /** The sender's media type. Nothing verifies it. */
   type?: string;
+  /** The reference was made before the upload, so a reader waits for a missing file. */
+  queued?: true;
 }
 
 /** What identifies the stored bytes of a file. */

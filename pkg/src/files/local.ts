@@ -1,4 +1,4 @@
-/** Where a client stores cached files and unfinished uploads: beside the user's documents, which `signOut` deletes. */
+/** Where a client stores cached files, queued files and unfinished uploads: beside the user's documents, which `signOut` deletes. */
 
 import type { Remuda } from "../cbqs/remuda.js";
 import { describe } from "../common/common-error.js";
@@ -7,20 +7,30 @@ import { fileError } from "./error.js";
 
 const stores = new WeakMap<Remuda, RowStore>();
 
+/** The rows belong to no stream, so they outlive a recovery as references do. */
+export function rowsOf(remuda: Remuda): RowStore {
+  const rows = stores.get(remuda) ?? RowStore.confirmed(remuda, "files");
+  stores.set(remuda, rows);
+  return rows;
+}
+
 /** One call's use of the local store. The call must not fail with it, so its first failure is reported and ends its use. */
 export class LocalStore {
   readonly #rows: RowStore;
   #hasFailed = false;
 
   constructor(readonly remuda: Remuda) {
-    // The rows belong to no stream, so they outlive a recovery as references do.
-    this.#rows = stores.get(remuda) ?? RowStore.confirmed(remuda, "files");
-    stores.set(remuda, this.#rows);
+    this.#rows = rowsOf(remuda);
   }
 
   /** Resolves to undefined if the store fails. A client that has ended may be signed out, so it stores nothing. */
   async use<T>(task: (rows: RowStore) => Promise<T>): Promise<T | undefined> {
-    if (this.#hasFailed || this.remuda.ended) return undefined;
+    return this.remuda.ended ? undefined : this.read(task);
+  }
+
+  /** For a task that stores nothing. It also runs after a halt, so that a removed member can save their queued files. */
+  async read<T>(task: (rows: RowStore) => Promise<T>): Promise<T | undefined> {
+    if (this.#hasFailed || this.remuda.hasLostUser || this.remuda.port.isClosed) return undefined;
     try {
       return await task(this.#rows);
     } catch (thrown) {

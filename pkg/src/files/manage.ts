@@ -5,6 +5,7 @@ import { uncache } from "./cache.js";
 import { fileError } from "./error.js";
 import { MAX_FILE_BYTES, toHash } from "./format.js";
 import { LocalStore } from "./local.js";
+import { QueueStore } from "./queue-store.js";
 import { type FileRequestOptions, Transfer } from "./transfer.js";
 
 /** A complete file, by the provider's unsigned word. */
@@ -29,7 +30,7 @@ export interface ListFilesOptions extends FileRequestOptions {
 export type ListedFile = StoredFile & { member: string };
 
 /**
- * Deletes a file from the provider and from this client's cache, and frees its quota. A missing file is no error.
+ * Deletes a file from the provider and from this client's cache and queue, and frees its quota. A missing file is no error.
  * Its uploader may delete it, and so may a grant for its lane with both `LANE_ADMIN` and `GROUP_ADMIN`.
  *
  * Throws `client/file-denied`, `client/file-unreachable` after `retryMs`, `client/file-unsupported`,
@@ -42,8 +43,10 @@ export async function deleteFile(
 ): Promise<void> {
   const transfer = new Transfer(remuda, options);
   const hash = toHash(toOptions(reference, "reference").hash, "reference.hash");
+  const [local, queue] = [new LocalStore(remuda), new QueueStore(remuda)];
+  await local.use(() => queue.remove(hash));
   await transfer.request(`files/delete/${hash}`, new Uint8Array(), 0);
-  await uncache(new LocalStore(remuda), hash);
+  await uncache(local, hash);
 }
 
 /**

@@ -1,6 +1,7 @@
 /** The requests of one call to the provider's file store. They are repeated during an outage, and end together. */
 import type { Remuda } from "../cbqs/remuda.js";
 import { post } from "../cbqs/store/page-request.js";
+import { abortable } from "../common/abort.js";
 import { invalid, toOptions } from "../common/arguments.js";
 import { jsonObject } from "../common/http.js";
 import { type FileErrorCode, fileError, hasCode } from "./error.js";
@@ -10,7 +11,10 @@ import { chunkIndexes, chunkSize, type FileId, Manifest, TAG_BYTES } from "./for
 export interface FileRequestOptions {
   /** Cancels the call with its reason. */
   signal?: AbortSignal | undefined;
-  /** How long a failing request is repeated before the call throws, in milliseconds. Defaults to 30,000. */
+  /**
+   * How long the call waits through an outage, in milliseconds. Defaults to 30,000.
+   * An outage begins when the client has no connection, or a request fails. A request fails after 20 seconds of silence.
+   */
   retryMs?: number;
 }
 
@@ -35,6 +39,9 @@ export const WINDOW = 3;
 const NOTHING = new Uint8Array();
 const MAX_JSON_BYTES = 128 << 10;
 const TIMEOUT_MS = 20_000;
+/** Any request gets this long, however short `retryMs` is. */
+const SHORTEST_MS = 1_000;
+const TICK_MS = 250;
 const MAX_DELAY_MS = 2_000;
 /** Uploads that are started again because the provider has lost chunks. */
 const MAX_ROUNDS = 3;
@@ -57,7 +64,12 @@ export interface Destination {
   lane: string;
   member?: string;
   /** Called once if the lane does not exist. */
-  createLane?(): Promise<unknown>;
+  createLane?(signal: AbortSignal): Promise<unknown>;
+}
+
+interface Expectations {
+  onConflict?: Destination["createLane"];
+  mayArrive?: boolean;
 }
 
 export class Transfer {
@@ -103,8 +115,9 @@ export class Transfer {
     return parse(await this.request(route, body, MAX_JSON_BYTES));
   }
 
-  async manifest(file: FileId): Promise<Manifest> {
-    const bytes = await this.request(`files/get/${file.hash}`, NOTHING, MAX_JSON_BYTES);
+  /** With `mayArrive`, a missing file counts as an outage. */
+  async manifest(file: FileId, mayArrive = false): Promise<Manifest> {
+    const bytes = await this.request(`files/get/${file.hash}`, NOTHING, MAX_JSON_BYTES, { mayArrive });
     const manifest = await Manifest.verify(bytes, file);
     if (!manifest) throw fileError("client/file-corrupt", "its manifest has another hash or size");
     return manifest;
@@ -152,26 +165,56 @@ export class Transfer {
 
   async #begin({ bytes, size }: Manifest, { lane, member, createLane }: Destination): Promise<number[]> {
     const route = `files/begin/${lane}${member ? `/${member}` : ""}`;
-    const { missing } = parse(await this.request(route, bytes, MAX_JSON_BYTES, createLane));
+    const { missing } = parse(await this.request(route, bytes, MAX_JSON_BYTES, { onConflict: createLane }));
     if (!Array.isArray(missing)) throw fileError("client/file-unreachable", "its answer lists no chunks");
     return chunkIndexes(size).filter((index) => missing.includes(index));
   }
 
-  async request(route: string, body: Uint8Array, maxBytes: number, onConflict?: () => unknown): Promise<Uint8Array> {
-    const { remuda, signal } = this;
-    for (let [delayMs, endMs] = [50, 0]; ; delayMs = Math.min(2 * delayMs, MAX_DELAY_MS)) {
-      const { status, bytes, cause } = await post(remuda, route, body, { signal, maxBytes, timeoutMs: TIMEOUT_MS });
+  /** Ends after `retryMs` without a connection, also if the request waits for the client's grant and has not failed. */
+  async request(route: string, body: Uint8Array, maxBytes: number, expected: Expectations = {}): Promise<Uint8Array> {
+    const { remuda } = this;
+    const outage = new AbortController();
+    const signal = AbortSignal.any([this.signal, outage.signal]);
+    let [downMs, isDown] = [0, false];
+    const timer = setInterval(() => {
+      const [{ connection }, isUnconfirmed] = [remuda.status, remuda.session.hold?.isActive];
+      // A client that makes its first attempt to connect has met no outage yet.
+      isDown = isUnconfirmed || connection === "waiting" || (isDown && connection !== "open");
+      downMs = isDown || connection !== "open" ? downMs + TICK_MS : 0;
+      const cause = `the client has no connection to the ${isUnconfirmed ? "access endpoint" : "provider"}`;
+      if (remuda.ended) outage.abort(remuda.ended);
+      else if (downMs >= Math.max(this.#retryMs, isDown ? SHORTEST_MS : TIMEOUT_MS))
+        outage.abort(fileError("client/file-unreachable", cause));
+    }, TICK_MS);
+    try {
+      return await abortable({ signal }, () => this.#repeat(route, body, { signal, maxBytes }, expected));
+    } finally {
+      clearInterval(timer);
+    }
+  }
+
+  async #repeat(
+    route: string,
+    body: Uint8Array,
+    limits: { signal: AbortSignal; maxBytes: number },
+    { onConflict, mayArrive }: Expectations,
+  ): Promise<Uint8Array> {
+    const [{ remuda }, { signal }] = [this, limits];
+    for (let [delayMs, endMs, timeoutMs] = [50, 0, TIMEOUT_MS]; ; delayMs = Math.min(2 * delayMs, MAX_DELAY_MS)) {
+      const { status, bytes, cause } = await post(remuda, route, body, { ...limits, timeoutMs });
       if (status === 200) return bytes;
       if (status === 409 && onConflict) {
-        await onConflict();
-        return this.request(route, body, maxBytes);
+        await onConflict(signal);
+        return this.#repeat(route, body, limits, {});
       }
       const refusal = REFUSALS[status];
-      if (refusal) throw fileError(refusal, cause);
+      if (refusal && !(mayArrive && refusal === "client/file-not-found")) throw fileError(refusal, cause);
       endMs ||= performance.now() + this.#retryMs;
       const leftMs = endMs - performance.now();
       // After a 401 the client has had the time to renew its grant.
-      if (leftMs <= 0) throw fileError(status === 401 ? "client/file-denied" : "client/file-unreachable", cause);
+      if (leftMs <= 0)
+        throw fileError(refusal ?? (status === 401 ? "client/file-denied" : "client/file-unreachable"), cause);
+      timeoutMs = Math.max(SHORTEST_MS, Math.min(TIMEOUT_MS, leftMs - delayMs));
       await remuda.wait(Math.min(delayMs, leftMs), { signal });
     }
   }

@@ -1,30 +1,20 @@
-/** Uploading a file. The data is read twice: once for the manifest, and once for the chunks that the provider lacks. */
+/** Uploading a file. */
 
 import { keccak256 } from "../access/keccak.js";
 import type { Port } from "../cbqs/port.js";
 import type { Remuda } from "../cbqs/remuda.js";
-import { invalid, isName, toBytes, toHex } from "../common/arguments.js";
-import { describe } from "../common/common-error.js";
+import { isName, toHex } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
 import { isInterruption } from "../common/failure.js";
 import { bytesToHex } from "../common/hex.js";
 import { CachedFile, uncache } from "./cache.js";
 import { fileError } from "./error.js";
-import {
-  CHUNK_BYTES,
-  ChunkCipher,
-  chunkIndexes,
-  type FileReference,
-  MAX_FILE_BYTES,
-  Manifest,
-  sha256,
-} from "./format.js";
+import { type FileReference, type Manifest, sha256 } from "./format.js";
 import { LocalStore } from "./local.js";
 import { deleteFile } from "./manage.js";
+import { encrypt, type Prepared, type Source, toLabels, toSource } from "./prepare.js";
 import { Transfer, type TransferOptions } from "./transfer.js";
 import { UploadRecord } from "./unfinished.js";
-
-const MAX_LABEL_LENGTH = 1_024;
 
 /** Options of `putFile`. */
 export interface PutFileOptions extends TransferOptions {
@@ -34,19 +24,6 @@ export interface PutFileOptions extends TransferOptions {
   name?: string;
   /** A media type for the reference. Defaults to that of a `Blob`. The provider does not get it. */
   type?: string;
-}
-
-interface Source {
-  size: number;
-  read(index: number): Promise<Uint8Array<ArrayBuffer>>;
-}
-
-/** A file that is ready to be sent. */
-interface Prepared {
-  key: string;
-  manifest: Manifest;
-  /** An encrypted chunk. Throws if the data has changed, because its nonce must not be used for other bytes. */
-  chunkAt(index: number): Promise<Uint8Array>;
 }
 
 /**
@@ -75,23 +52,10 @@ export async function putFile(
   try {
     const lane = toHex(await remuda.lane(options.lane, transfer));
     file = await prepare(transfer, source, lane, record);
-    const { key, manifest, chunkAt } = file;
-    const cached = new CachedFile(local, manifest, options.cache);
-    let entered: Promise<void> | undefined;
-    const sendAndCache = async (index: number): Promise<Uint8Array> => {
-      const chunk = await chunkAt(index);
-      // An upload that is refused evicts nothing.
-      entered ??= cached.write("manifest", manifest.bytes);
-      await entered;
-      await cached.write(index, chunk);
-      return chunk;
-    };
-    const destination = { lane, ...(isName(options.lane) && { createLane: () => createLane(transfer, options.lane) }) };
-    const onStored = (loaded: number): void => options.onProgress?.({ loaded, total: source.size });
-    await transfer.upload(manifest, destination, sendAndCache, onStored);
+    await send(transfer, local, file, options);
     await record.delete();
     transfer.signal.throwIfAborted();
-    return { version: 1, hash: manifest.hash, key, size: source.size, ...labels };
+    return { version: 1, hash: file.manifest.hash, key: file.key, size: source.size, ...labels };
   } catch (thrown) {
     if (file && options.signal?.aborted) await discard(local, record, file.manifest);
     throw thrown;
@@ -100,36 +64,32 @@ export async function putFile(
   }
 }
 
-function toSource(data: unknown): Source {
-  const expected = "a Blob, bytes or a string; in Node, pass `await fs.openAsBlob(path)` for a file";
-  const given = typeof data === "string" ? new TextEncoder().encode(data) : data;
-  const content = given instanceof Blob ? given : toBytes(given, "data", expected);
-  const size = content instanceof Blob ? content.size : content.length;
-  if (size > MAX_FILE_BYTES) throw fileError("client/file-too-large", `it has ${size} bytes`);
-  const read = async (index: number): Promise<Uint8Array<ArrayBuffer>> => {
-    const [start, end] = [index * CHUNK_BYTES, Math.min((index + 1) * CHUNK_BYTES, size)];
-    try {
-      const part =
-        content instanceof Blob ? await content.slice(start, end).arrayBuffer() : content.subarray(start, end);
-      if (part.byteLength !== end - start) throw new RangeError("it has become shorter");
-      return new Uint8Array(part);
-    } catch (thrown) {
-      throw fileError("client/file-changed", describe(thrown), thrown);
-    }
+/** Sends the chunks that the provider lacks, and caches them. */
+export async function send(
+  transfer: Transfer,
+  local: LocalStore,
+  { manifest, chunkAt }: Prepared,
+  options: PutFileOptions,
+): Promise<void> {
+  const lane = toHex(await transfer.remuda.lane(options.lane, transfer));
+  const cached = new CachedFile(local, manifest, options.cache);
+  let entered: Promise<void> | undefined;
+  const readAndCache = async (index: number): Promise<Uint8Array> => {
+    const chunk = await chunkAt(index);
+    // An upload that is refused evicts nothing.
+    entered ??= cached.write("manifest", manifest.bytes);
+    await entered;
+    await cached.write(index, chunk);
+    return chunk;
   };
-  return { size, read };
-}
-
-function toLabels(data: unknown, options: PutFileOptions): Pick<FileReference, "name" | "type"> {
-  const own: Partial<File> = data instanceof Blob ? data : {};
-  const labels: Pick<FileReference, "name" | "type"> = {};
-  for (const label of ["name", "type"] as const) {
-    const value = options[label] ?? own[label] ?? "";
-    if (typeof value !== "string" || value.length > MAX_LABEL_LENGTH)
-      throw invalid(label, `a string of at most ${MAX_LABEL_LENGTH} characters`, value);
-    if (value) labels[label] = value;
-  }
-  return labels;
+  const destination = {
+    lane,
+    ...(isName(options.lane) && {
+      createLane: (signal: AbortSignal) => createLane(transfer.remuda, options.lane, signal),
+    }),
+  };
+  const onStored = (loaded: number): void => options.onProgress?.({ loaded, total: manifest.size });
+  await transfer.upload(manifest, destination, readAndCache, onStored);
 }
 
 /** An earlier upload's key is used only if it gives that upload's hash, which proves that the data is the same. */
@@ -138,27 +98,13 @@ async function prepare(transfer: Transfer, source: Source, lane: string, record:
   const earlier = await record.find(fingerprint);
   const resumed = earlier && (await encrypt(transfer, source, earlier.key));
   if (resumed && resumed.manifest.hash === earlier.hash) return resumed;
-  const file = await encrypt(transfer, source, bytesToHex(crypto.getRandomValues(new Uint8Array(32))));
+  const file = await encrypt(transfer, source);
   await record.save({ fingerprint, key: file.key, hash: file.manifest.hash });
   return file;
 }
 
-async function encrypt(transfer: Transfer, { size, read }: Source, key: string): Promise<Prepared> {
-  const [cipher, hashes] = [await ChunkCipher.of(key, size), [] as string[]];
-  await transfer.each(chunkIndexes(size), async (index) => {
-    hashes[index] = await sha256(await cipher.encrypt(index, await read(index)));
-  });
-  const manifest = await Manifest.of(size, hashes);
-  const chunkAt = async (index: number): Promise<Uint8Array> => {
-    const chunk = await cipher.encrypt(index, await read(index));
-    if (!(await manifest.lists(index, chunk))) throw fileError("client/file-changed", `in chunk ${index}`);
-    return chunk;
-  };
-  return { key, manifest, chunkAt };
-}
-
 /** Creates a named lane as its first append would. The request is idempotent, so it is repeated while the session opens. */
-async function createLane({ remuda, signal }: Transfer, name: string): Promise<void> {
+async function createLane(remuda: Remuda, name: string, signal: AbortSignal): Promise<void> {
   const digest = bytesToHex(keccak256(new TextEncoder().encode(`remuda/name/v1${name.normalize()}`)));
   const port: Port<"createLane"> = remuda.port;
   for (let delayMs = 50; ; delayMs *= 2) {

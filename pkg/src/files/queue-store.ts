@@ -1,0 +1,135 @@
+/**
+ * The stored form of queued files. An entry is an `edit` row under its stream's id, and holds the file's key.
+ * An unconfirmed page writes a `disputed` row instead, which `access/held-rows.ts` settles with the page's other changes.
+ */
+import type { Remuda } from "../cbqs/remuda.js";
+import { jsonObject } from "../common/http.js";
+import { type Row, type RowStore, rowId } from "../documents/row-store.js";
+import type { RowKey } from "../documents/table.js";
+import { type Locks, lockName } from "../runtime/locks.js";
+import type { Part } from "./cache.js";
+import { chunkIndexes, type FileReference } from "./format.js";
+import { rowsOf } from "./local.js";
+import type { Prepared } from "./prepare.js";
+
+const PARTS = "queued";
+const CHANGE = "file-queue";
+
+export interface Entry {
+  reference: FileReference;
+  /** A name or an id, as the application gave it. */
+  lane: string;
+  row: Row;
+}
+
+/** The id of an entry's row ends with the file's hash. */
+const hashIn = (id: string | undefined): string | undefined => id?.slice(-64);
+
+export class QueueStore {
+  readonly #rows: RowStore;
+  readonly #name: string;
+
+  constructor(private readonly remuda: Remuda) {
+    this.#rows = rowsOf(remuda);
+    this.#name = lockName(CHANGE, remuda.session.store.id);
+  }
+
+  /** The entries of this stream, oldest first. */
+  async entries(): Promise<Entry[]> {
+    const rows = await this.#rows.read(this.remuda.session.streamId, "edit", "disputed");
+    rows.sort((one, other) => (one.id < other.id ? -1 : 1));
+    return rows.map((row) => ({ ...(jsonObject(row.bytes) as Omit<Entry, "row">), row }));
+  }
+
+  /** An encrypted part. Readers verify it. */
+  async read(hash: string, part: Part): Promise<Uint8Array | undefined> {
+    return (await this.#rows.table.values<Uint8Array>(this.#key(hash, String(part))))[0];
+  }
+
+  /** The entry is written last, so a listed file is complete. */
+  async add(entry: Omit<Entry, "row">, { manifest, chunkAt }: Prepared, signal: AbortSignal): Promise<void> {
+    const check = (): void => {
+      signal.throwIfAborted();
+      if (this.remuda.ended) throw this.remuda.ended;
+    };
+    await this.locked(PARTS, { mode: "shared" }, async () => {
+      try {
+        for (const part of ["manifest" as const, ...chunkIndexes(manifest.size)]) {
+          const bytes = part === "manifest" ? manifest.bytes : await chunkAt(part);
+          check();
+          await this.#rows.table.write([[this.#key(manifest.hash, String(part)), bytes]]);
+        }
+        check();
+        await this.#writeEntry(entry);
+      } catch (thrown) {
+        // If this fails too, the next `sweep` deletes them.
+        await Promise.allSettled([this.#deleteParts(manifest.hash)]);
+        throw thrown;
+      }
+    });
+    this.#announce();
+  }
+
+  /** Returns whether the file was queued. */
+  async remove(hash: string): Promise<boolean> {
+    const found = (await this.#entryKeys()).filter(([, , , id]) => hashIn(id) === hash);
+    if (found.length === 0) return false;
+    await this.#deleteParts(hash, found);
+    this.#announce();
+    return true;
+  }
+
+  /** Deletes parts without an entry. Their page ended while it stored them, or their entry was another user's. */
+  sweep(): Promise<void> {
+    return this.locked(PARTS, { ifAvailable: true }, async () => {
+      const listed = new Set((await this.#entryKeys()).map(([, , , id]) => hashIn(id)));
+      const orphans = (await this.#rows.table.keys(this.#key())).filter(([, , hash]) => !listed.has(hash));
+      if (orphans.length > 0) await this.#rows.table.write(orphans.map((key) => [key, undefined]));
+    });
+  }
+
+  /** Runs `task` under a lock of the user's tabs, unless `ifAvailable` finds it taken. A Node client in memory needs none. */
+  locked(name: string, options: Parameters<Locks["request"]>[1], task: () => Promise<void>): Promise<void> {
+    const locks = this.remuda.session.store.profile.navigator?.locks as Pick<Locks, "request"> | undefined;
+    return locks ? locks.request(this.#name + name, options, async (lock) => (lock ? task() : undefined)) : task();
+  }
+
+  /** Calls `changed` after any tab has added or removed an entry. */
+  watch(changed: () => void, signal: AbortSignal): void {
+    const tabs = this.remuda.session.store.channel(this.#name);
+    tabs?.addEventListener("message", changed);
+    signal.addEventListener("abort", () => tabs?.close());
+    this.remuda.addEventListener(CHANGE, changed, { signal });
+  }
+
+  #announce(): void {
+    const tabs = this.remuda.session.store.channel(this.#name);
+    tabs?.postMessage(null);
+    tabs?.close();
+    if (!tabs) this.remuda.dispatchEvent(new Event(CHANGE));
+  }
+
+  async #writeEntry(entry: Omit<Entry, "row">): Promise<void> {
+    const { hold, streamId } = this.remuda.session;
+    const [id, bytes] = [rowId() + entry.reference.hash, new TextEncoder().encode(JSON.stringify(entry))];
+    const row: Row = hold?.isActive ? { id, bytes, kind: "disputed", page: hold.page } : { id, bytes, kind: "edit" };
+    const written = this.#rows.write(streamId, [row]);
+    hold?.writes.add(written);
+    await written.finally(() => hold?.writes.delete(written));
+  }
+
+  /** Those of all streams. A confirmation turns a `disputed` row into an `edit`, so this order of reads misses none. */
+  async #entryKeys(): Promise<RowKey[]> {
+    const { table, owner } = this.#rows;
+    return [...(await table.keys([owner, "disputed"])), ...(await table.keys([owner, "edit"]))];
+  }
+
+  async #deleteParts(hash: string, entries: RowKey[] = []): Promise<void> {
+    const { table } = this.#rows;
+    await table.write([...entries, ...(await table.keys(this.#key(hash)))].map((key) => [key, undefined]));
+  }
+
+  #key(...parts: string[]): RowKey {
+    return [this.#rows.owner, PARTS, ...parts];
+  }
+}
