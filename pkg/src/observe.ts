@@ -79,14 +79,14 @@ export function observe(remuda: Remuda, { meter, marks = false }: ObserveOptions
   on("transition", () => count("transitions"));
   on("failure", ({ failure }) => count("failures", 1, { code: failure.code }));
 
-  const begun = new Map<bigint, number>();
+  const begun = new Map<string, number>();
   const duration = meter?.createHistogram("remuda.append.duration", { unit: "ms" });
-  on("append", ({ entry, state }: AppendEvent) => {
-    const start = begun.get(entry) ?? performance.now();
-    if (!begun.has(entry)) count("appends");
-    begun.set(entry, start);
+  on("append", ({ messageId, state }: AppendEvent) => {
+    const start = begun.get(messageId) ?? performance.now();
+    if (!begun.has(messageId)) count("appends");
+    begun.set(messageId, start);
     if (state !== "durable" && state !== "failed") return;
-    begun.delete(entry);
+    begun.delete(messageId);
     count(state === "durable" ? "appendsDurable" : "appendsFailed");
     duration?.record(performance.now() - start, { state });
     if (marks) performance.measure("remuda:append", { start, detail: { state } });

@@ -52,6 +52,14 @@ export class AccessCache {
     return jsonObject(bytes) as AccessAnswer | null;
   }
 
+  /** Stores a removal or a deletion, so that it still holds at an offline start. A 401 only asks for a sign-in. */
+  async noteRefusal({ code, cause }: RemudaError): Promise<void> {
+    const isForbidden = code === "client/access-denied" && (cause as Response | undefined)?.status === 403;
+    if (!isForbidden && code !== "client/stream-deleted") return;
+    const current = await this.get("current");
+    if (current) await this.put("current", { ...current, refusal: code });
+  }
+
   delete(slot: Slot): Promise<void> {
     return this.#answers.delete(slot);
   }

@@ -156,17 +156,22 @@ export async function connectThrough(api: Client, given: string | URL, options: 
       return follow(await open(cached, { readChain }, hidesUser(cached)), cached, null);
     throw RemudaError.client("client/invalid-argument", "`offline`: nothing is stored for this URL and user");
   }
-  const [answer, isConfirmed] = await abortable(options, () => firstAnswer(url, keys, options, cached)).catch(
-    (thrown) => {
-      start.isAnonymous ??= thrown?.code === "client/access-denied";
-      throw thrown;
-    },
-  );
+  const [answer, isConfirmed] = await abortable(options, () =>
+    firstAnswer(url, keys, options, cached, cached && cacheOf(userOf(cached))),
+  ).catch((thrown) => {
+    start.isAnonymous ??= thrown?.code === "client/access-denied";
+    throw thrown;
+  });
   if (isRetry && isConfirmed && hidesUser(answer) && !start.isAnonymous && page.earlyEditors.size > 0)
     await requireAuthor(start, answer, options);
   // The stream's id and the member's tag let the endpoint tell a removed member from one who is not signed in.
   const request = (timeoutMs = TIMEOUT_MS, more?: object): Promise<AccessAnswer> =>
-    requestAccess(url, { ...keys, renews: answer.grant.slice(...RENEWS), ...more }, options, timeoutMs);
+    requestAccess(url, { ...keys, renews: answer.grant.slice(...RENEWS), ...more }, options, timeoutMs).catch(
+      async (error) => {
+        await cache?.noteRefusal(error).catch(reporter(await opening));
+        throw error;
+      },
+    );
 
   const cache = isDurable(options) ? cacheOf(userOf(answer)) : null;
   const asksUser = Boolean(options.onDisputed || answer.cookies?.[0]?.isSession);
@@ -234,7 +239,10 @@ export async function connectThrough(api: Client, given: string | URL, options: 
     });
   // The renewal reports its own failure, and `starting` throws that of the start.
   void Promise.allSettled([confirmed]);
-  const remuda = await starting;
+  const remuda = await abortable(options, () => starting).catch((thrown) => {
+    void Promise.allSettled([starting, opening.then((remuda) => remuda.close())]);
+    throw thrown;
+  });
   remuda.removeEventListener("failure", keep);
   for (const event of early) setTimeout(() => remuda.dispatchEvent(event));
   return remuda;

@@ -2,8 +2,9 @@
 
 import { abortable } from "../common/abort.js";
 import { invalid } from "../common/arguments.js";
-import type { RemudaError } from "../common/error.js";
+import { RemudaError } from "../common/error.js";
 import { isRedirect } from "../common/http.js";
+import type { AccessCache } from "./cache.js";
 import { credentialOf } from "./credential.js";
 import { requestAccess, retryAfterMs, TIMEOUT_MS } from "./endpoint.js";
 import { requireNoRollback } from "./renewal.js";
@@ -33,6 +34,7 @@ export async function firstAnswer(
   keys: object,
   options: AccessOptions,
   cached: AccessAnswer | null,
+  cache: AccessCache | null,
 ): Promise<Start> {
   const { unconfirmed = options.user ? "show" : "offline" } = options;
   if (!/^(offline|show|hide)$/.test(unconfirmed)) throw invalid("unconfirmed", "offline, show or hide", unconfirmed);
@@ -53,9 +55,13 @@ export async function firstAnswer(
   const signal = AbortSignal.timeout(CACHED_TIMEOUT_MS);
   const isEnded = await abortable({ signal }, () => Promise.allSettled([asked])).catch(() => false);
   return (
-    (!isEnded && (await mayUseCache(unconfirmed === "show"))) ||
+    (!isEnded && !cached.refusal && (await mayUseCache(unconfirmed === "show"))) ||
     asked.catch(async (error: RemudaError) => {
+      const mayBeOwn = await mayUseCache(true);
+      // The caller gets the refusal even if it cannot be stored.
+      if (mayBeOwn) await Promise.allSettled([cache?.noteRefusal(error)]);
       if (isRefusal(error)) throw error;
+      if (mayBeOwn && cached.refusal) throw RemudaError.client(cached.refusal, "at the last visit", error);
       noteDate(cached, error);
       return (await mayUseCache(unconfirmed !== "hide")) || endpoints();
     })

@@ -7,7 +7,7 @@ import type { ClientEvent, Enqueued } from "../cbqs/events.js";
 import type { LayerPort } from "../cbqs/port.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import type { Hold } from "../cbqs/session.js";
-import type { AppendRecord, OutboxEntry, Status } from "../cbqs/types.js";
+import type { AppendEvent, AppendRecord, OutboxEntry, Status } from "../cbqs/types.js";
 import { toU64 } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
 import { disputedError } from "../documents/error.js";
@@ -45,6 +45,10 @@ export class HeldChanges implements Layer, Confirmation {
   readonly #appends: Row[] = [];
   /** The entries of those that are. */
   readonly #released = new Map<bigint, bigint>();
+  /** The message ids of the held appends that this page shows, also those of other pages. */
+  readonly #queued = new Set<string>();
+  /** Carries `append` events between the tabs that hold appends. */
+  readonly #tabs: BroadcastChannel;
   #turn: Promise<unknown> = Promise.resolve();
   #status: Status;
   /** Whether all older appends are in the outbox. */
@@ -65,6 +69,9 @@ export class HeldChanges implements Layer, Confirmation {
     const port: LayerPort = this.#remuda.port;
     this.#link = port.use(this);
     this.#remuda.addEventListener("status", ({ detail }) => detail.connection === "closed" && this.#ended.abort());
+    this.#tabs = new BroadcastChannel(pageLock(this.#remuda.identity + settling.cache.id));
+    this.#tabs.onmessage = ({ data }) => this.#show(data);
+    this.#ended.signal.addEventListener("abort", () => this.#tabs.close());
   }
 
   /** `start` is absent if the user is known without the credentials. */
@@ -85,6 +92,8 @@ export class HeldChanges implements Layer, Confirmation {
     await holdLock(locks, pageLock(hold.page), {}, untilAborted(held.#ended.signal));
     for (const other of await cache.pages.names()) await new HeldRows(remuda, other).recoverUnloaded();
     await cache.pages.put(hold.page, { version: 1, ...page });
+    for (const [, row] of await held.#all()) held.#queued.add(heldRecord(row).messageId);
+    held.#changed();
     return held;
   }
 
@@ -166,12 +175,17 @@ export class HeldChanges implements Layer, Confirmation {
   }
 
   deliver(event: ClientEvent): void {
+    // A held append is in the outbox now, perhaps by another tab's work. It was already announced as queued.
+    if (event.type === "append" && this.#queued.delete(event.messageId)) {
+      this.#changed();
+      if (event.state === "queued") return;
+    }
     if (event.type !== "status") {
       this.#link.deliver(event);
       return;
     }
     this.#status = event.status;
-    const outbox = { ...event.status.outbox, queued: event.status.outbox.queued + this.#appends.length };
+    const outbox = { ...event.status.outbox, queued: event.status.outbox.queued + this.#queued.size };
     this.#link.deliver({ ...event, status: { ...event.status, outbox } });
   }
 
@@ -190,22 +204,38 @@ export class HeldChanges implements Layer, Confirmation {
     this.deliver({ type: "status", status: this.#status });
   }
 
+  #announce(row: Row, failure: AppendEvent["failure"] = null): void {
+    const [{ messageId }, state] = [heldRecord(row), failure ? "failed" : "queued"] as const;
+    const event: AppendEvent = { type: "append", entry: entryOf(row), messageId, state, record: null, failure };
+    if (!this.#ended.signal.aborted) this.#tabs.postMessage(event);
+    // The facade emits `queued` for its own appends.
+    this.#show(event, failure !== null);
+  }
+
+  #show(event: AppendEvent, emits = true): void {
+    if (event.failure) this.#forget(event.entry, event.messageId);
+    else this.#queued.add(event.messageId);
+    if (emits) this.#link.deliver(event);
+    this.#changed();
+  }
+
   async #store(record: AppendRecord): Promise<Enqueued> {
     if (this.#ended.signal.aborted) throw this.#remuda.ended;
     const row = appendRow({ ...record, expiresAtMs: toU64(record.expiresAtMs ?? 0n, "expiresAtMs") });
     this.#appends.push(row);
     await this.#inTurn(() =>
       this.#rows.writeAppends([row]).catch((thrown: unknown) => {
-        this.#forget(row);
+        this.#forget(entryOf(row));
         throw thrown;
       }),
     );
-    this.#changed();
+    this.#announce(row);
     return { entry: entryOf(row), messageId: record.messageId as string };
   }
 
-  #forget(row: Row): void {
-    const index = this.#appends.findIndex(({ id }) => id === row.id);
+  #forget(entry: bigint, messageId = ""): void {
+    this.#queued.delete(messageId);
+    const index = this.#appends.findIndex((row) => entryOf(row) === entry);
     if (index >= 0) this.#appends.splice(index, 1);
   }
 
@@ -213,6 +243,7 @@ export class HeldChanges implements Layer, Confirmation {
   async #all(): Promise<[HeldRows, Row][]> {
     const all: [HeldRows, Row][] = [];
     for (const page of await this.settling.cache.pages.names()) {
+      if (this.hold.hidden.includes(page)) continue;
       const rows = new HeldRows(this.#remuda, page);
       for (const row of await rows.appends()) all.push([rows, row]);
     }
@@ -241,10 +272,7 @@ export class HeldChanges implements Layer, Confirmation {
 
   async #fail(rows: HeldRows, row: Row, error: RemudaError): Promise<void> {
     await rows.writeAppends([], [row]);
-    this.#forget(row);
-    const [{ messageId }, failure] = [heldRecord(row), error.toFailure()];
-    this.#link.deliver({ type: "append", entry: entryOf(row), messageId, state: "failed", record: null, failure });
-    this.#changed();
+    this.#announce(row, error.toFailure());
   }
 
   /** A full outbox empties only once this client may sign, so the appends follow in the background. */
@@ -264,6 +292,8 @@ export class HeldChanges implements Layer, Confirmation {
       if (!(await this.#inTurn(() => this.#releaseNext()))) await this.#remuda.wait(RETRY_MS);
     await this.settling.cache.pages.delete(this.hold.page);
     this.#ended.abort();
+    this.#queued.clear();
+    this.#changed();
   }
 
   /** Returns false if the outbox cannot take the append now. */
@@ -272,12 +302,12 @@ export class HeldChanges implements Layer, Confirmation {
     if (!row) return true;
     try {
       // As a retry, it is not stored twice after an interrupted attempt.
-      const { entry } = (await this.#link.call("append", [heldRecord(row), true])) as Enqueued;
+      const { entry, messageId } = (await this.#link.call("append", [heldRecord(row), true])) as Enqueued;
       this.#released.set(entryOf(row), entry);
       this.#link.deliver({ type: "renumbered", from: entryOf(row), entry });
       await this.#link.call("watch", [[entry]]);
       await this.#rows.writeAppends([], [row]);
-      this.#forget(row);
+      this.#forget(entryOf(row), messageId);
       this.#changed();
     } catch (thrown) {
       const error = RemudaError.from(thrown);

@@ -92,6 +92,8 @@ export interface AccessAnswer {
   facts?: OwnerFacts;
   /** @internal The cookies that obtained this answer. Absent with a token, and before release 0.5.0. */
   cookies?: CookieDigest[] | undefined;
+  /** @internal The endpoint has refused this user since. Its next answer replaces this. */
+  refusal?: "client/access-denied" | "client/stream-deleted";
   /** @internal The client adds the token that obtained this answer. */
   credential?: Credential | undefined;
   /**

@@ -100,6 +100,7 @@ export type TabMessage =
   | { type: "demand"; key: string; wanted: Wanted }
   | { type: "unsubscribe"; key: string }
   | { type: "enqueued" }
+  | ({ type: "queued" } & Enqueued)
   | { type: "announce"; text: string }
   | { type: "lane-named"; lane: string }
   | { type: "data-key"; generation: bigint; wrapped: Wrapped }

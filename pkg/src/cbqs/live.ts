@@ -1,3 +1,4 @@
+import { abortable } from "../common/abort.js";
 import { ItemIterator } from "../runtime/items.js";
 import type { ItemSource } from "../runtime/items.js";
 import { ReadableIterator } from "../runtime/readable.js";
@@ -99,6 +100,7 @@ export class LiveIterator extends ReadableIterator<LiveItem> {
   readonly #tail: TailIterator;
   /** Which of the two was asked for its next. */
   readonly #asked = new Set<AsyncIterator<unknown>>();
+  readonly #signal: AbortSignal | undefined;
   #isPlaced = false;
   #end: { error: unknown } | null = null;
   #wake: (() => void) | null = null;
@@ -115,6 +117,7 @@ export class LiveIterator extends ReadableIterator<LiveItem> {
     this.#source = source;
     this.#after = after;
     this.#tail = tail;
+    this.#signal = signal;
     const read: ItemSource["read"] = async (key, from, maxBytes) => {
       // Read before the items: when there are none, all up to it were handed out.
       const reached = this.#paint.isEmpty ? null : await boundary(key);
@@ -132,7 +135,7 @@ export class LiveIterator extends ReadableIterator<LiveItem> {
   }
 
   protected override async advance(): Promise<IteratorResult<LiveItem, undefined>> {
-    if (!this.#isPlaced && !this.#end) await this.#place().catch((thrown) => this.#ended(thrown));
+    if (!this.#isPlaced && !this.#end) await abortable({ signal: this.#signal }, () => this.#place()).catch((thrown) => this.#ended(thrown));
     for (;;) {
       const value = this.#waiting.shift();
       if (value) return { done: false, value };

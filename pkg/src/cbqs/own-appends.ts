@@ -55,6 +55,8 @@ export class OwnAppends {
     const enqueue = (): Promise<Enqueued> => this.#client.enqueue(record);
     const enqueued = await (this.#keyWait?.run(enqueue) ?? enqueue());
     this.#states.set(enqueued.entry, "queued");
+    // The page emits this event itself, so that the replies to a burst stay in one message.
+    if (!record.isConfirmed) this.#context.broadcast({ type: "queued", ...enqueued } satisfies TabMessage);
     this.#wakeLeader();
     return enqueued;
   }

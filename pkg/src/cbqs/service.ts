@@ -151,6 +151,8 @@ export class StreamService implements Service {
       case "enqueued":
         if (isLeader) this.client.enqueued();
         return;
+      case "queued":
+        return this.context.emit({ ...message, type: "append", state: "queued", record: null, failure: null });
       case "lane-named":
         return void this.names.lane(message.lane);
       case "keys-stored":

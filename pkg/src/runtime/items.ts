@@ -1,3 +1,4 @@
+import { abortable } from "../common/abort.js";
 import { toU64 } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
 import { ReadableIterator } from "./readable.js";
@@ -50,7 +51,6 @@ export class ItemIterator<T extends Numbered = Item> extends ReadableIterator<T>
   #changes = 0;
   #wake: (() => void) | null = null;
   #unwatch: (() => void) | null = null;
-  readonly #onAbort = () => this.#changed();
 
   /** While the consumer takes a page of more than `backlog` items, the next one is read. That needs reads without side effects. */
   constructor(source: ItemSource<T>, after: bigint | number, signal?: AbortSignal, backlog: number = Infinity) {
@@ -80,7 +80,7 @@ export class ItemIterator<T extends Numbered = Item> extends ReadableIterator<T>
           this.#after = item.item;
           return { done: false, value: item };
         }
-        await this.#turnPage();
+        await abortable({ signal: this.#signal }, () => this.#turnPage());
       }
     } catch (thrown) {
       // What fails because the client closed meanwhile is no failure.
@@ -109,13 +109,12 @@ export class ItemIterator<T extends Numbered = Item> extends ReadableIterator<T>
     if (this.#after > 0n && first > this.#after + 1n && first >> 40n === this.#after >> 40n) throw RemudaError.client("client/items-pruned", `items ${this.#after + 1n} to ${first - 1n}`);
     if (this.#page.length > 0 || this.#isDone) return;
     if (failure) throw RemudaError.fromFailure(failure);
-    if (changes === this.#changes && !this.#signal?.aborted) {
+    if (changes === this.#changes) {
       await new Promise<void>((resolve) => (this.#wake = resolve));
     }
   }
 
   async #begin(): Promise<string> {
-    this.#signal?.addEventListener("abort", this.#onAbort);
     const key = await this.#source.acquire();
     this.#key = key;
     this.#isHeld = true;
@@ -134,7 +133,6 @@ export class ItemIterator<T extends Numbered = Item> extends ReadableIterator<T>
     this.#isDone = true;
     this.#page = [];
     this.#ahead = undefined;
-    this.#signal?.removeEventListener("abort", this.#onAbort);
     this.#release();
     this.#changed();
   }

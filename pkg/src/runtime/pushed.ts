@@ -1,3 +1,4 @@
+import { abortable } from "../common/abort.js";
 import type { RemudaError } from "../common/error.js";
 import { ReadableIterator } from "./readable.js";
 
@@ -79,7 +80,7 @@ export class PushIterator<T> extends ReadableIterator<T> {
   }
 
   protected override async advance(): Promise<IteratorResult<T, undefined>> {
-    if (!this.#end && this.#key === null) await this.#begin();
+    if (!this.#end && this.#key === null) await abortable({ signal: this.#signal }, () => this.#begin());
     if (!this.#end) await this.passed();
     // Whoever asks for more is done with what there was.
     if (!this.#end && this.#signal?.aborted) this.#abort();
@@ -98,7 +99,6 @@ export class PushIterator<T> extends ReadableIterator<T> {
   }
 
   async #begin(): Promise<void> {
-    this.#signal?.throwIfAborted();
     this.#signal?.addEventListener("abort", this.#onAbort);
     const key = await this.#source.acquire();
     if (this.#end) {
