@@ -18,6 +18,7 @@ export interface Lineage {
 }
 
 export const POSITION = /^[0-9a-f]{52}$/;
+const GENERATION_END = 4;
 const STREAM_END = 12;
 const PLACE_END = 44;
 
@@ -35,6 +36,15 @@ export function isAfter(last: string, mark: string, streamIds: readonly string[]
   // A copy whose original is unknown has another place than it had, but the same id.
   if (last.slice(PLACE_END) === mark.slice(PLACE_END)) return false;
   return last > mark || !known.includes(lastStream) || !known.includes(markStream);
+}
+
+/** Whether the record at `position` is known to be the one at `mark`, or an earlier one. */
+export function isThrough(position: string, mark: string): boolean {
+  const [stream, markStream] = [position.slice(0, STREAM_END), mark.slice(0, STREAM_END)];
+  // A copy whose original is unknown can be recognised only by its id.
+  if (/^0+$/.test(stream)) return position.slice(PLACE_END) === mark.slice(PLACE_END);
+  const end = stream === markStream ? PLACE_END : GENERATION_END;
+  return position.slice(0, end) < mark.slice(0, end) || position === mark;
 }
 
 function streamPart(generation: number, streamId: string): string {

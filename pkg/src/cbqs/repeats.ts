@@ -4,6 +4,13 @@ import type { Item } from "./types.js";
 /** How many messages are remembered. */
 const REMEMBERED = 20_000;
 
+/** A message's id, and the FNV-1a hash of its payload. A member who can match that hash could also send the same bytes. */
+export function fingerprint({ messageId, payload }: { messageId: string; payload: Uint8Array | null }): string {
+  let hash = 0x811c9dc5;
+  for (const byte of payload ?? []) hash = Math.imul(hash ^ byte, 0x01000193);
+  return `${messageId} ${hash}`;
+}
+
 export class Repeats {
   /** The item that stands for each message, oldest first. */
   readonly #items = new Map<string, bigint>();
@@ -11,10 +18,7 @@ export class Repeats {
   /** Whether another item has the same author, id and payload. An id alone proves nothing, because any member can use it. */
   isRepeat(item: Item): boolean {
     if (!("record" in item) || item.record !== "application" || !item.payload) return false;
-    // FNV-1a. A member who knows a message well enough to match its hash could also send the same bytes.
-    let hash = 0x811c9dc5;
-    for (const byte of item.payload) hash = Math.imul(hash ^ byte, 0x01000193);
-    const message = `${item.messageId} ${hash} ${item.author ?? ""}`;
+    const message = `${fingerprint(item)} ${item.author ?? ""}`;
     const first = this.#items.get(message);
     if (first !== undefined) return first !== item.item;
     this.#items.set(message, item.item);

@@ -1,9 +1,10 @@
-import { useCallback, useMemo, useRef } from "react";
+import { useCallback, useEffect, useMemo, useReducer, useRef } from "react";
 import type { Message, Parse, Skipped } from "../cbqs/message.js";
 import { decodeItem, encodeData } from "../cbqs/message.js";
 import type { Messages } from "../cbqs/messages.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import type { Item } from "../cbqs/types.js";
+import { type ListedMessage, UnsentMessages } from "../cbqs/unsent.js";
 import { RemudaError } from "../common/error.js";
 import { type Items, type ItemsOptions, useItems } from "./items.js";
 
@@ -11,7 +12,9 @@ import { type Items, type ItemsOptions, useItems } from "./items.js";
 export interface MessageList<T> extends Omit<Items, "items"> {
   /** Oldest first. `record.item` is a stable key. */
   messages: readonly Message<T>[];
-  /** The gaps among them, and the records that are no messages. */
+  /** `messages`, and with the option `unsent` the user's unconfirmed ones after them. */
+  list: readonly ListedMessage<T>[];
+  /** The gaps among the messages, and the records that are no messages. */
   skipped: readonly Skipped[];
   /** Stores a message in the outbox. Throws `client/closed` while the client is null. */
   append: Messages<T>["append"];
@@ -24,7 +27,12 @@ export interface MessageList<T> extends Omit<Items, "items"> {
 export function useMessages<T = unknown>(
   remuda: Remuda | null,
   lane: string,
-  { parse, from = "start", ...options }: Omit<ItemsOptions, "lanes"> & { parse?: Parse<T> } = {},
+  {
+    parse,
+    from = "start",
+    unsent = false,
+    ...options
+  }: Omit<ItemsOptions, "lanes"> & { parse?: Parse<T>; unsent?: boolean } = {},
 ): MessageList<T> {
   const { items, ...state } = useItems(remuda, { ...options, from, lanes: [lane] });
   // An inline `parse` is a new function in each render.
@@ -42,6 +50,20 @@ export function useMessages<T = unknown>(
     }
     return { messages, skipped };
   }, [items, decoded, remuda]);
+  const [version, changed] = useReducer((count: number) => count + 1, 0);
+  // biome-ignore lint/correctness/useExhaustiveDependencies: switching `unsent` off forgets the entries.
+  const own = useMemo(
+    () =>
+      remuda && new UnsentMessages(remuda, lane, (value) => (latest.current ? latest.current(value) : (value as T))),
+    [remuda, lane, unsent],
+  );
+  useEffect(() => {
+    const end = new AbortController();
+    if (unsent) own?.follow(end.signal, changed).catch((thrown: unknown) => remuda?.ended || remuda?.report(thrown));
+    return () => end.abort();
+  }, [own, unsent, remuda]);
+  // biome-ignore lint/correctness/useExhaustiveDependencies: `version` stands for the contents of `own`.
+  const list = useMemo(() => own?.after(lists.messages) ?? [], [own, lists, version]);
   const append = useCallback<MessageList<T>["append"]>(
     async (data, { signal, ...record } = {}) => {
       if (!remuda) throw RemudaError.client("client/closed", "it is not open yet");
@@ -50,5 +72,5 @@ export function useMessages<T = unknown>(
     },
     [remuda, lane],
   );
-  return { ...state, ...lists, append };
+  return { ...state, ...lists, list, append };
 }

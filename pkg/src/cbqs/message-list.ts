@@ -1,0 +1,73 @@
+/** The body of `Messages.list`. It imports no code of the main bundle, because that would split it. */
+import type { Abortable } from "../common/abort.js";
+import type { Message } from "./message.js";
+import type { Messages } from "./messages.js";
+import type { Remuda } from "./remuda.js";
+import type { ListedMessage, UnsentMessages } from "./unsent.js";
+
+/** Yields the whole list after each change, oldest first. It throws the failure that ends the subscription. */
+export interface ListedMessages<T> extends AsyncIterableIterator<readonly ListedMessage<T>[]> {
+  /** Adds `count` earlier messages to the front of the list, 50 by default. Resolves to the number that it found. */
+  loadEarlier(count?: number, options?: Abortable): Promise<number>;
+}
+
+export function listMessages<T>(remuda: Remuda, source: Messages<T>, unsent: UnsentMessages<T>): ListedMessages<T> {
+  const [end, reader] = [new AbortController(), source[Symbol.asyncIterator]()];
+  const messages: Message<T>[] = [];
+  const failures: unknown[] = [];
+  let [isChanged, wake] = [false, (): void => undefined];
+  const changed = (): void => {
+    isChanged = true;
+    wake();
+  };
+  const stop = (): void => {
+    end.abort();
+    wake();
+  };
+  const fail = (thrown: unknown): void => {
+    if (!end.signal.aborted && !remuda.port.isClosed) failures.push(thrown);
+    stop();
+  };
+  const read = async (): Promise<void> => {
+    for (let next = await reader.next(); !next.done; next = await reader.next()) {
+      messages.push(next.value);
+      changed();
+    }
+  };
+  async function* generate(): AsyncGenerator<readonly ListedMessage<T>[], undefined> {
+    read().then(stop, fail);
+    unsent.follow(end.signal, changed).catch(fail);
+    try {
+      for (;;) {
+        if (!isChanged && !end.signal.aborted) await new Promise<void>((resolve) => (wake = resolve));
+        // Messages that arrive together are drawn together.
+        await new Promise((resolve) => setTimeout(resolve));
+        const isLast = end.signal.aborted;
+        // The last list of a user who was signed out is empty.
+        const isDue = isChanged || remuda.hasLostUser;
+        isChanged = false;
+        if (isDue) yield unsent.after(messages);
+        if (isLast && failures.length > 0) throw failures[0];
+        if (isLast) return;
+      }
+    } finally {
+      stop();
+      await reader.return?.();
+    }
+  }
+  const lists = generate();
+  const finish = lists.return.bind(lists);
+  return Object.assign(lists, {
+    // A generator would take `return` only after its next list.
+    return() {
+      stop();
+      return finish(undefined);
+    },
+    async loadEarlier(count?: number, options?: Abortable): Promise<number> {
+      const earlier = await source.loadEarlier(count, options);
+      messages.unshift(...earlier);
+      changed();
+      return earlier.length;
+    },
+  });
+}

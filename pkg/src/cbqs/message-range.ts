@@ -1,0 +1,130 @@
+/**
+ * Reads the records of a lane between two positions. A position is unsigned, so no proof can start at it.
+ * The reader therefore starts at the lane's end, and pages backwards until it meets the position.
+ * This module imports no code of the main bundle, because that would split it.
+ */
+import type { RemudaError } from "../common/error.js";
+import type { HistoryOptions } from "./pager.js";
+import { isThrough, POSITION, positionOf } from "./position.js";
+import type { Remuda } from "./remuda.js";
+import type { Subscription } from "./subscription.js";
+import type { Item } from "./types.js";
+
+/** The start of a subscription that reads after a position. Each earlier page is twice as long as the last. */
+export const NEAR_END = { last: 16 };
+const MAX_PAGE = 1_024;
+const RETRY_MS = 2_000;
+
+export interface Range {
+  after: string | undefined;
+  through: string | null | undefined;
+}
+
+/** A subscription, and its items as they can be decrypted. */
+export interface Reader {
+  subscription: Subscription;
+  items: AsyncIterableIterator<Item>;
+}
+
+/** Opens the application's subscription, or one with another start. */
+type Open = (from?: HistoryOptions["from"]) => Reader;
+
+/** An `after` that is no position is an item number, which the subscription checks. */
+export function toRange(
+  { from, after, through }: Record<"from" | "after" | "through", unknown>,
+  errors: typeof RemudaError,
+): Range {
+  const refuse = (details: string): never => {
+    throw errors.client("client/invalid-argument", details);
+  };
+  const check = (name: string, value: unknown): string =>
+    typeof value === "string" && POSITION.test(value)
+      ? value
+      : refuse(`\`${name}\` is not the \`position\` of a message or a change`);
+  const isPosition = typeof after === "string" && !/^\d{1,20}$/.test(after);
+  if (isPosition && from !== undefined && from !== "start") refuse("leave out `from` when `after` is a position");
+  return {
+    after: isPosition ? check("after", after) : undefined,
+    through: through === undefined || through === null ? through : check("through", through),
+  };
+}
+
+export async function* readRange(
+  remuda: Remuda,
+  open: Open,
+  { after, through }: Range,
+  signal: AbortSignal,
+): AsyncGenerator<Item> {
+  if (through === null || (through && after && isThrough(through, after))) return;
+  for await (const item of after ? readAfter(remuda, open, after, signal) : open().items) {
+    const position = through && positionIn(remuda, item);
+    const isEnd = position && isThrough(through, position);
+    if (!isEnd || isThrough(position, through)) yield item;
+    if (isEnd) return;
+  }
+}
+
+function positionIn({ session }: Remuda, item: Item): string | null {
+  if (!("record" in item) || item.record !== "application") return null;
+  const numbers = [item.kind === "record" ? item.brokerEpoch : 0n, item.sequence];
+  return positionOf(session, numbers.map((it) => it.toString(16).padStart(16, "0")).join(""), item.messageId);
+}
+
+async function* readAfter(remuda: Remuda, open: Open, mark: string, signal: AbortSignal): AsyncGenerator<Item> {
+  const isHandled = (item: Item): boolean => {
+    const position = positionIn(remuda, item);
+    return position !== null && isThrough(position, mark);
+  };
+  let reader = open();
+  try {
+    const unread = await findUnread(remuda, reader, isHandled, signal).catch((error: RemudaError) => {
+      if (error?.code !== "client/no-range-reads") throw error;
+      return null;
+    });
+    if (unread) yield* unread;
+    else {
+      // The marked record is gone. Only a subscription from the start reports whether later ones have expired too.
+      await reader.items.return?.();
+      reader = open("start");
+    }
+    for await (const item of reader.items) if (!isHandled(item)) yield item;
+  } finally {
+    await reader.items.return?.();
+  }
+}
+
+/** Takes the reader's first item. Returns the items after the mark through that one, or null if the history ends before it meets the mark. */
+async function findUnread(
+  remuda: Remuda,
+  { subscription, items }: Reader,
+  isHandled: (item: Item) => boolean,
+  signal: AbortSignal,
+): Promise<Item[] | null> {
+  const first = await items.next();
+  if (first.done) return [];
+  let unread: Item[] = [];
+  for (let [page, count] = [[first.value], NEAR_END.last]; page[0]; count = Math.min(2 * count, MAX_PAGE)) {
+    const handled = page.map(isHandled).lastIndexOf(true);
+    unread = page.slice(handled + 1).concat(unread);
+    if (handled >= 0) return unread;
+    page = await patiently(remuda, subscription, count, { before: page[0].item, signal });
+  }
+  return null;
+}
+
+/** Loads an earlier page. Like an iterator, it waits through an outage. */
+async function patiently(
+  remuda: Remuda,
+  subscription: Subscription,
+  count: number,
+  options: { before: bigint; signal: AbortSignal },
+): Promise<Item[]> {
+  for (; ; await remuda.wait(RETRY_MS, options)) {
+    try {
+      return await subscription.loadEarlier(count, options);
+    } catch (thrown) {
+      if (remuda.ended || (thrown as RemudaError | null)?.remedy !== "retry") throw thrown;
+      remuda.report(thrown);
+    }
+  }
+}
