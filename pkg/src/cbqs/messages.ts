@@ -1,8 +1,10 @@
 /** Loaded at the first `Remuda.messages()`. It imports no code of the main bundle, because that would split it. */
-import type { Abortable } from "../common/abort.js";
+import { type Abortable, abortable } from "../common/abort.js";
 import type { RemudaError } from "../common/error.js";
 import type { Decodable, Message, Parse, Skipped } from "./message.js";
 import { decodeItem, decodeRecord, encodeData } from "./message.js";
+import { type ListedMessages, listMessages } from "./message-list.js";
+import { NEAR_END, type Reader, readRange, toRange } from "./message-range.js";
 import type { HistoryOptions } from "./pager.js";
 import type { Port } from "./port.js";
 import type { Remuda, SubscribeOptions } from "./remuda.js";
@@ -10,9 +12,14 @@ import { Repeats } from "./repeats.js";
 import type { Subscription } from "./subscription.js";
 import type { AppendTicket } from "./ticket.js";
 import type { AppendRecord, Item } from "./types.js";
+import { UnsentMessages } from "./unsent.js";
 
 /** Options of `Remuda.messages`. Unlike in `subscribe`, `from` defaults to `"start"` on both classes, and `onGap` to `"accept"`. */
-export interface MessagesOptions<T> extends HistoryOptions, SubscribeOptions {
+export interface MessagesOptions<T> extends HistoryOptions, Omit<SubscribeOptions, "after"> {
+  /** Starts after this item number, or after a `position` of a message or of `changes()`. A position needs no stored data. */
+  after?: bigint | number | string | null | undefined;
+  /** Ends the iteration with the record at this `position`. With null, which `changes()` gives for an expired record, it ends at once. */
+  through?: string | null | undefined;
   /** Checks each JSON value and gives it its type, as a schema's `parse` does. Without it, `T` is only the writers' word. */
   parse?: Parse<T>;
   /** Called for each gap and each record that is no message, before the messages that follow it. */
@@ -30,6 +37,8 @@ export interface Messages<T> extends AsyncIterable<Message<T>> {
    * Fewer mean that the retained history starts there, or that the client is not connected and no more are stored.
    */
   loadEarlier(count?: number, options?: Abortable): Promise<Message<T>[]>;
+  /** Follows the lane as one list, with the user's unsent and failed messages at its end. */
+  list(): ListedMessages<T>;
   /** Decodes a record from another source, such as a work queue. Returns null if it is no message. */
   decode<Source extends Decodable>(record: Source): Message<T, Source> | null;
 }
@@ -44,11 +53,15 @@ export function openMessages<T>(
   lane: string,
   options?: MessagesOptions<T>,
 ): Messages<T> {
-  const { parse, onSkip, from = "start", onGap = "accept", ...rest } = options ?? {};
+  const { parse, onSkip, from, after, through, onGap = "accept", ...rest } = options ?? {};
   for (const [name, value] of Object.entries({ parse, onSkip }))
     if (value !== undefined && typeof value !== "function")
       throw errors.client("client/invalid-argument", `\`${name}\` must be a function, not this ${typeof value}`);
-  const subscription = remuda.subscribe({ ...rest, lanes: [remuda.checkLane(lane)], from, onGap });
+  const range = toRange({ from, after, through }, errors);
+  const afterItem = range.after ? 0 : ((after ?? 0) as bigint);
+  const spec = { ...rest, lanes: [remuda.checkLane(lane)], after: afterItem, onGap };
+  const start = range.after ? NEAR_END : (from ?? "start");
+  const subscription = remuda.subscribe({ ...spec, from: start });
   const repeats = new Repeats();
   const toMessages = (item: Item): Message<T>[] => {
     const decoded = decodeItem(item, parse, remuda.session);
@@ -61,18 +74,23 @@ export function openMessages<T>(
     append: async (data, { signal, ...record } = {}) =>
       remuda.append({ ...record, lane, payload: encodeData(data, parse, errors) }, signal && { signal }),
     loadEarlier: pageBackwards(remuda, subscription, toMessages),
+    ...(range.after && {
+      loadEarlier: () => Promise.reject(errors.client("client/invalid-argument", "a position has no `loadEarlier`")),
+    }),
+    list: () =>
+      listMessages(remuda, openMessages(remuda, errors, lane, options), new UnsentMessages(remuda, lane, parse)),
     decode(record) {
       const decoded = decodeRecord(record, parse, remuda.session);
       return "reason" in decoded ? null : decoded;
     },
     [Symbol.asyncIterator]() {
-      const unseal = keyWait(remuda, subscription);
-      let isResuming = Boolean(rest.after);
-      return iterate(subscription, async (item) => {
-        if (isResuming) await recall(subscription, item.item - 1n, repeats).catch(unlessClosed(remuda));
-        isResuming = false;
-        return toMessages(await unseal(item));
-      });
+      const end = new AbortController();
+      const signal = rest.signal ? AbortSignal.any([rest.signal, end.signal]) : end.signal;
+      const open = (from: HistoryOptions["from"] = start): Reader => {
+        const source = from === start ? subscription : remuda.subscribe({ ...spec, from });
+        return { subscription: source, items: readItems(remuda, source, afterItem ? repeats : null, signal) };
+      };
+      return iterate(remuda, readRange(remuda, open, range, signal), end, toMessages);
     },
   };
 }
@@ -93,18 +111,54 @@ async function recall(subscription: Subscription, through: bigint, repeats: Repe
   }
 }
 
-function iterate<T>(
+/** `repeats` is given for a reader that resumes after an item. */
+async function* readItems(
+  remuda: Remuda,
   subscription: Subscription,
-  toMessages: (item: Item) => Promise<Message<T>[]>,
+  repeats: Repeats | null,
+  signal: AbortSignal,
+): AsyncGenerator<Item> {
+  const [items, unseal] = [subscription[Symbol.asyncIterator](), keyWait(remuda, subscription)];
+  const leave = (): void => void items.return();
+  let unaware = repeats;
+  const prepare = async (item: Item): Promise<Item> => {
+    if (unaware) await recall(subscription, item.item - 1n, unaware);
+    unaware = null;
+    return unseal(item);
+  };
+  signal.throwIfAborted();
+  signal.addEventListener("abort", leave);
+  try {
+    for await (const item of items)
+      yield unaware || ("record" in item && item.sealed) ? await abortable({ signal }, () => prepare(item)) : item;
+    signal.throwIfAborted();
+  } finally {
+    signal.removeEventListener("abort", leave);
+  }
+}
+
+function iterate<T>(
+  remuda: Remuda,
+  items: AsyncIterable<Item>,
+  end: AbortController,
+  toMessages: (item: Item) => Message<T>[],
 ): AsyncIterableIterator<Message<T>> {
-  const items = subscription[Symbol.asyncIterator]();
   async function* generate(): AsyncGenerator<Message<T>, undefined> {
-    for await (const item of items) yield* await toMessages(item);
+    try {
+      for await (const item of items) yield* toMessages(item);
+    } catch (thrown) {
+      if (!end.signal.aborted) unlessClosed(remuda)(thrown);
+    }
   }
   const messages = generate();
-  const end = messages.return.bind(messages);
-  // A generator would take `return` only after its next message.
-  return Object.assign(messages, { return: () => items.return().then(() => end(undefined)) });
+  const finish = messages.return.bind(messages);
+  return Object.assign(messages, {
+    // A generator would take `return` only after its next message.
+    return() {
+      end.abort();
+      return finish(undefined);
+    },
+  });
 }
 
 /** A record can overtake its key. The first record of a newer generation waits up to five seconds for it. */
@@ -152,11 +206,12 @@ function pageBackwards<T>(
       const isOpen = remuda.status.connection === "open";
       if (found.length === 0 || isOpen || (thrown as RemudaError | null)?.remedy !== "retry") throw thrown;
     }
+    signal?.throwIfAborted();
     return found.splice(-count);
   };
   return (count = 50, { signal } = {}) => {
     const loaded = turn.then(() => load(count, signal));
     turn = Promise.allSettled([loaded]);
-    return loaded;
+    return abortable({ signal }, () => loaded);
   };
 }

@@ -98,6 +98,8 @@ export class Pager implements ItemSource {
       const from = before ?? this.#oldest ?? ((await this.#findStart(key)) ?? 0n) + 1n;
       const found = await this.#storedBefore(key, from, count);
       await this.#addEarlier(key, found, from, count, signal);
+      // A caller who has given up gets no items, so the next call must.
+      signal?.throwIfAborted();
       if (before === undefined) this.#oldest = found[0]?.item ?? from;
       return found;
     });

@@ -116,6 +116,8 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
   readonly session: Session;
   /** @internal What features may ask of the worker. */
   readonly port: ClientPort;
+  /** @internal Whether the endpoint has refused the user of this offline client. */
+  readonly isRefused: boolean | undefined;
   readonly #holdings: Holdings;
   readonly #evidence: EvidenceStore;
   /** Who iterates over which tail. */
@@ -174,6 +176,7 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
     });
     this.port = this.worker as Supervisor as ClientPort;
     this.#onVoid = onVoid;
+    this.isRefused = options.isRefused;
     this.#holdings = new Holdings({
       subscribe: (spec) => this.worker.call("subscribe", [spec]),
       unsubscribe: (key) => this.worker.call("unsubscribe", [key]),
@@ -400,6 +403,8 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
     const ticket = this.#tickets.get(entry) ?? new AppendTicket(entry, messageId);
     if (this.#ended.signal.aborted) ticket.reject(this.#ended.signal.reason);
     else this.#tickets.set(entry, ticket);
+    // A confirmed append was announced by the page that held it.
+    if (!record.isConfirmed && ticket.state === "queued") this.#emit("append", { type: "append", entry, messageId, state: "queued", record: null, failure: null });
     return ticket;
   }
 

@@ -1,3 +1,4 @@
+import { abortable } from "../common/abort.js";
 import { invalid, toLimit, toU64 } from "../common/arguments.js";
 import type { PruneOptions } from "../runtime/retention.js";
 import { retention } from "../runtime/retention.js";
@@ -167,6 +168,8 @@ export class Subscription implements AsyncIterable<Item> {
    * The returned function throws `client/no-recording` if the connection moved to another tab during the recording.
    */
   async record({ maxBytes = RECORDING_BYTES, signal }: { maxBytes?: number; signal?: AbortSignal } = {}): Promise<() => Promise<Recording>> {
+    // Unlike `acquire`, this wait for the worker ends with the signal.
+    await this.#key(signal);
     const key = await this.#source.acquire();
     try {
       await this.#worker.call("startRecording", [key, toLimit(maxBytes)], signal);
@@ -219,14 +222,10 @@ export class Subscription implements AsyncIterable<Item> {
   }
 
   /** Holds the subscription open for one question. */
-  async #held<T>(signal: AbortSignal | undefined, ask: (key: string) => Promise<T>): Promise<T> {
-    signal?.throwIfAborted();
-    const key = await this.#source.acquire();
-    try {
-      signal?.throwIfAborted();
-      return await ask(key);
-    } finally {
-      this.#source.release(key);
-    }
+  #held<T>(signal: AbortSignal | undefined, ask: (key: string) => Promise<T>): Promise<T> {
+    return abortable({ signal }, async () => {
+      const key = await this.#source.acquire();
+      return abortable({ signal }, () => ask(key)).finally(() => this.#source.release(key));
+    });
   }
 }

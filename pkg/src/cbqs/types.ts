@@ -481,6 +481,8 @@ export interface ConnectOptions {
   hold?: Hold | undefined;
   /** @internal The package has opened this client for itself, so its user is not the page's. */
   isBackground?: boolean;
+  /** @internal The stored grant is of a user whom the endpoint has refused since. */
+  isRefused?: boolean;
   /** @internal See `Session`. */
   askUser?(changes: Changes): unknown;
   /** @internal */
