@@ -153,7 +153,11 @@ export async function connectThrough(api: Client, given: string | URL, options: 
   if (options.offline) {
     const { token } = options;
     if (cached && (await ownership(cached, typeof token === "function" ? null : token, options)) !== "foreign")
-      return follow(await open(cached, { readChain }, hidesUser(cached)), cached, null);
+      return follow(
+        await open(cached, { readChain, isRefused: Boolean(cached.refusal) }, hidesUser(cached)),
+        cached,
+        null,
+      );
     throw RemudaError.client("client/invalid-argument", "`offline`: nothing is stored for this URL and user");
   }
   const [answer, isConfirmed] = await abortable(options, () =>

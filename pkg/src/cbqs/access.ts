@@ -34,7 +34,7 @@ export function openAccess(remuda: Remuda): Access {
   const known = opened.get(remuda);
   if (known) return known;
   const { session } = remuda;
-  const inForce = (): Uint8Array | null => (remuda.status.halted ? null : session.grant);
+  const inForce = (): Uint8Array | null => (remuda.status.halted || remuda.isRefused ? null : session.grant);
   let grant = inForce();
   let rights = rightsOf(session.user, grant);
   const access = Object.assign(new EventTarget(), rights) as Access;

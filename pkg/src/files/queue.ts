@@ -29,7 +29,7 @@ export interface QueuedFile {
 }
 
 /** Options of `fileQueue`. */
-export interface FileQueueOptions {
+export interface FileQueueOptions extends Abortable {
   /** Runs in the tab that has uploaded a file. The file stays queued until this succeeds, so it may run more than once. */
   onUploaded?(reference: FileReference): unknown;
 }
@@ -40,18 +40,21 @@ const queues = new WeakMap<Remuda, Promise<FileQueue>>();
  * Opens the user's queue of files for this stream, and uploads them until the client ends. Call it at every start.
  * A client has one queue, which has the options of the first call.
  *
- * Throws `client/invalid-argument` or `client/document-store`.
+ * Throws `client/invalid-argument`, `client/document-store`, or the reason of `signal`.
  */
 export async function fileQueue(remuda: Remuda, options: FileQueueOptions = {}): Promise<FileQueue> {
   if (!remuda?.session) throw invalid("remuda", "the result of `await connect(…)`", remuda);
   const { onUploaded } = toOptions(options);
   if (onUploaded !== undefined && typeof onUploaded !== "function")
     throw invalid("onUploaded", "a function", onUploaded);
-  const opening = queues.get(remuda) ?? FileQueue.open(remuda, options);
-  queues.set(remuda, opening);
-  return opening.catch((thrown: unknown) => {
+  const forget = (thrown: unknown): never => {
     queues.delete(remuda);
     throw thrown;
+  };
+  return abortable(options, () => {
+    const opening = queues.get(remuda) ?? FileQueue.open(remuda, options).catch(forget);
+    queues.set(remuda, opening);
+    return opening;
   });
 }
 
@@ -138,11 +141,11 @@ export class FileQueue extends EventTarget {
     void this.#refresh();
   }
 
-  /** Deletes a queued file, also offline. A file that is not queued stays. Throws `client/invalid-argument` or `client/document-store`. */
-  async discard(reference: { hash: string }): Promise<void> {
+  /** Deletes a queued file, also offline. A file that is not queued stays. Throws `client/invalid-argument`, `client/document-store`, or the reason of `signal`. */
+  async discard(reference: { hash: string }, options: Abortable = {}): Promise<void> {
     const hash = toHash(toOptions(reference, "reference").hash, "reference.hash");
-    const wasQueued = await this.#store.remove(hash);
-    await this.#read();
+    const wasQueued = await abortable(options, () => this.#store.remove(hash));
+    await abortable(options, () => this.#read());
     // Chunks that the provider already has would otherwise use the quota for a day.
     if (wasQueued && this.#isConnected) deleteFile(this.#remuda, { hash }).catch(this.#report);
   }

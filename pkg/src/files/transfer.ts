@@ -175,6 +175,8 @@ export class Transfer {
     const { remuda } = this;
     const outage = new AbortController();
     const signal = AbortSignal.any([this.signal, outage.signal]);
+    // The first failure often names a cause that the time limit hides in later ones.
+    const causes = new Set<string>();
     let [downMs, isDown] = [0, false];
     const timer = setInterval(() => {
       const [{ connection }, isUnconfirmed] = [remuda.status, remuda.session.hold?.isActive];
@@ -184,10 +186,10 @@ export class Transfer {
       const cause = `the client has no connection to the ${isUnconfirmed ? "access endpoint" : "provider"}`;
       if (remuda.ended) outage.abort(remuda.ended);
       else if (downMs >= Math.max(this.#retryMs, isDown ? SHORTEST_MS : TIMEOUT_MS))
-        outage.abort(fileError("client/file-unreachable", cause));
+        outage.abort(fileError("client/file-unreachable", [...causes, cause].join("; ")));
     }, TICK_MS);
     try {
-      return await abortable({ signal }, () => this.#repeat(route, body, { signal, maxBytes }, expected));
+      return await abortable({ signal }, () => this.#repeat(route, body, { signal, maxBytes }, expected, causes));
     } finally {
       clearInterval(timer);
     }
@@ -198,6 +200,7 @@ export class Transfer {
     body: Uint8Array,
     limits: { signal: AbortSignal; maxBytes: number },
     { onConflict, mayArrive }: Expectations,
+    causes: Set<string>,
   ): Promise<Uint8Array> {
     const [{ remuda }, { signal }] = [this, limits];
     for (let [delayMs, endMs, timeoutMs] = [50, 0, TIMEOUT_MS]; ; delayMs = Math.min(2 * delayMs, MAX_DELAY_MS)) {
@@ -205,15 +208,19 @@ export class Transfer {
       if (status === 200) return bytes;
       if (status === 409 && onConflict) {
         await onConflict(signal);
-        return this.#repeat(route, body, limits, {});
+        return this.#repeat(route, body, limits, {}, causes);
       }
       const refusal = REFUSALS[status];
       if (refusal && !(mayArrive && refusal === "client/file-not-found")) throw fileError(refusal, cause);
+      if (endMs === 0) causes.add(cause);
       endMs ||= performance.now() + this.#retryMs;
       const leftMs = endMs - performance.now();
       // After a 401 the client has had the time to renew its grant.
       if (leftMs <= 0)
-        throw fileError(refusal ?? (status === 401 ? "client/file-denied" : "client/file-unreachable"), cause);
+        throw fileError(
+          refusal ?? (status === 401 ? "client/file-denied" : "client/file-unreachable"),
+          [...causes.add(cause)].join("; "),
+        );
       timeoutMs = Math.max(SHORTEST_MS, Math.min(TIMEOUT_MS, leftMs - delayMs));
       await remuda.wait(Math.min(delayMs, leftMs), { signal });
     }
