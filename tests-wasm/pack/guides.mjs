@@ -11,6 +11,7 @@ import { chromium } from "playwright-core";
 import { FULL, SHELL_OPTIONS } from "../support/machine.mjs";
 import { backupStory } from "./backup-story.mjs";
 import { follow } from "./guide-runner.mjs";
+import { goOffline } from "./offline.mjs";
 import { withPostgres } from "./postgres.mjs";
 
 const MODULES = fileURLToPath(new URL("../../node_modules", import.meta.url));
@@ -103,6 +104,34 @@ const PAGE_GUIDES = {
       await ada.locator(".tiptap").pressSequentially("**bold** text");
       await ben.locator("strong", { hasText: "bold" }).waitFor();
       await ben.locator(".collaboration-carets__label", { hasText: "Ada" }).waitFor();
+    },
+  },
+  offline: {
+    async use([ada, ben], { shell }) {
+      const [url] = /(?<=Open )http[^#]+/.exec(shell.output);
+      /** @type {(page: Page, state: string, waiting: number) => Promise<void>} */
+      const shows = async (page, state, waiting) => {
+        await page.getByText(`ada: Loose cable (${state})`).waitFor();
+        await page.getByText(`Photos to upload: ${waiting}`).waitFor();
+        await page.waitForFunction(() => document.querySelector("img").naturalWidth === 1280);
+      };
+      await ada.goto(`${url}#ada`);
+      await ada.getByLabel("Finding").waitFor();
+      const photo = { name: "cable.png", mimeType: "image/png", buffer: await ada.screenshot() };
+      await goOffline(ada);
+      // The browser's offline mode does not reach every worker, so the server stops too.
+      await shell.type("kill -STOP $!");
+      await ada.reload();
+      await ada.getByLabel("Finding").fill("Loose cable");
+      await ada.getByLabel("Photo").setInputFiles(photo);
+      await ada.getByRole("button", { name: "Add" }).click();
+      await shows(ada, "unsent", 1);
+      await ada.reload();
+      await shows(ada, "unsent", 1);
+      await shell.type("kill -CONT $!");
+      await ada.context().setOffline(false);
+      await ben.goto(`${url}#ben`);
+      for (const page of [ben, ada]) await shows(page, "confirmed", 0);
     },
   },
   react: {

@@ -37,6 +37,7 @@ const projects = {
   tutorial: () => pageGuide("tutorial", tarball, platformTarball),
   tiptap: () => pageGuide("tiptap", tarball),
   react: () => pageGuide("react", tarball),
+  offline: () => pageGuide("offline", tarball),
   nextjs: () => nextGuide(tarball, platformTarball),
   git: () => quickstart(`git+file://${root}`),
   publint: () => tool("publint", ["--strict", "--pack", "false", "node_modules/remuda"]),
