@@ -1,5 +1,6 @@
 //! What a frame may do, whatever carried it (§13): authorisation, order and receipts are the same over both transports.
 
+use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -23,6 +24,7 @@ use crate::opened::Opened;
 use crate::presence::Relay;
 use crate::quota::writers;
 use crate::refusal::{Code, Refusal};
+use crate::safeguards::Safeguards;
 use crate::session::{Pending, Session, SessionState, Sessions, Transport};
 use crate::signer::random32;
 use crate::slots::Slots;
@@ -40,6 +42,7 @@ mod maintenance;
 mod monitor;
 mod open;
 mod removal;
+mod restored;
 mod stopped;
 mod wait;
 
@@ -122,6 +125,11 @@ pub struct Exchange {
     erasing: Mutex<()>,
     /// The authorization generation at the opening, if the storage has lost commits.
     stopped_at: Option<u64>,
+    safeguards: Option<Arc<Safeguards>>,
+    /// Whether the stream comes from a backup. A recovery closes it.
+    is_restored: bool,
+    /// When the owner's clock last agreed with the provider's.
+    confirmed_ms: AtomicU64,
     /// Becomes true when the provider shuts down.
     pub closing: watch::Receiver<bool>,
 }
@@ -172,6 +180,9 @@ impl Exchange {
             lane_changes: tokio::sync::Mutex::default(),
             erasing: Mutex::default(),
             stopped_at: env.store.loss().map(|_| env.stream().authorization_generation),
+            safeguards: None,
+            is_restored: false,
+            confirmed_ms: AtomicU64::default(),
             closing,
             env,
         })
@@ -221,7 +232,13 @@ impl Exchange {
         let no_stream = || Refusal::new(Code::StreamNotFound, "no such stream here");
         check_context(&open.grant.context, chain.context())?;
         let stream = records.of(&open.stream_id).ok_or_else(no_stream)?;
-        let admitted = admit(open.grant, chain.context(), stream, now)?;
+        let is_later = open.grant.authorization_generation > stream.authorization_generation;
+        let admitted = admit(open.grant, chain.context(), stream, now).inspect_err(|refusal| {
+            // Only a grant with the owner's signature gets this code.
+            if is_later && refusal.code == Code::AuthorizationGenerationStale {
+                self.note_client_ahead();
+            }
+        })?;
         let grant_id = admitted.id;
         let pending = Pending::new(admitted, ids, now);
         let challenge = SessionChallenge {
@@ -251,6 +268,7 @@ impl Exchange {
         let session =
             self.sessions.complete(&complete.proof, pending, chain.context(), transport, times, self.validity())?;
         self.note_writer(&session.admitted);
+        self.confirm_clock(&session.admitted);
         let stream_id = session.admitted.grant.stream_id;
         let opened = SessionOpened {
             request_id: complete.request_id,

@@ -4,6 +4,7 @@
 //! |---|---|
 //! | [`clock`], [`signer`], [`chain`], [`table`], [`mod@env`] | The caller's parts, and typed rows |
 //! | [`grant`], [`quota`], `expiry`, [`unpublished`] | Access, budgets, the age of rows and the lanes that have changed |
+//! | `uptime`, [`safeguards`] | Steps of the clock, and streams that need a recovery |
 //! | [`batch`], [`batches`], [`epoch`], [`broker`] | Fast batches, checkpoints and epochs (§12) |
 //! | [`lane_book`], [`log`], [`groups`], [`key_stream`] | Lanes, standard records, groups and key batches (§8, §9, §11) |
 //! | [`documents`], `floor` | Snapshots, archived records and fast retention (§15) |
@@ -40,6 +41,7 @@ pub mod range;
 pub mod record;
 pub mod refusal;
 mod retries;
+pub mod safeguards;
 pub mod session;
 pub mod signal;
 pub mod signer;
@@ -48,3 +50,4 @@ pub mod subscription;
 pub mod table;
 pub mod unpublished;
 mod upgrade;
+mod uptime;

@@ -173,3 +173,28 @@ async fn closed_streams_are_backed_up_changed_and_deleted() {
     assert_eq!(world.call("DELETE", &format!("/admin/streams/{kept}"), Vec::new()).await.0, 204);
     assert!(!world.volume.contains(b"a kept record") && world.registry.figures().len() == 2);
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_backup_expires_nothing_until_its_streams_are_closed() {
+    for class in CLASSES {
+        let mut world = World::new();
+        world.stop().await;
+        let backup = world.start_on_demand();
+        let id = world.create(1, class).await;
+        world.write(id, "a kept record").await.unwrap();
+        let bytes = world.record_bytes(id);
+        assert_eq!(world.call("POST", "/admin/backups", Vec::new()).await.0, 200);
+        world.volume = backup;
+        for _ in 0..2 {
+            world.stop().await;
+            world.start();
+            sleep(2 * RETENTION).await;
+            assert_eq!(world.record_bytes(id), bytes);
+            assert_eq!(world.get("/health").await, (200, json!({ "status": "degraded", "restored": 1 })));
+        }
+        world.close(id).await;
+        assert_eq!(world.get("/health").await.1, json!({ "status": "ok" }));
+        sleep(2 * RETENTION).await;
+        assert!(!world.volume.contains(b"a kept record"));
+    }
+}

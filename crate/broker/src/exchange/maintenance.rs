@@ -27,6 +27,8 @@ const MUST_ERASE: Cell<bool> = Cell::new("must-erase");
 const KEPT: [&[u8]; 3] = [b"chain\0", b"meta\0", b"transitions\0"];
 /// How often the store is checked while nothing is due.
 const TICK_MS: u64 = 1_000;
+/// For this long after the clock has jumped, maintenance ends no job and no dead letter.
+const DEADLINE_PAUSE_MS: u64 = 3_600_000;
 
 /// What a stream holds. Sizes are in bytes.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
@@ -109,7 +111,8 @@ impl Exchange {
     /// When the store fails.
     pub fn collect(&self, keep_ms: Option<u64>) -> Result<bool> {
         let (records, now_ms) = (self.env.chain.records(), self.env.now_ms());
-        let cutoff = |retention_ms| Cutoff::new(now_ms, keep_ms.unwrap_or(retention_ms));
+        let cutoff =
+            |retention_ms| keep_ms.map_or_else(|| self.cutoff(retention_ms), |keep_ms| Cutoff::new(now_ms, keep_ms));
         let retention_ms = records.stream.config.retention_ms;
         self.log.tail.age();
         self.key_stream.iter().for_each(|keys| keys.log().tail.age());
@@ -120,9 +123,16 @@ impl Exchange {
         if self.env.store.loss().is_some() {
             return Ok(false);
         }
+        if self.is_restored {
+            return self.erase_deleted().map(|()| false);
+        }
         let mut has_pruned = match records.stream.delivery_class {
             DeliveryClass::Fast => floor::prune(&self.broker, cutoff(retention_ms), None)?,
-            DeliveryClass::Standard => self.groups.collect(cutoff(retention_ms))?,
+            DeliveryClass::Standard => {
+                let pause_ms = keep_ms.unwrap_or(retention_ms.min(DEADLINE_PAUSE_MS));
+                let recent = cutoff(pause_ms);
+                self.groups.collect(cutoff(retention_ms), recent.now_ms - recent.before_ms > pause_ms)?
+            }
         };
         if let (Some(keys), Some(record)) = (&self.key_stream, &records.key_stream) {
             has_pruned |=
@@ -273,7 +283,8 @@ impl Exchange {
             tracing::info!(stream = %self.log.stream_id, %lane, "a lane was deleted");
         }
         let (now_ms, retention_ms) = (self.env.now_ms(), self.env.chain.records().stream.config.retention_ms);
-        if now && floor::prune(&self.broker, Cutoff::new(now_ms, retention_ms), last.take())? {
+        let cutoff = self.cutoff(if self.is_restored { u64::MAX } else { retention_ms });
+        if now && floor::prune(&self.broker, cutoff, last.take())? {
             self.env.signal.raise();
         }
         self.erase_deleted()?;

@@ -15,6 +15,7 @@ use remuda_wire::scope::LaneScope;
 use remuda_wire::{Bytes32, Canonical, ProviderEpoch, Signature, Signed};
 
 use super::Exchange;
+use crate::batches;
 use crate::epoch::Head;
 use crate::log::{cursor_too_old, Log};
 use crate::refusal::{Code, Refusal};
@@ -77,6 +78,9 @@ impl Exchange {
         if let Some(anchor) = log.floor_above(&*self.env.store, &source.scope, next_sequence)? {
             return Ok(Err(cursor_too_old(&anchor)));
         }
+        if next_sequence > log.state(&*self.env.store)?.next_sequence {
+            self.note_client_ahead();
+        }
         Ok(Ok(Source::Replay(Replay::new(log, source.scope.clone(), next_sequence))))
     }
 
@@ -102,6 +106,9 @@ impl Exchange {
             return Ok(Err(refusal));
         }
         if mode != VerificationMode::None && !self.broker.is_boundary(after.broker_epoch, after.sequence)? {
+            if batches::checkpoint_covering(&*self.env.store, after.broker_epoch, after.sequence)?.is_none() {
+                self.note_client_ahead();
+            }
             let message = "after names no checkpoint of the adopted or the preceding lineage";
             return Ok(Err(Refusal::new(Code::NotCheckpointBoundary, message)));
         }

@@ -15,12 +15,17 @@ use crate::table::{Step, STEP_ROWS};
 
 impl Groups {
     /// Prunes the expired records that no group pins, and then the groups' own rows. Returns whether anything changed.
-    pub(crate) fn collect(&self, cutoff: Cutoff) -> Result<bool> {
-        let store = &*self.log.env.store;
-        self.log.forget_accepted()?;
-        self.each_group(|transaction, step, group, row| self.expire_dead_letters_in(transaction, step, group, row))?;
-        let mut has_changed =
-            self.each_group(|transaction, step, group, row| self.release_in(transaction, step, group, row, cutoff))?;
+    /// Deadlines are times and not ages, so they wait if the clock `has_jumped`.
+    pub(crate) fn collect(&self, cutoff: Cutoff, has_jumped: bool) -> Result<bool> {
+        let (store, mut has_changed) = (&*self.log.env.store, false);
+        if !has_jumped {
+            self.log.forget_accepted()?;
+            self.each_group(|transaction, step, group, row| {
+                self.expire_dead_letters_in(transaction, step, group, row)
+            })?;
+            has_changed = self
+                .each_group(|transaction, step, group, row| self.release_in(transaction, step, group, row, cutoff))?;
+        }
         has_changed |= Step::repeat(store, |transaction, step| {
             let first = self.log.state(transaction)?.first_retained;
             match self.log.record(transaction, first)? {
@@ -31,7 +36,9 @@ impl Groups {
             }
         })?;
         self.each_group(|transaction, step, group, row| {
-            self.prune_cycles_in(transaction, step, group, row)?;
+            if !has_jumped {
+                self.prune_cycles_in(transaction, step, group, row)?;
+            }
             self.prune_updates_in(transaction, step, group, row, cutoff)
         })?;
         Ok(has_changed)

@@ -9,7 +9,7 @@ mod standard;
 use remuda_wire::bound::MAX_PROOF_LANES_PER_SUBSCRIPTION;
 use remuda_wire::chain::DeliveryClass;
 use remuda_wire::grant::{StreamGrant, Verb};
-use remuda_wire::range::{RangePage, RangeQuery, RangeStart, MAX_LAST_RECORDS};
+use remuda_wire::range::{RangeEnd, RangePage, RangeQuery, RangeStart, MAX_LAST_RECORDS};
 
 pub use self::predecessors::{add_predecessors, expiry, Expiry};
 use crate::documents::Denied;
@@ -32,8 +32,12 @@ pub fn read(exchange: &Exchange, grant: &StreamGrant, query: &RangeQuery, may_sk
     if query.scope.lanes().is_some_and(|lanes| lanes.len() > MAX_PROOF_LANES_PER_SUBSCRIPTION) {
         return Err(Denied::malformed(format!("a range has at most {MAX_PROOF_LANES_PER_SUBSCRIPTION} lanes")));
     }
-    Ok(match exchange.env.stream().delivery_class {
+    let page = match exchange.env.stream().delivery_class {
         DeliveryClass::Fast => fast::read(&exchange.broker, query, may_skip)?,
         DeliveryClass::Standard => standard::read(&exchange.log_of(&exchange.env.stream_id()), query)?,
-    })
+    };
+    if matches!(page.end, RangeEnd::Diverged) {
+        exchange.note_client_ahead();
+    }
+    Ok(page)
 }

@@ -95,6 +95,8 @@ pub struct Expiry {
     removed_before_ms: u64,
     /// The floors of a standard stream through this sequence may lack their receipts.
     undated_floor: u64,
+    /// The epoch and the first retained sequence of the last floor, as 32 hexadecimal digits. Empty without a floor.
+    floor: String,
 }
 
 /// What has expired so far.
@@ -105,11 +107,13 @@ pub fn expiry(exchange: &Exchange) -> Result<Expiry> {
     let (store, log) = (&*exchange.env.store, exchange.log_of(&exchange.env.stream_id()));
     if let Some((epoch, anchor)) = FLOORS.last(store, 0..=u64::MAX)? {
         let last = CHECKPOINTS.get(store, (epoch, anchor.first_retained_sequence.saturating_sub(1)))?.context(MOVED)?;
-        return Ok(Expiry { removed_before_ms: last.committed_at_ms + 1, undated_floor: 0 });
+        let floor = format!("{epoch:016x}{:016x}", anchor.first_retained_sequence);
+        return Ok(Expiry { removed_before_ms: last.committed_at_ms + 1, undated_floor: 0, floor });
     }
     let Some(anchor) = log.floor_above(store, &LaneScope::Any, 0)? else { return Ok(Expiry::default()) };
     // The expired records are older than their floor, and than the first retained record.
     let next_ms = log.receipt(store, anchor.first_retained_sequence)?.map_or(u64::MAX, |it| it.committed_at_ms);
     let removed_before_ms = anchor.committed_at_ms.min(next_ms) + 1;
-    Ok(Expiry { removed_before_ms, undated_floor: anchor.first_retained_sequence })
+    let floor = format!("{:032x}", anchor.first_retained_sequence);
+    Ok(Expiry { removed_before_ms, undated_floor: anchor.first_retained_sequence, floor })
 }

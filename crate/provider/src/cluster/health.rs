@@ -7,7 +7,6 @@ use std::sync::{Mutex, PoisonError};
 use anyhow::Result;
 use axum::response::{IntoResponse, Response};
 use axum::Json;
-use serde_json::json;
 
 use super::Node;
 use crate::http::bytes32;
@@ -68,6 +67,6 @@ impl Node {
         names.extend(self.registry.quarantined().iter().map(ToString::to_string));
         let (mut parts, _) = health.into_parts();
         parts.headers.remove(axum::http::header::CONTENT_LENGTH);
-        (parts, Json(json!({ "status": "degraded", "quarantined": names.len() }))).into_response()
+        (parts, Json(self.registry.health_report(names.len()))).into_response()
     }
 }

@@ -10,6 +10,7 @@ use remuda_store::embedded::{DataFolder, Directory, Volume};
 use remuda_store::Catalog;
 use sha2::{Digest, Sha256};
 
+use crate::registry::restored::mark_backup;
 use crate::registry::Backups;
 
 /// The name of a backup until it is complete.
@@ -18,14 +19,25 @@ const PARTIAL: &str = "partial";
 /// The list of a backup's files, in the format of `sha256sum`.
 const CHECKSUMS: &str = "SHA256SUMS";
 
+/// The owner has encrypted this file.
+const OWNER_STATE: &str = "owner-state";
+const ROOT: &str = "provider.redb";
+
 pub(super) struct BackupFolder(pub PathBuf);
 
 impl Backups for BackupFolder {
     fn write(&self, fill: &mut dyn FnMut(&dyn Catalog) -> Result<()>) -> Result<String> {
+        self.write_with_state(&[], fill)
+    }
+
+    fn write_with_state(&self, state: &[u8], fill: &mut dyn FnMut(&dyn Catalog) -> Result<()>) -> Result<String> {
         let (volume, name) = (Directory::new(&self.0), format!("backup-{}", Clock::System.now_ms()));
         volume.remove(PARTIAL)?;
         let partial = self.0.join(PARTIAL);
-        let filled = fill(&DataFolder::new(Directory::new(&partial)));
+        let filled = fill(&DataFolder::new(Directory::new(&partial))).and_then(|()| match state {
+            [] => Ok(()),
+            _ => write_file(&partial.join(OWNER_STATE), state).context(OWNER_STATE),
+        });
         if let Err(error) = filled.and_then(|()| write_checksums(&partial).context(CHECKSUMS)) {
             volume.remove(PARTIAL).context(format!("{error:#}"))?;
             return Err(error);
@@ -35,11 +47,27 @@ impl Backups for BackupFolder {
     }
 }
 
+/// Marks a data folder that is a backup which nothing has opened yet. Releases up to 0.5.0 did not mark their backups.
+pub(super) fn mark_if_backup(folder: &Path) -> Result<()> {
+    if !folder.join(CHECKSUMS).is_file() || !folder.join(ROOT).is_file() {
+        return Ok(());
+    }
+    let line = checksum_line(&folder.join(ROOT), ROOT).context(ROOT)?;
+    if String::from_utf8_lossy(&fs::read(folder.join(CHECKSUMS)).context(CHECKSUMS)?).contains(&line) {
+        mark_backup(&DataFolder::new(Directory::new(folder))).context("cannot open the data folder")?;
+    }
+    Ok(())
+}
+
 fn write_checksums(folder: &Path) -> io::Result<()> {
     let mut lines = Vec::new();
     list_checksums(folder, "", &mut lines)?;
-    let mut file = File::create_new(folder.join(CHECKSUMS))?;
-    file.write_all(lines.concat().as_bytes())?;
+    write_file(&folder.join(CHECKSUMS), lines.concat().as_bytes())
+}
+
+fn write_file(path: &Path, bytes: &[u8]) -> io::Result<()> {
+    let mut file = File::create_new(path)?;
+    file.write_all(bytes)?;
     file.sync_all()
 }
 
@@ -51,13 +79,17 @@ fn list_checksums(folder: &Path, prefix: &str, lines: &mut Vec<String>) -> io::R
             list_checksums(&entry.path(), &format!("{name}/"), lines)?;
             continue;
         }
-        let (mut reader, mut hash) = (BufReader::with_capacity(1 << 20, File::open(entry.path())?), Sha256::new());
-        while let chunk @ [_, ..] = reader.fill_buf()? {
-            hash.update(chunk);
-            let length = chunk.len();
-            reader.consume(length);
-        }
-        lines.push(format!("{}  {name}\n", hex::encode(hash.finalize())));
+        lines.push(checksum_line(&entry.path(), &name)?);
     }
     Ok(())
+}
+
+fn checksum_line(path: &Path, name: &str) -> io::Result<String> {
+    let (mut reader, mut hash) = (BufReader::with_capacity(1 << 20, File::open(path)?), Sha256::new());
+    while let chunk @ [_, ..] = reader.fill_buf()? {
+        hash.update(chunk);
+        let length = chunk.len();
+        reader.consume(length);
+    }
+    Ok(format!("{}  {name}\n", hex::encode(hash.finalize())))
 }

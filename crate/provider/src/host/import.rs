@@ -16,8 +16,8 @@ use remuda_store::{Catalog, Engine, Store};
 use remuda_wire::Bytes32;
 use sha2::{Digest, Sha256};
 
-use super::key;
 use super::services::STORED;
+use super::{backups, key};
 use crate::chain::LocalChain;
 use crate::http::bytes32;
 use crate::identity::{Identity, SEED};
@@ -35,6 +35,7 @@ pub(super) fn run(path: &Path, key_file: Option<&Path>, database: &dyn Catalog) 
         "{} is not a data folder: it has no provider.redb.",
         path.display()
     );
+    backups::mark_if_backup(path)?;
     let folder = DataFolder::new(Directory::new(path));
     let source = Arc::new(root::open_own(&folder)?);
     let seed = SEED.get(&*source)?.context("the data folder has no key")?;

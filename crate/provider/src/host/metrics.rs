@@ -168,6 +168,13 @@ fn render(text: &mut Chunks, registry: &Registry, guard: &Guard, sources: &Sourc
     metrics.register_collector(Box::new(Streams(registry.figures())));
     let open = ConstGauge::new(u64::try_from(registry.loaded().len()).unwrap_or(u64::MAX));
     metrics.register("open_streams", "Streams that this process has open", open);
+    let (restored, behind) = registry.unrecovered();
+    for (name, help, count) in [
+        ("restored_streams", "Streams from a backup that need a recovery", restored),
+        ("streams_behind_clients", "Streams that have met a client that is ahead of their data", behind),
+    ] {
+        metrics.register(name, help, ConstGauge::new(u64::try_from(count).unwrap_or(u64::MAX)));
+    }
     metrics.register(
         "rate_limited",
         "Requests over --requests-per-second",

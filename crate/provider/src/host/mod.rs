@@ -155,6 +155,7 @@ type Started = (Arc<Registry>, Router, Option<Arc<Node>>);
 
 impl Start<'_> {
     fn alone(&self, folder: &Path) -> Result<Started> {
+        backups::mark_if_backup(folder)?;
         let catalog = Arc::new(DataFolder::new(Directory::new(folder)));
         let registry = Registry::open(self.options(catalog.clone()))?;
         let running = services::start(&registry, &*catalog, &self.services(&registry))?;

@@ -2,11 +2,12 @@
 
 use std::sync::{Arc, PoisonError};
 
-use anyhow::{Context, Result};
+use anyhow::{ensure, Context, Result};
 use remuda_broker::table::Cell;
 use remuda_store::{Catalog, Store};
 use remuda_wire::Bytes32;
 
+use super::restored::mark_backup;
 use super::Registry;
 use crate::http::bytes32;
 
@@ -21,14 +22,23 @@ pub trait Backups: Send + Sync {
     /// # Errors
     /// When the storage or `fill` fails.
     fn write(&self, fill: &mut dyn FnMut(&dyn Catalog) -> Result<()>) -> Result<String>;
+
+    /// As [`Self::write`], and stores the owner's encrypted state with the backup unless it is empty.
+    ///
+    /// # Errors
+    /// Also when this place cannot store a state.
+    fn write_with_state(&self, state: &[u8], fill: &mut dyn FnMut(&dyn Catalog) -> Result<()>) -> Result<String> {
+        ensure!(state.is_empty(), "these backups cannot hold the owner's state");
+        self.write(fill)
+    }
 }
 
 impl Registry {
     /// Copies the root and each stream, each as of one instant. Returns the location and the streams that it lacks.
-    pub(super) fn back_up(self: &Arc<Self>, backups: &dyn Backups) -> Result<(String, Vec<Bytes32>)> {
+    pub(super) fn back_up(self: &Arc<Self>, backups: &dyn Backups, state: &[u8]) -> Result<(String, Vec<Bytes32>)> {
         let _one_at_a_time = self.copying.lock().unwrap_or_else(PoisonError::into_inner);
         let mut skipped = Vec::new();
-        let location = backups.write(&mut |target| {
+        let location = backups.write_with_state(state, &mut |target| {
             // The copy of the root lists no stream that is missing from `streams`.
             let creating = self.creating.lock().unwrap_or_else(PoisonError::into_inner);
             self.copy_root(target)?;
@@ -42,7 +52,7 @@ impl Registry {
             for (name, store) in self.services()? {
                 store.copy_to(&*target.create(&name)?).context(name)?;
             }
-            Ok(())
+            mark_backup(target)
         })?;
         tracing::info!(location, skipped = skipped.len(), "a backup was written");
         self.root.write(|transaction| {

@@ -166,6 +166,7 @@ impl Registry {
         log_change(&before.stream, &after.stream);
         // The change is durable, so a failure here must not be reported as its failure. The next start lists the stream.
         if after.stream.status != StreamStatus::Active {
+            self.safeguards.forget(id);
             if let Err(error) = self.index.advance(id, Status::Closed) {
                 tracing::warn!(stream = %id, "the closed stream still counts against --max-streams: {error:#}");
             }

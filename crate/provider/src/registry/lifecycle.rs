@@ -28,6 +28,8 @@ use crate::stream::{Endpoint, Stream};
 
 /// How often damage is looked for, and a stream whose storage was unavailable is opened again.
 const SUPERVISION: Duration = Duration::from_secs(5);
+/// The clock is stored every five minutes. A crash adds at most that to the downtime.
+const ROUNDS_PER_READING: u64 = 60;
 
 impl Registry {
     pub(super) fn start_all(&self) -> Result<()> {
@@ -110,7 +112,8 @@ impl Registry {
         };
         let earlier = self.suspended(id)?;
         let open = if earlier.is_some() { Exchange::resume } else { Exchange::open };
-        let stream = Arc::new(Stream { exchange: Arc::new(open(env, *streams, closing)?), chain });
+        let exchange = open(env, *streams, closing)?.with_safeguards(Arc::clone(&self.safeguards))?;
+        let stream = Arc::new(Stream { exchange: Arc::new(exchange), chain });
         let (endpoint, path): (Arc<dyn Endpoint>, _) = (stream.clone(), format!("/streams/{id}/cbqs"));
         let routes = stream_routes(Arc::clone(&endpoint), &path).merge(sockets(endpoint, &path));
         Ok(Serving {
@@ -166,6 +169,7 @@ impl Registry {
         }
         self.index.advance(id, Status::Deleted)?;
         self.set(id, None);
+        self.safeguards.forget(id);
         self.remove_files(id)?;
         self.publish_deletion(id)?;
         self.root.write(|transaction| Note::default().write(transaction, id))?;
@@ -183,7 +187,7 @@ impl Registry {
         }));
     }
 
-    fn check_streams(&self) -> Result<()> {
+    fn check_streams(&self, round: u64) -> Result<()> {
         for (id, entry) in self.entries() {
             if matches!(&entry, Entry::Serving(serving) if serving.stream.exchange.env.store.failure().is_none()) {
                 continue;
@@ -200,16 +204,22 @@ impl Registry {
             }
         }
         self.root.maintain()?;
+        if round.is_multiple_of(ROUNDS_PER_READING) {
+            self.safeguards.store(&self.root)?;
+        }
+        if self.is_shared {
+            self.forget_recovered()?;
+        }
         self.publish_heads()
     }
 }
 
 async fn supervise(registry: Weak<Registry>) {
     let Some(clock) = registry.upgrade().map(|registry| registry.options.clock.clone()) else { return };
-    loop {
+    for round in 1..u64::MAX {
         clock.sleep(SUPERVISION).await;
         let Some(registry) = registry.upgrade() else { return };
-        if let Err(error) = clock.write(move || registry.check_streams()).await {
+        if let Err(error) = clock.write(move || registry.check_streams(round)).await {
             tracing::error!("the root database cannot be written: {error:#}");
         }
     }

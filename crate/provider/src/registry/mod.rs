@@ -15,6 +15,7 @@ mod lifecycle;
 mod notes;
 pub mod on_demand;
 mod operator;
+pub(crate) mod restored;
 pub(crate) mod root;
 mod routes;
 
@@ -26,6 +27,7 @@ use axum::Router;
 use futures_util::future::BoxFuture;
 use remuda_broker::clock::Clock;
 use remuda_broker::exchange;
+use remuda_broker::safeguards::Safeguards;
 use remuda_store::{Catalog, Store};
 use remuda_wire::preimage::key_stream_id;
 use remuda_wire::Bytes32;
@@ -119,6 +121,7 @@ pub struct Registry {
     /// The streams that are open or quarantined here.
     streams: RwLock<Streams>,
     idle: Idle,
+    safeguards: Arc<Safeguards>,
     /// The stores of other services, by their name in the catalog.
     attached: Mutex<Vec<(&'static str, Arc<Store>)>>,
     /// Locked during a backup or a deletion, and before the other locks.
@@ -166,6 +169,11 @@ impl Registry {
         let root = Arc::new(root);
         let (index, changing) = (Index::open(Arc::clone(&root))?, std::array::from_fn(|_| Mutex::default()));
         let (streams, attached, copying, creating, publishing, numbering, stop) = Default::default();
+        let (idle, safeguards) = (Idle::new()?, Arc::new(Safeguards::open(&root, options.clock.clone())?));
+        root.write(|transaction| {
+            restored::LAST_START.put(transaction, &idle.run);
+            anyhow::Ok(())
+        })?;
         let registry = Arc::new(Self {
             options,
             root,
@@ -173,7 +181,8 @@ impl Registry {
             identity,
             is_shared,
             streams,
-            idle: Idle::new()?,
+            idle,
+            safeguards,
             attached,
             copying,
             creating,
@@ -224,6 +233,9 @@ impl Registry {
         let mut closed = Ok(());
         for (id, serving) in self.serving() {
             closed = closed.and(serving.stream.exchange.broker.close().await.with_context(|| format!("stream {id}")));
+        }
+        if let Err(error) = self.options.clock.write_here(|| self.safeguards.store(&self.root)) {
+            tracing::warn!("the time of the stop was not stored: {error:#}");
         }
         self.stop();
         closed

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use axum::body::Bytes;
 use axum::extract::{DefaultBodyLimit, Path, State};
-use axum::http::StatusCode;
+use axum::http::{header, HeaderMap, StatusCode};
 use axum::routing::{get, post};
 use axum::{Json, Router};
 use remuda_broker::exchange::{Exchange, Usage};
@@ -16,11 +16,14 @@ use serde::{Deserialize, Serialize};
 use serde_json::{json, Value};
 
 use super::notes::Note;
-use super::{certificates, Entry, Registry, Status};
+use super::restored::LAST_START;
+use super::{certificates, changes, Entry, Registry, Status};
 use crate::http::bytes32;
 use crate::problem::Problem;
 
 const MAX_LANES: usize = 64;
+/// The owner's state in a backup, which is compressed.
+const MAX_STATE_BYTES: usize = 1 << 30;
 /// The longest retention that CIP-39 allows a fast stream. An owner who sets more wants the history to stay.
 const FAST_RETENTION_MS: u64 = 86_400_000;
 pub(super) const LOSS_ADVICE: &str = "The stream can be read, but takes no more records. Run `remuda stream recover`.";
@@ -120,8 +123,10 @@ pub(super) fn routes() -> Router<Arc<Registry>> {
         .route("/admin/streams/{id}/delete-lanes", post(delete_lanes))
         .route("/admin/streams/{id}/reopen-lanes", post(reopen_lanes))
         .route("/admin/streams/{id}/compact", post(compact))
-        .route("/admin/backups", post(back_up))
+        .route("/admin/announce-deletion", post(changes::announce_deletion))
+        .route("/admin/last-start", get(last_start))
         .layer(DefaultBodyLimit::max(32 << 10))
+        .route("/admin/backups", post(back_up).layer(DefaultBodyLimit::max(MAX_STATE_BYTES)))
         .route("/admin/streams/{id}/removed-members", post(set_removed).layer(DefaultBodyLimit::max(1 << 20)))
         .route(
             "/admin/streams/{id}/certificates",
@@ -256,11 +261,29 @@ async fn compact(State(registry): State<Arc<Registry>>, Path(id): Path<String>) 
     Ok(Json(json!({ "diskBytes": after, "freedBytes": before.saturating_sub(after) })))
 }
 
-async fn back_up(State(registry): State<Arc<Registry>>) -> Result<Json<Value>, Problem> {
+async fn last_start(State(registry): State<Arc<Registry>>) -> Result<Json<Value>, Problem> {
     let clock = registry.options.clock.clone();
-    let written =
-        clock.write(move || registry.options.backups.as_deref().map(|backups| registry.back_up(backups)).transpose());
+    Ok(Json(json!({ "id": clock.write(move || LAST_START.get(&*registry.root)).await? })))
+}
+
+async fn back_up(
+    State(registry): State<Arc<Registry>>,
+    headers: HeaderMap,
+    body: Bytes,
+) -> Result<Json<Value>, Problem> {
+    let has_state =
+        headers.get(header::CONTENT_TYPE).is_some_and(|it| it == "application/octet-stream") && !body.is_empty();
+    let state = if has_state { body } else { Bytes::new() };
+    let clock = registry.options.clock.clone();
+    let written = clock.write(move || {
+        registry.options.backups.as_deref().map(|backups| registry.back_up(backups, &state)).transpose()
+    });
     let unset = || Problem::new(StatusCode::CONFLICT, "no-backup-folder", "Start the provider with --backups FOLDER.");
     let (folder, skipped) = written.await?.ok_or_else(unset)?;
-    Ok(Json(json!({ "folder": folder, "skipped": skipped.iter().map(ToString::to_string).collect::<Vec<_>>() })))
+    let mut answer =
+        json!({ "folder": folder, "skipped": skipped.iter().map(ToString::to_string).collect::<Vec<_>>() });
+    if has_state {
+        answer["hasState"] = true.into();
+    }
+    Ok(Json(answer))
 }

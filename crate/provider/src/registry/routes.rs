@@ -155,15 +155,7 @@ async fn health(State(registry): State<Arc<Registry>>) -> Result<Json<Value>, Pr
         let message = "A database write failed. Check the disk. The provider continues when writes succeed.";
         return Err(Problem::new(StatusCode::SERVICE_UNAVAILABLE, "storage-failed", message));
     }
-    let unchecked = registry.idle.unchecked();
-    let mut health = match registry.quarantined().len() {
-        0 => json!({ "status": "ok" }),
-        quarantined => json!({ "status": "degraded", "quarantined": quarantined }),
-    };
-    if unchecked > 0 {
-        health["unchecked"] = unchecked.into();
-    }
-    Ok(Json(health))
+    Ok(Json(registry.health_report(registry.quarantined().len())))
 }
 
 async fn describe(State(registry): State<Arc<Registry>>, uri: Uri) -> Result<Json<Value>, Problem> {

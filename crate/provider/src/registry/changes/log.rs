@@ -52,6 +52,11 @@ pub(super) struct Page {
 
 type PendingKey = (Bytes32, Subject, u64);
 
+/// Makes every reader start again. A restored log gives its numbers to other changes.
+pub(in crate::registry) fn void_cursors(transaction: &remuda_store::Transaction<'_>) -> Result<()> {
+    LOG_IDS.all(transaction).try_for_each(|row| row.map(|(owner, _)| LOG_IDS.delete(transaction, owner)))
+}
+
 impl Registry {
     pub(super) fn read_changes(&self, owner: Bytes32, after: Option<Cursor>) -> Result<Page> {
         self.publish_heads()?;

@@ -5,11 +5,14 @@
 //!                                             (root, many writers)                           (one writer at a time)
 //! ```
 
+mod deletion;
 mod log;
 mod publish;
 mod routes;
 mod rows;
 
+pub(super) use self::deletion::announce_deletion;
+pub(super) use self::log::void_cursors;
 pub(super) use self::publish::Publication;
 pub(super) use self::routes::routes;
 
