@@ -60,7 +60,7 @@ export interface AdminApi {
   /**
    * Recovers every tenant of `state` after a restore. It finds the lost ones by itself, and deletes deleted ones again.
    * A tenant that fails has an `error`, and the others continue. After a rejection, call it again to resume.
-   * Throws `admin/not-confirmed`, and `admin/state-stale` if the state has no tenant of these keys.
+   * Throws `admin/not-confirmed`, and `admin/state-stale` if the provider has streams and the state has no tenant of these keys.
    */
   recoverTenants(options: RecoverTenantsOptions): Promise<TenantRecovery[]>;
   /** The tenants that `state` has for these keys, sorted by name. It does not use the provider. */
@@ -83,6 +83,7 @@ export interface AdminApi {
   listStreams(options: ChainOptions & Abortable): Promise<StreamUsage[]>;
   /**
    * Makes Remuda's provider copy its data into its `--backups` folder while it runs, which can take minutes.
+   * It lacks the owner's state, which `remuda stream backup` adds.
    * Check `skipped`. Throws `admin/refused` if the provider has no such folder.
    */
   backUpProvider(options: ChainOptions & Abortable): Promise<Backup>;
@@ -98,7 +99,7 @@ export interface AdminApi {
   ): Promise<T.StreamGrant>;
   /**
    * Computes a stream's id in hex from its chain, owner, and name or nonce. It does not use the network.
-   * A name gives the original stream's id, even after a recovery.
+   * A name gives the original stream's id, even after a recovery. A name that was created after a restore starts in a successor.
    * Throws `client/invalid-argument` for an empty name, and `misuse/argument` for other malformed input.
    */
   deriveStreamId(
@@ -193,7 +194,8 @@ export function adminApi(platform: Platform): AdminApi {
           : deleteSelected(owner, "name", options.name.normalize());
       }),
     listStreams: (options) => abortable({ ...options }, () => listStreams(new Chain(platform, options))),
-    backUpProvider: (options) => abortable({ ...options }, () => backUp(new Chain(platform, options))),
+    backUpProvider: (options) =>
+      abortable({ ...options }, () => backUp(new Chain(platform, options), options.sealedState)),
     issueGrant: (issuer, request, options = {}) => abortable(options, () => issueGrant(platform, issuer, request)),
     decodeGrant: (grant, options) => use((wasm) => wasm.decodeGrant(grant), options),
     verifyGrant: (grant, at, options) => use((wasm) => wasm.verifyGrant(grant, { nowMs: Date.now(), ...at }), options),

@@ -4,11 +4,11 @@ import { createHash } from "node:crypto";
 import { createReadStream } from "node:fs";
 import { mkdir, readdir, readFile, writeFile } from "node:fs/promises";
 import { dirname, join, relative, sep } from "node:path";
-import { folderKeys } from "../admin/state/folder-store.js";
 import { invalid } from "../common/arguments.js";
+import { isDatabase, stateEntries } from "../platform/node/state.js";
 import { KEYS_FILE, STATE_FOLDER } from "./owner.js";
 
-const CHECKSUMS = "SHA256SUMS";
+export const CHECKSUMS = "SHA256SUMS";
 
 export interface Verification {
   files: number;
@@ -17,7 +17,7 @@ export interface Verification {
   unlisted: string[];
 }
 
-/** Copies the key file and a state folder into a new folder below `parent`, which only this user can read. */
+/** Copies the key file and the state into a new folder below `parent`, which only this user can read. */
 export async function backUpOwner(
   parent: string,
   keys: string,
@@ -27,12 +27,15 @@ export async function backUpOwner(
     throw invalid("--keys", "a readable file from `remuda keygen`", `${keys} (${code})`);
   });
   const files = new Map([[KEYS_FILE, key]]);
-  const isDatabase = /^postgres(ql)?:/.test(state);
-  if (isDatabase) console.error("The state is in PostgreSQL, so only the keys are copied. Back that database up too.");
-  for (const name of isDatabase ? [] : await folderKeys(state))
-    files.set(`${STATE_FOLDER}/${name}.json`, await readFile(join(state, `${name}.json`)));
+  const entries = await stateEntries(state).catch((thrown: Error) => {
+    if (!isDatabase(state)) throw thrown;
+    console.error(`The state in PostgreSQL cannot be read, so only the keys are copied: ${thrown.message}`);
+    return [];
+  });
+  for (const [name, value] of entries) files.set(`${STATE_FOLDER}/${name}.json`, Buffer.from(value));
   const states = files.size - 1;
-  if (states === 0 && !isDatabase) throw invalid("--state", "the folder that your servers use as `state`", state);
+  if (states === 0 && !isDatabase(state))
+    throw invalid("--state", "the folder that your servers use as `state`", state);
   // The list is written last, so an interrupted backup does not verify.
   const lines = [...files].map(([name, bytes]) => `${createHash("sha256").update(bytes).digest("hex")}  ${name}\n`);
   files.set(CHECKSUMS, Buffer.from(lines.join("")));

@@ -2,7 +2,7 @@
 /** `remuda stream recover`. */
 import { createInterface } from "node:readline/promises";
 import { nullIfLost } from "../admin/base/error.js";
-import type { CopyProgress, MigrationResult, RecoveryPlan, TenantRecovery } from "../admin.js";
+import type { CopyProgress, MigrationResult, RecoverTenantsOptions, RecoveryPlan, TenantRecovery } from "../admin.js";
 import { listStreams, readStream, recoverStream, recoverTenants } from "../admin.js";
 import { invalid, isName, toId } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
@@ -16,21 +16,24 @@ const STEPS = {
   files: "Files copied",
 };
 
-interface Flags extends OwnerValues {
+export interface RecoverFlags extends OwnerValues {
   json?: boolean | undefined;
   yes?: boolean | undefined;
   lost?: boolean | undefined;
+  force?: boolean | undefined;
+  authors?: boolean | undefined;
+  "admit-new"?: boolean | undefined;
   "dry-run"?: boolean | undefined;
   add?: string[] | undefined;
   remove?: string[] | undefined;
 }
 
-export async function recover(flags: Flags, stream: string): Promise<number> {
+export async function recover(flags: RecoverFlags, stream: string): Promise<number> {
   const { yes, lost = false, add = [], remove = [], "dry-run": isDryRun, json } = flags;
   const owner = await readOwner(flags);
   const name = isName(stream) ? stream : (await tenantsById(flags, stream)).get(toId(stream, "NAME"))?.name;
   if (name === undefined) throw invalid("NAME", "a name, or an id that `remuda stream list` shows", stream);
-  const recovery = { ...owner, name, lost, add, remove, onProgress: progressPrinter() };
+  const recovery = { ...owner, ...switchesOf(flags), name, lost, add, remove, onProgress: progressPrinter() };
   if (isDryRun) {
     const { lanes: _, ...forecast } = await recoverStream({ ...recovery, dryRun: true });
     console.error(describePlan(forecast));
@@ -52,15 +55,21 @@ export async function recover(flags: Flags, stream: string): Promise<number> {
 }
 
 /** Resolves to whether every stream of these keys was covered. */
-export async function recoverAll(flags: Flags): Promise<boolean> {
+export async function recoverAll(flags: RecoverFlags, provider: Partial<RecoverTenantsOptions> = {}): Promise<boolean> {
   const { yes, lost = false, add, remove = [], "dry-run": isDryRun } = flags;
   if (add) throw new Error("--add does not apply to --all. Use `add-member` for each tenant afterwards.");
-  const owner = await readOwner(flags);
+  if (flags.authors) throw new Error("--authors does not apply to --all. Each tenant keeps its setting.");
+  const owner = { ...(await readOwner(flags)), ...switchesOf(flags), ...provider };
   let tenants: TenantRecovery[] = [];
   const confirm = async (plan: TenantRecovery[]): Promise<boolean> => {
     tenants = plan;
-    console.error(plan.map((tenant) => `${describeTenant(tenant)}${describeMembers(tenant)}`).join("\n"));
+    console.error(
+      plan.map((tenant) => `${describeTenant(tenant)}${describeMembers(tenant)}`).join("\n") ||
+        "Neither the state nor the provider has a tenant.",
+    );
     console.error("The state may predate a removal. Correct the lists with --remove USER.");
+    if (plan.some(({ admitsNew }) => admitsNew === false))
+      console.error("Refused users need `add-member`. If --remove names every removed user, pass --admit-new instead.");
     return !isDryRun && (yes || (await ask()));
   };
   const onTenant = (tenant: TenantRecovery): void =>
@@ -86,19 +95,54 @@ export async function recoverAll(flags: Flags): Promise<boolean> {
   const count = (action: string): number => tenants.filter((it) => it.action === action && !it.error).length;
   const summary = `Copied: ${count("copy")}. Lost: ${count("lost")}. Deleted or closed: ${count("delete") + count("close")}. Skipped: ${count("skip")}. Failed: ${failed}.`;
   report(flags, { tenants: results, unnamed }, summary);
-  if (failed > 0) console.error("Fix the cause for each failed tenant, and recover it by its name.");
-  if (unnamed.length > 0)
-    console.error(`The state has no name for these streams. Recover each by its name:\n  ${unnamed.join("\n  ")}`);
-  console.error(isDryRun ? "This was a dry run. Nothing has changed." : "Make a backup now.");
+  for (const { name, error } of tenants)
+    if (error)
+      console.error(`${JSON.stringify(name)} is not recovered: ${error.message}\n  ${nextCommand(name, error, flags)}`);
+  for (const streamId of unnamed)
+    console.error(
+      `The state has no name for ${streamId}. Your server logs that id when the tenant is visited. With its name and members, and --authors if it has them, run:\n  remuda stream recover NAME --add USER --yes\nIf it is an unfinished copy, run:\n  remuda stream delete ${streamId} --yes`,
+    );
+  console.error(isDryRun ? "This was a dry run. Nothing has changed." : "Make a new backup next.");
   return failed + unnamed.length === 0;
+}
+
+function switchesOf({ force = false, authors = false, "admit-new": admitNew = false }: RecoverFlags) {
+  return { force, authors, admitNew };
+}
+
+function nextCommand(
+  name: string,
+  { code }: RemudaError,
+  { remove = [], lost, "admit-new": admitNew }: RecoverFlags,
+): string {
+  const command = (action: string, ...flags: string[]): string =>
+    ["remuda", "stream", action, name, ...flags, "--yes"].map(shellWord).join(" ");
+  const flags = [...remove.flatMap((user) => ["--remove", user]), ...(admitNew ? ["--admit-new"] : [])];
+  const [again, asLost] = [command("recover", ...flags), command("recover", ...flags, "--lost")];
+  const commands: Record<string, string> = {
+    "client/unexplained-gap": `If you accept the loss of those records: ${command("accept-gap")} && ${again}`,
+    "admin/no-stream": `If you had deleted it: ${command("delete")}\n  Otherwise: ${asLost}`,
+    "admin/stream-closed": `If you had closed it: ${command("close")}\n  Otherwise: ${asLost}`,
+    "admin/stream-lost": `If no backup has it: ${asLost}`,
+    "admin/state-stale": `With each of its members: ${command("recover", ...flags, "--add", "USER")}`,
+  };
+  return commands[code] ?? `Fix the cause, and run: ${lost ? asLost : again}`;
+}
+
+/** Customers choose their names, and the operator pastes the command into a shell. */
+function shellWord(word: string): string {
+  if (/^[\w@./:-]+$/.test(word)) return word;
+  if (!/['\p{Cc}]/u.test(word)) return `'${word}'`;
+  return `$'${word.replace(/['\\\p{Cc}]/gu, (it) => `\\u${it.charCodeAt(0).toString(16).padStart(4, "0")}`)}'`;
 }
 
 function describeTenant({ name, action, error }: TenantRecovery): string {
   return `${action.padEnd(7)}${JSON.stringify(name)}${error ? ` (${error.message})` : ""}`;
 }
 
-function describeMembers({ members, removed }: TenantRecovery): string {
-  return members ? `, members ${JSON.stringify(members)}, removed ${JSON.stringify(removed)}` : "";
+function describeMembers({ members, removed, admitsNew }: TenantRecovery): string {
+  const others = admitsNew ? "" : ", other users are refused";
+  return members ? `, members ${JSON.stringify(members)}, removed ${JSON.stringify(removed)}${others}` : "";
 }
 
 function describeCounts(result: Omit<MigrationResult, "lanes">): string {
@@ -108,9 +152,15 @@ function describeCounts(result: Omit<MigrationResult, "lanes">): string {
 }
 
 /** One line for each kind of data that cannot return. */
-function describeLosses({ leftOut, unreadable, incomplete = [] }: Omit<MigrationResult, "lanes">): string {
+function describeLosses({
+  leftOut,
+  dropped = {},
+  unreadable,
+  incomplete = [],
+}: Omit<MigrationResult, "lanes">): string {
   const losses = [
     leftOut && `The provider cannot export its ${leftOut}, so the copy lacks them.`,
+    ...Object.entries(dropped).map(([cause, count]) => `Records that the copy leaves out as ${cause}: ${count}`),
     unreadable && `Records that no key decrypts, which the copy lacks: ${unreadable}`,
     incomplete.length > 0 && `Documents with lost history, which only a member's copy completes: ${incomplete.length}`,
   ];

@@ -1,9 +1,12 @@
 /// <reference types="node" />
 import { parseArgs } from "node:util";
 import { each } from "../admin/base/each.js";
+import { nullIfLost } from "../admin/base/error.js";
+import { checkOwnerKeys } from "../admin/base/keys.js";
+import { readGap } from "../admin/owner/expiry.js";
 import { isClosed, requireCurrent } from "../admin/state/generation.js";
 import { unknownStream } from "../admin/state/standing.js";
-import { isBlank } from "../admin/state/state.js";
+import { isBlank, StateFile } from "../admin/state/state.js";
 import type {
   ChainOptions,
   ConfigChanges,
@@ -20,10 +23,12 @@ import {
   listStreams,
   listTenants,
   openStream,
+  readStream,
   readUsage,
   withNewAdminKey,
 } from "../admin.js";
 import { invalid, isName, toU64 } from "../common/arguments.js";
+import { stateEntries, stateStore } from "../platform/node/state.js";
 import { backUpOwner, verifyBackup } from "./backup.js";
 import { copyState } from "./copy-state.js";
 import { changeKeyFile } from "./key-file.js";
@@ -38,6 +43,7 @@ import {
   tenantsById,
 } from "./owner.js";
 import { recover, recoverAll } from "./recover.js";
+import { sealState } from "./sealed-state.js";
 
 export const USAGE = `remuda stream ACTION ... [OPTIONS]
   Manages a stream. At a terminal, each action confirms in a sentence. In a pipe or with --json, it prints JSON.
@@ -55,17 +61,26 @@ export const USAGE = `remuda stream ACTION ... [OPTIONS]
   revoke NAME           voids every grant and rotates the data key
   close NAME --yes      cannot be undone
   usage [NAME]          the stored bytes of one stream, or of all
-  backup                copies all streams into the provider's --backups folder; exits 1 if it skipped one
+  backup                copies all streams and the state into the provider's --backups folder, without the key file;
+                        exits 1 if it skipped a stream or could not read the state
+  restore BACKUP (--data FOLDER | --database URL --key-file FILE) --yes [--remove USER]... [--admit-new]
+                        with the provider stopped, puts its data back, and the state if that is lost; then recovers
+                        every tenant; exits 1 and names the next command if one is not usable
+  accept-gap NAME [FLOOR] [--yes]
+                        shows the records that the provider has removed; --yes accepts their loss for all readers
   backup-owner FOLDER   copies the key file and the state into a new, private folder there
   verify-backup FOLDER  checks every file of either kind of backup; exits 1 if one is damaged, missing or not listed
-  recover NAME [--remove USER]... [--add USER]... [--lost] [--yes | --dry-run]
+  recover NAME [--remove USER]... [--add USER]... [--admit-new] [--authors] [--lost [--force]] [--yes | --dry-run]
                         after a restore, moves the team to a new stream with new keys; it first shows the members
                         --lost: the stream is gone, and --node may be a new provider; after a failure, run it again
+                        --force: gives up a stream that still exists; --authors: for a stream that the state lacks
+                        --admit-new: --remove names every removed user, so an outdated state may admit others
                         --dry-run: counts what would be copied, and changes nothing
-  recover --all [--remove USER]... [--lost] [--yes | --dry-run]
+  recover --all [--remove USER]... [--admit-new] [--lost [--force]] [--yes | --dry-run]
                         recovers every tenant, finds the lost ones, and deletes deleted ones again; exits 1 if one fails
                         --lost: --node is a new provider
   delete NAME --yes     deletes the files of all the name's streams; the name cannot be used again
+                        --force: also while the streams of earlier keys exist
   delete-document NAME DOCUMENT --yes [--lane] [--now]
                         --now also deletes its records within retention at once
   restore-document NAME DOCUMENT [--lane]
@@ -91,6 +106,10 @@ const OPTIONS = {
   now: { type: "boolean" },
   "admit-new": { type: "boolean" },
   lost: { type: "boolean" },
+  force: { type: "boolean" },
+  data: { type: "string" },
+  database: { type: "string" },
+  "key-file": { type: "string" },
   "dry-run": { type: "boolean" },
   add: { type: "string", multiple: true },
   remove: { type: "string", multiple: true },
@@ -180,6 +199,14 @@ const ACTIONS: Record<string, Action> = {
     },
   },
   backup: { counts: [0], run: backUp },
+  restore: {
+    counts: [1],
+    options: ["yes", "data", "database", "key-file", "remove", "admit-new"],
+    warning: "This takes every tenant back to the time of the backup.",
+    run: async (values, backup) =>
+      (await (await import("./restore.js")).restoreBackup(values, backup)) ? 0 : INCOMPLETE,
+  },
+  "accept-gap": { counts: [1, 2], options: ["yes"], run: acceptGap },
   "backup-owner": {
     counts: [1],
     async run(values, folder) {
@@ -190,16 +217,17 @@ const ACTIONS: Record<string, Action> = {
   "verify-backup": { counts: [1], run: verify },
   recover: {
     counts: [1],
-    options: ["yes", "lost", "dry-run", "add", "remove"],
+    options: ["yes", "lost", "force", "dry-run", "add", "remove", "admit-new", "authors"],
     run: recover,
     runAll: async (values) => ((await recoverAll(values)) ? 0 : INCOMPLETE),
   },
   delete: {
     counts: [1],
-    options: ["yes"],
+    options: ["yes", "force"],
     warning: "This deletes every record and document of the stream, and its name cannot be used again.",
     async run(values, name) {
       const stream = await locate(values, name);
+      if (isName(name) && !values.force) await requireNoOldStreams(values, name);
       await deleteStream(stream);
       const tenants = isName(name) ? await listTenants({ ...(await readOwner(values)), only: name }) : [];
       for (const { status, streamId } of tenants.filter((tenant) => tenant.status !== "deleted"))
@@ -315,10 +343,58 @@ async function remove(admin: StreamAdmin, user: string): Promise<void> {
   if (!isKnown) console.error(`${quoted(user)} is now refused, but was not a member. Check the name and --state.`);
 }
 
+/** After new keys, the command for the old streams differs from the one for the whole tenant only in --keys. */
+async function requireNoOldStreams(values: Values, name: string): Promise<void> {
+  const owner = await readOwner(values);
+  const [tenant] = await listTenants({ ...owner, only: name });
+  if (tenant?.status !== "active") return;
+  const { redirection } = await new StateFile(stateStore(values.state), tenant.streamId).load();
+  for (const { streamId } of redirection?.predecessors ?? []) {
+    const old = await readStream({ ...owner, streamId }).catch(nullIfLost);
+    if (old && old.stream.owner !== checkOwnerKeys(owner.keys).owner)
+      throw new Error(
+        `This would delete the live tenant ${quoted(name)}, which still has streams of earlier keys. To delete only those, pass the old key file as --keys. To delete the tenant, add --force.`,
+      );
+  }
+}
+
+async function acceptGap(values: Values, name: string, named?: string): Promise<number> {
+  const admin = await openStream(await ownerOptions(values, name));
+  const gap = await readGap(admin.owner);
+  if (!gap) return report(values, { floor: null }, `The provider has removed no record of ${quoted(name)}.`);
+  console.error(
+    `The provider has removed the records before ${gap.floor}. It dates them before ${new Date(gap.beforeMs).toJSON()}.`,
+  );
+  if (!values.yes) throw new Error(`To accept their loss, add: ${named ? "" : `${gap.floor} `}--yes`);
+  const floor = await admin.acceptGap({ floor: named ?? gap.floor });
+  return report(values, { floor }, `Readers of ${quoted(name)} now get an ordinary gap before ${floor}.`);
+}
+
+/** Undefined for an operator who has no key file or no state. */
+async function readSealedState(values: Values): Promise<Uint8Array | undefined> {
+  if (!(await hasKeyFile(values))) return undefined;
+  const [{ keys }, entries] = [await readOwner(values), await stateEntries(values.state)];
+  const hasTenants = (await listTenants({ keys, state: entries })).length > 0;
+  return hasTenants ? sealState(entries, keys) : undefined;
+}
+
+/** A state that cannot be read or sent must not prevent the backup of the streams. */
 async function backUp(values: Values): Promise<number> {
-  const backup = await backUpProvider(providerOf(values));
+  let failure: string | undefined;
+  const sealedState = await readSealedState(values).catch(({ message }: Error) => {
+    failure = message;
+    return undefined;
+  });
+  const backup = await backUpProvider({ ...providerOf(values), sealedState }).catch((thrown: Error) => {
+    if (!thrown.message.includes("HTTP 413")) throw thrown;
+    failure = thrown.message;
+    return backUpProvider(providerOf(values));
+  });
   report(values, backup, `The provider wrote a backup to ${quoted(backup.folder)}.`);
-  if (backup.skipped.length === 0) return 0;
+  const cause = failure ?? (sealedState ? "Upgrade the provider." : "Pass your servers' --keys and --state.");
+  console.error(backup.hasState ? "The backup has the owner's state." : `The backup lacks the owner's state. ${cause}`);
+  console.error(`The key file ${quoted(values.keys)} is not in it. Keep a copy apart, because a restore needs it.`);
+  if (backup.skipped.length === 0) return failure ? INCOMPLETE : 0;
   const tenants = await tenantsById(values);
   for (const streamId of backup.skipped)
     console.error(`Skipped: ${label({ streamId, name: tenants.get(streamId)?.name })}`);

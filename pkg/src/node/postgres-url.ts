@@ -15,6 +15,8 @@ export interface Connection {
   database: string | undefined;
   password(): string;
   ssl: false | Record<string, unknown>;
+  /** The ways in which the server may authenticate the client. Undefined allows all. */
+  authentications: string[] | undefined;
   [option: string]: unknown;
 }
 
@@ -30,6 +32,9 @@ const VARIABLES = {
   application_name: "PGAPPNAME",
   connect_timeout: "PGCONNECT_TIMEOUT",
   channel_binding: "PGCHANNELBINDING",
+  require_auth: "PGREQUIREAUTH",
+  requirepeer: "PGREQUIREPEER",
+  gssencmode: "PGGSSENCMODE",
   sslmode: "PGSSLMODE",
   sslrootcert: "PGSSLROOTCERT",
   sslcert: "PGSSLCERT",
@@ -50,6 +55,34 @@ const ATTEMPTS = new Map([
   ...["require", "no-verify", "verify-ca", "verify-full"].map((mode): [string, boolean[]] => [mode, [true]]),
 ]);
 const CONNECT_TIMEOUT_S = 10;
+const LOOKS_LIKE_SECURITY = /ssl|tls|auth|cert|binding|gss|krb|crypt|secur|verif|peer|scram|require|trust/i;
+/** The security settings that are honoured, with their values. `sslmode` and `require_auth` have checks of their own. */
+const SECURITY = new Map<string, RegExp>([
+  ...[
+    "sslmode",
+    "require_auth",
+    "sslrootcert",
+    "sslcert",
+    "sslkey",
+    "sslpassword",
+    "sslcrl",
+    "sslcrldir",
+    "krbsrvname",
+    "gsslib",
+  ].map((name): [string, RegExp] => [name, /^/]),
+  ["channel_binding", /^(disable|prefer|require)$/],
+  ["gssencmode", /^(disable|prefer)$/],
+  ["gssdelegation", /^0$/],
+  ["sslcertmode", /^(disable|allow)$/],
+  ["sslcompression", /^0$/],
+  ["sslnegotiation", /^(postgres|direct)$/],
+  ["sslsni", /^1$/],
+  ["ssl_min_protocol_version", /^TLSv1(\.[123])?$/i],
+  ["ssl_max_protocol_version", /^TLSv1\.[23]$/i],
+]);
+const METHODS = ["password", "md5", "gss", "sspi", "scram-sha-256", "oauth", "none"];
+/** SCRAM with channel binding. */
+const BOUND = "scram-sha-256-plus";
 
 export function isLocalHost(host: string): boolean {
   return /^(localhost|127(\.\d+){3}|::1)$|^\//i.test(host);
@@ -59,6 +92,7 @@ export function isLocalHost(host: string): boolean {
 export function connectionsOf(url: string, environment: Parameters = process.env): Connection[] {
   const values = parse(url, environment);
   if (values.service) throw new Error("`service` is not supported; put its settings in the URL");
+  checkSecurity(values);
   const [addresses, ports] = [values.hostaddr?.split(",") ?? [], values.port?.split(",") ?? []];
   const hosts = (values.host ?? values.hostaddr ?? "").split(",").map((host) => host || "localhost");
   if (![0, hosts.length].includes(addresses.length) || ![0, 1, hosts.length].includes(ports.length))
@@ -85,10 +119,34 @@ export function connectionsOf(url: string, environment: Parameters = process.env
       statement_timeout: values.statement_timeout,
       sslnegotiation: usesTls ? values.sslnegotiation : undefined,
       enableChannelBinding: values.channel_binding !== "disable",
+      authentications: authenticationsOf(values),
       keepAlive: values.keepalives !== "0",
       connectionTimeoutMillis: 1_000 * (Number(values.connect_timeout) || CONNECT_TIMEOUT_S),
     }));
   });
+}
+
+function checkSecurity(values: Parameters): void {
+  for (const [name, value] of Object.entries(values)) {
+    if (value === undefined) continue;
+    const accepted = SECURITY.get(name);
+    if (accepted && !accepted.test(value)) throw new Error(`${name}=${value} is not supported`);
+    if (!accepted && LOOKS_LIKE_SECURITY.test(name))
+      throw new Error(`\`${name}\` looks like a security setting, and is not supported; correct or remove it`);
+    if (!/password$/.test(name) && /[?&;#](ssl\w*|channel_binding|require\w+)=/i.test(value))
+      throw new Error(
+        `\`${name}\` has a security setting in its value; start the parameters with ? and join them with &`,
+      );
+  }
+}
+
+function authenticationsOf({ require_auth: required, channel_binding: binding }: Parameters): string[] | undefined {
+  if (required === undefined) return binding === "require" ? [BOUND] : undefined;
+  const [listed, prefix] = [required.split(","), required.startsWith("!") ? "!" : ""];
+  if (!listed.every((entry) => METHODS.some((method) => prefix + method === entry)))
+    throw new Error(`require_auth lists some of ${METHODS.join(", ")}, all with or all without a leading !`);
+  const allowed = prefix ? METHODS.filter((method) => !listed.includes(prefix + method)) : listed;
+  return [...(binding === "require" ? [] : allowed), ...(allowed.includes("scram-sha-256") ? [BOUND] : [])];
 }
 
 /** The query wins over the rest of the URL, and that over the environment. */
@@ -100,9 +158,18 @@ function parse(url: string, environment: Parameters): Parameters {
   for (const [name, variable] of Object.entries(VARIABLES)) values[name] = environment[variable] || undefined;
   const given = query.split("&").map((parameter) => parameter.split(/=(.*)/s));
   for (const [name = "", value = ""] of [...Object.entries({ user, password, host, port, dbname }), ...given]) {
-    if (!/[^,]/.test(value)) continue;
-    if (name === "ssl" || name === "requiressl") values.sslmode = /^(0|false)$/.test(value) ? "prefer" : "require";
-    else values[name] = decode(value);
+    if (/[^,]/.test(value)) values[decode(name)] = decode(value);
+    else if (LOOKS_LIKE_SECURITY.test(name) && !query.includes(`${name}=`)) throw new Error(`\`${name}\` has no value`);
+  }
+  // The older switches never weaken an `sslmode`.
+  for (const name of ["ssl", "requiressl"]) {
+    const [value, isStrict] = [values[name], ATTEMPTS.get(values.sslmode ?? "")?.every(Boolean)];
+    delete values[name];
+    if (value === undefined) continue;
+    if (/^(0|false)$/i.test(value)) values.sslmode ??= "prefer";
+    else if (!/^(1|true|on|yes|require|no-verify)$/i.test(value))
+      throw new Error(`${name}=${value} is not supported; use sslmode`);
+    else if (!isStrict) values.sslmode = "require";
   }
   return values;
 }
@@ -121,13 +188,16 @@ function tlsOptions(values: Parameters, mode: string, host: string): Record<stri
   const version = (given = ""): string | undefined => /^tlsv(1\.[23])$/i.exec(given)?.[1]?.replace(/^/, "TLSv");
   // Anyone can get a certificate from a public authority, so only the name proves anything there.
   const checksName = mode === "verify-full" || !ca;
+  const rejectUnauthorized = mode !== "no-verify" && (ca !== undefined || usesSystem || mode.startsWith("verify"));
+  if (!rejectUnauthorized && (values.sslcrl ?? folder))
+    throw new Error("a revocation list needs a check of the certificate; use sslmode=verify-full");
   return {
     ...(ca && { ca }),
     ...(cert && { cert, key: read("sslkey", "postgresql.key"), passphrase: values.sslpassword }),
     crl: [read("sslcrl", "root.crl") ?? [], listed].flat(),
     minVersion: version(values.ssl_min_protocol_version),
     maxVersion: version(values.ssl_max_protocol_version),
-    rejectUnauthorized: mode !== "no-verify" && (ca !== undefined || usesSystem || mode.startsWith("verify")),
+    rejectUnauthorized,
     checkServerIdentity: (_: string, certificate: import("node:tls").PeerCertificate) =>
       checksName ? process.getBuiltinModule("node:tls").checkServerIdentity(host, certificate) : undefined,
   };

@@ -8,7 +8,7 @@ import { defaultConfig, keepsHistory } from "../base/config.js";
 import { revoke } from "../members/revocation.js";
 import { inheritAuthors } from "../owner/authors.js";
 import { deleteBeforeCopy } from "../owner/deleted-documents.js";
-import { inheritConfigured } from "../owner/settings.js";
+import { configure, inheritConfigured } from "../owner/settings.js";
 import { announceSuccessor } from "../provider/heads.js";
 import { UNKNOWN_PLACES } from "../records/copy-places.js";
 import type { CopyOptions } from "../records/copy-progress.js";
@@ -21,6 +21,7 @@ import { manage } from "../streams/open.js";
 import type { StreamAdmin } from "../streams/stream.js";
 import { succeed } from "../streams/succession.js";
 import { type Copied, copyStream, countStream, withFiles } from "./copy-stream.js";
+import { replaceUnusable } from "./migration-target.js";
 
 /** Options of `migrateStream`: the two streams, and how clients and data move between them. */
 export interface MigrateOptions extends CopyOptions {
@@ -46,7 +47,9 @@ type Migration = NonNullable<StreamState["migration"]>;
  */
 export async function migrateStream(given: MigrateOptions): Promise<MigrationResult> {
   await checkOptions(given);
-  const [from, to] = await Promise.all([streamOf(given.from), streamOf(given.to)]);
+  const from = await streamOf(given.from);
+  if (!given.dryRun) await replaceUnusable(from.owner, (await given.to.selected()).owner);
+  const to = await streamOf(given.to);
   const options = { ...given, from, to, redirect: () => given.redirect(given.to) };
   if (from.streamId === to.streamId) throw invalid("to", "another stream than `from`", to.streamId);
   if (options.dryRun) return countStream(from, "migration", options);
@@ -134,15 +137,15 @@ async function checkOptions({ from, to, redirect, copy, dryRun = false, signal }
 }
 
 /** The target gets the fields that `configure` has set. With the default retention, it would also drop a kept history. */
-async function inheritSettings({ from, to, signal }: MigrateOptions, again?: "again"): Promise<void> {
+async function inheritSettings({ from, to }: MigrateOptions, again?: "again"): Promise<void> {
   const state = await from.state.load();
   if (!again && state.migration && (state.migration.target === to.streamId || state.migration.step !== "copy")) return;
   const [{ stream: source }, { stream: target }] = await Promise.all([from.read(), to.read()]);
-  if (source.deliveryClass === target.deliveryClass) await inheritConfigured(state, to.owner, target);
+  if (source.deliveryClass === target.deliveryClass) await inheritConfigured(state, to.owner, target, Boolean(again));
   const [retentionMs, targetMs] = [retentionOf(state, source), retentionOf(await to.state.load(), target)];
   const isDefault = targetMs === Number(defaultConfig(target.deliveryClass).retentionMs);
   if (isDefault && retentionMs > targetMs && keepsHistory(source.deliveryClass, retentionMs))
-    await to.configure({ retentionMs }, signal && { signal });
+    await configure(to.owner, { retentionMs });
 }
 
 async function copyData(options: MigrateOptions): Promise<Copied> {

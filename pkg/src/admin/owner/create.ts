@@ -5,6 +5,7 @@ import { type ConfigChanges, changeConfig, defaultConfig, toNumbers } from "../b
 import { adminError } from "../base/error.js";
 import type { StreamClass, StreamRecord, Whole } from "../base/types.js";
 import { isDeletedAtProvider } from "../provider/operator.js";
+import { movedTo, wasDeleted } from "../state/standing.js";
 import type { Owner } from "./owner.js";
 import { settingsOf } from "./settings.js";
 
@@ -27,10 +28,6 @@ export interface Background {
   startedAtMs?: number;
 }
 
-export function wasDeleted(streamId: string): RemudaError {
-  return adminError("admin/refused", `The stream ${streamId} was deleted. Use another name or owner nonce.`);
-}
-
 /** Creates the stream unless it exists, and returns its record. */
 export async function create(
   owner: Owner,
@@ -43,10 +40,10 @@ export async function create(
     throw invalid("class", '"fast" or "standard"', deliveryClass);
   const config = changeConfig(defaultConfig(deliveryClass), options.config);
   if (!(await owner.chain.find(owner.streamId))) {
-    const { redirection, members } = await owner.state.load();
-    if (background.isKnown || redirection || members.length > 0)
+    const stored = await owner.state.load();
+    if (background.isKnown || stored.redirection || stored.members.length > 0)
       throw (await isDeletedAtProvider(owner))
-        ? wasDeleted(owner.streamId)
+        ? wasDeleted(owner.streamId, stored.successor ?? movedTo(stored) ?? stored.awaits)
         : adminError("admin/stream-lost", owner.streamId);
     const { adminKey, rotationKey } = await owner.publicKeys();
     // A chain that names several providers has no registry.
@@ -58,6 +55,7 @@ export async function create(
       if (state.config && !state.creations) return;
       state.creations = (state.creations ?? 0) + 1;
       state.config = toNumbers(config);
+      state.configBlock = null;
       state.expiry ??= {
         createdAtMs: Date.now(),
         removedBeforeMs: 0,
@@ -103,7 +101,7 @@ export async function create(
 function withdraw(owner: Owner): Promise<void> {
   return owner.state.change((state) => {
     if (!state.creations || --state.creations > 0) return;
-    for (const field of ["creations", "config", "expiry", "declared", "authors", "awaits"] as const)
+    for (const field of ["creations", "config", "configBlock", "expiry", "declared", "authors", "awaits"] as const)
       delete state[field];
   });
 }

@@ -1,7 +1,10 @@
-/** Starts to date the floors of a stream that was created by an earlier release, or without the provider's registry. */
+/** The owner's record of what a provider has removed: before this state knew the stream, or by a mishap. */
+
+import { invalid } from "../../common/arguments.js";
 import { RemudaError } from "../../common/error.js";
 import { hasCode } from "../../common/failure.js";
 import { jsonObject } from "../../common/http.js";
+import { adminError } from "../base/error.js";
 import type { StreamRecord } from "../base/types.js";
 import type { Owner } from "./owner.js";
 import { storeRequest } from "./store-request.js";
@@ -29,6 +32,43 @@ export async function pinExpiry(owner: Owner, stream: StreamRecord): Promise<voi
     if (undatedFloor > 0 && stream.deliveryClass === "standard") state.expiry.undatedFloor = undatedFloor;
     if (!state.config) state.expiry.retentionMs = Number(stream.config.retentionMs);
   });
+}
+
+/** The provider's word for the records that it has removed. */
+export interface Gap {
+  /** Names the gap: the broker epoch and the sequence of the first record after it, as in `3:120`. */
+  floor: string;
+  /** The removed records are from before this time. */
+  beforeMs: number;
+}
+
+/** Null if the provider has removed nothing. */
+export async function readGap(owner: Owner): Promise<Gap | null> {
+  const { floor, removedBeforeMs } = jsonObject(await storeRequest(owner, null, "expiry", "")) ?? {};
+  if (floor === "") return null;
+  if (typeof floor !== "string" || !/^[\da-f]{32}$/.test(floor) || !isCount(removedBeforeMs))
+    throw adminError("admin/refused", `${owner.chain.node} does not name its floor; upgrade the provider`);
+  return { floor: `${BigInt(`0x${floor.slice(0, 16)}`)}:${BigInt(`0x${floor.slice(16)}`)}`, beforeMs: removedBeforeMs };
+}
+
+/** Accepts the loss of the records before `named`, by default the provider's floor. Returns that floor. */
+export async function acceptGap(owner: Owner, named?: string): Promise<string | null> {
+  if (named !== undefined && !(typeof named === "string" && /^\d{1,19}:\d{1,19}$/.test(named)))
+    throw invalid("floor", "EPOCH:SEQUENCE, such as 0:120", named);
+  await owner.requireKnown();
+  const gap = await readGap(owner);
+  if (!gap) return null;
+  const point = pointOf(named ?? gap.floor);
+  if (point > pointOf(gap.floor)) throw invalid("floor", `at most the provider's, which is ${gap.floor}`, named);
+  await owner.state.change(({ expiry }) => {
+    // Without this record, readers accept every floor.
+    if (expiry && point > (expiry.acceptedFloor ?? "")) expiry.acceptedFloor = point;
+  });
+  return named ?? gap.floor;
+}
+
+function pointOf(floor: string): string {
+  return floor.replace(/(\d+):?/g, (_, part: string) => BigInt(part).toString(16).padStart(16, "0"));
 }
 
 function isCount(value: unknown): value is number {

@@ -2,6 +2,7 @@
 import { type ConfigChanges, changeConfig, defaultConfig, toNumbers } from "../base/config.js";
 import { adminError } from "../base/error.js";
 import type { Loose, StreamConfig, StreamRecord } from "../base/types.js";
+import { pendingValues } from "../state/deployments.js";
 import { allowExpiry, requireRetention, storeConfig } from "../state/facts.js";
 import type { StreamState } from "../state/state.js";
 import type { Owner } from "./owner.js";
@@ -11,7 +12,16 @@ type Settings = Record<string, number>;
 /** Calls that overlap can undo each other's fields at the provider. Each then submits the stored result again. */
 const MAX_ROUNDS = 8;
 
-export async function configure(owner: Owner, changes: ConfigChanges = {}): Promise<void> {
+/** A call of `configure`. It also overrides code that was deployed before it and has not reached this stream yet. */
+export async function override(owner: Owner, changes: ConfigChanges = {}): Promise<void> {
+  await configure(owner, changes, await pendingValues(owner.directory, await owner.state.load(), Object.keys(changes)));
+}
+
+export async function configure(
+  owner: Owner,
+  changes: ConfigChanges = {},
+  overridden?: StreamState["overridden"],
+): Promise<void> {
   const { stream } = await owner.read();
   const config = changeConfig(stream.config, changes);
   if (changes.retentionMs === undefined && !owner.chain.isIndependent)
@@ -22,14 +32,34 @@ export async function configure(owner: Owner, changes: ConfigChanges = {}): Prom
   await submitConfig(owner, config);
   await owner.state.change((state) => {
     storeConfig(state, { ...toNumbers(config), ...state.config, ...settingsOf(stream, changes) });
+    if (overridden) state.overridden = { ...state.overridden, ...overridden };
+    delete state.configBlock;
   });
   for (let round = 0; round < MAX_ROUNDS; round++) {
-    const actual = (await owner.read()).stream.config;
-    const differences = differing((await owner.state.load()).config ?? {}, toNumbers(actual));
-    if (Object.keys(differences).length === 0) return;
-    await submitConfig(owner, { ...actual, ...differences });
+    const { stream: actual, view } = await owner.read();
+    const differences = await owner.state.change((state) => {
+      const fields = differing(state.config ?? {}, toNumbers(actual.config));
+      if (Object.keys(fields).length > 0) return fields;
+      state.configBlock = { height: Number(view.height), hash: view.blockHash };
+      return null;
+    });
+    if (!differences) return;
+    await submitConfig(owner, { ...actual.config, ...differences });
   }
   throw adminError("admin/not-finalized");
+}
+
+/** The fields that the provider claims to have changed after the state's last change, as if the state were restored. */
+export async function laterSettings(
+  owner: Owner,
+  { config, configBlock }: StreamState,
+  stream: StreamRecord,
+): Promise<Settings> {
+  if (!config || configBlock === undefined) return {};
+  const later = differing(toNumbers(stream.config), config);
+  if (configBlock === null || Object.keys(later).length === 0) return later;
+  const then = await owner.chain.find(owner.streamId, { ...configBlock, height: BigInt(configBlock.height) });
+  return then && Object.keys(differing(toNumbers(then.stream.config), config)).length === 0 ? later : {};
 }
 
 /** Readers accept a shorter retention only if their owner's state has it. Any state can make another change. */
@@ -63,14 +93,15 @@ export async function applyDeclared(
   config: ConfigChanges | undefined,
   startedAtMs: number,
 ): Promise<void> {
-  const { declared, config: stored, migration, awaits } = await owner.state.load();
+  const { declared, config: stored, overridden, migration, awaits } = await owner.state.load();
   const isOutdated = declared !== undefined && startedAtMs < declared.atMs && declared.atMs <= Date.now();
   if (isOutdated || migration || stream.status !== "active") return;
   const wanted = settingsOf(stream, config);
   const changed = differing(wanted, declared?.config ?? {});
   if (declared && Object.keys(changed).length === 0) return;
   const actual = { ...toNumbers(stream.config), ...stored };
-  const differences = differing(changed, actual);
+  const latest = pick(changed, (field, value) => !overridden?.[field]?.includes(value));
+  const differences = differing(latest, actual);
   // Releases up to 0.4.0 stored no record of the code, so their first start cannot tell whether the code has changed.
   // A state in memory never has one. There, a field that has its default is known not to come from `configure`.
   const defaults = toNumbers(defaultConfig(stream.deliveryClass));
@@ -86,23 +117,45 @@ export async function applyDeclared(
   if (Object.keys(applied).length > 0) await configure(owner, applied);
   await owner.state.change((state) => {
     if (state.config || isConfirmed) storeConfig(state, state.config ?? actual);
+    for (const [field, value] of Object.entries(changed)) {
+      if (state.overridden?.[field]?.includes(value)) state.overridden[field] = [];
+      else delete state.overridden?.[field];
+    }
     state.declared = { config: { ...state.declared?.config, ...wanted }, atMs: startedAtMs };
   });
 }
 
-/** Gives a migration's target the fields that `configure` has set in its source, unless the target has its own value. */
-export async function inheritConfigured(source: StreamState, to: Owner, target: StreamRecord): Promise<void> {
-  if (!source.declared) return;
+/**
+ * Gives a migration's target the fields that `configure` has set in its source, unless the target has its own value.
+ * A target of the same name also gets those of the source's code. The source takes no more changes once `isFinal`.
+ */
+export async function inheritConfigured(
+  source: StreamState,
+  to: Owner,
+  target: StreamRecord,
+  isFinal: boolean,
+): Promise<void> {
+  const [{ declared, overridden = {} }, own] = [source, await to.state.load()];
+  if (!declared) return;
   const defaults = toNumbers(defaultConfig(target.deliveryClass));
-  const [inCode, actual] = [{ ...defaults, ...source.declared.config }, toNumbers(target.config)];
-  const isUnset = (field: string): boolean => actual[field] === defaults[field] || actual[field] === inCode[field];
-  const inherited = pick(differing(source.config ?? {}, inCode), isUnset);
-  if (Object.keys(inherited).length === 0) return;
-  const overridden = pick(source.declared.config, (field) => field in inherited);
-  await to.state.change(({ declared }) => {
-    if (declared) declared.config = { ...overridden, ...declared.config };
+  const [inCode, inOwnCode] = [{ ...defaults, ...declared.config }, own.declared?.config ?? {}];
+  const isSameTenant = source.name !== undefined && source.name === own.name;
+  const inherited = pick(source.config ?? {}, (field, value) => {
+    if (own.overridden?.[field]) return false;
+    if (value === inCode[field] && !overridden[field])
+      return isSameTenant && field in declared.config && !(field in inOwnCode);
+    return [undefined, defaults[field], inCode[field], ...(overridden[field] ?? [])].includes(inOwnCode[field]);
   });
-  await configure(to, inherited);
+  const changes = differing(inherited, toNumbers(target.config));
+  if (Object.keys(changes).length > 0) await configure(to, changes);
+  await to.state.change((state) => {
+    if (!state.declared) return;
+    // A script without `config` must not make the servers that started before it look outdated.
+    if (Object.keys(inOwnCode).length === 0) state.declared.atMs = declared.atMs;
+    state.declared.config = { ...pick(declared.config, (field) => field in inherited), ...state.declared.config };
+    const decisions = Object.entries(overridden).filter(([field]) => field in inherited);
+    if (isFinal) state.overridden = { ...Object.fromEntries(decisions), ...state.overridden };
+  });
 }
 
 export function pick(settings: Settings, test: (field: string, value: number) => boolean): Settings {

@@ -36,6 +36,10 @@ export interface ChainOptions {
   submit?: Submit;
   /** Defaults to `GET {node}/cbqs/broker-state`. */
   readChain?: ChainReader;
+  /** @internal The owner's encrypted state, which `backUpProvider` adds to the backup. */
+  sealedState?: Uint8Array | undefined;
+  /** @internal The provider's usual URL, while `node` is a temporary one. */
+  usualNode?: string | undefined;
 }
 
 interface Registry {
@@ -68,6 +72,12 @@ export class Chain {
     this.#options = options;
     this.#context = options.context && toHex(options.context);
     this.#providerKey = options.providerKey && toId(options.providerKey, "providerKey");
+  }
+
+  /** The URL that the state records. */
+  get usualNode(): string {
+    const { usualNode } = this.#options;
+    return usualNode ? secureUrl(usualNode, "node").href.replace(/\/+$/, "") : this.node;
   }
 
   get readChain(): ChainReader | undefined {
@@ -136,13 +146,15 @@ export class Chain {
   async operate(
     method: string,
     path: string,
-    json?: object,
+    content?: object,
     timeoutMs = TIMEOUT_MS,
   ): Promise<Record<string, unknown> | null> {
-    const headers = { ...bearer(this.#options.token), ...(json && { "content-type": "application/json" }) };
+    const bytes = ArrayBuffer.isView(content) ? (content as Uint8Array<ArrayBuffer>) : undefined;
+    const type = bytes ? "application/octet-stream" : "application/json";
+    const headers = { ...bearer(this.#options.token), ...(content && { "content-type": type }) };
     const { status, body } = await this.#exchange(
       `/admin${path}`,
-      { method, headers, body: json ? JSON.stringify(json) : null },
+      { method, headers, body: bytes ?? (content ? JSON.stringify(content) : null) },
       { timeoutMs, maxBytes: MAX_OPERATOR_BYTES },
     );
     const answer = jsonObject(body);

@@ -1,6 +1,6 @@
 /** The operator routes of Remuda's provider. They take the operator token, and are not part of CIP-39. */
 import { RemudaError } from "../../common/error.js";
-import { adminError } from "../base/error.js";
+import { adminError, nullFor } from "../base/error.js";
 import type { StreamClass } from "../base/types.js";
 import type { Chain } from "./chain.js";
 
@@ -41,6 +41,8 @@ export interface Backup {
   folder: string;
   /** The ids of the streams that the copy lacks. */
   skipped: string[];
+  /** @internal Whether the provider has stored the owner's state with it. */
+  hasState?: boolean;
 }
 
 export interface Target {
@@ -77,9 +79,22 @@ export async function reopenLanes({ chain, streamId }: Target, lanes: string[]):
   await chain.operate("POST", `/streams/${streamId}/reopen-lanes`, { lanes });
 }
 
-export async function backUp(chain: Chain): Promise<Backup> {
+/** Changes whenever the provider or one of its nodes starts, and so after each restore. Undefined for any other provider. */
+export async function lastStart(chain: Chain): Promise<number | undefined> {
+  const answer = chain.isIndependent
+    ? null
+    : await chain.operate("GET", "/last-start").catch(nullFor("admin/refused", "admin/operator-token"));
+  return typeof answer?.id === "number" ? answer.id : undefined;
+}
+
+/** Makes the log of changes name a deleted stream, even if the provider has no trace of it. An older provider lacks the route. */
+export async function announceDeletion({ chain, streamId }: Target, owner: string): Promise<void> {
+  await chain.operate("POST", "/announce-deletion", { owner, stream: streamId }).catch(nullFor("admin/refused"));
+}
+
+export async function backUp(chain: Chain, sealedState?: Uint8Array): Promise<Backup> {
   await chain.registry();
-  return expectField<Backup>(await chain.operate("POST", "/backups", undefined, SLOW_TIMEOUT_MS), "folder");
+  return expectField<Backup>(await chain.operate("POST", "/backups", sealedState, SLOW_TIMEOUT_MS), "folder");
 }
 
 function expectField<T>(answer: Record<string, unknown> | null, field: keyof T & string): T {

@@ -14,6 +14,12 @@ export type Summary = StreamState & {
   isIndexed?: true;
   /** The id of a recovery of all tenants that has not reached its end. */
   recoveryRun?: string;
+  /** The provider's start and the options of that recovery. Only a call with the same ones continues it. */
+  recoveryScope?: string;
+  /** The last restore. Devices may remember names that it has lost. `removed` are the users whom those must refuse. */
+  restore?: { salt: number; removed: string[] };
+  /** By field: the values that stream sets have had in their code, each with its last start. Oldest first. */
+  deployed?: Record<string, { value: number; atMs: number }[]>;
 };
 
 export class Directory {

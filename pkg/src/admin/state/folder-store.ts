@@ -7,6 +7,8 @@ import { adminError } from "../base/error.js";
 import type { StateStore } from "./state.js";
 
 const LOCK_WAIT_MS = 80_000;
+/** A busy state never stands still. A recovery reconciles entries of different ages. */
+const MAX_PASSES = 4;
 
 export function folderStore(folder: string): Required<Omit<StateStore, "set">> {
   const file = (key: string): string => join(folder, `${key}.json`);
@@ -59,6 +61,20 @@ export function folderStore(folder: string): Required<Omit<StateStore, "set">> {
 export async function folderKeys(folder: string): Promise<string[]> {
   const names = await readdir(folder).catch(ifMissing([]));
   return names.filter((name) => name.endsWith(".json")).map((name) => name.slice(0, -".json".length));
+}
+
+/** Every key and its value. It reads again until two passes agree, so that entries which refer to each other fit. */
+export async function folderEntries(folder: string): Promise<Map<string, string>> {
+  const entries = new Map<string, string>();
+  for (let [pass, hasChanged] = [0, true]; hasChanged && pass < MAX_PASSES; pass++) {
+    hasChanged = false;
+    for (const key of await folderKeys(folder)) {
+      const value = await readFile(join(folder, `${key}.json`), "utf8");
+      hasChanged ||= entries.get(key) !== value;
+      entries.set(key, value);
+    }
+  }
+  return entries;
 }
 
 function ifMissing<T>(result: T): (error: NodeJS.ErrnoException) => T {

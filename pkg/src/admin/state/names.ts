@@ -7,7 +7,7 @@ import type { StateList } from "./state-list.js";
 
 /** The provider at which a stream was opened. */
 interface Host {
-  node: string;
+  usualNode: string;
   context(): Promise<string>;
   tokenDigest(streamId: string): Promise<string>;
 }
@@ -35,6 +35,8 @@ export interface StartedRecovery {
   successorNonce: string;
   /** The number from which the nonce derives. Release 0.4.0 stored none. */
   salt?: number;
+  /** The provider's last start before it began. Release 0.5.0 stored none. */
+  providerStart?: number | undefined;
 }
 
 export interface NameState {
@@ -89,7 +91,7 @@ export class NameRecord {
     const earlier = known.find(({ streamId }) => streamId === record.streamId)?.nodes ?? [];
     const entry = {
       ...NameRecord.describe(await chain.context(), record),
-      nodes: [...new Set([...earlier, chain.node])].slice(-MAX_NODES),
+      nodes: [...new Set([...earlier, chain.usualNode])].slice(-MAX_NODES),
       tokenDigest: await chain.tokenDigest(record.streamId),
       ...(isSuccessor && { isSuccessor }),
     };
@@ -113,11 +115,12 @@ export class NameRecord {
     return countSuccessors(await this.streams());
   }
 
-  /** Returns the recovery that was started first. Throws if one has finished since `successorCount` gave `successors`. */
-  begin(recovery: StartedRecovery, successors: number): Promise<StartedRecovery> {
+  /** Returns the recovery that was started first, unless that is `outdated`. Throws if one has finished since `successorCount` gave `successors`. */
+  begin(recovery: StartedRecovery, successors: number, outdated?: StartedRecovery): Promise<StartedRecovery> {
     return this.file.change((state) => {
       if (countSuccessors(state.streams) !== successors)
         throw adminError("admin/not-confirmed", "another recovery of this stream has finished meanwhile");
+      if (state.recovery?.successorNonce === outdated?.successorNonce) delete state.recovery;
       state.recovery ??= recovery;
       return state.recovery;
     });

@@ -80,3 +80,10 @@ export function postgresStore(pool: PostgresPool): Required<Omit<StateStore, "se
     },
   };
 }
+
+/** Every key and its value, as of one instant. */
+export async function postgresEntries(pool: PostgresPool): Promise<Map<string, string>> {
+  await pool.query(SET_UP, []);
+  const { rows } = await pool.query("SELECT key, value FROM remuda_state", []);
+  return new Map(rows.map(({ key, value }) => [key as string, value as string]));
+}

@@ -36,13 +36,24 @@ export async function findCurrentOf(directory: Directory, streams: NamedStream[]
 }
 
 const DELETED = "it was deleted";
+/** The provider ends its own refusal of a deleted id with the same words. */
+const NAME_TAKEN = "was deleted. Use another name or owner nonce.";
+
+/** The refusal to create a deleted stream again. `current` is the stream in which its tenant lives on. */
+export function wasDeleted(streamId: string, current?: string): RemudaError {
+  return adminError(
+    "admin/refused",
+    `The stream ${streamId} ${NAME_TAKEN}${current ? ` Its tenant has ${current}.` : ""}`,
+  );
+}
 
 /** Whether the owner has deleted the stream. A provider that merely lacks it may have lost it. */
 export function isDeletion({ code, details }: RemudaError): boolean {
+  if (code === "admin/refused") return Boolean(details?.endsWith(NAME_TAKEN));
   return code === "admin/no-stream" && details === DELETED;
 }
 
-export function requireNotDeleted({ isDeleted }: StreamState): void {
+export function requireNotDeleted({ isDeleted }: { isDeleted?: boolean }): void {
   if (isDeleted) throw adminError("admin/no-stream", DELETED);
 }
 

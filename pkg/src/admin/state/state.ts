@@ -101,6 +101,10 @@ export interface StreamState extends NameState {
   config?: Record<string, number>;
   /** The `config` in the application's code when it was last applied, and the start of the server that applied it. */
   declared?: { config: Record<string, number>; atMs: number };
+  /** By each field that `configure` has set: the values that servers had in their code by then, and had not applied yet. */
+  overridden?: Record<string, number[]>;
+  /** A block at which the provider had `config`. Null if the stream was created with it. */
+  configBlock?: { height: number; hash: string } | null;
   /** The names of deleted documents. */
   deletedDocuments?: string[];
   /** How many deleted lanes the provider had after it applied `deletedLanes`. Absent until then. */

@@ -2,7 +2,7 @@
 import { RemudaError } from "../../common/error.js";
 import { nullFor, nullIfLost } from "../base/error.js";
 import type { Owner } from "../owner/owner.js";
-import { deleteStream } from "../provider/operator.js";
+import { announceDeletion, deleteStream } from "../provider/operator.js";
 import { isClosed, requireCurrent } from "../state/generation.js";
 import type { NamedStream } from "../state/names.js";
 import { movedTo, requireInCharge } from "../state/standing.js";
@@ -61,6 +61,7 @@ export function eraseTenant(owner: Owner): Promise<void> {
     const { target } = { ...state.migration };
     if (target && (await owner.of(target).state.load()).copiedFrom === owner.streamId) ids.push(target);
     await eraseAll(owner, ids);
+    await announceDeletion(owner, owner.directory.address);
     const context = await owner.chain.context();
     for (const stream of streams) if (stream.context !== context) await eraseElsewhere(owner, stream);
   });

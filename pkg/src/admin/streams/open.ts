@@ -6,19 +6,25 @@ import type { OwnerKeys } from "../base/keys.js";
 import { checkOwnerKeys } from "../base/keys.js";
 import type { StreamClass, StreamRecord, Whole } from "../base/types.js";
 import { enableAuthors } from "../owner/authors.js";
-import { create, wasDeleted } from "../owner/create.js";
+import { create } from "../owner/create.js";
 import { pinExpiry } from "../owner/expiry.js";
 import { type Opening, Owner } from "../owner/owner.js";
 import { applyDeclared } from "../owner/settings.js";
 import type { ChainOptions } from "../provider/chain.js";
 import { Chain } from "../provider/chain.js";
+import { isDeletedAtProvider } from "../provider/operator.js";
 import type { Platform } from "../provider/platform.js";
+import { ALL_LOST } from "../records/copy-places.js";
+import type { Summary } from "../state/directory.js";
 import { requireKind } from "../state/facts.js";
+import { isClosed } from "../state/generation.js";
+import { markRemoved } from "../state/members.js";
 import { type NamedStream, requireSameName } from "../state/names.js";
-import { findCurrentOf, requireNotDeleted, type StoredStream } from "../state/standing.js";
+import { findCurrentOf, requireNotDeleted, type StoredStream, wasDeleted } from "../state/standing.js";
 import { isBlank, type StateStore } from "../state/state.js";
 import { StreamAdmin } from "./stream.js";
-import { rediscover } from "./successor-link.js";
+import { signRedirection } from "./succession.js";
+import { createLinked, rediscover, reserveId } from "./successor-link.js";
 
 /** What an owner needs to manage a stream: the provider's address, the owner keys and a store for members. */
 export interface OwnerOptions extends ChainOptions {
@@ -121,10 +127,14 @@ export async function createStream(
 ): Promise<StreamAdmin> {
   const startedAtMs = set?.startedAtMs ?? Date.now();
   const how = opening(platform, options, { config: options?.config, startedAtMs, set });
-  const owner = await findOwner(platform, options);
+  let owner = await findOwner(platform, options);
+  const latest = await findElsewhere(owner, options.name);
+  if (latest?.state.isDeleted || (await owner.state.load()).isDeleted) throw wasDeleted(owner.streamId);
+  if (!latest && (await succeedForgotten(owner, options, startedAtMs))) owner = await findOwner(platform, options);
+  // Another process may have given a new name its successor since the first look.
+  else if (latest && latest.streamId !== owner.streamId) owner = await findOwner(platform, options);
   const isKnown = (await knownStream(owner, options))?.streamId === owner.streamId;
-  const current = isKnown ? undefined : await findElsewhere(owner, options.name);
-  if ((current?.state ?? (await owner.state.load())).isDeleted) throw wasDeleted(owner.streamId);
+  const current = isKnown ? undefined : latest;
   const awaits = current?.streamId === owner.streamId ? undefined : current?.streamId;
   const stream = await create(owner, await ownerNonce(platform, options.name), options, {
     isKnown,
@@ -132,6 +142,43 @@ export async function createStream(
     startedAtMs,
   });
   return open(owner, stream, how, isKnown);
+}
+
+/**
+ * After a restore, a name that looks new may have had a stream that only its devices remember. It therefore starts in
+ * a successor of that stream, to which those devices bring their data. Returns false if there was no restore.
+ */
+async function succeedForgotten(
+  { chain, directory }: Owner,
+  options: CreateStreamOptions,
+  startedAtMs: number,
+): Promise<boolean> {
+  const { restore }: Summary = await (await directory.summary()).load();
+  if (!restore || chain.isIndependent) return false;
+  const first = await findFirst(chain.platform, options);
+  const [found, old] = [await chain.find(first.streamId), await first.state.load()];
+  if (found ? isClosed(found.stream) || !old.successor : await isDeletedAtProvider(first)) return true;
+  const successor = await createLinked(first, restore.salt, options, { startedAtMs });
+  const to = { context: await chain.context(), streamId: successor.streamId };
+  const migration = { target: to.streamId, step: "redirect", places: ALL_LOST } as const;
+  const redirection = await signRedirection(first, { ...old, migration }, to, true);
+  await successor.state.change((state) => {
+    if (state.redirection) return;
+    state.redirection = redirection;
+    for (const user of restore.removed) markRemoved(state, user);
+  });
+  await (await directory.record(options.name)).addCopy(first.streamId);
+  await first.state.change((state) => {
+    state.successor = to.streamId;
+  });
+  await reserveFirst(chain.platform, options, restore.salt);
+  return true;
+}
+
+/** Closes the first id of a name with a link to its successor. The state's record of that id stays as it is. */
+export async function reserveFirst(platform: Platform, options: CreateStreamOptions, salt: number): Promise<void> {
+  const stateless = await findFirst(platform, { ...options, state: new Map<string, string>() });
+  await reserveId(stateless, await ownerNonce(platform, options.name), options, salt);
 }
 
 /** A state that has no record of the stream stays unchanged, until it admits or confirms a member. */

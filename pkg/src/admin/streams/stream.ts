@@ -23,16 +23,17 @@ import { effectsOf, type RevocationOptions, revoke, settle, submitAccounted } fr
 import { freeShares } from "../members/shares.js";
 import type { DeletedDocument, DocumentName } from "../owner/documents.js";
 import { deleteDocument } from "../owner/documents.js";
+import { acceptGap } from "../owner/expiry.js";
 import { publishKeys } from "../owner/key-batches.js";
 import type { Owner } from "../owner/owner.js";
-import { configure, ownerToConfigure } from "../owner/settings.js";
+import { override, ownerToConfigure } from "../owner/settings.js";
 import type { GrantRequest } from "../provider/grants.js";
 import type { StreamUsage } from "../provider/operator.js";
-import { readUsage } from "../provider/operator.js";
+import { isDeletedAtProvider, readUsage } from "../provider/operator.js";
 import { allowExpiry, storeConfig } from "../state/facts.js";
 import { account, isClosed, requireCurrent } from "../state/generation.js";
 import { checkUser, checkUsers, confirmList, markRemoved, memberOf } from "../state/members.js";
-import { requireArrived, requireInCharge, requireNotDeleted } from "../state/standing.js";
+import { findCurrent, requireArrived, requireInCharge, requireNotDeleted } from "../state/standing.js";
 import { type Change, isBlank, type Member, type StateFile } from "../state/state.js";
 import { deleteSelected, replacedHere } from "./delete-stream.js";
 
@@ -95,11 +96,23 @@ export class StreamAdmin {
   access(request: Admission & GrantRequest & AuthorLookup & Abortable): Promise<AccessAnswer> {
     return abortable(request, async () => {
       await this.owner.opening?.guard?.(checkUser(request.user));
-      const answer = await (await this.latest()).#access.answer(request);
+      const latest = await this.latest();
+      const answer = await latest.#access.answer(request).catch((thrown: unknown) => latest.#explain(thrown));
       // The answer has stored the member, so a later removal finds them.
       await this.owner.opening?.guard?.(request.user);
       return answer;
     });
+  }
+
+  /** Names a deletion that was made in a later stream of the tenant, or without this state. */
+  async #explain(thrown: unknown): Promise<never> {
+    const { code } = RemudaError.from(thrown);
+    if (code !== "admin/no-stream" && code !== "admin/migrating") throw thrown;
+    const { streamId, state } = await findCurrent(this.owner.directory, this.streamId);
+    requireNotDeleted(state);
+    if (code === "admin/no-stream" && streamId === this.streamId)
+      requireNotDeleted({ isDeleted: await isDeletedAtProvider(this.owner) });
+    throw thrown;
   }
 
   /** Every user who was ever admitted or removed. */
@@ -235,11 +248,20 @@ export class StreamAdmin {
   configure(changes: ConfigChanges, options: Abortable = {}): Promise<void> {
     return this.#changeStream(options, async (found) => {
       const owner = await ownerToConfigure(found, changes);
-      await configure(owner, changes);
+      await override(owner, changes);
       // A migration that has finished meanwhile has taken the earlier configuration.
       const state = await owner.state.load();
       if (!state.awaits) requireInCharge(state);
     });
+  }
+
+  /**
+   * Accepts that the provider has removed records too early. Readers then get an ordinary gap in place of `client/unexplained-gap`.
+   * `floor` names the first record after the gap as `EPOCH:SEQUENCE`, and defaults to the provider's word for it.
+   * Resolves to that floor, or to null if the provider has removed nothing. A later loss is not covered.
+   */
+  acceptGap(options: { floor?: string | undefined } & Abortable = {}): Promise<string | null> {
+    return abortable(options, async () => acceptGap((await this.selected()).owner, options.floor));
   }
 
   /** Closes the stream for good. Nobody can read or append afterwards. */
@@ -307,7 +329,11 @@ export class StreamAdmin {
     await (voidsGrants || activatesKey
       ? this.#exclusive(options, (change) => submitAccounted(this.owner, change, instruction))
       : abortable(options, () => this.owner.submit(instruction)));
-    if (config) await file.change((state) => storeConfig(state, toNumbers(config)));
+    if (config)
+      await file.change((state) => {
+        storeConfig(state, toNumbers(config));
+        delete state.configBlock;
+      });
   }
 
   /** A client with memory storage, every verb and every data key. It only reads while the stream is copied. Close it when you are done. */

@@ -5,6 +5,7 @@
 
 import { randomHex } from "../base/keys.js";
 import type { StreamRecord } from "../base/types.js";
+import { type Background, type Creation, create } from "../owner/create.js";
 import type { Owner } from "../owner/owner.js";
 import { submitConfig } from "../owner/settings.js";
 import { isClosed } from "../state/generation.js";
@@ -28,6 +29,28 @@ export async function deriveLink(owner: Owner, salt: number): Promise<{ successo
 export async function writeLink(owner: Owner, { config }: StreamRecord, salt: number): Promise<void> {
   const { tag } = await deriveLink(owner, salt);
   await submitConfig(owner, { ...config, maxAppendBytesPerSec: tag, maxDeliveredBytesPerSec: SALT_OFFSET + salt });
+}
+
+/**
+ * Leaves a closed stream with a link under an id that the provider lacks. A server without the state then finds the
+ * successor, and cannot create a second history under that id. Several processes may do so at once.
+ */
+export async function reserveId(stateless: Owner, nonce: bigint, kind: Creation, salt: number): Promise<void> {
+  const stream = await create(stateless, nonce, kind);
+  try {
+    await writeLink(stateless, stream, salt);
+    await stateless.submit({ type: "CloseStream", streamId: stateless.streamId });
+  } catch (thrown) {
+    if (!isClosed((await stateless.read()).stream)) throw thrown;
+  }
+}
+
+/** Creates the stream that a link of `owner` with this salt leads to. */
+export async function createLinked(owner: Owner, salt: number, kind: Creation, background: Background): Promise<Owner> {
+  const nonce = BigInt(`0x${(await deriveLink(owner, salt)).successorNonce}`);
+  const successor = await owner.ofNonce(nonce);
+  await create(successor, nonce, kind, background);
+  return successor;
 }
 
 /**

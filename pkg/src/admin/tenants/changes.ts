@@ -128,7 +128,7 @@ class ChangeReader {
     const hasWhole = entries.some(({ lane }) => lane === undefined);
     // A migration can give the tenant another name.
     if (current.state.isDeleted || (current.state.name ?? name) !== name)
-      return hasWhole ? [{ type: "tenant-deleted", tenant, streamId }] : [];
+      return hasWhole || current.state.isDeleted ? [{ type: "tenant-deleted", tenant, streamId }] : [];
     // A copy is announced again once it has replaced its source.
     if (current.streamId !== streamId || current.state.awaits || current.state.isClosed) return [];
     const isReset = current.state.redirection && entries.some(({ lane, isDeleted }) => !lane && !isDeleted);

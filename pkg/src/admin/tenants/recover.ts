@@ -9,29 +9,46 @@ import { inheritAuthors } from "../owner/authors.js";
 import { type Creation, create } from "../owner/create.js";
 import { deleteBeforeCopy } from "../owner/deleted-documents.js";
 import type { Owner } from "../owner/owner.js";
-import { configure, pick } from "../owner/settings.js";
+import { configure, laterSettings, pick, submitConfig } from "../owner/settings.js";
 import { announceSuccessor } from "../provider/heads.js";
+import { isDeletedAtProvider, lastStart } from "../provider/operator.js";
 import type { Platform } from "../provider/platform.js";
 import { ALL_LOST } from "../records/copy-places.js";
 import type { CopyOptions } from "../records/copy-progress.js";
+import type { Summary } from "../state/directory.js";
+import { storeConfig } from "../state/facts.js";
 import { isClosed, isStale } from "../state/generation.js";
 import { checkUsers, confirmList, markRemoved, memberOf } from "../state/members.js";
 import type { StartedRecovery } from "../state/names.js";
-import { requireNotDeleted, unknownStream } from "../state/standing.js";
+import { requireNotDeleted } from "../state/standing.js";
 import { isBlank, type MigrationResult, type StreamState, scratchStore } from "../state/state.js";
 import { withCopyLease } from "../streams/copy-lease.js";
 import { replacedHere } from "../streams/delete-stream.js";
-import { findFirst, findOwner, manage, type OwnerOptions, openStream, ownerNonce } from "../streams/open.js";
+import {
+  findFirst,
+  findOwner,
+  manage,
+  type OwnerOptions,
+  openStream,
+  ownerNonce,
+  reserveFirst,
+} from "../streams/open.js";
 import type { StreamAdmin } from "../streams/stream.js";
 import { succeed } from "../streams/succession.js";
 import { deriveLink, randomSalt, writeLink } from "../streams/successor-link.js";
-import { findSource, needsCurrentKey } from "./recovery-source.js";
+import { adoptMigration } from "./forgotten-migration.js";
+import { earlierDecisions, findSource, needsCurrentKey, requireGone } from "./recovery-source.js";
+import { cancelUnlock, canResume, recordOf, retire, unlock } from "./unfinished-recovery.js";
 
 /** Options of `recoverStream`: the stream's name, and corrections to its member list. */
 export interface RecoverOptions extends OwnerOptions, CopyOptions {
   name: string;
   /** The stream is gone or quarantined, and `node` may be a new provider. Documents then return from browsers alone. */
   lost?: boolean;
+  /** Lets `lost` give up the data of a stream that a provider still has. */
+  force?: boolean;
+  /** Keeps admitting new users although the state is outdated. Pass it only if `remove` or your `authorize` covers every removed user. */
+  admitNew?: boolean;
   /** Users to remove, because the backup may predate their removal. The state need not know them. */
   remove?: readonly string[];
   /** Users to admit whom the state lacks or has as removed. */
@@ -85,64 +102,123 @@ const CAPACITIES = ["retainedBytesLimit", "maxLanes", "maxMessageBytes"];
  * Finds the stream to copy, and the members of its successor.
  * `current` has the owner's decisions. `owner` is an earlier stream if the backup predates a recovery or migration.
  */
-export async function prepare(platform: Platform, options: RecoverOptions | DryRunOptions) {
+export async function prepare(platform: Platform, options: RecoverOptions | DryRunOptions, isOneOfAll = false) {
   const { add, remove } = checkOptions(options);
   const first = await findFirst(platform, options);
   const names = await first.directory.record(options.name);
-  const started = await names.recovery();
+  const [stored, providerStart] = [await names.recovery(), await lastStart(first.chain)];
+  const isResumed = stored && (stored.isLost || !options.lost) && (await canResume(first, stored, providerStart));
+  const [started, outdated] = isResumed ? [stored] : [undefined, stored];
   // Opening finds a successor that the state has forgotten. The keys are checked against the source below.
   const skipped = ["admin/no-stream", "admin/stream-lost", "admin/stream-quarantined", "admin/wrong-key"];
   if (!started) await openStream(platform, options).catch(nullFor(...skipped));
   const successors = await names.successorCount();
-  const found = started ?? (await findSource(await findOwner(platform, options), names, options.lost === true));
-  const { source, replaces = source.streamId } = found;
-  const isLost = found.isLost || (started !== undefined && options.lost === true);
+  const found = started ?? (await findSource(await findOwner(platform, options), names, options));
+  const { source, replaces = source.streamId, isLost } = found;
+  if (isLost && !started && !options.force && !isOneOfAll) await requireGone(first.chain, source);
   const owner = first.of(source.streamId);
   const current = replaces === source.streamId ? owner : first.of(replaces);
   const record = isLost ? null : (await owner.read()).stream;
 
-  const draft = await current.state.load();
+  const earlier = await earlierDecisions(owner);
+  // An operator who lists the members of such a stream means only those.
+  if (earlier?.members && add.length > 0) earlier.members = earlier.members.filter(({ isRemoved }) => isRemoved);
+  const draft = { ...(await current.state.load()), ...(current === owner && structuredClone(earlier)) };
   requireNotDeleted(draft);
-  if (record && isBlank(draft) && add.length === 0) throw unknownStream(current.streamId);
+  if (record && isBlank(draft) && add.length === 0)
+    throw adminError(
+      "admin/state-stale",
+      `it has no record of ${current.streamId}, which was created with another state; to recover it all the same, name each member with --add`,
+    );
   if (record) await needsCurrentKey(owner, current, record);
+  if (earlier && current !== owner) draft.isStale = true;
   const plan = planFor(draft, current === owner ? record : null, add, remove);
+  plan.admitsNew ||= options.admitNew === true;
   // An aborted or concurrent run may finish meanwhile. Its successor must then not be replaced by an empty one.
   const begin = async (): Promise<StartedRecovery> => {
     const salt = randomSalt();
     const { successorNonce } = await deriveLink(owner, salt);
-    return started ?? names.begin({ source, replaces, isLost, successorNonce, salt }, successors);
+    return (
+      started ?? names.begin({ source, replaces, isLost, successorNonce, salt, providerStart }, successors, outdated)
+    );
   };
-  return { add, remove, names, first, isLost, source, owner, current, record, draft, plan, begin };
+  return { add, remove, names, first, isLost, source, owner, current, record, draft, plan, begin, outdated, earlier };
 }
 
 export async function forecastRecovery(platform: Platform, options: DryRunOptions): Promise<RecoveryForecast> {
   checkOptions(options);
   const state = scratchStore(platform, options.state as NonNullable<DryRunOptions["state"]>);
-  const { owner, current, record, plan } = await prepare(platform, { ...options, state });
+  await adoptMigration(platform, { ...options, state });
+  const { owner, current, record, plan, outdated, earlier } = await prepare(platform, { ...options, state });
   // With this mark, the owner's client accepts a provider that is back at an earlier key.
   await owner.state.change((state) => {
+    Object.assign(state, earlier);
     state.migration ??= { target: "", step: "copy" };
   });
-  const copied = (await current.state.load()).migration?.result;
+  const copied = outdated ? undefined : (await current.state.load()).migration?.result;
   const isOpen = record !== null && !isClosed(record);
   const result = copied ?? (isOpen ? await countStream(await manage(owner, record), "recovery", options) : NOTHING);
   return { ...result, ...plan, lanes: {} };
 }
 
-export async function recoverStream(platform: Platform, options: RecoverOptions): Promise<Recovery> {
-  const prepared = await prepare(platform, options);
+export async function recoverStream(
+  platform: Platform,
+  options: RecoverOptions,
+  isOneOfAll = false,
+): Promise<Recovery> {
+  checkOptions(options);
+  const trial = { ...options, state: scratchStore(platform, options.state as NonNullable<RecoverOptions["state"]>) };
+  const hasMoved = await adoptMigration(platform, trial);
+  let prepared = await prepare(platform, hasMoved ? trial : options, isOneOfAll);
   if ((await options.confirm(prepared.plan)) !== true) throw adminError("admin/not-confirmed");
   options.signal?.throwIfAborted();
-  const recovery = await prepared.begin();
-  const result = await withCopyLease(prepared.current.state, options, (signal) =>
-    runSteps(prepared, recovery, { ...options, signal }),
-  );
+  if (hasMoved) {
+    await adoptMigration(platform, options);
+    prepared = await prepare(platform, options, isOneOfAll);
+  }
+  const { outdated, owner, current, isLost } = prepared;
+  // The operator has taken over from an interrupted recovery of all tenants, so the next one must skip none.
+  const summary = await owner.directory.summary();
+  if (!isOneOfAll && "recoveryRun" in (await summary.load()))
+    await summary.change((it: Summary) => delete it.recoveryRun);
+  // An outdated recovery may still be running, so only the holder of the lease replaces it.
+  const shared = outdated ? undefined : await prepared.begin();
+  const result = await withCopyLease(current.state, options, async (signal) => {
+    const recovery = shared ?? (await prepared.begin());
+    const { streamId: target } = await owner.ofNonce(BigInt(`0x${recovery.successorNonce}`));
+    if (outdated)
+      await current.state.change((state) => {
+        if (state.migration && !state.successor && state.migration.target !== target)
+          state.migration = { target, step: "copy" };
+      });
+    try {
+      if (outdated) await retire(outdated, owner);
+      return await runSteps(prepared, recovery, { ...options, signal });
+    } catch (thrown) {
+      // If the state cannot be written either, the first failure is the one to report.
+      if (!signal.aborted && !isLost && current === owner)
+        await Promise.allSettled([current.state.change((state) => unlock(state, target))]);
+      throw thrown;
+    }
+  });
   for (const { streamId } of await result.stream.owner.predecessors()) replacedHere.add(streamId);
   return result;
 }
 
 async function runSteps(
-  { add, remove, names, first, isLost, source, owner, current, draft, plan }: Awaited<ReturnType<typeof prepare>>,
+  {
+    add,
+    remove,
+    names,
+    first,
+    isLost,
+    source,
+    owner,
+    current,
+    draft,
+    plan,
+    earlier,
+  }: Awaited<ReturnType<typeof prepare>>,
   recovery: StartedRecovery,
   options: RecoverOptions,
 ): Promise<Recovery> {
@@ -151,6 +227,11 @@ async function runSteps(
   // An earlier call may have closed the stream meanwhile.
   const record = isLost ? null : (await owner.read()).stream;
   const isOpen = record !== null && !isClosed(record);
+  if (earlier && (await earlierDecisions(owner))) {
+    await names.addCopy(owner.streamId);
+    await owner.state.change((state) => Object.assign(state, earlier));
+  }
+  if (isOpen && !draft.successor) await reconcileSettings(owner, current, draft, record);
   // The backup may predate a `configure`. Its records must still fit until they are copied.
   const room = pick(
     source.config,
@@ -167,7 +248,10 @@ async function runSteps(
   const lock = (state: StreamState): void => {
     requireNotDeleted(state);
     // A member who has joined since the list was shown stays, unless the list replaces stale state.
-    if (state.isStale || state.isDoubted || !plan.admitsNew) confirmList(state, plan.members, false);
+    if (state.isStale || state.isDoubted || !plan.admitsNew)
+      confirmList(state, plan.members, options.admitNew === true);
+    else if (options.admitNew) delete state.isListOnly;
+    cancelUnlock(state);
     for (const user of add) memberOf(state, user).isRemoved = false;
     for (const user of remove) markRemoved(state, user);
     if (state.migration?.target !== to.streamId) state.migration = { target: to.streamId, step: "copy" };
@@ -200,6 +284,11 @@ async function runSteps(
   }
   await redirect(owner, current, to, { name: options.name.normalize(), remove });
   if (source.context !== to.context || (await first.state.load()).awaits) await reserveName(first, to, kind);
+  else if (isLost && recovery.salt !== undefined && owner.streamId === first.streamId && (await isMissing(first)))
+    await reserveFirst(first.chain.platform, kind, recovery.salt);
+  // The clients of a stream that was given up must ask the endpoint again.
+  if (isLost && options.force && (await recordOf(owner))?.status === "active")
+    await owner.submit({ type: "UpdateStream", streamId: owner.streamId, bumpAuthorizationGeneration: true });
   await names.add(first.chain, (await to.read()).stream, true);
   await announceSuccessor(to.owner);
   if (isOpen) {
@@ -209,6 +298,38 @@ async function runSteps(
   }
   await names.finish();
   return { ...result, ...plan, stream: to };
+}
+
+async function isMissing(owner: Owner): Promise<boolean> {
+  const isAbsent = await owner.chain.find(owner.streamId).then((it) => !it, nullFor("admin/stream-quarantined"));
+  return Boolean(isAbsent) && !owner.chain.isIndependent && !(await isDeletedAtProvider(owner));
+}
+
+/**
+ * Either side may lack a change of the settings. The provider's word counts only where it keeps more data.
+ * Changes `draft`.
+ */
+async function reconcileSettings(
+  owner: Owner,
+  current: Owner,
+  draft: StreamState,
+  record: StreamRecord,
+): Promise<void> {
+  const later = current === owner ? await laterSettings(owner, draft, record) : {};
+  const raised = pick(
+    later,
+    (field, value) => [...CAPACITIES, "retentionMs"].includes(field) && value > (draft.config?.[field] ?? 0),
+  );
+  for (const [field, value] of Object.entries(pick(later, (field) => !(field in raised))))
+    console.warn(
+      `remuda: The provider has \`${field}\` ${value} for ${owner.streamId}, but the recovery keeps the state's ${draft.config?.[field]}. Call \`configure\` if you had changed it.`,
+    );
+  if (Object.keys(raised).length > 0) {
+    draft.config = { ...draft.config, ...raised };
+    await owner.state.change((state) => storeConfig(state, { ...state.config, ...raised }));
+  }
+  const { retentionMs = 0 } = { ...draft.config };
+  if (retentionMs > record.config.retentionMs) await submitConfig(owner, { ...record.config, retentionMs });
 }
 
 /** Applies the fields that pass `test`. An earlier call may have created the successor before a `configure`. */
@@ -261,6 +382,8 @@ function checkOptions({
   name,
   state,
   lost = false,
+  force = false,
+  admitNew = false,
   add = [],
   remove = [],
   dryRun = false,
@@ -268,8 +391,8 @@ function checkOptions({
 }: RecoverOptions | DryRunOptions) {
   if (typeof name !== "string" || !name) throw invalid("name", "the stream's name", name);
   if (state === undefined) throw invalid("state", "set, so that the recovery can resume", state);
-  if (typeof lost !== "boolean") throw invalid("lost", "true or false", lost);
-  if (typeof dryRun !== "boolean") throw invalid("dryRun", "true or false", dryRun);
+  for (const [option, value] of Object.entries({ lost, force, admitNew, dryRun }))
+    if (typeof value !== "boolean") throw invalid(option, "true or false", value);
   if (!dryRun && typeof confirm !== "function")
     throw invalid("confirm", "a function that approves the member list", confirm);
   const lists = { add: checkUsers(add, "add"), remove: checkUsers(remove, "remove") };
@@ -306,7 +429,7 @@ async function redirect(
     }
     await configureSuccessor(to, old.config ?? {}, (_, value, own) => value !== own);
     await to.state.change((state) => {
-      Object.assign(state, { name, declared: old.declared, creations: undefined });
+      Object.assign(state, { name, declared: old.declared, overridden: old.overridden, creations: undefined });
     });
     // Lane ids and places continue those of the stream that was copied.
     const { redirection, deletedLanes } = await source.state.load();

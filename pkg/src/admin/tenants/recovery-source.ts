@@ -1,17 +1,25 @@
 /** Choosing the stream that a recovery copies. */
+
+import { laneId } from "../../access/lineage.js";
 import { invalid } from "../../common/arguments.js";
 import { adminError, nullFor, nullIfLost } from "../base/error.js";
 import type { StreamRecord } from "../base/types.js";
 import type { Owner } from "../owner/owner.js";
+import { Chain } from "../provider/chain.js";
 import { isClosed } from "../state/generation.js";
-import { NameRecord, type StartedRecovery } from "../state/names.js";
+import { type NamedStream, NameRecord, type StartedRecovery } from "../state/names.js";
 import { findCurrent, findCurrentOf, requireNotDeleted } from "../state/standing.js";
-import { isBlank } from "../state/state.js";
+import { isBlank, type StreamState } from "../state/state.js";
+import { rediscover } from "../streams/successor-link.js";
 
 type Source = Pick<StartedRecovery, "source" | "replaces" | "isLost">;
 
-/** The tenant's newest stream that the provider has open. Only `acceptsLoss` lets a recovery go on without one. */
-export async function findSource(named: Owner, names: NameRecord, acceptsLoss: boolean): Promise<Source> {
+/** The tenant's newest stream that the provider has open. Only `lost` lets a recovery go on without one. */
+export async function findSource(
+  named: Owner,
+  names: NameRecord,
+  { lost: acceptsLoss = false, force = false },
+): Promise<Source> {
   const [context, known] = await Promise.all([named.chain.context(), names.streams()]);
   const own = await findCurrent(named.directory, named.streamId);
   const { streamId: replaces, state } = (isBlank(own.state) && (await findCurrentOf(named.directory, known))) || own;
@@ -23,24 +31,91 @@ export async function findSource(named: Owner, names: NameRecord, acceptsLoss: b
   if (record && (!acceptsLoss || record.streamId !== replaces))
     return { source: NameRecord.describe(context, record), replaces, isLost: false };
   if (!acceptsLoss) throw adminError("admin/stream-lost", isThere ? "it is closed" : "it is missing or quarantined");
+  if (record && force) return { source: NameRecord.describe(context, record), replaces, isLost: true };
   // An earlier release let a server create the name again on an empty provider.
-  const candidates = record ? known.filter(({ streamId }) => streamId !== replaces) : known;
+  const candidates = record
+    ? known.slice(
+        0,
+        Math.max(
+          0,
+          known.findIndex(({ streamId }) => streamId === replaces),
+        ),
+      )
+    : known;
   const source = candidates.find(({ streamId }) => streamId === replaces) ?? candidates.at(-1);
   if (record && (!source || state.redirection))
-    throw invalid("lost", "unset, because the provider has the stream and its data can be copied", true);
+    throw invalid(
+      "lost",
+      "unset, because the provider has the stream and its data can be copied (--force gives that data up)",
+      true,
+    );
   if (!source)
     throw adminError("admin/no-stream", "the state has no stream of this name either; check `state` and `keys`");
   return record ? { source, isLost: true } : { source, replaces, isLost: true };
 }
 
+/** Whether the stream is open at its last address, and that is not the address of `chain`. */
+export async function isServed(chain: Chain, { streamId, context, nodes }: NamedStream): Promise<boolean> {
+  const node = nodes?.at(-1);
+  if (!node || node === chain.usualNode || chain.isIndependent) return false;
+  // Whatever else answers there, it is not the stream.
+  const [read] = await Promise.allSettled([new Chain(chain.platform, { node, context }).find(streamId)]);
+  return read.status === "fulfilled" && read.value !== null && !isClosed(read.value.stream);
+}
+
+/** An operator who calls a served stream lost has named the wrong provider. */
+export async function requireGone(chain: Chain, stream: NamedStream): Promise<void> {
+  const cause = `${stream.nodes?.at(-1)} still has the stream and it can be migrated (--force gives its data up)`;
+  if (await isServed(chain, stream)) throw invalid("lost", `unset, because ${cause}`, true);
+}
+
+/**
+ * The decisions for a stream whose recovery or migration the state has lost: those of the last predecessor that it knows.
+ * They are outdated, which the stream's generation shows. Null if the stream has its own.
+ */
+export async function earlierDecisions(owner: Owner): Promise<Partial<StreamState> | null> {
+  const own = await owner.state.load();
+  if (own.members.length > 0 || (own.generation !== 1 && own.config)) return null;
+  const later = [owner.streamId];
+  for (const { streamId } of [...(own.redirection?.predecessors ?? [])].reverse()) {
+    const old = await owner.of(streamId).state.load();
+    if (isBlank(old)) {
+      later.unshift(streamId);
+      continue;
+    }
+    const { name, config, declared, overridden, isListOnly, deletedDocuments, authors, expiry } = old;
+    const decisions = {
+      ...{ name, config, declared, overridden, isListOnly, deletedDocuments, configBlock: null },
+      members: old.members.map(({ user, isRemoved }) => ({ user, isRemoved, memberKeys: [] })),
+      indexedMembers: old.indexedMembers && 0,
+      deletedLanes: old.deletedLanes?.map((lane) => later.reduce((nonce, id) => laneId(id, nonce), lane)),
+      authors: authors && {
+        isStrict: true,
+        removals: [],
+        isUpgraded: authors.isUpgraded,
+        format2After: authors.format2After && 0,
+      },
+      expiry: expiry && { createdAtMs: expiry.createdAtMs, removedBeforeMs: expiry.removedBeforeMs },
+    };
+    // This leaves out the fields that are undefined.
+    return JSON.parse(JSON.stringify(decisions));
+  }
+  return null;
+}
+
 /** Whether the provider has the first of `ids`, and the first that it has open. */
-async function findOpen({ chain }: Owner, ids: string[]): Promise<[boolean, StreamRecord | undefined]> {
+async function findOpen(owner: Owner, ids: string[]): Promise<[boolean, StreamRecord | undefined]> {
   let [isThere, unfinished]: [boolean, StreamRecord | undefined] = [false, undefined];
   for (const id of ids) {
-    const stream = (await chain.find(id).catch(nullIfLost))?.stream;
+    const stream = (await owner.chain.find(id).catch(nullIfLost))?.stream;
     isThere ||= stream !== undefined && id === ids[0];
     if (!stream) continue;
-    if (isClosed(stream)) break;
+    if (isClosed(stream)) {
+      // The provider's data may be from after another recovery of this stream than the state's.
+      const sibling = unfinished ? null : await rediscover(owner.of(id), stream);
+      if (sibling && !ids.includes(sibling.streamId)) return [isThere, (await findOpen(owner, [sibling.streamId]))[1]];
+      break;
+    }
     // A finished copy has a later generation. This backup was made during the copy.
     if (stream.authorizationGeneration > 1n || id === ids.at(-1)) return [isThere, stream];
     unfinished ??= stream;

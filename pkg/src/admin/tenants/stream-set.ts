@@ -6,10 +6,12 @@ import { adminError, nullFor, nullIfLost } from "../base/error.js";
 import { checkOwnerKeys } from "../base/keys.js";
 import { type UnreadHandlerOptions, unreadHandler } from "../endpoint/unread.js";
 import type { RevocationOptions } from "../members/revocation.js";
+import { settingsOf } from "../owner/settings.js";
 import { Chain } from "../provider/chain.js";
 import { isDeletedAtProvider, listStreams } from "../provider/operator.js";
 import type { Platform } from "../provider/platform.js";
-import { Directory } from "../state/directory.js";
+import { noteDeployment } from "../state/deployments.js";
+import { Directory, type Summary } from "../state/directory.js";
 import { isClosed } from "../state/generation.js";
 import { checkUser } from "../state/members.js";
 import { SetState } from "../state/set-state.js";
@@ -69,7 +71,19 @@ export function streamSet(platform: Platform, given: StreamSetOptions): StreamSe
   /** Least recently used first. */
   const streams = new Map<string, Promise<StreamAdmin>>();
 
-  function open(spelling: string): Promise<StreamAdmin> {
+  const note = async (): Promise<void> =>
+    noteDeployment(
+      state.directory,
+      settingsOf({ deliveryClass: options.class ?? "fast" }, options.config),
+      startedAtMs,
+    );
+  let noted = note();
+  // Each opening repeats it after a failure, and throws its own.
+  void Promise.allSettled([noted]);
+
+  async function open(spelling: string): Promise<StreamAdmin> {
+    noted = noted.catch(note);
+    await noted;
     const name = spelling.normalize();
     const guard = async (user: string): Promise<void> => {
       if (!(await state.removalOf(user)).isRemoved) return;
@@ -130,6 +144,9 @@ export function streamSet(platform: Platform, given: StreamSetOptions): StreamSe
 
   async function addMember(user: string): Promise<void> {
     await state.setRemoved(user, false);
+    await (await state.directory.summary()).change(({ restore }: Summary) => {
+      if (restore) restore.removed = restore.removed.filter((it) => it !== user);
+    });
     await each((await state.removalOf(user)).removedFrom, PARALLEL_CHANGES, async (name) => {
       // This finishes an unfinished rotation first.
       await ifOpen(name, (stream) => stream.addMember({ user }));

@@ -5,7 +5,7 @@ import { checkOwnerKeys, type OwnerKeys } from "../base/keys.js";
 import type { Platform } from "../provider/platform.js";
 import { Directory } from "../state/directory.js";
 import { findCurrentOf } from "../state/standing.js";
-import { type StateStore, toStore } from "../state/state.js";
+import { isBlank, type StateStore, toStore } from "../state/state.js";
 
 /** Options of `listTenants`. */
 export interface ListTenantsOptions extends Abortable {
@@ -53,7 +53,9 @@ async function describe(directory: Directory, name: string): Promise<Tenant | un
   const ids = new Set([...streams.map((it) => it.streamId), ...copies]);
   const node = streams.find((it) => it.streamId === streamId)?.nodes?.at(-1);
   const whileOwn = state.isClosed ? "closed" : state.migration ? "migrating" : "active";
-  const status = state.isDeleted ? "deleted" : ids.has(streamId) ? whileOwn : "moved";
+  // A server may have found the successor of a recovery that the state lacks.
+  const isOwn = ids.has(streamId) || (isBlank(state) && state.redirection !== undefined);
+  const status = state.isDeleted ? "deleted" : isOwn ? whileOwn : "moved";
   ids.delete(streamId);
   return { name: spelling, status, streamId, ...(node && { node }), otherStreamIds: [...ids] };
 }

@@ -1,11 +1,13 @@
 /// <reference types="node" />
 /** The store for a `state` that is a string in Node.js: a PostgreSQL URL, or else a folder. */
 import type { EventEmitter } from "node:events";
+import { existsSync } from "node:fs";
 import { adminError } from "../../admin/base/error.js";
-import { folderStore } from "../../admin/state/folder-store.js";
-import { type PostgresPool, postgresStore } from "../../admin/state/postgres-store.js";
+import { folderEntries, folderStore } from "../../admin/state/folder-store.js";
+import { type PostgresPool, postgresEntries, postgresStore } from "../../admin/state/postgres-store.js";
 import type { StateStore } from "../../admin/state/state.js";
 import { describe } from "../../common/common-error.js";
+import { type ClientClass, restrictedClient } from "../../node/postgres-authentication.js";
 import { type Connection, connectionsOf, isLocalHost } from "../../node/postgres-url.js";
 import { requireBases, requireFrom, resolveFrom } from "../../node/require.js";
 
@@ -16,16 +18,40 @@ interface Client extends PostgresPool {
 }
 
 interface Driver {
+  Client: ClientClass;
   Pool: new (options: object) => { connect(): Promise<Client & EventEmitter> } & EventEmitter;
 }
 
 const READ_ONLY = "SHOW transaction_read_only";
+const MISTAKEN = /^\s*["'`‘“]|\w\w:\/\/|^\s*postgres(ql)?(:|\/\/)|(^|\s)(host|dbname)=/i;
+const warned = new Set<string>();
 
 /** One pool for each URL, however many streams a server opens. */
 const stores = new Map<string, Store>();
 
+export function isDatabase(location: string): boolean {
+  return /^postgres(ql)?:\/\//i.test(location);
+}
+
+/** Every key of a state, with its value. */
+export function stateEntries(location: string): Promise<Map<string, string>> {
+  return isDatabase(location) ? postgresEntries(lazyPool(parseUrl(location))) : folderEntries(checkFolder(location));
+}
+
+/** The message leaves out the text, which may have a password. */
+function checkFolder(location: string): string {
+  if (!MISTAKEN.test(location) || warned.has(location)) return location;
+  const cause =
+    "is in quotes or looks like a database's address, but does not start with postgres://; correct it, or REMUDA_STATE";
+  if (!existsSync(location)) throw adminError("admin/state", `it ${cause}`);
+  // An earlier release has stored members there.
+  warned.add(location);
+  process.emitWarning(`\`state\` is used as a folder. It ${cause}, after \`remuda stream copy-state\`.`);
+  return location;
+}
+
 export function stateStore(location: string): Store {
-  if (!/^postgres(ql)?:\/\//i.test(location)) return folderStore(location);
+  if (!isDatabase(location)) return folderStore(checkFolder(location));
   const store = stores.get(location) ?? postgresStore(lazyPool(parseUrl(location)));
   stores.set(location, store);
   return store;
@@ -45,9 +71,10 @@ function lazyPool(connections: Connection[]): PostgresPool {
 }
 
 /** Each statement goes to the first host that accepts writes, by the first way that `sslmode` permits. */
-function openPool({ Pool }: Driver, connections: Connection[]): PostgresPool {
-  const ways = connections.map((connection) => {
-    const pool = new Pool({ ...connection, allowExitOnIdle: true, query_timeout: 30_000 });
+function openPool({ Pool, Client }: Driver, connections: Connection[]): PostgresPool {
+  const ways = connections.map(({ authentications, ...connection }) => {
+    const restriction = authentications && { Client: restrictedClient(Client, authentications) };
+    const pool = new Pool({ ...connection, ...restriction, allowExitOnIdle: true, query_timeout: 30_000 });
     // Without a listener, a database restart would end the process. The pool replaces the connection.
     pool.on("error", ({ message }: Error) => process.emitWarning(`An idle PostgreSQL connection ended: ${message}`));
     // The statement that is running reports the same error.

@@ -1,10 +1,35 @@
 /** The operator's procedures, as the manual gives them. Two may run at once, and a command that fails is repeated. */
 import type { Tenant } from "../model.js";
-import { type Backup, type Owner, USERS } from "../site.js";
+import { type Backup, type Owner, type Site, USERS } from "../site.js";
 import type { Stage } from "../stage.js";
 import { DURATIONS, type StepKind, TENANTS } from "./step.js";
 
 const PROCEDURES = ["restore", "recover", "migrate", "replaceKey"];
+
+/** How many backups a restore goes back beyond the last. */
+const AGES = ["0", "0", "1", "2"];
+
+/** The backups from which each side can be restored, oldest first. */
+const shelves = new WeakMap<Site, Record<"provider" | "state", Backup[]>>();
+
+function shelfOf(site: Site): Record<"provider" | "state", Backup[]> {
+  if (!shelves.has(site)) shelves.set(site, { provider: [site.backup], state: [site.backup] });
+  return shelves.get(site);
+}
+
+/** During a migration the tenants are at two providers, so the copy of one of them is no backup. */
+function backUp(site: Site, isMigrating = site.isPending("migrate")): void {
+  const shelf = shelfOf(site);
+  site.backUp();
+  shelf.state.push(site.backup);
+  if (!isMigrating) shelf.provider = [...shelf.provider.filter((it) => it.provider === site.provider), site.backup];
+}
+
+/** The later backups are of a history that the restore ends. */
+function takeBackup(backups: Backup[], age: string): Backup {
+  backups.length = Math.max(1, backups.length - Number(age));
+  return backups.at(-1);
+}
 
 /** An operator does not start a procedure that is running already. */
 const procedure =
@@ -64,16 +89,27 @@ async function recoverAll(
 ): Promise<void> {
   const [{ tenants }, startMs] = [stage.model, stage.world.now];
   const options = owner.options(tenants.acme, backup.provider.url);
-  const outcomes = await owner.admin.recoverTenants({ ...options, remove, confirm: () => true });
+  // The operator names every removal that the state lacks.
+  const corrections = what === "provider" ? {} : { remove, admitNew: true };
+  const outcomes = await owner.admin.recoverTenants({ ...options, ...corrections, confirm: () => true });
   for (const { name, result } of outcomes) if (result) noteCopy(stage, tenants[name], startMs, result);
-  for (const { error } of outcomes) if (error && finish !== "byName") throw error;
-  for (const tenant of Object.values(tenants).filter(({ exists, deletion }) => exists && !deletion)) {
+  // The operator repeats a deletion afterwards.
+  const failures = outcomes.filter(({ name, error }) => error && !tenants[name].deletion);
+  if (failures.length > 0 && finish !== "byName") throw failures[0].error;
+  for (const tenant of Object.values(tenants).filter(({ exists }) => exists)) {
     const outcome = outcomes.find(({ name }) => name === tenant.name);
-    if (!outcome && what === "both") stage.model.happened.add("tenant unknown to both");
-    // The plan of a recovery by name says that later users will be refused, so the operator lists all.
-    const add = USERS.filter((user) => !tenant.removals.has(user) && !remove.includes(user));
-    if (outcome ? outcome.error : what === "state")
-      await recover(stage, owner, tenant, what === "provider" ? {} : { remove, add });
+    const missing = (thrown: { code?: string }): unknown => thrown.code === "admin/no-stream" || Promise.reject(thrown);
+    const isUnknown = !outcome && (await owner.stream(tenant).then(() => false, missing));
+    if (isUnknown) {
+      stage.model.happened.add("tenant unknown to both");
+      // A visit would create it too. The operator needs it now, to repeat the decisions about it.
+      const deleted = (thrown: { code?: string }): unknown =>
+        (tenant.deletion && thrown.code === "admin/refused") || Promise.reject(thrown);
+      await owner.set(tenant.node).get(tenant.name).catch(deleted);
+    } else if (outcome ? outcome.error && !tenant.deletion : true) {
+      const add = USERS.filter((user) => what !== "provider" && !tenant.removals.has(user) && !remove.includes(user));
+      await recover(stage, owner, tenant, { ...corrections, add });
+    }
   }
 }
 
@@ -91,7 +127,7 @@ function rollBack({ model, ledger }: Stage, { provider, records, atMs }: Backup)
 }
 
 /** Puts the owner's state back. Returns the users whom the operator must remove again. */
-function rollBackState({ model, site }: Stage, { rows, atMs }: Backup): string[] {
+function rollBackState({ model, site }: Stage, { rows, atMs, retentionsMs }: Backup): string[] {
   const tenants = Object.values(model.tenants);
   const removed = tenants.flatMap(({ removals }) =>
     [...removals].flatMap(([user, it]) => (it.doneAtMs < atMs ? [] : user)),
@@ -101,16 +137,23 @@ function rollBackState({ model, site }: Stage, { rows, atMs }: Backup): string[]
   for (const tenant of tenants) {
     for (const field of tenant.configuredAtMs >= atMs ? Object.keys(tenant.settings) : [])
       tenant.settings[field] = null;
-    if (tenant.configuredAtMs >= atMs)
-      tenant.retentionMs = Math.min(tenant.retentionMs, site.backup.retentionsMs[tenant.name]);
+    if (tenant.configuredAtMs >= atMs) tenant.retentionMs = Math.min(tenant.retentionMs, retentionsMs[tenant.name]);
   }
   return [...new Set(removed)];
 }
 
-/** `what` is `provider`, `state` or `both`. Each goes back to the last backup, so the other may be newer. */
-async function restore(stage: Stage, what = "provider", finish = "again"): Promise<void> {
+/** `what` is `provider`, `state` or `both`. Each side goes back to a backup of its own age. */
+async function restore(
+  stage: Stage,
+  what = "provider",
+  finish = "again",
+  providerAge = "0",
+  stateAge = "0",
+): Promise<void> {
   const { site, model, world } = stage;
-  const [{ backup }, tenants] = [site, Object.values(model.tenants)];
+  const [shelf, tenants] = [shelfOf(site), Object.values(model.tenants)];
+  const backup = takeBackup(shelf.provider, what === "state" ? "0" : providerAge);
+  const stateBackup = takeBackup(shelf.state, what === "provider" ? "0" : stateAge);
   const span = { fromMs: world.now, toMs: Infinity };
   site.stopServers();
   model.begin("outage", "owner");
@@ -123,8 +166,9 @@ async function restore(stage: Stage, what = "provider", finish = "again"): Promi
     model.note("outage", "provider");
     rollBack(stage, backup);
   }
-  const remove = what === "provider" ? [] : rollBackState(stage, backup);
-  const repeats = what === "provider" ? [] : tenants.flatMap((tenant) => repeatsOf(stage, tenant, remove, backup.atMs));
+  const remove = what === "provider" ? [] : rollBackState(stage, stateBackup);
+  const repeats =
+    what === "provider" ? [] : tenants.flatMap((tenant) => repeatsOf(stage, tenant, remove, stateBackup.atMs));
   await copying(stage, tenants, () =>
     site.call("recover all", "command", (owner) => recoverAll(stage, owner, backup, what, remove, finish)),
   );
@@ -132,7 +176,7 @@ async function restore(stage: Stage, what = "provider", finish = "again"): Promi
   span.toMs = world.now;
   for (const tenant of tenants) model.end("restore", tenant.name);
   model.end("outage", "owner");
-  site.backUp();
+  backUp(site);
   site.restartServers();
 }
 
@@ -169,7 +213,12 @@ async function migrate(stage: Stage, order: string): Promise<void> {
   const { site, model, world } = stage;
   const [old, { url }, tenants] = [site.provider.url, site.addProvider(), Object.values(model.tenants)];
   const unborn = tenants.filter(({ exists }) => !exists);
-  for (const tenant of order === "serversFirst" ? tenants : unborn) tenant.node = url;
+  for (const tenant of unborn) tenant.node = url;
+  // The manual creates the targets before the servers switch, so that a server without the state cannot.
+  const reserve = async ({ admin, options }: Owner, tenant: Tenant): Promise<void> => {
+    if (!unborn.includes(tenant)) await admin.createStream(options(tenant, url));
+    tenant.node = url;
+  };
   const move = async ({ admin, options }: Owner, tenant: Tenant): Promise<void> => {
     const startMs = world.now;
     if (model.had("stale-owner", "owner", Infinity)) model.happened.add("migrate without state");
@@ -183,8 +232,11 @@ async function migrate(stage: Stage, order: string): Promise<void> {
     const redirect = (): unknown => Object.assign(tenant, { node: url });
     noteCopy(stage, tenant, startMs, await admin.migrateStream({ from, to, redirect }));
   };
-  await copying(stage, tenants, () => forTenants(stage, "migrate", move));
-  site.backUp();
+  await copying(stage, tenants, async () => {
+    if (order === "serversFirst") await forTenants(stage, "migrate", reserve);
+    await forTenants(stage, "migrate", move);
+  });
+  backUp(site, false);
 }
 
 export const OPERATOR_STEPS: Record<string, StepKind> = {
@@ -218,14 +270,10 @@ export const OPERATOR_STEPS: Record<string, StepKind> = {
   },
   backUp: {
     args: [],
-    // The manual takes a backup after a procedure, because one from its middle names no stream for certain.
-    run: ({ site }) => !PROCEDURES.some((name) => site.isPending(name)) && Promise.resolve(site.backUp()),
+    run: ({ site }) => Promise.resolve(backUp(site)),
   },
   restore: {
-    args: [
-      ["provider", "provider", "state", "both"],
-      ["again", "byName"],
-    ],
+    args: [["provider", "provider", "state", "both"], ["again", "byName"], AGES, AGES],
     needs: ["backUp", "configure", "remove", "skip"],
     run: procedure("restore", restore),
   },
@@ -236,7 +284,7 @@ export const OPERATOR_STEPS: Record<string, StepKind> = {
     run: procedure("recover", async (stage, name) => {
       const tenants = [stage.model.tenants[name]];
       await copying(stage, tenants, () => forTenants(stage, "recover", (...args) => recover(stage, ...args), tenants));
-      if (!stage.site.isPending("restore")) stage.site.backUp();
+      if (!stage.site.isPending("restore")) backUp(stage.site);
     }),
   },
   migrate: {
