@@ -13,6 +13,8 @@ test.each([
   ["postgres://app@localhost/app", ["localhost 5432 plain", "localhost 5432 tls"]],
   ["postgres://app@db.example/app", ["db.example 5432 verified"]],
   ["postgres://app@db.example/app?sslmode=require", ["db.example 5432 tls"]],
+  ["postgres://app@db/app?sslmode=verify-full&ssl=0&requiressl=1", ["db 5432 verified"]],
+  ["postgres://app@db/app?ssl=true&gssencmode=disable&schema=public", ["db 5432 tls"]],
   ["postgres://app@[::1]:1/app?sslmode=prefer", ["::1 1 tls", "::1 1 plain"]],
   ["postgresql://app@a:1,b/app?sslmode=disable", ["a 1 plain", "b 5432 plain"]],
   ["postgres://app@/app?host=/run/pg&port=2&sslmode=require", ["/run/pg 2 plain"]],
@@ -42,4 +44,20 @@ test.each([
   ["postgres://app:secret@db/app?sslmode=sometimes", /verify-full or disable/],
 ])("%s is refused", (url, message) => {
   expect(() => ways(url)).toThrow(message);
+});
+
+test.each([
+  "gssencmode=require",
+  "requirepeer=postgres",
+  "sslcertmode=require",
+  "channel_binding=required",
+  "require_auth=scram",
+  "ssl_min_protocol_version=1.3",
+  "ssl_mode=require",
+  "SSLMODE=require",
+  "tls",
+  "ssl=verify-full",
+  "application_name=a?sslmode=require",
+])("the security setting in %s is not ignored", (query) => {
+  expect(() => ways(`postgres://app@localhost/app?${query}`)).toThrow(query.split("=")[0]);
 });

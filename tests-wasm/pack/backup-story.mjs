@@ -34,12 +34,8 @@ export async function backupStory(root, cwd) {
   const [, user] = /^User=(.*)/m.exec(unit);
   assert.match(hosting, new RegExp(`^useradd .* ${user}$`, "m"));
   /** @type {(text: string) => string} */
-  const here = (text) =>
-    text.replaceAll("/var/lib/remuda", join(cwd, "service")).replace(`chown -R ${user}:`, 'chown -R "$(id -u)"');
-  const [backUp, restore, restoreOwner, ...recover] = Array.from(
-    backup.matchAll(/^```\w+\n(.*?)^```/gms),
-    ([, commands]) => here(commands),
-  );
+  const here = (text) => text.replaceAll("/var/lib/remuda", join(cwd, "service"));
+  const [backUp, restore] = Array.from(backup.matchAll(/^```\w+\n(.*?)^```/gms), ([, commands]) => here(commands));
   const address = `127.0.0.1:${await freePort()}`;
   const program = `$(echo ${root}/node_modules/remuda-provider-*/bin)`;
   const start = `${here(/^ExecStart=(.*)/m.exec(unit)[1]).replace("/usr/local/bin", program)} &`;
@@ -50,11 +46,11 @@ export async function backupStory(root, cwd) {
   try {
     await shell.type(start);
     await shell.type("npx remuda keygen; node member.mjs saved");
-    const [folder, ownerFolder] = (await shell.type(backUp)).match(/(?<="folder": )".*"/g);
-    await shell.type(`node member.mjs lost; kill $!; wait; BACKUP=${folder}; OWNER_BACKUP=${ownerFolder}`);
-    await shell.type(`${restore}rm -r .remuda-*\n${restoreOwner}`);
+    const [folder] = (await shell.type(backUp)).match(/(?<="folder": )".*"/g);
+    await shell.type(`node member.mjs lost; kill $!; wait; BACKUP=${folder}`);
+    await shell.type(`rm -r .remuda-state\n${restore}`);
     await shell.type(start);
-    for (const commands of recover) await shell.type(commands);
+    await shell.type(backUp);
     assert.equal(await shell.type("node member.mjs later"), "saved\nlater\n");
   } finally {
     await shell.close();

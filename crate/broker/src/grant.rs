@@ -68,6 +68,9 @@ impl AdmittedGrant {
     }
 }
 
+/// The delivery rates that stand for a link to a successor (`spec/REDIRECTIONS.md`).
+const LINK_RATES: std::ops::Range<u64> = (1 << 40) + 1..1 << 41;
+
 /// Admits a grant of this stream.
 ///
 /// # Errors
@@ -116,6 +119,10 @@ pub fn check_standing(grant: &StreamGrant, stream: &StreamRecord, now_ms: u64) -
     }
     match stream.status {
         StreamStatus::Active | StreamStatus::Suspended => Ok(()),
+        // A restore can give a grant of the lost history this generation. Its holder must ask the owner for the successor.
+        StreamStatus::Closed if LINK_RATES.contains(&stream.config.max_delivered_bytes_per_sec) => {
+            Err(Refusal::new(Code::AuthorizationGenerationStale, "a recovery has replaced the stream"))
+        }
         StreamStatus::Closed | StreamStatus::DataExpired => {
             Err(Refusal::new(Code::StreamNotActive, "the stream is closed"))
         }

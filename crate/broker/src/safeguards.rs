@@ -70,6 +70,11 @@ impl Safeguards {
         unrecovered.behind.remove(id);
     }
 
+    /// How much of the last `keep_ms` the clock may have skipped.
+    pub fn skipped_ms(&self, keep_ms: u64) -> u64 {
+        self.cutoff(keep_ms, 0).map_or(0, |it| it.now_ms.saturating_sub(keep_ms) - it.before_ms)
+    }
+
     pub(crate) fn cutoff(&self, keep_ms: u64, confirmed_ms: u64) -> Option<Cutoff> {
         self.observe().map(|(now_ms, uptime)| Cutoff { now_ms, before_ms: uptime.before_ms(keep_ms, confirmed_ms) })
     }

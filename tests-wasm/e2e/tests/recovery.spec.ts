@@ -6,7 +6,6 @@ import { createStream, openStream, readStream, streamSet } from "remuda/admin";
 import { put, refusal } from "../support/hosted.js";
 import { startOwned } from "../support/owner.js";
 import { expect, type Programs, REMUDA, test } from "../support/programs.js";
-import { ROOT } from "../support/root.js";
 
 type Team = Awaited<ReturnType<typeof startOwned>>;
 
@@ -31,11 +30,20 @@ async function tab(context: BrowserContext, { url }: Team): Promise<Page> {
   return page;
 }
 
-/** Runs the `console` block under a heading of the operations manual in a shell. Returns its output. */
-async function runManual(programs: Programs, team: Team, heading: string, env = {}): Promise<string> {
-  const [, section] = readFileSync(join(ROOT, "pkg/docs/backup.md"), "utf8").split(`# ${heading}\n`);
-  const script = /```console\n(.*?)```/s
-    .exec(section)[1]
+/** The steps of release 0.5.0, which operators have in their scripts. `restore.spec.ts` runs today's. */
+const STEPS = {
+  "Back up": "npx remuda stream backup; npx remuda stream backup-owner owner-backups",
+  Restore: `npx remuda stream verify-backup "$BACKUP"
+    mv /var/lib/remuda/data /var/lib/remuda/data.damaged
+    cp -R "$BACKUP" /var/lib/remuda/data
+    chown -R remuda: /var/lib/remuda/data`,
+  "Restore the owner's files": 'npx remuda stream verify-backup "$OWNER_BACKUP"; cp -Rp "$OWNER_BACKUP"/.remuda-* .',
+  Recover: "npx remuda stream recover --all --remove bob --yes",
+};
+
+/** Runs a step in a shell. Returns its output. */
+async function runManual(programs: Programs, team: Team, heading: keyof typeof STEPS, env = {}): Promise<string> {
+  const script = STEPS[heading]
     .replaceAll("npx remuda", REMUDA.map((it) => `"${it}"`).join(" "))
     .replaceAll("/var/lib/remuda", programs.folder)
     .replace("chown -R remuda:", `chown -R ${process.getuid()}`);

@@ -174,7 +174,7 @@ impl Start<'_> {
     }
 
     fn services(&self, registry: &Registry) -> Vec<Service> {
-        self.host.services.services(&self.secrets, &self.guard.origins, registry.provider_key(), &self.clock)
+        self.host.services.services(&self.secrets, &self.guard.origins, registry, &self.clock)
     }
 
     fn cors(&self) -> CorsLayer {

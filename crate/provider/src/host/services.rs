@@ -6,7 +6,6 @@ use anyhow::{Context, Result};
 use clap::Args;
 use remuda_broker::clock::Clock;
 use remuda_store::{Catalog, Store};
-use remuda_wire::Bytes32;
 
 use super::address::Origins;
 use crate::bps::{self, BpsSettings};
@@ -37,7 +36,8 @@ impl ServiceSettings {
     }
 
     /// The services that are on, for pages of `origins`.
-    pub fn services(&self, secrets: &[String], origins: &Origins, key: Bytes32, clock: &Clock) -> Vec<Service> {
+    pub fn services(&self, secrets: &[String], origins: &Origins, registry: &Registry, clock: &Clock) -> Vec<Service> {
+        let (key, safeguards) = (registry.provider_key(), Arc::clone(&registry.safeguards));
         let shared = || (secrets.to_vec(), origins.for_cors(), clock.clone());
         let mut services = Vec::new();
         if self.topics.topics {
@@ -45,7 +45,7 @@ impl ServiceSettings {
             let options = topics::Options { secrets, limits: self.topics.limits.clone() };
             let open = move |store, stop| {
                 let topics = Topics::open(store, &options, clock.clone(), stop)?;
-                tokio::spawn(Arc::clone(&topics).run());
+                tokio::spawn(Arc::clone(&topics).run_with(Some(Arc::clone(&safeguards))));
                 let routes = topics.routes(origins.clone());
                 Ok(Running { routes, metrics: Arc::new(move |metrics| topics.report().register(metrics)) })
             };

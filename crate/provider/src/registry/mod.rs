@@ -121,7 +121,7 @@ pub struct Registry {
     /// The streams that are open or quarantined here.
     streams: RwLock<Streams>,
     idle: Idle,
-    safeguards: Arc<Safeguards>,
+    pub(crate) safeguards: Arc<Safeguards>,
     /// The stores of other services, by their name in the catalog.
     attached: Mutex<Vec<(&'static str, Arc<Store>)>>,
     /// Locked during a backup or a deletion, and before the other locks.

@@ -7,6 +7,7 @@ use std::sync::{Arc, Mutex};
 use anyhow::{anyhow, Context, Result};
 use prost::Message;
 use remuda_broker::clock::Clock;
+use remuda_broker::safeguards::Safeguards;
 use remuda_store::{Read, Store, Transaction};
 use remuda_streaming::proto::{self, message_hash, EnvelopeMeta, ServerEnvelope};
 use remuda_streaming::{Bytes, Topic, TopicKind};
@@ -221,13 +222,12 @@ impl Log {
     }
 
     /// Deletes a bounded number of expired envelopes, and returns how many. Only one call may run at a time.
-    pub(super) fn prune(&self) -> Result<usize> {
-        let now_ns = self.clock.now_ms().saturating_mul(NANOS_PER_MS);
-        let mut deleted = 0;
+    pub(super) fn prune(&self, safeguards: Option<&Safeguards>) -> Result<usize> {
+        let (now_ms, mut deleted) = (self.clock.now_ms(), 0);
         for class in [Class::Message, Class::Key] {
-            if self.policy.expiry_ns(class, 0).is_none() {
-                continue;
-            }
+            let Some(retention_ns) = self.policy.expiry_ns(class, 0) else { continue };
+            let skipped_ms = safeguards.map_or(0, |it| it.skipped_ms(retention_ns / NANOS_PER_MS));
+            let now_ns = now_ms.saturating_sub(skipped_ms).saturating_mul(NANOS_PER_MS);
             let is_due = |row: &Expiry| self.policy.expiry_ns(class, row.meta.server_ns).is_some_and(|ns| ns <= now_ns);
             let due: Vec<_> = rows::oldest(&*self.store, class, PRUNE_ROWS)?.into_iter().take_while(is_due).collect();
             if !due.is_empty() {

@@ -32,6 +32,7 @@ use anyhow::Result;
 use axum::middleware::from_fn_with_state;
 use axum::Router;
 use remuda_broker::clock::Clock;
+use remuda_broker::safeguards::Safeguards;
 use remuda_store::Store;
 use remuda_streaming::bound::DEFAULT_KEEPALIVE_INTERVAL_MS;
 use tokio::sync::watch;
@@ -86,20 +87,26 @@ impl Topics {
 
     /// Deletes expired envelopes and maintains the store, until the stop signal.
     pub async fn run(self: Arc<Self>) {
+        self.run_with(None).await;
+    }
+
+    /// As [`Self::run`]. With safeguards, time that the clock has skipped expires nothing.
+    pub(crate) async fn run_with(self: Arc<Self>, safeguards: Option<Arc<Safeguards>>) {
         let mut stop = self.stop.clone();
         tokio::select! {
             biased;
             _ = stop.wait_for(|stop| *stop) => {}
-            () = self.maintain() => {}
+            () = self.maintain(safeguards) => {}
         }
     }
 
-    async fn maintain(&self) {
+    async fn maintain(&self, safeguards: Option<Arc<Safeguards>>) {
         loop {
             let (log, store) = (Arc::clone(self.gate.service.log()), Arc::clone(&self.store));
+            let safeguards = safeguards.clone();
             let step = self.clock.write(move || {
                 store.maintain()?;
-                log.prune()
+                log.prune(safeguards.as_deref())
             });
             match step.await {
                 Ok(0) => self.clock.sleep(MAINTENANCE).await,
