@@ -306,12 +306,14 @@ export const REGRESSIONS: Regression[] = [
   },
   {
     title: "a ticket says that its append was dismissed, although another tab has carried it to the successor",
+    symptom: "calls/unexplained:send:outbox/withdrawn",
     seed: 79,
     setup: "fast",
     steps: ["loseAnswer b2 45000 +7010", "sendMany b2 +18887", "recover acme +1476", "edit b1 +7794"],
   },
   {
     title: "a later append overtakes one that is still to be carried to the successor",
+    symptom: "delivery/order",
     seed: 43,
     setup: "standard encrypted short slow",
     steps: [
