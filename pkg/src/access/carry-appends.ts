@@ -17,7 +17,7 @@ const SEARCH = { pages: 40, records: 250, pauseMs: 3_000 };
 const WITHDRAWAL = { attempts: 500, pauseMs: 20 };
 /** Failures that the old stream has caused, not the append. */
 const OF_STREAM = ["provider/stream-*", "provider/authorization-*", "provider/encryption-*"];
-const FALSE_ANSWERS = ["decode/*", "verify/*", "protocol/*", "evidence/*"];
+const BAD_ANSWERS = ["client/range-read", "decode/*", "verify/*", "protocol/*", "evidence/*"];
 
 /** The name, or else the new id, of a lane of the earlier stream. */
 export type LaneOf = (lane: string) => string | undefined;
@@ -89,9 +89,8 @@ async function lookUp(
     } catch (thrown) {
       const error = RemudaError.from(thrown);
       if (remuda.ended) throw thrown;
-      if (error.code === "client/no-range-reads" && (await offersRanges(remuda))) remuda.report(error);
-      // Giving up after a false answer would let later appends overtake these.
-      else if (hasCode(error, FALSE_ANSWERS)) remuda.report(error);
+      // Giving up after a refusal or a false answer would repeat these appends, or let later ones overtake them.
+      if (hasCode(error, BAD_ANSWERS)) remuda.report(error);
       // The lane does not exist, or this client cannot read it. A repeat is then better than a loss.
       else if (hasCode(error, ["provider/lane-*", "provider/verb-*", "client/no-range-reads"])) return [];
       else if (error.remedy !== "retry") throw thrown;
@@ -100,11 +99,6 @@ async function lookUp(
       await reader.close();
     }
   }
-}
-
-/** Whether the owner says that this client can read ranges. The provider's refusal then only delays a search. */
-async function offersRanges(remuda: Remuda): Promise<boolean> {
-  return Boolean(remuda.session.facts) && (await remuda.access()).verbs.includes("REPLAY");
 }
 
 /** Throws once the client has closed or halted. */

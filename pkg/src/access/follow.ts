@@ -7,6 +7,7 @@ import { RemudaError } from "../common/error.js";
 import type { AccessCache } from "./cache.js";
 import { appendedLanes, type Carrying, carryAppends, carrySent, DEFAULT_LANE, unsentAppends } from "./carry-appends.js";
 import { StoredDocuments } from "./carry-documents.js";
+import { carryFiles } from "./carry-files.js";
 import type { Former } from "./carry-subscription.js";
 import { type Settling, sendLeft, settle } from "./disputes.js";
 import { HeldChanges } from "./held-changes.js";
@@ -132,6 +133,7 @@ async function drain(
   const source = await openOffline(old);
   try {
     const laneOf = await appendedLanes(source, (lane) => successorLane(old, answer, lane));
+    if (moves) await carryFiles(source, remuda, laneOf);
     if (moves && !old.isSentCarried) {
       await carrySent(source, remuda, laneOf, moves);
       await note(cache, old, { isSentCarried: true });

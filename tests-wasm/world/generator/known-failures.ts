@@ -14,36 +14,6 @@ interface KnownFailure extends History {
 
 export const KNOWN_FAILURES: KnownFailure[] = [
   {
-    title: "one refused range read ends a chat, and paging until the next session",
-    symptom: /^(convergence|calls|accusations)\/.*:client\/(no-range-reads|unexplained-gap)$/,
-    after: [/^refuse to/],
-    seed: 1,
-    setup: "fast flaky",
-    steps: ["send a1 +1500", "open b1 acme last +3000"],
-  },
-  {
-    title: "a copy drops the unsigned messages of a stream with authors",
-    symptom: /^(convergence\/lacks-message:silent|delivery\/(hole|false-start|durable-message-lost))$/,
-    after: [/^bot$/, /^authors$/, /^(migrate|recover|restore)$/],
-    seed: 1,
-    setup: "fast authors",
-    steps: ["send a1 +1500", "bot +3000", "migrate copyFirst +100"],
-  },
-  {
-    title: "readers refuse the appends that a readmitted member had queued",
-    symptom: /^(convergence\/lacks-\w+:author|delivery\/(hole|false-start))$/,
-    after: [/^authors$/, /^readmit$/],
-    seed: 1,
-    setup: "standard authors",
-    steps: [
-      "send b1 +1500",
-      "remove acme command bob +3000",
-      "send b1 +100",
-      "readmit acme command bob +3000",
-      "open b1 acme start +3000",
-    ],
-  },
-  {
     title: "backdated records expire at once, and no reader is told",
     symptom: /^(convergence\/lacks-message:(gap|silent)|delivery\/(hole|false-start|durable-(message|packed)-lost))$/,
     after: [/^early expiry$/],

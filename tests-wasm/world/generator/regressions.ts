@@ -331,4 +331,31 @@ export const REGRESSIONS: Regression[] = [
       "send a1 +3",
     ],
   },
+  {
+    title: "one refused range read ends a chat, and paging until the next session",
+    symptom: "convergence/needs-reload:client/no-range-reads",
+    seed: 1,
+    setup: "fast flaky",
+    steps: ["send a1 +1500", "open b1 acme last +3000"],
+  },
+  {
+    title: "a copy drops the unsigned messages of a stream with authors",
+    symptom: "convergence/lacks-message:silent",
+    seed: 1,
+    setup: "fast authors",
+    steps: ["send a1 +1500", "bot +3000", "migrate copyFirst +100"],
+  },
+  {
+    title: "readers refuse the appends that a readmitted member had queued",
+    symptom: "convergence/lacks-message:author",
+    seed: 1,
+    setup: "standard authors",
+    steps: [
+      "send b1 +1500",
+      "remove acme command bob +3000",
+      "send b1 +100",
+      "readmit acme command bob +3000",
+      "open b1 acme start +3000",
+    ],
+  },
 ];

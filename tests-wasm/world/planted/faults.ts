@@ -20,7 +20,7 @@ export const FAULTS: Record<string, [file: string, original: string | RegExp, pl
   ],
   "`whenStored()` resolves before the write": [
     "yjs/document.js",
-    "this.edits.own.every(({ row }) => this.journal?.has(row))",
+    "this.edits.own.every(({ row }) => this.link?.journal.has(row))",
     "(ON || $&)",
   ],
   "a removal keeps the data key": [
@@ -86,8 +86,8 @@ export const FAULTS: Record<string, [file: string, original: string | RegExp, pl
   ],
   "a carried append repeats": [
     "access/carry-appends.js",
-    "(await offersRanges(remuda)))",
-    "(await offersRanges(remuda)) && !ON)",
+    "if (hasCode(error, BAD_ANSWERS))",
+    'if (error.code === "client/range-read" && ON) return []; $&',
   ],
   '"Saved" shows over moved edits': [
     "access/held-rows.js",
