@@ -42,6 +42,8 @@ const FEATURES = {
   polling: 0.15,
   /** A page whose stream has moved may wait for its user to reload it. */
   patient: 0.6,
+  /** Pages queue their files on the device. */
+  queues: 0.3,
   /** Each page opens more documents. */
   wiki: 0.25,
 };

@@ -117,6 +117,7 @@ async function deliver(stage: Stage, tenant: Tenant): Promise<Item[]> {
   const lacked = (): Item[] => [
     ...lackedBy(stage, newcomer),
     ...jobs(),
+    ...promised("file").filter(({ isConfirmed }) => !isConfirmed),
     ...promised("packed").filter(({ text }) => !unpacked.has(text)),
   ];
   // Only the end of the wait counts an excuse.

@@ -1,10 +1,13 @@
 /** One load of the application's page: a chat, and on a fast stream a document. Most pages pass no option. */
 import type { AccessOptions, Message, Messages, Remuda, Skipped } from "remuda";
+import type { FileQueue, FileReference } from "remuda/files";
 import type { Presence } from "remuda/presence";
 import type { RemudaProvider } from "remuda/yjs";
 import type { UndoManager } from "yjs";
 import type { Device, Tab } from "../support/device.js";
+import { checkLackOfEvidence } from "./checks/accusations.js";
 import { checkError, UNREACHABLE } from "./checks/calls.js";
+import { confirmDurable } from "./checks/log.js";
 import { type Item, type Place, TEXTS, type Tenant } from "./model.js";
 import type { Stage } from "./stage.js";
 
@@ -53,6 +56,7 @@ export class Visit {
   content = "";
   client: Remuda | undefined;
   chat: Messages<string> | undefined;
+  queue: FileQueue | undefined;
   room: Presence<string> | undefined;
   /** The code that has ended the connection or the chat. */
   error: string | undefined;
@@ -178,6 +182,7 @@ export class Visit {
       process.stderr.write(`${this.stage.world.now} == ${this.device}, ${source}: ${message ?? code}\n`);
     this.failures.push(code);
     if (evidence) this.withEvidence.add(code);
+    else if (source === "event") checkLackOfEvidence(this.stage, this, code);
     checkError(this.stage, this, source, code, startMs);
   }
 
@@ -195,6 +200,11 @@ export class Visit {
       this.skipped.push(skipped);
       this.hasNews = true;
     };
+    const onUploaded = ({ hash }: FileReference): void => {
+      for (const [item, { reference }] of this.stage.files)
+        if (reference.hash === hash) confirmDurable(this.stage, this.device, item);
+    };
+    if (this.stage.features.has("queues")) this.queue = await this.tab.imports.files.fileQueue(client, { onUploaded });
     this.chat = await client.messages("chat", { from, onSkip });
     this.stage.equipped.add(this.device);
     this.#read().catch((thrown) => this.#end(thrown));

@@ -25,6 +25,13 @@ export function checkRecording(
     stage.model.report("accusations/evidence-lost", `${visit} saw ${proof}, but its recording is consistent`);
 }
 
+/** The bytes of one answer show these verdicts, so the manual promises their evidence. */
+const SELF_EVIDENT = /^verify\/(signature|.*-(root|hash))$/;
+
+export function checkLackOfEvidence({ model }: Stage, visit: Visit, code: string): void {
+  if (SELF_EVIDENT.test(code)) model.report(`accusations/no-evidence:${code}`, `${visit}`);
+}
+
 /** The client has stored the evidence of each failure that had some, and an audit of a failed check finds a violation. */
 export function checkEvidence(stage: Stage, visit: Visit): Promise<unknown> {
   const { model } = stage;

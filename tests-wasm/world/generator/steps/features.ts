@@ -35,11 +35,14 @@ const tail: Action = async (stage, visit, view = "tail") => {
 };
 
 /** A second reader that resumes after a message gets the next one. */
-const resume: Action = async ({ model }, visit, choice) => {
+const resume: Action = async ({ model }, visit, choice, by = "item") => {
   const last = chosen(visit.messages.slice(0, -1), choice);
   if (!last || visit.options.from !== "start" || last.record.item < 1n) return;
   const next = visit.messages[visit.messages.indexOf(last) + 1];
-  for await (const { data } of await visit.client.messages("chat", { after: last.record.item })) {
+  // A position is read from the provider, which may have lost what this device still has.
+  if (by === "position" && (visit.tenant.mayHaveGap || visit.tenant.restores.length > 0)) return;
+  const after = by === "item" ? last.record.item : last.position;
+  for await (const { data } of await visit.client.messages("chat", { after })) {
     if (data !== next.data) model.report("delivery/resumes-elsewhere", `${visit} gets ${data} after ${last.data}`);
     return;
   }
@@ -71,7 +74,7 @@ async function bot(stage: Stage): Promise<void> {
 
 export const FEATURE_STEPS: Record<string, StepKind> = {
   pack: { args: [TABS], isProbe: true, run: inTab("send", pack) },
-  resume: { args: [TABS, CHOICES], isProbe: true, run: inTab("messages", resume) },
+  resume: { args: [TABS, CHOICES, ["item", "position"]], isProbe: true, run: inTab("messages", resume) },
   trespass: { args: [TABS], isProbe: true, run: inTab("send", trespass) },
   tail: { args: [TABS, ["tail", "live"]], streamClass: "fast", isProbe: true, run: inTab("tail", tail) },
   presence: {

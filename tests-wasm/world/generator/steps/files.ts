@@ -16,10 +16,11 @@ const storedFiles = (stage: Stage, { tenant }: Visit): Item[] =>
 const upload: Action = async (stage, visit, size) => {
   const item = make(stage, visit, "file");
   const content = item.text.padStart(FILE_BYTES[size] ?? 0);
-  const reference = await visit.tab.imports.files.putFile(visit.client, new Blob([content]), { lane: "chat" });
+  const file = [new Blob([content]), { lane: "chat" }] as const;
+  const reference = await (visit.queue?.add(...file) ?? visit.tab.imports.files.putFile(visit.client, ...file));
   stage.files.set(item, { reference, content });
   item.storedAtMs = stage.world.now;
-  confirmDurable(stage, visit.device, item);
+  if (!visit.queue) confirmDurable(stage, visit.device, item);
 };
 
 /** The list has every file. The latest one has its content, whatever the provider answers. */

@@ -42,7 +42,7 @@ export async function pageBack(stage: Stage, visit: Visit): Promise<void> {
   ];
   const earlier = await visit.chat.loadEarlier(PAGE_MESSAGES);
   visit.messages.unshift(...earlier);
-  // A short page also means that the provider cannot be reached. A false answer must be reported.
+  // A short page also means that the client is not connected. A false answer must be reported.
   const isTrusted = wasOpen && visit.failures.length === failures && !isDisturbed(stage, visit, startMs, "lie");
   visit.hasReachedStart ||= earlier.length < PAGE_MESSAGES && isTrusted;
   visit.hasNews = true;
