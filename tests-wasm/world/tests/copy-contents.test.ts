@@ -1,6 +1,6 @@
 /** A copy has the records that readers show, makes none of them more trusted, and counts the others. */
 import { encode, UPDATE } from "../../../pkg/src/documents/message.js";
-import { joinAsBot, readChat, say } from "../support/chat.js";
+import { joinAsBot, readChat, say } from "../support/chat-members.js";
 import { put, startTeam } from "../support/team.js";
 import { expect, test } from "../support/test.js";
 

@@ -1,5 +1,5 @@
 /** `loadEarlier` ends a history only at its verified start, and a refused range read can be tried again. */
-import { readChat, say } from "../support/chat.js";
+import { readChat, say } from "../support/chat-members.js";
 import { put, refusal, startTeam, type Team } from "../support/team.js";
 import { expect, test } from "../support/test.js";
 import type { World } from "../support/world.js";

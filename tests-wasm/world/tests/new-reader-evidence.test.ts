@@ -1,6 +1,6 @@
 /** A reader that has verified no record yet still keeps the evidence of a lie. */
 import { LIES } from "../../../pkg/src/testing/lies.js";
-import { readChat } from "../support/chat.js";
+import { readChat } from "../support/chat-members.js";
 import { expect, test } from "../support/test.js";
 
 const TOLD = {

@@ -1,6 +1,6 @@
 /** The provider's clock neither dates a message nor makes a young record count as expired. */
 import { placeKey } from "../../../pkg/src/common/place.js";
-import { readChat, say } from "../support/chat.js";
+import { readChat, say } from "../support/chat-members.js";
 import { put, refusal, startTeam, type Team } from "../support/team.js";
 import { expect, test } from "../support/test.js";
 import type { World } from "../support/world.js";

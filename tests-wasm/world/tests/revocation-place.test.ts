@@ -1,7 +1,7 @@
 /** Where a revocation takes effect for readers, when the provider does not prove that place or the member returns. */
 import { isRequest, REQUEST } from "../generator/ledger.js";
 import { integer } from "../lies/layout.js";
-import { joinAsBot, readChat, say } from "../support/chat.js";
+import { joinAsBot, readChat, say } from "../support/chat-members.js";
 import { put, refusal, startTeam, type Team } from "../support/team.js";
 import { expect, test } from "../support/test.js";
 import type { World } from "../support/world.js";
