@@ -1,6 +1,6 @@
 /** Open files: their verdict, and the details of one of them at a time. */
 import type { Outline } from "remuda/inspect";
-import type { AuditFinding, JointReport, SplitView, TrustRoot } from "remuda/verify";
+import type { AuditFinding, AuditResult, JointReport, SplitView, TrustRoot } from "remuda/verify";
 import { byTestId, element, grouped, say } from "../shared/dom.js";
 import { groupHistories, receiptChains } from "./chains.js";
 import type { NamedFile } from "./files.js";
@@ -28,6 +28,8 @@ export interface Opened {
   fault?: VerdictWords | undefined;
   /** Adds to the verdict how much the files cover. */
   scope?: (words: VerdictWords, trust: TrustRoot) => VerdictWords;
+  /** The result if the files are verified. They may cover less than was asked for. */
+  bestResult?: AuditResult;
 }
 
 export class AuditView {
@@ -41,7 +43,7 @@ export class AuditView {
   }
 
   async run(trust: TrustRoot, again: HTMLElement): Promise<void> {
-    const { files, isRecorded, fault, scope = (words) => words } = this.opened;
+    const { files, isRecorded, fault, bestResult = "verified", scope = (words) => words } = this.opened;
     const { joint, judged, elapsedMs } = await this.job.ask(
       "judge",
       { files: files.map(({ blob }) => blob), trust },
@@ -63,18 +65,21 @@ export class AuditView {
       ["Signatures checked", sum(({ signatures }) => signatures), "signatures-count"],
       ["Judged in", duration(elapsedMs), "elapsed"],
     ];
+    const shown = scope(fault && joint.result !== "violations" ? fault : words, trust);
+    const result = fault ? "violations" : joint.result === "verified" ? bestResult : joint.result;
+    const ofFiles = isSingle
+      ? report
+      : { ...joint, files: joint.files.map((file, index) => ({ name: this.#names[index], ...file })) };
+    // The files do not show that a recording was stopped, or that a live check failed.
+    const ofPage = shown !== words && { result, headline: shown.title, explanation: shown.lead };
+    const verdict = fault ? "violations" : ofFiles.verdict;
     drawVerdict({
-      ...scope(fault && joint.result !== "violations" ? fault : words, trust),
+      ...shown,
       name: this.name,
-      data: { verdict: joint.verdict, result: fault ? "violations" : joint.result, family },
+      data: { verdict: joint.verdict, result, family },
       actions: [
         again,
-        saveReport(
-          this.name,
-          isSingle
-            ? report
-            : { ...joint, files: joint.files.map((file, index) => ({ name: this.#names[index], ...file })) },
-        ),
+        saveReport(this.name, { ...ofFiles, verdict, ...ofPage }),
         isRecorded === true && button("save-recording", "Save the recording", () => saveRecording(files)),
       ],
       figures: figures.filter(([, , id]) => family === "audit" || id !== "records-count"),

@@ -4,7 +4,7 @@ import type { AuditRequest } from "../shared/audit-request.js";
 import { byTestId, say } from "../shared/dom.js";
 import type { Opened } from "./audit-view.js";
 import { notice, reason } from "./notice.js";
-import { type Coverage, wikiVerdict } from "./wiki-verdict.js";
+import { type Coverage, wikiResult, wikiVerdict } from "./wiki-verdict.js";
 import { counted, plain, type VerdictWords } from "./words.js";
 
 const MAX_RECORDING_BYTES = 256 << 20;
@@ -72,7 +72,7 @@ async function record(remuda: Remuda, request: AuditRequest, signal: AbortSignal
   coverage.matchesWiki = comparison?.outcome === "agree";
   const scope: Opened["scope"] = (words, { providerKey }) =>
     wikiVerdict(words, coverage, providerKey === request.providerKey);
-  return { files, isRecorded: true, fault, scope };
+  return { files, isRecorded: true, fault, scope, bestResult: wikiResult(coverage) };
 }
 
 export async function auditWikiHistory(request: AuditRequest, open: (opened: Opened) => Promise<void>): Promise<void> {

@@ -1,4 +1,5 @@
 /** Words the verdict on a wiki's history: how much of the wiki it covers, and where the key came from. */
+import type { AuditResult } from "remuda/verify";
 import { grouped } from "../shared/dom.js";
 import { counted, type VerdictWords } from "./words.js";
 
@@ -64,3 +65,7 @@ export function wikiVerdict(words: VerdictWords, coverage: Coverage, isServerKey
   if (edits === 0) return { tone: "wait", title: "No page was audited", lead };
   return { tone: "good", title: `The retained history of ${share} is verified`, lead };
 }
+
+/** The result that goes with `wikiVerdict`, if the recorded file is verified. */
+export const wikiResult = ({ shortfall, edits }: Coverage): AuditResult =>
+  shortfall ? "incomplete" : edits === 0 ? "nothing-verified" : "verified";

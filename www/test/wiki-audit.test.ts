@@ -1,6 +1,6 @@
 /** The verdict of "Audit this wiki" claims only what the recording covers. */
 import { expect, it } from "vitest";
-import { type Coverage, wikiVerdict } from "../audit/wiki-verdict.js";
+import { type Coverage, wikiResult, wikiVerdict } from "../audit/wiki-verdict.js";
 
 const GOOD = { tone: "good", title: "Verified", lead: "" } as const;
 const COVERAGE: Coverage = { pages: 5, emptyPages: 1, editedPages: 2, edits: 9, sinceMs: 0, hasExpired: false };
@@ -31,4 +31,12 @@ it("keeps a violation, and names the wiki server only as the source of its own k
     lead: expect.stringMatching(/^Proof.*key came from the wiki server/),
   });
   expect(wikiVerdict(GOOD, COVERAGE, false).lead).not.toContain("wiki server");
+});
+
+it.each([
+  [{}, "verified"],
+  [{ shortfall: "It was stopped." }, "incomplete"],
+  [{ edits: 0, editedPages: 0 }, "nothing-verified"],
+])("with %j the saved report says %s", (change, result) => {
+  expect(wikiResult({ ...COVERAGE, ...change })).toBe(result);
 });

@@ -91,7 +91,10 @@ function resultWithoutViolations({ signatures, records, assurance }: AuditReport
   return trust.confirmed_by.length > 0 ? "verified" : "unconfirmed";
 }
 
-function limits({ assurance }: AuditReport, { hasLaneReplay, hasLaneClaim, hasSnapshot }: FileDetails): string[] {
+function limits(
+  { assurance }: AuditReport,
+  { hasLaneReplay, hasLaneClaim, hasSnapshot, mayHaveAuthors }: FileDetails,
+): string[] {
   return [
     ...(assurance.some(({ mode }) => mode === "scoped") ? SCOPED_LIMITS : []),
     hasLaneReplay && "breaks in the receipt chain of the whole stream, because only some lanes were replayed",
@@ -99,7 +102,9 @@ function limits({ assurance }: AuditReport, { hasLaneReplay, hasLaneClaim, hasSn
     hasSnapshot && "whether a snapshot's signer is your application, because the file names that key itself",
     "records that the provider never sequenced (censorship), or lost before their checkpoint",
     "records outside the covered range, including any cut from the start or end of the recording",
-    "who wrote an unencrypted record, because records carry no author signature",
+    mayHaveAuthors
+      ? "who wrote a record, because this audit checks only the provider's signatures"
+      : "who wrote an unencrypted record, because records carry no author signature",
   ].filter((text) => text !== false);
 }
 

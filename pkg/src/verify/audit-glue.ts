@@ -29,6 +29,8 @@ export interface FileDetails {
   hasLaneReplay: boolean;
   hasLaneClaim: boolean;
   hasSnapshot: boolean;
+  /** Whether a record has an author's signature, or is encrypted and may have one. */
+  mayHaveAuthors: boolean;
 }
 
 /** Parses a description, and throws the refusal that it holds. */
