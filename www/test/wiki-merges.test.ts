@@ -1,5 +1,5 @@
 // @vitest-environment happy-dom
-/** Text that a merge removes is kept in the history, and can be put back. */
+/** Text that the editor of an earlier release removes in a merge is kept in the history, and can be put back. */
 import { type ChainedCommands, Editor } from "@tiptap/core";
 import { Collaboration } from "@tiptap/extension-collaboration";
 import { afterEach, expect, it } from "vitest";
@@ -138,17 +138,20 @@ it("the member who removed the block offline keeps the text of an author who has
   expect(ben.losses).toEqual(ada.losses);
 });
 
+/** Renames the page as earlier releases do. */
+const rename = ({ doc }: Device, title: string) => doc.getMap<Y.Map<string>>("pages").get("lane")?.set("title", title);
+
 it("keeps the title that loses against a concurrent one, but not one that was renamed later", async () => {
   const [ada, ben] = team();
   new Catalog(ada.doc).add("lane", "Plan", null);
   await ben.receive(ada);
-  new Catalog(ben.doc).rename("lane", "Ben’s first");
+  rename(ben, "Ben’s first");
   await ada.receive(ben);
-  new Catalog(ada.doc).rename("lane", "Ada’s first");
+  rename(ada, "Ada’s first");
   await ben.receive(ada);
   expect(ben.losses).toEqual([]);
-  new Catalog(ada.doc).rename("lane", "Ada’s");
-  new Catalog(ben.doc).rename("lane", "Ben’s");
+  rename(ada, "Ada’s");
+  rename(ben, "Ben’s");
   const sent = new Device("carol", ben.doc);
   await ben.receive(ada);
   await ada.receive(sent);

@@ -12,7 +12,6 @@ import { type Comparison, openCompare } from "./compare.js";
 import { mark, unmark } from "./confirmed.js";
 import { action } from "./dialog.js";
 import { openUploads } from "./files/dialogs.js";
-import { TEXT } from "./names.js";
 import { showNote } from "./note.js";
 import { addressOf } from "./route.js";
 import { type SaveState, saveState } from "./save-state.js";
@@ -244,7 +243,7 @@ export class Assurance {
     this.#markTimer = undefined;
     if (!this.#isMarking || !this.#shown) return;
     const { doc, durableDoc } = this.#shown.provider;
-    const { confirmed, all } = mark(this.#shown.editor.view, doc.getXmlFragment(TEXT), durableDoc.getXmlFragment(TEXT));
+    const { confirmed, all } = mark(this.#shown.editor.view, doc, durableDoc);
     const some = `${confirmed} of ${all} paragraphs are confirmed. The others have a dashed line.`;
     say(byTestId("confirmed"), confirmed === all ? "Every paragraph is confirmed." : some);
   }

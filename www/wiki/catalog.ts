@@ -1,5 +1,6 @@
 /** The tree of pages: titles and places, in a document on a lane of its own. A page is named by its lane. */
 import * as Y from "yjs";
+import { Title } from "./title.js";
 
 export interface Page {
   lane: string;
@@ -131,8 +132,15 @@ export class Catalog {
     });
   }
 
-  rename(lane: string, title: string): void {
-    if (this.page(lane)?.title !== title) this.#pages.get(lane)?.set("title", title);
+  /** The title as it was typed. Null for an unknown page. */
+  titleOf(lane: string): Title | null {
+    const page = this.#pages.get(lane);
+    return page ? new Title(page as Y.Map<unknown>) : null;
+  }
+
+  /** `Title.change` explains the arguments. */
+  rename(lane: string, title: string, caret?: number, shown?: Title): void {
+    this.doc.transact(() => this.titleOf(lane)?.change(title, caret, shown));
   }
 
   /**
@@ -169,7 +177,7 @@ export class Catalog {
       const made: Page = {
         lane,
         room: (page.get("room") as string | undefined) ?? null,
-        title: String(page.get("title") ?? "") || UNTITLED,
+        title: this.titleOf(lane)?.text.trim() || UNTITLED,
         parent: (page.get("parent") as string | null) ?? null,
         order: Number(page.get("order") ?? 0),
         isArchived: page.get("archived") === true,

@@ -7,6 +7,7 @@ import { Plugin, PluginKey } from "@tiptap/pm/state";
 import { Decoration, DecorationSet } from "@tiptap/pm/view";
 import type { EditorView } from "@tiptap/pm/view";
 import type * as Y from "yjs";
+import { contentOf } from "./text.js";
 
 const KEY = new PluginKey<DecorationSet>("confirmations");
 
@@ -25,9 +26,10 @@ export const Confirmations = Extension.create({
 });
 
 /** Compares block by block, and gives how many are confirmed, and how many there are. */
-export function mark(view: EditorView, live: Y.XmlFragment, confirmed: Y.XmlFragment | null): { confirmed: number; all: number } {
-  const known = new Set(confirmed?.toArray().map(String));
-  const states = live.toArray().map((block) => known.has(String(block)));
+export function mark(view: EditorView, live: Y.Doc, confirmed: Y.Doc): { confirmed: number; all: number } {
+  const blocks = (page: Y.Doc): string[] => (contentOf(page).content ?? []).map((block) => JSON.stringify(block));
+  const known = new Set(blocks(confirmed));
+  const states = blocks(live).map((block) => known.has(block));
   const { doc } = view.state;
   const marks: Decoration[] = [];
   doc.forEach((node, offset, index) => {

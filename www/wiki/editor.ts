@@ -1,14 +1,12 @@
 /** The editor of a page: TipTap over the page's Yjs document, with other people's cursors. */
-import { Editor, Extension } from "@tiptap/core";
-import { Collaboration } from "@tiptap/extension-collaboration";
+import { Editor } from "@tiptap/core";
 import { Placeholder } from "@tiptap/extensions";
 import { Selection } from "@tiptap/pm/state";
 import type { EditorView } from "@tiptap/pm/view";
-import { yCursorPlugin } from "@tiptap/y-tiptap";
-import type { Awareness } from "y-protocols/awareness";
-import type * as Y from "yjs";
-import { element } from "../shared/dom.js";
+import { pageBinding } from "./binding/binding.js";
+import { type CaretParts, carets } from "./binding/carets.js";
 import { Confirmations } from "./confirmed.js";
+import { Directions } from "./content/direction.js";
 import { imageView } from "./content/image-view.js";
 import { fileInput } from "./content/insert-files.js";
 import { KEY_HELP, NavigationKeys } from "./content/keys.js";
@@ -16,42 +14,12 @@ import { followLink } from "./content/links.js";
 import { CONTENT } from "./content/schema.js";
 import { FocusableScrollers } from "./content/scrollers.js";
 import type { FileStore } from "./files/file-store.js";
-import { TEXT } from "./names.js";
 import { HtmlPaste } from "./paste/extension.js";
 import { MarkdownPaste } from "./paste/markdown.js";
-import { tinted } from "./people.js";
 
-/** What everybody says of themselves in a page's awareness. */
-export interface Presence {
-  user?: { name: string; color: string; holderKey: string };
-  /** The lane of the page: one lane carries the cursors of all pages. */
-  page?: string;
-}
-
-export interface EditorParts {
+export interface EditorParts extends CaretParts {
   where: HTMLElement;
-  doc: Y.Doc;
   files: FileStore;
-  awareness: Awareness;
-  lane: string;
-  /** Whose cursors are not shown: those of this member's other tabs. */
-  holderKey: string;
-}
-
-function cursors({ awareness, lane, holderKey }: EditorParts): Extension {
-  return Extension.create({
-    name: "cursors",
-    addProseMirrorPlugins: () => [
-      yCursorPlugin(awareness, {
-        awarenessStateFilter: (_own, _client, state) => {
-          const { page, user } = state as Presence;
-          return page === lane && user !== undefined && user.holderKey !== holderKey;
-        },
-        cursorBuilder: ({ name, color }) => tinted(element("span", { class: "caret" }, element("span", {}, name)), color),
-        selectionBuilder: ({ color }) => ({ style: /^#[0-9a-f]{6}$/.test(color) ? `background-color: ${color}33` : "" }),
-      }),
-    ],
-  });
 }
 
 /** A click below a final table, list or code block starts a paragraph there. */
@@ -85,9 +53,10 @@ export function openEditor(parts: EditorParts): Editor {
       fileInput(files),
       imageView(files),
       Placeholder.configure({ placeholder: "Start writing, or paste Markdown." }),
-      Collaboration.configure({ document: doc, field: TEXT }),
-      cursors(parts),
+      pageBinding(doc),
+      carets(parts),
       Confirmations,
+      Directions,
       FocusableScrollers,
     ],
   });

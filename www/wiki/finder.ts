@@ -8,6 +8,7 @@ import type { Found, Search } from "./search.js";
 export function openFinder(search: Search, catalog: Catalog, recent: readonly Page[]): void {
   const input = element("input", {
     type: "text",
+    dir: "auto",
     enterkeyhint: "search",
     role: "combobox",
     placeholder: "Search every page",
@@ -76,8 +77,8 @@ function row({ lane, title, before, match, after }: Found, index: number, catalo
   return element(
     "li",
     { role: "option", id: `found-${index}`, "data-lane": lane, "aria-selected": "false" },
-    element("strong", {}, title),
+    element("strong", { dir: "auto" }, title),
     path !== "" && element("small", {}, path),
-    match !== "" && element("span", {}, before, element("mark", {}, match), after),
+    match !== "" && element("span", { dir: "auto" }, before, element("mark", {}, match), after),
   );
 }

@@ -6,3 +6,9 @@ export const TEXT = "text";
 export const COMMENTS = "comments";
 /** The document name of a team wiki's tree. */
 export const TREE = "wiki/tree";
+/** The fields of a page's blocks, lists, rows and columns. */
+export const NODES = "nodes";
+/** The origins of a page's moved and restored text. */
+export const COPIES = "copies";
+/** Maps each Yjs client that has typed in a document to its member. */
+export const TYPISTS = "typists";

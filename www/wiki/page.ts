@@ -3,14 +3,16 @@ import type { Editor } from "@tiptap/core";
 import { byTestId, type Child, element } from "../shared/dom.js";
 import type { Assurance } from "./assurance.js";
 import { Authors } from "./authors.js";
+import type { Presence } from "./binding/carets.js";
 import { type Page, UNTITLED } from "./catalog.js";
 import { Comments } from "./comments/comments.js";
 import { action } from "./dialog.js";
-import { openEditor, type Presence } from "./editor.js";
+import { openEditor } from "./editor.js";
 import { History } from "./history/versions.js";
 import { showNote } from "./note.js";
 import { face, tintOf } from "./people.js";
 import { addressOf } from "./route.js";
+import { TitleField } from "./title-field.js";
 import { drawPressed } from "./tools.js";
 import type { Workspace } from "./workspace.js";
 
@@ -29,6 +31,7 @@ export function showBlank(heading: string, ...paragraphs: Child[]): void {
 export class PageView {
   #open: { lane: string; editor: Editor; comments: Comments; authors: Authors } | null = null;
   readonly #title = byTestId<HTMLTextAreaElement>("title");
+  readonly #titleField: TitleField;
   /** Whether the member chose to write in a page that has not arrived. */
   #writesAnyway = false;
   #isMissing = false;
@@ -38,9 +41,7 @@ export class PageView {
     private readonly workspace: Workspace,
     private readonly assurance: Assurance,
   ) {
-    this.#title.addEventListener("input", () => {
-      if (this.#open) workspace.catalog.rename(this.#open.lane, this.#title.value.replace(/\n/g, " ").trim());
-    });
+    this.#titleField = new TitleField(this.#title, workspace.catalog);
     this.#title.addEventListener("keydown", (event) => {
       if (event.key !== "Enter" || event.isComposing) return;
       event.preventDefault();
@@ -48,7 +49,6 @@ export class PageView {
       this.editor?.commands.setTextSelection(0);
       this.editor?.view.focus();
     });
-    this.#title.addEventListener("blur", () => this.#draw());
     workspace.catalog.watch(() => this.#draw());
     const drawArrival = (): void => {
       if (this.#open && this.#lacksText() !== this.#isMissing) this.#draw();
@@ -123,7 +123,7 @@ export class PageView {
     this.#drawWaiting();
     this.assurance.show(null);
     this.#title.blur();
-    this.#title.value = "";
+    this.#titleField.show(null);
     byTestId("crumbs").replaceChildren();
     showNote("page");
     showNote("action");
@@ -133,13 +133,16 @@ export class PageView {
     const { page, editor } = this;
     if (!page || !editor) return;
     const { catalog, membership } = this.workspace;
-    if (document.activeElement !== this.#title) this.#title.value = page.title === UNTITLED ? "" : page.title;
+    this.#titleField.show(page.lane);
     this.#title.placeholder = UNTITLED;
     document.title = `${page.title} · ${membership.info.title}`;
     const path = catalog
       .ancestors(page)
-      .map((above) => element("li", {}, element("a", { href: addressOf(above) }, above.title)));
-    byTestId("crumbs").replaceChildren(...path, element("li", { "aria-current": "page" }, page.title));
+      .map((above) => element("li", {}, element("a", { href: addressOf(above), dir: "auto" }, above.title)));
+    byTestId("crumbs").replaceChildren(
+      ...path,
+      element("li", { "aria-current": "page" }, element("bdi", {}, page.title)),
+    );
 
     const isReadOnly = page.isArchived || page.movedTo !== null || !membership.mayWrite;
     const isMissing = this.#lacksText();

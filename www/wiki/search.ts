@@ -1,6 +1,7 @@
 /** Full-text search over every page, in this browser: the provider could not search what it cannot read (CIP-39 §16.2). */
 import MiniSearch from "minisearch";
 import type * as Y from "yjs";
+import { layoutOf, runsIn } from "./binding/layout.js";
 import { COMMENTS, TEXT } from "./names.js";
 import { fold, locate, terms } from "./terms.js";
 import { Turn } from "./turn.js";
@@ -27,15 +28,9 @@ const MOST = 30;
 const AROUND = 70;
 
 /** The words of a text, block by block. */
-export function plainText(fragment: Y.XmlFragment): string {
-  const lines: string[] = [];
-  const walk = (node: unknown): void => {
-    const { toDelta, toArray } = node as { toDelta?: () => { insert: unknown }[]; toArray?: () => unknown[] };
-    if (toDelta) lines.push(toDelta.call(node).map(({ insert }) => (typeof insert === "string" ? insert : "")).join(""));
-    else toArray?.call(node).forEach(walk);
-  };
-  walk(fragment);
-  return lines.join("\n");
+export function plainText({ doc }: Y.XmlFragment): string {
+  const blocks = doc ? layoutOf(doc).textBlocks : [];
+  return blocks.map((block) => runsIn(block).map(({ text, node }) => (node ? "\n" : text)).join("")).join("\n");
 }
 
 /** Emits `change` after pages were indexed. */

@@ -83,7 +83,7 @@ export class Tree {
         "aria-current": page.lane === this.#current ? "page" : undefined,
       },
       element("i", { "aria-hidden": "true" }),
-      element("span", {}, page.title),
+      element("span", { dir: "auto" }, page.title),
     );
     link.style.setProperty("--depth", String(Math.min(depth, DEEPEST)));
     return link;

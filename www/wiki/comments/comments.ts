@@ -257,8 +257,8 @@ export class Comments {
         "div",
         {},
         heading,
-        quote !== undefined && element("blockquote", {}, quote),
-        form?.element ?? element("p", { class: "said" }, text),
+        quote !== undefined && element("blockquote", { dir: "auto" }, quote),
+        form?.element ?? element("p", { class: "said", dir: "auto" }, text),
       ),
       !form && this.#actions(comment),
     );

@@ -18,13 +18,19 @@ export interface FormOptions {
 export class CommentForm {
   readonly element: HTMLFormElement;
   readonly field: HTMLTextAreaElement;
-  readonly #quote = element("blockquote", { hidden: "" });
+  readonly #quote = element("blockquote", { hidden: "", dir: "auto" });
   readonly #wrong = element("p", { class: "wrong", role: "alert" });
 
   constructor(private readonly options: FormOptions) {
     const { selection, onClose } = options;
     const [label, id] = onClose ? ["Edit your comment", "comment-edit-text"] : ["Add a comment", "comment-text"];
-    this.field = element("textarea", { rows: "1", placeholder: label, "aria-label": label, "data-testid": id });
+    this.field = element("textarea", {
+      rows: "1",
+      dir: "auto",
+      placeholder: label,
+      "aria-label": label,
+      "data-testid": id,
+    });
     const submit = element(
       "button",
       { type: "submit", "data-testid": onClose ? "comment-save" : "comment-add" },

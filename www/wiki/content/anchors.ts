@@ -1,11 +1,11 @@
 /** The anchors by which links name places in a page: the slugs of its headings, and the names that a block carries. */
 import { Extension } from "@tiptap/core";
-import { isChangeOrigin } from "@tiptap/extension-collaboration";
 import type { Node } from "@tiptap/pm/model";
 import { Plugin } from "@tiptap/pm/state";
 import { Mapping } from "@tiptap/pm/transform";
 import type { EditorView } from "@tiptap/pm/view";
 import GithubSlugger from "github-slugger";
+import { isRedraw } from "../binding/redraw.js";
 import { percentDecoded } from "./addresses.js";
 
 /** A heading that has rested this long may have been linked to. */
@@ -19,7 +19,7 @@ export function anchorsOf(headings: string[]): string[] {
   return headings.map((heading) => slugger.slug(heading));
 }
 
-/** Reads a block's `anchors` attribute. It is a string, because the Yjs binding compares attributes by identity. */
+/** Reads a block's `anchors` attribute. It has one name on each line. */
 export const namesIn = (anchors: unknown): string[] =>
   typeof anchors === "string" ? anchors.split("\n").filter(Boolean) : [];
 
@@ -104,7 +104,7 @@ function keepSlugs(): Plugin {
     },
     props: { handleDOMEvents: { blur, compositionend } },
     appendTransaction(transactions, before, { doc, tr, selection: { $head } }) {
-      const isEdit = transactions.some(({ docChanged }) => docChanged) && !transactions.some(isChangeOrigin);
+      const isEdit = transactions.some(({ docChanged }) => docChanged) && !transactions.some(isRedraw);
       if (!isEdit && due.length === 0) return null;
       if (Date.now() - editedAtMs > REST_MS) blur();
       for (const [at, slug] of isEdit ? placesIn(before.doc).slugs : [])

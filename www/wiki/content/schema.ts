@@ -55,7 +55,7 @@ const Kinds = Extension.create({
 const Highlight = Mark.create({ name: "highlight", parseHTML: () => [{ tag: "mark" }], renderHTML: () => ["mark", 0] });
 
 export const CONTENT: Extensions = [
-  // Yjs provides undo. A trailing node would change a page when it is opened.
+  // The binding provides undo. A trailing node would change a page when it is opened.
   StarterKit.configure({
     undoRedo: false,
     trailingNode: false,

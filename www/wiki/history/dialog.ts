@@ -3,6 +3,8 @@ import type { Editor } from "@tiptap/core";
 import { DOMSerializer } from "@tiptap/pm/model";
 import { type Child, element } from "../../shared/dom.js";
 import { type Authors, type Byline, byline } from "../authors.js";
+import { patch } from "../binding/patch.js";
+import { setDirections } from "../content/direction.js";
 import { loadImages } from "../content/image-view.js";
 import { followLink } from "../content/links.js";
 import { openDialog, submitForm } from "../dialog.js";
@@ -63,6 +65,10 @@ export function openHistory(history: History, editor: Editor, authors: Authors, 
       preview.prepend(element("p", { class: "displaced" }, `A merge removed this ${displaced.kind}: `, quote));
     }
     for (const scroller of preview.querySelectorAll<HTMLElement>("pre, .tableWrapper")) scroller.tabIndex = 0;
+    for (const box of preview.querySelectorAll("input")) {
+      box.disabled = true;
+      box.setAttribute("aria-label", box.closest("li")?.querySelector("p")?.textContent?.trim() || "Empty task");
+    }
     loadImages(preview, files, open.signal);
     const earlier = versions[select.selectedIndex + 1];
     // The schema gives both sides the same attributes.
@@ -73,6 +79,7 @@ export function openHistory(history: History, editor: Editor, authors: Authors, 
     ).map((json) => editor.schema.nodeFromJSON(json).toJSON());
     const rows = drawChanges(before, after);
     changes.replaceChildren(...(rows.length > 0 ? rows : ["No differences."]));
+    for (const part of [preview, changes]) setDirections(part);
   };
   const draw = (): void => {
     try {
@@ -90,7 +97,9 @@ export function openHistory(history: History, editor: Editor, authors: Authors, 
   const restore = (): void => {
     if (!editor.isEditable) throw new Error("This page is read-only.");
     history.save(editor.getJSON());
-    editor.commands.setContent(selected());
+    const [{ tr }, { content }] = [editor.state, editor.schema.nodeFromJSON(selected())];
+    patch(tr, tr.doc.type.createChecked(null, content.size > 0 ? content : editor.schema.node("paragraph")));
+    editor.view.dispatch(tr);
     dialog.close();
   };
   for (const menu of [select, other]) menu.addEventListener("change", draw);

@@ -1,8 +1,8 @@
 /** Earlier versions of a page, stored in the page's document. Each holds only its differences from an earlier one. */
 import type { Editor, JSONContent } from "@tiptap/core";
-import { isChangeOrigin } from "@tiptap/extension-collaboration";
 import * as Y from "yjs";
 import type { Authors, Byline, Id } from "../authors.js";
+import { isRedraw } from "../binding/redraw.js";
 import type { Displaced } from "../merges/displaced.js";
 import { TEXT } from "../names.js";
 import { applyDelta, type Delta, deltaOf } from "./delta.js";
@@ -120,12 +120,14 @@ export class History {
     this.#add(json, base, ownClock);
   }
 
+  hasDisplaced({ key, text }: Displaced): boolean {
+    return this.versions.some(({ displaced }) => displaced?.key === key && displaced.text.length >= text.length);
+  }
+
   /** Adds a version of the page before a merge, unless the history has that loss already. */
   saveDisplaced({ content = [] }: JSONContent, displaced: Displaced): void {
     const { versions } = this;
-    const isKnown = ({ displaced: other }: Version): boolean =>
-      other?.key === displaced.key && other.text.length >= displaced.text.length;
-    if (versions.some(isKnown)) return;
+    if (this.hasDisplaced(displaced)) return;
     const base = versions[0]?.delta ? this.#json(versions[0]) : null;
     this.#add(JSON.stringify(content), base, Infinity, { displaced, atMs: Date.now() });
   }
@@ -180,7 +182,7 @@ export class History {
       if (transaction.docChanged) ownClock = Y.getState(this.doc.store, this.doc.clientID);
     });
     editor.on("update", ({ transaction }) => {
-      if (!transaction.docChanged || isChangeOrigin(transaction)) return;
+      if (!transaction.docChanged || isRedraw(transaction)) return;
       let removed = 0;
       for (const map of transaction.mapping.maps) {
         map.forEach((from, to) => {

@@ -1,19 +1,18 @@
 /**
- * Finds the text that a merge has removed, although no member chose to delete it.
+ * Finds the text that a merge has deleted, although no member chose to delete it.
  *
- * Yjs deletes a block with everything in it, also text that the deleting member had not received. The editor deletes a
- * block whenever it converts, joins or moves one. To tell the two apart, a member who deletes a block records what it held.
+ * Yjs deletes an element with everything in it, also text that the deleting member had not received. That happens to a
+ * deleted comment, and to a block that an earlier release converts, joins or moves. The deleting member records what it held.
  */
 import * as Y from "yjs";
-import { TEXT } from "../names.js";
+import { layoutOf, runsIn } from "../binding/layout.js";
+import { charsOf, type Run } from "../binding/stored.js";
+import { TYPISTS } from "../names.js";
 
-/** Maps each Yjs client that has typed to its member. */
-const TYPISTS = "typists";
 /** Each entry lists the content of deleted blocks, as triples of client, clock and length. */
 const REMOVALS = "removals";
 /** The fields in which the last writer wins. */
 const FIELDS: Record<string, Displaced["kind"]> = { title: "title", text: "comment" };
-const TEXT_BLOCKS = ["paragraph", "heading", "codeBlock"];
 
 /** Ranges in one text block of a page. The blocks are numbered in document order. */
 export interface Spot {
@@ -30,13 +29,16 @@ export interface Displaced {
   text: string;
   /** Where the text was before the merge. */
   spots?: Spot[];
+  /** Whether the page still stored the text, in a removed block. */
+  isStranded?: boolean;
 }
 
 type IdSet = ReturnType<typeof Y.createDeleteSet>;
 type Range = [client: number, clock: number, length: number];
 
 const keyOf = ({ client, clock }: Y.ID): string => `${client}.${clock}`;
-const typistOf = (doc: Y.Doc, client: number): string | undefined => doc.getMap<string>(TYPISTS).get(String(client));
+export const typistOf = (doc: Y.Doc, client: number): string | undefined =>
+  doc.getMap<string>(TYPISTS).get(String(client));
 const parentOf = (item: Y.Item): Y.Item | null => (item.parent as Y.AbstractType<unknown>)._item;
 
 function idSet(ranges: Range[]): IdSet {
@@ -73,13 +75,6 @@ function childrenOf(type: { _start: Y.Item | null }): Y.Item[] {
 
 const typeOf = ({ content }: Y.Item): Y.AbstractType<unknown> | null =>
   content instanceof Y.ContentType ? content.type : null;
-
-/** Whether the transaction came from elsewhere, or is the editor's removal of a block that a merge has made invalid. */
-export function isMerge(transaction: Y.Transaction): boolean {
-  if (!transaction.local) return true;
-  const isReaction = transaction.doc._transactionCleanups[0]?.local === false;
-  return isReaction && deletedItems(transaction).some((item) => typeOf(item) instanceof Y.XmlElement);
-}
 
 /** Records who has typed in a local transaction, and what the blocks that it deleted held. Call it in `afterTransaction`. */
 export function recordEdit(transaction: Y.Transaction, member: string): void {
@@ -149,7 +144,7 @@ export function displacedText(before: Y.Doc, doc: Y.Doc): Displaced[] {
   const known = knowinglyRemoved(doc);
   const isDeleted = (id: Y.ID): boolean =>
     id.clock < Y.getState(doc.store, id.client) && Y.getItem(doc.store, id).deleted;
-  const found = new Map<string, Required<Displaced>>();
+  const found = new Map<string, Displaced & { spots: Spot[] }>();
   const add = (id: Y.ID, text: string, block: number, at: number): void => {
     const by = typistOf(doc, id.client);
     if (!by || Y.isDeleted(known, id)) return;
@@ -162,27 +157,11 @@ export function displacedText(before: Y.Doc, doc: Y.Doc): Displaced[] {
     else entry.spots.push({ block, ranges: [[at, at + 1]] });
     entry.text += (!spot || range?.[1] === at + 1 ? "" : range ? " … " : "\n") + text;
   };
-  for (const [block, element] of [...before.getXmlFragment(TEXT).createTreeWalker(isTextBlock)].entries()) {
-    let at = 0;
-    for (const item of childrenOf(element as Y.XmlElement).flatMap(inlineItems)) {
-      const { id, content, length } = item;
-      const isGone = isDeleted((parentOf(item) as Y.Item).id);
-      for (let index = 0; isGone && index < length; index++) {
-        const text = content instanceof Y.ContentString ? content.str.charAt(index) : leafText(item);
-        add(Y.createID(id.client, id.clock + index), text, block, at + index);
-      }
-      at += length;
-    }
+  for (const [block, box] of layoutOf(before).textBlocks.entries()) {
+    for (const [at, char] of charsOf(runsIn(box)).entries())
+      if (isDeleted((parentOf(Y.getItem(before.store, char.id)) as Y.Item).id)) add(char.id, quoted(char), block, at);
   }
   return [...found.values()].filter(({ text }) => text.trim());
 }
 
-const isTextBlock = (type: unknown): boolean => type instanceof Y.XmlElement && TEXT_BLOCKS.includes(type.nodeName);
-
-function inlineItems(item: Y.Item): Y.Item[] {
-  if (item.deleted || !item.countable) return [];
-  const type = typeOf(item);
-  return type instanceof Y.XmlText ? childrenOf(type).flatMap(inlineItems) : [item];
-}
-
-const leafText = (item: Y.Item): string => ((typeOf(item) as Y.XmlElement)?.nodeName === "image" ? "[Picture]" : "\n");
+export const quoted = ({ text, node }: Run): string => (!node ? text : node.type === "image" ? "[Picture]" : "\n");

@@ -2,9 +2,12 @@
 import type { JSONContent } from "@tiptap/core";
 import type { RemudaProvider } from "remuda/yjs";
 import type * as Y from "yjs";
+import { jsonOf } from "../binding/json.js";
+import { Layout } from "../binding/layout.js";
 import { History } from "../history/versions.js";
 import { contentOf } from "../text.js";
-import { type Displaced, displacedText, hasUnsavedRemovals, isMerge, lossesIn, recordEdit } from "./displaced.js";
+import { type Displaced, displacedText, hasUnsavedRemovals, lossesIn, recordEdit } from "./displaced.js";
+import { followMoves, strandedText } from "./stranded.js";
 
 type Page = Pick<RemudaProvider, "doc" | "durableDoc" | "pendingDurable" | "whenLoaded" | "on">;
 
@@ -14,11 +17,14 @@ export interface Keeper {
   mayWrite(): boolean;
   page(lane: string): Page;
   onError(error: unknown): void;
+  /** Called after each change of the page, with the member's stranded text if there is any. */
+  onStranded?(text: Displaced | undefined): void;
 }
 
 /** `provider` has a page or the tree. */
 export function keepDisplaced(provider: Page, keeper: Keeper): void {
   const { doc } = provider;
+  keepStranded(provider, keeper);
   const keep = (page: Y.Doc, before: Y.Doc, displaced: Displaced): void =>
     new History(page).saveDisplaced(contentOf(before), displaced);
   const keepField = async (page: Page, displaced: Displaced): Promise<void> => {
@@ -26,7 +32,7 @@ export function keepDisplaced(provider: Page, keeper: Keeper): void {
     keep(page.doc, page.doc, displaced);
   };
   doc.on("afterTransaction", (transaction: Y.Transaction) => {
-    if (!isMerge(transaction)) return recordEdit(transaction, keeper.member());
+    if (transaction.local) return recordEdit(transaction, keeper.member());
     // A reader's version could never be sent, unless it waits with the reader's earlier edits.
     if (transaction.deleteSet.clients.size === 0 || !(keeper.mayWrite() || provider.pendingDurable > 0)) return;
     const { before, fields } = lossesIn(transaction, keeper.member());
@@ -52,4 +58,32 @@ export function keepDisplaced(provider: Page, keeper: Keeper): void {
       if (doc.store.clients.size > 0) for (const text of texts) new History(doc).saveDisplaced(content, text);
     }
   });
+}
+
+function keepStranded(provider: Page, keeper: Keeper): void {
+  const { doc } = provider;
+  let isDue = false;
+  const check = (): void => {
+    const member = keeper.member();
+    if (keeper.mayWrite()) followMoves(doc, member);
+    const texts = strandedText(doc);
+    // The typist may have left, so a member who has edited the page stores the version too.
+    const hasEdited = provider.pendingDurable > 0 || doc.store.clients.has(doc.clientID);
+    for (const text of keeper.mayWrite() ? texts : []) {
+      const history = new History(doc);
+      if ((hasEdited || text.by === member) && !history.hasDisplaced(text))
+        history.saveDisplaced(jsonOf(new Layout(doc, true).root), text);
+    }
+    keeper.onStranded?.(texts.find(({ by }) => by === member));
+  };
+  const schedule = (): void => {
+    if (isDue) return;
+    isDue = true;
+    queueMicrotask(() => {
+      isDue = false;
+      check();
+    });
+  };
+  doc.on("update", schedule);
+  schedule();
 }

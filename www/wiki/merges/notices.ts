@@ -11,6 +11,7 @@ import type { Workspace } from "../workspace.js";
 import type { Displaced } from "./displaced.js";
 import { keepDisplaced } from "./keep.js";
 import { putBack } from "./put-back.js";
+import { discardStranded, showStranded } from "./stranded.js";
 import { openUnsentPages } from "./unsent.js";
 
 /** The keys of the displaced texts that need no note any more. */
@@ -22,7 +23,11 @@ const CAUSES: Record<Displaced["kind"], string> = {
   comment: " has a comment of yours that was changed on another device, and this edit was removed.",
 };
 
-type Loss = Version & { displaced: Displaced };
+/** Deleted text comes back from a version. Stranded text is still in the page. */
+interface Loss {
+  displaced: Displaced;
+  version?: Version;
+}
 
 export class MergeNotices {
   readonly #losses = new Map<string, Loss[]>();
@@ -43,19 +48,29 @@ export class MergeNotices {
 
   #follow(lane: string, provider: RemudaProvider): void {
     const { workspace } = this;
+    let stranded: Displaced | undefined;
     keepDisplaced(provider, {
       member: () => this.#member,
       mayWrite: () => workspace.membership.mayWrite,
       page: (lane) => workspace.page(lane),
       onError: showError,
+      onStranded(text) {
+        if (text?.text === stranded?.text) return;
+        stranded = text;
+        read();
+      },
     });
     const [history, settled] = [new History(provider.doc), provider.doc.getMap(SETTLED)];
     const read = (): void => {
-      const own = history.versions.filter((version): version is Loss => version.displaced?.by === this.#member);
+      const own = history.versions.flatMap((version): Loss[] => {
+        const { displaced } = version;
+        return displaced?.by === this.#member && !displaced.isStranded ? [{ displaced, version }] : [];
+      });
       // Two devices can store the same loss, and only the newest title matters.
       const name = ({ displaced: { kind, key } }: Loss): string => (kind === "title" ? kind : key);
       const newest = new Map(own.reverse().map((loss) => [name(loss), loss]));
       const open = [...newest.values()].filter(({ displaced }) => !settled.has(displaced.key));
+      if (stranded) open.push({ displaced: stranded });
       if (open.length > 0) this.#losses.set(lane, open);
       else if (!this.#losses.delete(lane)) return;
       this.#draw();
@@ -72,10 +87,11 @@ export class MergeNotices {
   #note(lane: string, loss: Loss): HTMLElement {
     const { kind, key, text } = loss.displaced;
     const { doc } = this.workspace.page(lane);
-    const settle = async (): Promise<void> => void doc.getMap(SETTLED).set(key, true);
+    const settle = async (): Promise<void> =>
+      loss.version ? void doc.getMap(SETTLED).set(key, true) : discardStranded(doc, this.#member);
     const restore = async (): Promise<void> => {
       this.#putBack(lane, doc, loss);
-      await settle();
+      if (loss.version) await settle();
     };
     const { catalog, membership } = this.workspace;
     // A reader cannot store the dismissal.
@@ -88,7 +104,7 @@ export class MergeNotices {
       { class: "displaced", "data-testid": "displaced" },
       element("a", { href: addressOf({ lane }) }, catalog.page(lane)?.title ?? "A page"),
       `${CAUSES[kind] ?? CAUSES.text} The page history keeps it. `,
-      element("q", { tabindex: "0" }, String(text).trim()),
+      element("q", { tabindex: "0", dir: "auto" }, String(text).trim()),
       element(
         "span",
         { class: "buttons" },
@@ -102,7 +118,8 @@ export class MergeNotices {
     const { kind, text, spots = [] } = loss.displaced;
     const editor = this.open(lane);
     if (!editor?.isEditable) throw new Error("This page is read-only. Copy the text instead.");
-    if (kind === "title") this.workspace.catalog.rename(lane, text);
+    if (!loss.version) showStranded(doc, this.#member);
+    else if (kind === "title") this.workspace.catalog.rename(lane, text);
     else if (kind === "comment") {
       const field = byTestId<HTMLTextAreaElement>("comment-text");
       field.value = [field.value, text].filter(Boolean).join("\n\n");
@@ -110,7 +127,7 @@ export class MergeNotices {
       field.focus();
     } else {
       const { tr } = editor.state;
-      putBack(tr, editor.schema.nodeFromJSON(new History(doc).content(loss)), spots);
+      putBack(tr, editor.schema.nodeFromJSON(new History(doc).content(loss.version)), spots);
       editor.view.focus();
       editor.view.dispatch(tr.scrollIntoView());
     }

@@ -1,0 +1,21 @@
+// @vitest-environment happy-dom
+/** Generated histories of two members who edit one page. `WIKI_SEEDS=FIRST-LAST` plays other seeds. */
+import { expect, it, vi } from "vitest";
+import { playHistory } from "./editing/history.js";
+
+const SEEDS = process.env.WIKI_SEEDS ?? (process.env.REMUDA_FULL === "1" ? "1-2000" : "1-40");
+
+it(`histories ${SEEDS} keep every word and caret in its place`, { timeout: 3_600_000 }, async () => {
+  vi.useFakeTimers({ toFake: ["Date", "setTimeout"] });
+  const [first = 1, last = first] = SEEDS.split("-").map(Number);
+  const failures: string[] = [];
+  let notes = 0;
+  for (let seed = first; seed <= last; seed++) {
+    const [result] = await Promise.allSettled([playHistory(seed)]);
+    if (result.status === "rejected") failures.push(result.reason.message);
+    else if (result.value) notes++;
+    vi.clearAllTimers();
+  }
+  console.log(`${notes} of ${last - first + 1} histories needed a note.`, ...failures.map((it) => `\n\n${it}`));
+  expect(failures.map((message) => message.split("\n")[0])).toEqual([]);
+});

@@ -1,0 +1,239 @@
+// @vitest-environment happy-dom
+/** Pairs of ordinary edits, and the exact page that each pair gives. */
+import { Editor, generateJSON } from "@tiptap/core";
+import { Collaboration } from "@tiptap/extension-collaboration";
+import { afterEach, describe, expect, it, vi } from "vitest";
+import * as Y from "yjs";
+import { patch } from "../wiki/binding/patch.js";
+import { CONTENT } from "../wiki/content/schema.js";
+import { History } from "../wiki/history/versions.js";
+import { writeMarkdown } from "../wiki/markdown/write.js";
+import { discardStranded, showStranded } from "../wiki/merges/stranded.js";
+import { TEXT } from "../wiki/names.js";
+import { contentOf } from "../wiki/text.js";
+import { TitleField } from "../wiki/title-field.js";
+import { LANE, Member, sync } from "./editing/member.js";
+import { type Source, storedPage } from "./editing/pages.js";
+
+const PROSE = "<p>First.</p><p>Rent. Fuel.</p><p>Last.</p>";
+const LIST = "<ul><li>Milk</li><li>Bread</li><li>Tea</li></ul>";
+const TASKS = '<ul data-type="taskList"><li data-type="taskItem">Pay</li><li data-type="taskItem">Call</li></ul>';
+const TABLE =
+  "<table><tr><th>Name</th><th>Days</th><th>Sum</th></tr><tr><td>Anna</td><td>1</td><td>70</td></tr></table>";
+
+vi.useFakeTimers({ toFake: ["Date", "setTimeout"] });
+const editors: Editor[] = [];
+afterEach(() => {
+  for (const editor of editors.splice(0)) editor.destroy();
+});
+
+/** Markdown on one line. */
+const shown = ({ doc }: { doc: Y.Doc }): string =>
+  writeMarkdown("T", contentOf(doc))
+    .slice(4)
+    .replace(/^[|\- ]+-[|\- ]+$/gm, "")
+    .replace(/ *\| */g, "|")
+    .replaceAll("&#x20;", "")
+    .trim()
+    .replace(/\n+/g, " / ");
+
+type Action = (member: Member) => unknown;
+const append: Action = (it) => it.at("Fuel.").type(" More.");
+const addRow: Action = (it) =>
+  it
+    .at("70")
+    .run((c) => c.addRowAfter())
+    .at("70")
+    .press("Tab")
+    .type("Dora")
+    .press("Tab")
+    .type("4")
+    .press("Tab")
+    .type("400");
+const move: Action = (it) => {
+  const slice = it.at("Rent").cut();
+  it.press("Backspace").at("Last.").press("Enter").paste(slice);
+};
+const undo: Action = (it) => it.run((c) => c.undo());
+
+describe.each<[Source, number]>([
+  ["imported", 10],
+  ["pasted", 30],
+])("a page that was %s, with Ada as client %i", (source, client) => {
+  function team(html: string): [Member, Member] {
+    const page = storedPage(html, source, "Spring plan");
+    const members: [Member, Member] = [new Member("ada", client, page), new Member("ben", 20, page)];
+    editors.push(...members.map(({ editor }) => editor));
+    return members;
+  }
+
+  it.each<[string, string, Action, Action, string]>([
+    [
+      "a list",
+      PROSE,
+      (it) => it.at("Rent").run((c) => c.toggleBulletList()),
+      append,
+      "First. / - Rent. Fuel. More. / Last.",
+    ],
+    ["a split", PROSE, (it) => it.at("Rent. ").press("Enter"), append, "First. / Rent. / Fuel. More. / Last."],
+    ["a join", PROSE, (it) => it.at("First.").press("Delete"), append, "First.Rent. Fuel. More. / Last."],
+    [
+      "a new paragraph",
+      PROSE,
+      (it) => it.at("Fuel.").press("Enter").type("New."),
+      append,
+      "First. / Rent. Fuel. More. / New. / Last.",
+    ],
+    ["a move", PROSE, move, append, "First. / Last. / Rent. Fuel. More."],
+    ["the same move", PROSE, move, move, "First. / Last. / Rent. Fuel."],
+    [
+      "a table in a sentence",
+      PROSE,
+      (it) =>
+        it
+          .at("Rent. ")
+          .run((c) => c.insertTable({ rows: 1, cols: 1 }))
+          .type("x"),
+      append,
+      "First. / Rent. / |x| / Fuel. More. / Last.",
+    ],
+    [
+      "numbering",
+      LIST,
+      (it) => it.at("Milk").run((c) => c.toggleOrderedList()),
+      (it) => it.at("Bread").press("Tab"),
+      "1. Milk /    - Bread / 2. Tea",
+    ],
+    [
+      "tasks",
+      LIST,
+      (it) => it.at("Milk").run((c) => c.toggleTaskList()),
+      (it) => it.at("Milk").press("Enter").type("Jam"),
+      "- [ ] Milk / - [ ] Jam / - [ ] Bread / - [ ] Tea",
+    ],
+    [
+      "a task above",
+      TASKS,
+      (it) =>
+        it
+          .at("Pay", "start")
+          .press("Enter")
+          .run((c) => c.setTextSelection(3))
+          .type("Ask"),
+      (it) => it.at("Pay").run((c) => c.updateAttributes("taskItem", { checked: true })),
+      "- [ ] Ask / - [x] Pay / - [ ] Call",
+    ],
+    [
+      "a column",
+      TABLE,
+      (it) => it.at("Days").run((c) => c.addColumnBefore()),
+      addRow,
+      "|Name||Days|Sum| / |Anna||1|70| / |Dora||4|400|",
+    ],
+  ])("%s merges without a note", async (_name, html, first, second, expected) => {
+    const [ada, ben] = team(html);
+    first(ada);
+    second(ben);
+    await sync(ada, ben);
+    expect([shown(ada), shown(ben), ada.note + ben.note]).toEqual([expected, expected, ""]);
+  });
+
+  it("a caret follows its text from the cut to the paste", async () => {
+    const [ada, ben] = team(PROSE);
+    ben.at("Fuel");
+    const slice = ada.at("Rent").cut();
+    await sync(ada, ben);
+    ada.at("Last.").paste(slice);
+    await sync(ada, ben);
+    expect(shown(ben.type("s"))).toContain("Last.Rent. Fuels.");
+  });
+
+  it.each<[string, (ada: Member, ben: Member) => unknown, string]>([
+    ["put back", (_, ben) => showStranded(ben.doc, "ben"), "|Name||Sum| / |Anna||70| / |Dora|4|400|"],
+    ["dismissed", (_, ben) => discardStranded(ben.doc, "ben"), "|Name|Sum| / |Anna|70| / |Dora|400|"],
+    ["shown by an undo", undo, "|Name|Days|Sum| / |Anna|1|70| / |Dora|4|400|"],
+  ])("a value in a deleted column gets a note until it is %s", async (_name, settle, expected) => {
+    const [ada, ben] = team(TABLE);
+    ada.at("Days").run((c) => c.deleteColumn());
+    addRow(ben);
+    await sync(ada, ben);
+    expect([shown(ben), ada.note, ben.note]).toEqual(["|Name|Sum| / |Anna|70| / |Dora|400|", "", "4"]);
+    settle(ada, ben);
+    await sync(ada, ben);
+    expect([shown(ada), ben.note]).toEqual([expected, ""]);
+    expect(new History(ada.doc).versions).toMatchObject([{ displaced: { by: "ben", text: "4" } }]);
+  });
+
+  it.each<[string, Action, string]>([
+    ["list", (it) => it.run((c) => c.toggleBulletList()), "Plan.Agreed."],
+    ["paragraph", (it) => it.press("Enter").type("Mine."), "Plan. / Agreed."],
+    ["table", (it) => it.run((c) => c.insertTable({ rows: 2, cols: 2 })), "Plan. / |Agreed.|| / |||"],
+  ])("undoing a %s keeps a teammate's text, received or not", async (_name, change, expected) => {
+    for (const isReceived of [true, false]) {
+      const [ada, ben] = team("<p>Plan.</p>");
+      change(ada.at("Plan."));
+      await sync(ada, ben);
+      ben.run((c) => c.setTextSelection(ada.editor.state.selection.head)).type("Agreed.");
+      if (isReceived) await sync(ada, ben);
+      undo(ada);
+      await sync(ada, ben);
+      expect([shown(ben), ben.note]).toEqual([expected, ""]);
+    }
+  });
+
+  it("restoring a version keeps whole characters, and a teammate's new words", async () => {
+    const [ada, ben] = team("<p>😀 a</p><p>Fuel.</p>");
+    const { tr, schema } = ada.editor.state;
+    patch(tr, schema.nodeFromJSON(generateJSON("<p>😁 a</p><h2>Fuel.</h2>", CONTENT)));
+    ada.editor.view.dispatch(tr);
+    append(ben);
+    await sync(ada, ben);
+    expect(shown(ben)).toBe("😁 a / ## Fuel. More.");
+  });
+
+  it("an earlier release's unsent words join a changed page, and its open tab changes nothing", async () => {
+    const [ada] = team(PROSE);
+    const old = { doc: new Y.Doc() };
+    Y.applyUpdate(old.doc, Y.encodeStateAsUpdate(ada.doc));
+    const extensions = [...CONTENT, Collaboration.configure({ document: old.doc, field: TEXT })];
+    const editor = new Editor({ element: document.createElement("div"), extensions });
+    editors.push(editor);
+    editor.commands.insertContentAt(20, " More.");
+    ada
+      .at("Rent. ")
+      .press("Enter")
+      .run((c) => c.toggleBulletList())
+      .at("Last.")
+      .run((c) => c.insertTable({ rows: 1, cols: 1 }))
+      .type("x");
+    Y.applyUpdate(old.doc, Y.encodeStateAsUpdate(ada.doc));
+    editor.commands.insertContentAt(1, "The ");
+    await ada.receive(old);
+    expect(shown(ada)).toBe("The First. / Rent. / - Fuel. More. / Last. / |x|");
+  });
+
+  it.each([false, true])("a title merges in its field, and the caret stays (composing: %s)", async (isComposing) => {
+    const [ada, ben] = team("");
+    const field = document.body.appendChild(document.createElement("textarea"));
+    const title = new TitleField(field, ben.catalog);
+    ben.catalog.watch(() => title.show(LANE));
+    title.show(LANE);
+    field.focus();
+    const type = (text: string): void => {
+      const { value, selectionEnd: at } = field;
+      field.value = value.slice(0, at) + text + value.slice(at);
+      field.setSelectionRange(at + text.length, at + text.length);
+      field.dispatchEvent(new Event("input"));
+    };
+    field.setSelectionRange(7, 7);
+    if (isComposing) field.dispatchEvent(new Event("compositionstart"));
+    type("pa");
+    ada.catalog.rename(LANE, "Midsummer plan");
+    await sync(ada, ben);
+    type("y");
+    if (isComposing) field.dispatchEvent(new Event("compositionend"));
+    type(" ");
+    await sync(ada, ben);
+    expect([field.value, ada.catalog.page(LANE)?.title]).toEqual(["Midsummer pay plan", "Midsummer pay plan"]);
+  });
+});

@@ -1,0 +1,196 @@
+/** Keeps an editor and a stored page equal, and gives the editor its undo. */
+import { type Command, Extension } from "@tiptap/core";
+import { type EditorState, Plugin, TextSelection, type Transaction } from "@tiptap/pm/state";
+import type { EditorView } from "@tiptap/pm/view";
+import type * as Y from "yjs";
+import { type Bookmarks, bookmarksAt, positionOf } from "./bookmarks.js";
+import { type Change, Edit } from "./edit.js";
+import { jsonOf } from "./json.js";
+import { type Layout, layoutOf } from "./layout.js";
+import { Moves } from "./moves.js";
+import { patch } from "./patch.js";
+import { isRedraw, REDRAW } from "./redraw.js";
+import { revert } from "./revert.js";
+import { stepsOf } from "./steps.js";
+import { writePage } from "./write.js";
+
+/** Edits that follow each other within this time are undone together. */
+const GROUP_MS = 500;
+const MAX_UNDO_STEPS = 500;
+const MENU_COMMANDS: Record<string, Direction> = { historyUndo: "undo", historyRedo: "redo" };
+
+type Direction = "undo" | "redo";
+
+interface UndoStep {
+  changes: Change[];
+  selection: Bookmarks | null;
+}
+
+export function pageBinding(doc: Y.Doc): Extension {
+  const binding = new Binding(doc);
+  const command =
+    (direction: Direction) =>
+    (): Command =>
+    ({ tr, view, dispatch }) => {
+      if (!dispatch) return binding.stacks[direction].length > 0;
+      tr.setMeta("preventDispatch", true);
+      return binding.takeBack(view, direction);
+    };
+  return Extension.create({
+    name: "pageBinding",
+    priority: 1_000,
+    onBeforeCreate() {
+      this.editor.options.content = jsonOf(layoutOf(doc).root);
+    },
+    addCommands: () => ({ undo: command("undo"), redo: command("redo") }),
+    addKeyboardShortcuts: () => ({
+      "Mod-z": ({ editor }) => editor.commands.undo(),
+      "Mod-y": ({ editor }) => editor.commands.redo(),
+      "Shift-Mod-z": ({ editor }) => editor.commands.redo(),
+    }),
+    addProseMirrorPlugins: () => [binding.plugin],
+  });
+}
+
+class Binding {
+  readonly stacks: Record<Direction, UndoStep[]> = { undo: [], redo: [] };
+  readonly #moves = new Moves();
+  readonly #written = new WeakSet<Transaction>();
+  /** The layout that the editor shows. */
+  #layout: Layout;
+  /** Where the member last put the selection. It returns there if a teammate cuts that text and pastes it. */
+  #selection: Bookmarks | null = null;
+  #activity: "idle" | "writing" | "drawing" = "idle";
+  #editedAtMs = -Infinity;
+
+  constructor(private readonly doc: Y.Doc) {
+    this.#layout = layoutOf(doc);
+  }
+
+  /** Its state lists the member's latest transactions. */
+  readonly plugin: Plugin<Transaction[]> = new Plugin<Transaction[]>({
+    state: {
+      init: () => [],
+      apply: (tr, earlier) => (tr.docChanged && !isRedraw(tr) ? [...this.#unwritten(earlier), tr] : earlier),
+    },
+    // Otherwise every member's plugins would react to a teammate's edit with the same edit of their own.
+    filterTransaction: (tr) => this.#activity !== "drawing" || isRedraw(tr) || !tr.docChanged,
+    props: {
+      handleDOMEvents: {
+        beforeinput: (view, event) => {
+          const direction = MENU_COMMANDS[event.inputType];
+          if (direction) event.preventDefault();
+          return direction !== undefined && this.takeBack(view, direction);
+        },
+      },
+    },
+    view: (view) => {
+      const follow = (): void => {
+        if (this.#activity !== "idle" || layoutOf(this.doc) === this.#layout) return;
+        if (!this.#selection) this.#noteSelection(view.state);
+        this.#draw(view);
+      };
+      this.doc.on("afterTransaction", follow);
+      return {
+        update: (_, before) => this.#update(view, before),
+        destroy: () => this.doc.off("afterTransaction", follow),
+      };
+    },
+  });
+
+  /** Skips the steps of which teammates have left nothing. */
+  takeBack(view: EditorView, direction: Direction): boolean {
+    const stack = view.editable ? this.stacks[direction] : [];
+    this.#editedAtMs = -Infinity;
+    this.#moves.forget();
+    while (stack.length > 0) {
+      const step = stack.pop() as UndoStep;
+      const changes = this.#edit((edit) => revert(edit, step.changes));
+      if (changes.length === 0) continue;
+      this.stacks[direction === "undo" ? "redo" : "undo"].push({ changes, selection: this.#selection });
+      this.#selection = step.selection;
+      this.#draw(view, view.state.tr.scrollIntoView());
+      this.#noteSelection(view.state);
+      return true;
+    }
+    return false;
+  }
+
+  #unwritten(transactions: Transaction[] = []): Transaction[] {
+    return transactions.filter((tr) => !this.#written.has(tr));
+  }
+
+  #update(view: EditorView, before: EditorState): void {
+    if (this.#activity !== "idle") return;
+    const transactions = this.#unwritten(this.plugin.getState(view.state));
+    if (transactions.length > 0) {
+      this.#noteSelection(before);
+      this.#write(view, transactions);
+    } else if (!view.state.selection.eq(before.selection)) this.#noteSelection(view.state);
+  }
+
+  #noteSelection({ selection }: EditorState): void {
+    this.#selection = selection instanceof TextSelection ? bookmarksAt(this.#layout, selection) : null;
+  }
+
+  #write(view: EditorView, transactions: Transaction[]): void {
+    for (const tr of transactions) this.#written.add(tr);
+    const steps = stepsOf(transactions);
+    const changes = this.#edit((edit) => {
+      writePage(edit, this.#layout.root, view.state.doc, steps);
+      this.#moves.note(edit, steps.isMove);
+    });
+    if (changes.length > 0) this.#remember(changes);
+    // For example, a teammate has already pasted the text that this member pastes.
+    if (this.#layout.size !== view.state.doc.content.size || this.#layout.stored.duplicates.length > 0) {
+      this.#selection = null;
+      this.#draw(view);
+    }
+    this.#noteSelection(view.state);
+  }
+
+  #remember(changes: Change[]): void {
+    const { undo, redo } = this.stacks;
+    const open = Date.now() - this.#editedAtMs < GROUP_MS && undo.at(-1);
+    if (open) open.changes = open.changes.concat(changes);
+    else if (undo.push({ changes, selection: this.#selection }) > MAX_UNDO_STEPS) undo.shift();
+    redo.length = 0;
+    this.#editedAtMs = Date.now();
+  }
+
+  #edit(change: (edit: Edit) => void): Change[] {
+    this.#activity = "writing";
+    try {
+      return this.doc.transact((transaction) => {
+        const edit = new Edit(transaction, this.#layout.stored);
+        change(edit);
+        return edit.changes;
+      }, this);
+    } finally {
+      this.#activity = "idle";
+      this.#layout = layoutOf(this.doc);
+    }
+  }
+
+  #draw(view: EditorView, tr = view.state.tr): void {
+    const { schema, storedMarks } = view.state;
+    this.#layout = layoutOf(this.doc);
+    patch(tr, schema.nodeFromJSON(jsonOf(this.#layout.root)));
+    const head = this.#selection ? positionOf(this.#layout, this.#selection.head) : null;
+    if (this.#selection && head !== null) {
+      const selection = TextSelection.create(tr.doc, positionOf(this.#layout, this.#selection.anchor) ?? head, head);
+      if (!selection.eq(tr.selection)) tr.setSelection(selection);
+    } else if (view.state.selection.empty && !tr.selection.empty) {
+      // The next key would replace a rule or a cell that has taken the caret's place.
+      const { $from } = tr.selection;
+      tr.setSelection(TextSelection.between($from, $from));
+    }
+    if (!tr.docChanged && !tr.selectionSet) return;
+    this.#activity = "drawing";
+    try {
+      view.dispatch((storedMarks ? tr.setStoredMarks(storedMarks) : tr).setMeta(REDRAW, true));
+    } finally {
+      this.#activity = "idle";
+    }
+  }
+}

@@ -1,0 +1,238 @@
+/** The changes that can be made to a stored page. Each is logged, so that it can be undone. */
+import * as Y from "yjs";
+import { COPIES, NODES, TEXT } from "../names.js";
+import {
+  type Char,
+  type Copy,
+  END,
+  type Fields,
+  fieldsOf,
+  idOf,
+  keyOf,
+  type Marks,
+  ROOT,
+  type Segment,
+  START,
+  type State,
+  type Stored,
+  shifted,
+} from "./stored.js";
+
+export type Change =
+  | { kind: "insert" | "delete"; chars: Char[] }
+  /** `chars` have their earlier marks. */
+  | { kind: "format"; chars: Char[]; name: string; after: object | null }
+  | { kind: "field"; id: string; name: keyof Fields; before: unknown; after: unknown };
+
+/** A character to insert. With an `origin`, it is a copy. */
+export type NewChar = Pick<Char, "text" | "marks" | "node"> & { origin?: Y.ID };
+export type Side = "before" | "after";
+
+export interface Point {
+  text: Y.XmlText;
+  index: number;
+}
+
+export const isSame = (left: unknown, right: unknown): boolean =>
+  left === right || JSON.stringify(left ?? null) === JSON.stringify(right ?? null);
+
+const follows = (left: Y.ID, right: Y.ID): boolean => left.client === right.client && left.clock + 1 === right.clock;
+export const textOf = (chars: readonly NewChar[]): string => chars.map(({ text }) => text).join("");
+
+/** Cuts a list wherever two neighbours do not belong together. */
+export function groups<T>(items: readonly T[], belong: (left: T, right: T) => boolean): [T, ...T[]][] {
+  const all: [T, ...T[]][] = [];
+  for (const [at, item] of items.entries()) {
+    if (at > 0 && belong(items[at - 1] as T, item)) all.at(-1)?.push(item);
+    else all.push([item]);
+  }
+  return all;
+}
+
+/** Lasts for one transaction, and keeps `stored.nodes` current. */
+export class Edit {
+  readonly changes: Change[] = [];
+  readonly doc: Y.Doc;
+
+  constructor(
+    private readonly transaction: Y.Transaction,
+    readonly stored: Stored,
+  ) {
+    this.doc = transaction.doc;
+  }
+
+  get(id: string): Fields {
+    return this.stored.nodes.get(id) ?? {};
+  }
+
+  /** Each field is its own entry, so concurrent changes to different fields are all kept. */
+  set(id: string, name: keyof Fields, after: unknown): void {
+    const before = this.get(id)[name] ?? null;
+    if (isSame(before, after)) return;
+    this.doc.getMap(NODES).set(`${id} ${name}`, after);
+    this.stored.nodes.set(id, { ...this.get(id), [name]: after });
+    this.changes.push({ kind: "field", id, name, before, after });
+  }
+
+  /** Returns the new node's id. */
+  create(fields: Fields, id = keyOf(this.#nextId)): string {
+    this.doc.getMap(NODES).set(id, fields);
+    this.stored.nodes.set(id, fields);
+    return id;
+  }
+
+  /** An undo never deletes a new node, because a teammate may write in it. It gives the node this state. */
+  undoAs(id: string, before: State): void {
+    this.changes.push({ kind: "field", id, name: "state", before, after: null });
+  }
+
+  /** Adds an empty block beside a segment, or else at the start of the page. */
+  addBlock(fields: Fields, side: Side, other: Segment | undefined): Segment {
+    const delimiter = side === "after" ? other?.end : other?.start;
+    let segment: Segment;
+    if (other && delimiter) {
+      const start = this.#type(this.beside(delimiter, side), START + END);
+      segment = { id: keyOf(start), element: other.element, start, end: shifted(start, 1), runs: [] };
+      this.create({}, keyOf(shifted(start, 1)));
+    } else {
+      const element = new Y.XmlElement("paragraph");
+      const parent = (other?.element.parent ?? this.doc.getXmlFragment(TEXT)) as Y.XmlFragment;
+      parent.insertAfter((side === "after" ? other?.element : other?.element.prevSibling) ?? null, [element]);
+      segment = { id: idOf(element), element, start: null, end: null, runs: [] };
+    }
+    const isPlain =
+      !delimiter && !segment.element.parent?.parent && isSame(fields, { type: "paragraph", parent: ROOT });
+    if (!isPlain) this.create(fields, segment.id);
+    this.undoAs(segment.id, "withdrawn");
+    return segment;
+  }
+
+  /** Starts a new block before one of the segment's characters. */
+  split(segment: Segment, before: Char, fields: Fields): Segment {
+    const { source = segment.id, parent = ROOT } = this.get(segment.id);
+    const end = this.#type(this.beside(before.id, "before"), END + START);
+    const start = shifted(end, 1);
+    const rest = { ...segment, id: this.create({ ...fields, parent, source }, keyOf(start)), start };
+    this.create({}, keyOf(end));
+    segment.end = end;
+    this.undoAs(rest.id, `joined ${source}`);
+    return rest;
+  }
+
+  startOf({ start, element }: Segment): Point {
+    return start ? this.beside(start, "after") : textAt(element, 0);
+  }
+
+  beside(id: Y.ID, side: Side): Point {
+    const { parent, index } = this.#locate(id);
+    const at = side === "after" ? index + 1 : index;
+    return parent instanceof Y.XmlText ? { text: parent, index: at } : textAt(parent, at);
+  }
+
+  insert({ text, index }: Point, chars: readonly NewChar[]): Char[] {
+    let at = index;
+    const added = groups(chars, (left, right) => left.marks === right.marks).flatMap((run) => {
+      const first = this.#type({ text, index: at }, textOf(run), run[0].marks);
+      at += run.length;
+      return this.#register(first, run);
+    });
+    this.changes.push({ kind: "insert", chars: added });
+    return added;
+  }
+
+  /** Inserts a copy of each deleted character at its old place, unless an earlier release has deleted that place. */
+  restore(chars: readonly Char[], blank: Marks): Char[] {
+    const runs = groups(chars, (left, right) => this.#areAdjacent(left, right) && left.marks === right.marks);
+    const added = runs.flatMap((run) => {
+      const { id, marks } = run[0];
+      const { parent } = Y.getItem(this.doc.store, id);
+      if (!(parent instanceof Y.AbstractType) || parent._item?.deleted) return [];
+      if (!(parent instanceof Y.XmlText)) {
+        const text = new Y.XmlText();
+        this.#insertItem(id, new Y.ContentType(text));
+        return this.#register(this.#type({ text, index: 0 }, textOf(run)), run);
+      }
+      const first = this.#insertItem(id, new Y.ContentString(textOf(run)));
+      parent.format(this.#locate(first).index, run.length, { ...blank, ...marks });
+      return this.#register(first, run);
+    });
+    if (added.length > 0) this.changes.push({ kind: "insert", chars: added });
+    return added;
+  }
+
+  delete(chars: Char[]): void {
+    if (chars.length === 0) return;
+    const { duplicates } = this.stored;
+    const origins = new Set(duplicates.length > 0 ? chars.map(({ origin }) => keyOf(origin)) : []);
+    const all = [...chars, ...duplicates.filter(({ origin }) => origins.has(keyOf(origin)))];
+    for (const { parent, index, length } of this.#ranges(all)) parent.delete(index, length);
+    this.changes.push({ kind: "delete", chars });
+  }
+
+  format(chars: Char[], name: string, after: object | null): void {
+    for (const { parent, index, length } of this.#ranges(chars))
+      if (parent instanceof Y.XmlText) parent.format(index, length, { [name]: after });
+    this.changes.push({ kind: "format", chars, name, after });
+  }
+
+  /** Records the origins of new characters. */
+  markCopies(chars: readonly Char[]): void {
+    const runs = groups(chars, (left, right) => follows(left.id, right.id) && follows(left.origin, right.origin));
+    const copies = runs.map(
+      ({ 0: { id, origin }, length }): Copy => [id.client, id.clock, length, origin.client, origin.clock],
+    );
+    this.doc.getArray(COPIES).push(copies);
+  }
+
+  get #nextId(): Y.ID {
+    return Y.createID(this.doc.clientID, Y.getState(this.doc.store, this.doc.clientID));
+  }
+
+  #register(first: Y.ID, chars: readonly NewChar[]): Char[] {
+    const added = chars.map(({ text, marks, node, origin }, at): Char => {
+      const id = shifted(first, at);
+      if (node?.type) this.create(fieldsOf(node.type, node.attrs), keyOf(id));
+      return { id, origin: origin ?? id, length: 1, text, marks, node };
+    });
+    if (chars[0]?.origin) this.markCopies(added);
+    return added;
+  }
+
+  /** Returns the id of the first character. */
+  #type({ text, index }: Point, content: string, marks?: Marks): Y.ID {
+    text.insert(index, content, marks && { ...marks });
+    return Y.createRelativePositionFromTypeIndex(text, index).item as Y.ID;
+  }
+
+  /** An index cannot name a place among deleted characters, so this makes the item as Yjs's own undo does. */
+  #insertItem(before: Y.ID, content: Y.ContentString | Y.ContentType): Y.ID {
+    const right = Y.getItemCleanStart(this.transaction, before);
+    const [{ left }, parent, id] = [right, right.parent as Y.XmlText, this.#nextId];
+    new Y.Item(id, left, left?.lastId ?? null, right, right.id, parent, null, content).integrate(this.transaction, 0);
+    parent._searchMarker?.splice(0);
+    return id;
+  }
+
+  #locate(id: Y.ID): { parent: Y.XmlText | Y.XmlElement; index: number } {
+    const position = new Y.RelativePosition(null, null, id);
+    const { type, index } = Y.createAbsolutePositionFromRelativePosition(position, this.doc) as Y.AbsolutePosition;
+    return { parent: type as Y.XmlText | Y.XmlElement, index };
+  }
+
+  #areAdjacent({ id: left }: Char, { id: right }: Char): boolean {
+    return follows(left, right) && Y.getItem(this.doc.store, left) === Y.getItem(this.doc.store, right);
+  }
+
+  *#ranges(chars: Char[]): Generator<{ parent: Y.XmlText | Y.XmlElement; index: number; length: number }> {
+    for (const { 0: first, length } of groups(chars, (left, right) => this.#areAdjacent(left, right)))
+      if (!Y.getItem(this.doc.store, first.id).deleted) yield { ...this.#locate(first.id), length };
+  }
+}
+
+function textAt(element: Y.XmlElement, index: number): Point {
+  const [before, after] = [index > 0 && element.get(index - 1), element.get(index)];
+  if (before instanceof Y.XmlText) return { text: before, index: before.length };
+  const text = after instanceof Y.XmlText ? after : new Y.XmlText();
+  if (text !== after) element.insert(index, [text]);
+  return { text, index: 0 };
+}

@@ -1,0 +1,253 @@
+/** Arranges a stored page as a tree. The tree fits the editor's schema after any merge, so a reader repairs nothing. */
+import type * as Y from "yjs";
+import { COPIES, NODES, TEXT, TYPISTS } from "../names.js";
+import {
+  append,
+  cellId,
+  type Fields,
+  ROOT,
+  type Run,
+  readStored,
+  type Segment,
+  type Stored,
+  spanOf,
+  TEXT_BLOCKS,
+} from "./stored.js";
+
+/** One node of the editor's document. */
+export interface Box {
+  id: string;
+  type: string;
+  fields: Fields;
+  parent: Box | null;
+  children: Box[];
+  /** A block's own segment, and those that were joined to it. The paragraph that fills an empty page or cell has none. */
+  segments: Segment[];
+  /** The ids of a table's columns. */
+  columns: string[];
+  /** The editor's position of its content. */
+  start: number;
+}
+
+/** A node keeps its id when it changes to another type of the same kind. */
+export const KINDS: Record<string, "text" | "list" | "item" | "quote" | "table" | "rule"> = {
+  paragraph: "text",
+  heading: "text",
+  codeBlock: "text",
+  bulletList: "list",
+  orderedList: "list",
+  taskList: "list",
+  listItem: "item",
+  taskItem: "item",
+  blockquote: "quote",
+  table: "table",
+  horizontalRule: "rule",
+};
+
+export const isWrapper = (type = ""): boolean => ["list", "item", "quote"].includes(KINDS[type] ?? "");
+export const runsIn = (box: Box): Run[] => [
+  ...box.segments.flatMap(({ runs }) => runs),
+  ...box.children.flatMap(runsIn),
+];
+export const hasText = (box: Box): boolean => runsIn(box).some(({ text }) => text);
+/** The blocks of a page or a cell. A table counts as one. */
+export const blocksIn = (box: Box): Box[] =>
+  box.children.flatMap((child) => (isWrapper(child.type) ? blocksIn(child) : child));
+
+interface Path {
+  /** `ROOT`, or the id of a cell. */
+  flow: string;
+  /** The lists, items and quotes around a block, outermost first. */
+  wrappers: string[];
+}
+
+export class Layout {
+  readonly stored: Stored;
+  readonly root: Box;
+  readonly size: number;
+  /** The text blocks that show, in document order. */
+  readonly textBlocks: Box[] = [];
+  /** The removed blocks, rows and columns that hold text which their remover had not received. */
+  readonly stranded: { id: string; runs: Run[] }[] = [];
+  readonly #flows = new Map<string, { segment: Segment; wrappers: string[] }[]>();
+  /** The rows and columns of each table. */
+  readonly #lines = new Map<string | undefined, string[]>();
+
+  constructor(
+    private readonly doc: Y.Doc,
+    private readonly showsStranded = false,
+  ) {
+    this.stored = readStored(doc);
+    for (const [id, { type, parent }] of this.stored.nodes)
+      if (type === "tableRow" || type === "column") append(this.#lines, parent, id);
+    const tables = new Set(this.stored.segments.flatMap((it) => (this.#typeOf(it) === "table" ? it.id : [])));
+    for (const segment of this.stored.segments) {
+      const { flow, wrappers } = this.#path(segment.id, tables);
+      append(this.#flows, flow, { segment, wrappers });
+    }
+    this.root = this.#flow(this.#box(ROOT, "doc"));
+    this.size = this.#measure(this.root, 0) - 1;
+  }
+
+  /** Stays the same when a block is split, so a join still finds the end of the block before it. */
+  sourceOf({ id }: Segment): string {
+    return this.#fields(id).source ?? id;
+  }
+
+  #fields(id: string): Fields {
+    return this.stored.nodes.get(id) ?? {};
+  }
+
+  #box(id: string, type: string, segments: Segment[] = []): Box {
+    return { id, type, fields: this.#fields(id), parent: null, children: [], segments, columns: [], start: 0 };
+  }
+
+  /** Concurrent changes can make a loop of parents, and an earlier release can delete a parent. The path ends there. */
+  #path(id: string, tables: Set<string | undefined>): Path {
+    const wrappers: string[] = [];
+    let above = String(this.#fields(id).parent);
+    for (; isWrapper(this.#fields(above).type) && !wrappers.includes(above); above = String(this.#fields(above).parent))
+      wrappers.unshift(above);
+    const isCell = above.includes("|") && above.split("|").every((line) => tables.has(this.#fields(line).parent));
+    return { flow: isCell ? above : ROOT, wrappers };
+  }
+
+  /** Text is hidden only if its typist is known, because nobody else would get a note about it. */
+  #shows(id: string, content: () => Box[]): boolean {
+    const { state } = this.#fields(id);
+    if (!state) return true;
+    const runs = content()
+      .flatMap(runsIn)
+      .filter(({ text }) => text);
+    if (runs.length === 0) return false;
+    const isKnown = ({ id }: Run): boolean => this.doc.getMap(TYPISTS).has(String(id.client));
+    if (state !== "removed" || !runs.every(isKnown)) return true;
+    this.stranded.push({ id, runs });
+    return this.showsStranded;
+  }
+
+  /** Fills the page or a cell. */
+  #flow(flow: Box): Box {
+    const blocks: { block: Box; wrappers: string[] }[] = [];
+    for (const { segment, wrappers } of this.#flows.get(flow.id) ?? []) {
+      const [{ state }, previous] = [this.#fields(segment.id), blocks.at(-1)?.block];
+      if (state && previous?.segments.some((other) => state === `joined ${this.sourceOf(other)}`)) {
+        previous.segments.push(segment);
+        continue;
+      }
+      const block = this.#box(segment.id, this.#typeOf(segment), [segment]);
+      if (block.type === "table" && !this.#fillTable(block)) continue;
+      if (this.#shows(segment.id, () => [block])) blocks.push({ block, wrappers });
+    }
+    const opened = new Set<string>();
+    for (const { block, wrappers } of blocks) {
+      if (block.type === "codeBlock" && runsIn(block).some(({ node }) => node?.type === "image"))
+        block.type = "paragraph";
+      this.#wrap(flow, block, wrappers, opened).children.push(block);
+    }
+    if (blocks.length === 0) flow.children.push(this.#box(`${flow.id}/`, "paragraph"));
+    return flow;
+  }
+
+  /** An earlier release shows a new table or rule as an empty paragraph. If its user types there, it becomes one. */
+  #typeOf({ id, runs }: Segment): string {
+    const { type = "" } = this.#fields(id);
+    const isLeaf = (type === "table" || type === "horizontalRule") && !runs.some(({ text }) => text);
+    return isLeaf || TEXT_BLOCKS.includes(type) ? type : "paragraph";
+  }
+
+  /** Continues or opens the wrappers of a block, and returns the innermost one. */
+  #wrap(flow: Box, block: Box, wrappers: string[], opened: Set<string>): Box {
+    let inner = flow;
+    const enter = (id: string, type: string, isOpen: boolean): void => {
+      if (!isOpen) inner.children.push(this.#box(id, type));
+      inner = inner.children.at(-1) as Box;
+      opened.add(id);
+    };
+    for (const [depth, id] of wrappers.entries()) {
+      const [{ type = "" }, last, item = ROOT] = [this.#fields(id), inner.children.at(-1), wrappers[depth + 1]];
+      if (KINDS[type] === "quote") enter(id, type, last?.id === id);
+      if (KINDS[type] !== "list" || KINDS[this.#fields(item).type ?? ""] !== "item") continue;
+      // An item that was added while its list was cut in two continues the half that it follows.
+      const isListOpen = last?.id === id || (last?.type === type && opened.has(id));
+      const isItemOpen = isListOpen && last.children.at(-1)?.id === item;
+      // An item starts with a paragraph.
+      if (!isItemOpen && (block.type !== "paragraph" || depth + 2 < wrappers.length)) continue;
+      enter(id, type, isListOpen);
+      enter(item, type === "taskList" ? "taskItem" : "listItem", isItemOpen);
+    }
+    return inner;
+  }
+
+  /** Returns whether the table has a cell. */
+  #fillTable(table: Box): boolean {
+    const order = (id: string): number => Number(this.#fields(id).order);
+    const lines = (this.#lines.get(table.id) ?? []).sort((a, b) => order(a) - order(b) || (a < b ? -1 : 1));
+    const allRows = lines.filter((id) => this.#fields(id).type === "tableRow");
+    const allColumns = lines.filter((id) => this.#fields(id).type === "column");
+    const cells = new Map<string, Box>();
+    const cell = (row: string, column: string): Box => {
+      const id = cellId(row, column);
+      const type = this.#fields(id).type === "tableHeader" ? "tableHeader" : "tableCell";
+      if (!cells.has(id)) cells.set(id, this.#flow(this.#box(id, type)));
+      return cells.get(id) as Box;
+    };
+    const rows = allRows.filter((row) => this.#shows(row, () => allColumns.map((column) => cell(row, column))));
+    table.columns = allColumns.filter((column) => this.#shows(column, () => allRows.map((row) => cell(row, column))));
+    const grid = fitCells(rows.map((row) => table.columns.map((column) => cell(row, column))));
+    table.children = rows.map((row, index) => ({ ...this.#box(row, "tableRow"), children: grid[index] ?? [] }));
+    return rows.length > 0 && table.columns.length > 0;
+  }
+
+  /** Returns the position after the box. */
+  #measure(box: Box, start: number): number {
+    box.start = start;
+    let end = start;
+    if (KINDS[box.type] === "text") {
+      this.textBlocks.push(box);
+      for (const { runs } of box.segments) for (const { text } of runs) end += text.length;
+    }
+    for (const child of box.children) {
+      child.parent = box;
+      end = this.#measure(child, end + 1);
+    }
+    return KINDS[box.type] === "rule" ? end : end + 1;
+  }
+}
+
+/** Leaves out the cells that a merged cell covers. A merged cell stops before one that has text. */
+function fitCells(grid: Box[][]): Box[][] {
+  const covered = new Set<Box>();
+  const isFree = (cell: Box | undefined): boolean => cell !== undefined && !covered.has(cell) && !hasText(cell);
+  const areHeaders = (line: Box[]): boolean =>
+    line.some(({ fields }) => fields.type) && line.every(({ fields }) => fields.type !== "tableCell");
+  for (const [top, row] of grid.entries()) {
+    for (const [left, cell] of row.entries()) {
+      if (covered.has(cell)) continue;
+      const { type, "@colspan": colspan, "@rowspan": rowspan } = cell.fields;
+      // Nobody has made the cell where one member's new row meets another's new column.
+      if (!type && areHeaders(row)) cell.type = "tableHeader";
+      let [width, height] = [1, 1];
+      while (width < spanOf(colspan) && isFree(row[left + width])) width++;
+      while (height < spanOf(rowspan) && grid[top + height]?.slice(left, left + width).every(isFree)) height++;
+      for (const line of grid.slice(top, top + height))
+        for (const other of line.slice(left, left + width)) if (other !== cell) covered.add(other);
+      cell.fields = { ...cell.fields, "@colspan": width, "@rowspan": height };
+      if (width < spanOf(colspan)) cell.fields["@colwidth"] = null;
+    }
+  }
+  return grid.map((row) => row.filter((cell) => !covered.has(cell)));
+}
+
+const layouts = new WeakMap<Y.Doc, Layout | null>();
+
+/** Returns the same object until a transaction has changed the page's text. */
+export function layoutOf(doc: Y.Doc): Layout {
+  if (!layouts.has(doc)) {
+    const parts = [doc.getXmlFragment(TEXT), doc.getMap(NODES), doc.getArray(COPIES), doc.getMap(TYPISTS)];
+    for (const part of parts) part.observeDeep(() => layouts.set(doc, null));
+  }
+  const layout = layouts.get(doc) ?? new Layout(doc);
+  layouts.set(doc, layout);
+  return layout;
+}

@@ -1,0 +1,48 @@
+/** Takes back a member's own changes, and leaves everything that others have done since. */
+import { SCHEMA } from "../content/schema.js";
+import { type Change, type Edit, groups, isSame } from "./edit.js";
+import { Layout } from "./layout.js";
+import { type Char, charsOf, keyOf, type Run } from "./stored.js";
+
+const NO_MARKS = Object.fromEntries(Object.keys(SCHEMA.marks).map((name) => [name, null]));
+
+export function revert(edit: Edit, changes: readonly Change[]): void {
+  const all = charsOf(edit.stored.segments.flatMap(({ runs }) => runs));
+  const live = new Map(all.map((char) => [keyOf(char.origin), char]));
+  const present = ({ origin }: Char): Char | never[] => live.get(keyOf(origin)) ?? [];
+  const restored = new Set<string>();
+  for (const change of [...changes].reverse()) {
+    if (change.kind === "field") {
+      const { id, name, before, after } = change;
+      // A teammate may have written in the block since, so it must not hide its text.
+      const soft = (value: unknown): unknown => (name === "state" && value === "removed" ? "withdrawn" : value);
+      if (isSame(soft(edit.get(id)[name]), soft(after))) edit.set(id, name, soft(before));
+    } else if (change.kind === "format") {
+      const { name, after } = change;
+      for (const run of groups(change.chars, (left, right) => isSame(left.marks[name], right.marks[name]))) {
+        const before = run[0].marks[name] ?? null;
+        const chars = run.flatMap(present).filter(({ marks }) => isSame(marks[name], after));
+        if (chars.length > 0) edit.format(chars, name, before);
+        for (const char of chars) live.set(keyOf(char.origin), { ...char, marks: { ...char.marks, [name]: before } });
+      }
+    } else if (change.kind === "insert") {
+      edit.delete(change.chars.flatMap(present));
+      for (const { origin } of change.chars) live.delete(keyOf(origin));
+    } else {
+      for (const char of edit.restore(
+        change.chars.filter(({ origin }) => !live.has(keyOf(origin))),
+        NO_MARKS,
+      )) {
+        live.set(keyOf(char.origin), char);
+        restored.add(keyOf(char.id));
+      }
+    }
+  }
+  if (restored.size > 0) reveal(edit, ({ id }) => restored.has(keyOf(id)));
+}
+
+/** Shows the removed blocks, rows and columns that hide a wanted run. */
+export function reveal(edit: Edit, isWanted: (run: Run) => boolean): void {
+  for (const { id, runs } of new Layout(edit.doc, true).stranded)
+    if (runs.some(isWanted)) edit.set(id, "state", "withdrawn");
+}

@@ -1,0 +1,232 @@
+/** Reads the stored form of a page. README.md describes that form. */
+import type { JSONContent } from "@tiptap/core";
+import * as Y from "yjs";
+import { COPIES, NODES, TEXT } from "../names.js";
+
+/** These characters have a meaning only if a node has their id. Otherwise they are the user's text. */
+export const [START, END, OBJECT] = ["\u2029", "\u2063", "\ufffc"];
+const SPECIAL = /([\u2029\u2063\ufffc])/;
+export const ROOT = "";
+export const TEXT_BLOCKS = ["paragraph", "heading", "codeBlock"];
+export const MAX_SPAN = 1_000;
+
+/** A `withdrawn` node shows only while it has text. A `removed` one does not show. */
+export type State = "withdrawn" | "removed" | `joined ${string}` | null;
+
+export interface Fields {
+  type?: string;
+  parent?: string;
+  state?: State;
+  /** The place of a row or a column among the others. */
+  order?: number;
+  /** The block from which this one was split, directly or not. */
+  source?: string;
+  [attribute: `@${string}`]: unknown;
+}
+
+/** The attributes of each mark, by its name. */
+export type Marks = Record<string, object | null>;
+
+/** Characters with consecutive Yjs ids. */
+export interface Run {
+  id: Y.ID;
+  /** The id under which the text was first typed. It differs from `id` after a move, or an undone deletion. */
+  origin: Y.ID;
+  length: number;
+  /** Empty if the run is deleted. */
+  text: string;
+  marks: Marks;
+  /** A picture or a line break. */
+  node?: JSONContent | undefined;
+}
+
+/** A run of length 1. */
+export type Char = Run;
+
+/** The start of a block, and the text up to the next start. */
+export interface Segment {
+  id: string;
+  element: Y.XmlElement;
+  /** The characters that delimit it. Null where the element does. */
+  start: Y.ID | null;
+  end: Y.ID | null;
+  runs: Run[];
+}
+
+export interface Stored {
+  segments: Segment[];
+  nodes: Map<string, Fields>;
+  /** Second copies of a text, which two members moved or restored at the same time. They do not show. */
+  duplicates: Char[];
+}
+
+export type Copy = [client: number, clock: number, length: number, originClient: number, originClock: number];
+
+export const keyOf = ({ client, clock }: Y.ID): string => `${client.toString(36)}.${clock.toString(36)}`;
+export const shifted = ({ client, clock }: Y.ID, by: number): Y.ID => Y.createID(client, clock + by);
+export const idOf = (element: Y.XmlElement): string => keyOf((element._item as Y.Item).id);
+export const cellId = (row: string, column: string): string => `${row}|${column}`;
+export const spanOf = (value: unknown): number => Math.min(Math.max(1, Math.trunc(Number(value)) || 1), MAX_SPAN);
+
+export function append<Key, Value>(lists: Map<Key, Value[]>, key: Key, value: Value): void {
+  if (!lists.get(key)?.push(value)) lists.set(key, [value]);
+}
+
+export function fieldsOf(type: string, attrs: object = {}): Fields {
+  const fields: Fields = { type };
+  for (const [name, value] of Object.entries(attrs)) fields[`@${name}`] = value;
+  return fields;
+}
+
+export function attributesIn(fields: Fields): Record<string, unknown> {
+  const set = Object.entries(fields).filter(([name, value]) => name.startsWith("@") && value !== null);
+  return Object.fromEntries(set.map(([name, value]) => [name.slice(1), value]));
+}
+
+const slice = ({ id, origin, text, marks, node }: Run, from: number, to: number): Run => ({
+  id: shifted(id, from),
+  origin: shifted(origin, from),
+  length: to - from,
+  text: text.slice(from, to),
+  marks,
+  node,
+});
+
+/** The characters that are not deleted. */
+export function charsOf(runs: readonly Run[]): Char[] {
+  const chars: Char[] = [];
+  for (const run of runs) for (let at = 0; at < run.text.length; at++) chars.push(slice(run, at, at + 1));
+  return chars;
+}
+
+export const readStored = (doc: Y.Doc): Stored => new Reader(doc);
+
+class Reader implements Stored {
+  readonly segments: Segment[] = [];
+  readonly nodes = new Map<string, Fields>();
+  readonly duplicates: Char[] = [];
+  /** By client, in the order of their clocks. */
+  readonly #copies = new Map<number, Copy[]>();
+  /** For each client and clock, whether a copy of that character has been read. */
+  readonly #copied = new Map<number, Uint8Array>();
+
+  constructor(private readonly doc: Y.Doc) {
+    doc.getMap(NODES).forEach((value, key) => {
+      const [id = "", field] = key.split(" ");
+      if (field) this.nodes.set(id, { ...this.nodes.get(id), [field]: value });
+      else this.#defaults(id, value as Fields);
+    });
+    for (const copy of doc.getArray<Copy>(COPIES)) if (Array.isArray(copy)) append(this.#copies, copy[0], copy);
+    for (const copies of this.#copies.values()) copies.sort((left, right) => left[1] - right[1]);
+    this.#blocks(doc.getXmlFragment(TEXT), ROOT);
+  }
+
+  #defaults(id: string, fields: Fields): void {
+    this.nodes.set(id, { ...fields, ...this.nodes.get(id) });
+  }
+
+  #blocks(container: Y.XmlFragment, parent: string): void {
+    for (const element of elementsIn(container)) {
+      const [id, type] = [idOf(element), element.nodeName];
+      this.#defaults(id, { ...fieldsOf(type, element.getAttributes()), parent });
+      const isText = TEXT_BLOCKS.includes(type);
+      if (isText || type === "table" || type === "horizontalRule")
+        this.segments.push({ id, element, start: null, end: null, runs: [] });
+      if (isText) this.#inline(element);
+      else if (type === "table") this.#table(element, id);
+      else this.#blocks(element, id);
+    }
+  }
+
+  /** A table element has no columns, so they are named by their index. */
+  #table(table: Y.XmlElement, parent: string): void {
+    /** For each column, the first row that no earlier cell covers. */
+    const freeFrom: number[] = [];
+    for (const [order, row] of elementsIn(table).entries()) {
+      this.#defaults(idOf(row), { type: "tableRow", parent, order });
+      let column = 0;
+      for (const cell of elementsIn(row)) {
+        while ((freeFrom[column] ?? 0) > order) column++;
+        const [id, attrs] = [cellId(idOf(row), `${parent}:${column}`), cell.getAttributes()];
+        this.#defaults(id, fieldsOf(cell.nodeName, attrs));
+        this.#blocks(cell, id);
+        for (let left = spanOf(attrs.colspan); left > 0; left--) freeFrom[column++] = order + spanOf(attrs.rowspan);
+      }
+    }
+    for (const order of freeFrom.keys()) this.#defaults(`${parent}:${order}`, { type: "column", parent, order });
+  }
+
+  #inline(parent: Y.XmlElement | Y.XmlText): void {
+    let marks: Marks = {};
+    for (let item = parent._start; item; item = item.right) {
+      const { id, content, length } = item;
+      const type = content instanceof Y.ContentType ? content.type : null;
+      if (item.deleted) this.#add({ id, origin: id, length, text: "", marks });
+      else if (content instanceof Y.ContentString) this.#text(id, content.str, marks);
+      else if (content instanceof Y.ContentFormat) marks = { ...marks, [content.key]: content.value };
+      else if (type instanceof Y.XmlText) this.#inline(type);
+      else if (type instanceof Y.XmlElement) this.#object(id, fieldsOf(type.nodeName, type.getAttributes()));
+    }
+  }
+
+  get #segment(): Segment {
+    return this.segments.at(-1) as Segment;
+  }
+
+  #text(first: Y.ID, all: string, marks: Marks): void {
+    let id = first;
+    for (const [index, text] of all.split(SPECIAL).entries()) {
+      const fields = index % 2 === 1 && this.nodes.get(keyOf(id));
+      if (!fields) this.#add({ id, origin: id, length: text.length, text, marks });
+      else if (text === OBJECT) this.#object(id, fields);
+      else if (text === END) this.#segment.end = id;
+      else this.segments.push({ id: keyOf(id), element: this.#segment.element, start: id, end: null, runs: [] });
+      id = shifted(id, text.length);
+    }
+  }
+
+  #object(id: Y.ID, fields: Fields): void {
+    const node = fields.type === "image" ? { type: "image", attrs: attributesIn(fields) } : { type: "hardBreak" };
+    this.#add({ id, origin: id, length: 1, text: OBJECT, marks: {}, node });
+  }
+
+  /** Gives the copied parts of the run their origins. */
+  #add(run: Run): void {
+    const { client, clock } = run.id;
+    const copies = this.#copies.get(client) ?? [];
+    let done = 0;
+    for (let at = firstEndingAfter(copies, clock); (copies[at]?.[1] ?? Infinity) < clock + run.length; at++) {
+      const [, start, length, originClient, originClock] = copies[at] as Copy;
+      const [from, to] = [Math.max(done, start - clock), Math.min(run.length, start + length - clock)];
+      if (from > done) this.#segment.runs.push(slice(run, done, from));
+      this.#addCopy({ ...slice(run, from, to), origin: Y.createID(originClient, originClock + clock + from - start) });
+      done = Math.max(from, to);
+    }
+    if (done < run.length) this.#segment.runs.push(done === 0 ? run : slice(run, done, run.length));
+  }
+
+  #addCopy(run: Run): void {
+    const { client, clock } = run.origin;
+    const copied = this.#copied.get(client) ?? new Uint8Array(Y.getState(this.doc.store, client));
+    this.#copied.set(client, copied);
+    const flags = copied.subarray(clock, clock + run.text.length);
+    if (!flags.includes(1)) this.#segment.runs.push(run);
+    else
+      for (const [at, char] of charsOf([run]).entries()) (flags[at] ? this.duplicates : this.#segment.runs).push(char);
+    flags.fill(1);
+  }
+}
+
+const elementsIn = (container: Y.XmlFragment): Y.XmlElement[] =>
+  container.toArray().filter((child) => child instanceof Y.XmlElement);
+
+function firstEndingAfter(copies: Copy[], clock: number): number {
+  let [low, high] = [0, copies.length];
+  while (low < high) {
+    const middle = (low + high) >> 1;
+    const [, start, length] = copies[middle] as Copy;
+    if (start + length <= clock) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
