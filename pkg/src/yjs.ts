@@ -2,6 +2,8 @@
 export { RemudaProvider } from "./yjs/provider.js";
 export type { ProviderEvents } from "./yjs/provider.js";
 export { Joiner as UpdateReader } from "./documents/message.js";
+export { documentHeads } from "./yjs/heads.js";
+export type { DocumentHead } from "./yjs/heads.js";
 export { lanesOf } from "./yjs/lanes.js";
 export type { Lanes } from "./yjs/lanes.js";
 export type { Completeness, DocumentAuthor, DurablePlace, ProviderOptions, PublishedSnapshot, Room } from "./yjs/types.js";

@@ -183,9 +183,10 @@ export class Assurance {
   /** Edits to a moved page can never be sent. They get a note, so that the badge can speak for the other pages. */
   #strandedEdits(): RemudaProvider[] {
     const { workspace } = this;
-    const pages = workspace.catalog.all.filter(
-      ({ lane, movedTo }) => movedTo !== null && workspace.page(lane).saveError,
-    );
+    const pages = workspace.library.entries.flatMap(([lane, { saveError }]) => {
+      const page = saveError && workspace.catalog.page(lane);
+      return page && page.movedTo !== null ? page : [];
+    });
     const notes = pages.flatMap((page) => [
       element("a", { href: addressOf(page) }, page.title),
       " moved before your last edits to it were sent. They are only on this device. ",

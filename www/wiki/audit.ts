@@ -9,7 +9,7 @@ export async function auditWiki(workspace: Workspace, exchange: CheckpointExchan
     url: `${service.node}/app/access`,
     token: service.token ?? "",
     pages: lanes,
-    emptyPages: lanes.filter((lane) => workspace.hasArrived(lane) && workspace.read(lane).store.clients.size === 0),
+    emptyPages: lanes.filter((lane) => workspace.hasArrived(lane) && workspace.isEmpty(lane)),
     checkpoint: await exchange.latest(),
     ...(await service.trust()),
   });

@@ -27,22 +27,32 @@ export type NewPage = Pick<Page, "lane" | "room" | "title" | "parent"> & Partial
 
 export const UNTITLED = "Untitled";
 
+/** The fields that decide where a page is in the tree. */
+const SHAPE = ["parent", "order", "archived", "room"];
+
 type Fields = Y.Map<string | number | boolean | null>;
 
 export class Catalog {
   readonly #pages: Y.Map<Fields>;
-  /** Built anew after each change: 463 pages take less than a millisecond. */
+  readonly #watchers: ((lanes: string[] | null) => void)[] = [];
+  /** Built anew after a page was added, moved or archived. */
   #children: Map<string | null, Page[]> | null = null;
   #byLane = new Map<string, Page>();
 
   constructor(readonly doc: Y.Doc) {
     this.#pages = doc.getMap("pages");
-    this.#pages.observeDeep(() => (this.#children = null));
+    this.#pages.observeDeep((events) => {
+      const isReshaped = events.some((event) => event.path.length === 0 || (event instanceof Y.YMapEvent && SHAPE.some((key) => event.keysChanged.has(key))));
+      const lanes = isReshaped ? null : [...new Set(events.map(({ path }) => String(path[0])))];
+      if (!lanes) this.#children = null;
+      for (const lane of lanes ?? []) Object.assign(this.#byLane.get(lane) ?? {}, this.#details(lane));
+      for (const changed of this.#watchers) changed(lanes);
+    });
   }
 
-  /** Calls back after every change of the tree, by whomever. */
-  watch(changed: () => void): void {
-    this.#pages.observeDeep(changed);
+  /** Calls back after every change of the tree, by whomever. `lanes` are the changed pages, or null if the tree's shape has changed. */
+  watch(changed: (lanes: string[] | null) => void): void {
+    this.#watchers.push(changed);
   }
 
   get size(): number {
@@ -169,6 +179,16 @@ export class Catalog {
     this.#pages.get(lane)?.set("movedTo", address);
   }
 
+  #details(lane: string): Pick<Page, "title" | "isEdited" | "isWritten" | "movedTo"> {
+    const page = this.#pages.get(lane);
+    return {
+      title: this.titleOf(lane)?.text.trim() || UNTITLED,
+      isEdited: page?.get("edited") === true,
+      isWritten: (page?.get("written") as boolean | undefined) ?? null,
+      movedTo: (page?.get("movedTo") as string | undefined) ?? null,
+    };
+  }
+
   #build(): Map<string | null, Page[]> {
     if (this.#children) return this.#children;
     const children = new Map<string | null, Page[]>();
@@ -177,14 +197,11 @@ export class Catalog {
       const made: Page = {
         lane,
         room: (page.get("room") as string | undefined) ?? null,
-        title: this.titleOf(lane)?.text.trim() || UNTITLED,
         parent: (page.get("parent") as string | null) ?? null,
         order: Number(page.get("order") ?? 0),
         isArchived: page.get("archived") === true,
         isArchiveRoot: page.get("archived") === true,
-        isEdited: page.get("edited") === true,
-        isWritten: (page.get("written") as boolean | undefined) ?? null,
-        movedTo: (page.get("movedTo") as string | undefined) ?? null,
+        ...this.#details(lane),
       };
       this.#byLane.set(lane, made);
     }

@@ -13,6 +13,7 @@ import { KEY_HELP, NavigationKeys } from "./content/keys.js";
 import { followLink } from "./content/links.js";
 import { CONTENT } from "./content/schema.js";
 import { FocusableScrollers } from "./content/scrollers.js";
+import { SearchHit } from "./content/search-hit.js";
 import type { FileStore } from "./files/file-store.js";
 import { HtmlPaste } from "./paste/extension.js";
 import { MarkdownPaste } from "./paste/markdown.js";
@@ -57,6 +58,7 @@ export function openEditor(parts: EditorParts): Editor {
       carets(parts),
       Confirmations,
       Directions,
+      SearchHit,
       FocusableScrollers,
     ],
   });

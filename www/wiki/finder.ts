@@ -2,10 +2,9 @@
 import { byTestId, element, say } from "../shared/dom.js";
 import type { Catalog, Page } from "./catalog.js";
 import { openDialog } from "./dialog.js";
-import { addressOf } from "./route.js";
 import type { Found, Search } from "./search.js";
 
-export function openFinder(search: Search, catalog: Catalog, recent: readonly Page[]): void {
+export function openFinder(search: Search, catalog: Catalog, recent: readonly Page[], open: (found: Found) => void): void {
   const input = element("input", {
     type: "text",
     dir: "auto",
@@ -24,6 +23,7 @@ export function openFinder(search: Search, catalog: Catalog, recent: readonly Pa
   const told = element("p", { class: "fine told", role: "status" });
   const dialog = openDialog("finder", "Search", input, list, told);
   let chosen = 0;
+  let found: Found[] = [];
 
   const choose = (index: number) => {
     const items = [...list.children];
@@ -35,14 +35,15 @@ export function openFinder(search: Search, catalog: Catalog, recent: readonly Pa
     else input.removeAttribute("aria-activedescendant");
   };
   const go = (lane: string | undefined) => {
-    if (lane === undefined) return;
+    const hit = found.find((one) => one.lane === lane);
+    if (!hit) return;
     dialog.close();
-    location.hash = addressOf({ lane });
     byTestId("page").focus();
+    open(hit);
   };
   const draw = () => {
     const words = input.value.trim();
-    const found: Found[] = words === "" ? recent.map(({ lane, title }) => ({ lane, title, before: "", match: "", after: "" })) : search.find(words);
+    found = words === "" ? recent.map(({ lane, title }) => ({ lane, title, before: "", match: "", after: "", words: [], isInComment: false })) : search.find(words);
     list.replaceChildren(...found.map((one, index) => row(one, index, catalog)));
     list.hidden = found.length === 0;
     const { complete } = search;
@@ -67,6 +68,7 @@ export function openFinder(search: Search, catalog: Catalog, recent: readonly Pa
     event.preventDefault();
   });
   list.addEventListener("click", ({ target }) => go((target as Element).closest<HTMLElement>("[data-lane]")?.dataset["lane"]));
+  void search.load().then(draw);
   draw();
   input.focus();
 }

@@ -1,8 +1,11 @@
-/** The wiki's documents. Each stays open once loaded, so every page is searchable and available offline. */
+/** The wiki's documents. The `Closer` releases the pages that nobody holds. */
 import type { Remuda } from "remuda";
 import { RemudaProvider, type Room } from "remuda/yjs";
 import * as Y from "yjs";
 import type { StartingTexts } from "./start.js";
+
+/** Why a document must stay open. */
+type Hold = "shown" | "note" | "transfer";
 
 /**
  * Events: `page` when a document changes and `edit` when this tab changed it, both with its key;
@@ -10,6 +13,7 @@ import type { StartingTexts } from "./start.js";
  */
 export class Library extends EventTarget {
   readonly #providers = new Map<string, RemudaProvider>();
+  readonly #holds = new Set<{ reason: Hold; key: string | undefined }>();
   readonly #followers: ((key: string, provider: RemudaProvider) => void)[] = [];
 
   constructor(
@@ -21,6 +25,32 @@ export class Library extends EventTarget {
 
   get providers(): RemudaProvider[] {
     return [...this.#providers.values()];
+  }
+
+  get entries(): [key: string, RemudaProvider][] {
+    return [...this.#providers];
+  }
+
+  isOpen(key: string): boolean {
+    return this.#providers.has(key);
+  }
+
+  /** Keeps a document open, or all of them, until the returned function is called. */
+  hold(reason: Hold, key?: string): () => void {
+    const hold = { reason, key };
+    this.#holds.add(hold);
+    return () => void this.#holds.delete(hold);
+  }
+
+  isHeld(key: string, reason?: Hold): boolean {
+    return [...this.#holds].some((hold) => (hold.key ?? key) === key && (reason ?? hold.reason) === hold.reason);
+  }
+
+  /** Closes a document. It stays stored on this device. */
+  release(key: string): void {
+    const provider = this.#providers.get(key);
+    this.#providers.delete(key);
+    provider?.doc.destroy();
   }
 
   /** Calls back for every document that is open, and for each later one before it has loaded. */

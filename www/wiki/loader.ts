@@ -1,6 +1,11 @@
-/** Opens every page, so that each is searchable and available offline. The page on screen comes first. */
+/** Opens the pages that are new to this device or have changed, so that each is searchable and available offline. */
+import type { Remuda } from "remuda";
 import type { RemudaProvider } from "remuda/yjs";
 import { byTestId, say } from "../shared/dom.js";
+import { Closer } from "./closer.js";
+import { Heads } from "./heads.js";
+import { showError } from "./note.js";
+import type { Search } from "./search.js";
 import type { Workspace } from "./workspace.js";
 
 /** The pages that download together. A page that the member opens meanwhile waits only for these. */
@@ -9,69 +14,123 @@ const WAVE = 128;
 const PATIENCE_MS = 10_000;
 /** A load that ends within this time shows no progress. */
 const QUICK_MS = 400;
+const RETRY_MS = 15_000;
+/** The live records can miss an edit around a reconnection, so all pages are compared again after this time. */
+const RECHECK_MS = 30 * 60_000;
 
 export class Loader {
   /** Resolves when the tree and the page on screen have arrived, or cannot arrive now. */
   readonly whenFirstShown: Promise<unknown>;
   /** Resolves when the same holds for every page that the tree had by then. */
   readonly whenLoaded: Promise<void>;
-  readonly #opened = new Set<string>();
-  #missing = 0;
-  #isRunning = true;
+  readonly #heads: Heads;
+  readonly #closer: Closer;
+  /** The pages to open, and those that are arriving. */
+  readonly #due = new Set<string>();
+  #running: Promise<void> | null = null;
   #showsProgress = false;
+  #isListening = false;
+  #recheck: ReturnType<typeof setTimeout> | undefined;
 
-  constructor(private readonly workspace: Workspace) {
-    const first = this.#loadFirst();
-    this.whenFirstShown = first;
-    this.whenLoaded = first.then((stored) => this.#loadRest(stored));
-    workspace.catalog.watch(() => this.#isRunning || void this.#loadRest([false]));
+  constructor(
+    private readonly workspace: Workspace,
+    search: Search,
+  ) {
+    this.#heads = new Heads(workspace);
+    this.#closer = new Closer(workspace, search, this.#heads);
+    this.whenFirstShown = this.#loadFirst();
+    this.whenLoaded = this.whenFirstShown.then(() => this.#start());
   }
 
-  async #loadFirst(): Promise<boolean[]> {
+  async #loadFirst(): Promise<void> {
     const { tree, library } = this.workspace;
-    const wasStored = await whenArrived(tree);
+    await whenArrived(tree);
     // The page on screen is opened in the turn after the tree has changed.
     await new Promise((resolve) => setTimeout(resolve));
-    const pages = library.providers.filter((provider) => provider !== tree);
-    return [wasStored, ...(await Promise.all(pages.map(whenArrived)))];
+    await Promise.all(library.providers.filter((provider) => provider !== tree).map(whenArrived));
   }
 
-  /** `before` says for each document that was loaded last whether this device had it. */
-  async #loadRest(before: boolean[]): Promise<void> {
-    this.#isRunning = true;
+  async #start(): Promise<void> {
+    const { catalog, index, tree, library } = this.workspace;
+    const [remuda] = await Promise.all([this.workspace.remuda, index.whenLoaded]);
+    const loadNew = (lanes: string[] | null): Promise<void> =>
+      this.#load((lanes ?? this.#all).filter((lane) => !index.summaries.has(lane)));
+    catalog.watch(loadNew);
+    library.addEventListener("edit", (event) => this.#heads.outdate((event as CustomEvent<string>).detail));
+    let wasConnected = false;
+    const follow = (): void => {
+      const isConnected = tree.synced && remuda.status.connection === "open";
+      if (isConnected && !wasConnected) void this.#compare(remuda);
+      wasConnected = isConnected;
+    };
+    tree.on("sync", follow);
+    remuda.addEventListener("status", follow);
+    follow();
+    this.#closer.run().catch(showError);
+    await this.#load(this.#all.filter((lane) => !index.summaries.get(lane)?.version));
+  }
+
+  get #all(): string[] {
+    return this.workspace.catalog.all.map(({ lane }) => lane);
+  }
+
+  /** Opens the pages that have changed since this device noted them. */
+  async #compare(remuda: Remuda): Promise<void> {
+    const { summaries } = this.workspace.index;
+    if (!this.#isListening && remuda.status.connection === "open") void this.#listen(remuda);
+    const known = this.#all.filter((lane) => summaries.has(lane));
+    const hasAnswered = await this.#heads.fetch(known);
+    clearTimeout(this.#recheck);
+    this.#recheck = setTimeout(() => this.#compare(remuda), hasAnswered && this.#isListening ? RECHECK_MS : RETRY_MS);
+    if (hasAnswered)
+      await this.#load(known.filter((lane) => summaries.get(lane)?.version !== this.#heads.of(lane)?.version));
+  }
+
+  /** Opens each page that a teammate writes in. */
+  async #listen(remuda: Remuda): Promise<void> {
+    this.#isListening = true;
+    try {
+      for await (const { lane } of remuda.tail({ lanes: "all" })) {
+        const page = this.#heads.outdate(lane);
+        if (!page) continue;
+        this.workspace.page(page);
+        this.#closer.touch(page, true);
+      }
+    } catch (error) {
+      console.warn("The wiki stopped following other pages, and will try again.", error);
+      clearTimeout(this.#recheck);
+      this.#recheck = setTimeout(() => this.#compare(remuda), RETRY_MS);
+    }
+    this.#isListening = false;
+  }
+
+  async #load(lanes: string[]): Promise<void> {
+    const { workspace } = this;
+    for (const lane of lanes)
+      if (!workspace.isUntouchedSample(lane) && !workspace.library.isOpen(lane)) this.#due.add(lane);
+    if (this.#due.size > 0) this.#running ??= this.#loadDue();
+    await this.#running;
+  }
+
+  async #loadDue(): Promise<void> {
     const timer = setTimeout(() => {
       this.#showsProgress = true;
       this.#draw();
     }, QUICK_MS);
-    for (let [waiting, stored] = [this.#waiting(), before]; waiting.length > 0; waiting = this.#waiting()) {
-      this.#missing = waiting.length;
-      // A device that has those probably has the others, which then share one request.
-      const wave = stored.every(Boolean) ? waiting : waiting.slice(0, WAVE);
-      stored = await Promise.all(wave.map((lane) => this.#load(lane)));
-    }
+    const load = async (lane: string): Promise<void> => {
+      await whenArrived(this.workspace.page(lane));
+      this.#due.delete(lane);
+      this.#draw();
+    };
+    while (this.#due.size > 0) await Promise.all([...this.#due].slice(0, WAVE).map(load));
     clearTimeout(timer);
-    this.#isRunning = this.#showsProgress = false;
+    [this.#running, this.#showsProgress] = [null, false];
     this.#draw();
-  }
-
-  #waiting(): string[] {
-    const { workspace } = this;
-    const lanes = workspace.catalog.all.map(({ lane }) => lane);
-    return lanes.filter((lane) => !this.#opened.has(lane) && !workspace.isUntouchedSample(lane));
-  }
-
-  /** Resolves to whether this device had the page. */
-  async #load(lane: string): Promise<boolean> {
-    this.#opened.add(lane);
-    const wasStored = await whenArrived(this.workspace.page(lane));
-    this.#missing -= 1;
-    this.#draw();
-    return wasStored;
   }
 
   #draw(): void {
     const { size } = this.workspace.catalog;
-    const loaded = Math.max(0, size - this.#missing);
+    const loaded = Math.max(0, size - this.#due.size);
     byTestId("loading").hidden = !this.#showsProgress;
     if (!this.#showsProgress) return;
     say(byTestId("loading-text"), `Loading pages: ${loaded} of ${size}`);
@@ -79,8 +138,8 @@ export class Loader {
   }
 }
 
-/** Waits until a document is stored or downloaded, or cannot be now. Resolves to whether it needed no download. */
-async function whenArrived(provider: RemudaProvider): Promise<boolean> {
+/** Waits until a document is stored or downloaded, or cannot be now. */
+async function whenArrived(provider: RemudaProvider): Promise<void> {
   let timer: ReturnType<typeof setTimeout> | undefined;
   const late = new Promise((resolve) => {
     timer = setTimeout(resolve, PATIENCE_MS);
@@ -88,8 +147,6 @@ async function whenArrived(provider: RemudaProvider): Promise<boolean> {
   // The badge reports a document's errors.
   const wait = (step: Promise<void>): Promise<unknown> => Promise.race([Promise.allSettled([step]), late]);
   await wait(provider.whenLoaded);
-  const isStored = provider.durable !== null;
-  if (!isStored && navigator.onLine) await wait(provider.whenSynced);
+  if (provider.durable === null && navigator.onLine) await wait(provider.whenSynced);
   clearTimeout(timer);
-  return isStored;
 }

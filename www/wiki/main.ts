@@ -21,7 +21,7 @@ import { face } from "./people.js";
 import { openPlaceDialog } from "./place-dialog.js";
 import { ReadingPlace } from "./reading-place.js";
 import { addressOf, linkTo, parameters, parseAddress } from "./route.js";
-import { Search } from "./search.js";
+import { type Found, Search } from "./search.js";
 import { hasStatus, Service } from "./service.js";
 import { openShare } from "./share.js";
 import { signInChoices, takeSignInAnswer } from "./sign-in.js";
@@ -78,7 +78,7 @@ class Wiki {
     this.workspace.acceptLegacyGaps(() => showNote("upgrade", UPGRADED));
     this.#drawMembers();
     this.#go();
-    const loader = new Loader(this.workspace);
+    const loader = new Loader(this.workspace, this.#search);
     dataset["state"] = "readable";
     performance.mark("wiki-readable");
 
@@ -91,7 +91,7 @@ class Wiki {
     loadMembers();
     if (membership.info.kind === "team") void persistStorage().then((answer) => (dataset["storage"] = answer));
     tree.whenSynced.then(() => (membership.mayWrite ? files.replaceLost() : undefined)).catch((error: unknown) => console.warn("The files were not checked.", error));
-    await this.#search.readAll(catalog.all.map(({ lane }) => lane));
+    await this.#search.start();
     loader.whenLoaded.then(() => prefetchImages(files, membership.remembered)).catch(showError);
     // The files for offline use must not delay the first page.
     await loader.whenFirstShown;
@@ -134,11 +134,17 @@ class Wiki {
     this.#go();
   }
 
+  #showFound(found: Found): void {
+    this.#navigate(found.lane);
+    this.#view.mark(found);
+    if (found.words.length > 0) this.#place.showHit();
+  }
+
   // --- what a person can do
 
   #buttons(): void {
     const on = (id: string, run: () => void) => byTestId(id).addEventListener("click", run);
-    const find = () => openFinder(this.#search, this.workspace.catalog, this.#recent.flatMap((lane) => this.workspace.catalog.page(lane) ?? []));
+    const find = () => openFinder(this.#search, this.workspace.catalog, this.#recent.flatMap((lane) => this.workspace.catalog.page(lane) ?? []), (found) => this.#showFound(found));
     on("find", find);
     on("members", () => void openMembers(this.workspace.membership));
     on("protect", () => openDevices(this.workspace.membership, this.workspace.membership.me));

@@ -5,6 +5,7 @@ import { CommentDrafts } from "./comments/drafts.js";
 import { Directory } from "./directory.js";
 import { Outbox } from "./files/outbox.js";
 import { Remembered } from "./memory.js";
+import { deletePageIndex } from "./page-index.js";
 import { guestName } from "./people.js";
 import type { Parameters } from "./route.js";
 import { hasStatus, type Info, type Keys, type Member, Service, ServiceError, type Session } from "./service.js";
@@ -169,6 +170,7 @@ export class Membership extends EventTarget {
     });
     await signOut("default", { database: this.parameters.database });
     await this.outbox.clear();
+    await deletePageIndex(this.parameters.database);
     this.drafts.clear();
     this.remembered.delete("joined", "token", "members", "receipt", "images", "unsent", "conflict");
   }

@@ -6,12 +6,14 @@ import { Authors } from "./authors.js";
 import type { Presence } from "./binding/carets.js";
 import { type Page, UNTITLED } from "./catalog.js";
 import { Comments } from "./comments/comments.js";
+import { markHit } from "./content/search-hit.js";
 import { action } from "./dialog.js";
 import { openEditor } from "./editor.js";
 import { History } from "./history/versions.js";
 import { showNote } from "./note.js";
 import { face, tintOf } from "./people.js";
 import { addressOf } from "./route.js";
+import type { Found } from "./search.js";
 import { TitleField } from "./title-field.js";
 import { drawPressed } from "./tools.js";
 import type { Workspace } from "./workspace.js";
@@ -29,7 +31,7 @@ export function showBlank(heading: string, ...paragraphs: Child[]): void {
 }
 
 export class PageView {
-  #open: { lane: string; editor: Editor; comments: Comments; authors: Authors } | null = null;
+  #open: { lane: string; editor: Editor; comments: Comments; authors: Authors; release(): void } | null = null;
   readonly #title = byTestId<HTMLTextAreaElement>("title");
   readonly #titleField: TitleField;
   /** Whether the member chose to write in a page that has not arrived. */
@@ -102,7 +104,7 @@ export class PageView {
     new History(doc).record(editor, () => membership.me.name);
     const authors = new Authors(provider, membership.directory);
     const comments = new Comments(provider, editor, authors, () => membership.me, membership.drafts, lane);
-    this.#open = { lane, editor, authors, comments };
+    this.#open = { lane, editor, authors, comments, release: this.workspace.library.hold("shown", lane) };
     this.#loading = setTimeout(() => {
       this.#loading = undefined;
       this.#drawWaiting();
@@ -113,10 +115,18 @@ export class PageView {
     byTestId("page").scrollTop = 0;
   }
 
+  /** Marks the match of a search, in the text or in a comment. */
+  mark({ words, isInComment }: Found): void {
+    if (!this.#open) return;
+    markHit(this.#open.editor.view, isInComment ? [] : words);
+    this.#open.comments.mark(isInComment ? words : []);
+  }
+
   close(): void {
     if (!this.#open) return;
     this.#open.editor.destroy();
     this.#open.comments.close();
+    this.#open.release();
     this.#open = null;
     this.#writesAnyway = this.#isMissing = false;
     clearTimeout(this.#loading);

@@ -5,6 +5,8 @@ import { percentDecoded } from "./content/addresses.js";
 import { anchorsOf, comparable, findPlace } from "./content/anchors.js";
 
 const STORED = "wiki-place";
+/** Selects the marked match of a search. Unlike an anchor, it does not start with `#`. */
+const HIT = "mark.hit";
 
 /** A top-level block, and how far its top is below the top of the window. It survives pictures that load late. */
 type Place = [block: number, top: number];
@@ -42,6 +44,11 @@ export class ReadingPlace {
     this.#scroll();
   }
 
+  showHit(): void {
+    this.#wanted = HIT;
+    this.#scroll();
+  }
+
   get #key(): string {
     return `${STORED} ${this.#entry}`;
   }
@@ -52,7 +59,7 @@ export class ReadingPlace {
 
   #store(): void {
     // A reader who has not moved returns to the same place.
-    if (this.#entry === null || this.#wanted !== null) return;
+    if (this.#entry === null || (this.#wanted !== null && this.#wanted !== HIT)) return;
     const blocks = this.#blocks;
     const visible = blocks.findIndex((block) => block.getBoundingClientRect().bottom > 0);
     const index = visible < 0 ? blocks.length - 1 : visible;
@@ -70,6 +77,8 @@ export class ReadingPlace {
     if (typeof wanted !== "string") {
       const block = this.#blocks[wanted[0]];
       scroller.scrollTop = block ? scroller.scrollTop + block.getBoundingClientRect().top - wanted[1] : 0;
+    } else if (wanted === HIT) {
+      scroller.querySelector(HIT)?.scrollIntoView({ block: "center" });
     } else {
       const place = wanted ? findPlace(this.#text, wanted) : undefined;
       const tops = ["", "top", ...anchorsOf([byTestId<HTMLTextAreaElement>("title").value])];

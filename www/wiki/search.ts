@@ -1,9 +1,10 @@
 /** Full-text search over every page, in this browser: the provider could not search what it cannot read (CIP-39 §16.2). */
-import MiniSearch from "minisearch";
 import type * as Y from "yjs";
 import { layoutOf, runsIn } from "./binding/layout.js";
 import { COMMENTS, TEXT } from "./names.js";
-import { fold, locate, terms } from "./terms.js";
+import type { PageText } from "./page-index.js";
+import { countTerms, rank } from "./ranking.js";
+import { fold, locate } from "./terms.js";
 import { Turn } from "./turn.js";
 import type { Workspace } from "./workspace.js";
 
@@ -14,14 +15,15 @@ export interface Found {
   before: string;
   match: string;
   after: string;
+  /** The folded words to mark in the page. Empty if the page should open at its title. */
+  words: string[];
+  isInComment: boolean;
 }
 
-interface Entry {
-  lane: string;
-  title: string;
-  text: string;
-}
-
+/** Separates a page's text from its comments. */
+const COMMENTS_START = "\n\u2063";
+/** A larger wiki reads its stored texts only when the member opens the search. */
+const SMALL_WIKI = 500;
 /** How long a page rests after a change before it is read again. */
 const REST_MS = 400;
 const MOST = 30;
@@ -35,78 +37,100 @@ export function plainText({ doc }: Y.XmlFragment): string {
 
 /** Emits `change` after pages were indexed. */
 export class Search extends EventTarget {
-  readonly #index = new MiniSearch<Entry>({
-    idField: "lane",
-    fields: ["title", "text"],
-    tokenize: terms,
-    searchOptions: { prefix: true, fuzzy: (word) => (word.length > 4 ? 0.2 : false), boost: { title: 4 }, combineWith: "AND" },
-  });
-  readonly #entries = new Map<string, Entry>();
+  readonly #texts = new Map<string, PageText>();
+  readonly #titles = new Map<string, { text: string; terms: string }>();
+  /** The pages that have changed since they were read. */
   readonly #due = new Set<string>();
   #timer: ReturnType<typeof setTimeout> | undefined;
+  #loading: Promise<void> | undefined;
 
   constructor(private readonly workspace: Workspace) {
     super();
-    const { catalog, library } = workspace;
-    library.addEventListener("page", (event) => this.#later((event as CustomEvent<string>).detail));
-    catalog.watch(() => {
-      for (const { lane, title } of catalog.all) if (this.#entries.get(lane)?.title !== title) this.#later(lane);
-    });
+    workspace.library.addEventListener("page", (event) => this.#later((event as CustomEvent<string>).detail));
   }
 
   get size(): number {
-    return this.#entries.size;
+    return this.#texts.size;
   }
 
   /** How many pages are read and have their text on this device. */
   get complete(): number {
-    return [...this.#entries.keys()].filter((lane) => this.workspace.hasArrived(lane)).length;
+    return this.workspace.catalog.all.filter(({ lane, isWritten }) => isWritten === false || (this.#texts.has(lane) && this.workspace.hasArrived(lane))).length;
   }
 
-  /** Reads every page, a few at a time: typing goes first. */
-  async readAll(lanes: readonly string[]): Promise<void> {
+  /** Reads the demo's samples, which are not stored, and the stored texts of a small wiki. */
+  async start(): Promise<void> {
+    const { workspace } = this;
+    if (workspace.catalog.size <= SMALL_WIKI) await this.load();
+    for (const { lane } of workspace.catalog.all) if (workspace.isUntouchedSample(lane)) this.#due.add(lane);
+    await this.#readDue();
+  }
+
+  /** Reads the stored texts, once. A page whose stored text is unreadable is opened instead. */
+  load(): Promise<void> {
+    const { index } = this.workspace;
+    this.#loading ??= Promise.allSettled([index.texts()]).then(([read]) => {
+      for (const [lane, text] of read.status === "fulfilled" ? read.value : []) if (!this.#texts.has(lane)) this.#texts.set(lane, text);
+      for (const lane of index.summaries.keys()) if (!this.#texts.has(lane) && this.workspace.catalog.page(lane)) this.workspace.page(lane);
+      this.dispatchEvent(new Event("change"));
+    });
+    return this.#loading;
+  }
+
+  find(query: string): Found[] {
+    const pages = this.workspace.catalog.all.filter(({ isArchived }) => !isArchived);
+    const candidates = pages.map(({ lane, title }) => ({ lane, name: title, title: this.#termsOfTitle(lane, title), text: "", terms: "", ...this.#texts.get(lane) }));
+    return rank(candidates, query)
+      .slice(0, MOST)
+      .map(({ page: { lane, name, text }, words }) => {
+        const shown = around(text, [fold(query), ...words]);
+        const marked = shown.match && !fold(name).includes(fold(query)) ? [fold(shown.match)] : [];
+        return { lane, title: name, ...shown, words: marked, isInComment: !fold(text.split(COMMENTS_START)[0] ?? "").includes(fold(shown.match)) };
+      });
+  }
+
+  /** The current text of a page that is open, or of a sample. */
+  textOf(lane: string): PageText {
+    const known = this.#texts.get(lane);
+    if (!this.#due.delete(lane) && known) return known;
+    const doc = this.workspace.library.peek(lane);
+    const comments = doc.getArray<Y.Map<unknown>>(COMMENTS).map((comment) => COMMENTS_START + comment.get("text"));
+    const text = plainText(doc.getXmlFragment(TEXT)) + comments.join("");
+    const read = known?.text === text ? known : { text, terms: countTerms(text) };
+    this.#texts.set(lane, read);
+    if (!known) this.#schedule();
+    return read;
+  }
+
+  #termsOfTitle(lane: string, text: string): string {
+    if (this.#titles.get(lane)?.text !== text) this.#titles.set(lane, { text, terms: countTerms(text) });
+    return this.#titles.get(lane)?.terms ?? "";
+  }
+
+  #later(lane: string): void {
+    if (this.workspace.library.peek(lane) !== this.workspace.tree.doc) this.#due.add(lane);
+    this.#schedule();
+  }
+
+  #schedule(): void {
+    this.#timer ??= setTimeout(() => {
+      this.#timer = undefined;
+      void this.#readDue();
+    }, REST_MS);
+  }
+
+  /** Reads a few pages at a time, because typing goes first. */
+  async #readDue(): Promise<void> {
     const turn = new Turn();
-    for (const lane of lanes) {
-      this.#read(lane);
+    for (const lane of [...this.#due]) {
+      this.textOf(lane);
       await turn.share();
     }
     this.dispatchEvent(new Event("change"));
   }
-
-  find(query: string): Found[] {
-    return this.#index
-      .search(query)
-      .map(({ id, match }) => ({ page: this.workspace.catalog.page(String(id)), entry: this.#entries.get(String(id))!, words: Object.keys(match) }))
-      .filter(({ page }) => page !== null && !page.isArchived)
-      .slice(0, MOST)
-      .map(({ page, entry, words }) => ({ lane: entry.lane, title: page!.title, ...around(entry.text, [fold(query), ...words]) }));
-  }
-
-  #later(lane: string): void {
-    this.#due.add(lane);
-    this.#timer ??= setTimeout(() => {
-      this.#timer = undefined;
-      const due = [...this.#due];
-      this.#due.clear();
-      void this.readAll(due);
-    }, REST_MS);
-  }
-
-  #read(lane: string): void {
-    const page = this.workspace.catalog.page(lane);
-    if (!page) return;
-    const doc = this.workspace.library.peek(lane);
-    const comments = doc.getArray<Y.Map<unknown>>(COMMENTS).map((comment) => `\n${comment.get("text")}`);
-    const entry = { lane, title: page.title, text: plainText(doc.getXmlFragment(TEXT)) + comments.join("") };
-    const before = this.#entries.get(lane);
-    if (before?.title === entry.title && before.text === entry.text) return;
-    if (before) this.#index.replace(entry);
-    else this.#index.add(entry);
-    this.#entries.set(lane, entry);
-  }
 }
 
-function around(text: string, words: readonly string[]): Omit<Found, "lane" | "title"> {
+function around(text: string, words: readonly string[]): Pick<Found, "before" | "match" | "after"> {
   const first = locate(text, words);
   if (!first) return { before: text.slice(0, AROUND * 2), match: "", after: "" };
   const from = Math.max(0, first.from - AROUND);

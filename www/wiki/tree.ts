@@ -13,6 +13,9 @@ export class Tree {
   /** The item that Tab reaches. */
   #focus: string | null = null;
   #isDue = false;
+  readonly #drawn = new Map<string, HTMLAnchorElement>();
+  /** Only the member's own navigation scrolls the list. */
+  #showsCurrent = false;
 
   constructor(
     private readonly catalog: Catalog,
@@ -22,13 +25,14 @@ export class Tree {
     this.#root.addEventListener("keydown", (event) => this.#key(event));
     this.#root.addEventListener("focusin", ({ target }) => this.#reach((target as HTMLElement).dataset["lane"] ?? null));
     this.#allowDragging();
-    catalog.watch(() => this.draw());
+    catalog.watch((lanes) => (lanes ? this.#retitle(lanes) : this.draw()));
     this.draw();
   }
 
   /** Shows where the reader is: what is above it opens. */
   select(lane: string): void {
     this.#current = this.#focus = lane;
+    this.#showsCurrent = true;
     const page = this.catalog.page(lane);
     if (page) for (const above of this.catalog.ancestors(page)) this.#open.add(above.lane);
     this.draw();
@@ -46,13 +50,43 @@ export class Tree {
 
   #draw(): void {
     const focused = this.#root.contains(document.activeElement) ? (document.activeElement as HTMLElement).dataset["lane"] : undefined;
+    const restore = this.#keepPlace();
+    this.#drawn.clear();
     this.#root.replaceChildren(...this.#items(null, 0));
     this.#root.removeAttribute("aria-busy");
     const links = this.#links();
     const reached = links.find(({ dataset }) => dataset["lane"] === this.#focus) ?? links[0];
     if (reached) reached.tabIndex = 0;
-    if (focused !== undefined) links.find(({ dataset }) => dataset["lane"] === focused)?.focus();
-    links.find((link) => link.hasAttribute("aria-current"))?.scrollIntoView({ block: "nearest" });
+    if (focused !== undefined) links.find(({ dataset }) => dataset["lane"] === focused)?.focus({ preventScroll: true });
+    restore();
+    if (this.#showsCurrent) this.#drawn.get(this.#current ?? "")?.scrollIntoView({ block: "nearest" });
+    this.#showsCurrent = false;
+  }
+
+  /** The returned function keeps the visible pages still, although pages were added or removed above them. */
+  #keepPlace(): () => void {
+    const scroller = this.#root.closest(".pages");
+    if (!scroller || scroller.scrollTop === 0) return () => undefined;
+    const [view, { scrollTop }] = [scroller.getBoundingClientRect(), scroller];
+    const tops = [...this.#drawn].map(([lane, link]) => ({ lane, top: link.getBoundingClientRect().top }));
+    const visible = tops.filter(({ top }) => top >= view.top && top < view.bottom);
+    return () => {
+      scroller.scrollTop = scrollTop;
+      const shifts = visible.map(({ lane, top }) => (this.#drawn.get(lane)?.getBoundingClientRect().top ?? Infinity) - top);
+      // A visible page may itself have been moved far away.
+      const [smallest = 0] = shifts.filter(Number.isFinite).sort((left, right) => Math.abs(left) - Math.abs(right));
+      scroller.scrollTop += smallest;
+    };
+  }
+
+  #retitle(lanes: string[]): void {
+    for (const lane of lanes) {
+      const [link, title] = [this.#drawn.get(lane), this.catalog.page(lane)?.title];
+      if (!link || title === undefined || link.title === title) continue;
+      link.title = title;
+      link.lastElementChild?.replaceChildren(title);
+      link.nextElementSibling?.setAttribute("aria-label", title);
+    }
   }
 
   #items(parent: string | null, depth: number): HTMLLIElement[] {
@@ -86,6 +120,7 @@ export class Tree {
       element("span", { dir: "auto" }, page.title),
     );
     link.style.setProperty("--depth", String(Math.min(depth, DEEPEST)));
+    this.#drawn.set(page.lane, link);
     return link;
   }
 

@@ -9,6 +9,7 @@ import { type LegacyHead, readLegacyRecords } from "./legacy.js";
 import { Library } from "./library.js";
 import type { Membership } from "./membership.js";
 import { TREE } from "./names.js";
+import { PageIndex } from "./page-index.js";
 import { reportSnapshot, type StartingTexts, startingTexts } from "./start.js";
 
 const REPORT_DELAY_MS = 500;
@@ -20,6 +21,7 @@ export class Workspace {
   readonly tree: RemudaProvider;
   readonly catalog: Catalog;
   readonly files: FileStore;
+  #index: PageIndex | undefined;
   readonly #legacyHead: LegacyHead | null;
 
   private constructor(
@@ -47,6 +49,14 @@ export class Workspace {
     return new Workspace(membership, await startingTexts(membership, hasSamples));
   }
 
+  /** The package stores documents for one device and stream, so the index is for those too. */
+  get index(): PageIndex {
+    const { parameters, device } = this.membership;
+    const scope = async (): Promise<string> => `${device} ${(await lanesOf(await this.remuda, TREE)).document}`;
+    this.#index ??= new PageIndex(parameters.database, scope());
+    return this.#index;
+  }
+
   page(lane: string): RemudaProvider {
     return this.library.open(lane, this.roomOf(lane));
   }
@@ -55,7 +65,7 @@ export class Workspace {
     return this.catalog.page(lane)?.room ?? { document: lane, awareness: this.membership.info.lanes[1] ?? lane };
   }
 
-  /** A page's document, for reading. From now on the page is synced, unless it is a sample that nobody has edited. */
+  /** A page's document, for reading. This opens the page, unless it is a sample that nobody has edited. */
   read(lane: string): Y.Doc {
     return this.isUntouchedSample(lane) ? this.library.peek(lane) : this.page(lane).doc;
   }
@@ -63,8 +73,17 @@ export class Workspace {
   /** False while a page that has text, or may have some, has none on this device. */
   hasArrived(lane: string): boolean {
     const { isWritten, movedTo } = this.catalog.page(lane) ?? {};
-    if (isWritten === false || movedTo || this.read(lane).store.clients.size > 0) return true;
-    return !isWritten && (this.page(lane).synced || this.page(lane).durable !== null);
+    if (isWritten === false || movedTo || !this.isEmpty(lane)) return true;
+    if (isWritten) return false;
+    return this.library.isOpen(lane)
+      ? this.page(lane).synced || this.page(lane).durable !== null
+      : this.index.summaries.has(lane);
+  }
+
+  /** Whether this device has nothing of a page. */
+  isEmpty(lane: string): boolean {
+    if (this.library.isOpen(lane)) return this.page(lane).doc.store.clients.size === 0;
+    return !this.isUntouchedSample(lane) && (this.index.summaries.get(lane)?.isEmpty ?? true);
   }
 
   isUntouchedSample(lane: string): boolean {

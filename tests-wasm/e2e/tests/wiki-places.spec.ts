@@ -2,13 +2,20 @@
 import { FULL } from "../../support/machine.mjs";
 import { look } from "../support/look.js";
 import { expect } from "../support/test.js";
-import { WIKI } from "../support/wiki.js";
+import { type Member, WIKI } from "../support/wiki.js";
 import { test } from "../support/wiki-team.js";
 
 test.describe.configure({ timeout: 240_000 });
 test.skip(!FULL, "runs with --full");
 
 const FILLER = "Some words.\n\n".repeat(50);
+
+async function replaceAll({ page, editor }: Member): Promise<void> {
+  await page.keyboard.press("Control+a");
+  await page.keyboard.press("Control+x");
+  await page.keyboard.type("Cancelled.");
+  await expect(editor).not.toContainText("Budget");
+}
 
 test("text that a merge removes is offered back, also if the wiki starts on another page", async ({ team }) => {
   const ada = await team.join("Ada", team.ownerLink);
@@ -27,7 +34,7 @@ test("text that a merge removes is offered back, also if the wiki starts on anot
   await expect(ben.part("badge")).toHaveText("Offline, saved here");
   await ben.page.goto("about:blank");
   await ada.editor.locator("p").click();
-  await ada.part("tools").getByRole("button", { name: "List", exact: true }).click();
+  await replaceAll(ada);
   await ada.verified();
 
   await ben.context.setOffline(false);
@@ -39,7 +46,7 @@ test("text that a merge removes is offered back, also if the wiki starts on anot
   await expect(ada.part("note")).toBeHidden();
   await ben.part("put-back").click();
   await expect(ben.part("note")).toBeHidden();
-  await expect(ada.editor.locator("li")).toContainText("Budget for spring. The supplier agreed to 4200.");
+  await expect(ada.editor).toContainText("The supplier agreed to 4200.");
   await ada.menu("history");
   await ada
     .part("versions")
@@ -57,7 +64,7 @@ test("text that was saved is kept when a member who was offline removes its bloc
   await ada.context.setOffline(true);
   await expect(ada.part("badge")).toHaveText("Offline");
   await ada.editor.locator("p").click();
-  await ada.part("text-style").selectOption({ label: "Heading 2" });
+  await replaceAll(ada);
   await ben.editor.locator("p").click();
   await ben.page.keyboard.press("End");
   await ben.page.keyboard.type(" Agreed.");

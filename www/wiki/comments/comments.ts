@@ -9,6 +9,7 @@ import { COMMENTS } from "../names.js";
 import { showError } from "../note.js";
 import { face } from "../people.js";
 import type { Member } from "../service.js";
+import { locate } from "../terms.js";
 import type { CommentDrafts } from "./drafts.js";
 import { CommentForm } from "./form.js";
 
@@ -57,6 +58,8 @@ export class Comments {
   readonly #drawn = new WeakMap<Fields, Rendered & { fields: string; form: CommentForm | null }>();
   #showsResolved = false;
   #drawnBylines = "";
+  /** The folded words that a search has found in a comment. */
+  #found: readonly string[] = [];
 
   constructor(
     private readonly provider: RemudaProvider,
@@ -96,6 +99,15 @@ export class Comments {
     removeEventListener("storage", this.#followDrafts);
     this.#list.unobserveDeep(this.#changed);
     for (const name of PROOF_EVENTS) this.provider.off(name, this.refresh);
+  }
+
+  mark(words: readonly string[]): void {
+    this.#found = words;
+    this.#draw();
+  }
+
+  #hitIn(comment: Fields): { from: number; to: number } | null {
+    return this.#found.length > 0 ? locate(String(comment.get("text")), this.#found) : null;
   }
 
   /** Draws the comments again if a name or its standing has changed. */
@@ -145,7 +157,8 @@ export class Comments {
     this.#toggle.hidden = resolved === 0;
     this.#toggle.textContent = `${this.#showsResolved ? "Hide" : "Show"} resolved (${resolved})`;
     const shown = all.filter(
-      (it) => this.#showsResolved || it.get("isDone") !== true || this.drafts.get(this.#draftKey(it)),
+      (it) =>
+        this.#showsResolved || it.get("isDone") !== true || this.drafts.get(this.#draftKey(it)) || this.#hitIn(it),
     );
     const items = new Set<Element>(shown.map((comment) => this.#item(comment)));
     for (const child of [...this.#items.children]) if (!items.has(child)) child.remove();
@@ -158,7 +171,7 @@ export class Comments {
     const target = active?.isConnected
       ? (active as HTMLElement)
       : this.#items.children[focused]?.querySelector<HTMLElement>("textarea, button");
-    (target ?? this.#form.field).focus();
+    (target ?? this.#form.field).focus({ preventScroll: true });
   }
 
   /** Null unless the comment is being edited. */
@@ -230,7 +243,10 @@ export class Comments {
 
   /** An unchanged comment keeps its element, so that a redraw loses no click, focus or selection. */
   #item(comment: Fields): HTMLLIElement {
-    const [fields, form] = [JSON.stringify([comment.toJSON(), this.#isOwn(comment)]), this.#editForm(comment)];
+    const [fields, form] = [
+      JSON.stringify([comment.toJSON(), this.#isOwn(comment), this.#hitIn(comment)]),
+      this.#editForm(comment),
+    ];
     let drawn = this.#drawn.get(comment);
     if (drawn?.fields !== fields || drawn.form !== form) drawn = { fields, form, ...this.#render(comment, form) };
     this.#drawn.set(comment, drawn);
@@ -248,6 +264,10 @@ export class Comments {
       editedAtMs !== undefined && " (edited)",
     );
     const resolved = isDone === true ? [element("span", { class: "resolved" }, "Resolved")] : [];
+    const hit = this.#hitIn(comment);
+    const said = hit
+      ? [text.slice(0, hit.from), element("mark", { class: "hit" }, text.slice(hit.from, hit.to)), text.slice(hit.to)]
+      : [text];
     const heading = element("p", { class: "by" });
     const item = element(
       "li",
@@ -258,7 +278,7 @@ export class Comments {
         {},
         heading,
         quote !== undefined && element("blockquote", { dir: "auto" }, quote),
-        form?.element ?? element("p", { class: "said", dir: "auto" }, text),
+        form?.element ?? element("p", { class: "said", dir: "auto" }, ...said),
       ),
       !form && this.#actions(comment),
     );

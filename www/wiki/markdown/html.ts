@@ -19,7 +19,10 @@ export const MARK_OF_TAG: ReadonlyMap<string, string> = new Map(
   }).flatMap(([mark, tags]) => tags.map((tag) => [tag, mark] as const)),
 );
 
-const LAYOUT = /^(p|div|center|span|br|hr|img|h[1-6]|[uo]l|li|blockquote|pre|table|thead|tbody|t[rdh])$/;
+const LAYOUT =
+  /^(p|div|section|figure|figcaption|center|span|br|hr|img|h[1-6]|[uo]l|li|blockquote|pre|table|thead|tbody|t[rdh])$/;
+/** Markdown between blank lines separates a wrapper's tags from its content. */
+const ONLY_WRAPPERS = /^(\s*<\/?(p|div|section|figure|center|span|br)\b[^<>]*>)+\s*$/i;
 
 /** A template's content runs no script and loads nothing. */
 function parse(html: string): DocumentFragment {
@@ -65,7 +68,7 @@ export function htmlBlocks(html: string): JSONContent[] | null {
   });
   const parsed = DOMParser.fromSchema(SCHEMA).parse(fragment, { findPositions });
   const doc: JSONContent = structuredClone(parsed.toJSON());
-  if (!hasContent(doc) && named.length === 0) return null;
+  if (!hasContent(doc) && named.length === 0) return ONLY_WRAPPERS.test(html) ? [] : null;
   const content = hasContent(doc) ? (doc.content ?? []) : [];
   const ends: number[] = [];
   parsed.descendants((node, at) => void (node.isTextblock && ends.push(at + node.nodeSize)));

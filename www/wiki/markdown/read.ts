@@ -10,6 +10,7 @@ import { escapeTablePipes, markCallout, quoteAsides, takeBlockId, withHighlights
 import { attributesOf, htmlBlocks, MARK_OF_TAG, namesInHtml, tagName } from "./html.js";
 import { EMPTY_LINK, type Mark } from "./marks.js";
 import { codeBlock, textOf, wikiLink } from "./nodes.js";
+import { plainMarkdown } from "./sites.js";
 import { VERBATIM_NODES, type Verbatim, verbatimSyntax } from "./syntax.js";
 
 const MAX_DEPTH = 100;
@@ -42,12 +43,18 @@ export function readMarkdown(markdown: string, options: ReadOptions = {}): Markd
     fromMarkdown(text, { extensions, mdastExtensions: [gfmFromMarkdown(), VERBATIM_NODES] });
   const written = dialect === "notion" ? quoteAsides(markdown) : markdown;
   let [source, tree] = [written, parse(written)];
-  for (const rewrite of dialect ? [inlineAnchorTags, escapeTablePipes] : [inlineAnchorTags]) {
+  const siteNotes = new Set<string>();
+  const ofSites = (tree: Md.Root, text: string): string => plainMarkdown(tree, text, siteNotes);
+  for (const rewrite of dialect ? [ofSites, inlineAnchorTags, escapeTablePipes] : [inlineAnchorTags]) {
     const next = rewrite(tree, source);
     if (next !== source) [source, tree] = [next, parse(next)];
   }
   const reader = new Reader(tree, source, options);
-  return { blocks: attachAnchors(reader.blocks(tree.children)), notes: [...reader.notes], blockIds: reader.blockIds };
+  return {
+    blocks: attachAnchors(reader.blocks(tree.children)),
+    notes: [...siteNotes, ...reader.notes],
+    blockIds: reader.blockIds,
+  };
 }
 
 const paragraph = (content: JSONContent[] = []): JSONContent => ({ type: "paragraph", content });

@@ -48,6 +48,7 @@ export class MergeNotices {
 
   #follow(lane: string, provider: RemudaProvider): void {
     const { workspace } = this;
+    let release: (() => void) | undefined;
     let stranded: Displaced | undefined;
     keepDisplaced(provider, {
       member: () => this.#member,
@@ -71,6 +72,8 @@ export class MergeNotices {
       const newest = new Map(own.reverse().map((loss) => [name(loss), loss]));
       const open = [...newest.values()].filter(({ displaced }) => !settled.has(displaced.key));
       if (stranded) open.push({ displaced: stranded });
+      release?.();
+      release = open.length > 0 ? workspace.library.hold("note", lane) : undefined;
       if (open.length > 0) this.#losses.set(lane, open);
       else if (!this.#losses.delete(lane)) return;
       this.#draw();

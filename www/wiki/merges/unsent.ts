@@ -1,7 +1,8 @@
 /**
  * Opens the pages with unsent edits when the wiki starts. The package would otherwise merge and send those edits
- * without a document, and the wiki could not see what that merge removes.
+ * without a document. The badge would not cover them, and the wiki could not see what that merge removes.
  */
+import { TEXT } from "../names.js";
 import type { Workspace } from "../workspace.js";
 
 export function openUnsentPages(workspace: Workspace): void {
@@ -23,9 +24,11 @@ export function openUnsentPages(workspace: Workspace): void {
   }
   library.follow((lane, provider) => {
     if (provider === tree) return;
-    provider.doc.on("afterTransaction", ({ local, origin, changed }) => {
+    provider.doc.on("afterTransaction", ({ local, origin, changed, changedParentTypes }) => {
       // Only the editor gives its transactions an origin. The pages of an import are new, so nothing merges with them.
-      if (!local || origin === null || changed.size === 0 || waiting.has(lane)) return;
+      const isImport =
+        origin === null && (changedParentTypes as Map<unknown, unknown>).has(provider.doc.getXmlFragment(TEXT));
+      if (!local || isImport || changed.size === 0 || waiting.has(lane)) return;
       waiting.add(lane);
       change(lane, true);
     });

@@ -70,6 +70,7 @@ export async function importFiles(workspace: Workspace, files: File[], open: (la
 export async function exportAll(workspace: Workspace): Promise<void> {
   const { catalog, library, membership, tree } = workspace;
   showNote("export", "Fetching the latest edits…");
+  const release = library.hold("transfer");
   try {
     const patienceMs = (await workspace.remuda).status.connection === "open" ? PATIENCE_MS : 0;
     await catchUp([tree], patienceMs);
@@ -88,6 +89,8 @@ export async function exportAll(workspace: Workspace): Promise<void> {
     showResult("export", `Exported ${count}.${behind > 0 ? caveat : ""}${missingFiles(missing)}`);
   } catch (error) {
     showResult("export", `Nothing was exported. ${messageOf(error)}`);
+  } finally {
+    release();
   }
 }
 
@@ -101,7 +104,8 @@ function missingFiles(missing: Export["missing"]): string {
 /** Saves one Markdown file that holds its images. A page with attachments, or with an unreadable image, gives a zip. */
 export async function exportPage(workspace: Workspace, page: Page): Promise<void> {
   const { files } = workspace;
-  const [{ lane, title }, content] = [page, contentOf(workspace.read(page.lane))];
+  const doc = workspace.read(page.lane);
+  const [{ title }, content] = [page, contentOf(doc)];
   const image = async (src: string): Promise<string> => {
     const file = parseFileAddress(src);
     return file
@@ -115,7 +119,7 @@ export async function exportPage(workspace: Workspace, page: Page): Promise<void
   if (filesIn(content).length === 0)
     return save(`${fileName(title)}.md`, new Blob([writeMarkdown(title, content)], { type: "text/markdown" }));
   const catalog = { outline: () => [{ ...page, parent: null }] };
-  const { zip, missing } = await exportWiki({ catalog, files, read: () => workspace.read(lane) }, title);
+  const { zip, missing } = await exportWiki({ catalog, files, read: () => doc }, title);
   save(`${fileName(title)}.zip`, zip);
   if (missing.length > 0) showResult("export", `Exported the page.${missingFiles(missing)}`);
 }

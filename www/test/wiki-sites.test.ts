@@ -1,0 +1,46 @@
+// @vitest-environment happy-dom
+/** The Markdown of VitePress and Docusaurus gives the same page as its plain equivalent. */
+import { expect, it } from "vitest";
+import { readMarkdown } from "../wiki/markdown/read.js";
+
+const imported = (markdown: string) => readMarkdown(markdown, { dialect: "markdown" });
+
+it.each([
+  ["a\n::: tip\nUse **it**.\n:::\nb", "a\n\n> [!tip]\n> Use **it**.\n\nb"],
+  [":::warning[Mind `x`]{#id}\n\n- a\n\n:::\n:::note Hi\nb\n:::", "> [!warning] Mind `x`\n> - a\n\n> [!note] Hi\n> b"],
+  ["::::info\n:::danger\na\n:::\nb\n::::\nc", "> [!info]\n> > [!danger]\n> > a\n>\n> b\n\nc"],
+  ["1. a\n\n   :::tip\n   b\n   :::\n2. c", "1. a\n\n   > [!tip]\n   > b\n2. c"],
+  ["::: details More {open}\n```md\n:::\n\n\tx\n```\n:::", "> [!details] More\n> ```md\n> :::\n>\n> \tx\n> ```"],
+  [":::note Joined. :::\n\nb", "> [!note]\n> Joined.\n\nb"],
+  [":::tip\nNever closed", "> [!tip]\n> Never closed"],
+  ["::: code-group\n```sh [npm]\nnpm i\n```\n:::", "**npm**\n```sh [npm]\nnpm i\n```"],
+  ['<div class="a">\n\n**b**\n\n</div>\n</div>\n\n<br>', "**b**"],
+  ["<div style={{ margin: 0 }}>\n\nb\n\n</div>", "b"],
+  ["<details><summary>Why?</summary>\n\nSo.\n</details>", "> [!details] Why?\n> So."],
+  ["<details>\n  <summary>\n    Why?\n  </summary>\n\n- a\n  - b\n\n</details>", "> [!details] Why?\n> - a\n>   - b"],
+  [
+    'import Tabs from "@theme/Tabs";\n\n<Tabs\n  values={[{ a: 1 }]}>\n  <TabItem value="a" label="Mac">\n    Use *brew*.\n\n    ```sh\n    brew\n    ```\n  </TabItem>\n  <TabItem value="Linux">Use apt.</TabItem>\n</Tabs>',
+    "**Mac**\n\nUse *brew*.\n```sh\nbrew\n```\n**Linux**\n\nUse apt.",
+  ],
+  ["```mdx-code-block\n<BrowserWindow>\n```\n\na\n\n```mdx-code-block\n</BrowserWindow>\n```", "a"],
+  [
+    '<script setup>\nimport A from "a"\n</script>\n\n[[toc]]\n\n## A <Badge text="new" /> {/* #b */}',
+    "## A (new) {#b}",
+  ],
+])("%j is converted", (site, plain) => {
+  expect(imported(site).blocks).toEqual(readMarkdown(plain).blocks);
+});
+
+it.each([
+  '```md\n:::tip\nimport a from "a"\n:::\n```',
+  "    :::tip\n    a\n    :::",
+  "::: module.name\n\n:::",
+  'Write `<Badge text="a" />`, and\nimport duties from Spain.',
+  "<String> is a type",
+])("%j stays as it is", (markdown) => {
+  expect(imported(markdown)).toEqual(readMarkdown(markdown));
+});
+
+it("reports the code that it leaves out", () => {
+  expect(imported('import A from "./a";').notes).toEqual([expect.stringContaining('import A from "./a";')]);
+});

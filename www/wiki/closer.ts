@@ -1,0 +1,96 @@
+/** Notes each open page in the index once it is at rest, and then closes it unless it is held. */
+import type { DocumentHead, RemudaProvider } from "remuda/yjs";
+import type { Heads } from "./heads.js";
+import type { PageText, Summary } from "./page-index.js";
+import type { Search } from "./search.js";
+import type { Workspace } from "./workspace.js";
+
+const SWEEP_MS = 500;
+/** A page is at rest this long after its last change. The package has stored it by then. */
+const REST_MS = 1_500;
+/** The package proves and archives only open pages. A page waits this long for both. */
+const PATIENCE_MS = 45_000;
+/** A page that somebody is writing in stays open through a pause of this length. */
+const PAUSE_MS = 10_000;
+
+export class Closer {
+  /** When each open page was opened or last changed, and whether the index has it since. */
+  readonly #pages = new Map<string, { atMs: number; isNoted: boolean; isBeingWritten: boolean }>();
+
+  constructor(
+    private readonly workspace: Workspace,
+    private readonly search: Search,
+    private readonly heads: Heads,
+  ) {
+    const { library, tree } = workspace;
+    library.follow((lane, provider) => {
+      if (provider === tree) return;
+      this.touch(lane);
+      provider.doc.on("update", () => this.touch(lane, provider.synced));
+      provider.on("sync", () => this.touch(lane));
+    });
+  }
+
+  touch(lane: string, isBeingWritten = this.#pages.get(lane)?.isBeingWritten ?? false): void {
+    this.#pages.set(lane, { atMs: performance.now(), isNoted: false, isBeingWritten });
+  }
+
+  async run(): Promise<never> {
+    for (;;) {
+      await new Promise((resolve) => setTimeout(resolve, SWEEP_MS));
+      await this.#note();
+      this.#close();
+    }
+  }
+
+  /** Unsent edits and faults keep a page open, because the badge reports only on open pages. */
+  #resting(): [string, RemudaProvider][] {
+    return this.workspace.library.entries.filter(([lane, provider]) => {
+      const { synced, durable, stored, pendingDurable, saveError, historyError } = provider;
+      const isQuiet = performance.now() - (this.#pages.get(lane)?.atMs ?? Infinity) > REST_MS;
+      const isRead = synced || (!navigator.onLine && durable !== null);
+      return isQuiet && isRead && stored && pendingDurable === 0 && !saveError && !historyError;
+    });
+  }
+
+  async #note(): Promise<void> {
+    const { search, heads, workspace } = this;
+    const due = (): [string, RemudaProvider][] => this.#resting().filter(([lane]) => !this.#pages.get(lane)?.isNoted);
+    const asked = new Set(due().map(([lane]) => lane));
+    await heads.fetch([...asked].filter((lane) => !heads.of(lane)));
+    const rows = due().flatMap(([lane, provider]): [string, Summary, PageText][] => {
+      const [head, page] = [heads.of(lane), this.#pages.get(lane)];
+      if (!page || !asked.has(lane) || (head && provider.synced && !hasReached(provider, head))) return [];
+      page.isNoted = true;
+      // A note about a merge shows only while its page is open.
+      const isDone = head && provider.synced && !workspace.library.isHeld(lane, "note");
+      const summary = {
+        version: isDone ? head.version : null,
+        lane: heads.laneOf(lane),
+        isEmpty: provider.doc.store.clients.size === 0,
+      };
+      return [[lane, summary, search.textOf(lane)]];
+    });
+    await workspace.index.store(rows);
+  }
+
+  #close(): void {
+    const { library, membership } = this.workspace;
+    for (const [lane, { synced, completeness }] of this.#resting()) {
+      const [page, head] = [this.#pages.get(lane), this.heads.of(lane)];
+      if (!page?.isNoted || library.isHeld(lane)) continue;
+      const hasWork = synced && head?.last && (completeness === "indexed" || (!head.isArchived && membership.mayWrite));
+      if (performance.now() - page.atMs < (hasWork ? PATIENCE_MS : page.isBeingWritten ? PAUSE_MS : 0)) continue;
+      library.release(lane);
+      this.#pages.delete(lane);
+    }
+    document.body.dataset.openPages = String(this.#pages.size);
+  }
+}
+
+function hasReached({ durable }: RemudaProvider, { last }: DocumentHead): boolean {
+  if (!last || !durable) return !last;
+  return durable.brokerEpoch === last.brokerEpoch
+    ? (durable.sequence ?? -1n) >= last.sequence
+    : durable.brokerEpoch > last.brokerEpoch;
+}

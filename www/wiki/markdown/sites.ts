@@ -1,0 +1,213 @@
+/** Rewrites the containers and components of VitePress and Docusaurus as plain Markdown. */
+import type * as Md from "mdast";
+
+const FENCE = /^(?:(?:[-*+]|\d+[.)])\s+)?(`{3,}(?=[^`]*$)|~{3,})\s*(.*)$/;
+const CONTAINER = /^(:{3,})\s*([a-z][\w-]{0,39})(?=$|[\s[{])\s*(.*)$/i;
+const CALLOUTS = /^(tip|note|info|warning|danger|caution|important|details)$/i;
+/** These containers only group their content. */
+const GROUPS = /^(code-group|raw|v-pre|tabs)$/i;
+const ATTRIBUTES = String.raw`(?:[^<>"'{}]|"[^"]*"|'[^']*'|\{(?:[^{}]|\{(?:[^{}]|\{[^{}]*\})*\})*\})*`;
+const OPENING = new RegExp(String.raw`^<([A-Z][a-z]\w*|details|summary)(?=[\s>/])(${ATTRIBUTES})>`);
+/** Lines that only the site's build understands. */
+const BUILD_ONLY = [
+  /^import\s(?:[\w\s{},*$]+\sfrom\s)?(["'])[^"'\n]+\1;?(?=[ \t]*(\n|$))/,
+  /^<(script|style)\s[^>]*\b(setup|scoped|module(?!["']))\b[^>]*>.*?<\/\1>/s,
+  /^\{\/\*.*?\*\/\}/s,
+  /^(\[\[toc\]\]|<!--\s*truncate\s*-->)(?=[ \t]*(\n|$))/i,
+];
+const BADGE = /(`+)[^`]*\1|<Badge\b([^<>]*?)(?:\/>|>([^<>]*)<\/Badge>)/g;
+/** A tag or a statement is looked for in this many lines. */
+const MAX_LINES = 100;
+const MAX_DEPTH = 20;
+
+interface Frame {
+  /** The colons or the tag that end it. */
+  end: string;
+  isQuote: boolean;
+  /** The indentation of its first line, and of its content. MDX has no indented code, so authors indent content freely. */
+  margin: number;
+  indent?: number;
+}
+
+const indentOf = (line: string): number => line.length - line.trimStart().length;
+const attribute = (attributes: string, name: string): string | undefined =>
+  new RegExp(`(?:^|\\s)${name}=(["'])(.*?)\\1`).exec(attributes)?.[2];
+const bold = (text = ""): string => (text.trim() ? `**${text.trim()}**` : "");
+
+/** `tree` is the parsed `source`. Adds to `notes` what it leaves out. */
+export function plainMarkdown(tree: Md.Root, source: string, notes: Set<string>): string {
+  return new Rewriter(tree, source, notes).run();
+}
+
+class Rewriter {
+  readonly #lines: string[];
+  readonly #output: string[] = [];
+  readonly #frames: Frame[] = [];
+  /** The indexes of the lines that CommonMark reads as code or as a comment. */
+  readonly #literal = new Set<number>();
+  /** The index of the last line that has each closing tag, or closing colons. */
+  readonly #lastEnds = new Map<string, number>();
+  #at = 0;
+  #fence = "";
+  /** The fence of an `mdx-code-block`, whose content is not code. */
+  #mdxFence = "";
+
+  constructor(
+    tree: Md.Root,
+    source: string,
+    private readonly notes: Set<string>,
+  ) {
+    this.#lines = source.split("\n");
+    for (const [at, line] of this.#lines.entries())
+      for (const [end] of line.trimEnd().matchAll(/<\/\w+>|:::$/g)) this.#lastEnds.set(end, at);
+    const pending: Md.Nodes[] = [tree];
+    for (const node of pending) {
+      if ("children" in node) for (const child of node.children) pending.push(child);
+      const isCode = node.type === "code" && node.lang !== "mdx-code-block";
+      if (
+        !node.position ||
+        !(isCode || (node.type === "html" && /^\s*<(!--(?!\s*truncate)|pre\b|script>)/.test(node.value)))
+      )
+        continue;
+      for (let line = node.position.start.line; line <= node.position.end.line; line++) this.#literal.add(line - 1);
+    }
+  }
+
+  run(): string {
+    while (this.#at < this.#lines.length) this.#line(this.#lines[this.#at] as string);
+    return this.#output.join("\n");
+  }
+
+  /** Each call takes at least a part of a line. */
+  #line(line: string): void {
+    const [text, margin, frame] = [line.trim(), indentOf(line), this.#frames.at(-1)];
+    const [, fence = "", info = ""] = FENCE.exec(text) ?? [];
+    if (frame && text && !this.#fence) frame.indent = Math.min(frame.indent ?? Infinity, margin);
+    if (this.#fence || (!frame && this.#literal.has(this.#at))) {
+      if (text === fence && fence.startsWith(this.#fence)) this.#fence = "";
+      this.#emit(line);
+    } else if (fence && (info === "mdx-code-block" || text === this.#mdxFence)) {
+      this.#mdxFence = info ? fence : "";
+      this.#emit("");
+    } else if (fence) {
+      // The name of a tab in a code group.
+      const label = frame && text.startsWith(fence) && /\[(.+)\]/.exec(info)?.[1];
+      if (label) this.#paragraph(margin, bold(label.replace(/[\\*_[<]/g, "\\$&")));
+      this.#fence = fence;
+      this.#emit(line);
+    } else if (this.#close(text, margin) || this.#container(text, margin) || this.#component(text, margin)) return;
+    else this.#emit(inline(line));
+    this.#at++;
+  }
+
+  #close(text: string, margin: number): boolean {
+    const ends = this.#frames.map(({ end }) => end);
+    const [colons] = /^:{3,}$/.exec(text) ?? [];
+    const isEnd = (end: string): boolean =>
+      colons ? end === colons || (!ends.includes(colons) && end[0] === ":") : end[0] === "<" && text.startsWith(end);
+    const depth = ends.map(isEnd).lastIndexOf(true);
+    if (depth >= 0) {
+      this.#frames.length = depth;
+      this.#emit("");
+      return this.#take(colons ?? (ends[depth] as string), margin);
+    }
+    const end = ends.at(-1) ?? "";
+    const at =
+      end[0] === "<"
+        ? text.replace(/`[^`]*`/g, (code) => " ".repeat(code.length)).indexOf(end)
+        : end && text.endsWith(` ${end}`)
+          ? text.length - end.length
+          : -1;
+    if (at < 0 || OPENING.test(text) || CONTAINER.test(text)) return false;
+    this.#emit(" ".repeat(margin) + inline(text.slice(0, at)));
+    return this.#take(text.slice(0, at), margin);
+  }
+
+  #container(text: string, margin: number): boolean {
+    const [, end, kind = "", rest = ""] = CONTAINER.exec(text) ?? [];
+    if (!end || !(CALLOUTS.test(kind) || this.#endsLater(":::")) || this.#frames.length > MAX_DEPTH) return false;
+    // A formatter can join a whole container into one line.
+    const isWhole = rest.endsWith(end);
+    const title = isWhole
+      ? ""
+      : rest
+          .replace(/\{(open|[.#][^{}]*)\}$/, "")
+          .trim()
+          .replace(/^\[(.*)\]$/, "$1");
+    this.#open(end, margin, GROUPS.test(kind) ? "" : kind, inline(title));
+    return this.#take(isWhole ? text.slice(0, -rest.length) : text, margin);
+  }
+
+  #component(text: string, margin: number): boolean {
+    if (!/^(<|import\s|\{\/\*|\[\[)/.test(text) || this.#frames.length > MAX_DEPTH) return false;
+    const ahead = this.#lines
+      .slice(this.#at, this.#at + MAX_LINES)
+      .join("\n")
+      .trimStart();
+    const unused = BUILD_ONLY.map((pattern) => pattern.exec(ahead)?.[0]).find(Boolean);
+    if (unused) {
+      this.notes.add(`Code for the site's build was left out: ${unused}`);
+      return this.#take(unused, margin);
+    }
+    const [tag, name = "", attributes = ""] = OPENING.exec(ahead) ?? [];
+    if (!tag || name === "Badge" || attributes.endsWith("/") || !this.#endsLater(`</${name}>`)) return false;
+    if (name === "summary") {
+      const [whole, title = ""] = /^<summary[^>]*>(.*?)<\/summary>/s.exec(ahead) ?? [];
+      if (whole) this.#paragraph(margin, bold(title.replace(/<\/?(b|strong|p|h\d)>|\*\*/g, "").replace(/\s+/g, " ")));
+      return whole !== undefined && this.#take(whole, margin);
+    }
+    const isKnown = /^(details|admonition|tabs|tabitem)$/i.test(name);
+    // Another component is a container only if its tag has the line to itself.
+    if (!isKnown && !/^[ \t]*\n/.test(ahead.slice(tag.length))) return false;
+    if (!isKnown) this.notes.add(`A component was replaced by its content: ${tag}`);
+    const kind = /^details$/i.test(name)
+      ? "details"
+      : name === "Admonition"
+        ? (attribute(attributes, "type") ?? "note")
+        : "";
+    const title = ["label", "title", "summary", "value"].map((key) => attribute(attributes, key)).find(Boolean);
+    this.#open(`</${name}>`, margin, kind, title);
+    return this.#take(tag, margin);
+  }
+
+  #endsLater(end: string): boolean {
+    return (this.#lastEnds.get(end) ?? -1) >= this.#at;
+  }
+
+  /** Without a `callout`, the content joins the text around it. */
+  #open(end: string, margin: number, callout: string, title = ""): void {
+    this.#emit("");
+    this.#emit(" ".repeat(margin) + (callout ? `> [!${callout.toLowerCase()}] ${title}` : bold(title)));
+    this.#frames.push({ end, margin, isQuote: callout !== "" });
+    this.#emit("");
+  }
+
+  /** Skips `part`, which starts the current line. The rest of its last line is read next. */
+  #take(part: string, margin: number): true {
+    const lines = part.split("\n");
+    this.#at += lines.length - 1;
+    const rest = (this.#lines[this.#at] ?? "").trimStart().slice(lines.at(-1)?.trimStart().length).trim();
+    if (rest) this.#lines[this.#at] = " ".repeat(margin) + rest;
+    else this.#at++;
+    return true;
+  }
+
+  #paragraph(margin: number, text: string): void {
+    for (const line of ["", " ".repeat(margin) + text, ""]) this.#emit(line);
+  }
+
+  #emit(line: string): void {
+    const wrap = (text: string, { margin, indent = margin, isQuote }: Frame): string =>
+      " ".repeat(margin) + (isQuote ? "> " : "") + text.slice(Math.min(indent, indentOf(text)));
+    this.#output.push(this.#frames.reduceRight(wrap, line));
+  }
+}
+
+function inline(line: string): string {
+  const badge = (whole: string, code?: string, attributes = "", content?: string): string => {
+    const text = !code && (attribute(attributes, "text") ?? content);
+    return text ? `(${text})` : whole;
+  };
+  const named = line.startsWith("#") ? line.replace(/\{\/\*\s*(#[^\s*]+)\s*\*\/\}\s*$/, "{$1}") : line;
+  return named.includes("<Badge") ? named.replace(BADGE, badge) : named;
+}
