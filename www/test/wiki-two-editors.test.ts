@@ -138,6 +138,15 @@ describe.each<[Source, number]>([
     expect([shown(ada), shown(ben), ada.note + ben.note]).toEqual([expected, expected, ""]);
   });
 
+  it("a tick stays on a task that is moved", async () => {
+    const [ada, ben] = team(TASKS);
+    const slice = ada.at("Pay").cut();
+    ada.press("Backspace").at("Call").press("Enter").paste(slice);
+    ben.at("Pay").run((c) => c.updateAttributes("taskItem", { checked: true }));
+    await sync(ada, ben);
+    expect(shown(ben)).toBe("- [ ] Call / - [x] Pay");
+  });
+
   it("a caret follows its text from the cut to the paste", async () => {
     const [ada, ben] = team(PROSE);
     ben.at("Fuel");

@@ -51,7 +51,7 @@ export class Loader {
   }
 
   async #start(): Promise<void> {
-    const { catalog, index, tree, library } = this.workspace;
+    const { catalog, index, library } = this.workspace;
     const [remuda] = await Promise.all([this.workspace.remuda, index.whenLoaded]);
     const loadNew = (lanes: string[] | null): Promise<void> =>
       this.#load((lanes ?? this.#all).filter((lane) => !index.summaries.has(lane)));
@@ -59,11 +59,10 @@ export class Loader {
     library.addEventListener("edit", (event) => this.#heads.outdate((event as CustomEvent<string>).detail));
     let wasConnected = false;
     const follow = (): void => {
-      const isConnected = tree.synced && remuda.status.connection === "open";
+      const isConnected = remuda.status.connection === "open";
       if (isConnected && !wasConnected) void this.#compare(remuda);
       wasConnected = isConnected;
     };
-    tree.on("sync", follow);
     remuda.addEventListener("status", follow);
     follow();
     this.#closer.run().catch(showError);

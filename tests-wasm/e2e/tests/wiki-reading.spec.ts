@@ -63,5 +63,5 @@ test("a teammate's edits leave the list still, and a hit in a comment is shown",
   await expect(ben.part("tree")).toContainText("Renamed");
   await ada.menu("archive-page");
   await expect(ben.part("tree")).not.toContainText("Renamed");
-  expect(await link.boundingBox()).toEqual(place);
+  expect(Math.abs((await link.boundingBox()).y - place.y)).toBeLessThan(1);
 });

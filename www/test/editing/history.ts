@@ -110,6 +110,7 @@ class History implements Dice {
       this.#checkWords(own, other, merged);
       this.#checkPlaces(own, other, merged);
     }
+    checkTicks(sides, merged);
     await this.#putBack();
   }
 
@@ -256,4 +257,14 @@ function checkStored({ editor, doc, name }: Member): void {
   patch(tr, stored);
   ok(!tr.docChanged, `${name}'s page is stored as\n  ${tr.docChanged && stored}`);
   ok(!fixTables(editor.state), "A table is not rectangular");
+}
+
+/** While no task is cut up or converted, exactly the tasks that a member has ticked are ticked. */
+function checkTicks(sides: Side[], merged: View): void {
+  const keepsTasks = /^(type|typeOn|newBlock|bold|tick|indent|rename|.*(row|column).*)$/i;
+  if (!sides.every(({ steps }) => steps.every((name) => keepsTasks.test(name)))) return;
+  for (const [word, { isTicked }] of merged) {
+    const places = sides.map(({ views }) => views.at(-1)?.get(word));
+    if (places.every(Boolean)) ok(isTicked === places.some((it) => it?.isTicked), `The tick of ${word} is wrong`);
+  }
 }

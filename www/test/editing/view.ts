@@ -10,6 +10,7 @@ export interface Place {
   column?: string;
   /** The number of words before it. */
   index: number;
+  isTicked: boolean;
 }
 
 export type View = Map<string, Place>;
@@ -17,7 +18,7 @@ export type View = Map<string, Place>;
 /** Throws if a word is there twice, or is torn. */
 export function viewOf(page: Node): View {
   const view: View = new Map();
-  page.descendants((node, block) => {
+  page.descendants((node, block, parent) => {
     if (!node.isTextblock) return true;
     const words = wordsIn(node.textContent);
     if (words.join("") !== node.textContent.replace(/\s/g, "")) throw new Error(`A word is torn: ${node}`);
@@ -25,7 +26,7 @@ export function viewOf(page: Node): View {
     const lines = cell && { row: `${cell.start()}`, column: `${cell.start(-1)} ${findCell(cell).left}` };
     for (const word of words) {
       if (view.has(word)) throw new Error(`${word} is there twice`);
-      view.set(word, { block, ...lines, index: view.size });
+      view.set(word, { block, ...lines, index: view.size, isTicked: parent?.attrs.checked === true });
     }
     return false;
   });
