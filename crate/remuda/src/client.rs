@@ -84,7 +84,7 @@ pub struct Client {
     pub(crate) floors: Cell<FloorRule>,
     /// The owner's clock minus this device's, if an access endpoint has stated its time.
     pub(crate) owner_offset_ms: Cell<Option<i64>>,
-    credentials: Rc<Credentials>,
+    pub(crate) credentials: Rc<Credentials>,
     observer: Observer,
     appends: GroupCommit,
     void_appends: VoidPolicy,

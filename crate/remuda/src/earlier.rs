@@ -5,7 +5,7 @@ use std::rc::Rc;
 use remuda_client::{EarlierReader, Failure, Finding, SubscriptionSpec};
 use remuda_position::{history, PositionKey, StoreError, StreamPoint};
 use remuda_verify::authors::point_after;
-use remuda_web::driver::Command;
+use remuda_web::driver::{Command, Holder};
 
 use crate::{closed, Client, Outcome};
 
@@ -30,7 +30,15 @@ impl Client {
     /// `client/no-session`, also before the subscription has a position; `client/range-read` or
     /// `client/no-range-reads`; `client/unexplained-gap`; a `verify/…` or `protocol/…`; a `store/…`.
     pub async fn load_earlier(&self, key: PositionKey, spec: &SubscriptionSpec, count: u32) -> Result<bool, Failure> {
-        self.load_earlier_with_evidence(key, spec, count).await.map_err(|finding| finding.failure)
+        let mut outcome = self.load_earlier_with_evidence(key, spec, count).await;
+        // The first records may have expired since the owner's last answer.
+        if outcome.as_ref().is_err_and(|it| it.failure.code == "client/unexplained-gap") {
+            if let Some(grant) = self.credentials.renew_grant().await {
+                self.offer_grant(grant)?;
+                outcome = self.load_earlier_with_evidence(key, spec, count).await;
+            }
+        }
+        outcome.map_err(|finding| finding.failure)
     }
 
     #[doc(hidden)]

@@ -27,7 +27,7 @@ object! {
         until: StreamPoint,
         /// Fast: the digest that the range ends with. Standard: the oldest known receipt of each chain.
         links: List<Bytes32, MAX_PROOF_LANES_PER_SUBSCRIPTION>,
-        /// False once the provider has said that it retains nothing earlier.
+        /// False once a range has reached the start of the retained history.
         has_earlier: bool,
     }
 }
