@@ -171,7 +171,8 @@ export class Visit {
       const user = stage.features.has("tokens") || !device.cookie ? this.user : stage.users[this.device];
       const response = await fetch(input, init);
       if (!response.url.endsWith(`/${this.tenant.name}`) || !(response.ok || response.status === 403)) return response;
-      if (!this.isConfirmed) [this.user, this.isConfirmed] = [user, true];
+      // The answer to a request for certificates confirms nobody.
+      if (!this.isConfirmed && !String(init?.body).includes("authorIds")) [this.user, this.isConfirmed] = [user, true];
       stage.setCookie(this.device);
       return response;
     };

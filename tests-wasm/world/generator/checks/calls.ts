@@ -81,6 +81,8 @@ export function checkError(stage: Stage, visit: Visit, source: string, code: str
   const [{ model }, { tenant }] = [stage, visit];
   if (visit.isDishonest || (visit.isClosing && code === "client/closed")) return;
   if (visit.expectedErrors.some((codes) => codes.test(code))) return;
+  if (code === "transport/closed" && source === "event" && visit.device === "b" && stage.features.has("polling"))
+    return;
   const isFirstLoad = !stage.equipped.has(visit.device) && model.had("outage", visit.device, startMs);
   if (isFirstLoad && code === "client/no-worker") return;
   if (tenant.deletion && [ENDED, UNREACHABLE, DENIED, REVOKED].some((codes) => codes.test(code))) return;

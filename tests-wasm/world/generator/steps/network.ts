@@ -73,8 +73,9 @@ export const NETWORK_STEPS: Record<string, StepKind> = {
       const write = async (): Promise<void> => {
         if (start === "loaded") await stage.world.timer(LOAD_MS);
         const { link } = stage.device(name);
-        // On a delayed link, the first request has not failed yet.
-        if (start === "loaded" && !link.reaches(APP) && link.latencyMs[1] < LOAD_MS) checkStart();
+        // A skip of time ends the wait early, and on a delayed link the first request has not failed yet.
+        const hadTime = stage.world.now === visit.openedAtMs + LOAD_MS && link.latencyMs[1] < LOAD_MS;
+        if (hadTime && !link.reaches(APP)) checkStart();
         if (!(await visit.ready) || !visit.isOpen) return;
         await new Promise<void>((stored) => {
           const writes = visit.page ? [send, edit] : [send];
