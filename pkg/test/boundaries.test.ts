@@ -58,7 +58,6 @@ const RULES = [
     rule: "Rust decodes the objects that the provider has signed",
     pattern: /\b(claim|receipt|proof|step|event)\??\.(slice|subarray|indexOf|buffer)\b|\bitem\.payload\.\w+\([1-9]/,
     example: "claim.indexOf(lane, 442)",
-    allowed: /^admin\/owner\/key-batches\.ts/,
   },
   {
     rule: "no part of a document assigns a field of another",

@@ -22,6 +22,7 @@ use remuda_wire::archive::SnapshotFile;
 use remuda_wire::checkpoint::CheckpointReceipt;
 use remuda_wire::context::SigningContext;
 use remuda_wire::grant::StreamGrant;
+use remuda_wire::key_batch::KeyBatchReceipt;
 use remuda_wire::price::PriceQuote;
 use remuda_wire::{preimage, Bytes32, Canonical, Refusal, Signature, Signed, VersionOne};
 use wasm_bindgen::prelude::wasm_bindgen;
@@ -121,6 +122,12 @@ pub fn decode_grant(grant: &JsValue) -> Thrown<JsValue> {
 pub fn checkpoint_block(receipt: &JsValue) -> Thrown<JsValue> {
     let CheckpointReceipt { served_at, .. } = decode(receipt, "receipt")?;
     Ok(Builder::new().with("height", &served_at.height).with("hash", &served_at.block_hash).build())
+}
+
+/// The digest of the key batch that a receipt names. Nothing is verified.
+#[wasm_bindgen(js_name = keyBatchDigest)]
+pub fn key_batch_digest(receipt: &JsValue) -> Thrown<String> {
+    Ok(hex::encode(decode::<KeyBatchReceipt>(receipt, "receipt")?.batch_digest.0))
 }
 
 /// The authorization generation of a snapshot's grant. Nothing is verified.

@@ -11,8 +11,6 @@ import type { Owner } from "./owner.js";
 const NOT_READY = "encryption/membership-unknown";
 /** A batch that does not continue the key stream meets these. */
 const BEHIND = ["provider/invalid-key-batch", "verify/key-batch-predecessor"];
-/** A `KeyBatchReceiptV1` ends with the batch's digest and 180 more bytes. */
-const AFTER_DIGEST_BYTES = 180;
 
 /** The last batch that the owner has published, and all recipients of its generation. */
 type Entry = StreamState & { lastBatch?: { digest: string; generation: number; recipients: string[] } };
@@ -33,8 +31,8 @@ export async function publishKeys(owner: Owner, generation: bigint, memberKeys: 
   const after = lastBatch && { digest: hexToBytes(lastBatch.digest), recipients: earlier.map(hexToBytes) };
   const receipt =
     (after && (await publish(owner, { ...batch, after }).catch(nullFor(...BEHIND)))) ?? (await publish(owner, batch));
+  const digest = await owner.chain.platform.use((wasm) => wasm.keyBatchDigest(receipt));
   await file.change((entry: Entry) => {
-    const digest = bytesToHex(receipt.subarray(-AFTER_DIGEST_BYTES - 32, -AFTER_DIGEST_BYTES));
     entry.lastBatch = { digest, generation: Number(generation), recipients: [...new Set([...earlier, ...recipients])] };
   });
   return receipt;
