@@ -1,9 +1,12 @@
 /** The content of a snapshot or a stored row: a list of entries. */
 import { concatenate } from "../common/concatenate.js";
-import type { Entry } from "./message.js";
+import { type Entry, PART } from "./message.js";
 
 /** Each packed entry starts with its length (u32) and its time (u64). */
 const HEADER_BYTES = 12;
+const MAX_ENTRIES = 100_000;
+/** For the marks and the tables of authors together. They are parsed as JSON. */
+const MAX_NOTE_BYTES = 4 << 20;
 
 export function pack(entries: Entry[]): Uint8Array {
   return concatenate(
@@ -16,23 +19,26 @@ export function pack(entries: Entry[]): Uint8Array {
   );
 }
 
-/** Throws a RangeError if the bytes end within an entry. */
-export function unpack(bytes: Uint8Array): Entry[] {
+/** Throws a RangeError if the bytes end within an entry, or have more than `maxEntries`. */
+export function unpack(bytes: Uint8Array, maxEntries = Infinity): Entry[] {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   const entries: Entry[] = [];
   for (let at = 0; at < bytes.length; ) {
     const end = at + HEADER_BYTES + view.getUint32(at);
     if (end > bytes.length) throw new RangeError("an entry of the document is cut short");
+    if (entries.length === maxEntries) throw new RangeError("the document has too many entries");
     entries.push([bytes.subarray(at + HEADER_BYTES, end), Number(view.getBigUint64(at + 4))]);
     at = end;
   }
   return entries;
 }
 
-/** Null for bytes that are no document. */
+/** Unpacks a member's snapshot. Null for bytes that are no document, or that exceed the limits. */
 export function entriesOf(content: Uint8Array): Entry[] | null {
   try {
-    return unpack(content);
+    const entries = unpack(content, MAX_ENTRIES);
+    const notes = entries.filter(([payload, atMs]) => atMs === 0 && (payload[0] ?? 0) > PART);
+    return notes.reduce((sum, [{ length }]) => sum + length, 0) > MAX_NOTE_BYTES ? null : entries;
   } catch (thrown) {
     if (thrown instanceof RangeError) return null;
     throw thrown;

@@ -22,6 +22,15 @@ export function wrongClassError(): RemudaError {
   return new RemudaError({ code: WRONG_CLASS, remedy: "fix-request", meaning });
 }
 
+export function tooLargeError(details: string): RemudaError {
+  return new RemudaError({
+    code: "client/document-too-large",
+    remedy: "fix-request",
+    meaning: "A document or an edit has too many objects. Split it, or give Node more heap with --max-old-space-size.",
+    details,
+  });
+}
+
 export function disputedError(): RemudaError {
   const [code, meaning] = [
     "client/changes-disputed",

@@ -5,6 +5,10 @@ import type { DocumentAuthor } from "./types.js";
 
 export class Attribution {
   readonly #claims = new Map<number, Claim[]>();
+  /** The result of `resolve` for the clients that have no newer claim. */
+  readonly #resolved = new Map<number, Claim[]>();
+  /** The first clock that each user has claimed of a client. The key null stands for any user. */
+  readonly #firstClocks = new Map<number, Map<string | null, number>>();
   readonly #vouchers = new Set<string>();
 
   get isEmpty(): boolean {
@@ -29,9 +33,9 @@ export class Attribution {
 
   /** Whether `doc` has content of another user under a Yjs id, and none of `user`. */
   isTaken({ store }: Y.Doc, client: number, user: string | null): boolean {
-    const state = Y.getState(store, client);
-    const named = this.#claims.get(client)?.filter((claim) => claim[1] < state && claim[3] !== null) ?? [];
-    return named.length > 0 && named.every((claim) => claim[3] !== user);
+    const hasWritten = (name: string | null): boolean =>
+      (this.#firstClocks.get(client)?.get(name) ?? Infinity) < Y.getState(store, client);
+    return hasWritten(null) && (user === null || !hasWritten(user));
   }
 
   merge({ vouchers, claims }: Table): void {
@@ -46,42 +50,57 @@ export class Attribution {
   }
 
   authorOf(client: number, clock: number): DocumentAuthor | null {
-    const [user, isVouched] = this.#resolve(client, clock) ?? [null];
+    const [, , , user = null, isVouched] = this.#of(client).find(([, from, to]) => from <= clock && clock < to) ?? [];
     return user === null ? null : { user, vouchedBy: isVouched ? [...this.#vouchers] : null };
   }
 
   /** Has one claim for each clock. */
   table(): Table {
-    const resolved = new Attribution();
-    for (const [client, claims] of this.#claims) {
-      const edges = [...new Set(claims.flatMap(([, from, to]) => [from, to]))].sort((one, other) => one - other);
-      edges.forEach((from, index) => {
-        const author = this.#resolve(client, from);
-        if (author) resolved.#add([client, from, edges[index + 1] as number, ...author]);
-      });
-    }
-    return { vouchers: [...this.#vouchers], claims: [...resolved.#claims.values()].flat() };
+    return { vouchers: [...this.#vouchers], claims: [...this.#claims.keys()].flatMap((client) => this.#of(client)) };
   }
 
-  /** A signed record counts before a snapshot. If two users claim a clock in the same way, neither gets it. */
-  #resolve(client: number, clock: number): [user: string | null, isVouched: boolean] | null {
-    const claims = this.#claims.get(client)?.filter(([, from, to]) => from <= clock && clock < to) ?? [];
-    for (const isVouched of [false, true]) {
-      const [user = null, ...others] = new Set(claims.filter((it) => it[4] === isVouched).map((it) => it[3]));
-      if (user !== null && others.length === 0) return [user, isVouched];
-    }
-    return claims.length > 0 ? [null, false] : null;
+  #of(client: number): Claim[] {
+    return ensure(this.#resolved, client, () => resolve(this.#claims.get(client) ?? []));
   }
 
-  /** Joins the claim with those of the same user that it touches. */
-  #add([client, from, to, user, isVouched]: Claim): void {
-    const joined: Claim = [client, from, to, user, isVouched];
-    const others = (this.#claims.get(client) ?? []).filter((claim) => {
-      if (claim[3] !== user || claim[4] !== isVouched || claim[1] > to || claim[2] < from) return true;
-      joined[1] = Math.min(joined[1], claim[1]);
-      joined[2] = Math.max(joined[2], claim[2]);
-      return false;
-    });
-    this.#claims.set(client, [...others, joined]);
+  #add(claim: Claim): void {
+    const [client, from, to, user] = claim;
+    if (from >= to) return;
+    const claims = ensure(this.#claims, client, () => []);
+    const firstClocks = ensure(this.#firstClocks, client, () => new Map());
+    append(claims, claim);
+    this.#resolved.delete(client);
+    if (user !== null)
+      for (const name of [user, null]) firstClocks.set(name, Math.min(from, firstClocks.get(name) ?? from));
   }
+}
+
+function ensure<Value>(map: Map<number, Value>, key: number, create: () => Value): Value {
+  if (!map.has(key)) map.set(key, create());
+  return map.get(key) as Value;
+}
+
+/** Joins the claim with the last one if it continues that. */
+function append(claims: Claim[], [client, from, to, user, isVouched]: Claim): void {
+  const last = claims.at(-1);
+  if (last && last[1] <= from && from <= last[2] && last[3] === user && last[4] === isVouched)
+    last[2] = Math.max(last[2], to);
+  else claims.push([client, from, to, user, isVouched]);
+}
+
+/** A signed record counts before a snapshot. If two users claim a clock in the same way, neither gets it. */
+function resolve(claims: Claim[]): Claim[] {
+  const edges = claims.flatMap((claim) => [[claim[1], 1, claim] as const, [claim[2], -1, claim] as const]);
+  const [signed, vouched] = [new Map<string | null, number>(), new Map<string | null, number>()];
+  const resolved: Claim[] = [];
+  for (const [index, [from, step, [client, , , user, isVouched]]] of edges.sort(([a], [b]) => a - b).entries()) {
+    const users = isVouched ? vouched : signed;
+    users.set(user, (users.get(user) ?? 0) + step);
+    if (users.get(user) === 0) users.delete(user);
+    const to = edges[index + 1]?.[0] ?? from;
+    const sole = [signed, vouched].find((it) => it.size === 1 && !it.has(null));
+    const [author = null] = sole?.keys() ?? [];
+    if (from < to && signed.size + vouched.size > 0) append(resolved, [client, from, to, author, sole === vouched]);
+  }
+  return resolved;
 }

@@ -11,7 +11,7 @@ import { readMarks } from "../documents/proof-mark.js";
 import type { Contents } from "./bundle.js";
 import type { Document } from "./document.js";
 import type { Publisher } from "./publisher.js";
-import { authorProblem } from "./records.js";
+import { authorProblem, readableEntries } from "./records.js";
 import { GAP_ACCEPTED } from "./replica.js";
 import { Alarm } from "./scheduling.js";
 import type { Stream } from "./stream.js";
@@ -21,13 +21,14 @@ import { applyAll, hasOrphans } from "./updates.js";
 const ORPHAN_MS = 2_500;
 /** The end of a replay is stored if it lies this many records after the stored one. */
 const STORED_AFTER_RECORDS = 4;
-/** Content that waits for a key or for the store is not lost, so a gap must not replace it. */
+/** Content that waits for a key, the store or more memory is not lost, so a gap must not replace it. */
 const TEMPORARY = [
   "encryption/no-key",
   "client/snapshot-store",
   "client/snapshot-refused",
   "client/author-unchecked",
   "client/authors-off",
+  "client/document-too-large",
 ];
 
 /** Brings the replica of one document up to the head of the stream. */
@@ -66,7 +67,9 @@ export class History {
 
   /** Has the edits sent again whose provisional record the stream has passed. */
   requeueLost(): void {
-    const { edits, epoch } = this.document;
+    const { edits, epoch, state } = this.document;
+    // Such a replica takes no record, so each edit would seem lost.
+    if (state.setback?.problem?.code === "client/document-too-large") return;
     if (this.isCurrent) edits.requeue((place) => place <= this.seen || place < placeKey(epoch, 0));
   }
 
@@ -244,7 +247,10 @@ export class History {
     const entries: Entry[] = [];
     let unreadable: RemudaError | null = null;
     let complete: Batch | undefined;
-    for (const batch of batches.filter(({ end }) => end.place > replica.place)) {
+    const fresh = batches.filter(({ end }) => end.place > replica.place);
+    const refusal = replica.admit(fresh.flatMap(readableEntries));
+    if (refusal) return refusal;
+    for (const batch of fresh) {
       for (const record of batch.records) {
         const { payload, sealed, generation } = record;
         replica.note({ last: batch.end.place });

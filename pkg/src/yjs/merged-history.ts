@@ -3,8 +3,9 @@
 import * as Y from "yjs";
 import type { Batch, Checkpoint, PlaceKey } from "../cbqs/store/types.js";
 import { later, NEVER } from "../common/place.js";
-import { entriesOf } from "../documents/content.js";
-import { Joiner } from "../documents/message.js";
+import { unpack } from "../documents/content.js";
+import { capacity, costOfContent, updatesOf } from "../documents/cost.js";
+import { tooLargeError } from "../documents/error.js";
 import { readableEntries } from "./records.js";
 import { Replica } from "./replica.js";
 import { applyAll, hasOrphans, isUpdate } from "./updates.js";
@@ -85,8 +86,10 @@ export function addBatches(replica: Replica, batches: Batch[]): void {
 
 /** Whether the bytes are a list of entries that holds at least one update, and no malformed one. */
 export function isContent(bytes: Uint8Array): boolean {
-  const joiner = new Joiner();
-  const updates = (entriesOf(bytes) ?? []).flatMap((entry) => joiner.take(...entry) ?? []);
+  const objects = costOfContent(bytes);
+  if (objects === Infinity) return false;
+  if (objects > capacity()) throw tooLargeError("a snapshot does not fit into this process");
+  const updates = updatesOf(unpack(bytes));
   return updates.length > 0 && updates.every(isUpdate) && applyAll(new Y.Doc(), updates).length === 0;
 }
 

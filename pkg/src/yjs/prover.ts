@@ -213,12 +213,12 @@ function fail({ history, document }: Link, error: RemudaError): void {
 function take({ link, evidence, joiner, ahead }: Task, batch: FollowedEvent): void {
   const { document, replica } = link;
   const records = batch.records.filter(({ lane }) => lane === link.lane && batch.end.place <= placeOf(evidence.goal));
-  const problem = records.map(authorProblem).find(Boolean);
+  const entries = readableEntries({ ...batch, records });
+  const problem = records.map(authorProblem).find(Boolean) ?? replica.admit(entries);
   if (problem) {
     fail(link, problem);
     return;
   }
-  const entries = readableEntries({ ...batch, records });
   if (entries.length < records.length) evidence.unreadable.push(pointOf(batch.end));
   const isPart = ([payload]: Entry): boolean => payload[0] === PART;
   const missing = entries.flatMap((entry): Entry[] => {

@@ -1,6 +1,7 @@
 import type { LaneHead, PlaceKey, SnapshotStore } from "../cbqs/store/types.js";
 import { RemudaError } from "../common/error.js";
 import { later, placeKey } from "../common/place.js";
+import { costOfContent } from "../documents/cost.js";
 import type { Entry } from "../documents/message.js";
 import type { Document } from "./document.js";
 import { Alarm, backoffMs, type Failures, oneMore } from "./scheduling.js";
@@ -191,7 +192,11 @@ export class Publisher {
       throw RemudaError.client("client/snapshot-store", "its snapshot is ahead of this client");
     if (!end || !this.#isDue || !stream.canAppend) return;
     const awaitsProof = replica.coverage.needsProof;
-    const file = await archive.sealSnapshot(lane, end.receipt, replica.encode(), generation);
+    const content = replica.encode();
+    // No reader would take it, and the provider would let the records that it covers expire.
+    if (costOfContent(content) === Infinity)
+      throw RemudaError.client("client/snapshot-refused", "it exceeds the limits of a document; split the document");
+    const file = await archive.sealSnapshot(lane, end.receipt, content, generation);
     await this.withStore((store) => store.put(lane, file, end.place + placeKey(0, generation)));
     this.noteSnapshot(end.place, generation, awaitsProof);
     this.document.observer?.published({ brokerEpoch: end.brokerEpoch, sequence: end.sequence, bytes: file.length });

@@ -1,10 +1,13 @@
 import * as Y from "yjs";
 import type { Checkpoint, PlaceKey } from "../cbqs/store/types.js";
+import { RemudaError } from "../common/error.js";
 import { isDatedId } from "../common/message-id.js";
 import { later } from "../common/place.js";
 import { isTable, TABLE, tableEntry } from "../documents/author-table.js";
 import { pack, unpack } from "../documents/content.js";
+import { capacity, costOf, costOfContent, updatesOf } from "../documents/cost.js";
 import { Coverage } from "../documents/coverage.js";
+import { tooLargeError } from "../documents/error.js";
 import { type Entry, encode, Joiner, UPDATE } from "../documents/message.js";
 import { markEntries } from "../documents/proof-mark.js";
 import { type Row, rowId } from "../documents/row-store.js";
@@ -43,6 +46,8 @@ export class Replica {
   /** Applied on first use, so that opening a document builds it only once. */
   readonly #deferred: Uint8Array[] = [];
   #isExposed = false;
+  /** The objects that it has admitted since they were last counted. Yjs has merged or ignored many of them. */
+  #objects = 0;
 
   /** `gc` is the application's choice. Without one, the replica follows the snapshots that it takes. */
   constructor(private readonly gc?: boolean) {
@@ -88,6 +93,22 @@ export class Replica {
     this.imported ??= imported;
   }
 
+  /** Returns an error if this process lacks the memory for these records. They must then be neither taken nor skipped. */
+  admit(entries: Entry[]): RemudaError | null {
+    if (entries.length === 0) return null;
+    const costs = updatesOf([...this.joiner.unfinished(), ...entries]).map(costOf);
+    return this.#admit(costs.filter(Number.isFinite).reduce((sum, cost) => sum + cost, 0));
+  }
+
+  /** A snapshot mostly repeats the content that the replica has. */
+  #admit(objects: number, isSnapshot = false): RemudaError | null {
+    const room = capacity() - (isSnapshot ? 0 : objects);
+    if (this.#objects > room) this.#objects = Math.min(this.#objects, costOf(Y.encodeStateAsUpdate(this.doc)));
+    if (this.#objects > room || objects > capacity()) return tooLargeError("it does not fit into this process");
+    this.#objects += objects;
+    return null;
+  }
+
   /** Takes stored rows and returns their updates. */
   restore(rows: Row[]): Uint8Array[] {
     const updates = this.#join(rows.flatMap(({ bytes }) => unpack(bytes)));
@@ -103,6 +124,11 @@ export class Replica {
 
   /** Takes the content of a verified snapshot and returns its updates. The replica is then at most as proven as the snapshot. */
   hydrate(content: Uint8Array, end: Checkpoint): Uint8Array[] {
+    const objects = costOfContent(content);
+    const meaning = "A snapshot is malformed, or exceeds the limits of a document. A writer replaces it.";
+    if (objects === Infinity) throw new RemudaError({ code: "decode/length-over-bound", remedy: "surface", meaning });
+    const refusal = this.#admit(objects, true);
+    if (refusal) throw refusal;
     this.coverage.addSnapshot(unpack(content), end);
     const updates = this.restore([{ ...this.#row(content), end }]);
     if (this.gc === undefined && updates.some((update) => isUpdate(update) && hasDeletedContent(update)))

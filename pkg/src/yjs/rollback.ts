@@ -2,7 +2,7 @@
 
 import type { Checkpoint, FollowedEvent, Heads, LaneHead, PlaceKey } from "../cbqs/store/types.js";
 import { placeKey } from "../common/place.js";
-import { Joiner } from "../documents/message.js";
+import { updatesOf } from "../documents/cost.js";
 import type { Link } from "./link.js";
 import { readableEntries } from "./records.js";
 import type { Replica } from "./replica.js";
@@ -48,8 +48,7 @@ export async function isRewritten({ stream, lane, replica }: Link, { end, last }
   const { expired, batches } = await stream.archive.history(lane, before(last));
   if (expired >= last) return false;
   const known = batches.filter(({ end }) => last <= end.place && end.place <= place);
-  const joiner = new Joiner();
-  const updates = known.flatMap(readableEntries).flatMap((entry) => joiner.take(...entry) ?? []);
+  const updates = updatesOf(known.flatMap(readableEntries));
   return (
     known[0]?.end.place !== last ||
     updates.some((update) => isUpdate(update) && !contains(replica.doc, update) && !hasOrphans(replica.doc))

@@ -2,14 +2,22 @@ import type { Place } from "../cbqs/snapshots.js";
 import { RemudaError } from "../common/error.js";
 import { hasCode } from "../common/failure.js";
 import { NEVER } from "../common/place.js";
+import { costOf } from "../documents/cost.js";
+import { tooLargeError } from "../documents/error.js";
 import { ABANDONED_MS, PART_BYTES, split } from "../documents/message.js";
 import type { Document } from "./document.js";
 import { isRelayed, type Sent } from "./edits.js";
 import { Alarm, backoffMs, type Failures, oneMore, serialized } from "./scheduling.js";
 import type { Stream } from "./stream.js";
 
-/** Only another grant or configuration can change these answers. */
-const REFUSALS = ["provider/verb-denied", "provider/lane-*", "provider/message-too-large", "provider/stream-*"];
+/** Only another grant, configuration or edit can change these answers. */
+const REFUSALS = [
+  "provider/verb-denied",
+  "provider/lane-*",
+  "provider/message-too-large",
+  "provider/stream-*",
+  "client/document-too-large",
+];
 const MIN_PART_BYTES = 500;
 /** Small updates that may await their answer, so that a keystroke does not wait a round trip for the one before it. */
 const WINDOW = 4;
@@ -119,6 +127,10 @@ export class Sender {
     for (const { dueMs } of unsent) if (dueMs > nowMs) this.#alarm.within(dueMs - nowMs);
     if (due.length === 0) return;
     const sent = edits.send(due);
+    if (costOf(sent.update) === Infinity) {
+      this.#abandon();
+      throw tooLargeError("readers would skip this edit");
+    }
     this.#current = { sent, parts: split(sent.update, this.#partBytes), progressMs: Date.now(), relays };
   }
 

@@ -1,5 +1,7 @@
 /** Operations on Yjs updates. */
+
 import * as Y from "yjs";
+import { costOf } from "../documents/cost.js";
 import { isMarked, MARK_CLIENT } from "./history-mark.js";
 
 /** Applies updates in one remote transaction. Returns the malformed ones: any writer may append anything. */
@@ -22,7 +24,14 @@ export function applyAll(
     // Yjs collects garbage when the transaction ends.
     if (isMarked(doc)) doc.gc = false;
   };
-  if (updates.length > 0) Y.transact(doc, apply, origin, false);
+  try {
+    if (updates.length > 0) Y.transact(doc, apply, origin, false);
+  } catch (thrown) {
+    // Yjs exhausts the stack when it collects deeply nested types. The updates are applied by then.
+    if (origin || !(thrown instanceof RangeError)) throw thrown;
+    doc._transactionCleanups = [];
+    return updates;
+  }
   return malformed;
 }
 
@@ -48,7 +57,7 @@ function waitingFrom({ store }: Y.Doc): Map<number, number> {
   return (update && firstClocks.get(update)) ?? new Map();
 }
 
-/** Whether Yjs could have written it. Yjs applies some other updates halfway, or cannot encode the document afterwards. */
+/** Whether Yjs could have written it, within the limits. Yjs applies some other updates halfway, or cannot encode the document afterwards. */
 export function isUpdate(bytes: Uint8Array): boolean {
   const isRange = (clock: number, length: number): boolean => length > 0 && clock + length < 2 ** 52;
   const isSound = (struct: Y.AbstractStruct): boolean => {
@@ -57,6 +66,7 @@ export function isUpdate(bytes: Uint8Array): boolean {
       other instanceof Y.ID && other.client === id.client && other.clock >= id.clock;
     return isRange(id.clock, length) && !isAhead(origin) && !isAhead(rightOrigin) && !isAhead(parent);
   };
+  if (costOf(bytes) === Infinity) return false;
   try {
     const { structs, ds } = Y.decodeUpdate(bytes);
     return structs.every(isSound) && [...ds.clients.values()].flat().every(({ clock, len }) => isRange(clock, len));

@@ -154,6 +154,8 @@ async function readHistory(archive: LaneArchive, untilMs = Infinity): Promise<Ke
   recordsOf(archive, all);
   const batches = all.filter(({ committedAtMs }) => committedAtMs <= untilMs);
   const history = new MergedHistory(batches);
+  const refusal = history.whole.admit(recordsOf(archive, batches));
+  if (refusal) throw refusal;
   const { records, unreadable, lastSealed } = checkRecords(batches);
   let snapshots = 0;
   let current: OpenedSnapshot | null = null;

@@ -7,6 +7,7 @@ import { isDamage } from "../../common/failure.js";
 import { jsonObject } from "../../common/http.js";
 import { earlier, later, NEVER } from "../../common/place.js";
 import { entriesOf } from "../../documents/content.js";
+import { costOfContent } from "../../documents/cost.js";
 import type { Entry } from "../../documents/message.js";
 import { adminError } from "../base/error.js";
 
@@ -51,7 +52,7 @@ export class LaneStore {
       throw adminError("admin/copy-incomplete", `the snapshot of lane ${this.lane} is listed, but not served`);
     const opened = file && (await this.open(file));
     if (!opened || opened instanceof RemudaError) return null;
-    const entries = entriesOf(opened.content);
+    const entries = costOfContent(opened.content) < Infinity ? entriesOf(opened.content) : null;
     return entries && { entries, end: opened.end };
   }
 
@@ -90,6 +91,8 @@ export class LaneStore {
   /** Stores `content`, which must be complete through `end`, as the lane's snapshot under the active data key. */
   async publish(content: Uint8Array, end: Checkpoint): Promise<void> {
     const { client, lane } = this;
+    if (costOfContent(content) === Infinity)
+      throw RemudaError.client("client/snapshot-refused", `lane ${lane} exceeds the limits of a document`);
     const { generation } = await client.heads({ lanes: [] });
     await client.putSnapshot(lane, await client.sealSnapshot(lane, end.receipt, content, generation));
   }

@@ -1,0 +1,82 @@
+import { expect, test } from "vitest";
+import * as Y from "yjs";
+import type { Claim } from "../src/documents/author-table.js";
+import { pack } from "../src/documents/content.js";
+import { costOf, costOfContent } from "../src/documents/cost.js";
+import { unpack } from "../src/pack/format.js";
+import { Attribution } from "../src/yjs/attribution.js";
+import { isUpdate } from "../src/yjs/updates.js";
+import { entryOf, SNAPSHOTS, UPDATES } from "./hostile-updates.js";
+
+function randomOf(seed: number): (below: number) => number {
+  let state = seed;
+  return (below) => {
+    state = (Math.imul(state, 1664525) + 1013904223) >>> 0;
+    return Math.floor((state / 2 ** 32) * below);
+  };
+}
+
+test.each([
+  ["empty entries", 100_000],
+  ["rival insertions", 5_000],
+  ["waiting clients", 10_000],
+  ["roots", 10_000],
+  ["nested values", 1_000],
+  ["nested JSON", 1_000],
+])("a snapshot may have %s up to %i", (name, limit) => {
+  expect([limit, limit + 1].map((count) => costOfContent(SNAPSHOTS[name](count)) < Infinity)).toEqual([true, false]);
+});
+
+test("the cost of a damaged update covers the structs and deletions that Yjs decodes", () => {
+  const random = randomOf(1);
+  for (const [name, shape] of Object.entries(UPDATES).filter(([it]) => it !== "repeated deletions")) {
+    expect(isUpdate(shape(9)), name).toBe(true);
+    for (let round = 0; round < 200; round++) {
+      const update = shape(1 + random(40));
+      update[random(update.length)] ^= 1 << random(8);
+      if (!isUpdate(update)) continue;
+      const { structs, ds } = Y.decodeUpdate(update);
+      expect(costOf(update), name).toBeGreaterThan(structs.length + [...ds.clients.values()].flat().length);
+    }
+  }
+});
+
+test("a long honest history with every kind of content is far below the limits", () => {
+  const [doc, random, updates] = [new Y.Doc(), randomOf(2), [] as Uint8Array[]];
+  const [text, map] = [doc.getText("text"), doc.getMap("map")];
+  const edits = [
+    () => text.insert(0, "é😀x", { bold: '"[' }),
+    () => text.insertEmbed(0, { image: [1] }),
+    () => text.delete(0, Math.min(1, text.length)),
+    () => map.set("values", [1, -300, 0.5, 0.1, 2n, "x", null, undefined, true, { bytes: Uint8Array.of(1) }]),
+    () => map.set("other", [new Y.XmlElement("p"), new Y.XmlHook("h"), new Y.Doc(), Uint8Array.of(1)][random(4)]),
+  ];
+  doc.on("update", (update) => updates.push(update));
+  while (updates.length < 4_000) edits[random(edits.length)]();
+  // A misread clock would make every later update seem to wait, and exceed the limit.
+  expect(costOfContent(pack(updates.map(entryOf)))).toBeLessThan(50_000);
+});
+
+test("overlapping claims give each clock its only signer, or else its only voucher", () => {
+  const random = randomOf(3);
+  for (let round = 0; round < 300; round++) {
+    const claim = (): Claim => [1, random(12), random(12), ["ada", "eve", null][random(3)], random(2) > 0];
+    const [attribution, claims] = [new Attribution(), Array.from({ length: 6 }, claim)];
+    attribution.merge({ vouchers: [], claims });
+    for (let clock = 0; clock < 12; clock++) {
+      const sole = (isVouched: boolean): string | null => {
+        const found = claims.filter((it) => it[1] <= clock && clock < it[2] && it[4] === isVouched);
+        return new Set(found.map((it) => it[3])).size === 1 ? found[0][3] : null;
+      };
+      expect(attribution.authorOf(1, clock)?.user ?? null).toBe(sole(false) ?? sole(true));
+    }
+  }
+});
+
+test("the largest packed record gives one view for every four bytes, and copies nothing", () => {
+  const record = new Uint8Array((256 << 10) - 1);
+  record.set([0xa7, 0x50, 1]);
+  const parts = unpack(record);
+  expect([parts.length, parts.every(({ buffer }) => buffer === record.buffer)]).toEqual([65_535, true]);
+  expect(() => unpack(record.fill(255, 3, 7))).toThrow("cut short");
+});
