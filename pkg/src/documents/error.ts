@@ -22,6 +22,15 @@ export function wrongClassError(): RemudaError {
   return new RemudaError({ code: WRONG_CLASS, remedy: "fix-request", meaning });
 }
 
+export function noProgressError(awaited: string): RemudaError {
+  return new RemudaError({
+    code: "client/no-progress",
+    remedy: "retry",
+    meaning: "The document makes no progress, and keeps waiting. Check the network and the server.",
+    details: `it waits for ${awaited}`,
+  });
+}
+
 export function tooLargeError(details: string): RemudaError {
   return new RemudaError({
     code: "client/document-too-large",

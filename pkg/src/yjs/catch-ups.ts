@@ -3,7 +3,7 @@ import { RemudaError } from "../common/error.js";
 import { NEVER } from "../common/place.js";
 import { type Bundle, getBundle, REPLAY_RECORDS } from "./bundle.js";
 import type { Link, Links } from "./link.js";
-import { MANY_DOCUMENTS } from "./outline-prover.js";
+import { MANY_DOCUMENTS } from "./prover.js";
 import type { Replica } from "./replica.js";
 import { isRewritten, isRolledBack, type Known } from "./rollback.js";
 import { inParallel, limited } from "./scheduling.js";

@@ -73,8 +73,11 @@ export class History {
     if (this.isCurrent) edits.requeue((place) => place <= this.seen || place < placeKey(epoch, 0));
   }
 
-  noteProof(error?: RemudaError): void {
+  /** Without an error, the proof may be tried again. */
+  noteProof(error?: RemudaError, isExpected = false): void {
     this.proofError = error;
+    if (error && !isExpected) this.document.report(error);
+    this.document.changed();
   }
 
   /** Has the document proven at any cost until `wait` has ended. */

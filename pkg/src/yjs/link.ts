@@ -14,7 +14,7 @@ import type { Stream } from "./stream.js";
 export interface Links extends Stream {
   readonly attached: ReadonlySet<Link>;
   readonly usesOutline: boolean;
-  readonly prover: { wake(): void; outline: { wants(link: Link): boolean } } | undefined;
+  readonly prover: { wake(): void; wantsOutline(link: Link): boolean } | undefined;
   follow(link: Link): void;
   detach(link: Link, failure?: RemudaError): void;
   /** Lets documents catch up again. */
@@ -39,7 +39,7 @@ export class Link<Owner extends Links = Links> {
   ) {
     this.replica = document.replica;
     this.journal = new Journal(store, lane, document);
-    this.publisher = new Publisher(document, stream, lane, () => stream.prover?.outline.wants(this));
+    this.publisher = new Publisher(document, stream, lane, () => stream.prover?.wantsOutline(this));
     this.history = new History(document, stream, lane, this.publisher, () => stream.prover?.wake());
     this.sender = new Sender(document, stream, lane, () => this.history.isCurrent);
     this.outbox = new OutboxCopy(document, stream, lane);

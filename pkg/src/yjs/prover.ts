@@ -1,249 +1,150 @@
 /**
- * Proves that the provider's index left out no batch of a document.
+ * Decides when to prove that the provider's index left out no batch of a document.
  *
- * A document that is far behind takes its batches from the index, which is quick and unsigned.
- * The prover then replays that stretch of the stream, adds any update that the document lacks, and asks the lane reader.
+ * A document that is far behind takes its batches from the index, which is quick and unsigned. The stream's outline then
+ * confirms many documents in one pass. A replay proves the others, and finds the cause of any difference.
+ * A page downloads the code of each method when it first needs it.
  */
-
-import { checkpointItem, claimItem, pageItem } from "../cbqs/store/audit-items.js";
-import { historyWithheld } from "../cbqs/store/replay.js";
-import type { AuditItem, Claimed, FollowedEvent } from "../cbqs/store/types.js";
-import { RemudaError } from "../common/error.js";
-import { bytesToHex } from "../common/hex.js";
-import { NEVER } from "../common/place.js";
+import { notLoaded, RemudaError } from "../common/error.js";
+import { isDamage } from "../common/failure.js";
 import type { Proof } from "../documents/coverage.js";
-import { documentError } from "../documents/error.js";
-import { type Entry, Joiner, PART } from "../documents/message.js";
-import { placeOf, pointOf, readPoint } from "../documents/proof-mark.js";
+import { noProgressError } from "../documents/error.js";
 import type { Link, Links } from "./link.js";
-import { OutlineProver } from "./outline-prover.js";
-import { authorProblem, readableEntries } from "./records.js";
-import { updateEntry } from "./replica.js";
-import { Alarm, serialized } from "./scheduling.js";
+import type { Outline } from "./outline.js";
+import { Alarm, backoffMs, serialized } from "./scheduling.js";
 import { isOrphaned } from "./state.js";
-import { contains, isUpdate } from "./updates.js";
 
-/** The batches that one connection replays unasked. That is about 2.5 MB for one document. */
-const BUDGET = 5_000;
-/** Each lane adds a proof to every checkpoint. */
+/** A client that has opened more documents than this proves them by the outline, and asks for compact answers. */
+export const MANY_DOCUMENTS = 8;
+/** Each lane adds a proof to every checkpoint of a replay. */
 const MAX_LANES = 32;
-/** Documents that open within this time share a replay. */
-const DELAY_MS = 1_000;
+/** Documents that open within these times share a replay, or a pass over the outline. */
+const [REPLAY_DELAY_MS, OUTLINE_DELAY_MS] = [1_000, 100];
+/** After this many failures in a row, the connection does without the outline. Earlier providers lack it. */
+const MAX_FAILURES = 3;
+/** A proof is reported if it gains fewer batches than this in as many seconds. */
+const PATIENCE = 30;
 
-/** One document's part of a replay. */
-interface Task extends Proof {
-  link: Link;
-  joiner: Joiner;
-  /** The replica's sources that the replay has not passed yet, latest first. */
-  ahead: Claimed[];
-  /** The evidence that one of the sources is of another history than the replay. */
-  fork?: AuditItem[];
+interface Method {
+  readonly alarm: Alarm;
+  /** The batches that it may still download unasked. That is about 2.5 MB in a connection. */
+  budget: number;
+  /** The failed attempts in a row. */
+  failures: number;
 }
+
+type Prove = (stalled: AbortSignal, spend: (batches: number) => void) => Promise<void>;
 
 /** Lives as long as one connection. */
 export class Prover {
-  /** It comes first. A replay proves only the documents that it leaves. */
-  readonly outline: OutlineProver;
-  #budget = BUDGET;
-  readonly #alarm: Alarm;
+  readonly #replays: Method;
+  readonly #passes: Method;
+  /** The proofs that the outline has left to a replay. */
+  readonly #left = new WeakMap<Link, Proof>();
+  #outline: Outline | undefined;
 
   constructor(
     private readonly hub: Links,
     private readonly signal: AbortSignal,
   ) {
-    this.outline = new OutlineProver(hub, signal, () => this.#alarm.within(0));
-    this.#alarm = new Alarm(signal, this.#run);
+    this.#replays = { alarm: new Alarm(signal, this.#replay), budget: 5_000, failures: 0 };
+    this.#passes = { alarm: new Alarm(signal, this.#pass), budget: 40_000, failures: 0 };
     for (const { history } of hub.attached) history.noteProof();
   }
 
-  /** Starts a replay soon, if a document needs one. */
-  wake(delayMs = DELAY_MS): void {
-    this.#alarm.within(delayMs);
-    this.outline.wake(delayMs);
+  /** Starts a proof soon, if a document needs one. */
+  wake(delayMs = REPLAY_DELAY_MS): void {
+    this.#replays.alarm.within(delayMs);
+    if (this.hub.usesOutline) this.#passes.alarm.within(Math.min(delayMs, OUTLINE_DELAY_MS));
   }
 
-  #wantsProof = (link: Link): boolean => {
-    const { replica, history, document } = link;
-    if (!replica.coverage.needsProof || !this.hub.attached.has(link) || history.proofError) return false;
-    const isWorthIt = history.proofWaiters > 0 || isOrphaned(document.state) || (this.#budget > 0 && replica.end);
-    return Boolean(isWorthIt && document.observer) && !this.outline.covers(link);
-  };
+  readonly wantsOutline = (link: Link): boolean => this.#methodOf(link) === this.#passes;
+  readonly #wantsReplay = (link: Link): boolean => this.#methodOf(link) === this.#replays;
 
-  readonly #run = serialized(async () => {
+  /** How the document is to be proven, once it is synced. Null if it needs no proof, or must wait for one. */
+  #methodOf(link: Link): Method | null {
+    const { replica, history, document } = link;
+    if (!replica.coverage.needsProof || !this.hub.attached.has(link) || this.signal.aborted) return null;
+    const replay = document.observer && !history.proofError ? this.#replays : null;
+    // Only a replay finds the update that an orphan waits for.
+    if (isOrphaned(document.state)) return replay;
+    const hasOutline = this.hub.usesOutline && this.#passes.failures < MAX_FAILURES;
+    const method = hasOutline && replica.end && !this.#left.get(link)?.isCurrent() ? this.#passes : replay;
+    return method && (history.proofWaiters > 0 || (method.budget > 0 && replica.end)) ? method : null;
+  }
+
+  readonly #pass = serialized(async () => {
+    const links = [...this.hub.attached].filter((link) => link.document.isSynced && this.wantsOutline(link));
+    if (links.length === 0) return;
+    // A replay meets the same fault, and reports it with its evidence.
+    await this.#attempt(this.#passes, links, async (_, spend) => {
+      this.#outline ??= new (await import("./outline.js")).Outline(this.hub.archive, this.signal);
+      const left = await this.#outline.prove(links, (batches) => {
+        spend(batches);
+        return links.some(this.wantsOutline);
+      });
+      for (const [link, proof] of left) this.#left.set(link, proof);
+    });
+    // A publisher may have waited for this pass.
+    for (const { document } of this.hub.attached) document.changed();
+    this.#passes.alarm.within(backoffMs(this.#passes.failures));
+    this.#replays.alarm.within(0);
+  });
+
+  readonly #replay = serialized(async () => {
     const due = [...this.hub.attached]
-      .filter(this.#wantsProof)
+      .filter(this.#wantsReplay)
       .filter(({ document: { state, isSynced } }) => isSynced || (isOrphaned(state) && !state.setback?.problem));
     const asked = due.filter(({ history }) => history.proofWaiters > 0);
     const empty = asked.find(({ replica }) => !replica.end);
     const links = empty ? [empty] : (asked.length > 0 ? asked : due).slice(0, MAX_LANES);
-    if (links.length === 0 || this.signal.aborted) return;
-    try {
-      await (empty ? this.#proveEmpty(empty) : this.#prove(links));
-    } catch (thrown) {
-      if (this.signal.aborted) return;
-      for (const link of links.filter(this.#wantsProof)) fail(link, RemudaError.from(thrown));
-    }
-    for (const link of links.filter((it) => this.hub.attached.has(it))) {
-      if (link.replica.end) link.replica.compact();
-      link.document.showVerified([]);
-    }
-    this.wake(empty ? 0 : DELAY_MS);
-  });
-
-  /** Only the index says that the stream has no checkpoint. The document takes any batch that a replay finds. */
-  async #proveEmpty({ lane, replica, history }: Link): Promise<void> {
-    const { steps } = await this.hub.archive.replay({
-      lanes: [lane],
-      after: null,
-      through: NEVER,
-      signal: this.signal,
-      onBatch: (batch) => history.follow(batch, batch.after ?? ""),
+    if (links.length === 0) return;
+    const error = await this.#attempt(this.#replays, links, async (stalled, spend) => {
+      const { ReplayProof } = await import("./replay-proof.js").catch(notLoaded);
+      const proof = new ReplayProof(this.hub, stalled, this.#wantsReplay, () => spend(1));
+      await (empty ? proof.proveEmpty(empty) : proof.prove(links));
     });
-    if (replica.end) return;
-    if (steps.length > 0) throw historyWithheld();
-    const { evidence, accept } = replica.coverage.beginProof();
-    accept((await this.hub.archive.judge([evidence])).verdicts[0]);
-  }
-
-  async #prove(links: Link[]): Promise<void> {
-    const isFromStart = links.every(({ replica }) => !replica.coverage.mark.unproven?.after);
-    try {
-      await this.#replay(links, true);
-    } catch (thrown) {
-      if (isFromStart || RemudaError.from(thrown).remedy === "retry") throw thrown;
-      // A mark may name a checkpoint of another history, from which no replay leads to the document's end.
-      await this.#replay(links.filter(this.#wantsProof), false).catch((second: unknown) =>
-        Promise.reject(RemudaError.from(second).evidence ? second : thrown),
-      );
+    if (error && error.code !== "client/no-progress") this.#fail(links.filter(this.#wantsReplay), error);
+    for (const { replica, document } of links.filter((it) => this.hub.attached.has(it))) {
+      if (replica.end) replica.compact();
+      document.showVerified([]);
     }
-  }
+    this.wake(empty ? 0 : REPLAY_DELAY_MS);
+  });
 
   /**
-   * Ends when every goal is reached, or early with the progress so far. Throws if a proof has failed.
-   * With `trustsMarks`, a document skips the batches that its mark calls proven.
+   * Returns the error of `prove`. A provider could hide an edit by never answering, so a slow proof is reported and aborted.
+   * Seconds are counted one by one, because a page may be frozen meanwhile.
    */
-  async #replay(links: Link[], trustsMarks: boolean): Promise<void> {
-    const { archive } = this.hub;
-    const all = links.map((link) => taskOf(link, trustsMarks));
-    const isCurrent = (task: Task): boolean => task.isCurrent() && !task.link.history.proofError;
-    const isWanted = (task: Task): boolean => !this.signal.aborted && isCurrent(task) && this.#wantsProof(task.link);
-    const coverages = all.map(({ evidence }) => evidence);
-    const { next } = await archive.judge(trustsMarks ? coverages : coverages.map((it) => ({ ...it, proven: "" })));
-    if (!all.some(isWanted)) return;
-    let wasStopped = false;
-    const replayed =
-      next &&
-      (await archive.replay({
-        lanes: [...new Set(links.map(({ lane }) => lane))],
-        after: readPoint(next.after),
-        through: next.through,
-        onBatch: (batch) => {
-          this.#budget -= 1;
-          for (const task of all.filter(isCurrent)) {
-            if (!trustsMarks || batch.end.place > placeOf(task.evidence.proven)) take(task, batch);
-            pass(task, batch);
-          }
-        },
-        isDone: () => {
-          wasStopped = !all.some(isWanted);
-          return wasStopped;
-        },
-      }));
-    const { verdicts } = await archive.judge(coverages, replayed ?? undefined);
-    const mixed: Promise<void>[] = [];
-    let failed: [task: Task, isShort: boolean] | undefined;
-    for (const [index, task] of all.entries()) {
-      const verdict = verdicts[index];
-      if (!isCurrent(task) || task.accept(verdict, wasStopped)) continue;
-      if (verdict?.kind === "mixed") mixed.push(this.#rollBack(task));
-      else failed ??= [task, verdict?.kind === "pending" && task.ahead.length > 0];
-    }
-    await Promise.all(mixed);
-    if (!failed) return;
-    const [{ fork }, isShort] = failed;
-    if (fork) throw await archive.withEvidence(secondHistory(), fork);
-    throw isShort ? historyWithheld() : secondHistory();
+  async #attempt(method: Method, links: Link[], prove: Prove): Promise<RemudaError | undefined> {
+    const stalled = new AbortController();
+    let [seconds, budget] = [0, method.budget];
+    const timer = setInterval(() => {
+      if (method.budget <= budget - PATIENCE) [seconds, budget] = [0, method.budget];
+      if (++seconds !== patienceOf(method)) return;
+      const error = noProgressError("the provider's proof that it has left out no edit");
+      for (const link of links) if (this.#methodOf(link)) link.document.report(error);
+      stalled.abort(error);
+    }, 1_000);
+    const spend = (batches: number): unknown => (method.budget -= batches);
+    const error = await prove(stalled.signal, spend).then(() => undefined, RemudaError.from);
+    clearInterval(timer);
+    method.failures = error ? method.failures + 1 : 0;
+    return error;
   }
 
-  /** The document has content that its history lacks, as after a restored backup. */
-  async #rollBack({ link, isCurrent, fork }: Task): Promise<void> {
-    let error = documentError("client/stream-rolled-back");
-    // The rows are the only other copy of the evidence, so it is stored before they are cleared.
-    if (fork) error = await this.hub.archive.withEvidence(error, fork);
-    if (!isCurrent()) return;
-    link.history.rebase();
-    fail(link, error);
-    this.hub.wake();
+  /** A refused proof is tried again. A false one is not, because its evidence stands. */
+  #fail(links: Link[], error: RemudaError): void {
+    // Only an owner's facts say that the provider is one that can give proofs.
+    const isExpected = error.code === "client/no-range-reads" && !this.hub.remuda.session.facts;
+    for (const { history } of links) history.noteProof(error, isExpected);
+    if (isExpected || isDamage(error)) return;
+    new Alarm(this.signal, () => {
+      for (const { history } of links) if (history.proofError === error) history.noteProof();
+      this.wake(0);
+    }).within(1_000 * patienceOf(this.#replays));
   }
 }
 
-function taskOf(link: Link, trustsMarks: boolean): Task {
-  const { coverage } = link.replica;
-  const ahead = coverage.sources.sort((one, other) => (one.place < other.place ? 1 : -1));
-  return { ...coverage.beginProof(trustsMarks), link, ahead, joiner: new Joiner() };
-}
-
-const proofItem = ({ proof }: FollowedEvent): AuditItem => pageItem(bytesToHex(proof ?? new Uint8Array()));
-
-/** Collects the evidence for a verdict of two histories: a source whose place the batch has passed with another digest. */
-function pass(task: Task, batch: FollowedEvent): void {
-  const { end, after } = batch;
-  while ((task.ahead.at(-1)?.place ?? NEVER) <= end.place) {
-    const own = task.ahead.pop() as Claimed;
-    if (own.place > (after ?? "") && own.checkpoint !== end.checkpoint)
-      task.fork ??= [checkpointItem(own), proofItem(batch)];
-  }
-}
-
-function secondHistory(): RemudaError {
-  return new RemudaError({
-    code: "verify/checkpoint-predecessor",
-    remedy: "surface",
-    meaning: "The provider's proof is of another history than this document. Tell its operator.",
-  });
-}
-
-function fail({ history, document }: Link, error: RemudaError): void {
-  history.noteProof(error);
-  if (error.code !== "client/no-range-reads") document.report(error);
-  document.changed();
-}
-
-/** Adds the updates of a batch that the document lacks. */
-function take({ link, evidence, joiner, ahead }: Task, batch: FollowedEvent): void {
-  const { document, replica } = link;
-  const records = batch.records.filter(({ lane }) => lane === link.lane && batch.end.place <= placeOf(evidence.goal));
-  const entries = readableEntries({ ...batch, records });
-  const problem = records.map(authorProblem).find(Boolean) ?? replica.admit(entries);
-  if (problem) {
-    fail(link, problem);
-    return;
-  }
-  if (entries.length < records.length) evidence.unreadable.push(pointOf(batch.end));
-  const isPart = ([payload]: Entry): boolean => payload[0] === PART;
-  const missing = entries.flatMap((entry): Entry[] => {
-    const update = joiner.take(...entry);
-    if (!update || !isUpdate(update) || contains(replica.doc, update)) return [];
-    return [isPart(entry) ? updateEntry(update) : entry];
-  });
-  // The other parts of an update may lie outside this replay, so the replica joins them.
-  if (entries.some(isPart)) document.addVerified(entries.filter(isPart));
-  replica.joiner.expire(Number(batch.committedAtMs));
-  if (missing.length > 0) document.addVerified(missing);
-  // An update that builds on nothing, or that every reader refuses, always seems to be missing.
-  if (!missing.some(([payload]) => contains(replica.doc, payload.subarray(1)))) return;
-  link.publisher.replace();
-  void omission(link, batch, [...ahead]).then((error) => document.report(error));
-}
-
-/** Without a false claim, nothing that is signed shows whether the provider or a snapshot's author left edits out. */
-async function omission({ stream, lane }: Link, batch: FollowedEvent, sources: Claimed[]): Promise<RemudaError> {
-  const meaning = "The provider's index left out edits of this document. They were added. Tell its operator.";
-  const error = new RemudaError({ code: "client/index-incomplete", remedy: "surface", meaning });
-  for (const { claim } of sources) {
-    // The omission itself must be reported, even if the worker has just ended.
-    if (claim && (await stream.archive.denies(claim, lane, batch.end.place).catch(() => false)))
-      return stream.archive.withEvidence(error, [claimItem(claim), proofItem(batch)]);
-  }
-  return error;
-}
+/** In seconds. It doubles with each failure, so that a large page gets through a slow link. */
+const patienceOf = ({ failures }: Method): number => PATIENCE * 2 ** Math.min(failures, 5);

@@ -1,5 +1,6 @@
 import type { Remuda } from "../cbqs/remuda.js";
-import { RemudaError } from "../common/error.js";
+import type { RemudaError } from "../common/error.js";
+import { noProgressError } from "../documents/error.js";
 import { Diagnosis, type Stage } from "./diagnosis.js";
 import type { Document } from "./document.js";
 import { Alarm } from "./scheduling.js";
@@ -55,14 +56,8 @@ export class Stall {
     this.#ticks = !isOffline && (isBehindOthers || isQueued) ? 0 : this.#ticks + 1;
     this.#tick.within(TICK_MS);
     if (this.#ticks < (isOffline ? OFFLINE_TICKS : SILENT_TICKS)) return;
-    const error =
-      (await diagnosis?.cause()) ??
-      new RemudaError({
-        code: "client/no-progress",
-        remedy: "retry",
-        meaning: "The document makes no progress, and keeps waiting. Check the network and the server.",
-        details: `it waits for ${isOffline ? "a connection to the provider" : AWAITED[wait[0]]}`,
-      });
+    const awaited = isOffline ? "a connection to the provider" : AWAITED[wait[0]];
+    const error = (await diagnosis?.cause()) ?? noProgressError(awaited);
     if (wait !== this.#wait || error.message === this.error?.message) return;
     this.error = error;
     this.document.changed();

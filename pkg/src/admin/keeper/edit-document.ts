@@ -15,7 +15,7 @@ const CHECK_MS = 250;
 const PATIENCE_MS = 10_000;
 
 interface DocumentOptions extends Abortable {
-  /** Also proves that the provider has left out no edit, as `RemudaProvider.whenProven` does. That replays the stream since the last proof. */
+  /** Whether to prove that the provider has left out no edit, as `RemudaProvider.whenProven` does. That replays the stream since the last proof. Default true. */
   prove?: boolean;
 }
 
@@ -26,7 +26,7 @@ type Await = <T>(promise: Promise<T>) => Promise<T>;
  * Reads a document, and changes nothing. The result is a copy with every edit that was durable when the call began.
  * A document that nobody has written is empty.
  *
- * Throws `admin/no-document` for a deleted document, `admin/unreachable`, and the document's `historyError`.
+ * Throws `admin/no-document` for a deleted document, `admin/unreachable`, `client/no-progress` without a proof, and the document's `historyError`.
  */
 export function readDocument(
   stream: StreamAdmin,
@@ -40,7 +40,7 @@ export function readDocument(
  * Reads a document, passes it to `edit`, and resolves to the result of `edit` once its changes are durable.
  * It creates a document that does not exist. If `edit` throws, nothing is changed. After any other failure the edit may have been stored.
  *
- * Throws `admin/no-document` for a deleted document, `admin/migrating`, `admin/unreachable`, and the document's `historyError` or `saveError`.
+ * Throws `admin/no-document` for a deleted document, `admin/migrating`, `admin/unreachable`, `client/no-progress` without a proof, and the document's `historyError` or `saveError`.
  */
 export async function editDocument<T>(
   stream: StreamAdmin,
@@ -69,7 +69,7 @@ async function withDocument<T>(
   task: (provider: RemudaProvider, wait: Await) => Promise<T>,
 ): Promise<T> {
   if (!stream?.owner) throw invalid("stream", "the result of `createStream`, `openStream` or `streams.get`", stream);
-  const { prove = false, signal } = toOptions(options);
+  const { prove = true, signal } = toOptions(options);
   if (typeof prove !== "boolean") throw invalid("prove", "true or false", prove);
   const isNamed = typeof document === "string";
   if (!isNamed && typeof document?.lane !== "string") throw invalid("document", "a name or { lane }", document);
@@ -90,11 +90,22 @@ async function withDocument<T>(
       const provider = new RemudaProvider(client, room, doc, { presence: false, subdocuments: false, paint: false });
       const wait: Await = (promise) => unlessStuck(provider, promise, options);
       await wait(provider.whenSynced);
-      if (prove) await wait(provider.whenProven());
+      if (prove) await wait(proofOf(provider));
       return await task(provider, wait);
     } finally {
       await remuda.close().finally(() => doc.destroy());
     }
+  });
+}
+
+/** A page asks again for a proof that does not arrive. A call gives up. */
+function proofOf(provider: RemudaProvider): Promise<unknown> {
+  return new Promise((resolve, reject) => {
+    provider.on(
+      "connection-error",
+      (error) => error.code === "client/no-progress" && error !== provider.error && reject(error),
+    );
+    provider.whenProven().then(resolve, reject);
   });
 }
 
