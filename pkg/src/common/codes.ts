@@ -262,6 +262,7 @@ export type FailureCode =
   | "client/closed"
   | "client/data-lost"
   | "client/document-store"
+  | "client/document-too-large"
   | "client/file-cache"
   | "client/file-changed"
   | "client/file-corrupt"
