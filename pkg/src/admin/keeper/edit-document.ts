@@ -1,18 +1,27 @@
 /** A server's read or edit of a Yjs document in one call. Each call opens a client of the owner, and closes it. */
+
 import * as Y from "yjs";
 import { inheritLanes, laneId } from "../../access/lineage.js";
 import { type Abortable, abortable } from "../../common/abort.js";
 import { invalid, toId, toOptions } from "../../common/arguments.js";
 import { RemudaProvider } from "../../yjs/provider.js";
+import { merge } from "../../yjs/updates.js";
 import { adminError } from "../base/error.js";
 import { noncesOf } from "../owner/deleted-documents.js";
 import { type DocumentName, requireFast } from "../owner/documents.js";
+import type { Owner } from "../owner/owner.js";
 import { requireArrived } from "../state/standing.js";
 import type { StreamAdmin } from "../streams/stream.js";
 
 const CHECK_MS = 250;
 /** A document may report a failure for this long before the call gives up. A restart of the provider takes less. */
 const PATIENCE_MS = 10_000;
+
+/** An `edit` function may hang, or wait for another edit of its own document. The next call then starts after this long. */
+const TURN_MS = 30_000;
+
+/** The end of the last turn that was taken under each key. */
+const turns = new Map<unknown, Promise<unknown>>();
 
 interface DocumentOptions extends Abortable {
   /** Whether to prove that the provider has left out no edit, as `RemudaProvider.whenProven` does. That replays the stream since the last proof. Default true. */
@@ -28,17 +37,20 @@ type Await = <T>(promise: Promise<T>) => Promise<T>;
  *
  * Throws `admin/no-document` for a deleted document, `admin/unreachable`, `client/no-progress` without a proof, and the document's `historyError`.
  */
-export function readDocument(
+export async function readDocument(
   stream: StreamAdmin,
   document: DocumentName,
   options: DocumentOptions = {},
 ): Promise<Y.Doc> {
+  check(stream, document, options);
   return withDocument(stream, document, "read", options, async ({ doc }) => copyOf(doc));
 }
 
 /**
  * Reads a document, passes it to `edit`, and resolves to the result of `edit` once its changes are durable.
  * It creates a document that does not exist. If `edit` throws, nothing is changed. After any other failure the edit may have been stored.
+ *
+ * In one process, the calls for one document run in turn, unless an `edit` takes over 30 seconds. Edits of other processes merge as those of two pages do.
  *
  * Throws `admin/no-document` for a deleted document, `admin/migrating`, `admin/unreachable`, `client/no-progress` without a proof, and the document's `historyError` or `saveError`.
  */
@@ -49,16 +61,48 @@ export async function editDocument<T>(
   options: DocumentOptions = {},
 ): Promise<T> {
   if (typeof edit !== "function") throw invalid("edit", "a function", edit);
-  return withDocument(stream, document, "edit", options, async (provider, wait) => {
-    const [draft, updates] = [copyOf(provider.doc), [] as Uint8Array[]];
-    draft.on("update", (update: Uint8Array) => updates.push(update));
-    const result = await abortable(options, () => edit(draft));
-    if (updates.length > 0) {
-      Y.applyUpdate(provider.doc, Y.mergeUpdates(updates));
-      await wait(provider.whenDurable());
-    }
-    return result;
-  });
+  check(stream, document, options);
+  // Finding the lanes in turn keeps the order of the calls.
+  const { lane } = await inTurn(stream, options, () => locate(stream, document));
+  return inTurn(lane, options, (endTurn) =>
+    withDocument(stream, document, "edit", options, async (provider, wait) => {
+      const [draft, updates] = [copyOf(provider.doc), [] as Uint8Array[]];
+      draft.on("update", (update: Uint8Array) => updates.push(update));
+      const timer = setTimeout(endTurn, TURN_MS);
+      const result = await abortable(options, () => edit(draft)).finally(() => clearTimeout(timer));
+      if (updates.length > 0) {
+        Y.applyUpdate(provider.doc, merge(updates));
+        await wait(provider.whenDurable());
+      }
+      return result;
+    }),
+  );
+}
+
+/** Runs `task` after the earlier tasks of its key. A caller that gives up lets nobody pass them. */
+function inTurn<T>(key: unknown, options: Abortable, task: (endTurn: () => void) => Promise<T>): Promise<T> {
+  const earlier = turns.get(key);
+  let endTurn = (): void => undefined;
+  const turn = new Promise<void>((resolve) => (endTurn = resolve)).then(() => earlier);
+  turns.set(key, turn);
+  void turn.then(() => turns.get(key) === turn && turns.delete(key));
+  return abortable(options, () => earlier)
+    .then(() => abortable(options, () => task(endTurn)))
+    .finally(endTurn);
+}
+
+function check(stream: StreamAdmin, document: DocumentName, options: DocumentOptions): void {
+  if (!stream?.owner) throw invalid("stream", "the result of `createStream`, `openStream` or `streams.get`", stream);
+  const { prove = true } = toOptions(options);
+  if (typeof prove !== "boolean") throw invalid("prove", "true or false", prove);
+  if (typeof document !== "string" && typeof document?.lane !== "string")
+    throw invalid("document", "a name or { lane }", document);
+}
+
+async function locate(stream: StreamAdmin, document: DocumentName): Promise<{ owner: Owner; lane: string }> {
+  const { owner } = await stream.selected();
+  if (typeof document !== "string") return { owner, lane: toId(document.lane, "lane") };
+  return { owner, lane: laneId(owner.streamId, (await noncesOf(owner, document))[0]) };
 }
 
 async function withDocument<T>(
@@ -68,14 +112,9 @@ async function withDocument<T>(
   options: DocumentOptions,
   task: (provider: RemudaProvider, wait: Await) => Promise<T>,
 ): Promise<T> {
-  if (!stream?.owner) throw invalid("stream", "the result of `createStream`, `openStream` or `streams.get`", stream);
-  const { prove = true, signal } = toOptions(options);
-  if (typeof prove !== "boolean") throw invalid("prove", "true or false", prove);
-  const isNamed = typeof document === "string";
-  if (!isNamed && typeof document?.lane !== "string") throw invalid("document", "a name or { lane }", document);
+  const { prove = true, signal } = options;
   return abortable(options, async () => {
-    const { owner } = await stream.selected();
-    const lane = isNamed ? laneId(owner.streamId, (await noncesOf(owner, document))[0]) : toId(document.lane, "lane");
+    const { owner, lane } = await locate(stream, document);
     const state = await owner.state.load();
     requireArrived(state);
     if (state.deletedLanes?.includes(lane)) throw adminError("admin/no-document", "it was deleted");
@@ -85,7 +124,7 @@ async function withDocument<T>(
     const doc = new Y.Doc();
     try {
       signal?.throwIfAborted();
-      const room = isNamed ? document : { document: lane, awareness: lane };
+      const room = typeof document === "string" ? document : { document: lane, awareness: lane };
       const client = inheritLanes(remuda, state.redirection?.predecessors ?? []);
       const provider = new RemudaProvider(client, room, doc, { presence: false, subdocuments: false, paint: false });
       const wait: Await = (promise) => unlessStuck(provider, promise, options);
