@@ -63,10 +63,21 @@ export interface Proof {
   accept(verdict: LaneVerdict | undefined, wasStopped?: boolean): boolean;
 }
 
+/** Batches that the verifier has linked by digest. Many documents can share its end. */
+export class Stretch {
+  constructor(public end: Checkpoint) {}
+
+  /** Returns false for a batch that does not continue it. */
+  advance(batch: Batch): boolean {
+    if (markAfter(this.end, batch)) this.end = batch.end;
+    return this.end === batch.end;
+  }
+}
+
 /** How far a document's verified content reaches, and how much of it is proven. */
 export class Coverage {
-  /** The content is complete through this checkpoint. */
-  end: Checkpoint | null = null;
+  #end: Checkpoint | null = null;
+  #stretch: Stretch | undefined;
   /** Whether batches from the provider's index have expired before this reader could prove them. */
   hasFailedToProve = false;
   #revision = 0;
@@ -78,6 +89,11 @@ export class Coverage {
   /** Every batch after this place was taken. Of earlier unproven batches, those in `#taken` were. */
   #followedAfter: PlaceKey = "";
   readonly #taken = new Set<Point>();
+
+  /** The content is complete through this checkpoint. */
+  get end(): Checkpoint | null {
+    return this.#stretch?.end ?? this.#end;
+  }
 
   get place(): PlaceKey {
     return this.end?.place ?? "";
@@ -150,6 +166,16 @@ export class Coverage {
     if (this.needsProof && (!mark || batch.records.length > 0)) this.#taken.add(pointOf(batch.end));
   }
 
+  /**
+   * Lets the end move with a stretch that has the same end, and returns whether it does. Without one, the end stays.
+   * The caller must stop it before the stretch takes a batch with a record of the lane.
+   */
+  moveWith(stretch?: Stretch): boolean {
+    this.#end = this.end;
+    this.#stretch = stretch?.end.checkpoint === this.#end?.checkpoint ? stretch : undefined;
+    return this.#stretch !== undefined;
+  }
+
   /** Moves the end on the provider's word that the lane has no further batch through it. */
   assume(end: Checkpoint | null, claim?: string): void {
     if (!end || end.place <= this.place) return;
@@ -167,7 +193,7 @@ export class Coverage {
   }
 
   clear(): void {
-    this.end = null;
+    [this.#end, this.#stretch] = [null, undefined];
     this.distrust();
     this.#mark = null;
     this.#claimed = [];
@@ -178,6 +204,6 @@ export class Coverage {
   #extend(end: Checkpoint | null, mark: ProofState): void {
     if (mark.unproven) this.#revision += 1;
     this.#mark = this.#mark ? weaker(this.#mark, mark) : mark;
-    if (end && end.place > this.place) this.end = end;
+    if (end && end.place > this.place) [this.#end, this.#stretch] = [end, undefined];
   }
 }

@@ -227,12 +227,16 @@ export class Document {
     });
   }
 
+  onceChanged(listener: () => void): void {
+    this.#waiters.push(listener);
+  }
+
   /** Waits until `isDone` holds, or throws what `error` returns. */
   async until(isDone: () => unknown, error: () => unknown = () => null): Promise<void> {
     while (!isDone()) {
       const thrown = error();
       if (thrown) throw thrown;
-      await new Promise<void>((resolve) => this.#waiters.push(resolve));
+      await new Promise<void>((resolve) => this.onceChanged(resolve));
     }
   }
 

@@ -11,6 +11,7 @@ import { documentError } from "../documents/error.js";
 import { CatchUps, MANY_LANES } from "./catch-ups.js";
 import type { Link, Links } from "./link.js";
 import { replaces } from "./rollback.js";
+import { Roster } from "./roster.js";
 import { Alarm, endsWithin, serialized } from "./scheduling.js";
 import { Tail } from "./tail.js";
 
@@ -51,6 +52,7 @@ const OUTDATED = [
 /** One verified subscription and one tail, shared by many documents, for the length of one connection. */
 export class Follower {
   readonly links = new Set<Link>();
+  readonly #roster = new Roster();
   readonly #tail: Tail;
   readonly #catchUps: CatchUps;
   readonly #alarm: Alarm;
@@ -84,11 +86,13 @@ export class Follower {
 
   add(link: Link): void {
     this.links.add(link);
+    this.#roster.add(link);
     this.wake();
   }
 
   remove(link: Link): void {
     this.#catchUps.outdate(link);
+    this.#roster.delete(link);
     if (this.links.delete(link)) this.#alarm.within(this.links.size > 0 ? LINGER_MS : 0);
   }
 
@@ -103,13 +107,14 @@ export class Follower {
     subscription.place = end.place;
     subscription.isAnchored = true;
     subscription.cursor = null;
-    for (const link of this.links) if (replaces(batch, link.replica.end)) this.#rollBack(link, { checkpoint: end });
-    const byLane = new Map<string, Batch["records"]>([...this.links].map(({ lane }) => [lane, []]));
+    const links = this.#roster.take(batch, this.#isFollowed);
+    for (const link of links) if (replaces(batch, link.replica.end)) this.#rollBack(link, { checkpoint: end });
+    const byLane = new Map<string, Batch["records"]>(links.map(({ lane }) => [lane, []]));
     for (const record of batch.records) byLane.get(record.lane)?.push(record);
-    for (const { lane, history } of this.#followed())
+    for (const { lane, history } of links.filter(this.#isFollowed))
       history.follow({ ...batch, records: byLane.get(lane) ?? [] }, after);
-    this.#wakeIfStale();
-    this.#evaluate();
+    this.#wakeIfStale(links);
+    this.#evaluate(links);
   }
 
   #onStatus(): void {
@@ -134,10 +139,8 @@ export class Follower {
     this.wake();
   }
 
-  #followed(): Link[] {
-    const lanes = this.#subscription?.lanes;
-    return [...this.links].filter(({ lane }) => lanes === null || lanes?.has(lane));
-  }
+  readonly #isFollowed = ({ lane }: Link): boolean =>
+    this.#subscription?.lanes?.has(lane) ?? this.#subscription !== null;
 
   #isStale(link: Link): boolean {
     const { target, setback = {} } = link.document.state;
@@ -147,21 +150,21 @@ export class Follower {
     return target === undefined || setback.acceptsGap || link.replica.place < (this.#subscription?.place ?? "");
   }
 
-  #wakeIfStale(): void {
-    if ([...this.links].some((link) => this.#isStale(link))) this.wake();
+  #wakeIfStale(links = [...this.links]): void {
+    if (links.some((link) => this.#isStale(link))) this.wake();
   }
 
-  #evaluate(): void {
+  #evaluate(links = [...this.links]): void {
     const subscription = this.#subscription;
     // A subscription from a checkpoint misses nothing, so a document need not wait for the first session.
     const isFollowing = subscription?.isAnchored
       ? subscription.isLive || this.#isEarly || !this.hub.isOpen
       : subscription?.isLive && subscription.isConfirmed;
-    for (const link of this.#followed()) {
+    for (const link of links.filter(this.#isFollowed)) {
       if (isFollowing) link.history.evaluate();
       link.document.changed();
     }
-    for (const link of this.links) {
+    for (const link of links) {
       const { problem, retryAtMs = 0 } = link.document.state.setback ?? {};
       if (problem && this.hub.isOpen && !this.#catchUps.has(link))
         this.#alarm.within(Math.max(0, retryAtMs - performance.now()));
@@ -253,7 +256,7 @@ export class Follower {
     const [current, heads] = [this.#subscription, this.#heads];
     // A document that is catching up neither adds nor removes a lane, and its place is outdated.
     const ready = [...this.links].filter((it) => it.document.state.target !== undefined && !this.#catchUps.has(it));
-    const retained = this.#followed().filter((link) => this.#catchUps.has(link));
+    const retained = [...this.links].filter(this.#isFollowed).filter((link) => this.#catchUps.has(link));
     if (ready.length === 0) return this.links.size === 0 ? this.#unsubscribe() : undefined;
     const starts = ready
       .filter(({ document, replica }) => (heads ? !document.state.setback?.problem : replica.end && !this.#refusal))
@@ -284,6 +287,7 @@ export class Follower {
       hub.archive.unfollow(this.#subscription.id).catch((thrown: unknown) => hub.report(thrown));
     if (this.#subscription) this.#isEarly = false;
     this.#subscription = null;
+    this.#roster.wakeAll();
   }
 
   #restart(): void {
@@ -293,7 +297,7 @@ export class Follower {
   }
 
   #failed(error: RemudaError): void {
-    const followed = this.#followed();
+    const followed = [...this.links].filter(this.#isFollowed);
     const cursor = FORKS.includes(error.code) && this.#subscription?.cursor?.checkpoint;
     const forked = followed.filter((link) => link.replica.end?.checkpoint === cursor && !this.#rolledBack.has(link));
     if (forked.length > 0) {

@@ -122,6 +122,7 @@ export class Hub extends Stream implements Links {
 
   /** After a key rotation every snapshot is encrypted again, because a later member gets only the new key. */
   override noteGeneration(generation: number, known?: number): void {
+    if (generation > this.generation) for (const { document } of this.attached) document.changed();
     super.noteGeneration(generation, known);
     const connection = this.isOpen && this.#connection;
     if (!connection || this.generation <= connection.reencrypted || !this.canAppend || this.provided.size === 0) return;

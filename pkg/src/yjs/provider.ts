@@ -49,6 +49,7 @@ export interface ProviderEvents {
   /** `synced`, `pendingDurable`, `stored`, `archived`, `error`, `saveError` or `historyError` has changed. */
   "sync-status"(event: { pending: number }): void;
   snapshot(snapshot: PublishedSnapshot): void;
+  /** `durable` has moved. An idle document does not emit it for the batches of other lanes. */
   durable(place: DurablePlace): void;
   assurance(assurance: "none" | "lane-set"): void;
   /** The provider began another broker epoch. */

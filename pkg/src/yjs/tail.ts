@@ -8,6 +8,7 @@ const RETRY_MS = 5_000;
 /** Brings unverified records to documents: presence, and edits to paint. Nothing depends on their arrival. */
 export class Tail {
   readonly #retry: Alarm;
+  readonly #readers = new Map<string, Link[]>();
   lanes: string[] | "all" = [];
   #end = new AbortController();
 
@@ -22,10 +23,13 @@ export class Tail {
 
   /** `granted` is null if the grant covers all lanes. */
   update(isWide: boolean, granted: Set<string> | null): void {
-    const wanted = [...this.links].flatMap(({ lane, awareness, document: { view, options } }) =>
-      view ? [awareness?.lane ?? [], options.paint === false ? [] : lane].flat() : [],
-    );
-    const lanes = isWide ? "all" : [...new Set(wanted)].filter((lane) => granted?.has(lane) ?? true).sort();
+    this.#readers.clear();
+    for (const link of this.links) {
+      const { view, options } = link.document;
+      for (const lane of new Set([link.awareness?.lane, options.paint !== false && link.lane]))
+        if (view && lane && !this.#readers.get(lane)?.push(link)) this.#readers.set(lane, [link]);
+    }
+    const lanes = isWide ? "all" : [...this.#readers.keys()].filter((lane) => granted?.has(lane) ?? true).sort();
     if (`${lanes}` === `${this.lanes}`) return;
     this.lanes = lanes;
     void this.#run();
@@ -41,7 +45,8 @@ export class Tail {
         const { lane, payload, brokerEpoch, sequence, authorship = "verified" } = record;
         if (!payload || !["verified", "relayed", "owner"].includes(authorship)) continue;
         const place = placeKey(brokerEpoch, sequence);
-        for (const link of this.links) {
+        for (const link of this.#readers.get(lane) ?? []) {
+          if (!this.links.has(link)) continue;
           if (lane === link.lane && place > link.history.seen) link.document.paint(place, payload);
           if (lane === link.awareness?.lane) link.document.observer?.heard(payload);
         }
