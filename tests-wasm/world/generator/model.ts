@@ -128,6 +128,7 @@ export type Cause =
   | "copy"
   /** Of a tenant: from the start of a backup's provider to the end of the recovery. */
   | "restore"
+  | "backdating"
   /** Of a tenant: a member misused its rights, and may have left records that readers skip. */
   | "litter"
   /** Of a tenant: from an editor's false snapshot to the owner's repair. */
@@ -202,11 +203,10 @@ export class Model {
     const { now } = this.clock;
     for (const tenant of Object.values(this.tenants)) {
       tenant.mayHaveGap ||= now - tenant.createdAtMs > tenant.retentionMs;
-      if (Math.abs(skewMs) > tenant.retentionMs) this.happened.add("early expiry");
       for (const item of this.of(tenant)) {
         item.mayExpire ||= item.records.some(({ atMs }) => now - atMs > tenant.retentionMs);
-        item.mayExpireEarly ||= item.records.some(({ dateMs }) => now + skewMs - dateMs > tenant.retentionMs);
-        if (item.mayExpireEarly && !item.mayExpire) this.happened.add("early expiry");
+        // A clock that is ahead must expire nothing.
+        item.mayExpireEarly ||= item.records.some(({ dateMs }) => now - dateMs > tenant.retentionMs);
         const isPastDeadline = item.records.some(({ dateMs }) => now + skewMs - dateMs > DAY_MS);
         if (item.kind === "job" && (isPastDeadline || item.mayExpireEarly)) item.loss ??= "job-past-its-deadline";
       }

@@ -160,6 +160,8 @@ export class Site {
     if (hasOwnState) this.model.begin("stale-owner", "owner");
     const server = this.#owner(name, hasOwnState ? new MemoryState() : this.state, true);
     this.#servers.set(name, { ...server, hasOwnState });
+    // As in the guide, a server makes its stream set when it starts.
+    server.set(this.provider.url);
     const tenantOf = ({ url }: Request): Tenant => this.model.tenants[new URL(url).pathname.slice(1).split("/")[0]];
     // The page gets the error's code, and the checks judge what follows.
     const onError = (error: unknown): void => {

@@ -4,8 +4,9 @@ import { type History, shrink } from "../generator/history.js";
 import { KNOWN_FAILURES, knownFailureOf } from "../generator/known-failures.js";
 import { play } from "../generator/play.js";
 import { REGRESSIONS } from "../generator/regressions.js";
+import { OPERATING_REGRESSIONS } from "../generator/regressions-operating.js";
 
-for (const { title, ...history } of REGRESSIONS)
+for (const { title, ...history } of [...REGRESSIONS, ...OPERATING_REGRESSIONS])
   test(`regression: ${title}`, async () => expect(await play(history)).toEqual([]));
 
 for (const { title, ...history } of KNOWN_FAILURES)

@@ -42,7 +42,8 @@ export function checkEvidence(stage: Stage, visit: Visit): Promise<unknown> {
     for (const code of shown)
       if (!kept.some((it) => it.code === code)) model.report(`accusations/evidence-not-stored:${code}`, `${visit}`);
     for (const { code, evidence } of kept) {
-      if (isHonestTo(stage, visit)) model.report(`accusations/honest-evidence:${code}`, `${visit}`);
+      const isEarlyExpiry = code === "client/unexplained-gap" && model.had("backdating", visit.tenant.name);
+      if (isHonestTo(stage, visit) && !isEarlyExpiry) model.report(`accusations/honest-evidence:${code}`, `${visit}`);
       const { audit } = visit.tab.imports.verify;
       const { subject } = await audit(evidence);
       const { verdict } = await audit(evidence, { trust: { providerKey: subject?.provider_key ?? undefined } });

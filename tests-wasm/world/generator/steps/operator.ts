@@ -101,7 +101,6 @@ async function recoverAll(
     const missing = (thrown: { code?: string }): unknown => thrown.code === "admin/no-stream" || Promise.reject(thrown);
     const isUnknown = !outcome && (await owner.stream(tenant).then(() => false, missing));
     if (isUnknown) {
-      stage.model.happened.add("tenant unknown to both");
       // A visit would create it too. The operator needs it now, to repeat the decisions about it.
       const deleted = (thrown: { code?: string }): unknown =>
         (tenant.deletion && thrown.code === "admin/refused") || Promise.reject(thrown);
@@ -221,7 +220,6 @@ async function migrate(stage: Stage, order: string): Promise<void> {
   };
   const move = async ({ admin, options }: Owner, tenant: Tenant): Promise<void> => {
     const startMs = world.now;
-    if (model.had("stale-owner", "owner", Infinity)) model.happened.add("migrate without state");
     // A tenant that a server has created meanwhile may be at either provider.
     const from = await admin.openStream(options(tenant, old)).catch((thrown) => {
       if (thrown.code !== "admin/no-stream" || !unborn.includes(tenant)) throw thrown;
@@ -237,6 +235,31 @@ async function migrate(stage: Stage, order: string): Promise<void> {
     await forTenants(stage, "migrate", move);
   });
   backUp(site, false);
+}
+
+/** Backdated records expire once the clock is right. The operator accepts that loss, and the readers that met it reload. */
+async function acceptGaps(stage: Stage, tenants: Tenant[]): Promise<void> {
+  const { model, site, world } = stage;
+  const entry = { name: "acceptGaps" };
+  site.pending.add(entry);
+  for (const tenant of tenants) {
+    tenant.mayHaveGap = true;
+    model.begin("backdating", tenant.name);
+  }
+  const accept = async (owner: Owner, tenant: Tenant): Promise<void> => {
+    const stream = await owner.stream(tenant);
+    // A visit confirms the clock, and the provider prunes within a minute.
+    await stream.connect();
+    await world.timer(70_000);
+    await stream.acceptGap();
+    for (const item of model.of(tenant)) item.mayExpire ||= item.mayExpireEarly;
+  };
+  await Promise.all(tenants.map((tenant) => forTenants(stage, "accept the gap of", accept, [tenant])));
+  for (const [slot, visit] of [...stage.tabs])
+    if (visit.isOpen && [visit.error, ...visit.failures].includes("client/unexplained-gap"))
+      await stage.load(slot, visit.options);
+  site.pending.delete(entry);
+  for (const { name } of tenants) model.end("backdating", name);
 }
 
 export const OPERATOR_STEPS: Record<string, StepKind> = {
@@ -265,7 +288,11 @@ export const OPERATOR_STEPS: Record<string, StepKind> = {
       };
       step(Number(skewMs));
       model.happened.add(provider.skewMs > 0 ? "clock ahead" : "clock behind");
-      return model.during("clock", "provider", stage.lasting(ms)).then(() => step(0));
+      return model.during("clock", "provider", stage.lasting(ms)).then(() => {
+        step(0);
+        const hit = Object.values(model.tenants).filter(({ retentionMs }) => -Number(skewMs) > retentionMs);
+        return hit.length > 0 && acceptGaps(stage, hit);
+      });
     },
   },
   backUp: {
