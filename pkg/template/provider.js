@@ -5,23 +5,29 @@ import { dirname } from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 
-const REMUDA = fileURLToPath(new URL("bin/remuda.mjs", import.meta.resolve("remuda/package.json")));
+export const REMUDA = fileURLToPath(new URL("bin/remuda.mjs", import.meta.resolve("remuda/package.json")));
+/** The provider is not trusted with the server's other variables, which hold the owner's keys and state. */
+const INHERITED = /^(PATH|SystemRoot|TMPDIR|RUST_LOG|REMUDA_OPERATOR_TOKEN_NEXT|REMUDA_PROVIDER_\w+)$/i;
 
 /**
- * Runs `remuda dev` or `remuda host` on a private port, and resolves to its URL. Each process ends with the other.
- * @type {(args: string[], env?: Record<string, string>) => Promise<string>}
+ * Runs `remuda dev` or `remuda host` on a private port. Each process ends with the other.
+ * Resolves to its URL, and to the public key that `remuda host` prints.
+ * @type {(args: string[], env?: Record<string, string>) => Promise<{ node: string, providerKey: string | undefined }>}
  */
 export function runProvider(args, env) {
+  const inherited = Object.entries(process.env).filter(([name]) => INHERITED.test(name));
   const provider = spawn(process.execPath, [REMUDA, ...args, "--listen", "127.0.0.1:0", "--stop-on-stdin-close"], {
-    env: { ...process.env, ...env },
+    env: { ...Object.fromEntries(inherited), ...env },
     stdio: ["pipe", "pipe", "inherit"],
   });
   provider.on("exit", (code) => process.exit(code ?? 1));
   for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => provider.stdin.destroy());
   return new Promise((resolve) => {
+    let node = "";
     createInterface(provider.stdout).on("line", (line) => {
-      const [url] = /(?<=listening on )\S+/.exec(line) ?? [];
-      if (url) resolve(url);
+      node ||= /(?<=listening on )\S+/.exec(line)?.[0] ?? "";
+      const [providerKey] = /(?<=^provider key: )\S+/.exec(line) ?? [];
+      if (node && (providerKey || args[0] === "dev")) resolve({ node, providerKey });
     });
   });
 }

@@ -3,7 +3,7 @@ import { accessHandler, streamSet } from "remuda/admin";
 
 /** @typedef {"viewer" | "editor" | "admin"} Role */
 
-/** @param {import("remuda/admin").StreamSetOptions} owner The provider's URL, the owner's keys and the state. */
+/** @param {import("remuda/admin").StreamSetOptions} owner The provider's URL and key, the owner's keys and the state. */
 export function createApp(owner) {
   // A fast stream serves documents and messages. Without `retentionMs`, messages would expire after a day.
   const streams = streamSet({ ...owner, encrypted: true, authors: true, config: { retentionMs: Infinity } });

@@ -13,6 +13,8 @@ import { createApp } from "./server.js";
 const { env } = process;
 const data = env.DATA_DIR || ".remuda-production";
 if (!existsSync("dist/index.html")) throw new Error("The page is not built. Run `npm run build` first.");
+if (env.REMUDA_URL && !env.PROVIDER_KEY)
+  throw new Error("Set PROVIDER_KEY to the public key that the provider at REMUDA_URL prints when it starts.");
 
 const server = createServer().listen(Number(env.PORT || 3000), env.HOST || "127.0.0.1");
 await once(server, "listening");
@@ -21,14 +23,26 @@ const { origin } = new URL(env.PUBLIC_URL || `http://127.0.0.1:${port}`);
 
 const token = env.REMUDA_OPERATOR_TOKEN || storedSecret(`${data}/operator-token`, () => crypto.randomUUID());
 const keys = env.REMUDA_KEYS || storedSecret(`${data}/keys.json`, () => JSON.stringify(generateOwnerKeys()));
-const flags = ["--data", `${data}/provider`, "--url", origin + PREFIX, "--origin", origin];
+const flags = [
+  "--data",
+  `${data}/provider`,
+  "--backups",
+  `${data}/backups`,
+  "--url",
+  origin + PREFIX,
+  "--origin",
+  origin,
+];
 flags.push(...(env.PUBLIC_URL ? ["--trust-proxy"] : ["--origin", `http://localhost:${port}`]));
 
 /** Requests that arrive during the start wait for it. */
 const started = (async () => {
-  const node = env.REMUDA_URL || (await runProvider(["host", ...flags], { REMUDA_OPERATOR_TOKEN: token }));
+  const { node, providerKey } = env.REMUDA_URL
+    ? { node: env.REMUDA_URL, providerKey: undefined }
+    : await runProvider(["host", ...flags], { REMUDA_OPERATOR_TOKEN: token });
+  const owner = { node, providerKey: env.PROVIDER_KEY || providerKey, token, keys: JSON.parse(keys) };
   const app = new Hono()
-    .route("/", createApp({ node, token, keys: JSON.parse(keys), state: env.REMUDA_STATE || `${data}/state` }))
+    .route("/", createApp({ ...owner, state: env.REMUDA_STATE || `${data}/state` }))
     .use(async (c, next) => {
       await next();
       // The name of an asset changes with its content.

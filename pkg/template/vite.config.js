@@ -4,6 +4,7 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { brotliCompress, gzip } from "node:zlib";
 import { defineConfig } from "vite";
+import { VitePWA } from "vite-plugin-pwa";
 
 const remuda = fileURLToPath(new URL(".", import.meta.resolve("remuda/package.json")));
 
@@ -21,9 +22,21 @@ const precompress = {
   },
 };
 
+/** A service worker caches every built file, so that the page reloads offline. A new build starts once the old one's tabs are closed. */
+const offline = VitePWA({
+  manifest: false,
+  injectRegister: "script-defer",
+  workbox: {
+    globPatterns: ["**/*.{html,js,css,wasm}"],
+    maximumFileSizeToCacheInBytes: 16 << 20,
+    navigateFallbackDenylist: [/^\/(api|remuda)\//],
+    clientsClaim: true,
+  },
+});
+
 export default defineConfig({
   root: "web",
-  plugins: [precompress],
+  plugins: [offline, precompress],
   build: { outDir: "../dist", emptyOutDir: true },
   // Remuda finds its worker and its WebAssembly beside its own files.
   optimizeDeps: { exclude: ["remuda"] },

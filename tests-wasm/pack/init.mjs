@@ -1,6 +1,7 @@
 // Runs `remuda init` from the tarballs outside the checkout, then the application's test, `npm run dev` and `npm start`.
 import assert from "node:assert/strict";
-import { cpSync, mkdtempSync, realpathSync, rmSync } from "node:fs";
+import { execFileSync } from "node:child_process";
+import { cpSync, mkdtempSync, readFileSync, realpathSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -8,6 +9,7 @@ import { expect as baseExpect } from "@playwright/test";
 import { chromium } from "playwright-core";
 import { SHELL_OPTIONS } from "../support/machine.mjs";
 import { freePort, Shell } from "./guide-runner.mjs";
+import { goOffline } from "./offline.mjs";
 
 /** @import { Browser, BrowserContext, Page } from "playwright-core" */
 
@@ -41,22 +43,47 @@ export async function init(...tarballs) {
 
 /** @type {(browser: Browser, cwd: string) => Promise<void>} */
 async function production(browser, cwd) {
-  /** @type {(task: (url: string) => Promise<void>) => Promise<void>} */
-  const whileStarted = async (task) => {
-    const PORT = String(await freePort());
-    const shell = new Shell(cwd, { PORT });
-    await shell
+  const PORT = String(await freePort());
+  const env = { PORT, REMUDA_STATE: join(cwd, "members") };
+  /** @type {<T>(task: (url: string) => Promise<T>) => Promise<T>} */
+  const whileStarted = (task) => {
+    const shell = new Shell(cwd, env);
+    return shell
       .type("npm start &")
       .then(() => task(`http://127.0.0.1:${PORT}/`))
       .finally(() => shell.close());
   };
-  await whileStarted(async (url) => {
+  const type = (/** @type {string} */ commands) => {
+    const shell = new Shell(cwd, env);
+    return shell.type(commands).finally(() => shell.close());
+  };
+  const away = await whileStarted(async (url) => {
     await visit(browser, url);
     assert.equal((await fetch(`${url}..%2f.remuda-production/keys.json`)).status, 404);
+    if (process.platform === "linux") {
+      const pids = execFileSync("pgrep", ["-f", `host .*--url ${url}remuda`], { encoding: "utf8" }).match(/\d+/g);
+      assert.ok(pids.every((pid) => !readFileSync(`/proc/${pid}/environ`).includes("REMUDA_STATE")));
+    }
+    const page = await signIn(await browser.newContext(), url, "bob", "editor");
+    await expect(page.getByRole("log")).toContainText("Thank you");
+    await expect(page.locator("#saved")).toHaveText("Saved");
+    await goOffline(page);
+    await type("npm run backup");
+    return page;
   });
-  // After a kill, a new device gets everything. It also uses the machine's other name.
+  await away.reload();
+  await say(away, "From the field");
+  await expect(away.getByRole("log")).toContainText("Not sent yet");
+  await away.reload();
+  await expect(away.getByRole("log")).toHaveText(/Thank you.*From the field Not sent yet$/);
+  await expect(away.getByLabel("Notes")).toContainText("Agenda: launch");
+  await screenshots(away, "init-offline");
+  await expect(away.getByRole("alert")).toBeEmpty();
+  await away.context().close();
+  await type("node stream.js restore .remuda-production/backups/* --yes");
+  // After a restore, a new device gets everything. It also uses the machine's other name.
   await whileStarted(async (url) => {
-    const context = await browser.newContext();
+    const context = await browser.newContext({ serviceWorkers: "block" });
     const wasm = context.waitForEvent("response", {
       predicate: (it) => /client_bg.*\.wasm$/.test(it.url()),
       timeout: 0,
@@ -83,13 +110,23 @@ async function signIn(context, url, user, role) {
   return page;
 }
 
+/** @type {(page: Page, text: string) => Promise<void>} */
+async function say(page, text) {
+  await page.getByLabel("Message").fill(text);
+  await page.getByRole("button", { name: "Send" }).click();
+}
+
+/** @type {(page: Page, name: string) => Promise<void>} */
+async function screenshots(page, name) {
+  for (const width of [1280, 390]) {
+    await page.setViewportSize({ width, height: 720 });
+    await page.screenshot({ path: join(SCREENS, `${name}-${width}.png`) });
+  }
+}
+
 /** Two users in two tabs of one browser. @type {(browser: Browser, url: string) => Promise<void>} */
 async function visit(browser, url) {
   const context = await browser.newContext();
-  const say = async (/** @type {Page} */ page, /** @type {string} */ text) => {
-    await page.getByLabel("Message").fill(text);
-    await page.getByRole("button", { name: "Send" }).click();
-  };
   const [alice, carol] = [await signIn(context, url, "alice", "admin"), await signIn(context, url, "carol", "viewer")];
   await say(alice, "<b>Hello</b>");
   await expect(carol.getByRole("log")).toHaveText(/^alice .*<b>Hello<\/b>$/);
@@ -107,10 +144,8 @@ async function visit(browser, url) {
   await carol.getByLabel("Notes").pressSequentially(" launch");
   await expect(alice.getByLabel("Notes")).toContainText("launch");
   await expect(carol.locator("#saved")).toHaveText("Saved");
-  for (const width of [1280, 390]) {
-    await alice.setViewportSize({ width, height: 720 });
-    await alice.screenshot({ path: join(SCREENS, `init-${width}.png`) });
-  }
+  await screenshots(alice, "init");
+  for (const page of [alice, carol]) await expect(page.getByRole("alert")).toBeEmpty();
   await carol.getByRole("button", { name: "Sign out" }).click();
   await expect(carol.getByRole("button", { name: "Sign in" })).toBeVisible();
   await context.close();

@@ -46,7 +46,13 @@ function filesFor(folder: string): Map<string, string> {
   const manifest = {
     private: true,
     type: "module",
-    scripts: { dev: "node dev.js", build: "vite build", start: "node start.js", test: "node --test test.js" },
+    scripts: {
+      dev: "node dev.js",
+      build: "vite build",
+      start: "node start.js",
+      test: "node --test test.js",
+      backup: "node stream.js backup",
+    },
     dependencies: {
       "@hono/node-server": "^2.1.0",
       hono: "^4.13.0",
@@ -58,6 +64,7 @@ function filesFor(folder: string): Map<string, string> {
       "@codemirror/state": "^6.7.0",
       "@codemirror/view": "^6.44.0",
       vite: "^8.3.0",
+      "vite-plugin-pwa": "^2.0.0",
       "y-codemirror.next": "^0.3.6",
     },
   };

@@ -1,8 +1,10 @@
 import { connect, RemudaError, signOut } from "remuda";
+import { showMessages } from "./messages.js";
 import { showNotes } from "./notes.js";
 
 const $ = (/** @type {string} */ query) => /** @type {HTMLFormElement} */ (document.querySelector(query));
-addEventListener("unhandledrejection", ({ reason }) => $("[role=alert]").replaceChildren(reason.message));
+const warn = (/** @type {string} */ text) => $("[role=alert]").replaceChildren(text);
+addEventListener("unhandledrejection", ({ reason }) => warn(reason.message));
 
 /** @type {(query: string, submit: (fields: Record<string, unknown>) => Promise<unknown>) => void} */
 function onSubmit(query, submit) {
@@ -20,17 +22,23 @@ async function api(method, path, token = "") {
   return response.text();
 }
 
-/** @param {import("remuda").Message<string>} message */
-function render({ author, createdAt, data }) {
-  const [line, name, time] = [document.createElement("p"), document.createElement("b"), document.createElement("time")];
-  name.textContent = author ?? "unknown";
-  time.textContent = createdAt.toLocaleString();
-  line.append(name, " ", time, document.createElement("br"), data);
-  return line;
+/** The client retries an outage by itself. Any other failure needs the user. @param {import("remuda").Remuda} remuda */
+function showFailures(remuda) {
+  remuda.addEventListener("failure", ({ detail: { failure } }) => {
+    if (failure.code === "client/access-denied" && !remuda.status.halted) warn(`${failure.meaning} Reload to sign in.`);
+    else if (failure.remedy !== "retry" || failure.evidence) warn(`${failure.code}: ${failure.meaning}`);
+  });
+  const showStatus = () => {
+    const { connection, halted } = remuda.status;
+    $("#connection").textContent = connection === "open" || halted ? "" : "Not connected. Changes are sent later.";
+    if (halted) warn(`${halted.code}: ${halted.meaning}`);
+  };
+  remuda.addEventListener("status", showStatus);
+  showStatus();
 }
 
 function forgetSession() {
-  sessionStorage.removeItem("session");
+  for (const storage of [sessionStorage, localStorage]) storage.removeItem("session");
   location.reload();
 }
 
@@ -41,6 +49,7 @@ async function showSpace({ user, token }) {
     if (RemudaError.is(error) && error.code === "client/access-denied") forgetSession();
     throw error;
   });
+  showFailures(remuda);
   const access = await remuda.access();
   const showRights = () => {
     $("#who").textContent = `${access.user} (${access.role ?? "no access"})`;
@@ -51,23 +60,29 @@ async function showSpace({ user, token }) {
   showRights();
   showNotes(remuda, access, $("#notes"), $("#saved"));
 
-  const chat = await remuda.messages("chat", { from: { last: 50 }, parse: String });
+  const chat = await remuda.messages("chat", {
+    from: { last: 50 },
+    parse: String,
+    onSkip: ({ reason }) => warn(`A message is missing or was refused (${reason}).`),
+  });
+  const lists = chat.list();
   onSubmit("#send", async ({ text }) => {
-    const ticket = await chat.append(String(text));
+    await chat.append(String(text));
     $("#send").reset();
-    await ticket.durable;
   });
   onSubmit("#roles", ({ user, role }) => api("PUT", `roles/${user}/${role}`, token));
-  $("#earlier").onclick = async () => $("[role=log]").prepend(...(await chat.loadEarlier(50)).map(render));
+  $("#earlier").onclick = () => lists.loadEarlier(50);
   $("#sign-out").onclick = () => signOut(user).then(forgetSession);
   $("main").hidden = false;
-  for await (const message of chat) $("[role=log]").append(render(message));
+  await showMessages(remuda, lists, $("[role=log]"));
 }
 
 onSubmit("#sign-in", async ({ user }) => {
-  sessionStorage.setItem("session", await api("POST", `sign-in/${user}`));
+  const session = await api("POST", `sign-in/${user}`);
+  for (const storage of [sessionStorage, localStorage]) storage.setItem("session", session);
   location.reload();
 });
-const session = sessionStorage.getItem("session");
+// Nobody can sign in offline, so a new tab then continues the last session.
+const session = sessionStorage.getItem("session") ?? (navigator.onLine ? null : localStorage.getItem("session"));
 if (session) showSpace(JSON.parse(session));
 else $("#sign-in").hidden = false;

@@ -15,8 +15,10 @@ export function showNotes(remuda, access, parent, status) {
   const provider = new RemudaProvider(remuda, "notes", new Y.Doc());
   provider.awareness.setLocalStateField("user", { name: access.user });
   provider.on("sync-status", () => {
-    const { error, pendingDurable, synced } = provider;
-    status.textContent = error?.message ?? (pendingDurable ? "Saving" : synced ? "Saved" : "Connecting");
+    const { error, saveError, historyError, pendingDurable, stored, synced, wsconnected } = provider;
+    const problem = saveError ?? historyError ?? (wsconnected || error?.remedy !== "retry" ? error : null);
+    const unsent = stored && !wsconnected ? "Saved on this device" : "Saving";
+    status.textContent = problem?.message ?? (pendingDurable ? unsent : synced ? "Saved" : "Connecting");
   });
 
   const rights = new Compartment();
