@@ -11,11 +11,9 @@ const FOLDER = join(ROOT, "tests-wasm/e2e/pages/blocks");
 /** What blocks name by `new URL`, and a reader has: the client's worker, and what an application's own worker calls. */
 const FILES = {
   "worker.js": 'import "remuda/worker";\n',
-  // The state of a group is its identifier, which every payload begins with.
   "supplied.js": `
-    const join = (one, other) => Uint8Array.from([...one, ...other]);
-    const decrypt = (payload, state) => ({ state, text: payload.slice(state.length) });
-    Object.assign(self, { decrypt, encrypt: (content, state) => ({ state, data: join(state, content) }), isCertified: () => true });
+    const decrypt = (text, state) => ({ state, text });
+    Object.assign(self, { decrypt, encrypt: (data, state) => ({ state, data }), isCertified: () => true });
   `,
 };
 
