@@ -1,4 +1,5 @@
 /** Images and attachments in the wiki. */
+import { hash } from "node:crypto";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Locator } from "@playwright/test";
@@ -187,7 +188,11 @@ test("an image of an unopened page is shown offline, and an export names the fil
 
   await test.step("a file that the device cannot store is not called saved, and is uploaded from memory", async () => {
     await ben.page.evaluate(() => {
-      Cache.prototype.put = () => Promise.reject(new DOMException("Full", "QuotaExceededError"));
+      const { put } = IDBObjectStore.prototype;
+      IDBObjectStore.prototype.put = function (value, key) {
+        if (key?.[1] === "queued") throw new DOMException("Full", "QuotaExceededError");
+        return put.call(this, value, key);
+      };
     });
     await ben.write("More ");
     await bring(ben, "paste", "late.svg", svg(77));
@@ -196,6 +201,23 @@ test("an image of an unopened page is shown offline, and an export names the fil
     await shows(ada, "late", 77);
     await ben.verified();
   });
+});
+
+test("a file that an earlier release has queued is uploaded", async ({ team }) => {
+  const ada = await team.join("Ada", team.ownerLink);
+  const [content, id] = [svg(44), hash("sha256", svg(44))];
+  await ada.addPage("Files", "Text ");
+  await ada.paste({ "text/plain": `**Look** ![old](#file/${id}/old.svg)` });
+  await ada.verified();
+  await ada.page.evaluate(
+    async ({ id, content }) => {
+      const key = new Request(`/uploads/${id}`, { headers: { name: "old.svg" } });
+      await (await caches.open(`remuda-wiki-${location.host} uploads`)).put(key, new Response(content));
+    },
+    { id, content },
+  );
+  await ada.page.reload();
+  await shows(await team.join("Ben", await ada.invite()), "old", 44);
 });
 
 test("the demo wiki stores images as files too", async ({ join, provide }) => {

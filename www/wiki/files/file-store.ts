@@ -1,7 +1,7 @@
-/** The wiki's images and attachments. A new file is stored on this device first, and uploaded when that is possible. */
+/** The wiki's images and attachments. A new file waits in the package's queue, and enters the index after its upload. */
 import { digest } from "lib0/hash/sha256";
 import { type Remuda, RemudaError } from "remuda";
-import { type FileReference, listFiles, putFile } from "remuda/files";
+import { type FileQueue, type FileReference, fileQueue, getFileBlob, listFiles, putFile } from "remuda/files";
 import type { RemudaProvider } from "remuda/yjs";
 import { hex, sha256 } from "../bytes.js";
 import { type FileName, fileAddress } from "./address.js";
@@ -12,30 +12,33 @@ import type { Outbox } from "./outbox.js";
 export const MAX_FILE_BYTES = 100 << 20;
 /** One lane holds all files, because every member may read every page. */
 const LANE = "wiki/files";
-const PARALLEL_UPLOADS = 3;
 const REQUEST_RETRY_MS = 4_000;
 const ROUND_MS = 5_000;
-/** The pause after a refusal that a quick retry would not change. */
-const REFUSED_MS = 120_000;
+const ID_DIGITS = 64;
+const MAX_NAME_LENGTH = 900;
 
 type Failure = Pick<RemudaError, "code" | "meaning">;
 
 export interface Upload extends FileName {
-  /** Set until the outbox has the file. */
-  content?: Blob | undefined;
-  error?: Failure | undefined;
-  dueMs?: number;
+  error: Failure | null;
+}
+
+/** A file that only this tab's memory has. */
+type Unstored = Upload & { content: Blob; isLost: boolean };
+
+/** The name of a queued file starts with its id. */
+function fileNameOf({ name = "" }: FileReference): FileName {
+  return { id: name.slice(0, ID_DIGITS), name: name.slice(ID_DIGITS) };
 }
 
 /** Emits `status` when an upload starts, fails or ends, and `available` when a read that failed may now succeed. */
 export class FileStore extends EventTarget {
   readonly #index: FileIndex;
-  readonly #uploads = new Map<string, Upload>();
-  readonly #tabs: BroadcastChannel;
+  readonly #unstored = new Map<string, Unstored>();
   readonly #timer: ReturnType<typeof setInterval>;
+  #queue: FileQueue | null = null;
   #isListed = false;
-  #isSending = false;
-  #isDue = false;
+  #isRetrying = false;
   #client: Remuda | null = null;
 
   constructor(
@@ -46,13 +49,11 @@ export class FileStore extends EventTarget {
     super();
     this.#index = new FileIndex(tree.doc);
     this.#index.references.observe(() => this.#emit("available"));
-    this.#tabs = new BroadcastChannel(outbox.name);
-    this.#tabs.onmessage = () => void this.#list().then(() => this.#emit("available"));
-    this.#timer = setInterval(() => this.#uploads.size > 0 && this.#send(), ROUND_MS);
-    void this.#list();
+    this.#timer = setInterval(() => void this.#retryUnstored(), ROUND_MS);
+    void this.#start();
   }
 
-  /** Starts uploading. */
+  /** Repeats failed reads and uploads at each new connection. */
   follow(remuda: Remuda): void {
     this.#client = remuda;
     let wasOpen = false;
@@ -71,22 +72,23 @@ export class FileStore extends EventTarget {
   }
 
   get uploads(): Upload[] {
-    return [...this.#uploads.values()];
+    const queued = this.#queue?.files.map(({ reference, error }) => ({ ...fileNameOf(reference), error })) ?? [];
+    return [...queued.filter(({ id }) => !this.#unstored.has(id)), ...this.#unstored.values()];
   }
 
   /** Whether every new file survives closing the tab. */
   get stored(): boolean {
-    return this.uploads.every(({ content }) => !content);
+    return this.#unstored.size === 0;
   }
 
-  /** The number of files that the provider lacks. It is at least one until the outbox has been read. */
+  /** The number of files that the provider lacks. It is at least one until the queue has been read. */
   get pendingDurable(): number {
-    return this.#uploads.size + Number(!this.#isListed);
+    return this.uploads.length + Number(!this.#isListed);
   }
 
   /** Being offline is no error. */
   get saveError(): Failure | null {
-    const counts = ({ error, content }: Upload): unknown => error && (content || this.isOnline);
+    const counts = ({ id, error }: Upload): unknown => error && (this.#unstored.has(id) || this.isOnline);
     return this.uploads.find(counts)?.error ?? null;
   }
 
@@ -100,38 +102,40 @@ export class FileStore extends EventTarget {
     // The file on the disk may change or vanish before the upload.
     const bytes = await content.arrayBuffer();
     const file = { id: await sha256(bytes), name };
-    await this.#queue(file, new Blob([bytes]));
+    await this.#add(file, new Blob([bytes]));
     return fileAddress(file);
   }
 
   /** As `add`, for a caller that cannot wait. */
   addNow(bytes: Uint8Array<ArrayBuffer>, name: string): string {
     const file = { id: hex(digest(bytes)), name };
-    void this.#queue(file, new Blob([bytes]));
+    void this.#add(file, new Blob([bytes]));
     return fileAddress(file);
   }
 
   /** Offline, it reads the files that this browser has added or read before. */
   async read(id: string): Promise<Blob> {
-    const waiting = this.#uploads.get(id)?.content ?? (await this.outbox.get(id));
-    if (waiting) return waiting;
-    const remuda = await this.remuda;
+    const unstored = this.#unstored.get(id);
+    if (unstored) return unstored.content;
+    // An uploaded file is readable without the queue, whose failure `#start` has reported.
+    const [remuda] = await Promise.all([this.remuda, Promise.allSettled([this.#open()])]);
+    const [queued] = this.#queued(id);
+    if (queued) return getFileBlob(remuda, queued);
     await this.tree.whenLoaded;
     return this.#index.download(remuda, id, { retryMs: this.isOnline ? REQUEST_RETRY_MS : 0 });
   }
 
   retry(): void {
-    for (const upload of this.#uploads.values())
-      Object.assign(upload, { dueMs: 0 }, !upload.content && { error: undefined });
+    this.#queue?.retry();
     this.#emit("available");
-    this.#send();
+    void this.#retryUnstored();
   }
 
   /** Gives up an upload. */
   async discard(id: string): Promise<void> {
-    await this.outbox.delete(id);
-    this.#uploads.delete(id);
-    this.#changed();
+    this.#unstored.delete(id);
+    for (const reference of this.#queued(id)) await this.#queue?.discard(reference);
+    this.#emit("status");
   }
 
   /** Uploads again the files that the provider lost in a restore, if this browser has a copy. */
@@ -145,95 +149,95 @@ export class FileStore extends EventTarget {
       // Without a copy here, the page shows the file as lost until another member's browser supplies it.
       const [copy] = await Promise.allSettled([this.read(id)]);
       if (copy.status === "rejected") continue;
-      await this.#queue({ id, name: `Restored file.${imageExtension(reference.type ?? "") ?? "bin"}` }, copy.value);
+      await this.#add({ id, name: `Restored file.${imageExtension(reference.type ?? "") ?? "bin"}` }, copy.value, true);
     }
   }
 
   close(): void {
     clearInterval(this.#timer);
-    this.#tabs.close();
   }
 
-  async #queue(file: FileName, content: Blob): Promise<void> {
-    const upload: Upload = { ...file, content };
-    this.#uploads.set(file.id, upload);
-    this.#emit("status");
+  async #start(): Promise<void> {
     try {
-      await this.outbox.put(file, content);
-      upload.content = undefined;
+      await this.#open();
+      await navigator.locks.request(this.outbox.name, async () => {
+        for (const file of await this.outbox.list()) {
+          const content = await this.outbox.get(file.id);
+          if (content) await this.#add(file, content);
+          if (!this.#unstored.has(file.id)) await this.outbox.delete(file.id);
+        }
+      });
     } catch (error) {
-      const isFull = error instanceof DOMException && error.name === "QuotaExceededError";
-      upload.error = isFull ? { code: "store/quota", meaning: error.message } : RemudaError.from(error);
-    }
-    this.#changed();
-    this.#emit("available");
-    this.#send();
-  }
-
-  /** Follows the outbox, which other tabs change too. */
-  async #list(): Promise<void> {
-    const stored = this.uploads.filter(({ content }) => !content);
-    try {
-      const files = new Map((await this.outbox.list()).map((file) => [file.id, file]));
-      for (const upload of stored)
-        if (!files.has(upload.id) && this.#uploads.get(upload.id) === upload) this.#uploads.delete(upload.id);
-      for (const [id, file] of files) if (!this.#uploads.has(id)) this.#uploads.set(id, file);
-    } catch (error) {
-      // A browser without Cache Storage has stored nothing. Its new files are uploaded from memory.
       console.warn("The list of waiting files could not be read.", error);
     }
     this.#isListed = true;
-    this.#emit("status");
+    this.#changed();
   }
 
-  #send(): void {
-    this.#isDue = true;
-    if (this.#isSending || !this.isOnline) return;
-    this.#isSending = true;
-    const round = async (): Promise<void> => {
-      this.#isDue = false;
-      await this.#list();
-      const queue = this.uploads.filter(({ dueMs = 0 }) => dueMs <= Date.now()).values();
-      const work = async (): Promise<void> => {
-        for (const upload of queue) if (this.isOnline) await this.#attempt(upload);
-      };
-      await Promise.all(Array.from({ length: PARALLEL_UPLOADS }, work));
+  async #open(): Promise<FileQueue> {
+    this.#queue ??= await fileQueue(await this.remuda, { onUploaded: (reference) => this.#enter(reference) });
+    this.#queue.addEventListener("change", this.#changed);
+    return this.#queue;
+  }
+
+  #queued(id: string): FileReference[] {
+    return this.#queue?.files.map(({ reference }) => reference).filter((it) => fileNameOf(it).id === id) ?? [];
+  }
+
+  async #add(file: FileName, content: Blob, isLost = false): Promise<void> {
+    const unstored = { ...file, content, isLost, error: null };
+    this.#unstored.set(file.id, unstored);
+    this.#changed();
+    await this.#store(unstored);
+  }
+
+  /** A file that the device cannot store is uploaded from memory at a later attempt. */
+  async #store(file: Unstored): Promise<void> {
+    const { id, name, content } = file;
+    const options = { lane: LANE, name: id + name.slice(-MAX_NAME_LENGTH), type: imageType(name) ?? "" };
+    const enqueue = async (): Promise<void> => {
+      const queue = await this.#open();
+      if (this.#queued(id).length === 0 && (file.isLost || !(await this.#isUploaded(id))))
+        await queue.add(content, options);
     };
-    void navigator.locks.request(this.outbox.name, round).finally(() => {
-      this.#isSending = false;
-      if (this.#isDue) this.#send();
-    });
-  }
-
-  async #attempt(upload: Upload): Promise<void> {
     try {
-      const content = upload.content ?? (await this.outbox.get(upload.id));
-      if (content) await this.#upload(upload, content);
-      await this.discard(upload.id);
+      await enqueue().catch(async (thrown: unknown) => {
+        if (!file.error || !this.isOnline) throw thrown;
+        await this.#enter(await putFile(await this.remuda, content, { ...options, retryMs: REQUEST_RETRY_MS }));
+      });
+      this.#unstored.delete(id);
     } catch (thrown) {
-      const error = RemudaError.from(thrown);
-      Object.assign(upload, { error, dueMs: Date.now() + (error.remedy === "retry" ? ROUND_MS : REFUSED_MS) });
-      this.#emit("status");
+      file.error = RemudaError.from(thrown);
     }
+    this.#changed();
   }
 
-  /** Resolves when the provider has the file, and its reference is stored as an edit of the tree. */
-  async #upload({ id, name }: FileName, content: Blob): Promise<void> {
-    const [remuda, options] = [await this.remuda, { retryMs: REQUEST_RETRY_MS }];
+  async #retryUnstored(): Promise<void> {
+    if (this.#isRetrying) return;
+    this.#isRetrying = true;
+    for (const file of this.#unstored.values()) if (file.error) await this.#store(file);
+    this.#isRetrying = false;
+  }
+
+  /** Offline, a cached copy counts. `replaceLost` uploads it if the provider lacks the file. */
+  async #isUploaded(id: string): Promise<boolean> {
+    const options = { retryMs: 0, cache: !this.isOnline };
+    const [copy] = await Promise.allSettled([this.#index.download(await this.remuda, id, options)]);
+    return copy.status === "fulfilled";
+  }
+
+  /** Resolves when the reference of an uploaded file is stored as an edit of the tree. */
+  async #enter(uploaded: FileReference): Promise<void> {
+    const { name: _name, queued: _queued, ...reference } = uploaded;
     await this.tree.whenLoaded;
-    const [known] = await Promise.allSettled([this.#index.download(remuda, id, { ...options, cache: false })]);
-    if (known.status === "rejected")
-      this.#index.references.set(
-        id,
-        await putFile(remuda, content, { ...options, lane: LANE, type: imageType(name) ?? "" }),
-      );
+    this.#index.references.set(fileNameOf(uploaded).id, reference);
     await this.tree.whenStored();
   }
 
-  #changed(): void {
-    this.#tabs.postMessage(null);
+  readonly #changed = (): void => {
     this.#emit("status");
-  }
+    this.#emit("available");
+  };
 
   #emit(name: "status" | "available"): void {
     this.dispatchEvent(new Event(name));

@@ -1,4 +1,4 @@
-/** Files that wait for their upload, in the browser's Cache Storage. All tabs share them. */
+/** The files that earlier releases queued in Cache Storage. A start moves them to the package's queue. */
 import type { FileName } from "./address.js";
 
 const keyOf = (id: string): string => new URL(`/uploads/${id}`, location.href).href;
@@ -11,6 +11,7 @@ export class Outbox {
   }
 
   async list(): Promise<FileName[]> {
+    if (!(await globalThis.caches?.has(this.name))) return [];
     const keys = await (await caches.open(this.name)).keys();
     return keys.map(({ url, headers }) => ({
       id: url.slice(-64),
@@ -20,11 +21,6 @@ export class Outbox {
 
   async get(id: string): Promise<Blob | undefined> {
     return (await (await caches.open(this.name)).match(keyOf(id)))?.blob();
-  }
-
-  async put({ id, name }: FileName, content: Blob): Promise<void> {
-    const key = new Request(keyOf(id), { headers: { name: encodeURIComponent(name) } });
-    await (await caches.open(this.name)).put(key, new Response(content));
   }
 
   async delete(id: string): Promise<void> {
