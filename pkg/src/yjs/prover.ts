@@ -138,7 +138,7 @@ export class Prover {
     // Only an owner's facts say that the provider is one that can give proofs.
     const isExpected = error.code === "client/no-range-reads" && !this.hub.remuda.session.facts;
     for (const { history } of links) history.noteProof(error, isExpected);
-    if (isExpected || isDamage(error)) return;
+    if (isExpected || (isDamage(error) && error.remedy !== "retry")) return;
     new Alarm(this.signal, () => {
       for (const { history } of links) if (history.proofError === error) history.noteProof();
       this.wake(0);
