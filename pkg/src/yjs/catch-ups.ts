@@ -1,12 +1,12 @@
 import type { Heads, HeadsQuery } from "../cbqs/store/types.js";
 import { RemudaError } from "../common/error.js";
 import { NEVER } from "../common/place.js";
+import { inParallel, limited } from "../common/scheduling.js";
 import { type Bundle, getBundle, REPLAY_RECORDS } from "./bundle.js";
 import type { Link, Links } from "./link.js";
 import { MANY_DOCUMENTS } from "./prover.js";
 import type { Replica } from "./replica.js";
 import { isRewritten, isRolledBack, type Known } from "./rollback.js";
-import { inParallel, limited } from "./scheduling.js";
 
 /** The most documents in one request. */
 const REQUEST_DOCUMENTS = 1_024;

@@ -7,12 +7,12 @@ import { RemudaError } from "../common/error.js";
 import { hasCode } from "../common/failure.js";
 import { randomId } from "../common/hex.js";
 import { NEVER, placeKey } from "../common/place.js";
+import { Alarm, endsWithin, serialized } from "../common/scheduling.js";
 import { documentError } from "../documents/error.js";
 import { CatchUps, MANY_LANES } from "./catch-ups.js";
 import type { Link, Links } from "./link.js";
 import { replaces } from "./rollback.js";
 import { Roster } from "./roster.js";
-import { Alarm, endsWithin, serialized } from "./scheduling.js";
 import { Tail } from "./tail.js";
 
 /** How long a closed document's lane stays subscribed. */

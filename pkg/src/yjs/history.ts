@@ -3,6 +3,7 @@ import type { Batch, Heads, PlaceKey } from "../cbqs/store/types.js";
 import { RemudaError } from "../common/error.js";
 import { hasCode, isDamage } from "../common/failure.js";
 import { later, placeKey, recordsBetween } from "../common/place.js";
+import { Alarm } from "../common/scheduling.js";
 import { unpack } from "../documents/content.js";
 import { markAfter } from "../documents/coverage.js";
 import { documentError } from "../documents/error.js";
@@ -13,7 +14,6 @@ import type { Document } from "./document.js";
 import type { Publisher } from "./publisher.js";
 import { authorProblem, readableEntries } from "./records.js";
 import { GAP_ACCEPTED } from "./replica.js";
-import { Alarm } from "./scheduling.js";
 import type { Stream } from "./stream.js";
 import { applyAll, hasOrphans } from "./updates.js";
 

@@ -1,8 +1,8 @@
 import type { RemudaError } from "../common/error.js";
+import { Journal } from "../documents/journal.js";
 import type { RowStore } from "../documents/row-store.js";
 import type { Document } from "./document.js";
 import { History } from "./history.js";
-import { Journal } from "./journal.js";
 import { OutboxCopy } from "./outbox.js";
 import { Publisher } from "./publisher.js";
 import type { Replica } from "./replica.js";

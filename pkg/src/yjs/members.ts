@@ -3,15 +3,15 @@ import * as Y from "yjs";
 import { concatenate } from "../common/concatenate.js";
 import { RemudaError } from "../common/error.js";
 import { hasCode, isInterruption } from "../common/failure.js";
+import { serialized } from "../common/scheduling.js";
 import { ANSWERED, AWARENESS, decode, encode, type Message, REQUEST, UPDATE } from "../documents/message.js";
 import { documentChannel } from "../documents/row-store.js";
-import { type Entry, entriesOf, OUTDATED_MS, SharedAwareness, toMessage } from "./awareness.js";
-import { noteDeparture, takeFarewells } from "./departures.js";
+import { type Entry, entriesOf, OUTDATED_MS, SharedAwareness, toMessage } from "../presence/awareness.js";
+import { Relay } from "../presence/awareness-relay.js";
+import { noteDeparture, takeFarewells } from "../presence/departures.js";
 import { isRelayed } from "./edits.js";
 import type { Hub } from "./hub.js";
 import type { Link } from "./link.js";
-import { Relay } from "./relay.js";
-import { serialized } from "./scheduling.js";
 
 /** How often the own presence is checked, by the worker's clock. */
 const RENEW_MS = 5_000;

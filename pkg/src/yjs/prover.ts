@@ -7,11 +7,11 @@
  */
 import { notLoaded, RemudaError } from "../common/error.js";
 import { isDamage } from "../common/failure.js";
+import { Alarm, backoffMs, serialized } from "../common/scheduling.js";
 import type { Proof } from "../documents/coverage.js";
 import { noProgressError } from "../documents/error.js";
 import type { Link, Links } from "./link.js";
 import type { Outline } from "./outline.js";
-import { Alarm, backoffMs, serialized } from "./scheduling.js";
 import { isOrphaned } from "./state.js";
 
 /** A client that has opened more documents than this proves them by the outline, and asks for compact answers. */

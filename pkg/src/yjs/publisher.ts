@@ -1,10 +1,10 @@
 import type { LaneHead, PlaceKey, SnapshotStore } from "../cbqs/store/types.js";
 import { RemudaError } from "../common/error.js";
 import { later, placeKey } from "../common/place.js";
+import { Alarm, backoffMs, type Failures, oneMore } from "../common/scheduling.js";
 import { costOfContent } from "../documents/cost.js";
 import type { Entry } from "../documents/message.js";
 import type { Document } from "./document.js";
-import { Alarm, backoffMs, type Failures, oneMore } from "./scheduling.js";
 import type { Stream } from "./stream.js";
 
 /** A pause of this length publishes a snapshot, if a newcomer would download more without one. */

@@ -1,3 +1,4 @@
+import { Alarm } from "../common/scheduling.js";
 import { isSameUser, page, UNCLAIMED } from "../documents/database.js";
 import { disputedError } from "../documents/error.js";
 import { type Rescued, rescue, rescued } from "../documents/rescued-edits.js";
@@ -5,7 +6,6 @@ import { type Row, RowStore, rowId } from "../documents/row-store.js";
 import { documentTable } from "../documents/table.js";
 import { hold, untilAborted } from "../runtime/locks.js";
 import type { Document, DocumentLink } from "./document.js";
-import { Alarm } from "./scheduling.js";
 import type { Room } from "./types.js";
 import type { Typist } from "./typist.js";
 import { isUpdate, merge } from "./updates.js";

@@ -2,12 +2,12 @@ import type { Place } from "../cbqs/snapshots.js";
 import { RemudaError } from "../common/error.js";
 import { hasCode } from "../common/failure.js";
 import { NEVER } from "../common/place.js";
+import { Alarm, backoffMs, type Failures, oneMore, serialized } from "../common/scheduling.js";
 import { costOf } from "../documents/cost.js";
 import { tooLargeError } from "../documents/error.js";
 import { ABANDONED_MS, PART_BYTES, split } from "../documents/message.js";
 import type { Document } from "./document.js";
 import { isRelayed, type Sent } from "./edits.js";
-import { Alarm, backoffMs, type Failures, oneMore, serialized } from "./scheduling.js";
 import type { Stream } from "./stream.js";
 
 /** Only another grant, configuration or edit can change these answers. */

@@ -1,9 +1,9 @@
 import type { Remuda } from "../cbqs/remuda.js";
 import type { RemudaError } from "../common/error.js";
+import { Alarm } from "../common/scheduling.js";
 import { noProgressError } from "../documents/error.js";
 import { Diagnosis, type Stage } from "./diagnosis.js";
 import type { Document } from "./document.js";
-import { Alarm } from "./scheduling.js";
 
 /** Seconds are counted one by one, so that the time a page was frozen or busy is not taken for a stall. */
 const TICK_MS = 1_000;

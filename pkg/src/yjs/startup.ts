@@ -1,8 +1,8 @@
 import type { Remuda } from "../cbqs/remuda.js";
 import { RemudaError } from "../common/error.js";
 import { mayPass, type Restartable } from "../common/restart.js";
+import { Alarm, backoffMs } from "../common/scheduling.js";
 import type { Document } from "./document.js";
-import { Alarm, backoffMs } from "./scheduling.js";
 
 /** The latest attempt to replace a failed connection, by that connection's error. All its documents share one client. */
 const replacements = new WeakMap<object, { attempt: Promise<Remuda>; failedAtMs: number }>();

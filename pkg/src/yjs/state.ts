@@ -7,7 +7,7 @@
  */
 import type { RemudaError } from "../common/error.js";
 import type { PlaceKey } from "../common/place.js";
-import { type Failures, oneMore } from "./scheduling.js";
+import { type Failures, oneMore } from "../common/scheduling.js";
 
 /** Why a document is behind its stream. It outlasts a connection, and ends when the document is synced. */
 interface Setback extends Failures {

@@ -6,8 +6,8 @@ import type { Permissions } from "../cbqs/store/types.js";
 import type { AppendRecord } from "../cbqs/types.js";
 import { RemudaError } from "../common/error.js";
 import { hasCode } from "../common/failure.js";
+import { limited } from "../common/scheduling.js";
 import { Diagnosis } from "./diagnosis.js";
-import { limited } from "./scheduling.js";
 
 /** A client's stream, as the parts of its documents use it. */
 export class Stream {

@@ -1,7 +1,7 @@
 import type { Remuda } from "../cbqs/remuda.js";
 import { placeKey } from "../common/place.js";
+import { Alarm } from "../common/scheduling.js";
 import type { Link } from "./link.js";
-import { Alarm } from "./scheduling.js";
 
 const RETRY_MS = 5_000;
 

@@ -1,7 +1,7 @@
 /** Moves the stored copies and the snapshots of idle documents along with their stream, because each proof starts there. */
 import { placeKey, recordsBetween } from "../common/place.js";
+import { Alarm } from "../common/scheduling.js";
 import type { Link, Links } from "./link.js";
-import { Alarm } from "./scheduling.js";
 
 const QUIET_MS = 3_000;
 /** A stream that is never quiet gets its upkeep this often. */

@@ -6,10 +6,10 @@
 import { type StoreClient, storeClient } from "../../cbqs/store/client.js";
 import type { Replayed } from "../../cbqs/store/replay.js";
 import type { Batch, PlaceKey, Point } from "../../cbqs/store/types.js";
+import { inParallel } from "../../common/scheduling.js";
 import { completenessOf } from "../../documents/coverage.js";
 import { decode, type Entry, PART, UPDATE } from "../../documents/message.js";
 import { isMark, type ProofState, pointOf, UNPROVABLE } from "../../documents/proof-mark.js";
-import { inParallel } from "../../yjs/scheduling.js";
 import { LaneStore } from "../records/archive.js";
 import { copiesOf } from "../records/copy-authors.js";
 import type { LaneCopy } from "../records/copy-lanes.js";

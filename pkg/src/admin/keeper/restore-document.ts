@@ -8,7 +8,6 @@ import { invalid } from "../../common/arguments.js";
 import { RemudaError } from "../../common/error.js";
 import { later } from "../../common/place.js";
 import { Joiner, PART_BYTES, split } from "../../documents/message.js";
-import { addBatches, covers, isContent, MergedHistory } from "../../yjs/merged-history.js";
 import { Replica } from "../../yjs/replica.js";
 import { isUpdate } from "../../yjs/updates.js";
 import { adminError } from "../base/error.js";
@@ -20,6 +19,7 @@ import { reopenLanes } from "../provider/operator.js";
 import { LaneArchive, type SnapshotVersion } from "../records/archive.js";
 import { readLane, recordsOf } from "../records/read-lane.js";
 import type { StreamAdmin } from "../streams/stream.js";
+import { addBatches, covers, isContent, MergedHistory } from "./merged-history.js";
 
 /** The header of a part, and the tag of an encrypted payload. */
 const PART_OVERHEAD_BYTES = 13 + 16;

@@ -1,10 +1,10 @@
-import type { Remuda } from "../cbqs/remuda.js";
-import { type Abortable, abortable } from "../common/abort.js";
-import { invalid } from "../common/arguments.js";
-import { RemudaError } from "../common/error.js";
-import { Hub } from "./hub.js";
-import { REFUSED_MS } from "./publisher.js";
-import { inParallel } from "./scheduling.js";
+import type { Remuda } from "../../cbqs/remuda.js";
+import { type Abortable, abortable } from "../../common/abort.js";
+import { invalid } from "../../common/arguments.js";
+import { RemudaError } from "../../common/error.js";
+import { inParallel } from "../../common/scheduling.js";
+import { Hub } from "../../yjs/hub.js";
+import { REFUSED_MS } from "../../yjs/publisher.js";
 
 /** Options of `keepDocuments`: the interval between rounds in milliseconds, and callbacks for their results. */
 export interface KeeperOptions extends Abortable {

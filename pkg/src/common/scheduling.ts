@@ -1,4 +1,4 @@
-import type { RemudaError } from "../common/error.js";
+import type { RemudaError } from "./error.js";
 
 /** Lets any number of tasks listen to `target`. Node otherwise warns of a leak at the eleventh listener. */
 export function share(target: EventTarget): void {

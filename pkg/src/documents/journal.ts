@@ -1,6 +1,6 @@
 import { RemudaError } from "../common/error.js";
-import type { Row, RowStore } from "../documents/row-store.js";
-import { Alarm, serialized } from "./scheduling.js";
+import { Alarm, serialized } from "../common/scheduling.js";
+import type { Row, RowStore } from "./row-store.js";
 
 const RETRY_MS = 2_000;
 

@@ -1,8 +1,8 @@
 /** Shares an awareness through the provider's presence relay, on the open connection. */
 import type { Remuda } from "../cbqs/remuda.js";
 import { RemudaError } from "../common/error.js";
-import type { Peer, Presence } from "../presence/presence.js";
 import type { Entry, SharedAwareness } from "./awareness.js";
+import type { Peer, Presence } from "./presence.js";
 
 /** Ids from here on stand for a holder key. No Yjs client has one. */
 const SUBSTITUTES = 2 ** 52;
@@ -38,7 +38,7 @@ export class Relay {
     const attempt = {};
     this.#joining = attempt;
     // Without the module, as after a deploy, the lane carries the state. The next call tries again.
-    const relay = await import("../presence/documents.js").catch(() => null);
+    const relay = await import("./documents.js").catch(() => null);
     const isUsable = await relay?.isOnConnection(remuda);
     if (this.#joining !== attempt) return;
     if (!relay || !isUsable) this.leave();

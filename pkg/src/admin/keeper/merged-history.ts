@@ -1,14 +1,14 @@
 /** Merges the kept snapshots and records of a document, and finds the content that its readers may lack. */
 
 import * as Y from "yjs";
-import type { Batch, Checkpoint, PlaceKey } from "../cbqs/store/types.js";
-import { later, NEVER } from "../common/place.js";
-import { unpack } from "../documents/content.js";
-import { capacity, costOfContent, updatesOf } from "../documents/cost.js";
-import { tooLargeError } from "../documents/error.js";
-import { readableEntries } from "./records.js";
-import { Replica } from "./replica.js";
-import { applyAll, hasOrphans, isUpdate } from "./updates.js";
+import type { Batch, Checkpoint, PlaceKey } from "../../cbqs/store/types.js";
+import { later, NEVER } from "../../common/place.js";
+import { unpack } from "../../documents/content.js";
+import { capacity, costOfContent, updatesOf } from "../../documents/cost.js";
+import { tooLargeError } from "../../documents/error.js";
+import { readableEntries } from "../../yjs/records.js";
+import { Replica } from "../../yjs/replica.js";
+import { applyAll, hasOrphans, isUpdate } from "../../yjs/updates.js";
 
 /** Call `addSnapshot` for each readable snapshot, oldest first, and then `finish`. */
 export class MergedHistory {
