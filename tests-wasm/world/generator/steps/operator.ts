@@ -220,9 +220,10 @@ async function migrate(stage: Stage, order: string): Promise<void> {
   };
   const move = async ({ admin, options }: Owner, tenant: Tenant): Promise<void> => {
     const startMs = world.now;
-    // A tenant that a server has created meanwhile may be at either provider.
+    // A tenant that a server has created meanwhile, or again after a restore, may be at either provider.
+    const mayBeNew = (): boolean => unborn.includes(tenant) || (tenant.node === url && tenant.restores.length > 0);
     const from = await admin.openStream(options(tenant, old)).catch((thrown) => {
-      if (thrown.code !== "admin/no-stream" || !unborn.includes(tenant)) throw thrown;
+      if (thrown.code !== "admin/no-stream" || !mayBeNew()) throw thrown;
     });
     if (!from) return;
     const to = await admin.createStream(options(tenant, url));
