@@ -5,8 +5,17 @@ import { playHistory } from "./editing/history.js";
 
 const SEEDS = process.env.WIKI_SEEDS ?? (process.env.REMUDA_FULL === "1" ? "1-2000" : "1-40");
 
+vi.useFakeTimers({ toFake: ["Date", "setTimeout"] });
+
+it.each([
+  [1301, "an undo after a teammate's move leaves the caret between words"],
+  [1542, "a deletion that reaches into a table does not copy it"],
+  [1650, "a deletion pulls a paragraph into a cell"],
+  [1851, "a deletion joins two cells' text"],
+  [1954, "a paragraph joins a list that gets an item"],
+])("history %i: %s", (seed) => playHistory(seed));
+
 it(`histories ${SEEDS} keep every word and caret in its place`, { timeout: 3_600_000 }, async () => {
-  vi.useFakeTimers({ toFake: ["Date", "setTimeout"] });
   const [first = 1, last = first] = SEEDS.split("-").map(Number);
   const failures: string[] = [];
   let notes = 0;

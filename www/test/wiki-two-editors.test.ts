@@ -4,6 +4,7 @@ import { Editor, generateJSON } from "@tiptap/core";
 import { Collaboration } from "@tiptap/extension-collaboration";
 import { afterEach, describe, expect, it, vi } from "vitest";
 import * as Y from "yjs";
+import { layoutOf } from "../wiki/binding/layout.js";
 import { patch } from "../wiki/binding/patch.js";
 import { CONTENT } from "../wiki/content/schema.js";
 import { History } from "../wiki/history/versions.js";
@@ -145,6 +146,16 @@ describe.each<[Source, number]>([
     ben.at("Pay").run((c) => c.updateAttributes("taskItem", { checked: true }));
     await sync(ada, ben);
     expect(shown(ben)).toBe("- [ ] Call / - [x] Pay");
+  });
+
+  it("a key makes both members read only its block", async () => {
+    const [ada, ben] = team(PROSE);
+    ada.at("Rent").type("a");
+    await sync(ada, ben);
+    ada.type("l");
+    await sync(ada, ben);
+    for (const { doc } of [ada, ben]) expect(layoutOf(doc).revision.blocks).toHaveLength(1);
+    expect(ben.page.textContent).toBe("First.Rental. Fuel.Last.");
   });
 
   it("a caret follows its text from the cut to the paste", async () => {

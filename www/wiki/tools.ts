@@ -52,6 +52,8 @@ const TABLE_COMMANDS = {
   deleteColumn: "Delete column",
   deleteTable: "Delete table",
 } as const;
+/** The first column of a right-to-left table is on the right. */
+const MIRRORED: Record<string, string> = { addColumnBefore: "addColumnAfter", addColumnAfter: "addColumnBefore" };
 
 /** In a closed list, these keys would choose an option at once, and so run its command. They open the list instead. */
 function openByKey(menu: HTMLSelectElement): HTMLSelectElement {
@@ -77,7 +79,10 @@ function tableMenu(editor: () => Editor | null): HTMLSelectElement {
   const commands = Object.entries(TABLE_COMMANDS).map(([command, label]) => new Option(label, command));
   const menu = element("select", { "aria-label": "Edit table", "data-testid": "edit-table", disabled: "" }, new Option("Edit table"), ...commands);
   menu.addEventListener("change", () => {
-    editor()?.chain().focus()[menu.value as keyof typeof TABLE_COMMANDS]().run();
+    const open = editor();
+    const table = open?.view.domAtPos(open.state.selection.from).node.parentElement?.closest("table");
+    const isMirrored = table && getComputedStyle(table).direction === "rtl";
+    open?.chain().focus()[((isMirrored && MIRRORED[menu.value]) || menu.value) as keyof typeof TABLE_COMMANDS]().run();
     menu.selectedIndex = 0;
   });
   return menu;

@@ -212,6 +212,7 @@ class History implements Dice {
         const oldNow = merged.get(old);
         if (!base.has(old) || !oldNow) continue;
         if (place.block === oldPlace.block) companions.push(old);
+        else if (wasPulledUp(old, other)) continue;
         const kinds = mayRegroup ? (["row", "column"] as const) : (["row", "column", "block"] as const);
         for (const kind of this.#hasMoves && place.row ? [] : kinds)
           ok(
@@ -267,4 +268,13 @@ function checkTicks(sides: Side[], merged: View): void {
     const places = sides.map(({ views }) => views.at(-1)?.get(word));
     if (places.every(Boolean)) ok(isTicked === places.some((it) => it?.isTicked), `The tick of ${word} is wrong`);
   }
+}
+
+/** Whether a member has joined a word to an earlier block, which can be in another cell or list. */
+function wasPulledUp(word: string, { views }: Side): boolean {
+  const [base, now] = [views[0], views.at(-1)] as [View, View];
+  const from = base.get(word)?.block ?? 0;
+  return [...base].some(
+    ([other, { block }]) => block < from && now.has(other) && now.get(other)?.block === now.get(word)?.block,
+  );
 }

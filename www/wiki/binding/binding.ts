@@ -6,9 +6,9 @@ import type * as Y from "yjs";
 import { type Bookmarks, bookmarksAt, positionOf } from "./bookmarks.js";
 import { type Change, Edit } from "./edit.js";
 import { jsonOf } from "./json.js";
-import { type Layout, layoutOf } from "./layout.js";
+import { type Box, type Layout, layoutOf } from "./layout.js";
 import { Moves } from "./moves.js";
-import { patch } from "./patch.js";
+import { patch, patchText } from "./patch.js";
 import { isRedraw, REDRAW } from "./redraw.js";
 import { revert } from "./revert.js";
 import { stepsOf } from "./steps.js";
@@ -58,6 +58,7 @@ class Binding {
   readonly #written = new WeakSet<Transaction>();
   /** The layout that the editor shows. */
   #layout: Layout;
+  #revision = 0;
   /** Where the member last put the selection. It returns there if a teammate cuts that text and pastes it. */
   #selection: Bookmarks | null = null;
   #activity: "idle" | "writing" | "drawing" = "idle";
@@ -65,6 +66,7 @@ class Binding {
 
   constructor(private readonly doc: Y.Doc) {
     this.#layout = layoutOf(doc);
+    this.#revision = this.#layout.revision.number;
   }
 
   /** Its state lists the member's latest transactions. */
@@ -86,10 +88,12 @@ class Binding {
     },
     view: (view) => {
       const follow = (): void => {
-        if (this.#activity !== "idle" || layoutOf(this.doc) === this.#layout) return;
-        if (!this.#selection) this.#noteSelection(view.state);
-        this.#draw(view);
+        if (this.#activity !== "idle") return;
+        const layout = layoutOf(this.doc);
+        const behind = layout === this.#layout ? layout.revision.number - this.#revision : Infinity;
+        if (behind > 0) this.#draw(view, view.state.tr, behind === 1 ? layout.revision.blocks : undefined);
       };
+      this.#noteSelection(view.state);
       this.doc.on("afterTransaction", follow);
       return {
         update: (_, before) => this.#update(view, before),
@@ -108,7 +112,7 @@ class Binding {
       const changes = this.#edit((edit) => revert(edit, step.changes));
       if (changes.length === 0) continue;
       this.stacks[direction === "undo" ? "redo" : "undo"].push({ changes, selection: this.#selection });
-      this.#selection = step.selection;
+      if (positionOf(this.#layout, step.selection?.head ?? null) !== null) this.#selection = step.selection;
       this.#draw(view, view.state.tr.scrollIntoView());
       this.#noteSelection(view.state);
       return true;
@@ -137,7 +141,7 @@ class Binding {
     for (const tr of transactions) this.#written.add(tr);
     const steps = stepsOf(transactions);
     const changes = this.#edit((edit) => {
-      writePage(edit, this.#layout.root, view.state.doc, steps);
+      writePage(edit, this.#layout, view.state.doc, steps);
       this.#moves.note(edit, steps.isMove);
     });
     if (changes.length > 0) this.#remember(changes);
@@ -168,14 +172,22 @@ class Binding {
       }, this);
     } finally {
       this.#activity = "idle";
-      this.#layout = layoutOf(this.doc);
+      this.#readLayout();
     }
   }
 
-  #draw(view: EditorView, tr = view.state.tr): void {
-    const { schema, storedMarks } = view.state;
+  #readLayout(): void {
     this.#layout = layoutOf(this.doc);
-    patch(tr, schema.nodeFromJSON(jsonOf(this.#layout.root)));
+    this.#revision = this.#layout.revision.number;
+  }
+
+  /** With `blocks`, only their text has changed. */
+  #draw(view: EditorView, tr = view.state.tr, blocks?: Box[]): void {
+    const { schema, storedMarks } = view.state;
+    this.#readLayout();
+    if (!blocks) patch(tr, schema.nodeFromJSON(jsonOf(this.#layout.root)));
+    for (const box of blocks ?? [])
+      patchText(tr, tr.doc.resolve(box.start).parent.content, schema.nodeFromJSON(jsonOf(box)).content, box.start);
     const head = this.#selection ? positionOf(this.#layout, this.#selection.head) : null;
     if (this.#selection && head !== null) {
       const selection = TextSelection.create(tr.doc, positionOf(this.#layout, this.#selection.anchor) ?? head, head);

@@ -1,5 +1,5 @@
 /** Arranges a stored page as a tree. The tree fits the editor's schema after any merge, so a reader repairs nothing. */
-import type * as Y from "yjs";
+import * as Y from "yjs";
 import { COPIES, NODES, TEXT, TYPISTS } from "../names.js";
 import {
   append,
@@ -64,7 +64,9 @@ interface Path {
 export class Layout {
   readonly stored: Stored;
   readonly root: Box;
-  readonly size: number;
+  size: number;
+  /** Counts the calls of `retype`, and lists the blocks that the last one read. */
+  revision: { number: number; blocks: Box[] } = { number: 0, blocks: [] };
   /** The text blocks that show, in document order. */
   readonly textBlocks: Box[] = [];
   /** The removed blocks, rows and columns that hold text which their remover had not received. */
@@ -87,6 +89,29 @@ export class Layout {
     }
     this.root = this.#flow(this.#box(ROOT, "doc"));
     this.size = this.#measure(this.root, 0) - 1;
+  }
+
+  /** Takes over typing in one element, without reading the others. Returns false if the tree may have changed too. */
+  retype(element: Y.XmlElement): boolean {
+    const { stored } = this;
+    if (this.stranded.length + stored.duplicates.length > 0) return false;
+    const [old, now] = [stored.segments.filter((segment) => segment.element === element), stored.reread(element)];
+    const outline = (segments: Segment[]): string =>
+      segments
+        .map(({ id, end, runs }) => [
+          id,
+          end?.clock,
+          runs.some(({ text }) => text),
+          runs.filter(({ node }) => node).length,
+        ])
+        .join();
+    if (outline(old) !== outline(now)) return false;
+    for (const [at, segment] of old.entries()) segment.runs = (now[at] as Segment).runs;
+    this.textBlocks.length = 0;
+    this.size = this.#measure(this.root, 0) - 1;
+    const blocks = this.textBlocks.filter(({ segments }) => segments.some((segment) => segment.element === element));
+    this.revision = { number: this.revision.number + 1, blocks };
+    return true;
   }
 
   /** Stays the same when a block is split, so a join still finds the end of the block before it. */
@@ -241,11 +266,15 @@ function fitCells(grid: Box[][]): Box[][] {
 
 const layouts = new WeakMap<Y.Doc, Layout | null>();
 
-/** Returns the same object until a transaction has changed the page's text. */
+/** The page's layout after the last transaction. Typing updates the same object. */
 export function layoutOf(doc: Y.Doc): Layout {
   if (!layouts.has(doc)) {
-    const parts = [doc.getXmlFragment(TEXT), doc.getMap(NODES), doc.getArray(COPIES), doc.getMap(TYPISTS)];
-    for (const part of parts) part.observeDeep(() => layouts.set(doc, null));
+    for (const part of [doc.getMap(NODES), doc.getArray(COPIES), doc.getMap(TYPISTS)])
+      part.observe(() => layouts.set(doc, null));
+    doc.getXmlFragment(TEXT).observeDeep(([event, another]) => {
+      const element = !another && event?.target instanceof Y.XmlText && event.target.parent;
+      if (!(element instanceof Y.XmlElement && layouts.get(doc)?.retype(element))) layouts.set(doc, null);
+    });
   }
   const layout = layouts.get(doc) ?? new Layout(doc);
   layouts.set(doc, layout);

@@ -1,7 +1,7 @@
 /** Finds the stored characters and blocks in the editor's document after an edit. It follows the edit's steps. */
 import type { Node } from "@tiptap/pm/model";
 import { isSame, type NewChar } from "./edit.js";
-import { type Box, blocksIn, hasText, isWrapper, KINDS } from "./layout.js";
+import { type Box, hasText, isWrapper, KINDS } from "./layout.js";
 import type { Steps } from "./steps.js";
 import { type Char, charsOf, OBJECT, type Segment } from "./stored.js";
 
@@ -19,20 +19,28 @@ export interface Target {
   kept: Map<number, { char: Char; segment: Segment; box: Box }>;
 }
 
-export function targetsIn(parent: Node, first: number): Target[] {
+export function targetOf(node: Node, start: number): Target {
+  const children = isWrapper(node.type.name) ? targetsIn(node, start) : [];
+  return { node, start, children, boxes: [], isUnchanged: false, kept: new Map() };
+}
+
+export function targetsIn(parent: Node, start: number): Target[] {
   const targets: Target[] = [];
   parent.forEach((node, offset) => {
-    const start = first + offset + 1;
-    const children = isWrapper(node.type.name) ? targetsIn(node, start) : [];
-    targets.push({ node, start, children, boxes: [], isUnchanged: false, kept: new Map() });
+    targets.push(targetOf(node, start + offset + 1));
   });
   return targets;
 }
 
 /** The new position of a box's content, or -1 if the box was deleted. */
-export function mappedStart({ type, start }: Box, { mapping }: Steps): number {
+export function mappedStart({ type, start }: Box, { mapping, before, after }: Steps): number {
   const { pos, deletedAcross, deletedBefore } = mapping.mapResult(start, -1);
-  return (KINDS[type] === "rule" ? deletedBefore : deletedAcross) ? -1 : pos;
+  if (!(KINDS[type] === "rule" ? deletedBefore : deletedAcross)) return pos;
+  if (!type.startsWith("table")) return -1;
+  // A deletion that reaches into a table from above replaces the start of the table, of a row and of a cell.
+  const end = mapping.mapResult(start + (before.get(start)?.content.size ?? 0), 1);
+  const $end = end.deletedAcross ? undefined : after?.resolve(end.pos);
+  return $end?.parent.type.name === type ? $end.start() : -1;
 }
 
 /** The block that a target continues. */
@@ -52,12 +60,12 @@ export const leavesOf = (targets: Target[]): Target[] =>
   targets.flatMap((it) => (it.children.length > 0 ? leavesOf(it.children) : it));
 
 /** Matches the blocks of a page or a cell. Returns the blocks that are gone, and the text that the others have lost. */
-export function match(flow: Box, targets: Target[], steps: Steps): { removed: Box[]; deleted: Char[][] } {
+export function match(blocks: Box[], targets: Target[], steps: Steps): { removed: Box[]; deleted: Char[][] } {
   const leaves = leavesOf(targets);
   const byStart = new Map(leaves.map((leaf) => [leaf.start, leaf]));
   const follow = follower(leaves, steps);
   const [emptied, deleted]: [Box[], Char[][]] = [[], []];
-  for (const box of blocksIn(flow).filter(({ segments }) => segments.length > 0)) {
+  for (const box of blocks.filter(({ segments }) => segments.length > 0)) {
     const [old, target] = [steps.before.get(box.start), byStart.get(mappedStart(box, steps))];
     if (
       old?.isTextblock &&

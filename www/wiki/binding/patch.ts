@@ -53,7 +53,7 @@ function patchNode(tr: Transform, old: Node, now: Node, at: number): void {
   if (!old.sameMarkup(now)) tr.setNodeMarkup(at, null, now.attrs);
 }
 
-function patchText(tr: Transform, shown: Fragment, now: Fragment, start: number): void {
+export function patchText(tr: Transform, shown: Fragment, now: Fragment, start: number): void {
   // The marks of pictures and line breaks are not stored.
   const old = Fragment.from(shown.content.map((node) => (node.isText ? node : node.mark([]))));
   const [first, last] = [old.findDiffStart(now), old.findDiffEnd(now)];

@@ -12,8 +12,11 @@ export interface Steps {
   mapping: Mapping;
   /** The blocks before the edit, by the position of their content. */
   before: Map<number, Node>;
+  after: Node | undefined;
   /** Whether the deleted text was cut or dragged away. */
   isMove: boolean;
+  /** The start of the one text block that the edit stays within, if there is one. */
+  within: number | null;
 }
 
 export function stepsOf(transactions: Transaction[]): Steps {
@@ -26,7 +29,20 @@ export function stepsOf(transactions: Transaction[]): Steps {
     steps.map((step, at) => mapOf(step, docs[at] as Node, docs[at + 1] ?? doc)),
   );
   const isMove = transactions.some((tr) => ["cut", "drop"].includes(tr.getMeta("uiEvent")));
-  return { mapping: new Mapping(maps.filter((map) => map !== StepMap.empty)), before, isMove };
+  return {
+    mapping: new Mapping(maps.filter((map) => map !== StepMap.empty)),
+    before,
+    after: transactions.at(-1)?.doc,
+    isMove,
+    within: isMove ? null : typedBlock(transactions),
+  };
+}
+
+function typedBlock(transactions: Transaction[]): number | null {
+  const [step, another] = transactions.flatMap(({ steps }) => steps);
+  if (another || !(step instanceof ReplaceStep) || step.slice.content.firstChild?.isBlock) return null;
+  const $from = transactions[0]?.before.resolve(step.from);
+  return $from?.parent.isTextblock && step.to <= $from.end() ? $from.start() : null;
 }
 
 /** The content of a block. */

@@ -58,6 +58,8 @@ export interface Stored {
   nodes: Map<string, Fields>;
   /** Second copies of a text, which two members moved or restored at the same time. They do not show. */
   duplicates: Char[];
+  /** The segments that a text element has now. Only valid while `nodes` and the copies are unchanged. */
+  reread(element: Y.XmlElement): Segment[];
 }
 
 export type Copy = [client: number, clock: number, length: number, originClient: number, originClock: number];
@@ -119,6 +121,13 @@ class Reader implements Stored {
     for (const copy of doc.getArray<Copy>(COPIES)) if (Array.isArray(copy)) append(this.#copies, copy[0], copy);
     for (const copies of this.#copies.values()) copies.sort((left, right) => left[1] - right[1]);
     this.#blocks(doc.getXmlFragment(TEXT), ROOT);
+  }
+
+  reread(element: Y.XmlElement): Segment[] {
+    const first = this.segments.push({ id: idOf(element), element, start: null, end: null, runs: [] }) - 1;
+    this.#copied.clear();
+    this.#inline(element);
+    return this.segments.splice(first);
   }
 
   #defaults(id: string, fields: Fields): void {

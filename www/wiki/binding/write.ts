@@ -1,14 +1,18 @@
 /** Stores an edit of the editor's document. Characters that remain are never deleted or copied. */
 import type { Node } from "@tiptap/pm/model";
 import { type Edit, groups, isSame, type Side } from "./edit.js";
-import { type Box, blocksIn, KINDS, runsIn } from "./layout.js";
-import { boxOf, charsIn, leavesOf, match, type Target, targetsIn } from "./match.js";
+import { type Box, blocksIn, hasText, KINDS, type Layout, runsIn } from "./layout.js";
+import { boxOf, charsIn, leavesOf, match, type Target, targetOf, targetsIn } from "./match.js";
 import type { Steps } from "./steps.js";
 import { type Char, charsOf, type Fields, ROOT, type Segment } from "./stored.js";
 import { writeGrid } from "./write-grid.js";
 
-export function writePage(edit: Edit, root: Box, doc: Node, steps: Steps): void {
-  new FlowWriter(edit, steps).write(ROOT, root, doc, 0);
+export function writePage(edit: Edit, { root, textBlocks }: Layout, doc: Node, steps: Steps): void {
+  const [writer, box] = [new FlowWriter(edit, steps), textBlocks.find(({ start }) => start === steps.within)];
+  const node = box && doc.resolve(box.start).parent;
+  // An empty block, or one that only its text keeps on the page, can change the blocks around it.
+  if (box && node?.childCount && hasText(box) && !box.fields.state) writer.retype(box, node);
+  else writer.write(ROOT, root, doc, 0);
 }
 
 /** The type, and the attributes that differ from `stored` or else from their defaults. */
@@ -49,7 +53,7 @@ class FlowWriter {
   write(id: string, flow: Box | undefined, node: Node, start: number): void {
     const targets = targetsIn(node, start);
     if (flow) {
-      const { removed, deleted } = match(flow, targets, this.steps);
+      const { removed, deleted } = match(blocksIn(flow), targets, this.steps);
       for (const chars of deleted) this.edit.delete(chars);
       for (const box of removed) this.#remove(box);
       const first = blocksIn(flow)[0]?.segments[0];
@@ -61,6 +65,13 @@ class FlowWriter {
     // A new block can go between the halves of a split one, so the splits come first.
     for (const target of leavesOf(targets)) this.#delimit(target);
     for (const target of targets) this.#node(target, id);
+  }
+
+  /** Writes an edit that stays within one block. */
+  retype(box: Box, node: Node): void {
+    const target = targetOf(node, box.start);
+    for (const chars of match([box], [target], this.steps).deleted) this.edit.delete(chars);
+    this.#text(target, box.segments[0] as Segment);
   }
 
   #remove(box: Box): void {

@@ -48,6 +48,6 @@ export function setDirections(text: HTMLElement): void {
     "p, h1, h2, h3, h4, h5, h6, ul, ol, li, blockquote, table, pre",
   )) {
     const direction = block.localName === "pre" ? "ltr" : directionOf(block.textContent);
-    if (direction) block.dir = direction;
+    if (direction && direction !== (block.closest<HTMLElement>("[dir]")?.dir ?? "ltr")) block.dir = direction;
   }
 }
