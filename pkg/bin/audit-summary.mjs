@@ -1,11 +1,15 @@
 // @ts-check
 /** The lines of a report that say what was verified, against what, and who is to blame. */
+import { explain } from "remuda/inspect";
 import { HEADLINES } from "remuda/verify";
 
 /** @import { AuditAssessment, AuditFinding, AuditResult, MissingRange } from "remuda/verify" */
 
 /** File names and a provider's words must not forge lines or move the cursor. @type {(text: string) => string} */
 export const printable = (text) => text.replace(/[\p{Cc}\u202a-\u202e\u2066-\u2069]/gu, "\ufffd");
+
+/** The verifier's own details use the protocol's field names. The others are about this file. @type {(finding: AuditFinding) => string} */
+export const plainDetail = ({ code, rule, detail }) => (rule.includes("§") ? explain(code, detail) : detail);
 
 /** @type {(result: AuditResult) => string} */
 export const resultLine = (result) => `result: ${HEADLINES[result]}`;
@@ -56,5 +60,6 @@ export function assessmentLines(report) {
     ),
     ...blame.signed.map((finding) => `blame: ${found(finding)}: signed by ${signer(report)}`),
     ...blame.unattributed.map((finding) => `blame: ${found(finding)}: the provider, or anyone who held this file`),
+    ...new Set([...blame.signed, ...blame.unattributed].map((finding) => `problem: ${plainDetail(finding)}`)),
   ];
 }

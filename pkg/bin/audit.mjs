@@ -5,9 +5,11 @@ import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 
+import { exportFork, isExport } from "remuda/inspect";
 import { auditTogether, summarize } from "remuda/verify";
 
 import { addAuthors, authorLines } from "./audit-authors.mjs";
+import { EXPORT_OPTIONS, EXPORT_USAGE, runExportAudit } from "./audit-export.mjs";
 import { openAll, TRUST_OPTIONS, TRUST_USAGE, trustRoot } from "./audit-input.mjs";
 import { assessmentLines, missingLine, printable, resultLine, signer } from "./audit-summary.mjs";
 import { auditText } from "./audit-text.mjs";
@@ -22,6 +24,7 @@ ${TRUST_USAGE}
   --strict            fail unless everything is verified against your trust root, with no hole
   --evidence DIR      save each fork as a small audit file
   --authors URL       check who wrote each unencrypted record, with certificates from this access endpoint and REMUDA_TOKEN
+${EXPORT_USAGE}
   Exit codes: 0 consistent, 1 violations, 2 undecodable, 3 could not run, 4 not verified with --strict.`;
 
 const EXIT_CODES = { consistent: 0, violations: 1, undecodable: 2 };
@@ -36,6 +39,7 @@ export async function run(args) {
     allowPositionals: true,
     options: {
       ...TRUST_OPTIONS,
+      ...EXPORT_OPTIONS,
       json: { type: "boolean" },
       strict: { type: "boolean" },
       evidence: { type: "string" },
@@ -46,6 +50,14 @@ export async function run(args) {
   const trust = await trustRoot(values);
   const { inputs, skipped } = await openAll(positionals);
   const [blobs, names] = [inputs.map(({ blob }) => blob), inputs.map(({ name }) => name)];
+  for (const { name, blob } of inputs) {
+    if (!(await isExport(blob))) continue;
+    if (inputs.length > 1 || values.evidence || values.authors)
+      throw new TypeError(`${name} is an export. Audit it alone, without --evidence or --authors`);
+    return runExportAudit(blob, trust, values);
+  }
+  const misplaced = Object.keys(EXPORT_OPTIONS).find((name) => name in values);
+  if (misplaced) throw new TypeError(`--${misplaced} needs a file of \`remuda export\`, and ${names[0]} is not one`);
   const joint = await auditTogether(blobs, { trust, onProgress: progress() });
   if (process.stderr.isTTY) process.stderr.write("\r\x1b[K");
   for (const [index, report] of joint.files.entries()) {
@@ -102,7 +114,6 @@ function text({ files, forks, missing, notes, result }, names, skipped) {
 
 /** Files are named by content, so a later run never overwrites other evidence. @type {(folder: string, blobs: Blob[], joint: JointReport) => Promise<void>} */
 async function saveEvidence(folder, blobs, { files, forks }) {
-  const { exportFork } = await import("remuda/inspect");
   const within = files.flatMap(({ blame }, index) =>
     blame.contradictions.map((fork) => ({ ...fork, files: /** @type {const} */ ([index, index]) })),
   );

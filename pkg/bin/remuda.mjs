@@ -15,7 +15,8 @@ const COMMANDS = {
   keeper: ["../dist/cli/keeper.js", "publish snapshots of Yjs documents"],
   tail: ["./tail.mjs", "print the verified records of a stream"],
   watch: ["./watch.mjs", "monitor and record a provider"],
-  audit: ["./audit.mjs", "verify recordings or evidence"],
+  export: ["../dist/cli/export.js", "export entries for an outside auditor"],
+  audit: ["./audit.mjs", "verify an export, recordings or evidence"],
   verify: ["./verify.mjs", "verify one receipt, lane proof or snapshot anchor"],
   inspect: ["./inspect.mjs", "show the contents of a recording"],
 };

@@ -8,7 +8,7 @@ import { concatenate } from "../dist/common/concatenate.js";
 import { EMPTY } from "../dist/verify/bytes.js";
 import { objectBytes } from "../dist/verify/objects.js";
 import { fileOrValue, TRUST_OPTIONS, TRUST_USAGE, trustRoot } from "./audit-input.mjs";
-import { printable, resultLine, trustLines } from "./audit-summary.mjs";
+import { plainDetail, printable, resultLine, trustLines } from "./audit-summary.mjs";
 
 export const USAGE = `remuda verify RECEIPT | CHECKPOINT PROOF... | MANIFEST RECEIPT [--json]
   Verifies one signed object. Each argument is hex, base64, a file, or - for standard input.
@@ -48,7 +48,7 @@ export async function run(args) {
     ...(report.snapshot ? [`snapshot of ${report.snapshot.lane ?? "the stream"}: hash ${report.snapshot.hash}`] : []),
     ...report.not_checked.map((text) => `not checked: ${text}`),
     ...trustLines(report),
-    ...report.findings.map(({ code, rule, detail }) => `finding: ${code} (${rule}): ${detail}`),
+    ...report.findings.map((it) => `finding: ${it.code} (${it.rule}): ${plainDetail(it)}`),
     resultLine(report.result),
   ];
   console.log(values.json ? JSON.stringify(report) : lines.map(printable).join("\n"));

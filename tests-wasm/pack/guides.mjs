@@ -25,6 +25,7 @@ const NODE_GUIDES = [
   "search",
   "unread",
   "monitoring",
+  "exports",
   "testing",
 ];
 

@@ -1,7 +1,6 @@
 /** Where two signed statements of one kind differ: field by field, in the names of the specification. */
-import type { Description } from "remuda/inspect";
+import { type Description, fieldsOf } from "remuda/inspect";
 import { digest, element } from "../shared/dom.js";
-import { fieldsOf } from "./fields.js";
 
 export interface Difference {
   field: string;

@@ -1,7 +1,7 @@
 /** One item: where it is, what it says field by field, and its bytes beside that. */
 import type { Child } from "../shared/dom.js";
 import { element } from "../shared/dom.js";
-import { fieldLines } from "./fields.js";
+import { fieldLines } from "remuda/inspect";
 import type { ShownItem } from "./protocol.js";
 import { KINDS, size } from "./words.js";
 

@@ -7,6 +7,7 @@ import { reportFailure } from "./notice.js";
 import { open } from "./page.js";
 import { loadSamples, openSample, type Sample, samplesView } from "./samples.js";
 import { setUpWatching } from "./watching.js";
+import { exportWiki } from "./wiki-export.js";
 import { auditWikiHistory } from "./wiki-history.js";
 
 function tryOut(sample: Sample): void {
@@ -27,7 +28,7 @@ function startRequestedAudit(): void {
   };
   for (const [id, value] of Object.entries(values)) byTestId<HTMLInputElement>(id).value = value;
   byTestId<HTMLFormElement>("trust-form").requestSubmit();
-  void auditWikiHistory(request, open);
+  void (request.exported ? exportWiki : auditWikiHistory)(request, open);
 }
 
 setUpWatching(open);

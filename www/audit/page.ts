@@ -1,7 +1,9 @@
 /** The auditor's page: takes files and pasted objects, and shows one result at a time. */
+import { isExport } from "remuda/inspect";
 import { decodeFile, HEADLINES, verifyReceipt } from "remuda/verify";
 import { byTestId, say } from "../shared/dom.js";
 import { AuditView, type Opened } from "./audit-view.js";
+import { ExportView } from "./export-view.js";
 import { onFiles } from "./files.js";
 import { button, field, onSubmit, setUpForms, trustRoot } from "./forms.js";
 import { notice, reason } from "./notice.js";
@@ -35,9 +37,15 @@ function showStart(): void {
 
 export async function open(opened: Opened): Promise<void> {
   if (opened.files.length === 0) return showEmpty(opened);
-  const view = new AuditView(opened);
+  const opening = { cancel: () => undefined, repeat: () => open(opened) };
+  begin(opening);
+  // An unreadable file goes to the audit of recordings, which reports the failure.
+  const kinds = await Promise.allSettled(opened.files.map(({ blob }) => isExport(blob)));
+  if (current !== opening) return;
+  const hasExport = kinds.some((kind) => kind.status === "fulfilled" && kind.value);
+  const view = hasExport ? new ExportView(opened) : new AuditView(opened);
   const task = { cancel: () => view.job.cancel(), repeat: () => open(opened) };
-  begin(task);
+  current = task;
   byTestId("open").hidden = true;
   try {
     await view.run(trustRoot(), again());
@@ -84,7 +92,7 @@ async function checkPasted(): Promise<void> {
 setUpForms();
 onSubmit("paste", checkPasted);
 onSubmit("trust-form", () => {
-  const set = ["key", "node", "stream", "chain"].filter((name) => field(`trust-${name}`));
+  const set = ["key", "authority", "node", "stream", "chain"].filter((name) => field(`trust-${name}`));
   say(byTestId("trust-state"), set.join(", ") || "not set");
   byTestId<HTMLDetailsElement>("trust").open = false;
   void current?.repeat();

@@ -1,6 +1,6 @@
 /** What the page and its worker say to each other. */
 import type { AuditAssessment, AuditReport, JointReport, SplitView, TrustRoot } from "remuda/verify";
-import type { Description, ItemRow, Outline } from "remuda/inspect";
+import type { Description, ExportEntry, ExportReport, ExportTrust, ItemRow, Outline } from "remuda/inspect";
 
 /** Which rules a file is judged by. */
 export type Family = "audit" | "feed" | "broadcast";
@@ -34,6 +34,10 @@ export interface Calls {
   items: { in: { first: number; count: number }; out: ItemRow[] };
   item: { in: { item: number }; out: ShownItem | null };
   evidence: { in: { fork: SplitView }; out: Blob };
+  /** `contents` has the attached files by their digests. */
+  export: { in: { file: Blob; trust: ExportTrust }; out: { report: ExportReport; contents: Map<string, Blob> } };
+  entries: { in: { query: string; first: number; count: number }; out: { total: number; entries: ExportEntry[] } };
+  csv: { in: null; out: Blob };
 }
 
 export type Name = keyof Calls;

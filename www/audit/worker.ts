@@ -3,6 +3,7 @@ import { describe, exportFork, items, outline } from "remuda/inspect";
 import type { Outline } from "remuda/inspect";
 import { auditTogether, decodeFile, type SplitView, summarize } from "remuda/verify";
 import { judgeEvidence } from "./evidence.js";
+import { ExportStore } from "./export-store.js";
 import { reason } from "./notice.js";
 import type { Answer, Calls, Judged, Name, Progress, Request, ShownItem } from "./protocol.js";
 
@@ -11,6 +12,7 @@ const SHOWN_BYTES = 1 << 14;
 /** Between two words about how far it is. */
 const PROGRESS_MS = 80;
 
+const exported = new ExportStore();
 let files: Blob[] = [];
 let judged: Judged[] = [];
 let file = new Blob();
@@ -66,6 +68,12 @@ async function answer(request: Request, onProgress: (progress: Progress) => void
       return shown(request.given.item);
     case "evidence":
       return evidence(request.given.fork);
+    case "export":
+      return exported.audit(request.given, onProgress);
+    case "entries":
+      return exported.search(request.given);
+    case "csv":
+      return exported.csv();
   }
 }
 

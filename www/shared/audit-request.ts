@@ -15,6 +15,10 @@ export interface AuditRequest {
   emptyPages: string[];
   /** The newest checkpoint that the wiki has verified, as a code for `checkpointExchange`. */
   checkpoint: string | null;
+  /** The lanes to export. Without them, the auditor records the stream and discloses no text. */
+  exported?: string[] | "all";
+  /** For an export: the names of members and the titles of pages, by id. */
+  labels?: Record<string, string>;
 }
 
 /** Returns the auditor's tab, or null if the browser blocked it. */

@@ -8,6 +8,7 @@ import { plain } from "../audit/words.js";
 import { byTestId, digest, element, facts, say } from "../shared/dom.js";
 import { Alarm } from "./alarm.js";
 import { auditWiki } from "./audit.js";
+import { exportActions } from "./audit-export.js";
 import { type Comparison, openCompare } from "./compare.js";
 import { mark, unmark } from "./confirmed.js";
 import { action } from "./dialog.js";
@@ -99,6 +100,7 @@ export class Assurance {
       const audit = (): Promise<void> => auditWiki(this.workspace, exchange);
       byTestId("confirm").parentElement?.append(
         action("Audit this wiki", { class: "plain", "data-testid": "audit" }, audit),
+        ...exportActions(this.workspace, () => this.#shown?.provider),
       );
     }
     byTestId("confirm").parentElement?.append(this.#alarm.reopen);

@@ -4,6 +4,7 @@ import type { Abortable } from "../common/abort.js";
 import { type AuditSource, consume } from "../verify/audit-core.js";
 import type { DecodeOptions } from "../verify/file-decoding.js";
 import { type AuthorReport, auditAuthors } from "./audit-authors.js";
+import type { ExportAuditOptions, ExportOptions, ExportReport } from "./export/types.js";
 import { exportFork, type ForkPlace } from "./export-fork.js";
 import type { InspectModule } from "./inspect-glue.js";
 import type { Description, ItemRow, Outline, OutlineOptions } from "./inspect-types.js";
@@ -58,6 +59,23 @@ export interface InspectApi {
    * @throws `client/invalid-argument` for a damaged file, another stream, or a stream without `authors`; the signal's reason.
    */
   auditAuthors(file: Blob | Uint8Array, remuda: Remuda, options?: DecodeOptions): Promise<AuthorReport>;
+
+  /**
+   * Exports the entries of some lanes for an outside auditor, with proof that none is missing. The file has no data key.
+   * `remuda` comes from `connect(url)` or `stream.connect()`. It resolves to the file's audit, which is `incomplete` if
+   * entries have expired or a key or a file is unavailable. Discard the bytes if it throws.
+   *
+   * @throws `client/invalid-argument`; `client/snapshot-refused` for a lane outside the grant; `client/snapshot-store` after
+   * an outage; `client/history-withheld` or a `verify/…` code for a false answer; the signal's reason.
+   */
+  exportEntries(remuda: Remuda, options: ExportOptions): Promise<ExportReport>;
+
+  /**
+   * Audits a file of `exportEntries` as it streams, and needs no network.
+   *
+   * @throws `client/invalid-argument` for a malformed trust root, or a file that is no export; the signal's reason.
+   */
+  auditExport(file: AuditSource, options?: ExportAuditOptions): Promise<ExportReport>;
 }
 
 /** Every `u64` comes as digits with an `n`. What is in a text of the file is none. */
@@ -107,6 +125,10 @@ export function inspectApi(load: () => Promise<InspectModule>): InspectApi {
     portableEvidence: ({ head, a, b, headOfB = head }, options) => use((module) => module.portableEvidence(head, a, b, headOfB) ?? null, options),
     exportFork: (files, fork, options = {}) => exportFork(api, files, fork, options),
     auditAuthors: (file, remuda, options = {}) => use((module) => auditAuthors(module, file, remuda, options), options),
+    exportEntries: (remuda, options) =>
+      use(async (module) => (await import("./export/write.js")).exportEntries(module, remuda, options), options as Abortable),
+    auditExport: (file, options = {}) =>
+      use(async (module) => (await import("./export/audit.js")).auditExport(module, file, options), options as Abortable),
   };
   return api;
 }

@@ -16,7 +16,30 @@ export interface WasmItemPage {
   free(): void;
 }
 
+export interface WasmExportReader {
+  push(chunk: Uint8Array): string;
+  contents(): Uint8Array;
+  digest(): Uint8Array;
+  summary(): string;
+  free(): void;
+}
+
+/** Its methods throw the code of a fault as a string. */
+export interface WasmExportWriter {
+  needsClaim(): boolean;
+  query(): Uint8Array | undefined;
+  claim(bytes: Uint8Array): void;
+  page(bytes: Uint8Array): void;
+  missingKeys(): BigUint64Array;
+  addKey(generation: bigint, key: Uint8Array): void;
+  frames(): Uint8Array;
+  signers(): string;
+  free(): void;
+}
+
 export interface InspectModule {
+  ExportReader: new () => WasmExportReader;
+  ExportWriter: new (header: string) => WasmExportWriter;
   FileOutline: new () => WasmOutline;
   ItemPage: new (at: number, first: number, count: number) => WasmItemPage;
   FileAuthors: { under(directory: string): Sink | undefined };

@@ -29,27 +29,27 @@ export class PresenceKeys {
   async find(generation: number): Promise<CryptoKey | undefined> {
     const known = this.#derived.get(generation);
     if (known) return known;
-    const { dataKeys, streamId } = this.remuda.session;
-    const given = dataKeys?.find((it) => Number(it.generation) === generation)?.key;
-    const secret = given ? new Uint8Array(given) : await this.#stored(generation);
+    const secret = await dataKeyOf(this.remuda, generation);
     if (!secret) return undefined;
     const material = await crypto.subtle.importKey("raw", secret, "HKDF", false, ["deriveKey"]);
     secret.fill(0);
     const info = new TextEncoder().encode("remuda/presence/v1");
-    const derivation = { name: "HKDF", hash: "SHA-256", salt: hexToBytes(streamId), info };
+    const derivation = { name: "HKDF", hash: "SHA-256", salt: hexToBytes(this.remuda.session.streamId), info };
     const cipher = { name: "AES-GCM", length: 256 };
     const key = await crypto.subtle.deriveKey(derivation, material, cipher, false, ["encrypt", "decrypt"]);
     this.#derived.set(generation, key);
     return key;
   }
+}
 
-  /** A key from the key stream, which the worker stores in the member's vault. */
-  async #stored(generation: number): Promise<Uint8Array<ArrayBuffer> | undefined> {
-    const vaults = await this.remuda.session.vaults();
-    const [key] = vaults.flatMap((content) => findStoredKey(content, generation) ?? []);
-    for (const content of vaults) content.fill(0);
-    return key;
-  }
+/** A copy of a data key, which the caller erases. The worker stores the keys from the key stream in the member's vault. */
+export async function dataKeyOf({ session }: Remuda, generation: number): Promise<Uint8Array<ArrayBuffer> | undefined> {
+  const given = session.dataKeys?.find((it) => Number(it.generation) === generation)?.key;
+  if (given) return new Uint8Array(given);
+  const vaults = await session.vaults();
+  const [key] = vaults.flatMap((content) => findStoredKey(content, generation) ?? []);
+  for (const content of vaults) content.fill(0);
+  return key;
 }
 
 /** A vault ends with a 32-bit count and that many keys (`client/src/member_keys/kept.rs`), so it is read from its end. */

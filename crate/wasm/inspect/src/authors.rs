@@ -46,12 +46,7 @@ impl AuthorAudit {
         let stream_id = Bytes32(bytes(&directory["stream"])?);
         let mut verifier = AuthorVerifier::new(stream_id, Bytes32(bytes(&directory["authority"])?));
         for given in directory["certificates"].as_array()? {
-            let certificate = certificate(given)?;
-            let id = certificate.id(&stream_id);
-            verifier.admit(vec![certificate]).ok()?;
-            if let Some(rights) = given["rights"].as_str() {
-                verifier.restrict(&id, hex::decode(rights).ok()?);
-            }
+            admit(&mut verifier, &stream_id, given)?;
         }
         let (users, counts, rejected, unknown) = Default::default();
         let (is_other_stream, is_encrypted, counted) = (false, false, StreamPoint::START);
@@ -114,7 +109,17 @@ impl Tally {
     }
 }
 
-fn bytes<const N: usize>(text: &Value) -> Option<[u8; N]> {
+/// Admits a certificate in JSON with its rights. `None` if it is malformed or false.
+pub(crate) fn admit(verifier: &mut AuthorVerifier, stream_id: &Bytes32, given: &Value) -> Option<Certificate> {
+    let certificate = certificate(given)?;
+    verifier.admit(vec![certificate.clone()]).ok()?;
+    if let Some(rights) = given["rights"].as_str() {
+        verifier.restrict(&certificate.id(stream_id), hex::decode(rights).ok()?);
+    }
+    Some(certificate)
+}
+
+pub(crate) fn bytes<const N: usize>(text: &Value) -> Option<[u8; N]> {
     hex::decode(text.as_str()?).ok()?.try_into().ok()
 }
 

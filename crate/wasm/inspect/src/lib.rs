@@ -1,11 +1,12 @@
 //! The exports of `remuda/inspect`: what an audit file (`RESOLUTIONS.md` §8) holds, as JSON for people to look at.
 //!
-//! Besides decoding, it computes digests, folds lane proofs, exports evidence and checks authors. It uses the verifier's
-//! functions for those.
+//! Besides decoding, it computes digests, folds lane proofs, exports evidence and entries, and checks authors.
+//! It uses the verifier's functions for those.
 
 mod authors;
 mod cut;
 mod describe;
+mod export;
 mod json;
 mod objects;
 mod outline;

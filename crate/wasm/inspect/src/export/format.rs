@@ -1,0 +1,173 @@
+//! The frames and the header of an export.
+
+use remuda_wire::audit::HeldObject;
+use remuda_wire::bound::MAX_PROOF_LANES_PER_SUBSCRIPTION;
+use remuda_wire::claim::HeadClaim;
+use remuda_wire::context::SigningContext;
+use remuda_wire::delivery::RecordDelivery;
+use remuda_wire::range::StreamPoint;
+use remuda_wire::scope::{LaneScope, LaneSet};
+use remuda_wire::{object, tags, Bytes32, Canonical, Refusal, Signature};
+use serde_json::Value;
+
+use crate::authors::bytes;
+
+pub const MAGIC: &[u8] = b"RMDAEXP1";
+pub const MAX_FRAME_BYTES: usize = 16 << 20;
+
+tags! {
+    /// The kind of a frame.
+    pub enum Tag: u8 {
+        Header = 1, Claim = 2, Start = 3, Record = 4, Checkpoint = 5, Transition = 6, End = 7,
+        Manifest = 8, Chunk = 9, Certificate = 10, Seal = 11,
+    }
+}
+
+object! {
+    /// A record, and the key that opens only this record.
+    pub struct Disclosed {
+        record: RecordDelivery,
+        subkey: Option<Bytes32>,
+    }
+}
+
+object! {
+    /// The exporter's signature of a file's digest.
+    pub struct Exporter {
+        certificate_id: u128,
+        signature: Signature,
+    }
+}
+
+object! {
+    /// The last frame.
+    pub struct Seal {
+        digest: Bytes32,
+        exporter: Option<Exporter>,
+    }
+}
+
+/// The code of a failed check.
+#[derive(Clone, Copy, Debug)]
+pub struct Fault(pub &'static str);
+
+impl Fault {
+    pub const MALFORMED: Self = Self("malformed");
+
+    pub const fn unless(self, holds: bool) -> Result<(), Self> {
+        if holds {
+            Ok(())
+        } else {
+            Err(self)
+        }
+    }
+}
+
+impl<T: Into<Refusal>> From<T> for Fault {
+    fn from(refusal: T) -> Self {
+        Self(refusal.into().code())
+    }
+}
+
+impl From<Fault> for wasm_bindgen::JsValue {
+    fn from(fault: Fault) -> Self {
+        Self::from_str(fault.0)
+    }
+}
+
+/// A chain of signed objects: that of one lane of a standard stream, or else that of the whole stream.
+pub type Chain = Option<Bytes32>;
+
+/// The selection that a file says it holds.
+#[derive(Clone, Debug)]
+pub struct Header {
+    pub context: SigningContext,
+    pub stream_id: Bytes32,
+    pub provider_key: Bytes32,
+    pub authority: Option<Bytes32>,
+    pub is_fast: bool,
+    pub is_encrypted: bool,
+    pub scope: LaneScope,
+    pub from_ms: u64,
+    pub to_ms: u64,
+}
+
+impl Header {
+    pub fn parse(json: &Value) -> Option<Self> {
+        let id = |value: &Value| bytes(value).map(Bytes32);
+        let time = |value: &Value, default| if value.is_null() { Some(default) } else { value.as_u64() };
+        let scope = if json["lanes"] == "all" {
+            LaneScope::Any
+        } else {
+            let lanes = json["lanes"].as_array().filter(|lanes| lanes.len() <= MAX_PROOF_LANES_PER_SUBSCRIPTION)?;
+            scope_of(lanes.iter().map(id).collect::<Option<_>>()?)?
+        };
+        Some(Self {
+            context: SigningContext::from_bytes(&hex::decode(json["context"].as_str()?).ok()?).ok()?,
+            stream_id: id(&json["streamId"])?,
+            provider_key: id(&json["providerKey"])?,
+            authority: if json["authority"].is_null() { None } else { Some(id(&json["authority"])?) },
+            is_fast: json["isFast"].as_bool()?,
+            is_encrypted: json["isEncrypted"].as_bool()?,
+            scope,
+            from_ms: time(&json["fromMs"], 0)?,
+            to_ms: time(&json["toMs"], u64::MAX)?,
+        })
+    }
+
+    /// The lanes that have a chain of their own.
+    pub fn chained_lanes(&self) -> Option<&[Bytes32]> {
+        self.scope.lanes().filter(|_| !self.is_fast)
+    }
+
+    pub fn chains(&self) -> Vec<Chain> {
+        self.chained_lanes().map_or_else(|| vec![None], |lanes| lanes.iter().copied().map(Some).collect())
+    }
+
+    pub fn chain_of(&self, lane_id: Bytes32) -> Chain {
+        self.chained_lanes().map(|_| lane_id)
+    }
+
+    /// The chains of the selection whose ends a claim names.
+    pub fn heads(&self, claim: &HeadClaim) -> Vec<(Chain, StreamPoint)> {
+        if self.chained_lanes().is_none() {
+            return vec![(None, claim.head)];
+        }
+        claim.lanes.iter().filter(|it| self.scope.contains(&it.lane_id)).map(|it| (Some(it.lane_id), it.head)).collect()
+    }
+
+    /// `None` for an object that is in no chain of the selection.
+    pub fn boundary(&self, object: &HeldObject) -> Option<Boundary> {
+        let (chain, after, at_ms) = match object {
+            HeldObject::CheckpointReceipt(it) if self.is_fast => {
+                let last = StreamPoint { broker_epoch: it.broker_epoch, next_sequence: it.last_sequence };
+                (None, last.next(), it.committed_at_ms)
+            }
+            HeldObject::AppendReceipt(it) if !self.is_fast => {
+                (self.chain_of(it.lane_id), StreamPoint::before(it.record_id).next(), it.committed_at_ms)
+            }
+            HeldObject::StandardRetentionAnchor(it) if !self.is_fast => {
+                let floor = StreamPoint { broker_epoch: 0, next_sequence: it.first_retained_sequence };
+                (it.lane_id, floor, it.committed_at_ms)
+            }
+            _ => return None,
+        };
+        let is_selected = match self.chained_lanes() {
+            Some(_) => chain.is_some_and(|lane| self.scope.contains(&lane)),
+            None => chain.is_none(),
+        };
+        is_selected.then_some(Boundary { chain, after, at_ms })
+    }
+}
+
+/// The place and the date of a signed object.
+#[derive(Clone, Copy, Debug)]
+pub struct Boundary {
+    pub chain: Chain,
+    pub after: StreamPoint,
+    pub at_ms: u64,
+}
+
+pub fn scope_of(lanes: Vec<Bytes32>) -> Option<LaneScope> {
+    LaneSet::new(lanes).ok()?.map(LaneScope::Set)
+}

@@ -1,0 +1,100 @@
+// @ts-check
+/** `remuda audit` for a file of `remuda export`. */
+import { once } from "node:events";
+import { mkdir, open, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+
+import { auditExport, csvLine } from "remuda/inspect";
+
+import { fileOrValue } from "./audit-input.mjs";
+import { printable } from "./audit-summary.mjs";
+
+/** @import { ExportEntry, ExportedFile, ExportReport, ExportTrust } from "remuda/inspect" */
+/** @typedef {{ authority?: string, "key-source"?: string, csv?: string, files?: string, json?: boolean }} Flags */
+
+export const EXPORT_OPTIONS = /** @type {const} */ ({
+  authority: { type: "string" },
+  "key-source": { type: "string" },
+  csv: { type: "string" },
+  files: { type: "string" },
+});
+
+export const EXPORT_USAGE = `  For one file of \`remuda export\`, it prints the entries and a report, and is always strict:
+  --authority KEY     the owner's key that must have certified the authors
+  --key-source TEXT   where you got the keys, for the report
+  --csv FILE          save the entries for a spreadsheet, and do not print them
+  --files DIR         save the attached files`;
+
+const EXIT_CODES = { verified: 0, violations: 1, incomplete: 4, unconfirmed: 4 };
+
+/** @type {(text: string) => Promise<unknown>} */
+const print = async (text) => process.stdout.write(text) || once(process.stdout, "drain");
+
+/** @type {(blob: Blob, root: ExportTrust, flags: Flags) => Promise<number>} */
+export async function runExportAudit(blob, root, { authority, "key-source": source, csv, files, json }) {
+  const { optionalYjs } = await import("../dist/cli/export.js");
+  const trust = { ...root, authority: authority && (await fileOrValue(authority)), source };
+  const [yjs, sheet] = [await optionalYjs(), csv ? await open(csv, "w", 0o600) : null];
+  // The entries come before the verdict, so JSON has one line for each, and then one for the report.
+  const line = (/** @type {ExportEntry} */ entry) => `${json ? JSON.stringify(entry) : entryText(entry)}\n`;
+  let hasBinary = false;
+  await sheet?.appendFile(csvLine());
+  const report = await auditExport(blob, {
+    trust,
+    yjs,
+    onEntry(entry) {
+      hasBinary ||= entry.kind === "binary";
+      return sheet ? sheet.appendFile(csvLine(entry)) : print(line(entry));
+    },
+    onFile: files ? (file, content) => saveFile(files, file, content) : undefined,
+  }).finally(() => sheet?.close());
+  await print(`${json ? JSON.stringify(report) : reportLines(report).map(printable).join("\n")}\n`);
+  if (hasBinary && !yjs) console.error("remuda: Some entries are binary. To read documents, run `npm install yjs`.");
+  return EXIT_CODES[report.result];
+}
+
+/** A member chose the name, so it must not choose the folder. @type {(folder: string, file: ExportedFile, content: Blob) => Promise<void>} */
+async function saveFile(folder, { hash, name }, content) {
+  await mkdir(folder, { recursive: true });
+  const path = join(folder, `${hash.slice(0, 16)}-${name.slice(-60).replace(/[^\p{L}\p{N}.-]/gu, "_")}`);
+  await writeFile(path, content.stream(), { mode: 0o600 });
+}
+
+/** The bar keeps a user's text from passing for a line of the report. @type {(text: string) => string[]} */
+const quoted = (text) => text.split(/\r?\n/).map((line) => `  | ${line.replaceAll("\t", "  ")}`);
+
+/** @type {(text: string | undefined) => string} */
+const label = (text) => (text ? ` (${JSON.stringify(text)})` : "");
+
+/** @type {(entry: ExportEntry) => string} */
+function entryText({ number, lane, author, authorLabel, authorship, signedAt, committedAt, kind, text }) {
+  const writer =
+    author === null ? `no verified author (${authorship})` : `by ${JSON.stringify(author)}${label(authorLabel)}`;
+  const facts = [
+    `entry ${number} in ${JSON.stringify(lane)}`,
+    writer,
+    signedAt && `signed ${signedAt}`,
+    `stored ${committedAt}`,
+    kind,
+  ];
+  return [facts.filter(Boolean).join(", "), ...quoted(text)].map(printable).join("\n");
+}
+
+/** @type {(report: ExportReport) => string[]} */
+function reportLines({ documents, files, checked, proven, notProven, problems, headline }) {
+  return [
+    ...documents.flatMap(({ lane, title, editors, text, data, isWhole }) => [
+      `Document ${JSON.stringify(lane)}${label(title)}${isWhole ? "" : " (partial)"}, with the editors ${JSON.stringify(editors)}`,
+      ...quoted(text || data),
+    ]),
+    ...files.map(
+      ({ name, size, isVerified }) =>
+        `File ${JSON.stringify(name)}: ${size} bytes, ${isVerified ? "matches its digest" : "missing"}`,
+    ),
+    ...checked.map(([label, value]) => `${label}: ${value}`),
+    ...proven.map((text) => `Proven: ${text}`),
+    ...notProven.map((text) => `Not proven: ${text}`),
+    ...problems.map((text) => `Problem: ${text}`),
+    headline,
+  ];
+}

@@ -1,0 +1,78 @@
+/** Finds the file references in entries, and checks the exported files against them. */
+import { RemudaError } from "../../common/error.js";
+import { ChunkCipher, chunkIndexes, type FileReference, Manifest, sha256, toReference } from "../../files/format.js";
+import type { ExportAuditOptions, ExportedFile } from "./types.js";
+
+interface Reading {
+  file: ExportedFile;
+  manifest: Manifest;
+  cipher: ChunkCipher;
+  next: number;
+  /** Null once a chunk has failed to decrypt. */
+  parts: Blob[] | null;
+}
+
+export class Attachments {
+  readonly #known = new Map<string, { reference: FileReference; file: ExportedFile }>();
+  #reading: Reading | null = null;
+
+  constructor(private readonly onFile: ExportAuditOptions["onFile"]) {}
+
+  get references(): FileReference[] {
+    return [...this.#known.values()].map(({ reference }) => reference);
+  }
+
+  get files(): ExportedFile[] {
+    return [...this.#known.values()].map(({ file }) => file);
+  }
+
+  /** Notes the references at any depth of a JSON value. */
+  find(json: unknown): void {
+    const values = [json];
+    for (const value of values) {
+      if (typeof value !== "object" || value === null) continue;
+      for (const member of Object.values(value)) values.push(member);
+      const reference = "hash" in value && "key" in value && asReference(value);
+      if (!reference || this.#known.has(reference.hash)) continue;
+      const name = "name" in value && typeof value.name === "string" ? value.name : "file";
+      const file = { hash: reference.hash, name, size: reference.size, isVerified: false };
+      this.#known.set(file.hash, { reference, file });
+    }
+  }
+
+  /** A file without a known reference is skipped, because its reference may be in a document that was not read. */
+  async manifest(bytes: Uint8Array): Promise<void> {
+    this.#reading = null;
+    const known = this.#known.get(await sha256(bytes));
+    const manifest = known && !known.file.isVerified && (await Manifest.verify(bytes.slice(), known.reference));
+    if (!manifest) return;
+    const cipher = await ChunkCipher.of(known.reference.key, manifest.size);
+    this.#reading = { file: known.file, manifest, cipher, next: 0, parts: [] };
+  }
+
+  /** Returns false for a chunk that its manifest does not list. */
+  async chunk(bytes: Uint8Array): Promise<boolean> {
+    const reading = this.#reading;
+    if (!reading) return true;
+    const index = reading.next++;
+    if (!(await reading.manifest.lists(index, bytes))) return false;
+    // The writer may have given a wrong key. The file then stays unverified.
+    const [plain] = await Promise.allSettled([reading.cipher.decrypt(index, bytes)]);
+    if (plain.status === "rejected") reading.parts = null;
+    else if (this.onFile) reading.parts?.push(new Blob([plain.value]));
+    if (reading.parts && reading.next === chunkIndexes(reading.file.size).length) {
+      reading.file.isVerified = true;
+      await this.onFile?.(reading.file, new Blob(reading.parts, { type: "application/octet-stream" }));
+    }
+    return true;
+  }
+}
+
+function asReference(value: object): FileReference | null {
+  try {
+    return toReference(value as FileReference);
+  } catch (thrown) {
+    if (RemudaError.is(thrown)) return null;
+    throw thrown;
+  }
+}

@@ -1,0 +1,49 @@
+/** The parts of `spec/EXPORTS.md` that the page writes or checks. The others are in Rust. */
+import { keccak256 } from "../../access/keccak.js";
+import { laneId } from "../../access/lineage.js";
+import { concatenate } from "../../common/concatenate.js";
+import { bytesToHex } from "../../common/hex.js";
+import { laneNonce } from "../../yjs/lanes.js";
+
+export const TAGS = { header: 1, manifest: 8, chunk: 9, certificate: 10, seal: 11 } as const;
+export const MAX_LANES = 512;
+
+export interface Header {
+  context: string;
+  streamId: string;
+  providerKey: string;
+  authority?: string | undefined;
+  isFast: boolean;
+  isEncrypted: boolean;
+  isStrict?: boolean | undefined;
+  lanes: string[] | "all";
+  /** By lane id. */
+  names: Record<string, string>;
+  labels?: Record<string, string> | undefined;
+  fromMs?: number | undefined;
+  toMs?: number | undefined;
+  hasFiles: boolean;
+}
+
+export const areLabels = (value: unknown = {}): boolean =>
+  typeof value === "object" && value !== null && Object.values(value).every((label) => typeof label === "string");
+
+/** A user's id can be the name of an inherited property, such as "constructor". */
+export const labelOf = ({ labels = {} }: Header, id: string): string | undefined =>
+  Object.hasOwn(labels, id) ? labels[id] : undefined;
+
+export const utf8 = (text: string): Uint8Array<ArrayBuffer> => new TextEncoder().encode(text);
+
+export function frame(tag: keyof typeof TAGS, ...parts: Uint8Array[]): Uint8Array<ArrayBuffer> {
+  const bytes = concatenate([Uint8Array.of(TAGS[tag], 0, 0, 0, 0), ...parts]);
+  new DataView(bytes.buffer).setUint32(1, bytes.length - 5);
+  return bytes;
+}
+
+/** Null unless the lane's id derives from this name. Without this check, any empty lane could pass for the log. */
+export async function kindOfName(streamId: string, lane: string, name: unknown): Promise<"lane" | "document" | null> {
+  if (typeof name !== "string") return null;
+  const gives = (nonce = ""): boolean => laneId(streamId, nonce) === lane;
+  if (gives(bytesToHex(keccak256(utf8(`remuda/name/v1${name.normalize()}`))))) return "lane";
+  return gives(await laneNonce(name, "document")) ? "document" : null;
+}

@@ -1,0 +1,83 @@
+/** Checks the options of an export, and turns them into its header. */
+import type { AuthorLayer } from "../../authors/layer.js";
+import type { Remuda } from "../../cbqs/remuda.js";
+import { invalid, isName, toId, toOptions } from "../../common/arguments.js";
+import { RemudaError } from "../../common/error.js";
+import { describeRead, readNode } from "../../verify/chain-node.js";
+import { withVerifier } from "../../verify/load.js";
+import { lanesOf } from "../../yjs/lanes.js";
+import { areLabels, type Header, kindOfName, MAX_LANES } from "./format.js";
+import type { ExportOptions } from "./types.js";
+
+function toMs(date: Date | undefined, name: string): number | undefined {
+  if (date !== undefined && !(date?.getTime?.() >= 0)) throw invalid(name, "a valid Date after 1970", date);
+  return date?.getTime();
+}
+
+const isList = (value: unknown): boolean => Array.isArray(value) && value.every((it) => it && typeof it === "string");
+
+/** A client without the owner's facts trusts its chain node, and so does its export. */
+async function signerOf({ session }: Remuda, signal?: AbortSignal): Promise<Pick<Header, "providerKey" | "isFast">> {
+  const { facts, context, streamId: stream, nodes, readChain } = session;
+  if (facts) return { providerKey: facts.providerKey, isFast: facts.class === "fast" };
+  const read = await readNode(readChain ?? nodes[0] ?? "", stream, null, signal);
+  const record = read && (await withVerifier((verifier) => describeRead(verifier, read, { context, stream })));
+  if (record?.providerKey) return { providerKey: record.providerKey, isFast: record.isFast === true };
+  const meaning = "The stream's record could not be read. Check the node's address.";
+  throw new RemudaError({ code: "verify/key-unresolved", remedy: "retry", meaning });
+}
+
+export async function headerOf(remuda: Remuda, options: ExportOptions): Promise<Header> {
+  if (!remuda?.session) throw invalid("remuda", "the result of `await connect(…)`", remuda);
+  const {
+    lanes = [],
+    documents = [],
+    from,
+    to,
+    files = false,
+    labels,
+    write,
+    yjs,
+    signal,
+    ...others
+  } = toOptions(options);
+  // A misspelt date would disclose more than was meant.
+  for (const name of Object.keys(others))
+    throw invalid("each option", "lanes, documents, from, to, files, labels, yjs, write or signal", name);
+  if (typeof write !== "function") throw invalid("write", "a function that takes the file's bytes", write);
+  if (typeof files !== "boolean") throw invalid("files", "true or false", files);
+  if (lanes !== "all" && !isList(lanes)) throw invalid("lanes", 'a list of names or ids, or "all"', lanes);
+  if (!isList(documents)) throw invalid("documents", "a list of names", documents);
+  if (!areLabels(labels)) throw invalid("labels", "an object of strings", labels);
+  const listed = lanes === "all" ? [] : lanes;
+  const count = listed.length + documents.length;
+  if (count > MAX_LANES || (count === 0 && lanes !== "all"))
+    throw invalid("lanes", `1 to ${MAX_LANES} lanes and documents, or "all"`, count);
+  const [fromMs, endMs] = [toMs(from, "from"), toMs(to, "to")];
+  if (endMs !== undefined && endMs <= (fromMs ?? 0)) throw invalid("to", "after `from`", to?.toISOString());
+
+  const { context, streamId, isEncrypted, authors } = remuda.session;
+  const chosen = new Map<string, string>();
+  for (const lane of listed) chosen.set(isName(lane) ? await remuda.lane(lane) : toId(lane, "lanes"), lane);
+  for (const name of documents) chosen.set((await lanesOf(remuda, name)).document, name);
+  const names: Header["names"] = {};
+  for (const [lane, name] of chosen) if (await kindOfName(streamId, lane, name)) names[lane] = name;
+  const { authority, isStrict } = (await (authors as AuthorLayer | undefined)?.verifier.source.current()) ?? {};
+  return {
+    context,
+    streamId,
+    ...(await signerOf(remuda, signal)),
+    authority,
+    isEncrypted,
+    isStrict,
+    lanes: lanes === "all" ? lanes : [...chosen.keys()],
+    names,
+    // A title that was cut inside an emoji is not valid Unicode, which the header must be.
+    labels:
+      labels &&
+      Object.fromEntries(Object.entries(labels).map(([id, text]) => [id, text.replace(/\p{Cs}/gu, "\ufffd")])),
+    fromMs,
+    toMs: endMs,
+    hasFiles: files,
+  };
+}

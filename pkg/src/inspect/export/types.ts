@@ -1,0 +1,121 @@
+/** The options and results of exports. */
+import type { Authorship } from "../../cbqs/author-types.js";
+import type { Encoded } from "../../verify/bytes.js";
+
+/** Chooses the entries of an export, and takes its bytes. */
+export interface ExportOptions {
+  /** Lanes by name or id, or `"all"`. With `documents`, at most 512 can be listed. */
+  lanes?: readonly string[] | "all" | undefined;
+  /** Yjs documents by name. */
+  documents?: readonly string[] | undefined;
+  /** The start of the period, by the provider's clock. Defaults to the start of the stream. */
+  from?: Date | undefined;
+  /** The export ends before this time. Defaults to the end of the stream. */
+  to?: Date | undefined;
+  /** Includes the files whose references are in the entries. Defaults to false. */
+  files?: boolean | undefined;
+  /** Display names by user id, and titles by the id of a document's lane. The auditor shows them as unproven. */
+  labels?: Record<string, string> | undefined;
+  /** The module `yjs`. With it, `files` also finds the references in the maps of documents. */
+  yjs?: object | undefined;
+  /** Takes the next bytes of the file. The export waits for a returned promise. */
+  write(chunk: Uint8Array<ArrayBuffer>): unknown;
+  signal?: AbortSignal | undefined;
+}
+
+/** Values that the stream's owner has given you. Never take them from the file. */
+export interface ExportTrust {
+  providerKey?: Encoded | undefined;
+  /** The owner's key that certifies authors. A stream with `authors` is not verified without it. */
+  authority?: Encoded | undefined;
+  streamId?: Encoded | undefined;
+  context?: Encoded | undefined;
+  chainId?: bigint | number | string | undefined;
+  /** Where you got these values. The report quotes it. */
+  source?: string | undefined;
+}
+
+/** The trust root of an audit, and the receivers of its contents. */
+export interface ExportAuditOptions {
+  trust?: ExportTrust | undefined;
+  /** The module `yjs`. Without it, the edits of a document are binary entries. */
+  yjs?: object | undefined;
+  /** Takes each entry in order. Rely on none until the report says `verified`. The audit waits for a returned promise. */
+  onEntry?: ((entry: ExportEntry) => unknown) | undefined;
+  /** Takes each attached file that matches its digest. */
+  onFile?: ((file: ExportedFile, content: Blob) => unknown) | undefined;
+  signal?: AbortSignal | undefined;
+}
+
+/** One application record of an export. */
+export interface ExportEntry {
+  /** Counts from 1. */
+  number: number;
+  /** The lane's name if the export proves it, or else its id. */
+  lane: string;
+  messageId: string;
+  /** Null unless `authorship` is `verified`. */
+  author: string | null;
+  /** The exporter's label for `author`. Nothing proves it. */
+  authorLabel?: string;
+  authorship: Authorship;
+  /** The date that the author has signed, in ISO 8601. */
+  signedAt: string | null;
+  /** The date that the provider has signed, in ISO 8601. */
+  committedAt: string;
+  /** An `edit` changes a document. The file has no key for a `sealed` entry. */
+  kind: "json" | "text" | "edit" | "binary" | "sealed";
+  /** The content. For an edit it is the inserted text, and for binary content it is hexadecimal. */
+  text: string;
+}
+
+/** A file that an entry refers to. */
+export interface ExportedFile {
+  /** The digest of the file's manifest. */
+  hash: string;
+  /** The writer chose it, so do not use it as a path. */
+  name: string;
+  size: number;
+  /** Whether the export has the whole file, and the file matches its digest. */
+  isVerified: boolean;
+}
+
+/** A Yjs document, built from the exported edits. */
+export interface ExportedDocument {
+  lane: string;
+  /** The exporter's label. Nothing proves it. */
+  title?: string;
+  /** Its texts, XML fragments and arrays, without formatting. */
+  text: string;
+  /** Its maps, as JSON. */
+  data: string;
+  /** The verified authors of its edits. */
+  editors: string[];
+  /** False if the text may lack edits, such as those before the period. */
+  isWhole: boolean;
+}
+
+/** The result of auditing an export. The page, the printed report and the command show these same sentences. */
+export interface ExportReport {
+  result: "verified" | "unconfirmed" | "incomplete" | "violations";
+  headline: string;
+  /** Why the result is not `verified`. */
+  problems: string[];
+  /** What was checked, when, and with which keys. */
+  checked: [label: string, value: string][];
+  /** Empty unless the result is `verified`. */
+  proven: string[];
+  notProven: string[];
+  /** The stream and the keys that the file names. Null if its header is unreadable. */
+  subject: { streamId: string; providerKey: string; authority?: string } | null;
+  /** The ids of the exported lanes. */
+  lanes: string[] | "all";
+  /** The period that the signatures cover. A null `from` is the start of the stream. A null `to` means no signed end. */
+  period: { from: string | null; to: string | null };
+  /** The exporter's labels for ids. Nothing proves them. */
+  labels: Record<string, string>;
+  entries: number;
+  documents: ExportedDocument[];
+  /** Empty unless the exporter asked for files. */
+  files: ExportedFile[];
+}

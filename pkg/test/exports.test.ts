@@ -1,0 +1,140 @@
+/** The vectors of `spec/EXPORTS.md`, whole and damaged. The world's stories make exports. */
+import { spawnSync } from "node:child_process";
+import { createHash } from "node:crypto";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { describe, expect, test } from "vitest";
+import {
+  type Audited,
+  audited,
+  type Frame,
+  framesOf,
+  RECORD,
+  resealed,
+  withHeader,
+} from "../../tests-wasm/world/support/exports.js";
+import * as inspect from "../src/inspect.js";
+
+const VECTORS = JSON.parse(readFileSync(join(import.meta.dirname, "vectors/exports.json"), "utf8")).map((vector) => ({
+  ...vector,
+  file: Buffer.from(vector.file, "hex"),
+}));
+const SIGNED = VECTORS.find(({ name }) => name === "fast-authors");
+const SEED = process.env.REMUDA_SEED ?? "";
+/** The full tier changes every byte. The default tier changes at least one of each id, digest, key and signature. */
+const STRIDE = process.env.REMUDA_FULL === "1" ? 1 : 32;
+
+const random = (...place: unknown[]): number =>
+  createHash("sha256")
+    .update(SEED + place.join())
+    .digest()
+    .readUInt32BE();
+const audit = (file: Uint8Array, trust: object): Promise<Audited> => audited({ inspect }, file, { trust });
+
+function remuda(args: string[], input?: Buffer): { status: number; stdout: string; stderr: string } {
+  return spawnSync(process.execPath, [join(import.meta.dirname, "../bin/remuda.mjs"), ...args], {
+    input,
+    encoding: "utf8",
+  });
+}
+
+test.each(VECTORS)("$name is $result", async ({ file, trust, result, period, entries }) => {
+  expect(await audit(file, trust)).toMatchObject({ result, ...(entries && { period, list: entries }) });
+});
+
+function* damaged(frames: Frame[]): Generator<[string, Frame[]]> {
+  for (const [at, [tag, body]] of frames.entries()) {
+    for (let count = 1; at + count < frames.length; count++)
+      yield [`remove ${count} at ${at}`, frames.toSpliced(at, count)];
+    yield [`repeat ${at}`, frames.toSpliced(at, 0, frames[at])];
+    for (let other = 0; other < at; other++)
+      yield [`swap ${other} ${at}`, frames.with(at, frames[other]).with(other, frames[at])];
+    yield [`retag ${at}`, frames.with(at, [1 + (random(at) % 11), body])];
+    if (tag === RECORD)
+      yield [`drop key ${at}`, frames.with(at, [tag, Buffer.concat([body.subarray(0, -33), Buffer.of(0)])])];
+    for (let byte = random(at) % STRIDE; byte < body.length; byte += STRIDE) {
+      const changed = Buffer.from(body);
+      changed[byte] ^= 1 << (random(at, byte) % 8);
+      yield [`flip ${at}:${byte}`, frames.with(at, [tag, changed])];
+    }
+  }
+  for (const field of Object.keys(JSON.parse(String(frames[0][1]))))
+    for (const value of [undefined, true, false, 1, 2 ** 52, "all", ["11".repeat(32)]])
+      yield [`${field} = ${value}`, withHeader(frames, { [field]: value })];
+}
+
+describe.each(VECTORS.filter(({ entries }) => entries))("$name", ({ file, trust, entries }) => {
+  test("is never verified with a changed entry, even with a corrected digest", { timeout: 900_000 }, async () => {
+    const results = new Set<string>();
+    for (const [damage, frames] of damaged(framesOf(file))) {
+      const { result, list } = await audit(resealed(frames), trust);
+      results.add(result);
+      if (result === "verified") expect(list, damage).toEqual(entries);
+    }
+    expect(results).toContain("violations");
+  });
+
+  test("is incomplete when it is cut, and fails when it is extended", async () => {
+    const frames = framesOf(file);
+    for (const at of frames.keys())
+      for (const more of [0, 3, 20]) {
+        const cut = file.subarray(0, resealed(frames.slice(0, at)).length + more);
+        expect(await audit(cut, trust)).toMatchObject({ result: "incomplete", proven: [] });
+      }
+    expect((await audit(Buffer.concat([file, Buffer.of(0)]), trust)).result).toBe("violations");
+  });
+});
+
+test.each(VECTORS.filter(({ name }) => name.endsWith("encrypted")))(
+  "$name cannot pass for a longer period",
+  async ({ file, trust }) => {
+    const without = async (field: string): Promise<string> =>
+      (await audit(resealed(withHeader(framesOf(file), { [field]: undefined })), trust)).result;
+    expect([await without("fromMs"), await without("toMs")]).toEqual(["incomplete", "violations"]);
+  },
+);
+
+test("only the auditor's own keys make an export verified", async () => {
+  const { file, trust } = SIGNED;
+  for (const name of ["providerKey", "authority"])
+    expect((await audit(file, { ...trust, [name]: undefined })).result).toBe("unconfirmed");
+  for (const name of Object.keys(trust))
+    expect(await audit(file, { ...trust, [name]: "11".repeat(32) })).toMatchObject({
+      result: "violations",
+      entries: 0,
+    });
+  await expect(audit(file, { stream: trust.streamId })).rejects.toThrow("not `stream`");
+  await expect(audit(Buffer.from("<html></html>"), trust)).rejects.toThrow("HTML");
+});
+
+test.each([
+  ["=1+1", "'=1+1"],
+  [" @SUM(A1)", "' @SUM(A1)"],
+  ["a;-2\n+3", "a;'-2\n'+3"],
+  ['say "a-b"', 'say ""a-b""'],
+])("a spreadsheet takes %j for text", (text, cell) => {
+  expect(inspect.csvLine({ ...SIGNED.entries[0], text }).split('"json",')[1]).toBe(`"${cell}"\r\n`);
+});
+
+test("the command gives the same entries and verdict, and a user's text cannot forge its lines", () => {
+  const { file, trust, entries } = SIGNED;
+  const args = ["audit", "-", "--provider-key", trust.providerKey, "--authority", trust.authority];
+  const { status, stdout } = remuda([...args, "--json"], file);
+  expect(
+    stdout
+      .trim()
+      .split("\n")
+      .map((line) => JSON.parse(line)),
+  ).toMatchObject([...entries, { result: "verified" }]);
+  const cut = remuda(args, file.subarray(0, -1));
+  expect([status, cut.status]).toEqual([0, 4]);
+  expect(cut.stdout.match(/.*(Verified|Incomplete)/g)).toEqual(["  | Verified", "Incomplete"]);
+});
+
+test("`remuda inspect` prints times, short ids and plain fields", () => {
+  const sample = join(import.meta.dirname, "../../www/public/samples/honest-fast.audit");
+  expect(remuda(["inspect", sample]).stdout).toMatch(/checkpoint .* [\da-f]{8}…, at \d{4}-.* UTC/);
+  const { stdout } = remuda(["inspect", sample, "--item", "6"]);
+  expect(stdout).toMatch(/committed at ms: \d+ \(\d{4}-/);
+  expect(stdout).not.toMatch(/[{}_]|Some\(/);
+});

@@ -1,0 +1,55 @@
+/** The auditor reads an export from the disk, and its screen, its saved report and its print agree. */
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { pathToFileURL } from "node:url";
+import { look } from "../support/look.js";
+import { ROOT } from "../support/root.js";
+import { expect, SCREENS, test } from "../support/test.js";
+
+const VECTORS: { name: string; file: string; trust: { providerKey: string; authority: string } }[] = JSON.parse(
+  readFileSync(join(ROOT, "pkg/test/vectors/exports.json"), "utf8"),
+);
+
+test("an export shows its entries and a report of one page, by file:// and offline", async ({
+  page,
+  context,
+  browserName,
+}) => {
+  const { file, trust } = VECTORS.find(({ name }) => name === "fast-authors") as (typeof VECTORS)[number];
+  const part = page.getByTestId.bind(page);
+  const open = (hex: string): Promise<void> =>
+    part("file").setInputFiles({ name: "plant.export", mimeType: "", buffer: Buffer.from(hex, "hex") });
+  const saved = async (id: string): Promise<string> => {
+    const [download] = await Promise.all([page.waitForEvent("download"), part(id).click()]);
+    return readFileSync(await download.path(), "utf8");
+  };
+  const expectResult = async (result: string): Promise<void> => {
+    await expect(part("verdict")).toHaveAttribute("data-result", result);
+    const report = JSON.parse(await saved("save-report"));
+    expect(report).toMatchObject({ result, headline: await part("verdict-title").textContent() });
+    await expect(part("report").locator("li")).toHaveText([...report.proven, ...report.notProven]);
+  };
+  await context.setOffline(true);
+  await page.goto(pathToFileURL(join(ROOT, "pkg/dist/auditor.html")).href);
+  await open(file);
+  await expectResult("unconfirmed");
+  await part("confirm-signer").click();
+  await part("trust-key").fill(trust.providerKey);
+  await part("trust-authority").fill(trust.authority);
+  await part("trust-source").fill("A letter from the plant’s owner");
+  await part("trust-apply").click();
+  await expectResult("verified");
+  await expect(part("report")).toContainText("A letter from the plant’s owner");
+  await expect(part("entry")).toHaveText([/alice.*Signed.*Stored.*"pump":1/, /bob.*<img src=x>/]);
+  await look(page, "export");
+  await part("entry-search").fill("ALICE pump");
+  await expect(part("entry")).toHaveCount(1);
+  expect(await saved("save-csv")).toContain(`"'=1+1 <img src=x>`);
+  if (browserName === "chromium") {
+    const pdf = await page.pdf({ path: `${SCREENS}/export-report.pdf` });
+    expect(pdf.toString("latin1").match(/\/Type \/Page\b/g)).toHaveLength(1);
+  }
+  await part("again").click();
+  await open(file.slice(0, -600));
+  await expectResult("incomplete");
+});
