@@ -193,7 +193,7 @@ export class Follower {
       granted = await hub.readPermissions(signal);
     }
     for (const link of denied()) {
-      const meaning = `The grant does not cover the document's lane ${link.lane}.`;
+      const meaning = `The grant does not cover the document's lane ${link.lane}. In \`authorize\`, its name belongs in \`documents\`, not in \`lanes\`.`;
       hub.detach(link, new RemudaError({ code: "provider/lane-scope-denied", remedy: "fix-request", meaning }));
     }
     for (const link of [...this.links].slice(this.capacity)) {
