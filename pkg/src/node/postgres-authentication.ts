@@ -7,7 +7,11 @@ interface Protocol extends EventEmitter {
   sendSASLInitialResponseMessage(mechanism: string, response: string): void;
 }
 
-export type ClientClass = new (options: object) => { connection: Protocol };
+/** The classes of `pg` that speak the protocol. */
+export interface Classes {
+  Client: new (options: object) => object;
+  Connection: new (options: object) => Protocol;
+}
 
 const REQUESTS = new Map<string | symbol, string>([
   ["authenticationCleartextPassword", "password"],
@@ -15,37 +19,40 @@ const REQUESTS = new Map<string | symbol, string>([
 ]);
 
 /** A client that ends its connection before it answers, unless the server uses one of these methods. */
-export function restrictedClient(Client: ClientClass, methods: string[]): ClientClass {
-  return class extends Client {
-    constructor(options: object) {
-      super(options);
-      restrict(this.connection, methods);
-    }
-  };
-}
+export function restrictedClient({ Client, Connection }: Classes, methods: string[]): Classes["Client"] {
+  class Restricted extends Connection {
+    #started = "none";
+    #completed = "none";
+    #isRefused = false;
 
-function restrict(connection: Protocol, methods: string[]): void {
-  const [emit, startScram] = [
-    connection.emit.bind(connection),
-    connection.sendSASLInitialResponseMessage.bind(connection),
-  ];
-  let [started, completed, isRefused] = ["none", "none", false];
-  const check = (method: string): void => {
-    if (isRefused || methods.includes(method)) return;
-    isRefused = true;
-    connection.stream.destroy(
-      new Error(`its authentication is "${method}", which channel_binding or require_auth forbids`),
-    );
-  };
-  connection.sendSASLInitialResponseMessage = (mechanism, response) => {
-    started = mechanism.toLowerCase();
-    check(started);
-    if (!isRefused) startScram(mechanism, response);
-  };
-  connection.emit = (event, ...args) => {
-    // SCRAM counts only with the server's last message, whose signature the driver checks.
-    completed = REQUESTS.get(event) ?? (event === "authenticationSASLFinal" ? started : completed);
-    if (REQUESTS.has(event) || event === "readyForQuery") check(completed);
-    return (!isRefused || event === "error" || event === "end") && emit(event, ...args);
+    override sendSASLInitialResponseMessage(mechanism: string, response: string): void {
+      this.#started = mechanism.toLowerCase();
+      this.#check(this.#started);
+      if (!this.#isRefused) super.sendSASLInitialResponseMessage(mechanism, response);
+    }
+
+    override emit(event: string | symbol, ...args: unknown[]): boolean {
+      if (event === "error" || event === "end" || event === "newListener") return super.emit(event, ...args);
+      // SCRAM counts only with the server's last message, whose signature the driver checks.
+      this.#completed = REQUESTS.get(event) ?? (event === "authenticationSASLFinal" ? this.#started : this.#completed);
+      if (REQUESTS.has(event) || event === "readyForQuery") this.#check(this.#completed);
+      return !this.#isRefused && super.emit(event, ...args);
+    }
+
+    #check(method: string): void {
+      if (this.#isRefused || methods.includes(method)) return;
+      this.#isRefused = true;
+      this.stream.destroy(
+        new Error(`its authentication is "${method}", which channel_binding or require_auth forbids`),
+      );
+    }
+  }
+
+  return class extends Client {
+    constructor(options: { password?: unknown; sslnegotiation?: unknown }) {
+      const connection = new Restricted({ ...options, sslNegotiation: options.sslnegotiation });
+      // A pool hides the password from enumeration.
+      super({ ...options, password: options.password, connection });
+    }
   };
 }

@@ -7,7 +7,7 @@ import { folderEntries, folderStore } from "../../admin/state/folder-store.js";
 import { type PostgresPool, postgresEntries, postgresStore } from "../../admin/state/postgres-store.js";
 import type { StateStore } from "../../admin/state/state.js";
 import { describe } from "../../common/common-error.js";
-import { type ClientClass, restrictedClient } from "../../node/postgres-authentication.js";
+import { type Classes, restrictedClient } from "../../node/postgres-authentication.js";
 import { type Connection, connectionsOf, isLocalHost } from "../../node/postgres-url.js";
 import { requireBases, requireFrom, resolveFrom } from "../../node/require.js";
 
@@ -17,8 +17,7 @@ interface Client extends PostgresPool {
   release(isBroken: boolean): void;
 }
 
-interface Driver {
-  Client: ClientClass;
+interface Driver extends Classes {
   Pool: new (options: object) => { connect(): Promise<Client & EventEmitter> } & EventEmitter;
 }
 
@@ -71,10 +70,10 @@ function lazyPool(connections: Connection[]): PostgresPool {
 }
 
 /** Each statement goes to the first host that accepts writes, by the first way that `sslmode` permits. */
-function openPool({ Pool, Client }: Driver, connections: Connection[]): PostgresPool {
+function openPool(driver: Driver, connections: Connection[]): PostgresPool {
   const ways = connections.map(({ authentications, ...connection }) => {
-    const restriction = authentications && { Client: restrictedClient(Client, authentications) };
-    const pool = new Pool({ ...connection, ...restriction, allowExitOnIdle: true, query_timeout: 30_000 });
+    const restriction = authentications && { Client: restrictedClient(driver, authentications) };
+    const pool = new driver.Pool({ ...connection, ...restriction, allowExitOnIdle: true, query_timeout: 30_000 });
     // Without a listener, a database restart would end the process. The pool replaces the connection.
     pool.on("error", ({ message }: Error) => process.emitWarning(`An idle PostgreSQL connection ended: ${message}`));
     // The statement that is running reports the same error.
