@@ -48,7 +48,7 @@ verdicts! {
         PresenceEmptyLeaf = "presence-empty-leaf", "12.2", "a present leaf equals EMPTY[256]", Halt;
         ProofDisagreement = "proof-disagreement", "12.2.1", "two proofs of one frame fold to different roots", Halt;
         RangeRoot = "range-root", "12.2.1", "the recomputed ordered range root is not the signed one", Halt;
-        LaneCount = "lane-count", "12.2.1", "the records received for a lane are not as many as committed (absent lanes commit none): omission or injection", Halt;
+        LaneCount = "lane-count", "12.2.1", "the checkpoint has more or fewer records of a lane than were received", Halt;
         LaneRange = "lane-range", "12.2.1", "a lane's first or last sequence is not the committed one", Halt;
         LaneRoot = "lane-root", "12.2.1", "a lane's recomputed sub-root is not the committed one", Halt;
         BatchIncomplete = "batch-incomplete", "12.2", "a FullStream batch lacks a sequence of its range", Halt;
