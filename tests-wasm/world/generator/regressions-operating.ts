@@ -57,4 +57,11 @@ export const OPERATING_REGRESSIONS: typeof REGRESSIONS = [
     setup: "fast",
     steps: ["loseState server2 +10", "send a1 +1500", "migrate serversFirst +10", "send b1 +3000"],
   },
+  {
+    title: "the clocks of a device and of its provider are both ahead",
+    symptom: "convergence/needs-reload:provider/grant-expired",
+    seed: 5,
+    setup: "fast",
+    steps: ["send a1 +1500", "deviceClock a 10800000 +1000", "providerClock 25200000 300000 +300000"],
+  },
 ];

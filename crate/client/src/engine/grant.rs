@@ -154,9 +154,10 @@ impl Engine {
             error.kind(),
             ErrorKind::AuthorizationGenerationStale | ErrorKind::GrantExpired | ErrorKind::InvalidGrant
         );
-        let is_clock_suspect = error.kind() == ErrorKind::GrantExpired
-            && self.readings.has_any()
-            && self.clock.device_ms(now_ms) < self.config.grant.expires_at_ms;
+        // The device's clock may be ahead too. An owner's grant is then still valid by the time that has passed.
+        let is_valid = self.clock.device_ms(now_ms) < self.config.grant.expires_at_ms
+            || (self.keys.owner.is_some() && self.renewal.runs_out_at_ms > Some(now_ms));
+        let is_clock_suspect = error.kind() == ErrorKind::GrantExpired && self.readings.has_any() && is_valid;
         if !is_ours || !(self.config.renews_grant || is_clock_suspect) {
             return false;
         }
