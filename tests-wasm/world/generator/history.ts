@@ -128,7 +128,7 @@ export function generate(seed: number): History {
     return stepOf(kind, 200);
   });
   const last = random.pick(possible.filter((kind) => STEPS[kind].isFinal));
-  if (random.chance(0.25)) probes.push(stepOf(last, 200));
+  if (random.chance(0.35)) probes.push(stepOf(last, 200));
   return { seed, setup: [streamClass, ...features].join(" "), steps: [...steps, `${CALM} +0`, ...probes] };
 }
 

@@ -12,7 +12,16 @@ interface KnownFailure extends History {
   after: RegExp[];
 }
 
-export const KNOWN_FAILURES: KnownFailure[] = [];
+export const KNOWN_FAILURES: KnownFailure[] = [
+  {
+    title: "a setting that the code changes and changes back does not override the `configure` of an idle tenant",
+    symptom: /^owner-calls\/setting-ignored:retentionMs$/,
+    after: [/^deploy undone$/, /^configure$/],
+    seed: 4,
+    setup: "fast kept",
+    steps: ["configure acme command retentionMs short +3000", "deploy short +3000", "deploy kept +3000"],
+  },
+];
 
 export function knownFailureOf({ symptom, after }: Violation): KnownFailure | undefined {
   const hasHappened = (pattern: RegExp): boolean => after.some((it) => pattern.test(it));

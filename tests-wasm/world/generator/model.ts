@@ -81,7 +81,7 @@ export class Tenant {
   readonly removals = new Map<string, Decision>();
   /** The users who were made viewers. */
   readonly demotions = new Map<string, Decision>();
-  /** Each `revokeGrants()`, with the data keys that a lost device could have had by then. */
+  /** Each revocation or removal, with the data keys that a lost device could have had by then. */
   readonly revocations = new Map<Decision, string[]>();
   deletion: Decision | undefined;
   documentDeletion: Decision | undefined;

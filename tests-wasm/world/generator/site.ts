@@ -73,6 +73,8 @@ export class Site {
   readonly commands = new Set<NodeProcess>();
   readonly state = new MemoryState();
   readonly #servers = new Map<string, Owner & { hasOwnState: boolean }>();
+  /** Every retention that the code has had. */
+  readonly #retentionsMs = new Set<number>();
   keys: OwnerKeys;
   /** The `config` in the application's code. */
   config: { retentionMs?: number } = {};
@@ -101,6 +103,8 @@ export class Site {
   /** Changes the retention in the application's code. It overrides each earlier `configure`. */
   setConfig(retentionMs: number): void {
     if (retentionMs === this.config.retentionMs) return;
+    if (this.#retentionsMs.has(retentionMs)) this.model.happened.add("deploy undone");
+    this.#retentionsMs.add(retentionMs);
     this.config = { retentionMs };
     for (const tenant of Object.values(this.model.tenants)) {
       tenant.settings.retentionMs = this.isPending(`configure in ${tenant.name}`) ? null : retentionMs;

@@ -27,16 +27,19 @@ function decide(
 
 /** A decision that ends every grant of its tenant. */
 function revoking(...args: Parameters<typeof decide>): false | Promise<boolean> {
-  const [[{ model }, [, name]], deciding] = [args, decide(...args)];
+  const [[{ model, site, world }, [, name]], deciding] = [args, decide(...args)];
+  const [startedAtMs, keys] = [world.now, [...site.keysGiven.values()].flatMap((given) => [...given])];
+  const note = (isDone: boolean): unknown =>
+    isDone && model.tenants[name].revocations.set({ startedAtMs, doneAtMs: world.now }, keys);
+  if (deciding) void deciding.then(note);
   return deciding && model.during("revocation", name, deciding);
 }
 
 function changeRole(stage: Stage, name: string, via: string, user: string, role: string): false | Promise<boolean> {
   const [{ model }, tenant] = [stage, stage.model.tenants[name] as Tenant];
   const isPromotion = role !== "viewer" && tenant.demotions.has(user);
-  const begin = ({ roles, demotions, revocations }: Tenant, decision: Decision): void => {
+  const begin = ({ roles, demotions }: Tenant, decision: Decision): void => {
     roles[user] = role;
-    revocations.set(decision, [...(stage.site.keysGiven.get(user) ?? [])]);
     if (role !== "viewer") demotions.delete(user);
     else if (!demotions.has(user)) model.begin("demotion", demotions.set(user, decision) && tenant.member(user));
   };

@@ -86,6 +86,7 @@ export const QUEUE_STEPS: Record<string, StepKind> = {
   /** A worker dies while it handles the job that was just posted. */
   workBriefly: {
     args: [TABS, ["50", "150"]],
+    isEveryday: true,
     streamClass: "standard",
     run: inTab("send", (stage, visit, ms) => {
       const posting = stage.world.timer(1_000).then(() => visit.isOpen && !visit.isAway && post(stage, visit));
