@@ -4,6 +4,7 @@ import type { Abortable } from "../../common/abort.js";
 import { RemudaError } from "../../common/error.js";
 import type { Failure } from "../../common/failure.js";
 
+/** Options of a migration or a recovery. */
 export interface CopyOptions extends Abortable {
   /** Called as records and files are copied, and at once when the copy has to wait. */
   onProgress?(progress: CopyProgress): void;
