@@ -167,7 +167,7 @@ export class Document {
 
   /** Takes an update of this user that the view may not have. */
   adopt(update: Uint8Array, source: "own" | "tab" = "own"): void {
-    if (contains(this.replica.doc, update)) return;
+    if (contains(this.replica.doc, update) || (source === "tab" && this.edits.awaits(update))) return;
     this.edits.add(update, source);
     this.#show([update]);
     this.edits.compact(() => this.#unverified());

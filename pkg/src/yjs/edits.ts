@@ -57,6 +57,11 @@ export class Edits {
     return this.all.filter(({ needsStoring }) => needsStoring).map(({ row }) => row);
   }
 
+  /** Whether this update is among the unsaved edits. */
+  awaits(update: Uint8Array): boolean {
+    return this.unsaved.some(({ row }) => isEqual(row.bytes, update));
+  }
+
   add(bytes: Uint8Array, source: Edit["source"], more: Partial<Edit> = {}): Edit {
     const row: Row = { id: rowId(), kind: "edit", bytes, isPainted: source === "painted", laneNonce: this.laneNonce };
     if (source === "own") row.client = this.client;
@@ -188,8 +193,7 @@ export class Edits {
 
   /** Removes the edits that are verified. An update that waits for an earlier one is recognised by its bytes. */
   confirm(replica: Replica, verified: Uint8Array[] = []): void {
-    const isAmongVerified = (update: Uint8Array): boolean =>
-      verified.some((other) => other.length === update.length && other.every((byte, index) => byte === update[index]));
+    const isAmongVerified = (update: Uint8Array): boolean => verified.some((other) => isEqual(other, update));
     this.all = this.all.filter(
       ({ row, source, sent }) =>
         !((source !== "repair" && contains(replica.doc, row.bytes)) || isAmongVerified(sent?.update ?? row.bytes)),
@@ -204,6 +208,10 @@ export class Edits {
       edit.dueMs = edit.source === "own" ? 0 : afterAuthor(edit.row.bytes);
     }
   }
+}
+
+function isEqual(one: Uint8Array, other: Uint8Array): boolean {
+  return one.length === other.length && one.every((byte, index) => byte === other[index]);
 }
 
 function movedRow(row: Row, move: Move): Row {

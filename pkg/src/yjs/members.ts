@@ -12,6 +12,7 @@ import { noteDeparture, takeFarewells } from "../presence/departures.js";
 import { isRelayed } from "./edits.js";
 import type { Hub } from "./hub.js";
 import type { Link } from "./link.js";
+import { isOpened } from "./state.js";
 
 /** How often the own presence is checked, by the worker's clock. */
 const RENEW_MS = 5_000;
@@ -82,7 +83,7 @@ export class Members {
     const shareEarlier = (): void => {
       for (const edit of document.edits.unsaved) if (!isRelayed(edit)) this.shareWithTabs(edit.row.bytes);
     };
-    void document.until(() => document.isLoaded).then(() => signal.aborted || shareEarlier());
+    void document.until(() => isOpened(document.state)).then(() => signal.aborted || shareEarlier());
     remuda.addEventListener("confirmed", shareEarlier, { signal });
     if (link.awareness) this.#renew(link.awareness.lane).catch(this.#report);
   }
@@ -166,6 +167,9 @@ export class Members {
       this.#laneUntilMs = performance.now() + OUTDATED_MS;
     // The newcomer may have missing history.
     if (isGreeting) this.#hasAsked = false;
+    // A tab that crashed may not have stored its last edit, so a new tab learns of it only here.
+    for (const { source, row } of isGreeting && isTab ? this.link.document.edits.all : [])
+      if (source === "tab") this.shareWithTabs(row.bytes);
     if (isGreeting || usedLane !== this.#usesLane) this.#announce();
   }
 

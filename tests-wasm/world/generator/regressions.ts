@@ -358,4 +358,21 @@ export const REGRESSIONS: Regression[] = [
       "open b1 acme start +3000",
     ],
   },
+  {
+    title: "a new tab lacks an edit that a crashed tab has passed on without storing it",
+    symptom: "assurances/saved-without-other-tab",
+    seed: 1000,
+    setup: "fast encrypted short old tokens asks flaky patient wiki",
+    steps: [
+      "visitOffline b crash loaded +1402",
+      "send a1 +1830",
+      "send b1 +1939",
+      "sendMany b1 +5065",
+      "visitOffline b crash loaded +1000",
+      "visitOffline b crash loaded +71",
+      "skip hours +0",
+      "providerClock -25200000 12000 +3000",
+      "type b2 6 +3",
+    ],
+  },
 ];
