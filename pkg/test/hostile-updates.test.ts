@@ -27,6 +27,19 @@ test.each([
   expect([limit, limit + 1].map((count) => costOfContent(SNAPSHOTS[name](count)) < Infinity)).toEqual([true, false]);
 });
 
+test("an update may have two million objects", () => {
+  const withValues = (length: number): number => {
+    const doc = new Y.Doc();
+    doc.getMap().set(
+      "values",
+      Array.from({ length }, () => ({})),
+    );
+    return costOf(Y.encodeStateAsUpdate(doc));
+  };
+  const most = Math.floor((2_000_000 * 1_000) / (withValues(2_000) - withValues(1_000)));
+  expect([0.99, 1.01].map((share) => withValues(Math.floor(most * share)) < Infinity)).toEqual([true, false]);
+});
+
 test("the cost of a damaged update covers the structs and deletions that Yjs decodes", () => {
   const random = randomOf(1);
   for (const [name, shape] of Object.entries(UPDATES).filter(([it]) => it !== "repeated deletions")) {

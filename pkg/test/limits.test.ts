@@ -7,6 +7,7 @@ import { Certificates } from "../src/admin/owner/authors.js";
 import { snapshotMethods } from "../src/cbqs/store/methods.js";
 import { CachedFile } from "../src/files/cache.js";
 import { UserStore } from "../src/keys/user-store.js";
+import { HEADER_BYTES, LENGTH_BYTES } from "../src/pack/format.js";
 
 vi.mock("../src/cbqs/access.js", () => ({ rightsOf: () => ({ verbs: ["APPEND"], lanes: "all" }) }));
 
@@ -34,6 +35,8 @@ const peers = (name: string): number[] =>
 const OWN = "pkg/test/limits.test.ts";
 const WORLD = "tests-wasm/world/tests/limits.test.ts";
 const SHARES = "tests-wasm/world/tests/shares.test.ts";
+const HOSTILE = "pkg/test/hostile-updates.test.ts";
+const cost = (name: string): number => named("pkg/src/documents/cost.ts", name);
 const native = (name: string): string => `crate/provider/tests/${name}.rs`;
 
 /** By the start of a row: its numbers in the code, and the file and title of each test. */
@@ -98,6 +101,19 @@ const ROWS: Record<string, [numbers: number[], ...tests: [string, string][]]> = 
     [constant("crate/provider/src/host/mod.rs", "from one client address.\\n.*default_value_t = ")],
     ["tests-wasm/e2e/tests/hosting.spec.ts", "the host limits streams, stored bytes and request rates"],
   ],
+  "Payloads of a packed": [
+    [Math.floor((setting("maxMessageBytes") - HEADER_BYTES) / LENGTH_BYTES)],
+    [HOSTILE, "the largest packed record"],
+  ],
+  "Objects of an update": [[cost("MAX_OBJECTS")], [HOSTILE, "an update may have two million"]],
+  "Top-level": [[Math.sqrt(8 * cost("MAX_STEPS"))], [HOSTILE, "roots"]],
+  Nesting: [[cost("MAX_DEPTH")], [HOSTILE, "nested values"]],
+  "Concurrent insertions": [[Math.sqrt(2 * cost("MAX_STEPS"))], [HOSTILE, "rival insertions"]],
+  "Entries of a snapshot": [
+    ["MAX_ENTRIES", "MAX_NOTE_BYTES"].map((name) => named("pkg/src/documents/content.ts", name)),
+    [HOSTILE, "empty entries"],
+  ],
+  "Objects of a document": [[cost("HEAP_PER_OBJECT")], ["pkg/test/hostile-updates.full.test.ts", "a heap of 256 MiB"]],
   Concurrent: [
     ["MEMBER_REQUESTS", "MEMBER_UPLOADS"].map((name) => broker("exchange", name)),
     [native("shares"), "the_requests_of_a_member_wait"],
@@ -123,7 +139,7 @@ test.each(STATED)("the limit %s has the code's numbers, and a test", (label, val
   expect(stated).toEqual(numbers);
   expect(tests).not.toEqual([]);
   const isDeclared = ([file, title]: [string, string]): boolean =>
-    new RegExp(`(fn |test\\(["\`](a \\S+ stream )?|^  \\[\\s*")${title}`, "m").test(read(file));
+    new RegExp(`(fn |(test|\\))\\(["\`](a \\S+ stream )?|^  \\[\\s*")${title}`, "m").test(read(file));
   expect(tests.filter((it) => !isDeclared(it))).toEqual([]);
 });
 

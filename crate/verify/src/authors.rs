@@ -182,7 +182,7 @@ impl<'a> Envelope<'a> {
     }
 }
 
-fn date_in(message_id: &Bytes32) -> Option<u64> {
+pub(crate) fn date_in(message_id: &Bytes32) -> Option<u64> {
     let date = message_id.0.get(18..)?.strip_prefix(&DATED_ID)?;
     Some(date.iter().fold(0, |sum, byte| sum << 8 | u64::from(*byte)))
 }

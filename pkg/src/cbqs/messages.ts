@@ -203,8 +203,8 @@ function pageBackwards<T>(
         isFull = items.length >= missing;
       }
     } catch (thrown) {
-      const isOpen = remuda.status.connection === "open";
-      if (found.length === 0 || isOpen || (thrown as RemudaError | null)?.remedy !== "retry") throw thrown;
+      const isOffline = (thrown as RemudaError | null)?.remedy === "retry" && remuda.status.connection !== "open";
+      if (found.length === 0 || !isOffline) throw thrown;
     }
     signal?.throwIfAborted();
     return found.splice(-count);

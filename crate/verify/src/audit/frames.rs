@@ -17,7 +17,7 @@ use super::judge::Judge;
 use super::provenance::Provenance;
 use super::report::Finding;
 use super::subscription::{LaneRecord, Verifier};
-use crate::authors::Envelope;
+use crate::authors::{date_in, Envelope};
 use crate::coverage::Link;
 use crate::fast::FastSubscription;
 use crate::group::{admit_dead_letter, Applied, GroupChain, GroupSubscriptionConfig};
@@ -64,7 +64,9 @@ impl Judge {
             return self.find(item, ProtocolViolation::UnknownSubscription);
         };
         let shape = self.shape();
-        self.provenance.details.may_have_authors |= shape.encrypted || Envelope::parse(&delivery.payload).is_some();
+        // Encryption hides a signature, but not the date that a signer puts in the message id.
+        let may_hide_one = shape.encrypted && date_in(&delivery.header.client_message_id).is_some();
+        self.provenance.details.may_have_authors |= may_hide_one || Envelope::parse(&delivery.payload).is_some();
         let Self { subscriptions, provenance, groups, .. } = self;
         let Some(subscription) = subscriptions.get_mut(at) else { return };
         subscription.delivered += 1;
