@@ -8,7 +8,7 @@ use crate::suites::Suite;
 const DOCUMENTS: &str = "files|presence|snapshots|wiki|y-websocket|yjs";
 const SOURCES: &str = "bps|feed|grpc|mls|paid-feed|source|streaming|topics|watchtower";
 const HOSTING: &str =
-    "cluster|dev\\.|hosting|kills|monitor|operations|owner|platform|recovery|release|restart|rollback";
+    "cluster|dev\\.|hosting|kills|monitor|operations|owner|platform|recovery|release|restart|restore|rollback";
 
 /// One part.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
