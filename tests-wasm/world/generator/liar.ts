@@ -58,7 +58,7 @@ export class Liar {
   fork: (Provider & { isFrozen?: boolean }) | undefined;
   /** Whether the feature `cold` is in force. */
   isCold = false;
-  /** By device and path: when it was first requested. */
+  /** By device, URL and size of a request: when it was first requested. */
   readonly #firstReadsMs = new Map<string, number>();
   /** The honest answers so far, by route. */
   readonly #answers = new Map<string, { stream: string; body: Buffer }[]>();
@@ -129,8 +129,8 @@ export class Liar {
     return this.fork;
   }
 
-  #isFirstRead(url: string, { name }: Link): boolean {
-    const [key, { now }] = [name + url, this.stage.world];
+  #isFirstRead(url: string, body: Uint8Array, { name }: Link): boolean {
+    const [key, { now }] = [`${name} ${url} ${body.length}`, this.stage.world];
     if (!this.isCold || !/^[ab]$/.test(name) || !url.includes("/snapshots/")) return false;
     if (!this.#firstReadsMs.has(key)) this.#firstReadsMs.set(key, now);
     return now - this.#firstReadsMs.get(key) < COLD_MS;
@@ -146,7 +146,7 @@ export class Liar {
       this.#told(lieOf("refuse"), route);
       return new Response(null, { status: lieOf("refuse").random.pick([404, 503]) });
     }
-    if (route !== "session" && this.#isFirstRead(url, from)) {
+    if (route !== "session" && this.#isFirstRead(url, sent, from)) {
       this.#told({ victim: from.name, about: route, manner: "refuse", random: this.stage.world.random }, route);
       return new Response(null, { status: 404 });
     }

@@ -32,5 +32,6 @@ export const THEMES: Record<string, Theme> = {
     kinds: ["rearrange", "rearrange", "deny", "serverRead", "prove", "edit"],
     favours: ["fast", "kept", "owner", "open", "range", "last", "acme"],
   },
+  offline: { kinds: ["visitOffline", "wait"], favours: ["fast", "loaded", "acme"], avoids: ["asks", "tokens"] },
   copies: { kinds: ["migrate", "recover", "bot"], favours: ["cold", "12000", "acme"] },
 };

@@ -21,6 +21,9 @@ export function checkDeletion({ model, features }: Stage, tenant: Tenant, newcom
     if (model.had("lie", "owner", (deletion ?? documentDeletion).startedAtMs)) model.excuse("decision-hidden", item);
     else model.report(`deletion/${symptom}`, `${where} has ${describe(item)}`);
   };
+  const isUnreported = deletion?.doneAtMs && newcomer.error !== "client/stream-deleted";
+  if (isUnreported && !(model.had("lie", "owner", deletion.startedAtMs) && model.excuse("decision-hidden", newcomer)))
+    model.report(`deletion/not-reported:${newcomer.error}`, `${newcomer}`);
   const texts = [...newcomer.edits, ...newcomer.messages.map(({ data }) => data)];
   const earlier = (atMs = -Infinity): Item[] =>
     texts.flatMap((it) => model.items.get(it) ?? []).filter((it) => it.madeAtMs < atMs);

@@ -63,7 +63,7 @@ export const NETWORK_STEPS: Record<string, StepKind> = {
     }),
   },
   offline: { args: [DEVICES, DURATIONS], run: offline },
-  /** A user opens a tab without a network and writes. The tab ends as soon as it says that everything is stored. */
+  /** A user opens a tab without a network and writes. The tab ends as soon as it says that everything is stored, or a moment later. */
   visitOffline: {
     args: [DEVICES, ["close", "crash"], ["atOnce", "loaded", "loaded"]],
     isEveryday: true,
@@ -85,6 +85,7 @@ export const NETWORK_STEPS: Record<string, StepKind> = {
         });
       };
       await Promise.race([write(), stage.lasting(2_000)]);
+      if (start === "loaded") await stage.lasting(LOAD_MS);
       await Promise.all([away, visit.isOpen && visit.tab[ending]()]);
     },
   },
