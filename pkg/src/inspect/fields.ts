@@ -44,7 +44,7 @@ export function fieldsOf(text: string): Field[] {
 /** A field in milliseconds since 1970 also gets its date. */
 function withDate(name: string | undefined, value: string): string {
   const isTime = /(_at|_after|_before|as_of)_ms$/.test(name ?? "") && /^[1-9]\d{0,14}$/.test(value);
-  return isTime ? `${value} (${new Date(Number(value)).toISOString()})` : value;
+  return isTime ? `${value}, ${new Date(Number(value)).toISOString()}` : value;
 }
 
 /** The `text` of a description with one field a line, indented below the names of the parts that hold it. */
