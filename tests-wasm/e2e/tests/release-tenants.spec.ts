@@ -108,12 +108,12 @@ for (const release of releasesWith("tenants")) {
       expect(report).toMatchObject({ damaged: [], missing: [], unlisted: [] });
     }
     await startTenantsProvider(deployment, "backup");
-    await expect.poll(() => retainedChat(deployment)).not.toContain("for a day");
 
     expect(texts(await kept.records(acme("reader"), "quiet", "second"))).toEqual(["first", "second"]);
     expect(texts(await kept.records(ledger("reader"), "chat", "second"))).toEqual(["first", "second"]);
     for (const name of ["acme", "ledger"])
       expect(Number((await stream(deployment, `show ${name}`)).config.retentionMs)).toBe(Number.MAX_SAFE_INTEGER);
     expect(await operator.readFeed("newcomer", "second")).toEqual(["1 first", "2 second"]);
+    expect(await retainedChat(deployment), "nothing expires before a recovery").toContain("for a day");
   });
 }
