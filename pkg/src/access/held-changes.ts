@@ -170,7 +170,7 @@ export class HeldChanges implements Layer, Confirmation {
     const isAlone = (): boolean => this.#remuda.role === "owner" || this.#status.connection === "waiting";
     if (this.hold.isActive && WRITES.test(name) && !isAlone()) {
       await untilAborted(this.#ended.signal);
-      if (this.hold.isActive) throw RemudaError.client("client/closed");
+      if (this.hold.isActive) throw this.#remuda.ended;
     }
     return this.#link.call(name, args);
   }
