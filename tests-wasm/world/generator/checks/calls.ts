@@ -1,6 +1,6 @@
 /** Check 6: every call ends, and the history explains every error that a page gets. */
 import { ACCUSATION } from "../excuses.js";
-import type { Cause } from "../model.js";
+import { type Cause, DAY_MS } from "../model.js";
 import type { Stage } from "../stage.js";
 import type { Visit } from "../visit.js";
 
@@ -82,8 +82,11 @@ export function checkError(stage: Stage, visit: Visit, source: string, code: str
   const [{ model }, { tenant }] = [stage, visit];
   if (visit.isDishonest || (visit.isClosing && code === "client/closed")) return;
   if (visit.expectedErrors.some((codes) => codes.test(code))) return;
-  if (code === "transport/closed" && source === "event" && visit.device === "b" && stage.features.has("polling"))
-    return;
+  const isFallback =
+    source === "event" ? code === "transport/closed" : code === "client/no-session" && !visit.hasConnected;
+  if (isFallback && visit.device === "b" && stage.features.has("polling")) return;
+  // The provider recognises a retry for a day.
+  if (code === "provider/idempotency-expired" && stage.world.now - startMs > DAY_MS) return;
   const isFirstLoad = !stage.equipped.has(visit.device) && model.had("outage", visit.device, startMs);
   if (isFirstLoad && code === "client/no-worker") return;
   if (tenant.deletion && [ENDED, UNREACHABLE, DENIED, REVOKED].some((codes) => codes.test(code))) return;

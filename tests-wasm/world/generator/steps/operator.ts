@@ -181,7 +181,7 @@ async function restore(
 
 /** The commands that bring an older state up to date. `--remove` applies to every tenant, and knows no readmission. */
 function repeatsOf(
-  { model, site }: Stage,
+  { model, site, world }: Stage,
   tenant: Tenant,
   remove: string[],
   sinceMs: number,
@@ -195,6 +195,11 @@ function repeatsOf(
     );
   const deletion = (owner: Owner): Promise<unknown> => owner.admin.deleteStream(owner.options(tenant));
   if (tenant.deletion) return [call(deletion)];
+  // A tenant that is created later refuses these users too.
+  for (const user of remove.filter((it) => !tenant.exists && !tenant.removals.has(it))) {
+    tenant.removals.set(user, { startedAtMs: world.now, doneAtMs: world.now });
+    model.begin("removal", tenant.member(user));
+  }
   const isBack = (user: string): boolean =>
     !tenant.removals.has(user) && (remove.includes(user) || model.had("removal", tenant.member(user), sinceMs));
   const users = USERS.filter(isBack);
