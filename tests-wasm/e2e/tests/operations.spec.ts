@@ -116,7 +116,7 @@ test("small records fill the files only in proportion to the limit", async ({ pr
   const client = await programs.own(admin.connect());
   for (let index = 0; index < 400; index++)
     await client.append({ lane: "chat", payload: "ten bytes.", ordered: false });
-  await expect.poll(() => host.output).toContain("retained bytes is used up");
+  await expect.poll(() => host.output).toContain("retained bytes are used up");
   await host.end("SIGTERM");
   const folder = join(programs.folder, "data/streams", admin.streamId);
   expect(readdirSync(folder).reduce((sum, name) => sum + statSync(join(folder, name)).size, 0)).toBeLessThan(5 * limit);
