@@ -135,6 +135,6 @@ test("`remuda inspect` prints times, short ids and plain fields", () => {
   const sample = join(import.meta.dirname, "../../www/public/samples/honest-fast.audit");
   expect(remuda(["inspect", sample]).stdout).toMatch(/checkpoint .* [\da-f]{8}…, at \d{4}-.* UTC/);
   const { stdout } = remuda(["inspect", sample, "--item", "6"]);
-  expect(stdout).toMatch(/committed at ms: \d+ \(\d{4}-/);
+  expect(stdout).toMatch(/committed at ms: \d+, \d{4}-/);
   expect(stdout).not.toMatch(/[{}_]|Some\(/);
 });
