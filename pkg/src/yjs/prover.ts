@@ -104,7 +104,10 @@ export class Prover {
       const proof = new ReplayProof(this.hub, stalled, this.#wantsReplay, () => spend(1));
       await (empty ? proof.proveEmpty(empty) : proof.prove(links));
     });
-    if (error && error.code !== "client/no-progress") this.#fail(links.filter(this.#wantsReplay), error);
+    // The import can fail with the network, before the connection has noticed. The next connection then proves.
+    const mayBeOffline = error?.code === "client/no-worker" && this.#replays.failures < MAX_FAILURES;
+    if (error && !mayBeOffline && error.code !== "client/no-progress")
+      this.#fail(links.filter(this.#wantsReplay), error);
     for (const { replica, document } of links.filter((it) => this.hub.attached.has(it))) {
       if (replica.end) replica.compact();
       document.showVerified([]);
