@@ -20,13 +20,9 @@ import { requestAccess, TIMEOUT_MS } from "./endpoint.js";
 import { firstAnswer, ownership } from "./first-answer.js";
 import { HeldChanges } from "./held-changes.js";
 import { heldPages, isSetAside } from "./held-rows.js";
+import { renewalTagOf, termsOf } from "./own-grant.js";
 import { dataKeysOf, Renewal, storeAnswer } from "./renewal.js";
 import type { AccessAnswer, AccessOptions, FormerAnswer } from "./types.js";
-
-/** The hexadecimal digits of a grant that hold its stream, generation and nonce. */
-const RENEWS = [82, 226];
-/** Those that hold its keys, verbs and scopes. */
-const RIGHTS = [226, -200];
 
 /** The functions of an entry point that this module uses. */
 interface Client {
@@ -89,7 +85,7 @@ export async function connectThrough(api: Client, given: string | URL, options: 
     const openApart = (): Promise<Remuda> => api.connect({ ...base, partition });
     const openShared = async (): Promise<Remuda> =>
       api
-        .connect({ ...base, route: [answer.streamId, urlId, await digest(answer.grant.slice(...RIGHTS))] })
+        .connect({ ...base, route: [answer.streamId, urlId, await digest(termsOf(answer.grant))] })
         .catch(async (thrown) => {
           if (thrown?.code !== "client/route-conflict") throw thrown;
           await partitions.put(partition, { version: 1 });
@@ -170,7 +166,7 @@ export async function connectThrough(api: Client, given: string | URL, options: 
     await requireAuthor(start, answer, options);
   // The stream's id and the member's tag let the endpoint tell a removed member from one who is not signed in.
   const request = (timeoutMs = TIMEOUT_MS, more?: object): Promise<AccessAnswer> =>
-    requestAccess(url, { ...keys, renews: answer.grant.slice(...RENEWS), ...more }, options, timeoutMs).catch(
+    requestAccess(url, { ...keys, renews: renewalTagOf(answer.grant), ...more }, options, timeoutMs).catch(
       async (error) => {
         await cache?.noteRefusal(error).catch(reporter(await opening));
         throw error;

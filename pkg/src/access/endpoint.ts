@@ -4,14 +4,13 @@ import { describe } from "../common/common-error.js";
 import { RemudaError } from "../common/error.js";
 import { bearer, isLoopback, isRedirect, jsonObject, readBounded } from "../common/http.js";
 import { credentialOf } from "./credential.js";
+import { issuedAtMs } from "./own-grant.js";
 import { withReadable } from "./sign-in.js";
 import type { AccessAnswer, AccessOptions } from "./types.js";
 
 export const TIMEOUT_MS = 30_000;
 /** A certificate lists every lane that its device could ever write. This is above 64 of them with 16,384 lanes each. */
 const MAX_ANSWER_BYTES = 64 << 20;
-/** The hexadecimal digits of a grant that hold the owner's time when it was issued. */
-const ISSUED = [-200, -184];
 const SIGN_IN_ADDRESS = /\b(log.?[io]n|sign.?[io]n|o?auth2?|authorize|sso|saml)\b/i;
 const ID = /^[0-9a-f]{64}$/;
 const HEX = /^[0-9a-f]+$/;
@@ -102,7 +101,7 @@ export async function requestAccess(
   }
   const answer = body as unknown as AccessAnswer;
   const { facts } = answer;
-  if (facts) facts.deviceAheadMs = Date.now() - Number(`0x${answer.grant.slice(...ISSUED)}`);
+  if (facts) facts.deviceAheadMs = Date.now() - issuedAtMs(answer.grant);
   // The owner read its clock during the request, so a slow answer does not move a correct clock.
   if (facts?.nowMs) facts.offsetMs = facts.nowMs - Math.min(Math.max(askedAtMs, facts.nowMs), Date.now());
   answer.cookies &&= await withReadable(answer.cookies, readable);

@@ -7,14 +7,12 @@ import { hexToBytes } from "../common/hex.js";
 import type { AccessCache } from "./cache.js";
 import { retryAfterMs } from "./endpoint.js";
 import { watchMovedAppends } from "./moved-appends.js";
+import { generationOf, holderKeyOf } from "./own-grant.js";
 import type { AccessAnswer } from "./types.js";
 
 const MAX_DELAY_MS = 15_000;
 const CLOCK_STEP_MS = 30_000;
 const CHECK_TIMEOUT_MS = 15_000;
-/** The hexadecimal digits of a grant that hold its generation, and its holder key. */
-const GENERATION = [146, 162];
-const HOLDER = [226, 292];
 /** Errors that halt the client. So does HTTP 403. */
 const FINAL = ["client/user-changed", "client/stream-changed", "client/stream-deleted", "client/changes-disputed"];
 
@@ -36,7 +34,7 @@ export function requireNoRollback(known: AccessAnswer | null | undefined, answer
 
 /** Whether a rotation or a revocation lies between `answer` and `other`. */
 function isOlder(answer: AccessAnswer, other: AccessAnswer): boolean {
-  const isRevoked = answer.grant.slice(...GENERATION) < other.grant.slice(...GENERATION);
+  const isRevoked = generationOf(answer.grant) < generationOf(other.grant);
   return isSameSeat(answer, other) && (isRevoked || newestKey(answer) < newestKey(other));
 }
 
@@ -116,7 +114,7 @@ export class Renewal {
     const [stored, { answer }] = [await this.cache?.get("current"), this];
     if (!stored || stored.grant === answer.grant || !isSameSeat(stored, answer) || isOlder(stored, answer)) return;
     // After a sign-out of the keys' name, a later tab has another holder key.
-    const isOwn = stored.grant.slice(...HOLDER) === answer.grant.slice(...HOLDER);
+    const isOwn = holderKeyOf(stored.grant) === holderKeyOf(answer.grant);
     this.answer = isOwn ? stored : { ...answer, ...(stored.dataKeys && { dataKeys: stored.dataKeys }) };
   }
 
