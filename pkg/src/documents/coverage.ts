@@ -95,6 +95,11 @@ export class Coverage {
     return this.#stretch?.end ?? this.#end;
   }
 
+  /** Whether the end moves with a stretch. */
+  get sharesEnd(): boolean {
+    return this.#stretch !== undefined;
+  }
+
   get place(): PlaceKey {
     return this.end?.place ?? "";
   }
@@ -173,7 +178,7 @@ export class Coverage {
   moveWith(stretch?: Stretch): boolean {
     this.#end = this.end;
     this.#stretch = stretch?.end.checkpoint === this.#end?.checkpoint ? stretch : undefined;
-    return this.#stretch !== undefined;
+    return this.sharesEnd;
   }
 
   /** Moves the end on the provider's word that the lane has no further batch through it. */

@@ -34,6 +34,7 @@ export interface DocumentObserver {
   /** The origin of the transactions that change the view. */
   origin: unknown;
   changed(): void;
+  wantsEveryBatch(): boolean;
   edited(row: Row): void;
   /** A record of the awareness lane arrived. */
   heard(payload: Uint8Array): void;

@@ -28,6 +28,11 @@ export class Emitter<Events extends { [Name in keyof Events]: (...args: never[])
     for (const listener of [...(this.#listeners.get(name) ?? [])]) listener(...(args as never[]));
   }
 
+  /** @internal */
+  protected hasListener(name: keyof Events): boolean {
+    return Boolean(this.#listeners.get(name)?.size);
+  }
+
   destroy(): void {
     this.#listeners.clear();
   }

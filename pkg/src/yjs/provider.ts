@@ -49,7 +49,7 @@ export interface ProviderEvents {
   /** `synced`, `pendingDurable`, `stored`, `archived`, `error`, `saveError` or `historyError` has changed. */
   "sync-status"(event: { pending: number }): void;
   snapshot(snapshot: PublishedSnapshot): void;
-  /** `durable` has moved. An idle document does not emit it for the batches of other lanes. */
+  /** `durable` has moved. The batches of other lanes move it too. */
   durable(place: DurablePlace): void;
   assurance(assurance: "none" | "lane-set"): void;
   /** The provider began another broker epoch. */
@@ -108,6 +108,7 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
     const document: Document = new Document(options, doc, {
       origin: this,
       changed: () => this.#update(),
+      wantsEveryBatch: () => this.hasListener("durable"),
       edited: (row) => {
         this.#begin();
         this.#members?.shareWithTabs(row.bytes);
@@ -338,6 +339,16 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
     this.#document.apply("dismiss-error", hasGap);
     this.connect();
     this.#link?.stream.wake();
+  }
+
+  /** Calls `listener` at each event of this name. Returns the listener, to pass to `off`. */
+  override on<Name extends keyof ProviderEvents>(name: Name, listener: ProviderEvents[Name]): ProviderEvents[Name] {
+    // An idle document moves without events. This wakes it for the next batch.
+    if (name === "durable" && this.#document.replica.coverage.sharesEnd) {
+      this.#emitted.durable = this.durable;
+      this.#document.changed();
+    }
+    return super.on(name, listener);
   }
 
   /** Connects, or tries again at once: a failed start, a lost connection or refused edits. */

@@ -39,7 +39,8 @@ export class Roster {
     const { document, replica, lane } = link;
     // Batches of other lanes show that a provisional record is lost, or that a writer has given up a large update.
     const waits = !document.isSynced || document.edits.all.length + replica.joiner.unfinished().length > 0;
-    if (waits || this.#idle.has(lane) || !replica.coverage.moveWith(this.#stretch)) return;
+    if (waits || document.observer?.wantsEveryBatch()) return;
+    if (this.#idle.has(lane) || !replica.coverage.moveWith(this.#stretch)) return;
     this.#active.delete(link);
     this.#idle.set(lane, link);
     document.onceChanged(() => this.#wake(link));

@@ -29,3 +29,20 @@ for (const count of [3, 40])
         expect([page.durableDoc.getText().toJSON(), page.completeness]).toEqual(["news", "proven"]),
       );
   });
+
+test("an idle document emits `durable` for the batches of other lanes once it has a listener", async (world) => {
+  const { author, reader, open } = await startAuthorAndReader(world);
+  const [written, idle] = [open(author, "busy"), open(reader, "idle")];
+  await written.type("a").whenDurable();
+  await idle.whenProven();
+  for (const letter of "bcd") await written.type(letter).whenDurable();
+  await world.sleep(1_000);
+  const [emitted, expected] = [[], []];
+  idle.on("durable", ({ checkpoint }) => emitted.push(checkpoint));
+  for (const letter of "efg") {
+    await written.type(letter).whenDurable();
+    expected.push(written.evidence);
+  }
+  await world.sleep(1_000);
+  expect(emitted).toEqual(expected);
+});
