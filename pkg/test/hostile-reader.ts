@@ -6,7 +6,15 @@ import { applyAll } from "../src/yjs/updates.js";
 import { entryOf, SNAPSHOTS, UPDATES } from "./hostile-updates.js";
 
 const [name, seed] = [process.argv[2], Number(process.argv[3])];
-const fits = (count: number): boolean => costOfContent(SNAPSHOTS[name](count)) <= capacity();
+
+function fits(count: number): boolean {
+  try {
+    return costOfContent(SNAPSHOTS[name](count)) <= capacity();
+  } catch (error) {
+    if (error.code === "client/document-too-large") return false;
+    throw error;
+  }
+}
 
 let count = 1 + (seed % 7);
 for (const factor of [4, 1.4, 1.08]) while (fits(Math.ceil(count * factor))) count = Math.ceil(count * factor);

@@ -1,12 +1,12 @@
 import { expect, test } from "vitest";
 import * as Y from "yjs";
-import type { Claim } from "../src/documents/author-table.js";
+import { type Claim, tableEntry } from "../src/documents/author-table.js";
 import { pack } from "../src/documents/content.js";
 import { costOf, costOfContent } from "../src/documents/cost.js";
 import { unpack } from "../src/pack/format.js";
 import { Attribution } from "../src/yjs/attribution.js";
 import { isUpdate } from "../src/yjs/updates.js";
-import { entryOf, SNAPSHOTS, UPDATES } from "./hostile-updates.js";
+import { announcing, entryOf, SNAPSHOTS, UPDATES } from "./hostile-updates.js";
 
 function randomOf(seed: number): (below: number) => number {
   let state = seed;
@@ -18,26 +18,35 @@ function randomOf(seed: number): (below: number) => number {
 
 test.each([
   ["empty entries", 100_000],
-  ["rival insertions", 5_000],
+  ["rival insertions", 50_000],
   ["waiting clients", 10_000],
-  ["roots", 10_000],
+  ["roots", 25_000],
   ["nested values", 1_000],
   ["nested JSON", 1_000],
 ])("a snapshot may have %s up to %i", (name, limit) => {
   expect([limit, limit + 1].map((count) => costOfContent(SNAPSHOTS[name](count)) < Infinity)).toEqual([true, false]);
 });
 
-test("an update may have two million objects", () => {
-  const withValues = (length: number): number => {
-    const doc = new Y.Doc();
-    doc.getMap().set(
-      "values",
-      Array.from({ length }, () => ({})),
-    );
-    return costOf(Y.encodeStateAsUpdate(doc));
-  };
-  const most = Math.floor((2_000_000 * 1_000) / (withValues(2_000) - withValues(1_000)));
-  expect([0.99, 1.01].map((share) => withValues(Math.floor(most * share)) < Infinity)).toEqual([true, false]);
+test.each([
+  [100, 2_000_000],
+  [20_000_000, 5_000_000],
+  [80_000_000, 16_000_000],
+])("an update of %i bytes may have %i objects", (bytes, limit) => {
+  const isAccepted = (share: number): boolean => costOf(announcing(share * limit, bytes)) < Infinity;
+  expect([0.97, 1.01].map(isAccepted)).toEqual([true, false]);
+});
+
+test("a snapshot may have a thousand rows that are top-level types", () => {
+  const doc = new Y.Doc();
+  doc.transact(() => {
+    for (let cell = 0; cell < 60_000; cell++) doc.getMap(`row ${cell % 1_000}`).set(`${cell}`, cell);
+  });
+  expect(costOfContent(pack([entryOf(Y.encodeStateAsUpdate(doc))]))).toBeLessThan(Infinity);
+});
+
+test("a snapshot may name the authors of 100,000 visits", () => {
+  const claims = Array.from({ length: 100_000 }, (_, at): Claim => [1e9 + at, 0, 9, "u".repeat(36), true]);
+  expect(costOfContent(pack([tableEntry({ vouchers: [], claims })]))).toBeLessThan(Infinity);
 });
 
 test("the cost of a damaged update covers the structs and deletions that Yjs decodes", () => {

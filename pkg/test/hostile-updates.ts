@@ -104,6 +104,10 @@ export const UPDATES: Record<string, Shape> = {
     ),
 };
 
+/** An update of about `bytes` that announces `count` structs, and ends after the first. */
+export const announcing = (count: number, bytes: number): Uint8Array =>
+  structs(count, join([3], ROOT, uint(bytes), new Uint8Array(bytes)), []);
+
 export const entryOf = (update: Uint8Array): Entry => [encode(UPDATE, [], update), 0];
 
 export const SNAPSHOTS: Record<string, Shape> = {

@@ -105,15 +105,21 @@ const ROWS: Record<string, [numbers: number[], ...tests: [string, string][]]> = 
     [Math.floor((setting("maxMessageBytes") - HEADER_BYTES) / LENGTH_BYTES)],
     [HOSTILE, "the largest packed record"],
   ],
-  "Objects of an update": [[cost("MAX_OBJECTS")], [HOSTILE, "an update may have two million"]],
-  "Top-level": [[Math.sqrt(8 * cost("MAX_STEPS"))], [HOSTILE, "roots"]],
-  Nesting: [[cost("MAX_DEPTH")], [HOSTILE, "nested values"]],
-  "Concurrent insertions": [[Math.sqrt(2 * cost("MAX_STEPS"))], [HOSTILE, "rival insertions"]],
-  "Entries of a snapshot": [
-    ["MAX_ENTRIES", "MAX_NOTE_BYTES"].map((name) => named("pkg/src/documents/content.ts", name)),
-    [HOSTILE, "empty entries"],
+  "Objects of an update": [
+    ["BASE_OBJECTS", "BYTES_PER_OBJECT", "MAX_OBJECTS"].map(cost),
+    [HOSTILE, "an update of %i bytes"],
   ],
-  "Objects of a document": [[cost("HEAP_PER_OBJECT")], ["pkg/test/hostile-updates.full.test.ts", "a heap of 256 MiB"]],
+  "Top-level": [[Math.sqrt(2 * cost("ROOTS_PER_STEP") * cost("MAX_STEPS"))], [HOSTILE, "roots"]],
+  Nesting: [[cost("MAX_DEPTH")], [HOSTILE, "nested values"]],
+  "Concurrent insertions": [
+    [Math.sqrt(2 * cost("RIVALS_PER_STEP") * cost("MAX_STEPS"))],
+    [HOSTILE, "rival insertions"],
+  ],
+  "Entries of a snapshot": [[named("pkg/src/documents/content.ts", "MAX_ENTRIES")], [HOSTILE, "empty entries"]],
+  "Objects of a document": [
+    [named("pkg/src/documents/capacity.ts", "HEAP_PER_OBJECT")],
+    ["pkg/test/hostile-updates.full.test.ts", "a heap of 256 MiB"],
+  ],
   Concurrent: [
     ["MEMBER_REQUESTS", "MEMBER_UPLOADS"].map((name) => broker("exchange", name)),
     [native("shares"), "the_requests_of_a_member_wait"],

@@ -1,12 +1,14 @@
 /** The content of a snapshot or a stored row: a list of entries. */
 import { concatenate } from "../common/concatenate.js";
+import { capacity } from "./capacity.js";
+import { tooLargeError } from "./error.js";
 import { type Entry, PART } from "./message.js";
 
 /** Each packed entry starts with its length (u32) and its time (u64). */
 const HEADER_BYTES = 12;
 const MAX_ENTRIES = 100_000;
-/** For the marks and the tables of authors together. They are parsed as JSON. */
-const MAX_NOTE_BYTES = 4 << 20;
+/** Marks and tables of authors are parsed as JSON. This many of their bytes take the memory of one object. */
+const NOTE_BYTES_PER_OBJECT = 32;
 
 export function pack(entries: Entry[]): Uint8Array {
   return concatenate(
@@ -33,12 +35,17 @@ export function unpack(bytes: Uint8Array, maxEntries = Infinity): Entry[] {
   return entries;
 }
 
-/** Unpacks a member's snapshot. Null for bytes that are no document, or that exceed the limits. */
+/**
+ * Unpacks a member's snapshot. Null for bytes that are no document, or that exceed the limits.
+ * Throws `client/document-too-large` if this process lacks the memory for its authors.
+ */
 export function entriesOf(content: Uint8Array): Entry[] | null {
   try {
     const entries = unpack(content, MAX_ENTRIES);
     const notes = entries.filter(([payload, atMs]) => atMs === 0 && (payload[0] ?? 0) > PART);
-    return notes.reduce((sum, [{ length }]) => sum + length, 0) > MAX_NOTE_BYTES ? null : entries;
+    const objects = notes.reduce((sum, [{ length }]) => sum + length, 0) / NOTE_BYTES_PER_OBJECT;
+    if (objects > capacity()) throw tooLargeError("it does not fit into this process");
+    return entries;
   } catch (thrown) {
     if (thrown instanceof RangeError) return null;
     throw thrown;

@@ -3,18 +3,25 @@
  * Yjs allocates them all before it can refuse any. This module measures an update first, without decoding its content.
  * `spec/SNAPSHOTS.md` has the limits.
  */
+import { capacity } from "./capacity.js";
 import { entriesOf } from "./content.js";
 import { type Entry, Joiner } from "./message.js";
 
-const MAX_OBJECTS = 2_000_000;
+export { capacity };
+
+/** Content of any size may have this many objects. Larger content may have more, because ordinary edits take several bytes for each. */
+const BASE_OBJECTS = 2_000_000;
+const BYTES_PER_OBJECT = 4;
+const MAX_OBJECTS = 16_000_000;
 /** Yjs and `JSON.stringify` recurse into values. */
 const MAX_DEPTH = 1_000;
-/** For the loops of Yjs that are not linear. It allows 5,000 concurrent insertions at one position. */
+/** For the loops of Yjs that are not linear. */
 const MAX_STEPS = 12_500_000;
+/** Ordinary documents have many roots, or keys that every visit sets. These limit them where Yjs itself takes seconds. */
+const ROOTS_PER_STEP = 25;
+const RIVALS_PER_STEP = 100;
 /** Yjs passes over all clients of an update for each one that must wait. */
 const MAX_WAITING_CLIENTS = 10_000;
-/** The heap that a reader needs for each object, in all its copies of the document. */
-const HEAP_PER_OBJECT = 2_000;
 
 /** The kinds of struct, and the flags in a struct's first byte. */
 const [GC, DELETED, JSONS, BINARY, STRING, EMBED, FORMAT, TYPE, VALUES, SUBDOCUMENT, SKIP] = Array(11).keys();
@@ -23,13 +30,15 @@ const NAMED_TYPES = [3, 5];
 /** The tags of a value. The others have no bytes of their own. */
 const [BYTES, ARRAY, OBJECT, TEXT, BIGINT, FLOAT64, FLOAT32, INTEGER] = [116, 117, 118, 119, 122, 123, 124, 125];
 
-/** How many objects of one document fit into this process. A browser does not say. */
-export function capacity(): number {
-  const heap = globalThis.process?.getBuiltinModule?.("node:v8")?.getHeapStatistics().heap_size_limit;
-  return (heap ?? Infinity) / HEAP_PER_OBJECT;
+/** Whether this process may decode an update of this cost. */
+export function mayDecode(objects: number): boolean {
+  return objects <= BASE_OBJECTS || objects < capacity();
 }
 
-/** The objects of an update; Infinity if it exceeds a limit. A malformed update counts as far as Yjs would read it. */
+/**
+ * The objects of an update; Infinity if it exceeds a limit. A malformed update counts as far as Yjs would read it.
+ * Counting takes memory too, so it stops once this process could not decode the update.
+ */
 export function costOf(update: Uint8Array): number {
   return new Meter().add(update);
 }
@@ -52,6 +61,7 @@ class Meter {
   /** A struct is one object. Everything else counts by its memory, relative to a struct. */
   #objects = 0;
   #steps = 0;
+  #totalBytes = 0;
   /** The objects of the updates that build on missing ones. Yjs encodes them again for each later update. */
   #waiting = 0;
   /** The next clock of each client, without those updates. */
@@ -66,6 +76,7 @@ class Meter {
   /** Returns the total so far. */
   add(update: Uint8Array): number {
     [this.#bytes, this.#at] = [update, 0];
+    this.#totalBytes += update.length;
     this.#objects += update.length / 256;
     this.#steps += 10 * this.#waiting;
     try {
@@ -73,7 +84,11 @@ class Meter {
     } catch (thrown) {
       if (!(thrown instanceof RangeError)) throw thrown;
     }
-    return this.#objects <= MAX_OBJECTS && this.#steps <= MAX_STEPS ? this.#objects : Infinity;
+    return this.#isWithinLimit && this.#steps <= MAX_STEPS ? this.#objects : Infinity;
+  }
+
+  get #isWithinLimit(): boolean {
+    return this.#objects <= Math.max(BASE_OBJECTS, Math.min(MAX_OBJECTS, this.#totalBytes / BYTES_PER_OBJECT));
   }
 
   #update(): void {
@@ -147,13 +162,13 @@ class Meter {
         name();
         // The name may create a root type. Yjs searches all roots for it whenever it encodes the struct.
         this.#objects += 1;
-        this.#steps += (this.#roots.add(this.#hash).size - 1) / 4;
+        this.#steps += (this.#roots.add(this.#hash).size - 1) / ROOTS_PER_STEP;
       } else id();
       if (info & HAS_KEY) name();
     }
     const rivals = this.#rivals.get(this.#hash >> 2) ?? 0;
     this.#rivals.set(this.#hash >> 2, rivals + 1);
-    this.#steps += rivals;
+    this.#steps += rivals / RIVALS_PER_STEP;
   }
 
   #value(depth: number): void {
@@ -185,7 +200,7 @@ class Meter {
   }
 
   #need(client: number, clock: number): void {
-    if (!this.#needed.has(client) && ++this.#objects > MAX_OBJECTS) this.#refuse();
+    if (!this.#needed.has(client)) this.#charge(1);
     this.#needed.set(client, Math.max(clock, this.#needed.get(client) ?? 0));
   }
 
@@ -197,8 +212,14 @@ class Meter {
   /** Reads the length of a list, and charges for its elements before any is read. */
   #count(objectsEach: number): number {
     const count = this.#number();
-    this.#objects += count * objectsEach;
-    return this.#objects <= MAX_OBJECTS ? count : this.#refuse();
+    this.#charge(count * objectsEach);
+    return count;
+  }
+
+  #charge(objects: number): void {
+    this.#objects += objects;
+    if (!this.#isWithinLimit) this.#refuse();
+    if (!mayDecode(this.#objects)) throw new RangeError();
   }
 
   #refuse(): never {

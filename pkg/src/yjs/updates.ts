@@ -1,7 +1,7 @@
 /** Operations on Yjs updates. */
 
 import * as Y from "yjs";
-import { costOf } from "../documents/cost.js";
+import { costOf, mayDecode } from "../documents/cost.js";
 import { isMarked, MARK_CLIENT } from "./history-mark.js";
 
 /** Applies updates in one remote transaction. Returns the malformed ones: any writer may append anything. */
@@ -66,7 +66,7 @@ export function isUpdate(bytes: Uint8Array): boolean {
       other instanceof Y.ID && other.client === id.client && other.clock >= id.clock;
     return isRange(id.clock, length) && !isAhead(origin) && !isAhead(rightOrigin) && !isAhead(parent);
   };
-  if (costOf(bytes) === Infinity) return false;
+  if (!mayDecode(costOf(bytes))) return false;
   try {
     const { structs, ds } = Y.decodeUpdate(bytes);
     return structs.every(isSound) && [...ds.clients.values()].flat().every(({ clock, len }) => isRange(clock, len));
