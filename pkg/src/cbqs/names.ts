@@ -44,8 +44,10 @@ export class Names {
   /** Runs `append` once every present and future leader can create the lane. Calls keep their order. */
   afterStoring<T>(lane: string, append: () => Promise<T>): Promise<T> {
     if (!this.options.laneNames) return append();
+    // The appends of a burst wait for the same promise, so they start together and share a transaction.
+    if (this.#stored.has(lane) || !isName(lane)) return this.#turn.then(append);
     const stored = this.#turn.then(async () => {
-      if (!isName(lane) || this.#stored.has(lane)) return;
+      if (this.#stored.has(lane)) return;
       await this.context.callPage("storeLaneName", lane);
       this.#stored.add(lane);
       this.context.broadcast({ type: "lane-named", lane } satisfies TabMessage);
