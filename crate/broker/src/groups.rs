@@ -189,7 +189,7 @@ impl Groups {
         row: &GroupRow,
     ) -> anyhow::Result<Option<GroupRetentionAnchor>> {
         let end = self.dead_letter(group, 0)?.map_or(row.updates, |(index, _)| index.min(row.updates));
-        if row.deleted || end <= NEWCOMER_UPDATES {
+        if end <= NEWCOMER_UPDATES {
             return Ok(None);
         }
         Ok(match self.update(group, end - 1)? {

@@ -89,7 +89,7 @@ impl Exchange {
             }
             SubscriptionSource::StandardReplay(_) | SubscriptionSource::Fast(_) => anyhow::bail!("no group's source"),
         };
-        let Some(row) = self.groups.row(&group)? else {
+        let Some(row) = self.groups.row(&group)?.filter(|row| !row.deleted) else {
             return Ok(Err(Refusal::new(Code::GroupNotFound, "no such group")));
         };
         if is_newcomer(&body.subscription_id) && body.after_group_receipt.is_none() && dead_letters.is_none() {
