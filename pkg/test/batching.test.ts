@@ -1,16 +1,26 @@
 import { expect, test } from "vitest";
-import { batching } from "../src/runtime/batching.js";
-import { settle } from "./stepped-clock.js";
+import { batchCalls, batchTurns } from "../src/runtime/batching.js";
 
-test("a batch has one type and topic, and no message overtakes it", async () => {
+test("a burst of calls has one method, and no call overtakes it", async () => {
+  const posted: number[][] = [];
+  const post = batchCalls((calls) => posted.push([calls].flat().map(({ id }) => id)));
+  for (const [id, name] of "append append append read read send send".split(" ").entries())
+    post({ type: "call", id, name, args: [] });
+  await Promise.resolve();
+  expect(posted).toEqual([[0], [1, 2], [3], [4], [5], [6]]);
+});
+
+test.each([
+  ["has only its last counts", "append counts append counts reply reply", "0,2,3,4,5"],
+  ["lets a reply take effect before the next event", "reply reply append counts", "0,1 2,3"],
+  ["keeps each change of state", "counts status status append", "0 1 2 3"],
+  ["keeps two batches apart", "signed batch followed signed batch counts", "0,1,2 3,4,5"],
+])("a turn %s", async (_, topics, expected) => {
   const posted: unknown[] = [];
-  const post = batching<{ type: string; id: number }>((data) => posted.push([data].flat().map(({ id }) => id)));
-  const messages = [
-    ...Array(3).fill(["result", "append"]),
-    ...Array(3).fill(["event", "append"]),
-    ...Array(2).fill(["event", "status"]),
-  ];
-  for (const [id, [type, topic]] of messages.entries()) post({ type, id }, topic);
-  await settle();
-  expect(posted).toEqual([[0], [1, 2], [3], [4, 5], [6], [7]]);
+  const post = batchTurns((messages) => posted.push([messages].flat().map((it) => (it as { id: number }).id)));
+  for (const [id, topic] of topics.split(" ").entries())
+    if (topic === "reply") post({ type: "result", id, value: null }, "append");
+    else post({ type: "event", id } as never, topic);
+  await Promise.resolve();
+  expect(posted.join(" ")).toBe(expected);
 });

@@ -87,6 +87,8 @@ pub struct Client {
     pub(crate) credentials: Rc<Credentials>,
     observer: Observer,
     appends: GroupCommit,
+    /// Random nonces that were not used yet.
+    nonces: RefCell<Vec<[u8; 24]>>,
     void_appends: VoidPolicy,
     stale_appends: StalePolicy,
     inputs: RefCell<Option<Inputs>>,
@@ -124,6 +126,7 @@ impl Client {
             credentials: Rc::new(config.credentials),
             observer: Box::new(observer),
             appends: GroupCommit::default(),
+            nonces: RefCell::default(),
             void_appends,
             stale_appends,
             inputs: RefCell::new(Some(inputs)),
@@ -176,7 +179,9 @@ impl Client {
             confirms_appends: true,
             transports,
         };
+        self.store.keep_recent(true);
         let ran = driver.run(configure, |engine, event| self.observe(engine, event)).await;
+        self.store.keep_recent(false);
         self.pending.take();
         Ok(ran?)
     }
@@ -198,6 +203,9 @@ impl Client {
         after: u64,
         max_bytes: usize,
     ) -> Result<Vec<(u64, StoredItem)>, Failure> {
+        if let Some(page) = self.store.read_recent(key, after, max_bytes) {
+            return Ok(page);
+        }
         Ok(history::read(&*self.store, key, after, max_bytes).await?)
     }
 
@@ -207,7 +215,7 @@ impl Client {
     /// An `encryption/…` or a `store/…`.
     pub async fn enqueue(&self, append: Append, order: AppendOrder) -> Result<u64, Failure> {
         let request = match self.keyring().filter(|_| self.stale_appends == StalePolicy::Reseal) {
-            Some(keyring) => keyring.seal_to_store(append.into_request(self.stream_id), Bytes24(random()?))?,
+            Some(keyring) => keyring.seal_to_store(append.into_request(self.stream_id), self.nonce()?)?,
             None => self.seal(append)?,
         };
         Ok(self.appends.enqueue(&self.store, self.outbox_key(), (request, order)).await?)
@@ -225,7 +233,7 @@ impl Client {
     pub fn seal(&self, append: Append) -> Result<AppendRequest, Failure> {
         let request = append.into_request(self.stream_id);
         let Some(keyring) = self.keyring() else { return Ok(request) };
-        keyring.seal(request, Bytes24(random()?))
+        keyring.seal(request, self.nonce()?)
     }
 
     /// The data keys of an encrypted stream. Drop the guard before awaiting anything.
@@ -355,6 +363,17 @@ impl Client {
         self.notify(Notice::Stream(engine, event));
     }
 
+    /// A call for random bytes costs more than encrypting a small record, so one call draws 64 nonces.
+    fn nonce(&self) -> Result<Bytes24, Failure> {
+        let mut nonces = self.nonces.borrow_mut();
+        loop {
+            match nonces.pop() {
+                Some(nonce) => return Ok(Bytes24(nonce)),
+                None => *nonces = random::<{ 64 * 24 }>()?.as_chunks().0.to_vec(),
+            }
+        }
+    }
+
     fn settle(&self, id: &CommandId, outcome: Outcome) {
         if let Some(sender) = self.pending.borrow_mut().as_mut().and_then(|pending| pending.remove(id)) {
             // The caller may have stopped waiting.
@@ -365,7 +384,7 @@ impl Client {
     /// Dates an append, and encrypts it under the active generation. An append whose key is still to come is retried when it arrives.
     fn reseal(&self, number: u64, append: &AppendRequest, date_ms: u64) {
         let sealed = match self.keyring() {
-            Some(keyring) => random().and_then(|nonce| keyring.reseal_dated(append, date_ms, Bytes24(nonce))),
+            Some(keyring) => self.nonce().and_then(|nonce| keyring.reseal_dated(append, date_ms, nonce)),
             None => Ok(AppendRequest { client_created_at_ms: date_ms, ..append.clone() }),
         };
         let awaits_key = self.stale_appends == StalePolicy::Reseal || self.members.is_some();

@@ -3,10 +3,10 @@
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 
-use remuda_position::history::{Coverage, HistoryStore, HistoryTransaction};
+use remuda_position::history::{Coverage, HistoryStore, HistoryTransaction, RecentRows};
 use remuda_position::memory::MemoryStore;
 use remuda_position::outbox::{AppendOrder, Enqueued, OutboxEntry, OutboxKey, OutboxWrite};
-use remuda_position::{Fence, PositionKey, RowBytes, Store, StoreError, StoredPosition, WriteSet};
+use remuda_position::{Fence, PositionKey, RowBytes, Store, StoreError, StoredItem, StoredPosition, WriteSet};
 use remuda_wire::request::AppendRequest;
 
 use crate::IdbStore;
@@ -15,6 +15,8 @@ use crate::IdbStore;
 pub struct AnyStore {
     kind: Kind<IdbStore, MemoryStore>,
     is_full: Cell<bool>,
+    /// Present while this is the stream's one writer.
+    recent: RefCell<Option<RecentRows>>,
 }
 
 enum Kind<I, M> {
@@ -35,12 +37,12 @@ macro_rules! of_either {
 impl AnyStore {
     /// In IndexedDB.
     pub const fn durable(store: IdbStore) -> Self {
-        Self { kind: Kind::Idb(store), is_full: Cell::new(false) }
+        Self { kind: Kind::Idb(store), is_full: Cell::new(false), recent: RefCell::new(None) }
     }
 
     /// In memory: gone with the page. Never a silent fallback.
     pub fn in_memory() -> Self {
-        Self { kind: Kind::Memory(MemoryStore::default()), is_full: Cell::new(false) }
+        Self { kind: Kind::Memory(MemoryStore::default()), is_full: Cell::new(false), recent: RefCell::new(None) }
     }
 
     /// Whether it holds data that was adopted from version 1 or 2 of the database.
@@ -53,6 +55,22 @@ impl AnyStore {
         if let Kind::Idb(store) = &self.kind {
             store.close();
         }
+    }
+
+    /// Starts or stops keeping the latest rows in memory. Stop before another tab may write.
+    pub fn keep_recent(&self, keeps: bool) {
+        self.recent.replace((keeps && matches!(self.kind, Kind::Idb(_))).then(RecentRows::default));
+    }
+
+    /// Drops the rows in memory. Call it after another tab has deleted items.
+    pub fn forget_recent(&self) {
+        self.keep_recent(self.recent.take().is_some());
+    }
+
+    /// As [`RecentRows::read`].
+    pub fn read_recent(&self, key: PositionKey, after: u64, max_bytes: usize) -> Option<Vec<(u64, StoredItem)>> {
+        let is_open = matches!(&self.kind, Kind::Idb(store) if !store.is_evicted());
+        self.recent.borrow().as_ref().filter(|_| is_open)?.read(key, after, max_bytes)
     }
 
     /// Its health, as a status names it.
@@ -86,11 +104,18 @@ impl Store for AnyStore {
     }
 
     async fn apply(&self, write: &WriteSet) -> Result<(), StoreError> {
-        self.wrote(of_either!(self, store => store.apply(write).await))
+        self.apply_with_receipts(write, None).await
     }
 
     async fn apply_with_receipts(&self, write: &WriteSet, receipts: Option<RowBytes>) -> Result<(), StoreError> {
-        self.wrote(of_either!(self, store => store.apply_with_receipts(write, receipts).await))
+        let outcome = of_either!(self, store => store.apply_with_receipts(write, receipts).await);
+        if outcome.is_err() {
+            // Another writer may have moved the position.
+            self.forget_recent();
+        } else if let Some(recent) = self.recent.borrow_mut().as_mut() {
+            recent.add(write.key, &write.rows);
+        }
+        self.wrote(outcome)
     }
 
     async fn rows_after(
@@ -122,6 +147,7 @@ impl Store for AnyStore {
 /// A transaction of either store.
 pub struct AnyHistory<'a> {
     kind: Kind<<IdbStore as HistoryStore>::Transaction<'a>, &'a MemoryStore>,
+    store: &'a AnyStore,
 }
 
 impl HistoryStore for AnyStore {
@@ -132,7 +158,7 @@ impl HistoryStore for AnyStore {
             Kind::Idb(store) => Kind::Idb(store.history(is_writable)?),
             Kind::Memory(store) => Kind::Memory(store),
         };
-        Ok(AnyHistory { kind })
+        Ok(AnyHistory { kind, store: self })
     }
 
     fn cached_catalog(&self) -> &RefCell<Rc<[Coverage]>> {
@@ -170,6 +196,7 @@ impl HistoryTransaction for AnyHistory<'_> {
     }
 
     fn delete_rows(&self, key: PositionKey, through: u64) -> Result<(), StoreError> {
+        self.store.forget_recent();
         of_either!(self, inner => inner.delete_rows(key, through))
     }
 

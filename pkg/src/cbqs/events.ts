@@ -100,6 +100,8 @@ export type TabMessage =
   | { type: "demand"; key: string; wanted: Wanted }
   | { type: "unsubscribe"; key: string }
   | { type: "enqueued" }
+  /** A tab has deleted items, which the leader may still have in memory. */
+  | { type: "pruned" }
   | ({ type: "queued" } & Enqueued)
   | { type: "announce"; text: string }
   | { type: "lane-named"; lane: string }

@@ -3,7 +3,7 @@ import { WorkerError } from "../common/worker-error.js";
 import type { Wrapped } from "../keys/wrapping.js";
 import { bind } from "../runtime/rpc.js";
 import type { MethodsOf, MethodTable } from "../runtime/service.js";
-import type { ClientEvent, Enqueued } from "./events.js";
+import type { ClientEvent, Enqueued, TabMessage } from "./events.js";
 import { groupMethods } from "./group-methods.js";
 import type { GroupMutation, GroupName, Redriven } from "./group-types.js";
 import type { AnySpec } from "./options.js";
@@ -39,7 +39,6 @@ export function streamMethods(service: StreamService) {
         "laneEvent",
         "denies",
         "earlierKey",
-        "prune",
         "usage",
         "verifySignature",
         "checkAuthors",
@@ -72,6 +71,8 @@ export function streamMethods(service: StreamService) {
           throw WorkerError.client("client/items-gone", `the last item is ${lastItem}, not ${after}`);
         return items;
       },
+      prune: (...args: Parameters<typeof client.prune>): Promise<bigint> =>
+        client.prune(...args).finally(() => context.broadcast({ type: "pruned" } satisfies TabMessage)),
       dismiss: (entry: bigint): Promise<void> => context.callLeader("dismissEntry", entry),
       async addDataKey(dataKey: DataKey): Promise<void> {
         client.addDataKey(dataKey.generation, dataKey.key);
@@ -97,7 +98,7 @@ export function streamMethods(service: StreamService) {
       ...bind(client, "decide"),
       closeLane: (lane: string): Promise<LaneMutation> => client.closeLane(names.lane(lane)),
       ...groupMethods(client, names, service.storeAccess),
-      deleteGroup: (group: GroupName): Promise<GroupMutation> => client.deleteGroup(names.resolve(group)),
+      deleteGroup: (group: GroupName): Promise<GroupMutation> => subscriptions.deleteGroup(names.resolve(group)),
       redrive: (group: GroupName): Promise<Redriven> => client.redrive(names.resolve(group)),
       ...bind(subscriptions, "remove"),
       async loadEarlier(spec: AnySpec, count: number): Promise<boolean> {

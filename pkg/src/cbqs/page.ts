@@ -9,7 +9,6 @@ const DIGITS = "0123456789abcdef";
 
 export function unpack(page: PackedPage): Item[] {
   const items: Item[] = [];
-  const [evidenceAt, laneAt, messageIdAt] = [hexReader(), hexReader(), hexReader()];
   for (const run of page) {
     if ("kind" in run) {
       items.push(run);
@@ -17,6 +16,7 @@ export function unpack(page: PackedPage): Item[] {
     }
     const first = items.at(-1) as Extract<Item, { kind: "record" | "standard-record" }>;
     const view = new DataView(run.buffer, run.byteOffset);
+    const [evidenceAt, laneAt, messageIdAt] = [hexReader(view), hexReader(view), hexReader(view)];
     for (let at = 0, end = 0; at < run.length; at = end) {
       end = at + HEAD_BYTES + view.getUint32(at + 128);
       const record = {
@@ -25,14 +25,14 @@ export function unpack(page: PackedPage): Item[] {
         sequence: view.getBigUint64(at + 8),
         createdAtMs: view.getBigUint64(at + 16),
         expiresAtMs: view.getBigUint64(at + 24),
-        lane: laneAt(run, at + 64),
-        messageId: messageIdAt(run, at + 96),
+        lane: laneAt(at + 64),
+        messageId: messageIdAt(at + 96),
         // Each payload owns its buffer, so the application may transfer it.
         payload: run.slice(at + HEAD_BYTES, end),
         sealed: null,
       };
-      if (record.kind === "record") record.checkpoint = evidenceAt(run, at + 32);
-      else record.receipt = evidenceAt(run, at + 32);
+      if (record.kind === "record") record.checkpoint = evidenceAt(at + 32);
+      else record.receipt = evidenceAt(at + 32);
       items.push(record);
     }
   }
@@ -40,16 +40,20 @@ export function unpack(page: PackedPage): Item[] {
 }
 
 /** Reads 32 bytes as hex. A repeated id reuses its string. */
-function hexReader(): (bytes: Uint8Array, start: number) => string {
+function hexReader(view: DataView): (start: number) => string {
   const codes: number[] = [];
-  let text = "";
-  return (bytes, start) => {
-    for (let at = 0; at < 64; at++) {
-      const code = DIGITS.charCodeAt(((bytes[start + (at >> 1)] as number) >> (at & 1 ? 0 : 4)) & 15);
-      if (codes[at] !== code) text = "";
-      codes[at] = code;
+  let [text, previous] = ["", 0];
+  return (start) => {
+    for (let at = 0; text && at < 32; at += 4)
+      if (view.getInt32(start + at) !== view.getInt32(previous + at)) text = "";
+    if (text) return text;
+    for (let at = 0; at < 32; at++) {
+      const byte = view.getUint8(start + at);
+      codes[2 * at] = DIGITS.charCodeAt(byte >> 4);
+      codes[2 * at + 1] = DIGITS.charCodeAt(byte & 15);
     }
-    text ||= String.fromCharCode(...codes);
+    previous = start;
+    text = String.fromCharCode(...codes);
     return text;
   };
 }

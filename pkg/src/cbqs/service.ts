@@ -4,6 +4,7 @@ import type { Client } from "../../generated/client/remuda_client.js";
 import { WorkerError } from "../common/worker-error.js";
 import { FORGETFUL, vaultName } from "../keys/member-vault.js";
 import { isDurable } from "../keys/user-store.js";
+import { COUNTS } from "../runtime/batching.js";
 import type { MethodTable, OpenService, Service, ServiceContext } from "../runtime/service.js";
 import { EVICTED, pageReader } from "../runtime/service.js";
 import type { Environment } from "./environment.js";
@@ -25,6 +26,13 @@ import type { AppendRecord, Status } from "./types.js";
 const FULL_RETRY_MS = 2_000;
 /** How long after a renewal the key stream may still bring the new data key. */
 const KEY_LAG_MS = 5_000;
+
+/** The parts of a status of which a page must see every change. */
+function statesOf({ connection, transport, storage, subscriptions }: Status): string {
+  return (
+    connection + transport + storage + subscriptions.map((it) => [it.key, it.state, it.caughtUp, it.failure?.atMs])
+  );
+}
 
 export function streamService(environment: Environment): OpenService {
   return async (options: WorkerOptions, context) => {
@@ -153,6 +161,8 @@ export class StreamService implements Service {
         return;
       case "queued":
         return this.context.emit({ ...message, type: "append", state: "queued", record: null, failure: null });
+      case "pruned":
+        return this.client.pruned();
       case "lane-named":
         return void this.names.lane(message.lane);
       case "keys-stored":
@@ -205,6 +215,7 @@ export class StreamService implements Service {
     if (event.type === "failure" && this.context.recover(event.failure)) return;
     // The lane waits for the page's decision, so a blocked page must be noticed.
     if (event.type === "void") this.context.callPage("ping").catch((thrown: unknown) => this.context.report(thrown));
+    if (event.type === "group" && !event.config) this.subscriptions.deletedGroups.add(event.key);
     if (event.type === "undecryptable") this.subscriptions.demand.route(event.key, event.lease, false);
     if (event.type === "status") this.#setStatus(event.status);
     else if (event.type === "delivery") this.subscriptions.deliver(event);
@@ -272,11 +283,12 @@ export class StreamService implements Service {
   }
 
   #show(event: ClientEvent): void {
+    const hasSameStates = event.type === "status" && statesOf(event.status) === statesOf(this.#status);
     if (event.type === "status") this.#status = event.status;
     // A status follows each chain read, which names the active key.
     if (event.type === "status" || event.type === "key") this.keyWait.changed();
     if (event.type === "append") this.appends.update(event);
-    else this.context.emit(event);
+    else this.context.emit(event, hasSameStates ? COUNTS : event.type);
   }
 
   /** A full database refuses the fence. The worker stays up, so that the application can read and prune. */

@@ -6,7 +6,7 @@ import { WorkerError } from "../common/worker-error.js";
 import type { ServiceContext } from "../runtime/service.js";
 import { Demand, type Wanted } from "./demand.js";
 import type { TabMessage } from "./events.js";
-import type { DeliveryEvent } from "./group-types.js";
+import type { DeliveryEvent, GroupMutation, GroupName } from "./group-types.js";
 import type { AnySpec } from "./options.js";
 import type { ExpectedGeneration, Hydrated } from "./snapshots.js";
 
@@ -20,6 +20,8 @@ interface Own {
 
 export class SharedSubscriptions {
   readonly demand: Demand;
+  /** In the leader: the keys of deleted groups, whose subscriptions may still be open. */
+  readonly deletedGroups: Set<string> = new Set();
   readonly #client: Client;
   readonly #context: ServiceContext;
   readonly #own = new Map<string, Own>();
@@ -67,6 +69,8 @@ export class SharedSubscriptions {
     const key = "after" in spec ? spec.id : this.#client.key(spec);
     const isHydrating = [...(this.#holders.get(key) ?? [])].some((holder) => typeof holder === "symbol");
     this.#hold(key, tab);
+    // The open subscription would stay silent for ever. The provider refuses a new one, which ends its iterators.
+    if (this.deletedGroups.delete(key)) this.#client.unsubscribe(key);
     if ("after" in spec) this.#client.follow(spec);
     // A hydration subscribes by itself, and must not be overtaken.
     else if (!isHydrating) this.#client.subscribe(spec);
@@ -98,6 +102,12 @@ export class SharedSubscriptions {
     } finally {
       this.close(key, holder);
     }
+  }
+
+  async deleteGroup(group: GroupName): Promise<GroupMutation> {
+    const deletion = await this.#client.deleteGroup(group);
+    this.deletedGroups.add(this.#client.key({ ...group, verification: "group" }));
+    return deletion;
   }
 
   remove(key: string): Promise<void> {

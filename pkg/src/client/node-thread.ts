@@ -84,7 +84,8 @@ function serve(port: MessagePort, feeds: WebAssembly.Module | undefined): void {
     if (service instanceof StreamService) await storage?.deduplicate(service, options);
     return service;
   };
-  const host = new Host(open, storage?.origin(closed) ?? currentOrigin(), (message) => port.postMessage(message));
+  const origin = storage?.origin(closed) ?? currentOrigin();
+  const host = new Host(open, origin, (message) => port.postMessage(message), setImmediate);
   port.on("message", (message) => host.receive(message));
   void closed.then(() => host.abandon(RemudaError.client("client/closed")));
 }

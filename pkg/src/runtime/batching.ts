@@ -1,27 +1,65 @@
-/** Joins the messages of a burst of appends between a page and its worker, so that the burst is handled in one task. */
+/** Joins the messages between a page and its worker into arrays. No message overtakes another. */
+import type { Call } from "./rpc.js";
+import type { FromWorker, WorkerMessage } from "./service.js";
 
-/**
- * Returns a function that posts in order. `topic` names the call or event that a message belongs to.
- *
- * The first message of a burst is posted at once, and its repeats follow in a microtask as one array. A batch never mixes
- * types or topics, because a receiver's promises settle only after it. A reply therefore takes effect before later events.
- */
-export function batching<Message extends { type: string }>(
-  post: (message: Message | Message[]) => void,
-): (message: Message, topic?: string) => void {
-  let kind: string | undefined;
-  const repeats: Message[] = [];
+/** Runs a task once the current turn has ended. */
+export type AfterTurn = (task: () => void) => unknown;
+
+/** The topic of a status in which only counts and positions have changed. A later one replaces it. */
+export const COUNTS = "counts";
+
+const APPENDS = ["append", "send"];
+const BATCH_EVENTS = ["signed", "committed", "batch", "receipts", "followed"];
+
+// Fake timers can replace `queueMicrotask`.
+const inMicrotask: AfterTurn = (task) => Promise.resolve().then(task);
+
+/** For a page. The first append of a burst is posted at once, and the others follow in a microtask. */
+export function batchCalls(post: (calls: Call | Call[]) => void): (call: Call) => void {
+  let burst: string | undefined;
+  const repeats: Call[] = [];
   const flush = (): void => {
-    kind = undefined;
+    burst = undefined;
     if (repeats.length) post(repeats.splice(0));
   };
-  return (message, topic) => {
-    if (kind === message.type + topic) return void repeats.push(message);
+  return (call) => {
+    if (burst === call.name) return void repeats.push(call);
     flush();
-    post(message);
-    if (topic !== "append" && topic !== "send") return;
-    kind = message.type + topic;
-    // Fake timers can replace `queueMicrotask`.
-    void Promise.resolve().then(flush);
+    post(call);
+    if (!APPENDS.includes(call.name)) return;
+    burst = call.name;
+    inMicrotask(flush);
+  };
+}
+
+/**
+ * For a worker. `topic` names the call or event that a message belongs to.
+ * The messages of appends and verified batches wait for the end of the turn. Any other is posted at once, and alone.
+ *
+ * Code that awaits a message resumes only after its whole array. Two cases therefore start a new array:
+ * - an event after a reply, because the page makes an append's ticket from the reply;
+ * - the events of a second batch, because a loop that awaits each `batch` would miss them.
+ */
+export function batchTurns(
+  post: (message: FromWorker) => void,
+  afterTurn: AfterTurn = inMicrotask,
+): (message: WorkerMessage, topic?: string) => void {
+  /** In order. Only one message of a topic can wait, except those of appends. */
+  const waiting = new Map<unknown, WorkerMessage>();
+  let hasReply = false;
+  const flush = (): void => {
+    const messages = [...waiting.values()];
+    waiting.clear();
+    if (messages.length) post(messages);
+  };
+  return (message, topic = "") => {
+    const [isAppend, isEvent] = [APPENDS.includes(topic), message.type === "event"];
+    const waits = isAppend || topic === COUNTS || BATCH_EVENTS.includes(topic);
+    if (topic === COUNTS) waiting.delete(topic);
+    if (!waits || (hasReply && isEvent) || waiting.has(topic)) flush();
+    if (!waits) return post(message);
+    if (!waiting.size) afterTurn(flush);
+    waiting.set(isAppend ? message : topic, message);
+    hasReply = !isEvent;
   };
 }

@@ -4,7 +4,7 @@ import { isTrap } from "../common/common-error.js";
 import { restartsWorker } from "../common/failure.js";
 import { errorData, WorkerError } from "../common/worker-error.js";
 import { isDurable } from "../keys/user-store.js";
-import { batching } from "./batching.js";
+import { type AfterTurn, batchTurns } from "./batching.js";
 import type { Channel, Origin } from "./leader.js";
 import { Election } from "./leader.js";
 import { hold, lockName, userLocks } from "./locks.js";
@@ -48,10 +48,10 @@ export class Host implements ServiceContext {
   #hasOpenCall = false;
   #silentBeats = 0;
 
-  constructor(open: OpenService, origin: Origin, post: (message: FromWorker) => void) {
+  constructor(open: OpenService, origin: Origin, post: (message: FromWorker) => void, afterTurn?: AfterTurn) {
     this.#open = open;
     this.#origin = origin;
-    this.#post = batching<WorkerMessage>((message) => this.#isBroken || post(message));
+    this.#post = batchTurns((message) => this.#isBroken || post(message), afterTurn);
     this.#page = new Caller(this.#post);
   }
 
@@ -73,8 +73,8 @@ export class Host implements ServiceContext {
     else this.#page.receive(message);
   }
 
-  emit(event: object): void {
-    this.#post({ type: "event", event }, (event as { type?: string }).type);
+  emit(event: object, topic: string | undefined = (event as { type?: string }).type): void {
+    this.#post({ type: "event", event }, topic);
   }
 
   broadcast(message: object, to?: string): void {

@@ -58,8 +58,8 @@ export interface Service {
 export interface ServiceContext {
   readonly tab: string;
   readonly isLeader: boolean;
-  /** Sends an event to this tab's page. */
-  emit(event: object): void;
+  /** Sends an event to this tab's page. `topic` decides how it is batched, and defaults to the event's type. */
+  emit(event: object, topic?: string): void;
   /** Sends a message to the service of one other tab, or of all. It must hold no secret. */
   broadcast(message: object, to?: string): void;
   callPage<T>(name: string, ...args: unknown[]): Promise<T>;

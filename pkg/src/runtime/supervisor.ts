@@ -5,7 +5,7 @@ import { refuseEdgeRuntime } from "../common/edge-runtime.js";
 import { RemudaError } from "../common/error.js";
 import { hasCode } from "../common/failure.js";
 import { isDurable } from "../keys/user-store.js";
-import { batching } from "./batching.js";
+import { batchCalls } from "./batching.js";
 import { followPage } from "./page-life.js";
 import { RetainedFiles } from "./retained-files.js";
 import type { Call, Methods } from "./rpc.js";
@@ -100,13 +100,13 @@ export class Supervisor<Table extends Methods = Methods> {
   readonly #end = new AbortController();
   readonly #calls = new Caller((call) => {
     // Other calls wait until a worker is open.
-    if (this.#isOpen || call.name === "open") this.#post?.(call, call.name);
+    if (this.#isOpen || call.name === "open") this.#post?.(call);
   });
   readonly #spawned = new WeakSet<WorkerLike>();
   readonly #losses = new WeakMap<Call, number>();
   #worker: WorkerLike | null = null;
   /** Posts a call to the current worker. */
-  #post: ((call: Call, topic: string) => void) | undefined;
+  #post: ((call: Call) => void) | undefined;
   #idempotent: string[] = [];
   #isOpen = false;
   #isSuspended = false;
@@ -240,7 +240,7 @@ export class Supervisor<Table extends Methods = Methods> {
       throw RemudaError.client("client/invalid-argument", "`worker` must return a new Worker on every call");
     this.#spawned.add(worker);
     this.#worker = worker;
-    this.#post = batching<Call>((calls) => this.#calls.trySend(calls, (data) => worker.postMessage(data)));
+    this.#post = batchCalls((calls) => this.#calls.trySend(calls, (data) => worker.postMessage(data)));
     this.halted = null;
     const isSilent = "no answer in 30 s; the script must call `serveTopics` or `serveMls`, or be `remuda/worker`";
     const giveUp = (): void => this.#broke(RemudaError.client("client/no-worker", isSilent));

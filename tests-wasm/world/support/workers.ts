@@ -15,3 +15,14 @@ export function callsTo(tab: Tab, method: string): { args: unknown[] }[][] {
   });
   return messages;
 }
+
+/** The messages that the worker posts from now on. */
+export function messagesFrom(tab: Tab): unknown[] {
+  const [{ scope }, messages] = [tab.workers[0], []];
+  const { postMessage } = scope;
+  scope.postMessage = (data): void => {
+    messages.push(data.message);
+    postMessage(data);
+  };
+  return messages;
+}

@@ -5,7 +5,7 @@ import type { World } from "../support/world.js";
 
 async function start(world: World, jobs: number) {
   const [{ provider, open }, device] = [startDemo(world, ...STANDARD), world.device()];
-  const openTab = () => open(device.open(), { grant: CONSUMER });
+  const openTab = (on = device) => open(on.open(), { grant: CONSUMER });
   const { client, lane } = await openTab();
   const name = { lane: lane(0), group: "88".repeat(32) };
   await client.createGroup({ ...name, visibilityTimeoutMs: 10_000n });
@@ -89,3 +89,17 @@ test("deleting a group ends its leases, and an unknown group ends its iterator",
   await world.eventually(() => expect(held.signal.aborted).toBe(true), 1_000);
   expect(await outcome(group({ group: "99".repeat(32) }).next())).toBe("provider/group-not-found");
 });
+
+for (const earlier of ["no", "an ended", "an open"])
+  for (const deleter of ["this tab", "another tab", "another device"])
+    test(`a new iterator over a group that ${deleter} has deleted throws, after ${earlier} iterator`, async (world) => {
+      const { group, client, name, openTab } = await start(world, 1);
+      const jobs = group();
+      if (earlier !== "no") await (await jobs.next()).value.ack();
+      if (earlier === "an ended") await jobs.return();
+      const other = await openTab(deleter === "another device" ? world.device() : undefined);
+      await (deleter === "this tab" ? client : other.client).deleteGroup(name);
+      if (deleter === "another device") await world.sleep(1_000);
+      for (const items of [group(), group(), other.client.group(name), client.deadLetters(name)])
+        expect(await Promise.race([outcome(items.next()), world.timer(10_000)])).toBe("provider/group-not-found");
+    });

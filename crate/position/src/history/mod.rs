@@ -8,6 +8,7 @@ mod earlier;
 mod inherit;
 mod prune;
 mod read;
+mod recent;
 mod row;
 mod share;
 
@@ -23,6 +24,7 @@ pub use self::earlier::{extend, front, EarlierPosition, Front};
 pub use self::inherit::{open, resume_point, Opened};
 pub use self::prune::{prune, remove, usage};
 pub use self::read::{read, stream_of};
+pub use self::recent::RecentRows;
 pub use self::share::share;
 use crate::{PositionKey, RowBytes, StoreError, StoredPosition};
 

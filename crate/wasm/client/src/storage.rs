@@ -25,6 +25,11 @@ impl Client {
         pruned.map_err(|error| store_error(&error))
     }
 
+    /// Tells the leader that another tab has deleted items.
+    pub fn pruned(&self) {
+        self.0.store.forget_recent();
+    }
+
     /// Deletes the items and the position of a subscription that is not open.
     ///
     /// # Errors
