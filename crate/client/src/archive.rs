@@ -1,16 +1,14 @@
 //! Writing snapshots of single lanes, and verifying what a snapshot store returns (§15).
-//!
-//! Any member whose grant allows APPEND on a lane may sign its snapshot: that member can change the content anyway.
 
 use alloc::rc::Rc;
 use alloc::vec::Vec;
 
+use remuda_verify::archive::ArchivedLane;
 use remuda_verify::authentic::{Authority, KeySource, Verified};
 use remuda_verify::coverage::{verify_outline, Link, Point};
-use remuda_verify::fast::{FastState, FastSubscription, FastSubscriptionConfig, Verification};
+use remuda_verify::fast::FastState;
 use remuda_verify::payload::{open_payload, seal_payload};
-use remuda_verify::signature::{verify_signature, PublicKey};
-use remuda_verify::snapshot::{SnapshotBundle, SnapshotExpectation};
+use remuda_verify::signature::PublicKey;
 use remuda_wire::archive::{LaneBatch, SnapshotFile};
 use remuda_wire::audit::{AuditItem, AuditSnapshot, HeldObject};
 use remuda_wire::chain::BrokerState;
@@ -20,11 +18,9 @@ use remuda_wire::grant::StreamGrant;
 use remuda_wire::key::SigningPublicKey;
 use remuda_wire::outline::OutlineRun;
 use remuda_wire::preimage::keccak256;
-use remuda_wire::range::StreamPoint;
-use remuda_wire::record::{RecordHeader, RecordKind, RecordOrigin};
 use remuda_wire::scope::LaneScope;
 use remuda_wire::snapshot::{SnapshotCoverage, SnapshotManifest, SnapshotScope};
-use remuda_wire::verdict::{AdmissionRefused, ProtocolViolation, Refusal, VerifyError};
+use remuda_wire::verdict::{AdmissionRefused, Refusal};
 use remuda_wire::{object, Bytes, Bytes24, Bytes32, Signature, Signed, VersionOne};
 
 use crate::keyring::no_key;
@@ -63,6 +59,11 @@ impl KeySource for ProviderKey {
 impl Archive {
     pub(crate) fn keys(&self) -> ProviderKey {
         ProviderKey(PublicKey::from_signing_key(&self.provider_key))
+    }
+
+    fn lane<'a>(&'a self, lane_id: &'a Bytes32) -> ArchivedLane<'a> {
+        let StreamGrant { context, stream_id, .. } = &self.grant;
+        ArchivedLane { context, stream_id, lane_id, encrypted: self.encrypted }
     }
 
     /// Checks that the provider signed `object` for this stream.
@@ -114,26 +115,10 @@ impl Archive {
     /// # Errors
     /// Those of a subscription with scoped proofs, and `protocol/record-order` unless the batches ascend.
     pub fn verify_batches(&self, lane: Bytes32, batches: &[LaneBatch]) -> Result<Vec<Link>, Refusal> {
-        if !batches.is_sorted_by(|one, next| {
-            StreamPoint::before_batch(&one.checkpoint.receipt) < StreamPoint::before_batch(&next.checkpoint.receipt)
-        }) {
-            return Err(ProtocolViolation::RecordOrder.into());
-        }
-        let config = FastSubscriptionConfig {
-            context: self.grant.context.clone(),
-            stream_id: self.grant.stream_id,
-            encrypted: self.encrypted,
-            subscription_id: Bytes32::ZERO,
-            verification: Verification::ScopedProofs(LaneScope::Exact(lane)),
-        };
-        let (mut verifier, keys) = (FastSubscription::new(config, FastState::default()), self.keys());
         let mut links = Vec::new();
-        for batch in batches {
-            verifier.forget();
-            batch.records.iter().try_for_each(|record| verifier.handle_delivery(record, ()))?;
-            let verified = verifier.handle_checkpoint(batch.checkpoint.clone(), &keys)?;
-            links.push(Link::new(&verified, &FastState::default(), None));
-        }
+        self.lane(&lane).verify_batches(batches, &self.keys(), |batch| {
+            links.push(Link::new(batch, &FastState::default(), None));
+        })?;
         Ok(links)
     }
 
@@ -175,7 +160,8 @@ impl Archive {
     ) -> Result<SnapshotFile, Failure> {
         if self.encrypted {
             let key = keyring.ok_or_else(no_key)?.sealing_key(self.generation)?;
-            let sealed = seal_payload(key, &header(lane, &receipt, self.generation, nonce), &content);
+            let header = self.lane(&lane).snapshot_header(&receipt, self.generation, nonce);
+            let sealed = seal_payload(key, &header, &content);
             content = [&nonce.0[..], &sealed.map_err(Refusal::from)?].concat();
         }
         let too_large = |_| Refusal::from(AdmissionRefused::BatchTooLarge);
@@ -192,61 +178,34 @@ impl Archive {
 
     /// Whether the file's grant let its holder append to the lane, and had not expired before the checkpoint.
     pub fn authorizes(&self, lane: &Bytes32, file: &SnapshotFile) -> bool {
-        let (grant, digest) = (&file.grant, file.grant.digest());
+        self.publisher(lane, file).is_some()
+    }
+
+    fn publisher(&self, lane: &Bytes32, file: &SnapshotFile) -> Option<SigningPublicKey> {
         let mut admins = [self.admin_key, self.earlier_admin_key].into_iter().flatten();
-        (&grant.context, grant.stream_id) == (&self.grant.context, self.grant.stream_id)
-            && file.grant_covers(lane)
-            && admins.any(|admin| verify_signature(&admin.0, &digest.0, &grant.signature).is_ok())
+        admins.find_map(|admin| self.lane(lane).publisher(file, &admin))
     }
 
     /// Makes every check of §15, then returns the decrypted content.
     ///
     /// # Errors
-    /// Those of [`SnapshotExpectation::verify`]; `encryption/no-key`; `verify/aead`.
+    /// Those of [`ArchivedLane::verify_snapshot`]; `encryption/no-key`; `verify/aead`.
     pub fn open(&self, lane: Bytes32, file: SnapshotFile, keyring: Option<&Keyring>) -> Result<Vec<u8>, Finding> {
-        let (signer, generation) = (file.grant.holder_signing_key, file.manifest.encryption_generation);
-        let authorized = self.authorizes(&lane, &file).then_some(signer);
-        let expected = SnapshotExpectation {
-            context: &self.grant.context,
-            stream_id: &self.grant.stream_id,
-            authorized_keys: authorized.as_slice(),
-            scope: &SnapshotScope::Lane(lane),
-            cbfs_reference: &lane.0,
-            encryption_generation: if self.encrypted { generation } else { 0 },
-        };
-        let receipt = &HeldObject::CheckpointReceipt(file.receipt);
-        let bundle =
-            SnapshotBundle { manifest: &file.manifest, receipt, bytes: &file.content, application_key: &signer };
-        if let Err(refusal) = expected.verify(&bundle, &self.keys()) {
+        let (authorized, generation) = (self.publisher(&lane, &file), file.manifest.encryption_generation);
+        if let Err(refusal) = self.lane(&lane).verify_snapshot(&file, authorized, &self.keys()) {
+            let receipt = HeldObject::CheckpointReceipt(file.receipt);
             // An audit cannot tell who may sign a snapshot.
             let (Some(application_key), Ok(bytes)) = (authorized, Bytes::new(file.content.into_vec())) else {
                 return Err(refusal.into());
             };
-            let snapshot = AuditSnapshot { manifest: file.manifest, receipt: *receipt, bytes, application_key };
+            let snapshot = AuditSnapshot { manifest: file.manifest, receipt, bytes, application_key };
             return Err(self.prove(refusal, &AuditItem::Snapshot(snapshot)));
         }
         if !self.encrypted {
             return Ok(file.content.into_vec());
         }
         let key = keyring.and_then(|keyring| keyring.key(generation)).ok_or_else(no_key)?;
-        let (nonce, sealed) = file.content.split_first_chunk().ok_or(Refusal::from(VerifyError::Aead))?;
-        Ok(open_payload(key, &header(lane, &file.receipt, generation, Bytes24(*nonce)), sealed)
-            .map_err(Refusal::from)?)
-    }
-}
-
-/// The associated data of a snapshot. Only client records are decrypted, so a snapshot cannot pass for a record.
-fn header(lane_id: Bytes32, receipt: &CheckpointReceipt, encryption_generation: u64, nonce: Bytes24) -> RecordHeader {
-    RecordHeader {
-        stream_id: receipt.stream_id,
-        lane_id,
-        origin: RecordOrigin::ProviderEvent,
-        kind: RecordKind::Application,
-        client_message_id: receipt.digest(),
-        created_at_ms: 0,
-        visible_after_ms: 0,
-        expires_at_ms: 0,
-        encryption_generation,
-        nonce,
+        let (header, sealed) = self.lane(&lane).sealed_content(&file).map_err(Refusal::from)?;
+        Ok(open_payload(key, &header, sealed).map_err(Refusal::from)?)
     }
 }

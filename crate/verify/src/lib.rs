@@ -21,6 +21,7 @@
 //! | [`key_derivation`] | §9.2 derived keys (feature `open`) |
 //! | [`response`], [`group_config`] | §13.2 whether a result answers its request, §13.1 group configurations |
 //! | [`snapshot`] | §15 everything that a reader checks before it hydrates |
+//! | [`archive`] | `spec/SNAPSHOTS.md` the snapshot and the batches of one lane |
 //! | [`authors`] | `spec/AUTHORS.md` certificates and signed payloads |
 //! | [`sorted`] | the one map of everything here |
 //! | [`price_quote`] | §4.4 price quotes |
@@ -31,6 +32,7 @@
 #![no_std]
 extern crate alloc;
 
+pub mod archive;
 pub mod audit;
 pub mod authentic;
 pub mod authors;

@@ -35,7 +35,11 @@ pub fn open_payloads<'a>(
     opened.zip(payloads).map(|(plaintext, sealed)| plaintext.map_or_else(|| open_by_library(data_key, *sealed), Ok))
 }
 
-fn open_by_library(data_key: &SecretBytes, (header, payload): SealedPayload<'_>) -> Result<Vec<u8>, VerifyError> {
+/// [`open_payload`] for a module that has no kernels.
+///
+/// # Errors
+/// [`VerifyError::Aead`].
+pub fn open_by_library(data_key: &SecretBytes, (header, payload): SealedPayload<'_>) -> Result<Vec<u8>, VerifyError> {
     let associated_data = aead_associated_data(header);
     let cipher = XChaCha20Poly1305::new(data_key.expose().into());
     let sealed = Payload { msg: payload, aad: &associated_data };

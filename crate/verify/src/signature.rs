@@ -32,7 +32,11 @@ struct Parsed {
     key: VerifyingKey,
     judged: AtomicU32,
     table: OnceBox<KeyTable>,
+    /// A pointer, so that a module whose keys have no table does not link the table's code.
+    fast_path: Option<FastPath>,
 }
+
+type FastPath = fn(&PublicKey, &[(&[u8], &Signature)]) -> Vec<bool>;
 
 /// A signature that [`PublicKey::verify_ahead`] found valid.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -45,10 +49,19 @@ pub struct ValidSignature {
 impl PublicKey {
     /// Parses 32 bytes. `None` when they are no point, or not the canonical bytes of one: such a key verifies nothing.
     pub fn parse(bytes: &Bytes32) -> Option<Self> {
+        Self::with_fast_path(bytes, Some(Self::accepts))
+    }
+
+    /// As [`Self::parse`], for a key with few signatures. [`Self::verify`] then always asks the library.
+    pub fn parse_without_table(bytes: &Bytes32) -> Option<Self> {
+        Self::with_fast_path(bytes, None)
+    }
+
+    fn with_fast_path(bytes: &Bytes32, fast_path: Option<FastPath>) -> Option<Self> {
         let key = VerifyingKey::from_bytes(&bytes.0).ok()?;
         // Decompression reduces an over-long coordinate silently; admitting it would give one key several names.
         let canonical = key.to_edwards().compress().to_bytes() == bytes.0;
-        canonical.then(|| Self(Arc::new(Parsed { key, judged: AtomicU32::new(0), table: OnceBox::new() })))
+        canonical.then(|| Self(Arc::new(Parsed { key, judged: AtomicU32::new(0), table: OnceBox::new(), fast_path })))
     }
 
     /// Parses a tagged key.
@@ -76,7 +89,7 @@ impl PublicKey {
     /// # Errors
     /// [`VerifyError::Signature`], for whatever reason: `ed25519-dalek`'s `verify_strict` says no.
     pub fn verify(&self, message: &[u8], signature: &Signature) -> Result<(), VerifyError> {
-        if self.accepts(&[(message, signature)]) == [true] {
+        if self.0.fast_path.is_some_and(|accepts| accepts(self, &[(message, signature)]) == [true]) {
             return Ok(());
         }
         let signature = ed25519_dalek::Signature::from_bytes(&signature.0);
@@ -141,5 +154,5 @@ impl fmt::Debug for PublicKey {
 /// assert!(verify_signature(&key, b"hullo", &signature).is_err());
 /// ```
 pub fn verify_signature(public_key: &Bytes32, message: &[u8], signature: &Signature) -> Result<(), VerifyError> {
-    PublicKey::parse(public_key).ok_or(VerifyError::Signature)?.verify(message, signature)
+    PublicKey::parse_without_table(public_key).ok_or(VerifyError::Signature)?.verify(message, signature)
 }

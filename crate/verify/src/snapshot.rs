@@ -6,20 +6,22 @@
 
 use alloc::vec::Vec;
 
+use remuda_wire::archive::SnapshotFile;
 use remuda_wire::audit::HeldObject;
 use remuda_wire::context::SigningContext;
 use remuda_wire::key::SigningPublicKey;
 use remuda_wire::preimage::keccak256;
 use remuda_wire::receipt::AppendReceipt;
 use remuda_wire::record::RecordId;
+use remuda_wire::signed::ProviderSigned;
 use remuda_wire::snapshot::{SnapshotCoverage, SnapshotManifest, SnapshotScope};
 use remuda_wire::verdict::{AdmissionRefused, Refusal, VerifyError};
 use remuda_wire::{Bytes32, Signed};
 
-use crate::authentic::{Authority, KeySource};
+use crate::authentic::{Authority, KeySource, Verified};
 use crate::evidence::AuthenticatedObject;
 use crate::fast::FastState;
-use crate::signature::PublicKey;
+use crate::signature::verify_signature;
 
 /// What a reader expects, from the application's own state: never from the manifest.
 #[derive(Clone, Copy, Debug)]
@@ -188,22 +190,30 @@ impl SnapshotExpectation<'_> {
         keys: &dyn KeySource,
         sibling: Option<&AuthenticatedObject>,
     ) -> Result<VerifiedSnapshot, Refusal> {
-        let manifest = bundle.manifest;
-        let mut checks = Checks(Vec::new());
-        self.check_manifest(bundle, &mut checks)?;
-        let hashes = keccak256(bundle.bytes) == manifest.snapshot_hash;
-        checks.require(SnapshotCheck::SnapshotHash, hashes, VerifyError::SnapshotHash)?;
-        check_anchor(manifest, bundle.receipt, keys, sibling, checks)
+        let checks = self.check_manifest(bundle.manifest, bundle.application_key, bundle.bytes)?;
+        check_anchor(bundle.manifest, bundle.receipt, keys, sibling, checks)
     }
 
-    fn check_manifest(&self, bundle: &SnapshotBundle<'_>, checks: &mut Checks) -> Result<(), Refusal> {
-        let (manifest, key) = (bundle.manifest, bundle.application_key);
+    /// [`Self::verify`] for a file of the snapshot store, whose receipt is always a checkpoint.
+    pub(crate) fn verify_file(&self, file: &SnapshotFile, keys: &dyn KeySource) -> Result<(), Refusal> {
+        let SnapshotFile { manifest, receipt, grant, content, .. } = file;
+        let mut checks = self.check_manifest(manifest, &grant.holder_signing_key, content)?;
+        let anchor = authenticate_bound(manifest, receipt, keys, &mut checks, |it| it.authenticate(*receipt))?;
+        Ok(check_fast_coverage(manifest, anchor.digest(), &mut checks)?)
+    }
+
+    fn check_manifest(
+        &self,
+        manifest: &SnapshotManifest,
+        key: &SigningPublicKey,
+        bytes: &[u8],
+    ) -> Result<Checks, Refusal> {
+        let mut checks = Checks(Vec::new());
         checks.require(SnapshotCheck::Context, manifest.context == *self.context, VerifyError::ContextMismatch)?;
         checks.require(SnapshotCheck::Stream, manifest.stream_id == *self.stream_id, VerifyError::StreamMismatch)?;
         let authorized = self.authorized_keys.contains(key);
         checks.require(SnapshotCheck::Signer, authorized, AdmissionRefused::SnapshotSigner)?;
-        let key = PublicKey::from_signing_key(key).ok_or(VerifyError::Signature)?;
-        let signed = key.verify_digest(manifest, &manifest.digest()).is_ok();
+        let signed = verify_signature(&key.0, &manifest.digest().0, manifest.signature()).is_ok();
         checks.require(SnapshotCheck::ApplicationSignature, signed, VerifyError::Signature)?;
         let expected = [
             (SnapshotCheck::Scope, manifest.scope == *self.scope),
@@ -213,7 +223,9 @@ impl SnapshotExpectation<'_> {
         for (check, holds) in expected {
             checks.require(check, holds, AdmissionRefused::SnapshotExpectation)?;
         }
-        Ok(())
+        let hashes = keccak256(bytes) == manifest.snapshot_hash;
+        checks.require(SnapshotCheck::SnapshotHash, hashes, VerifyError::SnapshotHash)?;
+        Ok(checks)
     }
 }
 
@@ -235,12 +247,16 @@ fn check_anchor(
     if !matches!(receipt, HeldObject::CheckpointReceipt(_) | HeldObject::AppendReceipt(_)) {
         return Err(VerifyError::SnapshotCoverage.into());
     }
-    let anchor = authenticate_bound(manifest, receipt, keys, sibling, &mut checks)?;
+    let anchor = authenticate_bound(manifest, receipt.signed(), keys, &mut checks, |authority| {
+        match sibling.filter(|sibling| ***sibling == *receipt) {
+            Some(sibling) => Ok(sibling.clone()),
+            None => authority.authenticate_held(receipt.clone()),
+        }
+    })?;
     let digest = anchor.digest();
     let resume = match &*anchor {
         HeldObject::CheckpointReceipt(receipt) => {
-            let covered = manifest.covered_through == SnapshotCoverage::CheckpointReceiptDigest(digest);
-            checks.require(SnapshotCheck::Coverage, covered, VerifyError::SnapshotCoverage)?;
+            check_fast_coverage(manifest, digest, &mut checks)?;
             SnapshotResume::Fast(FastState {
                 broker_epoch: Some(receipt.broker_epoch),
                 next_sequence: Some(receipt.last_sequence.saturating_add(1)),
@@ -259,26 +275,27 @@ fn check_anchor(
 }
 
 /// The bundled receipt: of the manifest's chain and stream, signed, and the one that the manifest names.
-fn authenticate_bound(
+fn authenticate_bound<T>(
     manifest: &SnapshotManifest,
-    receipt: &HeldObject,
+    receipt: &dyn ProviderSigned,
     keys: &dyn KeySource,
-    sibling: Option<&AuthenticatedObject>,
     checks: &mut Checks,
-) -> Result<AuthenticatedObject, VerifyError> {
+    authenticate: impl FnOnce(Authority<'_, dyn KeySource + '_>) -> Result<Verified<T>, VerifyError>,
+) -> Result<Verified<T>, VerifyError> {
     // Not a corollary of the digest: a genuine receipt of another stream has a digest too.
     let binding = VerifyError::SnapshotReceiptBinding;
-    checks.require(SnapshotCheck::ReceiptContext, *receipt.signed().context() == manifest.context, binding)?;
-    checks.require(SnapshotCheck::ReceiptStream, *receipt.signed().stream_id() == manifest.stream_id, binding)?;
-    let authority = Authority { context: &manifest.context, stream_id: &manifest.stream_id, keys };
-    let receipt = match sibling.filter(|sibling| ***sibling == *receipt) {
-        Some(sibling) => sibling.clone(),
-        None => authority.authenticate_held(receipt.clone())?,
-    };
+    checks.require(SnapshotCheck::ReceiptContext, *receipt.context() == manifest.context, binding)?;
+    checks.require(SnapshotCheck::ReceiptStream, *receipt.stream_id() == manifest.stream_id, binding)?;
+    let receipt = authenticate(Authority { context: &manifest.context, stream_id: &manifest.stream_id, keys })?;
     checks.require(SnapshotCheck::ProviderSignature, true, VerifyError::Signature)?;
     let named = receipt.digest() == manifest.provider_anchor;
     checks.require(SnapshotCheck::ProviderAnchor, named, VerifyError::SnapshotAnchor)?;
     Ok(receipt)
+}
+
+fn check_fast_coverage(manifest: &SnapshotManifest, digest: Bytes32, checks: &mut Checks) -> Result<(), VerifyError> {
+    let covered = manifest.covered_through == SnapshotCoverage::CheckpointReceiptDigest(digest);
+    checks.require(SnapshotCheck::Coverage, covered, VerifyError::SnapshotCoverage)
 }
 
 /// Answers the sequence of the covered record.

@@ -15,8 +15,8 @@ use crate::workspace::Workspace;
 use crate::{process, stamp};
 
 /// The modules. `NAME` is built from the crate `remuda-wasm-NAME` into `pkg/generated/NAME`.
-const MODULES: [&str; 10] =
-    ["admin", "client", "feeds", "inspect", "recovery", "streaming", "testing", "mls", "simd", "verifier"];
+const MODULES: [&str; 11] =
+    ["admin", "client", "feeds", "inspect", "recovery", "streaming", "testing", "mls", "reader", "simd", "verifier"];
 
 /// Prints the modules that the demo's first pages import.
 const FIRST_MODULES: &str = "www/scripts/first-modules.mjs";
@@ -48,11 +48,11 @@ pub fn build(workspace: &Workspace, setup: &Setup, modules: Modules) -> Result<(
         // The groups are known only after npm has installed its packages. wasm-bindgen compiles meanwhile.
         return join(build, || setup.bindgen()).map(drop);
     }
-    // The shipped verifier and kernels have no standard library, so they cannot share features with the others.
+    // The shipped first reader, verifier and kernels have no standard library, so they cannot share features with the others.
     // openmls enables features of shared crates that would enlarge the other modules.
-    let [others @ .., mls, simd, verifier] = MODULES;
+    let [others @ .., mls, reader, simd, verifier] = MODULES;
     let groups: [(_, &[_]); 3] =
-        [(Build::Small, &[simd, verifier]), (Build::Release, &[mls]), (Build::Release, &others)];
+        [(Build::Small, &[reader, simd, verifier]), (Build::Release, &[mls]), (Build::Release, &others)];
     build_groups(workspace, setup, &groups)?;
     released.write()
 }

@@ -34,7 +34,7 @@ pub enum Host {
 }
 
 /// The modules whose glue loses [`CLEAN_UP`] and is minified.
-const MINIFIED: [&str; 2] = ["remuda_simd", "remuda_verifier"];
+const MINIFIED: [&str; 3] = ["remuda_reader", "remuda_simd", "remuda_verifier"];
 
 /// The package fetches and compiles by itself, and frees what it made, so what glue has for that is left out.
 const MODULES_ALONE: &str = "Response:undefined,Request:undefined,URL:undefined,FinalizationRegistry:undefined";

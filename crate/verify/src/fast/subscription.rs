@@ -151,6 +151,19 @@ impl<R> FastSubscription<R> {
         self.close_batch(receipt, &frame.lanes, None)
     }
 
+    /// [`Self::handle_checkpoint`] for a subscription with scoped proofs. The first reader thus links no other mode.
+    pub(crate) fn handle_scoped_checkpoint(
+        &mut self,
+        frame: &CheckpointFrame,
+        keys: &impl KeySource,
+    ) -> Result<VerifiedBatch<R>, Refusal> {
+        self.admit_checkpoint(frame)?;
+        let receipt = self.authority(keys).authenticate(frame.receipt)?;
+        self.close_with(receipt, |this, receipt| {
+            Ok((this.batch.reconcile_lanes(receipt, &frame.lanes, None)?, Assurance::LaneSet))
+        })
+    }
+
     /// The conversation's rules: whether this checkpoint is legal now.
     ///
     /// # Errors
@@ -171,13 +184,23 @@ impl<R> FastSubscription<R> {
         lanes: &[LaneProof],
         folded: Option<Bytes32>,
     ) -> Result<VerifiedBatch<R>, Refusal> {
+        self.close_with(receipt, |this, receipt| match &this.config.verification {
+            Verification::None(_) => Err(ProtocolViolation::UnexpectedCheckpoint.into()),
+            Verification::ScopedProofs(_) => {
+                Ok((this.batch.reconcile_lanes(receipt, lanes, folded)?, Assurance::LaneSet))
+            }
+            Verification::FullStream => Ok((this.batch.reconcile_full(receipt)?, Assurance::FullBatch)),
+        })
+    }
+
+    fn close_with(
+        &mut self,
+        receipt: Verified<CheckpointReceipt>,
+        reconcile: impl FnOnce(&mut Self, &Verified<CheckpointReceipt>) -> Result<(Bytes32, Assurance), Refusal>,
+    ) -> Result<VerifiedBatch<R>, Refusal> {
         self.check_link(&receipt)?;
         self.batch.check_inside(&receipt)?;
-        let (lane_map_root, assurance) = match &self.config.verification {
-            Verification::None(_) => return Err(ProtocolViolation::UnexpectedCheckpoint.into()),
-            Verification::ScopedProofs(_) => (self.batch.reconcile_lanes(&receipt, lanes, folded)?, Assurance::LaneSet),
-            Verification::FullStream => (self.batch.reconcile_full(&receipt)?, Assurance::FullBatch),
-        };
+        let (lane_map_root, assurance) = reconcile(self, &receipt)?;
         self.state = FastState {
             broker_epoch: Some(receipt.broker_epoch),
             next_sequence: Some(receipt.last_sequence.saturating_add(1)),

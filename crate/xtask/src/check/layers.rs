@@ -39,6 +39,7 @@ const MAY_NAME: [(&str, &[&str]); 36] = [
     ("wasm-mls", &[]),
     ("wasm-simd", &["wire"]),
     ("wasm-simd-link", &["wire"]),
+    ("wasm-reader", &["wire", "verify"]),
     ("wasm-recovery", &["wire", "verify", "watchtower"]),
     ("wasm-inspect", &["wire", "verify"]),
     ("wasm-feeds", &["wire", "verify", "position", "session", "client", "web", "watchtower", "bps", "wasm-js"]),
