@@ -10,11 +10,12 @@ import { isLoopback, secureUrl } from "../common/http.js";
 import type { KeyOptions } from "../common/profile.js";
 import { page } from "../documents/database.js";
 import type { MemberKey } from "../keys/agreement.js";
-import { generateHolderKey, holderKey } from "../keys/holder-key.js";
+import { generateHolderKey, type HolderKey, holderKey } from "../keys/holder-key.js";
 import { isDurable, UserStore } from "../keys/user-store.js";
 import type { Endpoint } from "./authors.js";
 import { AccessCache, lastUser, partitionsOf, setLastUser } from "./cache.js";
 import { digest } from "./credential.js";
+import { deviceKey } from "./device-keys.js";
 import { contest, requireAuthor, type Settling, sendAllLeft, watchClosedPages } from "./disputes.js";
 import { requestAccess, TIMEOUT_MS } from "./endpoint.js";
 import { firstAnswer, ownership } from "./first-answer.js";
@@ -38,19 +39,27 @@ export async function connectThrough(api: Client, given: string | URL, options: 
   const start = options.pageStart ?? { atMs: Date.now() };
   const storeOf = (user: string): UserStore => new UserStore({ database, user, storage }, profile);
   const cacheOf = (user: string): AccessCache => new AccessCache(storeOf(user), url);
+  // A document repeats a failed attempt by itself, perhaps after another user has signed in.
+  const isRetry = Boolean(start.confirmed);
+  const firstRead = isRetry ? undefined : options.firstRead;
+  const isUrgent = firstRead?.isRequested;
+  const durable = isDurable(options)
+    ? {
+        holder: deviceKey<HolderKey>((onAdded) => holderKey(keyName, { profile, onAdded }), isUrgent),
+        member: deviceKey<MemberKey>((onAdded) => api.memberKey(keyName, { profile, onAdded }), isUrgent),
+      }
+    : null;
   const [holder, memberKey, cached] = await Promise.all(
-    isDurable(options)
+    durable
       ? [
-          holderKey(keyName, { profile }),
-          api.memberKey(keyName, { profile }),
+          durable.holder.early,
+          durable.member.early,
           lastUser(storeOf(keyName)).then((user = keyName) =>
             cacheOf(user).get(options.offline === "previous" ? "previous" : "current"),
           ),
         ]
       : [generateHolderKey(), api.generateMemberKey(), null],
   );
-  // A document repeats a failed attempt by itself, perhaps after another user has signed in.
-  const isRetry = Boolean(start.confirmed);
   start.confirmed ??= cached?.cookies ?? [];
   const keys = { holderKey: bytesToHex(holder.publicKey), memberKey: bytesToHex(memberKey.publicKey) };
   const userOf = (answer: AccessAnswer): string => options.user ?? answer.user ?? keyName;
@@ -71,7 +80,12 @@ export async function connectThrough(api: Client, given: string | URL, options: 
     isHeld: boolean,
     endpoint?: Endpoint,
   ): Promise<Remuda> => {
-    const authors = answer.authors && (await loadAuthors());
+    let authors: Awaited<ReturnType<typeof loadAuthors>> | undefined;
+    // The first reader needs none of these, so the client is created before them and opens after them.
+    const delay = async (): Promise<void> => {
+      const waits = [(options as Partial<ConnectOptions>).delay?.(), durable?.holder.stored, durable?.member.stored];
+      [authors] = await Promise.all([answer.authors && loadAuthors(), ...waits]);
+    };
     const cache = cacheOf(userOf(answer));
     const left = isHeld && (await heldPages(cache));
     const hold = left
@@ -80,7 +94,7 @@ export async function connectThrough(api: Client, given: string | URL, options: 
           left.flatMap(([name, row]) => (isSetAside(row) ? [name] : [])),
         )
       : undefined;
-    const base = { ...optionsOf(answer), hold, ...more };
+    const base = { ...optionsOf(answer), hold, delay, ...more };
     const partitions = partitionsOf(storeOf(userOf(answer)));
     const openApart = (): Promise<Remuda> => api.connect({ ...base, partition });
     const openShared = async (): Promise<Remuda> =>
@@ -172,6 +186,12 @@ export async function connectThrough(api: Client, given: string | URL, options: 
         throw error;
       },
     );
+
+  const { facts } = answer;
+  // A real chain or the application's own reader names the keys otherwise. A successor stream has other lanes.
+  const isPlain = facts?.class === "fast" && !answer.redirection && !options.readChain;
+  if (firstRead && isPlain && answer !== cached && facts.providerKey === (options.providerKey ?? answer.providerKey))
+    firstRead.access = { answer, facts, lookUp: (authorIds) => request(TIMEOUT_MS, { authorIds }) };
 
   const cache = isDurable(options) ? cacheOf(userOf(answer)) : null;
   const asksUser = Boolean(options.onDisputed || answer.cookies?.[0]?.isSession);

@@ -38,6 +38,25 @@ export interface AccessOptions extends Pick<ConnectOptions, Shared> {
   onToken?(token: string | null | undefined): void;
   /** @internal Shared by the attempts of one `connect`. */
   pageStart?: PageStart;
+  /** @internal */
+  firstRead?: FirstRead;
+}
+
+/** @internal What a `connect` shares with the first reader. */
+export interface FirstRead {
+  /** A document asks for the URL of the reader's module. Undefined if the entry has none, or the client's is at hand. */
+  request(): URL | undefined;
+  isRequested?: boolean;
+  /** Set before the client is created. Absent if only the client can judge this stream. */
+  access?: FreshAccess;
+}
+
+/** @internal An answer that the endpoint has just given. */
+export interface FreshAccess {
+  answer: AccessAnswer;
+  facts: OwnerFacts;
+  /** Asks the endpoint for certificates. */
+  lookUp(authorIds: string[]): Promise<AccessAnswer>;
 }
 
 /** @internal The credentials at the first attempt to connect. */

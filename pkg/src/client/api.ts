@@ -1,6 +1,6 @@
 /** What the entries of the client have in common; they differ in what they bring along. */
 import { connectThrough } from "../access/connect.js";
-import type { AccessOptions } from "../access/types.js";
+import type { AccessOptions, FirstRead } from "../access/types.js";
 import type { Abortable } from "../common/abort.js";
 import { abortable } from "../common/abort.js";
 import type { MemberKey } from "../keys/agreement.js";
@@ -74,8 +74,8 @@ export interface ClientApi {
   generateMemberKey(options?: Abortable): Promise<MemberKey>;
 }
 
-/** `wasm` is where the WebAssembly is, null when only the caller knows; `start` starts the module worker of the package. */
-export function clientApi(wasm: (() => WasmSource | Promise<WasmSource>) | null, start: () => Worker | WorkerLike, isNode = false): ClientApi {
+/** `wasm` is where the WebAssembly is, null when only the caller knows; `start` starts the module worker of the package. `reader` locates the first reader's module. */
+export function clientApi(wasm: (() => WasmSource | Promise<WasmSource>) | null, start: () => Worker | WorkerLike, isNode = false, reader?: () => URL): ClientApi {
   const shared = new SharedModule(wasm);
   const [prepareWorker, takeWorker, discardWorker] = sharedWorker(start as () => WorkerLike);
   const software = async () => {
@@ -112,7 +112,7 @@ export function clientApi(wasm: (() => WasmSource | Promise<WasmSource>) | null,
         requireBrowser();
         return signOut(user, database, (name) => removeRows(database, name)).catch((thrown) => Promise.reject(RemudaError.from(thrown)));
       }),
-    memberKey: (name = "default", options = {}) => abortable(options, () => storedMemberKey(name, software, options.profile)),
+    memberKey: (name = "default", options = {}) => abortable(options, () => storedMemberKey(name, software, options)),
     generateMemberKey: (options = {}) => abortable(options, () => newMemberKey(software)),
   };
   const connectOrRestart = (target: string, options?: AccessOptions): Promise<Remuda> => {
@@ -124,7 +124,15 @@ export function clientApi(wasm: (() => WasmSource | Promise<WasmSource>) | null,
     const token = new Promise((resolve) => (onToken = resolve));
     const pageStart = { atMs: Date.now(), cookie: globalThis.document?.cookie };
     void token.then((sent) => Object.assign(pageStart, { token: sent }));
-    const connection: Promise<Remuda> & { delay?: unknown } = Object.assign(restartable(() => api.connect(target, { ...options, onCreated, onToken, pageStart, delay: () => connection.delay } as AccessOptions)), { created, token, options });
+    // A page that has asked for the client's module already gains nothing from a second one.
+    const isFirst = !shared.isRequested;
+    const firstRead: FirstRead = {
+      request() {
+        firstRead.isRequested = isFirst && Boolean(reader);
+        return isFirst ? reader?.() : undefined;
+      },
+    };
+    const connection: Promise<Remuda> & { delay?: unknown } = Object.assign(restartable(() => api.connect(target, { ...options, onCreated, onToken, pageStart, firstRead, delay: () => connection.delay } as AccessOptions)), { created, token, options, firstRead });
     return connection;
   };
   return { ...api, connect: connectOrRestart as ClientApi["connect"] };

@@ -9,6 +9,8 @@ export interface StoragePath {
 
 /** The options of functions that use stored keys. */
 export interface KeyOptions extends Abortable {
+  /** @internal Gets a new key before its write has committed. */
+  onAdded?(key: { publicKey: Uint8Array }): void;
   /** In Node, the folder that holds the keys. A browser has its own storage. */
   storage?: StoragePath;
   /** @internal */

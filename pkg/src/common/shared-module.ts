@@ -12,6 +12,11 @@ export class SharedModule {
     this.#source = source;
   }
 
+  /** Whether it is loading or has loaded. */
+  get isRequested(): boolean {
+    return this.#module !== null;
+  }
+
   /** What `source` gives is used from the first call that succeeds; later ones change nothing. */
   load(source?: WasmSource | Promise<WasmSource>): Promise<WebAssembly.Module> {
     this.#module ??= this.#compile(source).catch((thrown: unknown) => {

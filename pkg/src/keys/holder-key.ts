@@ -3,7 +3,7 @@ import type { Abortable } from "../common/abort.js";
 import { abortable } from "../common/abort.js";
 import { invalid } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
-import type { KeyOptions, Profile } from "../common/profile.js";
+import type { KeyOptions } from "../common/profile.js";
 import { deleteKeys, openKeyStore } from "./key-store.js";
 
 /** An Ed25519 key pair that proves a client holds its grant. Get one from `holderKey` or `generateHolderKey`. */
@@ -59,16 +59,17 @@ async function newHolderKey(isExtractable = false): Promise<HolderKey> {
  *   `client/key-store` when IndexedDB refuses; the reason of `signal`.
  */
 export function holderKey(name = "default", options: KeyOptions = {}): Promise<HolderKey> {
-  return abortable(options, () => storedHolderKey(name, options.profile));
+  return abortable(options, () => storedHolderKey(name, options));
 }
 
-async function storedHolderKey(name: string, profile?: Profile): Promise<HolderKey> {
+async function storedHolderKey(name: string, { profile, onAdded }: KeyOptions): Promise<HolderKey> {
   if (typeof name !== "string" && !Number.isFinite(name)) throw invalid("name", "a string", name);
   const store = await openKeyStore(DATABASE, profile);
   try {
     let stored = (await store.get(name)) as HolderKey | undefined;
     if (!stored) {
-      await store.add(name, { version: 1, ...(await newHolderKey(store.needsExtractable)) });
+      const key = await newHolderKey(store.needsExtractable);
+      await store.add(name, { version: 1, ...key }, () => onAdded?.(key));
       stored = (await store.get(name)) as HolderKey | undefined;
     }
     if (!stored || !(await signs(stored))) throw RemudaError.client("client/key-not-kept");

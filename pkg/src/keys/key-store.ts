@@ -8,8 +8,8 @@ export interface KeyStore {
   /** Whether a `CryptoKey` must be extractable to be stored. */
   needsExtractable?: boolean;
   get(name: string): Promise<unknown>;
-  /** Stores it unless there is one. */
-  add(name: string, value: unknown): Promise<void>;
+  /** Stores it unless there is one. `onAdded` is called before the commit, if there was none. */
+  add(name: string, value: unknown, onAdded?: () => void): Promise<void>;
   put(name: string, value: unknown): Promise<void>;
   delete(names: string | IDBKeyRange): Promise<void>;
   /** The names that start with `prefix`, without it. */
@@ -44,10 +44,12 @@ export async function openKeyStore(databaseName: string, profile: Profile = glob
       const names = await read((store) => store.getAllKeys(profile.IDBKeyRange.bound(prefix, `${prefix}\uffff`)));
       return names.map((name) => String(name).slice(prefix.length));
     },
-    add: (name, value) => 
+    add: (name, value, onAdded) =>
       write((store) => {
+        const request = store.add(value, name);
+        request.onsuccess = () => onAdded?.();
         // Firefox would report the refusal to the page as an uncaught error.
-        store.add(value, name).onerror = (event) => event.stopPropagation();
+        request.onerror = (event) => event.stopPropagation();
       }),
     put: (name, value) => write((store) => store.put(value, name)),
     delete: (names) => write((store) => store.delete(names)),

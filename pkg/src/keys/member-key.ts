@@ -5,7 +5,7 @@
 import type { MemberKey, SoftwareX25519 } from "./agreement.js";
 import { MEMBER_KEY, agree } from "./agreement.js";
 import { RemudaError } from "../common/error.js";
-import type { Profile } from "../common/profile.js";
+import type { KeyOptions } from "../common/profile.js";
 import type { KeyStore } from "./key-store.js";
 import { deleteKeys, openKeyStore } from "./key-store.js";
 import { wrap, wrappingKey } from "./wrapping.js";
@@ -30,11 +30,11 @@ async function generated(software: LoadSoftware): Promise<MemberKey> {
 }
 
 /** The member key of that name, made at the first call. */
-export async function storedMemberKey(name: string, software: LoadSoftware, profile?: Profile): Promise<MemberKey> {
+export async function storedMemberKey(name: string, software: LoadSoftware, { profile, onAdded }: KeyOptions = {}): Promise<MemberKey> {
   if (!globalThis.crypto?.subtle) throw RemudaError.client("client/no-webcrypto");
   const store = await openKeyStore(DATABASE, profile);
   try {
-    return await keptMemberKey(store, name, software);
+    return await keptMemberKey(store, name, software, onAdded);
   } finally {
     store.close();
   }
@@ -49,11 +49,13 @@ export async function keptMemberKey(
   store: KeyStore,
   name: string,
   software: LoadSoftware,
+  onAdded?: (key: MemberKey) => void,
 ): Promise<MemberKey> {
   const entry = `member:${name}`;
   let stored = (await store.get(entry)) as MemberKey | undefined;
   if (!stored) {
-    await store.add(entry, { version: 1, ...((await nativeKey(store.needsExtractable)) ?? (await keptSoftwareKey(store, await software()))) });
+    const key = (await nativeKey(store.needsExtractable)) ?? (await keptSoftwareKey(store, await software()));
+    await store.add(entry, { version: 1, ...key }, () => onAdded?.(key));
     stored = (await store.get(entry)) as MemberKey | undefined;
   }
   if (!stored || !(await agrees(stored, software))) throw RemudaError.client("client/key-not-kept");

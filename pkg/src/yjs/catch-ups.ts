@@ -2,7 +2,7 @@ import type { Heads, HeadsQuery } from "../cbqs/store/types.js";
 import { RemudaError } from "../common/error.js";
 import { NEVER } from "../common/place.js";
 import { inParallel, limited } from "../common/scheduling.js";
-import { type Bundle, getBundle, REPLAY_RECORDS } from "./bundle.js";
+import { type Bundle, getBundle, REPLAY_RECORDS } from "../documents/bundle.js";
 import type { Link, Links } from "./link.js";
 import { MANY_DOCUMENTS } from "./prover.js";
 import type { Replica } from "./replica.js";

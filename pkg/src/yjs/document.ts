@@ -5,14 +5,14 @@ import type { Heads, PlaceKey } from "../cbqs/store/types.js";
 import type { TransitionItem } from "../cbqs/types.js";
 import { RemudaError } from "../common/error.js";
 import { Alarm } from "../common/scheduling.js";
+import type { EarlyBundle } from "../documents/bundle.js";
 import { documentError } from "../documents/error.js";
 import type { Journal } from "../documents/journal.js";
 import { decode, type Entry, UPDATE } from "../documents/message.js";
 import type { Row } from "../documents/row-store.js";
-import type { EarlyBundle } from "./bundle.js";
 import { clear } from "./clear.js";
 import { findConflict } from "./conflicts.js";
-import { type Edit, Edits, isRelayed, MANY_UPDATES } from "./edits.js";
+import { type Edit, Edits, isEqual, isRelayed, MANY_UPDATES } from "./edits.js";
 import { isMarked, MARK } from "./history-mark.js";
 import { Replica, updateEntry } from "./replica.js";
 import { next, type State, type Transition } from "./state.js";
@@ -68,6 +68,8 @@ export class Document {
   #isChangeQueued = false;
   /** The ids of the state rows that the view got before `load`. */
   readonly #previewed = new Set<string>();
+  /** The updates that the first reader has shown, and that the replica has not taken yet. */
+  #first: Uint8Array[] = [];
 
   /** `view` is the application's document. */
   constructor(
@@ -96,6 +98,7 @@ export class Document {
   apply(...transition: Transition): void {
     const { state } = this;
     this.state = next(state, transition);
+    if (this.isSynced) this.#paintFirst();
     if (this.state !== state) this.changed();
   }
 
@@ -121,6 +124,20 @@ export class Document {
   preview(updates: Uint8Array[], states: Row[]): void {
     for (const { id } of states) this.#previewed.add(id);
     this.#show(updates);
+  }
+
+  showFirst(updates: Uint8Array[]): void {
+    this.#first = [...updates];
+    this.#show(updates);
+  }
+
+  /**
+   * An edit may build on the first text, and the stream may have lost that text before the client reads it.
+   * In both cases it counts as painted from now on, so it is stored with the edit, and sent again if it never arrives.
+   */
+  #paintFirst(): void {
+    for (const update of this.#first.splice(0))
+      if (!contains(this.replica.doc, update)) this.edits.add(update, "painted");
   }
 
   /** Takes the stored rows, the `recent` edits of other documents of this page, and then what `importMore` adds. */
@@ -153,6 +170,7 @@ export class Document {
   flush(): void {
     const typed = this.#typed.splice(0);
     if (typed.length === 0) return;
+    this.#paintFirst();
     const update = (typed.length >= MANY_UPDATES && this.#unverified()) || merge(typed);
     // Both are deferred. The record then leaves before the status and the storage take their turns.
     this.link?.sender.wake();
@@ -169,6 +187,7 @@ export class Document {
   /** Takes an update of this user that the view may not have. */
   adopt(update: Uint8Array, source: "own" | "tab" = "own"): void {
     if (contains(this.replica.doc, update) || (source === "tab" && this.edits.awaits(update))) return;
+    this.#paintFirst();
     this.edits.add(update, source);
     this.#show([update]);
     this.edits.compact(() => this.#unverified());
@@ -209,7 +228,9 @@ export class Document {
 
   /** The replica has taken these updates. */
   showVerified(updates: Uint8Array[]): void {
-    this.#show(updates.length > 0 ? [...updates, ...this.#reissue()] : []);
+    const isNew = (update: Uint8Array): boolean =>
+      !(this.#first[0] && isEqual(this.#first[0], update) && this.#first.shift());
+    this.#show(updates.length > 0 ? [...updates.filter(isNew), ...this.#reissue()] : []);
     this.edits.confirm(this.replica, updates);
     this.link?.journal.save();
     if (this.replica.rows.length > 1) this.#compaction.postpone(700 + this.replica.storedBytes / 2_000);

@@ -1,17 +1,25 @@
-/** Shows a document's stored copy and asks for the rest as soon as `connect(url)` knows the user, while the worker still starts. */
+/**
+ * Shows a document's stored copy and asks for the rest as soon as `connect(url)` knows the user, while the worker still starts.
+ * Without a stored copy, the first reader shows the answer.
+ */
 
+import type { EarlyConnection } from "../access/typist.js";
+import type { Remuda } from "../cbqs/remuda.js";
 import { RemudaError } from "../common/error.js";
+import { askEarly, type LaneName } from "../documents/bundle.js";
 import { type Row, RowStore } from "../documents/row-store.js";
 import { documentTable } from "../documents/table.js";
-import { askEarly } from "./bundle.js";
+import { loadReader, readFirst } from "../first-reader/read.js";
 import type { Document } from "./document.js";
+import { firstUpdates } from "./first-text.js";
 import { laneNonce } from "./lanes.js";
 import { Replica } from "./replica.js";
 import type { Room } from "./types.js";
-import type { EarlyConnection } from "./typist.js";
 
 /** The longest time that the worker's start waits for a stored document. */
 const DELAY_MS = 100;
+/** The same for the first reader's requests. Their answers would queue behind the client's download. */
+const FIRST_DELAY_MS = 500;
 
 const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
@@ -22,23 +30,33 @@ async function firstOwner(): Promise<RowStore | undefined> {
 }
 
 interface Stored {
-  /** Undefined if no lane is stored for the room's name. */
-  lane: string | undefined;
   edits: Row[];
   states: Row[];
 }
 
+interface Start {
+  isConnecting(): boolean;
+  usesDisk: boolean;
+  likely: Promise<RowStore | undefined>;
+  /** The first reader's module, if this document may use it. */
+  reader: URL | undefined;
+  /** Lets the client load. */
+  onAsked(): void;
+}
+
 export class Preview {
+  /** Present once the first reader's text shows. It stores an edit with that text, so that a reload shows both. */
+  storeEdit: ((row: Row) => void) | undefined;
   #shownOwner: string | undefined;
-  /** The load is as quick as a preview then. */
-  #isConnected = false;
+  /** Undefined while the first attempt to connect runs. */
+  #outcome: "fulfilled" | "rejected" | undefined;
 
   constructor(
     private readonly connection: object & EarlyConnection,
     private readonly room: Room,
   ) {
     void Promise.allSettled([connection]).then(([{ status }]) => {
-      this.#isConnected = status === "fulfilled";
+      this.#outcome = status;
     });
   }
 
@@ -47,39 +65,77 @@ export class Preview {
     if (!this.connection.created) return;
     // Most browsers hold the rows of one user and stream. They are read while the access request names the user.
     const likely = usesDisk ? firstOwner() : Promise.resolve(undefined);
-    // The load reads the same rows, and reports the same failure.
-    const shown = Promise.allSettled([this.#show(document, isConnecting, likely)]);
+    const { base, snapshots } = document.options;
+    const reader = base || snapshots || !isConnecting() ? undefined : this.connection.firstRead?.request();
+    // The load reads the same rows and the same answer, and reports the same failure.
+    const asked = new Promise<unknown>((resolve) => {
+      const onAsked = (): void => resolve(null);
+      this.#show(document, { isConnecting, usesDisk, likely, reader, onAsked }).then(resolve, resolve);
+    });
     if (!usesDisk) return;
-    // Starting the worker and compiling its module would compete for the processor. A first visit starts them at once.
-    const drawn = likely.then((store) => store && shown.then(() => sleep(0)));
-    this.connection.delay ??= Promise.race([Promise.allSettled([drawn]), sleep(DELAY_MS)]);
+    // Starting the worker and compiling its module would compete for the processor.
+    const [drawn, limit] = [asked.then(() => sleep(0)), sleep(DELAY_MS)];
+    const ready = likely.then((store) => (store ? Promise.race([drawn, limit]) : reader && drawn));
+    this.connection.delay ??= Promise.race([Promise.allSettled([ready]), reader ? sleep(FIRST_DELAY_MS) : limit]);
+  }
+
+  /** The load is as quick as a preview then. */
+  #isConnected(): boolean {
+    return this.#outcome === "fulfilled";
   }
 
   async #read(store: RowStore, nonce: string | undefined): Promise<Stored> {
     const lane = nonce ? await store.laneOf(nonce) : (this.room as { document: string }).document;
     const [edits, states] = lane ? await store.readDocument(lane) : [[], []];
-    return { lane, edits, states };
+    return { edits, states };
   }
 
-  async #show(document: Document, isConnecting: () => boolean, likely: Promise<RowStore | undefined>): Promise<void> {
+  async #show(document: Document, start: Start): Promise<void> {
+    const { isConnecting, usesDisk, likely, reader } = start;
     const [guess, nonce] = await Promise.all([likely, laneNonce(this.room, "document")]);
-    if (this.#isConnected) return;
+    if (this.#isConnected()) return;
+    if (reader && !guess) void loadReader(reader);
     const guessed = guess && this.#read(guess, nonce);
     // Another owner's rows are dropped, with any failure to read them.
     void Promise.allSettled([guessed]);
     const client = await this.connection.created;
-    if (!client || this.#isConnected) return;
+    if (!client || this.#isConnected()) return;
     const store = RowStore.of(client);
     const isGuessed = guess?.table === store.table && guess.owner === store.owner;
-    const { lane, edits, states } = await ((isGuessed && guessed) || this.#read(store, nonce));
+    // A first visit has no rows, and a read would wait until their key is written.
+    const { edits = [], states = [] } =
+      usesDisk && !guess ? {} : await ((isGuessed && guessed) || this.#read(store, nonce));
     if (document.link) return;
     const stored = new Replica();
     const updates = stored.restore(states);
-    if (isConnecting() && !document.options.snapshots)
-      document.setEarly(askEarly(client, nonce ? { nonce } : { lane: `${lane}` }, stored));
-    if (edits.length + states.length === 0) return;
+    const name = nonce ? { nonce } : { lane: (this.room as { document: string }).document };
+    if (isConnecting() && !document.options.snapshots) document.setEarly(askEarly(client, name, stored));
+    if (edits.length + states.length === 0) return this.#showFirst(document, client, name, start);
     this.#shownOwner = store.owner;
     document.preview([...updates, ...edits.map(({ bytes }) => bytes)], states);
+  }
+
+  async #showFirst(document: Document, client: Remuda, name: LaneName, { reader, onAsked }: Start): Promise<void> {
+    const [{ early }, access] = [document, this.connection.firstRead?.access];
+    if (!early || !reader || !access || !(await loadReader(reader))) return;
+    const hasAuthors = Boolean(access.answer.authors);
+    if (!hasAuthors) onAsked();
+    const [contents] = (await early(client, document.replica))?.contents ?? [];
+    const content = contents && !this.#outcome && (await readFirst(client, access, name, contents, onAsked));
+    if (!content || this.#outcome || !document.view || !document.early) return;
+    const updates = firstUpdates(content, hasAuthors, document.view);
+    if (updates.length === 0) return;
+    const [store, { lane }, nonce] = [RowStore.of(client), content, "nonce" in name ? name.nonce : undefined];
+    this.#shownOwner = store.owner;
+    document.edits.setNonce(nonce);
+    this.storeEdit = (row) => {
+      // A sign-out may have ended the start.
+      if (this.#outcome === "rejected") return;
+      const rows = document.edits.storeDependencies().length > 0 ? document.edits.rows : [row];
+      // The safety net has the edit too, and reports a failing database.
+      void Promise.allSettled([store.write(lane, rows), nonce && store.nameLane(nonce, lane)]);
+    };
+    document.showFirst(updates);
   }
 
   /** The client is open. Throws if a later attempt has opened another user's or stream's, which must not get the shown content. */

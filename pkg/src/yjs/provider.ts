@@ -1,5 +1,6 @@
 import { Awareness } from "y-protocols/awareness";
 import * as Y from "yjs";
+import { typistOf } from "../access/typist.js";
 import { documentItem } from "../cbqs/document-items.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import type { TransitionItem } from "../cbqs/types.js";
@@ -27,7 +28,6 @@ import { Startup } from "./startup.js";
 import { isOpened, type State } from "./state.js";
 import { claim, Subdocuments } from "./subdocuments.js";
 import type { Completeness, DocumentAuthor, DurablePlace, ProviderOptions, PublishedSnapshot, Room } from "./types.js";
-import { typistOf } from "./typist.js";
 
 const ROLLED_BACK = /* @__PURE__ */ documentError("client/stream-rolled-back");
 const DISPUTED = /* @__PURE__ */ disputedError();
@@ -112,7 +112,9 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
       edited: (row) => {
         this.#begin();
         this.#members?.shareWithTabs(row.bytes);
-        if (!document.link) this.#safetyNet?.add(row);
+        if (document.link) return;
+        this.#safetyNet?.add(row);
+        this.#preview.storeEdit?.(row);
       },
       heard: (payload) => this.#members?.hear(payload),
       transition: (item) => {

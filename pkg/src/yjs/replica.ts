@@ -123,13 +123,13 @@ export class Replica {
   }
 
   /** Takes the content of a verified snapshot and returns its updates. The replica is then at most as proven as the snapshot. */
-  hydrate(content: Uint8Array, end: Checkpoint): Uint8Array[] {
+  hydrate(content: Uint8Array, end: Checkpoint | null): Uint8Array[] {
     const objects = costOfContent(content);
     const meaning = "A snapshot is malformed, or exceeds the limits of a document. A writer replaces it.";
     if (objects === Infinity) throw new RemudaError({ code: "decode/length-over-bound", remedy: "surface", meaning });
     const refusal = this.#admit(objects, true);
     if (refusal) throw refusal;
-    this.coverage.addSnapshot(unpack(content), end);
+    if (end) this.coverage.addSnapshot(unpack(content), end);
     const updates = this.restore([{ ...this.#row(content), end }]);
     if (this.gc === undefined && updates.some((update) => isUpdate(update) && hasDeletedContent(update)))
       this.#doc.gc = false;

@@ -1,3 +1,4 @@
+import type { Typist } from "../access/typist.js";
 import { Alarm } from "../common/scheduling.js";
 import { isSameUser, page, UNCLAIMED } from "../documents/database.js";
 import { disputedError } from "../documents/error.js";
@@ -7,7 +8,6 @@ import { documentTable } from "../documents/table.js";
 import { hold, untilAborted } from "../runtime/locks.js";
 import type { Document, DocumentLink } from "./document.js";
 import type { Room } from "./types.js";
-import type { Typist } from "./typist.js";
 import { isUpdate, merge } from "./updates.js";
 
 const RETRY_MS = 2_000;
@@ -157,7 +157,9 @@ export class SafetyNet {
     const store = link?.journal.store ?? unclaimed;
     // WebCrypto is asynchronous, so nothing can be encrypted now.
     if (isStored || (link && (store.isEncrypted || store.table !== documentTable || store.hasEnded))) return;
-    const updates = edits.rows.filter((row) => !link?.journal.has(row)).map(({ bytes }) => bytes);
+    const updates = edits.rows
+      .filter((row) => (link ? !link.journal.has(row) : !row.isPainted))
+      .map(({ bytes }) => bytes);
     const name = link?.lane ?? this.#name;
     if (name) rescue(store.owner + (store.holder ?? "") + name, merge(updates));
   }

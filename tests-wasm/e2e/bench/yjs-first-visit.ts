@@ -33,17 +33,20 @@ async function* firstVisits(join: Join): Rounds<Figures> {
   await writer.run(write, TEXTS);
   await sleep(3_000);
   await writer.page.close();
-  const rounds: { firstMs: number; completeMs: number; code: number; content: number }[] = [];
+  const rounds: { firstMs: number; syncedMs: number; completeMs: number; code: number; content: number }[] = [];
   for (let round = 0; round < ROUNDS; round++) {
     yield;
     const { run, page, site, line } = await join({ ...LINE, parameters: PAGES });
-    const [firstMs, completeMs] = await run(() => Promise.all([firstVisit.firstPageMs, firstVisit.completeMs()]));
-    rounds.push({ firstMs, completeMs, code: site.bytesDown / 1e3, content: line.bytesDown / 1e3 });
+    const [firstMs, syncedMs, completeMs] = await run(() =>
+      Promise.all([firstVisit.firstPageMs, firstVisit.firstSyncedMs, firstVisit.completeMs()]),
+    );
+    rounds.push({ firstMs, syncedMs, completeMs, code: site.bytesDown / 1e3, content: line.bytesDown / 1e3 });
     await page.close();
   }
   const middle = (name: keyof (typeof rounds)[number]): number => median(rounds.map((round) => round[name]));
   return {
     "first visit, first page": [middle("firstMs"), "ms"],
+    "first visit, first page synced": [middle("syncedMs"), "ms"],
     "first visit, all 100 pages": [middle("completeMs"), "ms"],
     "first visit, code": [middle("code"), "kB"],
     "first visit, documents": [middle("content"), "kB"],

@@ -14,7 +14,7 @@ declare const compare: typeof import("../pages/compare.js").compare;
 type Patch = [at: number, deleted: number, inserted: string];
 
 const UPDATES = 50_000;
-const ROUNDS = 15;
+const ROUNDS = Number(process.env.REMUDA_ROUNDS ?? 15);
 
 function trace(): Patch[] {
   if (process.env.REMUDA_TRACE) {
@@ -54,12 +54,16 @@ async function replay(json: string): Promise<string> {
   return text.toJSON();
 }
 
-async function timeOpening([expected, isOnline, isStored]: readonly [string, boolean, boolean?]): Promise<number> {
+type Times = { textMs: number; syncedMs: number };
+
+async function timeOpening([expected, isOnline, isStored]: readonly [string, boolean, boolean?]): Promise<Times> {
   const startMs = performance.now();
   const provider = compare.opened[0] ?? compare.open("long", isStored);
   const text = provider.doc.getText();
-  await team.until(() => text.length === expected.length && (provider.synced || !isOnline) && `${text}` === expected);
-  return performance.now() - startMs;
+  await team.until(() => text.length === expected.length && `${text}` === expected);
+  const textMs = performance.now() - startMs;
+  await team.until(() => provider.synced || !isOnline);
+  return { textMs, syncedMs: performance.now() - startMs };
 }
 
 async function* longDocument(join: Join): Rounds<Figures> {
@@ -78,7 +82,7 @@ async function* longDocument(join: Join): Rounds<Figures> {
   const stored = await reader.run(async () => (await team.stored()).length);
   await reader.offline();
   await reader.page.reload();
-  const [reopening, joining]: number[][] = [[], []];
+  const [reopening, joining]: Times[][] = [[], []];
   for (let round = 0; round < ROUNDS; round++) {
     yield;
     for (const member of [await reader.newTab(), await join()]) {
@@ -90,8 +94,9 @@ async function* longDocument(join: Join): Rounds<Figures> {
     }
   }
   return {
-    "new client alone, 50,000 updates": [median(joining), "ms"],
-    "offline reopen, 50,000 updates": [median(reopening), "ms"],
+    "new client alone, first text, 50,000 updates": [median(joining.map(({ textMs }) => textMs)), "ms"],
+    "new client alone, synced, 50,000 updates": [median(joining.map(({ syncedMs }) => syncedMs)), "ms"],
+    "offline reopen, 50,000 updates": [median(reopening.map(({ textMs }) => textMs)), "ms"],
     "stored values, 50,000 updates": [stored / 1e3, "kB"],
   };
 }

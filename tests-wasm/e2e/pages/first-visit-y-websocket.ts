@@ -6,5 +6,5 @@ openPages((room, doc) => {
   const provider = new WebsocketProvider(`${parameters.get("node")}`.replace("http", "ws"), room, doc);
   new IndexeddbPersistence(room, doc);
   const synced = new Promise((resolve) => provider.once("sync", resolve));
-  return { doc, whenSaved: () => synced, whenComplete: () => synced };
+  return { doc, whenSynced: synced, whenSaved: () => synced, whenComplete: () => synced };
 });

@@ -3,6 +3,7 @@ import * as Y from "yjs";
 
 export interface Opened {
   doc: Y.Doc;
+  whenSynced: Promise<unknown>;
   /** Resolves when the server has the document for a newcomer. */
   whenSaved(): Promise<unknown>;
   /** Resolves when the document is known to be complete. */
@@ -15,6 +16,7 @@ export interface FirstVisit {
   opened: Opened[];
   /** Milliseconds since the navigation began. They need a wiki whose pages have text. */
   firstPageMs: Promise<number>;
+  firstSyncedMs: Promise<number>;
   completeMs(): Promise<number>;
 }
 
@@ -25,6 +27,7 @@ export function openPages(open: (room: string, doc: Y.Doc) => Opened): void {
   const whenShown = ({ doc }: Opened): Promise<number> =>
     new Promise((resolve) => doc.getText().observe(() => resolve(performance.now())));
   const firstPageMs = whenShown(opened[0] as Opened);
+  const firstSyncedMs = (opened[0] as Opened).whenSynced.then(() => performance.now());
   const openOthers = (): Promise<unknown> => {
     opened.push(...others.map((room) => open(room, new Y.Doc())));
     return Promise.all(opened.slice(1).map(whenShown));
@@ -33,5 +36,7 @@ export function openPages(open: (room: string, doc: Y.Doc) => Opened): void {
   const complete = shown
     .then(() => Promise.all(opened.map((page) => page.whenComplete())))
     .then(() => performance.now());
-  Object.assign(globalThis, { firstVisit: { opened, firstPageMs, completeMs: () => complete } satisfies FirstVisit });
+  Object.assign(globalThis, {
+    firstVisit: { opened, firstPageMs, firstSyncedMs, completeMs: () => complete } satisfies FirstVisit,
+  });
 }

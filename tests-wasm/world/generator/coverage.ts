@@ -17,6 +17,8 @@ export class Coverage {
   readonly pairs = new Map<string, number>();
   /** Answers that a lie has changed, by manner and route. */
   readonly lies = new Map<string, number>();
+  /** The documents that a first reader has shown, by whether its answer was honest. */
+  readonly firstTexts = new Map<string, number>();
   /** By name of excuse: for how many items and pages it has stopped a report. */
   readonly excuses = new Map<string, number>();
   /** By outcome at the end of their history. */
@@ -32,6 +34,10 @@ export class Coverage {
 
   countLie(manner: string, route: string): void {
     count(this.lies, `${manner}:${route}`);
+  }
+
+  countFirstText(wasLiedTo: unknown): void {
+    count(this.firstTexts, wasLiedTo ? "after a lie" : "honest");
   }
 
   /** The kinds of step that never happened or never overlapped another, and the manners of lie that were never told. */
@@ -52,6 +58,7 @@ export class Coverage {
       `${this.histories} histories, ${total(this.steps)} steps: ${list(this.steps)}`,
       `${total(this.pairs)} overlaps, in ${this.pairs.size} of ${(kinds * (kinds + 1)) / 2} pairs of kinds`,
       `${total(this.lies)} lies reached a client: ${list(this.lies)}`,
+      `${total(this.firstTexts)} first texts: ${list(this.firstTexts)}`,
       `${total(this.items)} items at the end: ${list(this.items)}`,
       `${total(this.tabs)} tabs at the end: ${list(this.tabs)}`,
       `${total(this.excuses)} uses of an excuse: ${list(this.excuses)}`,

@@ -46,7 +46,7 @@ export class Stage {
   constructor(
     readonly world: World,
     readonly features: Set<Feature>,
-    coverage: Coverage,
+    readonly coverage: Coverage,
   ) {
     setMaxListeners(0, this.calm.signal);
     this.model = new Model(world.clock);

@@ -5,6 +5,7 @@ import type { Presence } from "remuda/presence";
 import type { RemudaProvider } from "remuda/yjs";
 import type { UndoManager } from "yjs";
 import type { Device, Tab } from "../support/device.js";
+import { holdClient } from "../support/module-download.js";
 import { checkLackOfEvidence } from "./checks/accusations.js";
 import { checkError, UNREACHABLE } from "./checks/calls.js";
 import { confirmDurable } from "./checks/log.js";
@@ -12,6 +13,8 @@ import { type Item, type Place, TEXTS, type Tenant } from "./model.js";
 import type { Stage } from "./stage.js";
 
 const RELOAD_MS = 5_000;
+/** A newcomer downloads the client for this long, so its first reader hears each lie before the client does. */
+export const DOWNLOAD_MS = 300;
 /** With this many further documents, a client proves them all by the stream's outline. */
 export const OTHER_PAGES = 8;
 
@@ -93,6 +96,8 @@ export class Visit {
       stage.model.note("tab-change", this.device);
     });
     this.#watchEndpoint(device);
+    const isNewcomer = /^(n-|w)/.test(this.device) && this.openedAtMs === this.firstSeenAtMs;
+    if (isNewcomer) void holdClient(this.tab, stage.world.timer(DOWNLOAD_MS));
     const connection = remuda.connect(`/${this.tenant.name}`, this.#accessOptions(device));
     if (stage.features.has("fast")) {
       const doc = new Y.Doc();
@@ -100,6 +105,7 @@ export class Visit {
       this.undoManager = new Y.UndoManager(doc.getText("text"), { captureTimeout: 0 });
       this.page.on("connection-error", (error) => this.#note("document", error));
       doc.on("update", () => {
+        if (isNewcomer && !this.page.remuda) stage.coverage.countFirstText(stage.model.had("lie", this.device));
         this.content = [...[...doc.getMap().keys()].sort(), doc.getText("text")].join(" ");
         this.edits = new Set(this.content.match(TEXTS));
         this.hasNews = true;

@@ -7,4 +7,6 @@ export { holderKey } from "../../keys/holder-key.js";
 export const client: ClientApi = clientApi(
   () => new URL("../../../generated/client/remuda_client_bg.wasm", import.meta.url),
   startWorker,
+  false,
+  () => new URL("../../../generated/reader/remuda_reader_bg.wasm", import.meta.url),
 );

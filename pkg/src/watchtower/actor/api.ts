@@ -49,7 +49,7 @@ export function actorApi(use: Use<RecoveryModule>, withStorage: WithStorage): Ac
     accountKey: (user = "default", options = {}) =>
       abortable(options, () =>
         withStorage(options.storage, (profile) =>
-          storedMemberKey(toText(user, "user"), () => use(softwareX25519), profile),
+          storedMemberKey(toText(user, "user"), () => use(softwareX25519), { profile }),
         ),
       ),
     decodeEvent: (bytes, options) => use((wasm) => event(wasm.decodeCbor(toBytes(bytes, "bytes")), "event"), options),

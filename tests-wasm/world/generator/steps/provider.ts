@@ -3,6 +3,7 @@ import { checkEvidence } from "../checks/accusations.js";
 import { checkGaps } from "../checks/delivery.js";
 import { type Lie, METHODS } from "../liar.js";
 import type { Stage } from "../stage.js";
+import { DOWNLOAD_MS } from "../visit.js";
 import { SERVER_STEPS } from "./server.js";
 import { CHOICES, DEVICES, type StepKind } from "./step.js";
 import { pageBack } from "./user.js";
@@ -22,7 +23,7 @@ const SUBJECTS = [
   "broker-state",
 ];
 const SPANS = ["3000", "12000", "always"];
-const NEWCOMER_MS = 2_000;
+const NEWCOMER_MS = 2_000 + DOWNLOAD_MS;
 
 async function tell(stage: Stage, lie: Omit<Lie, "random">, ms: string, salt: string): Promise<void> {
   const told = { ...lie, random: stage.world.random.fork(`lie ${lie.about} ${lie.manner} ${salt}`) };

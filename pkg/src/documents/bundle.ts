@@ -4,8 +4,7 @@
  */
 import type { Remuda } from "../cbqs/remuda.js";
 import { request } from "../cbqs/store/http.js";
-import type { HeadsQuery, PlaceKey } from "../cbqs/store/types.js";
-import type { Replica } from "./replica.js";
+import type { Checkpoint, HeadsQuery, PlaceKey } from "../cbqs/store/types.js";
 
 /** How many records of the stream are replayed to catch up. A longer stretch is read from the lane index. */
 export const REPLAY_RECORDS = 256;
@@ -16,7 +15,14 @@ const FRESH_MS = 5_000;
 
 const earlyRequests = new WeakMap<Remuda, number>();
 
-type Name = { lane: string } | { nonce: string };
+export type LaneName = { lane: string } | { nonce: string };
+
+/** How far a reader has a document. */
+interface Position {
+  end: Checkpoint | null;
+  last: PlaceKey;
+  place: PlaceKey;
+}
 
 /** The unverified content of a document after a place. The provider may leave out either part. */
 export interface Contents {
@@ -32,13 +38,13 @@ export interface Bundle {
 }
 
 /** Gives the early bundle, if it still answers for this client and replica. */
-export type EarlyBundle = (remuda: Remuda, replica: Replica) => Promise<Bundle | null>;
+export type EarlyBundle = (remuda: Remuda, replica: Position) => Promise<Bundle | null>;
 
 /** Null without a usable answer. The caller then uses the single routes, which report their own failures. */
 export async function getBundle(
   post: (query: string) => Promise<Uint8Array>,
   query: HeadsQuery,
-  open: (Name & { after: PlaceKey })[],
+  open: (LaneName & { after: PlaceKey })[],
 ): Promise<Bundle | null> {
   try {
     const bytes = await post(JSON.stringify({ ...query, open }));
@@ -57,7 +63,7 @@ export async function getBundle(
 }
 
 /** Asks from the page, while the client's worker starts. `stored` has the document's stored rows. */
-export function askEarly(client: Remuda, name: Name, { end, last, place }: Replica): EarlyBundle | null {
+export function askEarly(client: Remuda, name: LaneName, { end, last, place }: Position): EarlyBundle | null {
   const { session } = client;
   const { nodes, streamId, grant } = session;
   const count = earlyRequests.get(client) ?? 0;

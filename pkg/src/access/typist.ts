@@ -1,8 +1,8 @@
 /** Who makes the edits of a page that has not connected yet, as far as the options of `connect(url)` say. */
 
-import { credentialOf } from "../access/credential.js";
-import type { AccessOptions } from "../access/types.js";
 import type { Remuda } from "../cbqs/remuda.js";
+import { credentialOf } from "./credential.js";
+import type { AccessOptions, FirstRead } from "./types.js";
 
 export interface Typist {
   /** Equal for the same `user` option, or else for the same subject of the token. Undefined with a cookie. It never rejects. */
@@ -17,6 +17,7 @@ export interface EarlyConnection {
   /** The token of the first access request. */
   token?: Promise<string | null | undefined>;
   created?: Promise<Remuda>;
+  firstRead?: FirstRead;
   /** The worker starts once this has resolved. */
   delay?: Promise<unknown>;
 }
