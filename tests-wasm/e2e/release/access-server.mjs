@@ -1,6 +1,6 @@
 /**
  * An application server: static pages, `/access/STREAM`, and `/access/tenants/STREAM` for the streams of a set.
- * The bearer token names the user, or else the cookie.
+ * The bearer token names the user, or else the cookie. `reader…` and `NAME:reader` cannot write.
  */
 import { readFileSync } from "node:fs";
 import { createServer } from "node:http";
@@ -23,8 +23,9 @@ const handler = accessHandler({
     return url.includes("/access/tenants/") ? tenants.get(name) : openStream({ ...owner, name });
   },
   authorize({ headers }) {
-    const user = (headers.get("authorization") ?? headers.get("cookie")).replace(/^(Bearer |user=)/, "");
-    return { user, verbs: user.startsWith("reader") ? READER : WRITER, ttlMs: DAY_MS };
+    const [, name] = /(?:Bearer |user=)([^;]*)/.exec(headers.get("authorization") ?? headers.get("cookie"));
+    const [user, role = user] = name.split(":");
+    return { user, verbs: role.startsWith("reader") ? READER : WRITER, ttlMs: DAY_MS };
   },
 });
 const [access, files] = [getRequestListener(handler, { overrideGlobalObjects: false }), sirv(pages)];

@@ -7,6 +7,7 @@ import { DEMO_PAGES, PAGES } from "../support/pages.js";
 import { ROOT } from "../support/root.js";
 import { expect } from "../support/test.js";
 import { Member, WIKI } from "../support/wiki.js";
+import { captureChanges } from "./changes.js";
 import { captureCluster } from "./cluster.js";
 import { commandReport } from "./commands.js";
 import { test } from "./deployment.js";
@@ -17,6 +18,7 @@ import { captureHost } from "./host.js";
 import { useTestKeys } from "./profile.js";
 import { captureTeamWiki } from "./team-wiki.js";
 import { captureTenants } from "./tenants.js";
+import { captureWikiMerge } from "./wiki-merge.js";
 
 const release = process.env.REMUDA_RELEASE;
 if (!release) throw new Error("Set REMUDA_RELEASE to the name of the release to capture.");
@@ -79,6 +81,13 @@ test("tenants in a folder", ({ deploy }) => captureTenants(join(FIXTURES, releas
 
 test("tenants on PostgreSQL", ({ deploy }) =>
   captureTenants(join(FIXTURES, release, "tenants-cluster"), deploy, "database"));
+
+test("changes in a folder", ({ deploy }) => captureChanges(join(FIXTURES, release, "changes"), deploy, "provider"));
+
+test("changes on PostgreSQL", ({ deploy }) =>
+  captureChanges(join(FIXTURES, release, "changes-cluster"), deploy, "database"));
+
+test("wiki merge", ({ deploy }) => captureWikiMerge(join(FIXTURES, release, "wiki-merge"), deploy));
 
 test("dev", ({ deploy }) => captureDev(join(FIXTURES, release, "dev"), deploy));
 

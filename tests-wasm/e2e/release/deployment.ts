@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { type Browser, type BrowserContext, chromium, type Page } from "@playwright/test";
 import { SHELL_OPTIONS } from "../../support/machine.mjs";
 import type { access } from "../pages/release/access.js";
+import type { checked } from "../pages/release/checked.js";
 import type { kept } from "../pages/release/kept.js";
 import type {} from "../pages/release/main.js";
 import type { signedActions } from "../pages/release/signed.js";
@@ -151,7 +152,7 @@ export class Deployment {
     return this.#run([...REMUDA, ...args]);
   }
 
-  async #inPage<T extends object>(page: Page, part: "access" | "signed" | "kept"): Promise<T> {
+  async #inPage<T extends object>(page: Page, part: "access" | "signed" | "kept" | "checked"): Promise<T> {
     await page.goto(`${this.origin}/release.html`);
     return remote((name, args) =>
       page.evaluate(({ part, name, args }) => window.release[part][name](...args), { part, name, args }),
@@ -171,6 +172,11 @@ export class Deployment {
   /** The same for `pages/release/kept.ts`. */
   kept(page = this.page): Promise<typeof kept> {
     return this.#inPage(page, "kept");
+  }
+
+  /** The same for `pages/release/checked.ts`. */
+  checked(page = this.page): Promise<typeof checked> {
+    return this.#inPage(page, "checked");
   }
 
   /** Each action runs in a new Node process. */

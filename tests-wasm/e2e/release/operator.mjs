@@ -1,7 +1,7 @@
 /** Runs one action of a stream owner or a feed user, and prints its result: node operator.mjs NODE STATE ACTION JSON_ARGUMENTS */
 import { createPrivateKey, createPublicKey, sign } from "node:crypto";
 import { readFileSync } from "node:fs";
-import { issueTopicsToken, moveDocument, openStream } from "remuda/admin";
+import { issueTopicsToken, listTenants, moveDocument, openStream } from "remuda/admin";
 import { feedPublisher, openFeed } from "remuda/watchtower";
 import { feedActor } from "remuda/watchtower/actor";
 import { tenantSet } from "./tenant-set.mjs";
@@ -41,6 +41,15 @@ const actions = {
     const to = await (await tenantSet(owner).get(tenant)).connect();
     await moveDocument({ from, to, document });
     await Promise.all([from.close(), to.close()]);
+  },
+
+  tenants: () => listTenants(owner),
+
+  /** @param {string | null} cursor */
+  async changes(cursor) {
+    const pages = [];
+    for await (const page of tenantSet(owner).changes({ cursor, names: () => ["chat", "notes"] })) pages.push(page);
+    return { changes: pages.flatMap(({ changes }) => changes), cursor: pages.at(-1)?.cursor ?? cursor };
   },
 
   createFeed: async () => void (await actor.init({ publisherKey: FEED_KEYS[0].publicKey })),

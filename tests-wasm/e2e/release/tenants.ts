@@ -19,7 +19,7 @@ export const [ledger, expiring, moved] = [inStream("ledger"), inStream("expiring
 /** Content above 60 KiB is signed by its digest. */
 export const LARGE = "0123456789abcdef".repeat(3_900);
 /** A reader takes a snapshot when it is over 256 records behind, and claims for a stretch of over 128 batches. */
-const FILLER_RECORDS = 260;
+export const FILLER_RECORDS = 260;
 const SHORT_RETENTION_MS = 4_000;
 export const DAY_MS = 86_400_000;
 
@@ -108,9 +108,10 @@ export async function captureTenants(fixture: string, deploy: Deploy, store: Exc
   await operator.publish("unsubmitted", { submit: false });
 
   // The endpoint cannot confirm Carol while somebody changes her copy, and its next answer names Dave.
+  // With Carol's own cookie, the page would know that the changes are hers.
   await kept.editByCookie(globex("carol"), "notes", "By Carol.");
   await page.route("**/access/**", (route) => route.fulfill({ status: 503 }));
-  await kept.changeUnconfirmed(globex("carol"), "notes", " Disputed.");
+  await kept.changeUnconfirmed(globex("somebody"), "notes", " Disputed.");
   await page.unroute("**/access/**");
   await kept.editByCookie(globex("dave"), "notes", " By Dave.");
 

@@ -166,7 +166,9 @@ for (const release of releasesWith("host")) {
 
     await test.step("floors are dated from now on, and a reader of several lanes joins the release's floors", async () => {
       const { facts } = await access.answer(jobs("reader"));
-      expect(facts).toMatchObject({ hasPredecessors: true, undatedFloor: expect.any(Number) });
+      // Since 0.5.0, a stream dates its floors from the start.
+      const undatedFloor = expected.answers.closed.facts?.hasPredecessors ? undefined : expect.any(Number);
+      expect([facts.hasPredecessors, facts.undatedFloor]).toEqual([true, undatedFloor]);
       const items = await access.read(jobs("reader-lanes"), ["log", "mail"], "retried");
       expect(labels(items)).toEqual(["gap", "kept", "lapsed", "retried"]);
     });

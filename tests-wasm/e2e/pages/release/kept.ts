@@ -25,6 +25,15 @@ async function save(provider: RemudaProvider, words: string): Promise<void> {
   await provider.whenDurable();
 }
 
+/** Waits until the document's edits and all appends are sent. */
+function flush(remuda: Remuda, name: string): Promise<void> {
+  return withDocument(remuda, name, async (provider) => {
+    await save(provider, "");
+    while ((await take(remuda.outbox())).some(({ state }) => state === "queued" || state === "sent"))
+      await remuda.wait(20);
+  });
+}
+
 export const kept = {
   fill: (user: User, lane: string, count: number): Promise<void> =>
     withClient(user, async (remuda) => {
@@ -66,6 +75,8 @@ export const kept = {
   editByCookie: async (user: User, name: string, words: string): Promise<void> =>
     withDocument(await connectByCookie(user), name, (provider) => save(provider, words)),
 
+  flushByCookie: async (user: User, name: string): Promise<void> => flush(await connectByCookie(user), name),
+
   /** Stores an edit and an append while the endpoint fails. */
   async changeUnconfirmed(user: User, name: string, words: string): Promise<void> {
     const remuda = await connectByCookie(user);
@@ -83,11 +94,7 @@ export const kept = {
     const remuda = await connectByCookie(user, {
       onDisputed: ({ appends, documents }) => asked.push({ appends, documents }) > 0,
     });
-    await withDocument(remuda, name, async (provider) => {
-      await save(provider, "");
-      while ((await take(remuda.outbox())).some(({ state }) => state === "queued" || state === "sent"))
-        await remuda.wait(20);
-    });
+    await flush(remuda, name);
     return asked;
   },
 };

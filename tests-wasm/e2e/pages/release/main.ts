@@ -1,4 +1,5 @@
 import { access } from "./access.js";
+import { checked } from "./checked.js";
 import { kept } from "./kept.js";
 import { mls } from "./mls.js";
 import { owner } from "./owner.js";
@@ -15,6 +16,7 @@ const release = {
   read: async (name: Name): Promise<Record<string, unknown>> => plain(await scenarios[name].read()),
   resume: (name: Name) => scenarios[name].resume(),
   access,
+  checked,
   kept,
   owner,
   signed: signedActions(location.origin),
