@@ -49,6 +49,13 @@ function isFinal({ code, cause }: RemudaError): boolean {
   return FINAL.includes(code) || (code === "client/access-denied" && (cause as Response | undefined)?.status === 403);
 }
 
+/** Ends a pause early when the device gets a network. */
+function untilOnline(pause: Promise<void>): Promise<unknown> {
+  const end = new AbortController();
+  const online = new Promise((resolve) => globalThis.addEventListener?.("online", resolve, { signal: end.signal }));
+  return Promise.race([pause, online]).finally(() => end.abort());
+}
+
 /** What a client does with its held changes once the endpoint has named a user. */
 export interface Confirmation {
   confirm(answer: AccessAnswer): Promise<void>;
@@ -138,7 +145,9 @@ export class Renewal {
         // After a 401 the user can still sign in again, for instance in another tab.
         if (isFinal(error)) throw await this.#halt(remuda, error);
         remuda.report(error);
-        await remuda.wait(retryAfterMs(error) + delayMs * Math.random());
+        const askedMs = retryAfterMs(error);
+        const pause = remuda.wait(askedMs + delayMs * Math.random());
+        await (askedMs > 0 ? pause : untilOnline(pause));
       }
     }
   }

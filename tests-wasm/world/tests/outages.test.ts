@@ -28,6 +28,23 @@ for (const party of ["network", "endpoint", "provider"])
     }
   });
 
+test("a page that started offline sends its changes as soon as the device has a network", async (world) => {
+  const team = await startTeam(world);
+  const device = team.device("ada");
+  await (await connect(device.open())).close();
+  for (let round = 0; round < 3; round++) {
+    device.setOnline(false);
+    const tab = device.open();
+    const ticket = await (await connect(tab)).append({ lane: "chat", payload: "text" });
+    await world.sleep(60_000);
+    device.setOnline(true);
+    const startMs = world.now;
+    await ticket.durable;
+    expect(world.now - startMs).toBeLessThan(2_000);
+    await tab.close();
+  }
+});
+
 test("a start ends by its signal while it waits for the user's answer", async (world) => {
   const team = await startTeam(world);
   const device = team.device("ada");
