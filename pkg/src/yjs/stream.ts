@@ -18,6 +18,8 @@ export class Stream {
   permissions: Permissions | undefined;
   /** The newest encryption generation that was seen in use. */
   generation = 0;
+  /** Long-poll sends one request at a time, so an edit would wait for all the presence before it. */
+  readonly #polledPresence = limited(1);
   readonly #creating = new Set<string | undefined>();
 
   constructor(readonly remuda: Remuda) {
@@ -49,8 +51,9 @@ export class Stream {
   /** Sends a record once. A missing lane is created first, if its nonce is given. */
   async send(kind: "edit" | "presence", record: AppendRecord, laneNonce?: string): Promise<Place> {
     const { remuda, turns } = this;
+    const isPolled = kind === "presence" && remuda.status.transport === "long-poll";
     try {
-      return await turns[kind](() => remuda.send(record));
+      return await (isPolled ? this.#polledPresence : turns[kind])(() => remuda.send(record));
     } catch (thrown) {
       const error = RemudaError.from(thrown);
       const port: Port<"readChain"> = remuda.port;

@@ -34,7 +34,7 @@ export interface Item {
   /** Of an edit: a later edit has reversed it. */
   isReversed?: boolean;
   /** The page that made it. */
-  page?: { onStored: (() => unknown) | undefined };
+  page?: { onStored: (() => unknown) | undefined; openedAtMs: number; stream: string | undefined };
   /** Its page may not have known its user yet, and so may hold it apart from the outbox that tabs share. */
   isHeld?: boolean;
   /** Its record has been older than the retention. */
@@ -43,6 +43,8 @@ export interface Item {
   mayExpireEarly?: boolean;
   /** A member has appended its signed record again. */
   isRepeated?: boolean;
+  /** Its writer never learned the outcome, and has sent it again after the provider had forgotten it (`spec/RETRIES.md`). */
+  isRetriedLate?: boolean;
   /** Its signer had no right to write it. */
   isUnauthorized?: boolean;
   /** Of a file: its uploader has deleted it. */
@@ -70,6 +72,8 @@ export class Tenant {
   createdAtMs = Infinity;
   /** The URL of the provider that the application uses for it. */
   node: string;
+  /** Whether `configure` has ever set its retention. */
+  isConfigured = false;
   /** The settings that the owner has given it. A null value is unknown, because two changes have overlapped. */
   readonly settings: { retentionMs?: number | null; retainedBytesLimit?: number | null } = {};
   /** When the latest change of a setting began. */

@@ -73,8 +73,8 @@ export class Site {
   readonly commands = new Set<NodeProcess>();
   readonly state = new MemoryState();
   readonly #servers = new Map<string, Owner & { hasOwnState: boolean }>();
-  /** Every retention that the code has had. */
-  readonly #retentionsMs = new Set<number>();
+  /** The retention in the code of the server that last opened each tenant. */
+  readonly #servedRetentionsMs = new Map<Tenant, number | undefined>();
   keys: OwnerKeys;
   /** The `config` in the application's code. */
   config: { retentionMs?: number } = {};
@@ -100,14 +100,16 @@ export class Site {
     return this.features.has("fast") ? DAY_MS : 7 * DAY_MS;
   }
 
-  /** Changes the retention in the application's code. It overrides each earlier `configure`. */
+  /**
+   * Changes the retention in the application's code. It overrides each earlier `configure`.
+   * A tenant that no server has opened since the code last had this value sees no change.
+   */
   setConfig(retentionMs: number): void {
     if (retentionMs === this.config.retentionMs) return;
-    if (this.#retentionsMs.has(retentionMs)) this.model.happened.add("deploy undone");
-    this.#retentionsMs.add(retentionMs);
     this.config = { retentionMs };
     for (const tenant of Object.values(this.model.tenants)) {
-      tenant.settings.retentionMs = this.isPending(`configure in ${tenant.name}`) ? null : retentionMs;
+      const isUnchanged = this.#servedRetentionsMs.get(tenant) === retentionMs && tenant.isConfigured;
+      tenant.settings.retentionMs = isUnchanged || this.isPending(`configure in ${tenant.name}`) ? null : retentionMs;
       tenant.retentionMs = tenant.exists ? Math.min(tenant.retentionMs, retentionMs) : retentionMs;
       tenant.configuredAtMs = this.world.now;
     }
@@ -276,6 +278,7 @@ export class Site {
         // A server applies its code's retention when it first serves a tenant.
         const isSettled =
           config === this.config && !this.isPending(`configure in ${tenant.name}`) && shared === this.state;
+        if (shared === this.state) this.#servedRetentionsMs.set(tenant, config.retentionMs);
         if (isSettled && tenant.settings.retentionMs) tenant.retentionMs = tenant.settings.retentionMs;
         return stream;
       },

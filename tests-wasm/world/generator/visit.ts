@@ -124,6 +124,10 @@ export class Visit {
     return !this.tab.realm.isEnded && !this.#isDisconnected;
   }
 
+  get stream(): string | undefined {
+    return this.client?.setup.options.streamId;
+  }
+
   /** The checkpoint through which the document is complete. */
   get place(): Place | undefined {
     const { durable, remuda } = this.page;

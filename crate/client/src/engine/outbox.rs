@@ -8,6 +8,7 @@ use remuda_position::{CheckpointEnd, DeliveredRecord, PositionKey, StoreError, S
 use remuda_session::{ErrorKind, ProviderError, Slot};
 use remuda_verify::fast::VerifiedBatch;
 use remuda_verify::response::AnsweredResult;
+use remuda_wire::bound::MAX_CLOCK_SKEW_MS;
 use remuda_wire::chain::DeliveryClass;
 use remuda_wire::record::FastRecordId;
 use remuda_wire::request::{AppendRequest, RequestBody};
@@ -305,15 +306,30 @@ impl Engine {
                     return;
                 }
             }
-            if kind == ErrorKind::IdempotencyExpired
-                && self.readings.has_any()
-                && self.outbox.refused_stale(number, false)
-            {
-                // A clock may have been set. The read brings the provider's time, and the append is dated again.
+            if kind == ErrorKind::IdempotencyExpired && self.readings.has_any() && self.keep_misdated(number, now_ms) {
+                // A clock may have been set. The read brings the provider's time.
                 return self.read_chain();
             }
             self.outbox.refused(number, &Failure::from(error));
         }
+    }
+
+    /// The provider has refused an append's date. Returns false if another attempt could store it twice.
+    fn keep_misdated(&mut self, number: u64, now_ms: u64) -> bool {
+        let Some((date_ms, stream)) = self.outbox.date_if_uncertain(number).zip(self.keys.stream()) else {
+            return self.outbox.refused_stale(number, false);
+        };
+        let provider_ms = self.clock.provider_ms(now_ms);
+        // A provider forgets only old appends. It would have recognised one from its future, so that one is new.
+        if date_ms > provider_ms.saturating_add(MAX_CLOCK_SKEW_MS) {
+            return self.outbox.refused_stale(number, true);
+        }
+        // The date looks right, so our idea of the provider's time is wrong. The same bytes are always safe to repeat.
+        let is_recent = provider_ms.saturating_sub(date_ms) < stream.config.idempotency_horizon_ms;
+        if is_recent {
+            self.append_not_taken(number, now_ms);
+        }
+        is_recent
     }
 
     /// The provider answered, truly or not.

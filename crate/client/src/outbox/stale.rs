@@ -59,11 +59,17 @@ impl Entry {
 }
 
 impl Outbox {
+    /// The date of an append that an earlier attempt may have stored.
+    pub(crate) fn date_if_uncertain(&self, number: u64) -> Option<u64> {
+        let entry = self.entries.get(number)?;
+        entry.waits_since_ms.map(|_| entry.request.client_created_at_ms)
+    }
+
     /// It was refused for its generation or its date. False when it is not to be sealed anew.
-    pub(crate) fn refused_stale(&mut self, number: u64, is_for_generation: bool) -> bool {
+    pub(crate) fn refused_stale(&mut self, number: u64, is_new: bool) -> bool {
         let Some(mut entry) = self.rejected(number) else { return false };
         // A provider that recognises retries has just said that the append is new. With another, a repeat is better than a loss.
-        entry.waits_since_ms.take_if(|_| is_for_generation);
+        entry.waits_since_ms.take_if(|_| is_new);
         entry.hold_stale()
     }
 

@@ -1,6 +1,9 @@
 /**
  * The settings with which stream sets have started. An idle tenant gets them only at its next visit, so `configure`
  * must know which of them came before it. Only the clocks of servers are compared.
+ *
+ * Two sets with different settings can share a state, and their restarts look like code that changes back and forth.
+ * These notes therefore never undo a `configure`, which could shorten a retention.
  */
 import type { Directory, Summary } from "./directory.js";
 import type { StreamState } from "./state.js";

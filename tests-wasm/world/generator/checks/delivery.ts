@@ -8,9 +8,12 @@ import { reflects } from "./assurances.js";
 
 /** Whether `first` must precede `second`: the log has it first, or one outbox had it first. */
 function precedes(first: Item, second: Item): boolean {
-  const isSameOutbox = first.isHeld
-    ? first.page === second.page
-    : first.device === second.device && first.user === second.user;
+  // A page that stays on a replaced stream has that stream's outbox. Its appends move at the device's next start.
+  const isLeftBehind = first.page?.stream !== second.page?.stream && first.storedAtMs > second.page?.openedAtMs;
+  const isSameOutbox =
+    first.isHeld || isLeftBehind
+      ? first.page === second.page
+      : first.device === second.device && first.user === second.user;
   const isEarlier = first.durableAtMs < second.madeAtMs || (isSameOutbox && first.storedAtMs < second.madeAtMs);
   return isEarlier || logsBefore(first, second);
 }
@@ -42,7 +45,8 @@ export function checkChat(stage: Stage, visit: Visit): void {
   }
 
   // A reader that lacks the original takes a repeat for a late message. `access.ts` checks its date.
-  const hasPlace = (item: Item): boolean => !item.isRepeated || (visit.options.from === "start" && !item.mayExpire);
+  const hasPlace = (item: Item): boolean =>
+    !item.isRetriedLate && (!item.isRepeated || (visit.options.from === "start" && !item.mayExpire));
   const logged = model.of(tenant, "message").filter((it) => isPromised(it) && it.durableAtMs && hasPlace(it));
   const list = [...new Set(shown)].filter((item) => logged.includes(item));
   for (const [at, item] of list.entries()) {

@@ -1,7 +1,7 @@
 /** Checks 1 and 3 against the provider's log: what a page calls durable is there, once, and nothing else gets in. */
 import { mayBeAnothers } from "../excuses.js";
 import { type LogRecord, textsUnder } from "../ledger.js";
-import { type Decision, describe, GRANT_MS, type Item, type Tenant } from "../model.js";
+import { DAY_MS, type Decision, describe, GRANT_MS, type Item, type Tenant } from "../model.js";
 import type { Stage } from "../stage.js";
 
 /** Providers allow this much difference between clocks. */
@@ -38,6 +38,9 @@ export function follows({ model }: Stage, decision: Decision | undefined, item: 
 export function checkRecord(stage: Stage, record: LogRecord): void {
   for (const item of record.items) {
     const { tenant, user } = item;
+    const first = item.records.find((it) => it !== record && it.stream === record.stream && !it.isLost);
+    if (first && stage.features.has("fast"))
+      item.isRetriedLate ||= item.mayExpire || item.mayExpireEarly || record.atMs - first.atMs > DAY_MS;
     if (item.isUnauthorized || item.isRepeated || item.records.length > 1) continue;
     for (const [whose, decision] of Object.entries({ removed: tenant.removals, viewer: tenant.demotions }))
       if (
@@ -65,6 +68,7 @@ function tryKeys(stage: Stage, tenant: Tenant, record: LogRecord, item: Item): v
 export function checkLog({ model }: Stage): void {
   for (const item of model.items.values()) {
     if (item.kind === "edit" || item.isRepeated) continue;
+    if (item.isRetriedLate && model.excuse("retried-after-expiry", item)) continue;
     const records = item.records.filter(({ place, isLost }) => place && !isLost);
     const copy = records.find((it) => records.some(({ stream, place }) => stream === it.stream && place < it.place));
     const sender = copy && (/^(server|command)/.test(copy.from) ? "owner" : item.device);

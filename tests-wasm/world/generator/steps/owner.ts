@@ -60,6 +60,7 @@ function configure(
   const [value, { config }] = [field === "retentionMs" ? RETENTIONS_MS[retention] : 2 ** 31 + model.items.size, site];
   const begin = (tenant: Tenant): void => {
     tenant.configuredAtMs = world.now;
+    tenant.isConfigured ||= field === "retentionMs";
     if (field === "retentionMs") tenant.retentionMs = Math.min(tenant.retentionMs, value);
     model.age(site.provider.skewMs);
   };
