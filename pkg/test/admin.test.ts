@@ -4,7 +4,9 @@ import { readFileSync } from "node:fs";
 import { ed25519 } from "@noble/curves/ed25519.js";
 import { keccak_256 } from "@noble/hashes/sha3.js";
 import { expect, test } from "vitest";
+import * as ownGrant from "../src/access/own-grant.js";
 import * as admin from "../src/admin.js";
+import { rightsOf } from "../src/cbqs/access.js";
 
 const hex = (value) => Buffer.from(value).toString("hex");
 const bytes = (digits: string) => new Uint8Array(Buffer.from(digits, "hex"));
@@ -186,6 +188,22 @@ test("a price quote holds only for its signer and until its block", async () => 
   expect(await admin.verifyPriceQuote(signed(A), request)).toMatchObject({ ratePerBlock: 9_000n, digest });
   await expect(admin.verifyPriceQuote(signed(B), request)).rejects.toThrow("verify/signature");
   await expect(admin.verifyPriceQuote(signed(A), { ...request, height: 101 })).rejects.toThrow("verify/result-binding");
+});
+
+test.each([["all"], [[A]], [[A, B]]])("a page reads its own grant as Rust does, with the lanes %j", async (lanes) => {
+  const { adminSeed, root } = admin.generateOwnerKeys();
+  const stream = { ...STREAM, authorizationGeneration: 258n, adminKey: await admin.derivePublicKey(adminSeed) };
+  const holderKey = ed25519.getPublicKey(ed25519.utils.randomSecretKey());
+  const issue = (more = {}) => admin.issueGrant({ context, stream, adminSeed, root }, { holderKey, lanes, ...more });
+  const grant = await issue();
+  const [digits, fields] = [hex(grant), await admin.decodeGrant(grant)];
+  expect(ownGrant.generationOf(digits)).toBe(uint(8, 258));
+  expect(ownGrant.renewalTagOf(digits)).toBe(fields.streamId + uint(8, 258) + fields.grantNonce);
+  expect(ownGrant.holderKeyOf(digits)).toBe(fields.holderSigningKey);
+  expect(ownGrant.issuedAtMs(digits)).toBe(Number(fields.notBeforeMs));
+  expect(ownGrant.termsOf(hex(await issue()))).toBe(ownGrant.termsOf(digits));
+  expect(ownGrant.termsOf(hex(await issue({ verbs: ["CONSUME"] })))).not.toBe(ownGrant.termsOf(digits));
+  expect(rightsOf("ada", grant)).toMatchObject({ verbs: fields.verbs, lanes: fields.laneScope });
 });
 
 test("a grant's nonce carries `closeLanes` and one hidden tag for each user", async () => {

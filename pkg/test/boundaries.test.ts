@@ -60,6 +60,13 @@ const RULES = [
     example: "claim.indexOf(lane, 442)",
   },
   {
+    rule: "Rust decodes grants",
+    pattern: /[gG]rant\??\.(slice|subarray|indexOf|buffer)\b/,
+    example: "answer.grant.slice(82, 226)",
+    // These read the page's own grant without a worker, and judge nothing.
+    allowed: /^(access\/own-grant|cbqs\/access)\.ts/,
+  },
+  {
     rule: "no part of a document assigns a field of another",
     pattern:
       /\b(document|link|hub|stream|state|history|replica|coverage|publisher|sender|edits|journal|outbox)\.\w+( \S{0,2}(?<![=!<>])= |\+\+|--)/,

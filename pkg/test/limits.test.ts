@@ -1,15 +1,13 @@
 /** Compares each row of `docs/limits.md` with the code, and names its tests. It also tests the sizes that are too large for the world. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { expect, test, vi } from "vitest";
+import { expect, test } from "vitest";
 import { defaultConfig } from "../src/admin/base/config.js";
 import { Certificates } from "../src/admin/owner/authors.js";
 import { snapshotMethods } from "../src/cbqs/store/methods.js";
 import { CachedFile } from "../src/files/cache.js";
 import { UserStore } from "../src/keys/user-store.js";
 import { HEADER_BYTES, LENGTH_BYTES } from "../src/pack/format.js";
-
-vi.mock("../src/cbqs/access.js", () => ({ rightsOf: () => ({ verbs: ["APPEND"], lanes: "all" }) }));
 
 const MIB = 1 << 20;
 const UNITS: Record<string, number> = { KiB: 1 << 10, MiB: MIB, GiB: 1 << 30 };
@@ -177,7 +175,11 @@ test("a server certifies any number of an editor's new devices", async () => {
   const { privateKey } = (await crypto.subtle.generateKey("Ed25519", false, ["sign"])) as CryptoKeyPair;
   const [key, state] = ["00".repeat(32), { isStrict: true, removals: [] }];
   const entries = { entry: async () => null, changeEntry: async () => ({ user: "", key, tenure: 0 }) };
-  const certificates = new Certificates({ streamId: key, state: entries } as never, { publicKey: key, privateKey });
+  const chain = { platform: { use: async () => ({ verbs: ["APPEND"], laneScope: "all" }) } };
+  const certificates = new Certificates({ streamId: key, state: entries, chain } as never, {
+    publicKey: key,
+    privateKey,
+  });
   const admit = (user: string) => certificates.answer(state, { user, key, grant: "", stream: {} as never }, []);
   await Promise.all(Array.from({ length: 4_096 }, () => admit("bot")));
   expect((await admit("bot")).certificates).toHaveLength(1);

@@ -1,13 +1,9 @@
 /** The owner's signed statement that a stream succeeds others. */
 import type { Port } from "../cbqs/port.js";
 import type { Remuda } from "../cbqs/remuda.js";
-import { concatenate } from "../common/concatenate.js";
 import { hexToBytes } from "../common/hex.js";
-import { keccak256 } from "./keccak.js";
 import { Moves, placeMapsMessage } from "./place-map.js";
 import type { AccessAnswer, Redirection } from "./types.js";
-
-const SIGNATURE_BYTES = 64;
 
 /** An admin key signs grants as digests of 32 bytes, so this longer text can never pass for one. */
 export function redirectionMessage(
@@ -32,15 +28,11 @@ export async function verifiedMoves(remuda: Remuda, old: AccessAnswer, now: Acce
     old.redirection?.predecessors.some(({ streamId }) => ids.includes(streamId)) &&
     old.redirection.issuedAtMs < issuedAtMs;
   if (!ids.includes(old.streamId) && !isLaterSibling) return null;
-  const grant = hexToBytes(old.grant);
-  const digest = keccak256(
-    concatenate([new TextEncoder().encode("cbqs/stream-grant/v1"), grant.subarray(0, -SIGNATURE_BYTES)]),
-  );
-  const port: Port<"verifySignature"> = remuda.port;
+  const port: Port<"hasSignedGrant" | "verifySignature"> = remuda.port;
   for (const { adminKey, signature } of redirection.signatures) {
     const verify = (message: Uint8Array, signed: Uint8Array): Promise<boolean> =>
       port.call("verifySignature", [hexToBytes(adminKey), message, signed]);
-    if (!(await verify(digest, grant.slice(-SIGNATURE_BYTES)))) continue;
+    if (!(await port.call("hasSignedGrant", [hexToBytes(adminKey), hexToBytes(old.grant)]))) continue;
     if (!(await verify(redirectionMessage(now, redirection), hexToBytes(signature)))) return null;
     const signed = places?.signatures.find((it) => it.adminKey === adminKey)?.signature;
     const isSigned =

@@ -41,6 +41,8 @@ export function streamMethods(service: StreamService) {
         "earlierKey",
         "usage",
         "verifySignature",
+        "hasSignedGrant",
+        "judgeImport",
         "checkAuthors",
       ),
       judgeLanes: (lanes: LaneCoverage[], steps: Uint8Array[]): Judgement => client.judgeLanes(lanes, steps),

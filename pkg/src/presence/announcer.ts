@@ -7,8 +7,6 @@ import { encode } from "./codec.js";
 import type { Changes, Poller, StreamFacts } from "./poller.js";
 import { delayAfter, PACE_MS, pause, request } from "./request.js";
 
-/** Where a grant has its holder's key: after its context, stream, generation, nonce and the key's tag. */
-const HOLDER_KEY_OFFSET = 41 + 32 + 8 + 32 + 1;
 /** These take about a second. A failure that short, such as the renewal of a grant, is not shown. */
 const QUIET_FAILURES = 4;
 const LIMITS = { signal: undefined, maxBytes: 0, timeoutMs: 10_000 };
@@ -84,11 +82,11 @@ export class Announcer {
     const { lane } = target;
     let sealed: { generation: number; state: string | null } = { generation: 0, state: null };
     if (json !== null) {
-      const { grant, generation: known } = await permissionsOf(this.poller.remuda, this.#end.signal);
+      const { holderKey, generation: known } = await permissionsOf(this.poller.remuda, this.#end.signal);
       // A removed member has the keys before the chain's generation, so the provider cannot choose one of those.
       const generation = Math.max(Number(known), target.generation);
       const key = target.encrypted ? await this.poller.keys.require(generation) : null;
-      const id = `${bytesToHex(grant.subarray(HOLDER_KEY_OFFSET, HOLDER_KEY_OFFSET + 32))}:${session}`;
+      const id = `${holderKey}:${session}`;
       const certificateId = await (
         this.poller.remuda.session.authors as AuthorLayer | undefined
       )?.identity.certificateId();

@@ -1,5 +1,6 @@
 /** What a document exchanges with the client's own database: the outbox, and a stored subscription to its lane. */
 
+import type { Port } from "../cbqs/port.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import type { OutboxEntry } from "../cbqs/types.js";
 import { RemudaError } from "../common/error.js";
@@ -28,21 +29,23 @@ async function importItems(remuda: Remuda, document: Document, lane: string, has
   const boundary = await subscription.boundary();
   if (!boundary) return true;
   const entries: Entry[] = [];
-  let [after, isWhole, hasKeys] = [0n, true, true];
+  const found: ("record" | "missing" | "snapshot")[] = [];
+  let [after, hasKeys] = [0n, true];
   while (after < boundary.lastItem) {
     const items = await subscription.read(after, 1 << 20);
-    isWhole &&= items[0]?.item === after + 1n;
+    if (items[0]?.item !== after + 1n) found.push("missing");
     after = items.at(-1)?.item ?? boundary.lastItem;
     for (const item of items) {
-      if (item.kind === "snapshot") isWhole = hasBase;
-      if (item.kind === "gap" && item.after) isWhole = false;
+      if (item.kind === "snapshot") found.push("snapshot");
+      if (item.kind === "gap" && item.after) found.push("missing");
       if (item.kind !== "record") continue;
       if (item.payload) entries.push([item.payload, Date.now()]);
-      else isWhole = false;
+      found.push(item.payload ? "record" : "missing");
       hasKeys &&= item.sealed !== "encryption/no-key";
     }
   }
-  isWhole &&= hasBase || entries.length > 0;
+  const port: Port<"judgeImport"> = remuda.port;
+  const isWhole = await port.call("judgeImport", [{ items: found, hasBase }]);
   if (hasKeys) replica.note({ imported: isWhole ? placeKey(boundary.brokerEpoch, boundary.sequence ?? 0) : "" });
   document.addVerified(entries);
   return hasKeys;

@@ -7,6 +7,7 @@
 //! ```
 //! A stretch without evidence is unknown. Evidence joins by digest, and its order does not matter.
 
+mod import;
 mod link;
 mod outline;
 mod reader;
@@ -20,6 +21,7 @@ use remuda_wire::claim::HeadClaim;
 use remuda_wire::range::StreamPoint;
 use remuda_wire::Bytes32;
 
+pub use import::{is_whole_import, ImportedItem};
 pub use link::{Floor, Link, Point, Step};
 pub use outline::verify_outline;
 pub use reader::{LaneReader, Request};

@@ -1,7 +1,9 @@
 //! The lane reader for a page. A point is its place and its digest in hexadecimal, and the start of a stream is empty.
 
 use js_sys::{Array, Uint8Array};
-use remuda_verify::coverage::{denies, Coverage, LaneReader, Mark, Point, Request, Step, Verdict};
+use remuda_verify::coverage::{
+    denies, is_whole_import, Coverage, ImportedItem, LaneReader, Mark, Point, Request, Step, Verdict,
+};
 use remuda_web::driver::decode_claim;
 use remuda_wire::lane::LaneEvent;
 use remuda_wire::outline::OutlinePage;
@@ -61,6 +63,21 @@ impl Client {
     pub fn denies(&self, claim: &str, at: &str) -> Result<bool, JsValue> {
         let Point { position, digest: lane } = point(at)?;
         Ok(decode_claim(claim).is_some_and(|claim| denies(&claim, lane, position)))
+    }
+
+    /// Whether the stored items of a subscription have their whole lane. It takes `{ items, hasBase }`, and works in every tab.
+    ///
+    /// # Errors
+    /// Throws `misuse/argument`.
+    #[wasm_bindgen(js_name = judgeImport)]
+    pub fn judge_import(&self, import: &JsValue) -> Result<bool, JsValue> {
+        let item = |name: &String| match name.as_str() {
+            "record" => ImportedItem::Record,
+            "snapshot" => ImportedItem::Snapshot,
+            _ => ImportedItem::Missing,
+        };
+        let items: Vec<_> = texts(import, "items")?.iter().map(item).collect();
+        Ok(is_whole_import(&items, flag(import, "hasBase")))
     }
 
     /// Judges lanes by the `steps` of a replay, and returns `{ verdicts, next }`. It works in every tab.

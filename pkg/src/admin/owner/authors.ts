@@ -10,7 +10,6 @@ import {
   sign,
 } from "../../authors/format.js";
 import { AuthorLayer } from "../../authors/layer.js";
-import { rightsOf } from "../../cbqs/access.js";
 import type { AuthorCertificate, AuthorsAnswer } from "../../cbqs/author-types.js";
 import type { Remuda } from "../../cbqs/remuda.js";
 import { concatenate } from "../../common/concatenate.js";
@@ -86,9 +85,11 @@ export class Certificates {
   /** Certifies a member's key and records its grant. It adds the certificates of `ids`, or the stamp that they ask for. */
   async answer(state: AuthorsState, caller: Caller, ids: readonly string[]): Promise<AuthorsAnswer> {
     const { user, key, stream } = caller;
-    const { verbs, lanes } = rightsOf(user, hexToBytes(caller.grant));
+    const { verbs, laneScope } = await this.owner.chain.platform.use((wasm) =>
+      wasm.decodeGrant(hexToBytes(caller.grant)),
+    );
     const granted = {
-      lanes: verbs.includes("APPEND") ? lanes : [],
+      lanes: verbs.includes("APPEND") ? laneScope : [],
       generation: Number(stream.authorizationGeneration),
     };
     const statement = { user, key, tenure: state.removals.filter((removal) => removal.user === user).length };

@@ -118,6 +118,7 @@ export interface Judgement {
 
 export interface Permissions {
   grant: Uint8Array;
+  holderKey: string;
   canAppend: boolean;
   /** Null for all lanes. */
   lanes: string[] | null;
