@@ -5,11 +5,12 @@
 import { execFileSync } from "node:child_process";
 import { afterAll, expect, test } from "vitest";
 import { Coverage, count } from "../generator/coverage.js";
-import { generate, type History, shrink } from "../generator/history.js";
+import { CALM, generate, type History, shrink } from "../generator/history.js";
 import { knownFailureOf } from "../generator/known-failures.js";
 import { play } from "../generator/play.js";
 
 const FIXED_SEEDS = 8;
+const MAX_SKIP = 1_000;
 const MINUTES = Number(process.env.REMUDA_MINUTES ?? (process.env.REMUDA_FULL ? 20 : 0));
 /** Of the items, and of the tabs. */
 const MAX_EXCUSED_SHARE = 0.1;
@@ -32,11 +33,22 @@ async function failuresOf(seed: number, coverage: Coverage): Promise<string[]> {
     const [{ symptom, detail }, known] = [violation, knownFailureOf(violation)];
     if (known) count(coverage.knownFailures, `"${known.title}"`);
     else failures.push(`seed ${seed}: ${symptom}: ${detail}`);
+    // A timed run would otherwise show its first failure only at its end.
+    if (!known) process.stdout.write(`${failures.at(-1)}\n`);
     if (known || shrunk.has(symptom) || failures.length > 1) continue;
     shrunk.add(symptom);
     failures.push(`It shrinks to ${JSON.stringify(await shrink(history, (it) => shows(it, symptom)))}`);
   }
   return failures;
+}
+
+/** Chance alone leaves out some rare kinds of step. Until each has happened, a run skips the seeds that have none of them. */
+function nextSeed(last: number, { missing }: Coverage): number {
+  for (let seed = last + 2; missing.length > 0 && seed < last + MAX_SKIP; seed += 2) {
+    const words = generate(seed).steps.join(" ").split(" ");
+    if (words.slice(0, words.indexOf(CALM)).some((word) => missing.includes(word))) return seed;
+  }
+  return last + 2;
 }
 
 /** Defines the tests of the even or the odd seeds. Vitest runs a file on one core, so each half has its own file. */
@@ -47,7 +59,8 @@ export function testSeeds(half: "even" | "odd"): void {
     test(`${half} seeds from ${first}, for ${MINUTES} minutes`, async () => {
       process.stdout.write(`The ${half} seeds start at ${first}.\n`);
       const [endMs, failures] = [Date.now() + MINUTES * 60_000, []];
-      for (let seed = first; Date.now() < endMs; seed += 2) failures.push(...(await failuresOf(seed, coverage)));
+      for (let seed = first; Date.now() < endMs; seed = nextSeed(seed, coverage))
+        failures.push(...(await failuresOf(seed, coverage)));
       expect(failures.join("\n")).toBe("");
       expect(coverage.missing, "Every kind of step and lie must happen.").toEqual([]);
       for (const share of coverage.excusedShares) expect(share, "excused at the end").toBeLessThan(MAX_EXCUSED_SHARE);
