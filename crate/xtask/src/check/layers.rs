@@ -16,7 +16,7 @@ use super::{invariants, provider_layers};
 use crate::workspace::{Package, Workspace};
 
 /// A crate, and those that it may name in what it ships. Names without `remuda-`.
-const MAY_NAME: [(&str, &[&str]); 36] = [
+const MAY_NAME: [(&str, &[&str]); 37] = [
     ("wire", &[]),
     ("streaming", &["wire"]),
     ("curve", &[]),
