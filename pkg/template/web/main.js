@@ -45,7 +45,11 @@ function forgetSession() {
 /** @param {{ user: string, token: string }} session */
 async function showSpace({ user, token }) {
   // With `user`, each tab can have its own user.
-  const remuda = await connect("/api/access", { user, token }).catch((error) => {
+  const connection = connect("/api/access", { user, token });
+  // With the promise, the notes show while the client still loads.
+  const allowEdits = showNotes(connection, user, $("#notes"), $("#saved"));
+  $("main").hidden = false;
+  const remuda = await connection.catch((error) => {
     if (RemudaError.is(error) && error.code === "client/access-denied") forgetSession();
     throw error;
   });
@@ -54,11 +58,11 @@ async function showSpace({ user, token }) {
   const showRights = () => {
     $("#who").textContent = `${access.user} (${access.role ?? "no access"})`;
     $("#send").hidden = !access.verbs.includes("APPEND");
+    allowEdits(access.verbs.includes("APPEND"));
     $("#roles").hidden = access.role !== "admin";
   };
   access.addEventListener("change", showRights);
   showRights();
-  showNotes(remuda, access, $("#notes"), $("#saved"));
 
   const chat = await remuda.messages("chat", {
     from: { last: 50 },
@@ -73,7 +77,7 @@ async function showSpace({ user, token }) {
   onSubmit("#roles", ({ user, role }) => api("PUT", `roles/${user}/${role}`, token));
   $("#earlier").onclick = () => lists.loadEarlier(50);
   $("#sign-out").onclick = () => signOut(user).then(forgetSession);
-  $("main").hidden = false;
+  $("main").ariaBusy = null;
   await showMessages(remuda, lists, $("[role=log]"));
 }
 

@@ -6,14 +6,15 @@ import * as Y from "yjs";
 
 /**
  * Shows the shared document in `parent`, and in `status` whether it is saved.
- * @param {import("remuda").Remuda} remuda
- * @param {Awaited<ReturnType<import("remuda").Remuda["access"]>>} access
+ * Returns a function that allows or forbids edits.
+ * @param {Promise<import("remuda").Remuda>} connection
+ * @param {string} user
  * @param {Element} parent
  * @param {Element} status
  */
-export function showNotes(remuda, access, parent, status) {
-  const provider = new RemudaProvider(remuda, "notes", new Y.Doc());
-  provider.awareness.setLocalStateField("user", { name: access.user });
+export function showNotes(connection, user, parent, status) {
+  const provider = new RemudaProvider(connection, "notes", new Y.Doc());
+  provider.awareness.setLocalStateField("user", { name: user });
   provider.on("sync-status", () => {
     const { error, saveError, historyError, pendingDurable, stored, synced, wsconnected } = provider;
     const problem = saveError ?? historyError ?? (wsconnected || error?.remedy !== "retry" ? error : null);
@@ -22,19 +23,19 @@ export function showNotes(remuda, access, parent, status) {
   });
 
   const rights = new Compartment();
-  const currentRights = () => {
-    const mayWrite = access.verbs.includes("APPEND");
-    return [EditorView.editable.of(mayWrite), EditorState.readOnly.of(!mayWrite)];
-  };
+  const rightsOf = (/** @type {boolean} */ mayWrite) => [
+    EditorView.editable.of(mayWrite),
+    EditorState.readOnly.of(!mayWrite),
+  ];
   const editor = new EditorView({
     parent,
     extensions: [
       yCollab(provider.doc.getText(), provider.awareness),
       keymap.of(yUndoManagerKeymap),
-      rights.of(currentRights()),
+      rights.of(rightsOf(false)),
       EditorView.lineWrapping,
       EditorView.contentAttributes.of({ "aria-label": "Notes" }),
     ],
   });
-  access.addEventListener("change", () => editor.dispatch({ effects: rights.reconfigure(currentRights()) }));
+  return (/** @type {boolean} */ mayWrite) => editor.dispatch({ effects: rights.reconfigure(rightsOf(mayWrite)) });
 }
