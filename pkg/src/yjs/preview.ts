@@ -20,6 +20,8 @@ import type { Room } from "./types.js";
 const DELAY_MS = 100;
 /** The same for the first reader's requests. Their answers would queue behind the client's download. */
 const FIRST_DELAY_MS = 500;
+/** A server takes longer over the last of those answers than over a static file. */
+const HEAD_START_MS = 25;
 
 const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
@@ -69,7 +71,7 @@ export class Preview {
     const reader = base || snapshots || !isConnecting() ? undefined : this.connection.firstRead?.request();
     // The load reads the same rows and the same answer, and reports the same failure.
     const asked = new Promise<unknown>((resolve) => {
-      const onAsked = (): void => resolve(null);
+      const onAsked = (): void => void sleep(HEAD_START_MS).then(resolve);
       this.#show(document, { isConnecting, usesDisk, likely, reader, onAsked }).then(resolve, resolve);
     });
     if (!usesDisk) return;
