@@ -38,8 +38,10 @@ export async function compareYjs(
   { pageOf = (_kind: string): string => "compare.html", plugins = [] as Plugin[] } = {},
 ): Promise<void> {
   for (const input of new Set(["remuda", "y-websocket"].map(pageOf))) {
-    const options = { rollupOptions: { input: { [input.replace(".html", "")]: input } }, emptyOutDir: false };
-    await build({ configFile: join(PAGES, "../vite.config.ts"), plugins, build: options });
+    // Vite would add the other test pages, and split the code that they share into dozens of files.
+    const alone: Plugin = { name: "alone", options: (options) => ({ ...options, input: join(PAGES, "..", input) }) };
+    const configFile = join(PAGES, "../vite.config.ts");
+    await build({ configFile, plugins: [alone, ...plugins], build: { emptyOutDir: false } });
   }
   const context = await programs.own(chromium.launchPersistentContext(info.outputPath("profile"), LAUNCH_OPTIONS));
   const { visit } = await startVisitors(programs, context);
