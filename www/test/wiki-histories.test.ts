@@ -1,11 +1,11 @@
 // @vitest-environment happy-dom
 /** Generated histories of two members who edit one page. `WIKI_SEEDS=FIRST-LAST` plays other seeds. */
 import { expect, it, vi } from "vitest";
-import { playHistory } from "./editing/history.js";
+import { type Mix, playHistory } from "./editing/history.js";
 
-const SEEDS = process.env.WIKI_SEEDS ?? (process.env.REMUDA_FULL === "1" ? "1-2000" : "1-40");
+const SEEDS = process.env.REMUDA_FULL === "1" ? { all: "1-2000", moves: "1-400" } : { all: "1-40", moves: "1-10" };
 
-vi.useFakeTimers({ toFake: ["Date", "setTimeout"] });
+vi.useFakeTimers({ toFake: ["Date", "setTimeout", "clearTimeout"] });
 
 it.each([
   [1301, "an undo after a teammate's move leaves the caret between words"],
@@ -15,16 +15,25 @@ it.each([
   [1954, "a paragraph joins a list that gets an item"],
 ])("history %i: %s", (seed) => playHistory(seed));
 
-it(`histories ${SEEDS} keep every word and caret in its place`, { timeout: 3_600_000 }, async () => {
-  const [first = 1, last = first] = SEEDS.split("-").map(Number);
-  const failures: string[] = [];
-  let notes = 0;
-  for (let seed = first; seed <= last; seed++) {
-    const [result] = await Promise.allSettled([playHistory(seed)]);
-    if (result.status === "rejected") failures.push(result.reason.message);
-    else if (result.value) notes++;
-    vi.clearAllTimers();
-  }
-  console.log(`${notes} of ${last - first + 1} histories needed a note.`, ...failures.map((it) => `\n\n${it}`));
-  expect(failures.map((message) => message.split("\n")[0])).toEqual([]);
-});
+it.each([
+  [8, "a deleted word does not return with a move"],
+  [131, "a tick follows a moved task"],
+])("history %i of moves: %s", (seed) => playHistory(seed, "moves"));
+
+it.each(Object.entries(SEEDS) as [Mix, string][])(
+  "histories of %s keep every word, tick and caret in its place",
+  { timeout: 3_600_000 },
+  async (mix, seeds) => {
+    const [first = 1, last = first] = (process.env.WIKI_SEEDS ?? seeds).split("-").map(Number);
+    const failures: string[] = [];
+    let notes = 0;
+    for (let seed = first; seed <= last; seed++) {
+      const [result] = await Promise.allSettled([playHistory(seed, mix)]);
+      if (result.status === "rejected") failures.push(result.reason.message);
+      else if (result.value) notes++;
+      vi.clearAllTimers();
+    }
+    console.log(`${notes} of ${last - first + 1} histories needed a note.`, ...failures.map((it) => `\n\n${it}`));
+    expect(failures.map((message) => message.split("\n")[0])).toEqual([]);
+  },
+);

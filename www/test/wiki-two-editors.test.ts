@@ -22,7 +22,7 @@ const TASKS = '<ul data-type="taskList"><li data-type="taskItem">Pay</li><li dat
 const TABLE =
   "<table><tr><th>Name</th><th>Days</th><th>Sum</th></tr><tr><td>Anna</td><td>1</td><td>70</td></tr></table>";
 
-vi.useFakeTimers({ toFake: ["Date", "setTimeout"] });
+vi.useFakeTimers({ toFake: ["Date", "setTimeout", "clearTimeout"] });
 const editors: Editor[] = [];
 afterEach(() => {
   for (const editor of editors.splice(0)) editor.destroy();
@@ -146,6 +146,44 @@ describe.each<[Source, number]>([
     ben.at("Pay").run((c) => c.updateAttributes("taskItem", { checked: true }));
     await sync(ada, ben);
     expect(shown(ben)).toBe("- [ ] Call / - [x] Pay");
+  });
+
+  it.each([false, true])(
+    "a tick follows a task to another list (received before the paste: %s)",
+    async (isReceived) => {
+      const [ada, ben] = team(`${TASKS}<p>Later</p>${TASKS.replace("Pay", "Ask").replace("Call", "Rest")}`);
+      const slice = ada.at("Pay").cut();
+      ada.press("Backspace");
+      ben.at("Pay").run((c) => c.updateAttributes("taskItem", { checked: true }));
+      if (isReceived) await sync(ada, ben);
+      ada.at("Ask").press("Enter").paste(slice).type("!");
+      await sync(ada, ben);
+      expect(shown(ben)).toBe("- [ ] Call / Later / - [ ] Ask / - [x] Pay! / - [ ] Rest");
+      expect(ada.page.toJSON()).toEqual(ben.page.toJSON());
+    },
+  );
+
+  it.each([false, true])("a replaced word follows a move, and so does its undo (typist away: %s)", async (isAway) => {
+    const [ada, ben] = team(PROSE);
+    move(ada);
+    const to = ben.at("Fuel").editor.state.selection.head;
+    ben.run((c) => c.setTextSelection({ from: to - "Fuel".length, to })).type("Gas");
+    await (isAway ? ada.receive(ben) : sync(ada, ben));
+    await vi.advanceTimersByTimeAsync(2_000);
+    expect(shown(ada)).toBe("First. / Last. / Rent. Gas.");
+    await sync(ada, ben);
+    expect([shown(ben), ada.note + ben.note]).toEqual(["First. / Last. / Rent. Gas.", ""]);
+    undo(ben);
+    await sync(ada, ben);
+    expect(shown(ada)).toBe("First. / Last. / Rent. Fuel.");
+  });
+
+  it("a note quotes the cells of a row in their order", async () => {
+    const [ada, ben] = team(TABLE);
+    ada.at("Days").run((c) => c.deleteTable());
+    addRow(ben);
+    await sync(ada, ben);
+    expect(ben.note).toBe("Dora\n4\n400");
   });
 
   it("a key makes both members read only its block", async () => {

@@ -10,5 +10,7 @@ export const TREE = "wiki/tree";
 export const NODES = "nodes";
 /** The origins of a page's moved and restored text. */
 export const COPIES = "copies";
+/** The characters that members have deleted without moving them. */
+export const ERASED = "erased";
 /** Maps each Yjs client that has typed in a document to its member. */
 export const TYPISTS = "typists";

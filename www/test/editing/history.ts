@@ -25,7 +25,14 @@ const HTML = `<p>###</p><p>#<br>#</p><ul><li><p>##</p></li><li><p>#</p></li><li>
 const PAGES = (["imported", "pasted"] as const).map((source) => storedPage(HTML, source, "w90;w91;"));
 
 const FREQUENT: StepName[] = ["type", "type", "type", "typeOn", "typeOn", "newBlock", "undo"];
-const NAMES = [...(Object.keys(STEPS) as StepName[]), ...FREQUENT, ...FREQUENT, ...FREQUENT];
+const GENERAL = (Object.keys(STEPS) as StepName[]).filter((name) => name !== "moveTask");
+/** The steps to choose from. Among all steps, a move rarely meets an edit of the same block. */
+const MIXES = {
+  all: [...GENERAL, ...FREQUENT, ...FREQUENT, ...FREQUENT],
+  moves: ["moveTask", "moveTask", "move", "tick", "tick", "tasks", "delete", "type", "type", "undo"],
+} satisfies Record<string, StepName[]>;
+export type Mix = keyof typeof MIXES;
+const MOVES = /^(move|merge)/;
 /** These steps remove no block, row or column, so they never justify a note. */
 const HARMLESS =
   /^(type|typeOn|newBlock|bold|heading|quote|bullets|numbers|tasks|indent|outdent|tick|row\w+|column\w+|headerRow|rename|undo|redo)$/;
@@ -39,8 +46,8 @@ interface Side {
 }
 
 /** Needs a fake `Date`. Resolves to whether a merge needed a note. */
-export async function playHistory(seed: number): Promise<boolean> {
-  const history = new History(seed);
+export async function playHistory(seed: number, mix: Mix = "all"): Promise<boolean> {
+  const history = new History(seed, MIXES[mix]);
   try {
     for (let round = 0; round < ROUNDS; round++) await history.round();
     history.undoAlone();
@@ -70,7 +77,10 @@ class History implements Dice {
   /** Whether a member has moved text. An undo can then move it again. */
   #hasMoves = false;
 
-  constructor(seed: number) {
+  constructor(
+    seed: number,
+    private readonly names: StepName[],
+  ) {
     const generator = create(seed);
     this.#random = () => real53(generator);
     const [page, client] = [this.pick(PAGES), this.pick([10, 30])];
@@ -109,6 +119,7 @@ class History implements Dice {
     for (const [own, other] of [sides, [sides[1], sides[0]]] as [Side, Side][]) {
       this.#checkWords(own, other, merged);
       this.#checkPlaces(own, other, merged);
+      checkMovedTicks(own, other, merged);
     }
     checkTicks(sides, merged);
     await this.#putBack();
@@ -121,7 +132,7 @@ class History implements Dice {
     const pages = [stored()];
     vi.setSystemTime(Date.now() + 1_000);
     for (let count = 0; count < 3; count++) {
-      const name = this.pick(NAMES.filter((name) => name !== "undo" && name !== "redo"));
+      const name = this.pick(this.names.filter((name) => name !== "undo" && name !== "redo"));
       STEPS[name](member, this);
       this.log.push(`${member.name}: ${name}`, `  ${member.page}`);
     }
@@ -135,12 +146,12 @@ class History implements Dice {
   }
 
   async #step({ member, steps, views }: Side): Promise<void> {
-    const [name, before] = [this.pick(NAMES), views.at(-1) as View];
+    const [name, before] = [this.pick(this.names), views.at(-1) as View];
     const isUndo = name === "undo" || name === "redo";
     vi.setSystemTime(Date.now() + this.pick([100, 1_000, 1_000]));
     const note = ({ transaction }: { transaction: Transaction }): void => {
       if (isUndo) return;
-      for (const [at, map] of name === "move" || name === "mergeCells" ? transaction.mapping.maps.entries() : []) {
+      for (const [at, map] of MOVES.test(name) ? transaction.mapping.maps.entries() : []) {
         map.forEach((from, to) => {
           for (const word of wordsIn(transaction.docs[at]?.textBetween(from, to) ?? ""))
             this.#handled.add(member.name + word);
@@ -161,7 +172,7 @@ class History implements Dice {
       if (!isUndo) this.#handled.add(member.name + word);
       else ok(after.has(word) || this.#handled.has(member.name + word), `The ${name} took a teammate's ${word}`);
     }
-    this.#hasMoves ||= name === "move" || name === "mergeCells";
+    this.#hasMoves ||= MOVES.test(name);
     steps.push(name);
     views.push(after);
   }
@@ -184,7 +195,12 @@ class History implements Dice {
     }
     for (const word of merged.keys()) {
       const isDeleted = own.views[0]?.has(word) && !mine.has(word);
-      ok(!isDeleted || this.#hasMoves || other.steps.includes("undo"), `${word} was deleted, but is back`);
+      // A deletion reaches the copy of one concurrent move, but not that of an undo or of a second move.
+      const mayReturn =
+        other.steps.includes("undo") ||
+        (this.#hasMoves && [...own.steps, ...other.steps].some((name) => /^(undo|redo)/.test(name))) ||
+        [own, other].every(({ steps }) => steps.some((name) => MOVES.test(name)));
+      ok(!isDeleted || mayReturn, `${word} was deleted, but is back`);
     }
     for (const word of wordsIn(own.member.note)) {
       ok(mine.has(word) && !merged.has(word), `The note about ${word} is false`);
@@ -266,15 +282,31 @@ function checkTicks(sides: Side[], merged: View): void {
   if (!sides.every(({ steps }) => steps.every((name) => keepsTasks.test(name)))) return;
   for (const [word, { isTicked }] of merged) {
     const places = sides.map(({ views }) => views.at(-1)?.get(word));
-    if (places.every(Boolean)) ok(isTicked === places.some((it) => it?.isTicked), `The tick of ${word} is wrong`);
+    if (places.every(Boolean))
+      ok(Boolean(isTicked) === places.some((it) => it?.isTicked), `The tick of ${word} is wrong`);
   }
 }
 
-/** Whether a member has joined a word to an earlier block, which can be in another cell or list. */
-function wasPulledUp(word: string, { views }: Side): boolean {
+/** A new tick stays on a task that the teammate has moved to another place among tasks. */
+function checkMovedTicks(own: Side, other: Side, merged: View): void {
+  if (!own.steps.every((name) => /^(tick|type)/.test(name)) || !other.steps.every((name) => /^(move|type)/.test(name)))
+    return;
+  for (const [word, { isTicked }] of own.views.at(-1) as View) {
+    if (!other.views.every((view) => view.get(word)?.isTicked === false && view.get(word)?.isFirst)) continue;
+    ok(merged.get(word)?.isTicked === isTicked, `The tick of the moved ${word} is wrong`);
+  }
+}
+
+/** Whether a member has joined a word to an earlier block, or by a deletion to an earlier row. */
+function wasPulledUp(word: string, { views, steps }: Side): boolean {
   const [base, now] = [views[0], views.at(-1)] as [View, View];
-  const from = base.get(word)?.block ?? 0;
+  const [from, to] = [base.get(word), now.get(word)];
+  if (!from || !to) return false;
+  const mayChangeRow = steps.includes("delete") && to.row !== undefined;
+  if (mayChangeRow && from.row === undefined) return true;
   return [...base].some(
-    ([other, { block }]) => block < from && now.has(other) && now.get(other)?.block === now.get(word)?.block,
+    ([other, { block, row }]) =>
+      block < from.block &&
+      (now.get(other)?.block === to.block || (mayChangeRow && row !== from.row && now.get(other)?.row === to.row)),
   );
 }

@@ -44,7 +44,7 @@ function select(member: Member, dice: Dice): Member {
 
 type Step = (member: Member, dice: Dice) => unknown;
 
-const [CELL, ITEM] = [/^table/, /Item$/];
+const [CELL, ITEM, TASK] = [/^table/, /Item$/, /taskItem/];
 const command =
   (run: (chain: ChainedCommands) => ChainedCommands, below?: RegExp): Step =>
   (member, dice) =>
@@ -75,10 +75,18 @@ export const STEPS = {
   tasks: command((chain) => chain.toggleTaskList()),
   indent: (member, dice) => click(member, dice, ITEM).press("Tab"),
   outdent: (member, dice) => click(member, dice, ITEM).press("Tab", true),
-  tick: command((chain) => chain.updateAttributes("taskItem", { checked: true }), /taskItem/),
+  tick: command((chain) => chain.updateAttributes("taskItem", { checked: true }), TASK),
   move(member, dice) {
     const slice = click(member, dice).cut();
     atEnd(member, dice).press("Enter").paste(slice);
+  },
+  moveTask(member, dice) {
+    const slice = click(member, dice, TASK).cut();
+    if (dice.pick([true, false])) member.press("Backspace");
+    click(member, dice, TASK)
+      .run((chain) => chain.selectTextblockEnd())
+      .press("Enter")
+      .paste(slice);
   },
   table: command((chain) => chain.insertTable({ rows: 2, cols: 2 })),
   rowAbove: command((chain) => chain.addRowBefore(), CELL),

@@ -10,7 +10,10 @@ export interface Place {
   column?: string;
   /** The number of words before it. */
   index: number;
-  isTicked: boolean;
+  /** Whether its block is the first in its parent. */
+  isFirst: boolean;
+  /** Undefined outside a task. */
+  isTicked: boolean | undefined;
 }
 
 export type View = Map<string, Place>;
@@ -18,7 +21,7 @@ export type View = Map<string, Place>;
 /** Throws if a word is there twice, or is torn. */
 export function viewOf(page: Node): View {
   const view: View = new Map();
-  page.descendants((node, block, parent) => {
+  page.descendants((node, block, parent, child) => {
     if (!node.isTextblock) return true;
     const words = wordsIn(node.textContent);
     if (words.join("") !== node.textContent.replace(/\s/g, "")) throw new Error(`A word is torn: ${node}`);
@@ -26,7 +29,7 @@ export function viewOf(page: Node): View {
     const lines = cell && { row: `${cell.start()}`, column: `${cell.start(-1)} ${findCell(cell).left}` };
     for (const word of words) {
       if (view.has(word)) throw new Error(`${word} is there twice`);
-      view.set(word, { block, ...lines, index: view.size, isTicked: parent?.attrs.checked === true });
+      view.set(word, { block, ...lines, index: view.size, isFirst: child === 0, isTicked: parent?.attrs.checked });
     }
     return false;
   });

@@ -140,13 +140,18 @@ class Binding {
   #write(view: EditorView, transactions: Transaction[]): void {
     for (const tr of transactions) this.#written.add(tr);
     const steps = stepsOf(transactions);
+    let hasMovedTask = false;
     const changes = this.#edit((edit) => {
       writePage(edit, this.#layout, view.state.doc, steps);
-      this.#moves.note(edit, steps.isMove);
+      hasMovedTask = this.#moves.note(edit, steps.isMove);
     });
     if (changes.length > 0) this.#remember(changes);
     // For example, a teammate has already pasted the text that this member pastes.
-    if (this.#layout.size !== view.state.doc.content.size || this.#layout.stored.duplicates.length > 0) {
+    if (
+      hasMovedTask ||
+      this.#layout.size !== view.state.doc.content.size ||
+      this.#layout.stored.duplicates.length > 0
+    ) {
       this.#selection = null;
       this.#draw(view);
     }

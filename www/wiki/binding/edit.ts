@@ -36,7 +36,8 @@ export interface Point {
 export const isSame = (left: unknown, right: unknown): boolean =>
   left === right || JSON.stringify(left ?? null) === JSON.stringify(right ?? null);
 
-const follows = (left: Y.ID, right: Y.ID): boolean => left.client === right.client && left.clock + 1 === right.clock;
+export const follows = (left: Y.ID, right: Y.ID): boolean =>
+  left.client === right.client && left.clock + 1 === right.clock;
 export const textOf = (chars: readonly NewChar[]): string => chars.map(({ text }) => text).join("");
 
 /** Cuts a list wherever two neighbours do not belong together. */
@@ -175,12 +176,16 @@ export class Edit {
     this.changes.push({ kind: "format", chars, name, after });
   }
 
-  /** Records the origins of new characters. */
-  markCopies(chars: readonly Char[]): void {
-    const runs = groups(chars, (left, right) => follows(left.id, right.id) && follows(left.origin, right.origin));
-    const copies = runs.map(
-      ({ 0: { id, origin }, length }): Copy => [id.client, id.clock, length, origin.client, origin.clock],
+  /** Records the origins of new characters, and for moved ones the characters that were cut. */
+  markCopies(chars: readonly (Char & { source?: Y.ID })[]): void {
+    const runs = groups(
+      chars,
+      (a, b) => follows(a.id, b.id) && follows(a.origin, b.origin) && follows(a.source ?? a.id, b.source ?? b.id),
     );
+    const copies = runs.map(({ 0: { id, origin, source }, length }): Copy => {
+      const copy = [id.client, id.clock, length, origin.client, origin.clock] as const;
+      return source ? [...copy, source.client, source.clock] : [...copy];
+    });
     this.doc.getArray(COPIES).push(copies);
   }
 

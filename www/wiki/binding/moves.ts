@@ -1,7 +1,17 @@
 /** Recognises a move: text that is inserted after the same text was deleted. The new characters keep their origins. */
 import { type Change, type Edit, isSame, textOf } from "./edit.js";
-import { Layout } from "./layout.js";
-import { append, type Char, keyOf } from "./stored.js";
+import { recordErasure } from "./erasures.js";
+import { type Box, hasText, KINDS, Layout, runsIn } from "./layout.js";
+import { append, type Char, charsOf, type Fields, keyOf, ROOT } from "./stored.js";
+
+type Nodes = ReadonlyMap<string, Fields>;
+
+interface Move {
+  from: Char[];
+  to: Char[];
+  /** The nodes as the member saw them when the text left its place. */
+  seen: Nodes;
+}
 
 const textsOf = (changes: Change[], kind: "insert" | "delete"): Char[][] =>
   changes.flatMap((change) => (change.kind === kind ? [change.chars] : []));
@@ -9,29 +19,42 @@ const textsOf = (changes: Change[], kind: "insert" | "delete"): Char[][] =>
 export class Moves {
   /** The text that was cut last and is not pasted yet, block by block. */
   #cut = new Map<string, Char[][]>();
+  /** The nodes as they were at that cut. */
+  #nodesAtCut: Nodes = new Map();
 
   forget(): void {
     this.#cut.clear();
   }
 
-  /** Call it at the end of each edit. */
-  note(edit: Edit, isCut: boolean): void {
-    const moved: [from: Char, to: Char][] = [];
+  /** Call it at the end of each edit. Returns whether a task was moved, which can bring a teammate's tick along. */
+  note(edit: Edit, isCut: boolean): boolean {
+    const moved: Move[] = [];
     const deleted = new Map<string, Char[][]>();
     // Browsers change the spaces at the ends of pasted text.
     for (const chars of textsOf(edit.changes, "delete").map(trimmed)) append(deleted, textOf(chars), chars);
     for (const chars of textsOf(edit.changes, "insert").map(trimmed)) {
       const text = textOf(chars);
+      const seen = deleted.get(text)?.length ? edit.stored.nodes : this.#nodesAtCut;
       const source = text ? (deleted.get(text)?.shift() ?? this.#cut.get(text)?.shift()) : undefined;
       if (!source?.every(({ node }, at) => isSame(node?.attrs?.src, chars[at]?.node?.attrs?.src))) continue;
       for (const [at, char] of chars.entries()) char.origin = (source[at] as Char).origin;
-      edit.markCopies(chars);
-      moved.push([source[0] as Char, chars[0] as Char]);
+      edit.markCopies(chars.map((char, at) => ({ ...char, source: (source[at] as Char).id })));
+      moved.push({ from: source, to: chars, seen });
     }
-    if (moved.length > 0) keepTasks(edit, moved);
-    if (isCut) this.#cut = deleted;
+    if (isCut) [this.#cut, this.#nodesAtCut] = [deleted, new Map(edit.stored.nodes)];
+    else {
+      const sources = new Set(moved.flatMap(({ from }) => from));
+      recordErasure(
+        edit.doc,
+        textsOf(edit.changes, "delete")
+          .flat()
+          .filter((char) => !sources.has(char)),
+      );
+    }
+    const hasTask = moved.length > 0 && keepTasks(edit, moved);
     // An undo must take the copy away before it restores the original.
     edit.changes.sort((left, right) => Number(right.kind === "delete") - Number(left.kind === "delete"));
+    return hasTask;
   }
 }
 
@@ -40,18 +63,33 @@ function trimmed(chars: Char[]): Char[] {
   return chars.slice(text.length - text.trimStart().length, text.trimEnd().length);
 }
 
-/** A task that is moved within its list stays the same item, so a teammate's tick still applies to it. */
-function keepTasks(edit: Edit, moved: [from: Char, to: Char][]): void {
+/** A task whose whole text becomes another task stays the same item, so a teammate's tick still applies to it. */
+function keepTasks(edit: Edit, moved: Move[]): boolean {
   const { stored, textBlocks } = new Layout(edit.doc);
-  const segmentOf = new Map(stored.segments.flatMap(({ id, runs }) => runs.map((run) => [keyOf(run.id), id] as const)));
-  const parentOf = new Map(textBlocks.map(({ id, parent }) => [id, parent]));
-  const inUse = new Set(textBlocks.map(({ parent }) => parent?.id));
-  for (const [from, to] of moved) {
-    const old = edit.get(segmentOf.get(keyOf(from.id)) ?? "").parent;
-    const task = parentOf.get(segmentOf.get(keyOf(to.id)) ?? "");
-    if (!old || inUse.has(old) || task?.type !== "taskItem" || edit.get(old).parent !== task.fields.parent) continue;
-    if (Boolean(edit.get(old)["@checked"]) !== Boolean(task.fields["@checked"])) continue;
-    for (const { id } of task.children) edit.set(id, "parent", old);
-    inUse.add(old);
+  const leads = textBlocks.filter((block) => block.parent?.type === "taskItem" && block.parent.children[0] === block);
+  const texts = leads.map((block) => ({ task: block.parent, chars: trimmed(charsOf(runsIn(block))) }));
+  const byStart = new Map(texts.map((text) => [text.chars[0] && keyOf(text.chars[0].id), text]));
+  const kept = new Set<string>();
+  for (const { from, to, seen } of moved) {
+    const { task, chars } = byStart.get(keyOf((to[0] as Char).id)) ?? {};
+    if (!task || chars?.length !== to.length) continue;
+    const { client, clock } = (from[0] as Char).id;
+    const segment = stored.segments.find(({ runs }) =>
+      runs.some(({ id, length }) => id.client === client && id.clock <= clock && clock < id.clock + length),
+    );
+    const old = edit.get(segment?.id ?? ROOT).parent ?? ROOT;
+    const rest = textBlocks.find(({ parent }) => parent?.id === old);
+    if (KINDS[edit.get(old).type ?? ""] !== "item" || kept.has(old) || (rest && hasText(rest))) continue;
+    if (Boolean(seen.get(old)?.["@checked"]) !== Boolean(task.fields["@checked"])) continue;
+    // The cut can leave an empty task behind, with its subtasks.
+    if (rest?.parent) adopt(edit, edit.create(edit.get(old)), rest.parent);
+    edit.set(old, "parent", task.fields.parent);
+    adopt(edit, old, task);
+    kept.add(old);
   }
+  return kept.size > 0;
+}
+
+function adopt(edit: Edit, parent: string, { children }: Box): void {
+  for (const { id } of children) edit.set(id, "parent", parent);
 }

@@ -1,6 +1,7 @@
 /** Takes back a member's own changes, and leaves everything that others have done since. */
 import { SCHEMA } from "../content/schema.js";
 import { type Change, type Edit, groups, isSame } from "./edit.js";
+import { erasedCopies } from "./erasures.js";
 import { Layout } from "./layout.js";
 import { type Char, charsOf, keyOf, type Run } from "./stored.js";
 
@@ -10,6 +11,8 @@ export function revert(edit: Edit, changes: readonly Change[]): void {
   const all = charsOf(edit.stored.segments.flatMap(({ runs }) => runs));
   const live = new Map(all.map((char) => [keyOf(char.origin), char]));
   const present = ({ origin }: Char): Char | never[] => live.get(keyOf(origin)) ?? [];
+  const moved = new Map(erasedCopies(edit.doc));
+  const atNewPlace = (char: Char): Char => ({ ...char, id: moved.get(keyOf(char.id)) ?? char.id });
   const restored = new Set<string>();
   for (const change of [...changes].reverse()) {
     if (change.kind === "field") {
@@ -30,7 +33,7 @@ export function revert(edit: Edit, changes: readonly Change[]): void {
       for (const { origin } of change.chars) live.delete(keyOf(origin));
     } else {
       for (const char of edit.restore(
-        change.chars.filter(({ origin }) => !live.has(keyOf(origin))),
+        change.chars.filter(({ origin }) => !live.has(keyOf(origin))).map(atNewPlace),
         NO_MARKS,
       )) {
         live.set(keyOf(char.origin), char);

@@ -62,7 +62,16 @@ export interface Stored {
   reread(element: Y.XmlElement): Segment[];
 }
 
-export type Copy = [client: number, clock: number, length: number, originClient: number, originClock: number];
+/** Only a move has a source: the characters that were cut. */
+export type Copy = [
+  client: number,
+  clock: number,
+  length: number,
+  originClient: number,
+  originClock: number,
+  sourceClient?: number,
+  sourceClock?: number,
+];
 
 export const keyOf = ({ client, clock }: Y.ID): string => `${client.toString(36)}.${clock.toString(36)}`;
 export const shifted = ({ client, clock }: Y.ID, by: number): Y.ID => Y.createID(client, clock + by);

@@ -5,9 +5,13 @@ import type * as Y from "yjs";
 import { jsonOf } from "../binding/json.js";
 import { Layout } from "../binding/layout.js";
 import { History } from "../history/versions.js";
+import { COPIES, ERASED } from "../names.js";
 import { contentOf } from "../text.js";
 import { type Displaced, displacedText, hasUnsavedRemovals, lossesIn, recordEdit } from "./displaced.js";
-import { followMoves, strandedText } from "./stranded.js";
+import { followErasures, followMoves, strandedText } from "./stranded.js";
+
+/** A typist who is online moves their own text within this time. Two members would each make a copy. */
+const TYPIST_MS = 1_200;
 
 type Page = Pick<RemudaProvider, "doc" | "durableDoc" | "pendingDurable" | "whenLoaded" | "on">;
 
@@ -63,9 +67,27 @@ export function keepDisplaced(provider: Page, keeper: Keeper): void {
 function keepStranded(provider: Page, keeper: Keeper): void {
   const { doc } = provider;
   let isDue = false;
+  let mayHaveErasures = true;
+  let timer: ReturnType<typeof setTimeout> | undefined;
+  const follow = (member?: string): void => {
+    if (!keeper.mayWrite()) return;
+    if (followMoves(doc, member)) {
+      timer ??= setTimeout(() => follow(), TYPIST_MS);
+      return;
+    }
+    clearTimeout(timer);
+    timer = undefined;
+    if (mayHaveErasures) followErasures(doc);
+    mayHaveErasures = false;
+  };
+  for (const name of [COPIES, ERASED])
+    doc.getArray(name).observe(() => {
+      mayHaveErasures = true;
+    });
+  doc.on("destroy", () => clearTimeout(timer));
   const check = (): void => {
     const member = keeper.member();
-    if (keeper.mayWrite()) followMoves(doc, member);
+    follow(member);
     const texts = strandedText(doc);
     // The typist may have left, so a member who has edited the page stores the version too.
     const hasEdited = provider.pendingDurable > 0 || doc.store.clients.has(doc.clientID);

@@ -1,7 +1,8 @@
 /** Text that a member typed into a block, a row or a column while a teammate removed it. It stays stored, but hidden. */
 import type * as Y from "yjs";
-import { Edit, groups } from "../binding/edit.js";
-import { layoutOf, runsIn } from "../binding/layout.js";
+import { Edit, groups, type Side } from "../binding/edit.js";
+import { dueErasures } from "../binding/erasures.js";
+import { Layout, layoutOf, runsIn } from "../binding/layout.js";
 import { reveal } from "../binding/revert.js";
 import { append, type Char, charsOf, keyOf, type Run, shifted } from "../binding/stored.js";
 import { NODES } from "../names.js";
@@ -15,7 +16,11 @@ function runsByMember(doc: Y.Doc): Map<string, Run[][]> {
   if (doc.getMap(NODES).size === 0) return found;
   const { stranded, stored } = layoutOf(doc);
   const hidden = new Set(stranded.flatMap(({ runs }) => runs));
-  for (const { runs } of hidden.size > 0 ? stored.segments : []) {
+  if (hidden.size === 0) return found;
+  // The cells of a table are not stored in their order.
+  const shown = new Layout(doc, true).textBlocks.flatMap(({ segments }) => segments);
+  const ranks = new Map(shown.map(({ id }, rank) => [id, rank]));
+  for (const { runs } of [...stored.segments].sort((a, b) => (ranks.get(a.id) ?? 0) - (ranks.get(b.id) ?? 0))) {
     const inBlock = new Map<string, Run[]>();
     for (const run of runs) if (hidden.has(run)) append(inBlock, typistOf(doc, run.id.client) ?? "", run);
     for (const [member, own] of inBlock) append(found, member, own);
@@ -42,10 +47,10 @@ export const showStranded = (doc: Y.Doc, member: string): void =>
 export const discardStranded = (doc: Y.Doc, member: string): void =>
   change(doc, (edit) => edit.delete(charsOf(runsByMember(doc).get(member)?.flat() ?? [])));
 
-/** Where the teammate has moved the block, moves the member's text after it, to the same neighbours. */
-export function followMoves(doc: Y.Doc, member: string): void {
-  const own = new Set(runsByMember(doc).get(member)?.flat());
-  if (own.size === 0) return;
+/** The stranded runs whose block has moved, each with its neighbour at the new place. */
+function movesOf(doc: Y.Doc, stranded: Run[][]): { part: Run[]; id: Y.ID; side: Side }[] {
+  const own = new Set(stranded.flat());
+  if (own.size === 0) return [];
   const { root, stored } = layoutOf(doc);
   const copies = charsOf(runsIn(root).filter(({ id, origin }) => keyOf(id) !== keyOf(origin)));
   const copyOf = new Map(copies.map((char) => [keyOf(char.origin), char]));
@@ -53,7 +58,7 @@ export function followMoves(doc: Y.Doc, member: string): void {
     runs.flatMap(({ origin, length }) =>
       Array.from({ length }, (_, at) => copyOf.get(keyOf(shifted(origin, at))) ?? []).flat(),
     );
-  const moves = stored.segments.flatMap(({ runs }) => {
+  return stored.segments.flatMap(({ runs }) => {
     const parts = groups(runs, (left, right) => own.has(left) === own.has(right));
     return parts.flatMap((part, at) => {
       if (!own.has(part[0])) return [];
@@ -62,6 +67,15 @@ export function followMoves(doc: Y.Doc, member: string): void {
       return neighbour ? { part, id: neighbour.id, side: left ? ("after" as const) : ("before" as const) } : [];
     });
   });
+}
+
+/**
+ * Where a teammate has moved a block, moves the member's new text after it, or else that of all members.
+ * Returns whether the text of another member is left to move.
+ */
+export function followMoves(doc: Y.Doc, member?: string): boolean {
+  const all = (): Run[][] => [...runsByMember(doc).values()].flat();
+  const moves = movesOf(doc, member === undefined ? all() : (runsByMember(doc).get(member) ?? []));
   for (const together of groups(moves, (left, right) => left.id === right.id && left.side === right.side)) {
     const [{ id, side }, chars] = [together[0], charsOf(together.flatMap(({ part }) => part))];
     change(doc, (edit) => {
@@ -69,4 +83,11 @@ export function followMoves(doc: Y.Doc, member: string): void {
       edit.insert(edit.beside(id, side), chars);
     });
   }
+  return movesOf(doc, all()).length > 0;
+}
+
+/** Call it after `followMoves`, because erased characters can be the only neighbours of a stranded text. */
+export function followErasures(doc: Y.Doc): void {
+  const chars = dueErasures(doc);
+  if (chars.length > 0) change(doc, (edit) => edit.delete(chars));
 }
