@@ -2,6 +2,7 @@
 /** The Markdown of VitePress and Docusaurus gives the same page as its plain equivalent. */
 import { expect, it } from "vitest";
 import { readMarkdown } from "../wiki/markdown/read.js";
+import { folder, Wiki } from "./memory-wiki.js";
 
 const imported = (markdown: string) => readMarkdown(markdown, { dialect: "markdown" });
 
@@ -27,6 +28,21 @@ it.each([
     '<script setup>\nimport A from "a"\n</script>\n\n[[toc]]\n\n## A <Badge text="new" /> {/* #b */}',
     "## A (new) {#b}",
   ],
+  [
+    "import A from 'a'; import B from 'b';\n\n<!-- prettier-ignore -->\n<TOCInline toc={toc} />\n\n<style>\na {}\n</style>\n\nb",
+    "b",
+  ],
+  ['export const Red = ({ children }) => (\n  <i>{children}</i>\n);\n\nIt is <Red tone="2">hot</Red>.', "It is hot."],
+  ['## Ring <div class="label">iOS</div>', "## Ring (iOS)"],
+  [
+    '```js title="a_b.js"\n1\n```\n\n```ts [c.ts]\n2\n```',
+    '**a_b.js**\n```js title="a_b.js"\n1\n```\n**c.ts**\n```ts [c.ts]\n2\n```',
+  ],
+  [
+    "import Fee from './_fee.md';\n\n<Fee />\n\n<!--@include: ./b.md-->\n\n<<< @/c.js{2}",
+    "[\\_fee.md](./_fee.md)\n\n[b.md](./b.md)\n\n[c.js](/c.js)",
+  ],
+  ["| a |\n|-|\n| Or <ul><li>b</li><li>`c`</li></ul> |", "| a |\n|-|\n| Or <br>• b<br>• `c` |"],
 ])("%j is converted", (site, plain) => {
   expect(imported(site).blocks).toEqual(readMarkdown(plain).blocks);
 });
@@ -37,8 +53,24 @@ it.each([
   "::: module.name\n\n:::",
   'Write `<Badge text="a" />`, and\nimport duties from Spain.',
   "<String> is a type",
+  "export duties are due",
+  '<Video id="7" />',
+  "<!-- Ask Ben -->",
 ])("%j stays as it is", (markdown) => {
   expect(imported(markdown)).toEqual(readMarkdown(markdown));
+});
+
+it("a site's titles, folder names and addresses apply", async () => {
+  const { pages, report } = await new Wiki().import(
+    folder({
+      "docs/index.md": "---\ntitle: Home\n---\n\n# {{ $frontmatter.title }}\n\n[a](/docs/b/fees)[b](a/start)",
+      "docs/a/01-start.md": "# Start",
+      "docs/b/_category_.json": '{ "label": "Money", "position": 1 }',
+      "docs/b/Prices.md": "---\nid: fees\n---",
+    }),
+  );
+  expect(pages[0]).toMatchObject({ text: "ab", addresses: ["→Home / Money / Prices", "→Home / a / Start"] });
+  expect([pages[1]?.path, report.notes.size]).toEqual(["Home / Money", 0]);
 });
 
 it("reports the code that it leaves out", () => {

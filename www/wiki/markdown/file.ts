@@ -19,6 +19,8 @@ export interface MarkdownFile extends Markdown {
   rank: number;
   /** Other names by which a wikilink can mean this file. */
   aliases: string[];
+  /** The name that stands for the file's own in the addresses of its site. */
+  slug: string | undefined;
 }
 
 const oneLine = (text: string): string => text.replace(/[ \t\n]+/g, " ").trim();
@@ -27,10 +29,14 @@ const oneLine = (text: string): string => text.replace(/[ \t\n]+/g, " ").trim();
 export function readMarkdownFile(source: string, options: ReadOptions = {}): MarkdownFile {
   const text = source.replace(/\r\n?/g, "\n");
   const matter = readFrontMatter(text);
-  const { blocks, notes, blockIds } = readMarkdown(matter?.body ?? text, options);
   const fields = new Map(matter?.fields?.map(([key, value]) => [key.toLowerCase(), value]));
   const named = fields.get("title");
   const declared = typeof named === "string" || typeof named === "number" ? oneLine(String(named)) : "";
+  // VitePress repeats the title of the front matter in this way.
+  const body = declared
+    ? matter?.body.replace(/^\s*# \{\{\s*\$frontmatter\.title\s*\}\}[ \t]*$/m, (line, at) => (at === 0 ? "" : line))
+    : matter?.body;
+  const { blocks, notes, blockIds } = readMarkdown(body ?? text, options);
   const first: JSONContent = blocks[0]?.type === "heading" && blocks[0].attrs?.level === 1 ? blocks[0] : {};
   const heading = oneLine(textOf(first));
   const title = [...(declared || heading)].slice(0, MAX_TITLE_LENGTH).join("");
@@ -52,5 +58,6 @@ export function readMarkdownFile(source: string, options: ReadOptions = {}): Mar
   for (const comment of matter?.comments ?? []) notes.push(`A comment in the front matter was left out: ${comment}`);
   const rank = ORDER_KEYS.map((key) => Number.parseFloat(String(fields.get(key)))).find(Number.isFinite) ?? Infinity;
   const aliases = [fields.get("aliases"), fields.get("alias")].flat().filter((alias) => typeof alias === "string");
-  return { title, rank, aliases, blocks, blockIds, notes };
+  const slug = [fields.get("slug"), fields.get("id")].find((name) => typeof name === "string");
+  return { title, rank, aliases, slug, blocks, blockIds, notes };
 }

@@ -8,14 +8,27 @@ const CALLOUTS = /^(tip|note|info|warning|danger|caution|important|details)$/i;
 const GROUPS = /^(code-group|raw|v-pre|tabs)$/i;
 const ATTRIBUTES = String.raw`(?:[^<>"'{}]|"[^"]*"|'[^']*'|\{(?:[^{}]|\{(?:[^{}]|\{[^{}]*\})*\})*\})*`;
 const OPENING = new RegExp(String.raw`^<([A-Z][a-z]\w*|details|summary)(?=[\s>/])(${ATTRIBUTES})>`);
+const DIRECTIVE = /^<!--\s*(truncate|prettier-ignore|markdownlint-|eslint-|#(end)?region)[^>\n]*-->/;
 /** Lines that only the site's build understands. */
 const BUILD_ONLY = [
-  /^import\s(?:[\w\s{},*$]+\sfrom\s)?(["'])[^"'\n]+\1;?(?=[ \t]*(\n|$))/,
+  /^import\s(?:[\w\s{},*$]+\sfrom\s)?(["'])[^"'\n]+\1;?(?=[ \t]*(\n|$|import\s))/,
+  /^export\s(?:const\s\w+\s=|(?:default\s)?function\s\w+\().*?(?=\n\n(?![ \t])|$)/s,
+  /^<style>.*?<\/style>/s,
   /^<(script|style)\s[^>]*\b(setup|scoped|module(?!["']))\b[^>]*>.*?<\/\1>/s,
   /^\{\/\*.*?\*\/\}/s,
-  /^(\[\[toc\]\]|<!--\s*truncate\s*-->)(?=[ \t]*(\n|$))/i,
+  /^\[\[toc\]\](?=[ \t]*(\n|$))/i,
+  DIRECTIVE,
+  // A component that has no text, such as a table of contents.
+  /^<[A-Z]\w*[a-z]\w*(\s[^<>"']*)?\/>(?=[ \t]*(\n|$))/,
 ];
+/** VitePress puts a Markdown file or a code file in the place of these lines. */
+const INCLUDE = /^(?:<!--\s*@include:\s*|<<<\s+)@?([^\s<>{#]+\.\w+)/;
+/** Docusaurus imports a Markdown file as a component. */
+const PARTIAL = /^import (\w+) from ["'](?:@site)?([^"'<>]+\.mdx?)["']/gm;
+/** A label or a component around a few words. */
+const WRAPPED = /(`+)[^`]*\1|(?<!\\)<([A-Z][a-z]\w*|div(?= class))(?![^<>]*\bid=)(?:\s[^<>]*)?>([^<>]+)<\/\2>/g;
 const BADGE = /(`+)[^`]*\1|<Badge\b([^<>]*?)(?:\/>|>([^<>]*)<\/Badge>)/g;
+const CELL_LIST = /(`+)[^`]*\1|<ul>\s*(<li>(?:(?!<ul>).)*?)<\/ul>/g;
 /** A tag or a statement is looked for in this many lines. */
 const MAX_LINES = 100;
 const MAX_DEPTH = 20;
@@ -32,6 +45,7 @@ interface Frame {
 const indentOf = (line: string): number => line.length - line.trimStart().length;
 const attribute = (attributes: string, name: string): string | undefined =>
   new RegExp(`(?:^|\\s)${name}=(["'])(.*?)\\1`).exec(attributes)?.[2];
+const escaped = (text: string): string => text.replace(/[\\*_[\]<]/g, "\\$&");
 const bold = (text = ""): string => (text.trim() ? `**${text.trim()}**` : "");
 
 /** `tree` is the parsed `source`. Adds to `notes` what it leaves out. */
@@ -45,8 +59,12 @@ class Rewriter {
   readonly #frames: Frame[] = [];
   /** The indexes of the lines that CommonMark reads as code or as a comment. */
   readonly #literal = new Set<number>();
+  /** Those of them that start a code block with a language. */
+  readonly #fenceStarts = new Set<number>();
   /** The index of the last line that has each closing tag, or closing colons. */
   readonly #lastEnds = new Map<string, number>();
+  /** The path of each imported Markdown file, by the name of its component. */
+  readonly #partials = new Map<string | undefined, string | undefined>();
   #at = 0;
   #fence = "";
   /** The fence of an `mdx-code-block`, whose content is not code. */
@@ -60,15 +78,15 @@ class Rewriter {
     this.#lines = source.split("\n");
     for (const [at, line] of this.#lines.entries())
       for (const [end] of line.trimEnd().matchAll(/<\/\w+>|:::$/g)) this.#lastEnds.set(end, at);
+    for (const [, name, path] of source.matchAll(PARTIAL)) this.#partials.set(name, path);
     const pending: Md.Nodes[] = [tree];
     for (const node of pending) {
       if ("children" in node) for (const child of node.children) pending.push(child);
       const isCode = node.type === "code" && node.lang !== "mdx-code-block";
-      if (
-        !node.position ||
-        !(isCode || (node.type === "html" && /^\s*<(!--(?!\s*truncate)|pre\b|script>)/.test(node.value)))
-      )
-        continue;
+      const html = node.type === "html" ? node.value.trim() : "";
+      const isVerbatim = /^<(!--|pre\b|script>)/.test(html) && !DIRECTIVE.test(html) && !INCLUDE.test(html);
+      if (!node.position || !(isCode || isVerbatim)) continue;
+      if (isCode && node.lang) this.#fenceStarts.add(node.position.start.line - 1);
       for (let line = node.position.start.line; line <= node.position.end.line; line++) this.#literal.add(line - 1);
     }
   }
@@ -84,20 +102,39 @@ class Rewriter {
     const [, fence = "", info = ""] = FENCE.exec(text) ?? [];
     if (frame && text && !this.#fence) frame.indent = Math.min(frame.indent ?? Infinity, margin);
     if (this.#fence || (!frame && this.#literal.has(this.#at))) {
+      if (!this.#fence && this.#fenceStarts.has(this.#at)) this.#caption(text, margin);
       if (text === fence && fence.startsWith(this.#fence)) this.#fence = "";
       this.#emit(line);
     } else if (fence && (info === "mdx-code-block" || text === this.#mdxFence)) {
       this.#mdxFence = info ? fence : "";
       this.#emit("");
     } else if (fence) {
-      // The name of a tab in a code group.
-      const label = frame && text.startsWith(fence) && /\[(.+)\]/.exec(info)?.[1];
-      if (label) this.#paragraph(margin, bold(label.replace(/[\\*_[<]/g, "\\$&")));
+      this.#caption(text, margin);
       this.#fence = fence;
       this.#emit(line);
-    } else if (this.#close(text, margin) || this.#container(text, margin) || this.#component(text, margin)) return;
+    } else if (
+      this.#close(text, margin) ||
+      this.#container(text, margin) ||
+      this.#include(text, margin) ||
+      this.#component(text, margin)
+    )
+      return;
     else this.#emit(inline(line));
     this.#at++;
+  }
+
+  /** A fence can name its file, or its tab in a code group. */
+  #caption(text: string, margin: number): void {
+    const label = /^[`~]/.test(text) && (attribute(text, "title") ?? /^[^=]*?(?:=\d+\s*)?\[(.+)\]/.exec(text)?.[1]);
+    if (label) this.#paragraph(margin, bold(escaped(label)));
+  }
+
+  #include(text: string, margin: number): boolean {
+    const path = INCLUDE.exec(text)?.[1] ?? this.#partials.get(/^<(\w+)\s*\/>$/.exec(text)?.[1]);
+    if (!path) return false;
+    this.notes.add(`An included file became a link: ${text}`);
+    this.#paragraph(margin, `[${escaped(path.replace(/.*\//, ""))}](<${path}>)`);
+    return this.#take(text, margin);
   }
 
   #close(text: string, margin: number): boolean {
@@ -139,7 +176,7 @@ class Rewriter {
   }
 
   #component(text: string, margin: number): boolean {
-    if (!/^(<|import\s|\{\/\*|\[\[)/.test(text) || this.#frames.length > MAX_DEPTH) return false;
+    if (!/^(<|(im|ex)port\s|\{\/\*|\[\[)/.test(text) || this.#frames.length > MAX_DEPTH) return false;
     const ahead = this.#lines
       .slice(this.#at, this.#at + MAX_LINES)
       .join("\n")
@@ -209,5 +246,20 @@ function inline(line: string): string {
     return text ? `(${text})` : whole;
   };
   const named = line.startsWith("#") ? line.replace(/\{\/\*\s*(#[^\s*]+)\s*\*\/\}\s*$/, "{$1}") : line;
-  return named.includes("<Badge") ? named.replace(BADGE, badge) : named;
+  if (!named.includes("<")) return named;
+  const unwrap = (whole: string, code: string | undefined, name: string, content: string): string =>
+    code || (name === "div" && /^\s*</.test(line)) ? whole : name === "div" ? `(${content})` : content;
+  const plain = named.replace(BADGE, badge).replace(WRAPPED, unwrap);
+  return /^\s*\|/.test(plain) ? plain.replace(CELL_LIST, bullets) : plain;
+}
+
+/** A cell of a Markdown table has one line, so authors write its lists in HTML. */
+function bullets(whole: string, code: string | undefined, items: string, at: number, row: string): string {
+  if (code) return whole;
+  const lines = items
+    .split("<li>")
+    .slice(1)
+    .map((item) => `• ${item.replace("</li>", "").trim()}`);
+  const [before, after] = [/\|\s*$/.test(row.slice(0, at)), /^\s*\|/.test(row.slice(at + whole.length))];
+  return (before ? "" : "<br>") + lines.join("<br>") + (after ? "" : "<br>");
 }

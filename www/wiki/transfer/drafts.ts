@@ -5,6 +5,7 @@ import { SCHEMA } from "../content/schema.js";
 import { readMarkdownFile } from "../markdown/file.js";
 import { codeBlock } from "../markdown/nodes.js";
 import { Turn } from "../turn.js";
+import { type Category, readCategories } from "./categories.js";
 import { decodeAs, decodeUnicode, guessEncoding } from "./encoding.js";
 import { MANIFEST, type ManifestPage, markdownHash, parseManifest } from "./manifest.js";
 import { childFolders, isDatabase, joinDatabases, readDatabase, shadowedDatabases, withoutId } from "./notion.js";
@@ -37,6 +38,7 @@ export interface Draft {
   isExported: boolean;
   origin: Origin;
   aliases: string[];
+  slug?: string | undefined;
   blockIds: ReadonlyMap<string, string>;
   /** The columns of a Notion database. */
   columns?: string[];
@@ -67,7 +69,7 @@ const newDraft = (path: string, origin: Origin): Draft => ({
 });
 
 interface Exports {
-  /** The paths of the exports' `wiki.json` files. */
+  /** The paths of the exports' `wiki.json` files, and of the files that describe a folder. */
   manifests: string[];
   /** The name of each exported image and attachment, by its folded path. */
   fileNames: Map<string, string>;
@@ -111,9 +113,14 @@ export async function readDrafts(
     }
   }
   for (const { path } of exported.values()) reading.report.fail(path, `${MANIFEST} lists it, but the file is missing`);
-  const arranged = arrange(drafts, new Set(["", ...manifests.map(folderOf)]), originOf);
+  const categories = await readCategories(visible, reading.report);
+  const arranged = arrange(drafts, new Set(["", ...manifests.map(folderOf)]), originOf, categories);
   joinDatabases(arranged);
-  return { drafts: arranged, manifests, fileNames };
+  return {
+    drafts: arranged,
+    manifests: [...manifests, ...Array.from(categories.values(), ({ path }) => path)],
+    fileNames,
+  };
 }
 
 async function readBounded(file: SourceFile): Promise<Uint8Array> {
@@ -198,7 +205,12 @@ const ancestorsOf = (path: string): string[] =>
   folderOf(path) ? [folderOf(path), ...ancestorsOf(folderOf(path))] : [];
 
 /** A folder's page is the file of the same name beside it, or its index file, or else a new, empty page. */
-function arrange(files: Draft[], roots: ReadonlySet<string>, originOf: (path: string) => Origin): Draft[] {
+function arrange(
+  files: Draft[],
+  roots: ReadonlySet<string>,
+  originOf: (path: string) => Origin,
+  categories: ReadonlyMap<string, Category>,
+): Draft[] {
   const byStem = new Map(files.map((draft) => [folded(withoutExtension(draft.path)), draft]));
   const occupied = new Set(files.flatMap(({ path }) => ancestorsOf(folded(path))));
   for (const draft of files.filter(({ origin }) => origin.tool === "notion")) {
@@ -225,10 +237,11 @@ function arrange(files: Draft[], roots: ReadonlySet<string>, originOf: (path: st
     // The folder `a/index` has the page of the folder `a`.
     if (page === above) return page;
     page.folder = folder;
-    page.title ||= titleFromName(
-      page.origin.tool === "notion" ? withoutExtension(nameOf(page.path)) : nameOf(folder),
-      page.origin,
-    );
+    const { label, position } = categories.get(folder) ?? {};
+    page.rank = position ?? page.rank;
+    page.title ||=
+      label ||
+      titleFromName(page.origin.tool === "notion" ? withoutExtension(nameOf(page.path)) : nameOf(folder), page.origin);
     place(page, above);
     return page;
   };

@@ -7,7 +7,7 @@ import type { Draft } from "./drafts.js";
 import { Headings } from "./headings.js";
 import { Names } from "./names.js";
 import { idInAddress, notionId } from "./notion.js";
-import { folded, HIDDEN, nameOf, withoutExtension } from "./paths.js";
+import { folded, folderOf, HIDDEN, join, nameOf, withoutExtension } from "./paths.js";
 import type { Report } from "./report.js";
 import type { SourceFile } from "./sources.js";
 import { Targets } from "./targets.js";
@@ -23,6 +23,12 @@ interface Parts {
   /** The names that an export's files had in their wiki, by folded path. */
   fileNames: ReadonlyMap<string, string>;
   addressOf(draft: Draft): string;
+}
+
+/** Docusaurus serves a page under its slug, or else under its name without a leading number. */
+function siteAddress({ path, slug, origin }: Draft): string {
+  if (slug?.startsWith("/")) return join(origin.root, slug);
+  return join(folderOf(path), slug ?? withoutExtension(nameOf(path)).replace(/^\d+[-_]/, ""));
 }
 
 export class Linker {
@@ -46,6 +52,7 @@ export class Linker {
     for (const draft of drafts) this.#pages.add(withoutExtension(draft.path), draft);
     for (const draft of drafts) if (draft.folder) this.#pages.add(draft.folder, draft);
     for (const draft of drafts) {
+      this.#pages.add(siteAddress(draft), draft);
       // A page that only stands for a folder has no name of its own.
       if (draft.path !== draft.folder)
         for (const name of [draft.path, withoutExtension(draft.path)]) this.#pageNames.add(name, draft);
