@@ -12,6 +12,7 @@ test("the export of a page has only that page's text, and the wiki's has every p
   await ada.part("badge").click();
   for (const scope of ["page", "all"]) {
     const [auditor] = await Promise.all([ada.context.waitForEvent("page"), ada.part(`audit-export-${scope}`).click()]);
+    if (scope === "page") await expect(auditor.getByText(/^Lanes: \w{8}… \("Contract"\)\./)).toBeVisible();
     await expect(auditor.getByTestId("verdict")).toHaveAttribute("data-result", "verified", { timeout: 60_000 });
     await expect(auditor.getByTestId("documents")).toContainText(/\(Contract\)Edited by.*\(Ada\)We pay 100\./);
     await expect(auditor.getByTestId("documents").getByText("These are secret.")).toHaveCount(scope === "all" ? 1 : 0);

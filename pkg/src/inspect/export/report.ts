@@ -42,6 +42,7 @@ type Sentence = string | false | null | undefined;
 const LATEST_DATE_MS = 8.64e15;
 /** A report must fit one page. */
 const [MAX_LISTED, MAX_NAME] = [4, 64];
+const ID_DIGITS = 8;
 
 export const isoDate = (ms: number): string => new Date(Math.min(ms, LATEST_DATE_MS)).toISOString();
 const time = (iso: string): string => `${iso.slice(0, -5).replace("T", " ")} UTC`;
@@ -133,14 +134,18 @@ function checked(header: Header, { from, to }: ExportReport["period"], findings:
     const label = labelOf(header, id);
     return label ? `${quoted(id)} (${quoted(label)})` : quoted(id);
   };
+  const lane = (id: string): string => {
+    const label = labelOf(header, id);
+    return findings.laneNames.get(id) ?? (label ? `${id.slice(0, ID_DIGITS)}… (${quoted(label)})` : id);
+  };
+  const labelled =
+    header.lanes === "all" ? [] : header.lanes.filter((id) => !findings.laneNames.has(id) && labelOf(header, id));
   const rows: Record<string, Sentence> = {
-    Lanes:
-      header.lanes === "all"
-        ? "All lanes of the stream"
-        : listed(header.lanes, (id) => findings.laneNames.get(id) ?? id),
+    Lanes: header.lanes === "all" ? "All lanes of the stream" : listed(header.lanes, lane),
     Period: `From ${from ? time(from) : "the start of the stream"} to ${to ? time(to) : "an unknown end"}`,
     Entries: `${count(entries)}${authors.size > 0 ? `, by ${listed([...authors].sort(), user)}` : ""}`,
     "Exported by": !fault && header.authority && seal && (seal.user === null ? "The stream's owner" : user(seal.user)),
+    "Lane ids": listed(labelled, (id) => id),
     Stream: pinned("streamId"),
     "Provider key": pinned("providerKey"),
     "Authority key": pinned("authority"),
