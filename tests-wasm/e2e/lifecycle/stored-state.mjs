@@ -28,6 +28,7 @@ export function declaredState() {
     provider: tables("provider"),
     owner: [...fields("state.ts", "StreamState"), ...fields("names.ts", "NameState")],
     client: matches(read("crate/web/src/database/schema.rs"), /const \w+: &str = "(.*)"/g),
+    wiki: JSON.parse(/const STORES = (.*);/.exec(read("www/wiki/page-index.ts"))[1]),
   };
   return new Set(Object.entries(places).flatMap(([place, names]) => names.map((name) => `${place} ${name}`)));
 }

@@ -161,5 +161,6 @@ test("an import, pastes and comments lose nothing, and signing out clears every 
     await expect(other.getByTestId("blank")).toContainText("Sign in to");
     await expect(other.locator("body")).not.toContainText("Pictures");
     expect(await other.evaluate(() => JSON.stringify(localStorage))).not.toContain("Unsent");
+    expect(JSON.stringify(await other.evaluate(() => indexedDB.databases()))).not.toContain("-pages");
   });
 });

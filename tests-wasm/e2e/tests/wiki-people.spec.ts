@@ -109,11 +109,15 @@ test("clearing site data locks nobody out, and a removal covers every device", a
   await expect(ben.part("blank")).toContainText("not valid");
 
   await test.step("signing out deletes the wiki from the browser", async () => {
+    const indexes = async (): Promise<unknown[]> =>
+      (await phone.page.evaluate(() => indexedDB.databases())).filter(({ name }) => name?.endsWith("-pages"));
+    expect(await indexes(), "a removed member can still search the stored pages").toHaveLength(1);
     await phone.part("sign-in-again").press("Enter");
     await look(phone.page, "sign-in-again");
     await phone.part("sign-out").press("Enter");
     await phone.part("accept").press("Enter");
     await expect(phone.part("blank")).toContainText("This wiki is private");
+    expect(await indexes()).toEqual([]);
     await phone.page.goto(await ada.invite());
     await phone.part("my-name").fill("Cy");
     await phone.page.keyboard.press("Enter");
