@@ -5,6 +5,7 @@ import { randomHex, sha256 } from "../wiki/bytes.js";
 import { Catalog } from "../wiki/catalog.js";
 import { SCHEMA } from "../wiki/content/schema.js";
 import { fileAddress } from "../wiki/files/address.js";
+import type { ImportedPage } from "../wiki/imported-pages.js";
 import { textOf } from "../wiki/markdown/nodes.js";
 import { COMMENTS } from "../wiki/names.js";
 import { contentOf } from "../wiki/text.js";
@@ -27,7 +28,10 @@ export class Wiki {
     read: async (id: string) => this.stored.get(id) ?? Promise.reject(new Error("It is gone.")),
   };
   newLane = async () => ({ lane: randomHex(), room: randomHex() });
-  page = (lane: string) => ({ doc: this.read(lane), whenStored: async () => undefined });
+  async addPages(pages: ImportedPage[]): Promise<void> {
+    for (const { lane, fill } of pages) fill(this.read(lane));
+    this.catalog.addAll(pages);
+  }
 
   read(lane: string): Y.Doc {
     return this.#docs.get(lane) ?? (this.#docs.set(lane, new Y.Doc()).get(lane) as Y.Doc);

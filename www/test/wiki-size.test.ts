@@ -1,8 +1,10 @@
+// @vitest-environment happy-dom
 /** The parts of the wiki whose work must not grow with the number of pages, and the search's ranking. */
 import { expect, it, vi } from "vitest";
 import * as Y from "yjs";
 import { Catalog } from "../wiki/catalog.js";
 import { countTerms, rank } from "../wiki/ranking.js";
+import { Tree } from "../wiki/tree.js";
 
 it.each([400, 4_000])("a key in a title reads one of %i pages", (length) => {
   const catalog = new Catalog(new Y.Doc());
@@ -17,6 +19,37 @@ it.each([400, 4_000])("a key in a title reads one of %i pages", (length) => {
   expect(changed.mock.calls).toEqual([[["7"]], [["7"]], [["7"]]]);
   catalog.archive("7", true);
   expect(changed).toHaveBeenLastCalledWith(null);
+});
+
+it("an import reads each title once, and draws each page of the tree once", () => {
+  vi.useFakeTimers();
+  document.body.innerHTML = '<ul data-testid="tree"></ul>';
+  const catalog = new Catalog(new Y.Doc());
+  const [tree, read, drawn] = [new Tree(catalog, () => true), vi.spyOn(catalog, "titleOf"), new Set<Element>()];
+  const titles = (): string[] => {
+    vi.advanceTimersToNextFrame();
+    return Array.from(document.querySelectorAll("a"), (link) => drawn.add(link) && link.textContent);
+  };
+  for (let from = 0; from < 200; from += 20) {
+    catalog.addAll(
+      Array.from({ length: 20 }, (_, at) => ({
+        lane: `${from + at}`,
+        room: null,
+        title: `${from + at}`,
+        parent: null,
+      })),
+    );
+    titles();
+  }
+  expect([read.mock.calls.length, drawn.size]).toEqual([200, 200]);
+  catalog.doc.transact(() => {
+    catalog.rename("2", "Two");
+    catalog.place("9", "0", null);
+    catalog.archive("1", true);
+  });
+  tree.select("9");
+  expect([titles().slice(0, 4), drawn.size]).toEqual([["0", "9", "Two", "3"], 202]);
+  vi.useRealTimers();
 });
 
 const PAGES = Object.entries({ Rent: "The budget for 2031.", Budget: "Café costs", Other: "Budgeting 東京都" }).map(

@@ -142,7 +142,8 @@ export class Assurance {
     const stranded = this.#strandedEdits();
     const all = library.providers.filter((other) => other === provider || !stranded.includes(other));
     const connection = !navigator.onLine ? "offline" : status?.connection === "open" ? "open" : "connecting";
-    const pending = all.reduce((sum, { pendingDurable }) => sum + pendingDurable, 0);
+    const queue = { stored: true, pendingDurable: this.workspace.queuedPages, saveError: null };
+    const pending = [...all, queue].reduce((sum, { pendingDurable }) => sum + pendingDurable, 0);
     const waiting = all.filter(({ pendingDurable }) => pendingDurable > 0);
     const confirmed = waiting.map(({ doc, durableDoc }) => Y.getState(durableDoc.store, doc.clientID)).join();
     const areNew = connection === "open" && waiting.every(({ durableDoc }) => durableDoc.store.clients.size === 0);
@@ -151,7 +152,7 @@ export class Assurance {
     const isWaiting = connection === "open" ? pending > 0 : all.some(({ stored }) => !stored);
     this.#waitingSinceMs = isWaiting ? (this.#waitingSinceMs ?? Date.now()) : null;
     const state = saveState({
-      all: [...all, files],
+      all: [...all, files, queue],
       shown: [provider, tree],
       connection,
       isRemoved: membership.isRemoved,

@@ -43,10 +43,13 @@ export class Catalog {
     this.#pages = doc.getMap("pages");
     this.#pages.observeDeep((events) => {
       const isReshaped = events.some((event) => event.path.length === 0 || (event instanceof Y.YMapEvent && SHAPE.some((key) => event.keysChanged.has(key))));
-      const lanes = isReshaped ? null : [...new Set(events.map(({ path }) => String(path[0])))];
-      if (!lanes) this.#children = null;
-      for (const lane of lanes ?? []) Object.assign(this.#byLane.get(lane) ?? {}, this.#details(lane));
-      for (const changed of this.#watchers) changed(lanes);
+      const lanes = [...new Set(events.flatMap((event) => (event.path.length === 0 ? [...event.keys.keys()] : String(event.path[0]))))];
+      if (isReshaped) this.#children = null;
+      for (const lane of lanes) {
+        if (isReshaped) this.#byLane.delete(lane);
+        else Object.assign(this.#byLane.get(lane) ?? {}, this.#details(lane));
+      }
+      for (const changed of this.#watchers) changed(isReshaped ? null : lanes);
     });
   }
 
@@ -56,7 +59,9 @@ export class Catalog {
   }
 
   get size(): number {
-    return this.#pages.size;
+    // A Yjs map counts its entries on each call.
+    this.#build();
+    return this.#byLane.size;
   }
 
   /** Archived pages included. */
@@ -192,8 +197,10 @@ export class Catalog {
   #build(): Map<string | null, Page[]> {
     if (this.#children) return this.#children;
     const children = new Map<string | null, Page[]>();
+    const unchanged = this.#byLane;
     this.#byLane = new Map();
     for (const [lane, page] of this.#pages) {
+      const { title, isEdited, isWritten, movedTo } = unchanged.get(lane) ?? this.#details(lane);
       const made: Page = {
         lane,
         room: (page.get("room") as string | undefined) ?? null,
@@ -201,7 +208,10 @@ export class Catalog {
         order: Number(page.get("order") ?? 0),
         isArchived: page.get("archived") === true,
         isArchiveRoot: page.get("archived") === true,
-        ...this.#details(lane),
+        title,
+        isEdited,
+        isWritten,
+        movedTo,
       };
       this.#byLane.set(lane, made);
     }

@@ -5,7 +5,6 @@ import type { PageText, Summary } from "./page-index.js";
 import type { Search } from "./search.js";
 import type { Workspace } from "./workspace.js";
 
-const SWEEP_MS = 500;
 /** A page is at rest this long after its last change. The package has stored it by then. */
 const REST_MS = 1_500;
 /** The package proves and archives only open pages. A page waits this long for both. */
@@ -28,6 +27,7 @@ export class Closer {
       this.touch(lane);
       provider.doc.on("update", () => this.touch(lane, provider.synced));
       provider.on("sync", () => this.touch(lane));
+      provider.doc.on("destroy", () => this.#pages.delete(lane));
     });
   }
 
@@ -35,12 +35,10 @@ export class Closer {
     this.#pages.set(lane, { atMs: performance.now(), isNoted: false, isBeingWritten });
   }
 
-  async run(): Promise<never> {
-    for (;;) {
-      await new Promise((resolve) => setTimeout(resolve, SWEEP_MS));
-      await this.#note();
-      this.#close();
-    }
+  /** Calls must not overlap. */
+  async sweep(): Promise<void> {
+    await this.#note();
+    this.#close();
   }
 
   /** Unsent edits and faults keep a page open, because the badge reports only on open pages. */
@@ -48,7 +46,8 @@ export class Closer {
     return this.workspace.library.entries.filter(([lane, provider]) => {
       const { synced, durable, stored, pendingDurable, saveError, historyError } = provider;
       const isQuiet = performance.now() - (this.#pages.get(lane)?.atMs ?? Infinity) > REST_MS;
-      const isRead = synced || (!navigator.onLine && durable !== null);
+      const isOffline = !navigator.onLine || provider.remuda?.status.connection === "waiting";
+      const isRead = synced || (isOffline && durable !== null);
       return isQuiet && isRead && stored && pendingDurable === 0 && !saveError && !historyError;
     });
   }
@@ -76,13 +75,13 @@ export class Closer {
 
   #close(): void {
     const { library, membership } = this.workspace;
-    for (const [lane, { synced, completeness }] of this.#resting()) {
+    for (const [lane, { synced, completeness, archived }] of this.#resting()) {
       const [page, head] = [this.#pages.get(lane), this.heads.of(lane)];
       if (!page?.isNoted || library.isHeld(lane)) continue;
-      const hasWork = synced && head?.last && (completeness === "indexed" || (!head.isArchived && membership.mayWrite));
+      const needsSnapshot = !archived && !head?.isArchived && membership.mayWrite;
+      const hasWork = synced && head?.last && (completeness === "indexed" || needsSnapshot);
       if (performance.now() - page.atMs < (hasWork ? PATIENCE_MS : page.isBeingWritten ? PAUSE_MS : 0)) continue;
       library.release(lane);
-      this.#pages.delete(lane);
     }
     document.body.dataset.openPages = String(this.#pages.size);
   }

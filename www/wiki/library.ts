@@ -13,7 +13,7 @@ type Hold = "shown" | "note" | "transfer";
  */
 export class Library extends EventTarget {
   readonly #providers = new Map<string, RemudaProvider>();
-  readonly #holds = new Set<{ reason: Hold; key: string | undefined }>();
+  readonly #holds = new Set<{ reason: Hold; key: string }>();
   readonly #followers: ((key: string, provider: RemudaProvider) => void)[] = [];
 
   constructor(
@@ -35,15 +35,15 @@ export class Library extends EventTarget {
     return this.#providers.has(key);
   }
 
-  /** Keeps a document open, or all of them, until the returned function is called. */
-  hold(reason: Hold, key?: string): () => void {
+  /** Keeps a document open until the returned function is called. */
+  hold(reason: Hold, key: string): () => void {
     const hold = { reason, key };
     this.#holds.add(hold);
     return () => void this.#holds.delete(hold);
   }
 
   isHeld(key: string, reason?: Hold): boolean {
-    return [...this.#holds].some((hold) => (hold.key ?? key) === key && (reason ?? hold.reason) === hold.reason);
+    return [...this.#holds].some((hold) => hold.key === key && (reason ?? hold.reason) === hold.reason);
   }
 
   /** Closes a document. It stays stored on this device. */
@@ -60,11 +60,11 @@ export class Library extends EventTarget {
   }
 
   /** Returns the same provider for the same `key`, which for a page is its lane. */
-  open(key: string, room: Room, presence = false): RemudaProvider {
+  open(key: string, room: Room, { presence = false, connect = true } = {}): RemudaProvider {
     const known = this.#providers.get(key);
     if (known) return known;
     const base = this.startingTexts.get(key)?.() ?? null;
-    const provider = new RemudaProvider(this.remuda, room, new Y.Doc(), { base, presence });
+    const provider = new RemudaProvider(this.remuda, room, new Y.Doc(), { base, presence, connect });
     this.#providers.set(key, provider);
     // Shown before the connection opens. The origin tells the provider that this is not an edit.
     if (base) Y.applyUpdate(provider.doc, base, provider);

@@ -4,12 +4,16 @@ import type { RemudaProvider } from "remuda/yjs";
 import { byTestId, say } from "../shared/dom.js";
 import { Closer } from "./closer.js";
 import { Heads } from "./heads.js";
+import type { ImportedPages } from "./imported-pages.js";
 import { showError } from "./note.js";
 import type { Search } from "./search.js";
 import type { Workspace } from "./workspace.js";
 
 /** The pages that download together. A page that the member opens meanwhile waits only for these. */
 const WAVE = 128;
+/** The next wave waits while more pages than this are open, so that memory does not grow with the wiki. */
+const MAX_OPEN = 2 * WAVE;
+const SWEEP_MS = 500;
 /** The longest time that a document holds up later ones. */
 const PATIENCE_MS = 10_000;
 /** A load that ends within this time shows no progress. */
@@ -35,6 +39,7 @@ export class Loader {
   constructor(
     private readonly workspace: Workspace,
     search: Search,
+    private readonly imported: ImportedPages,
   ) {
     this.#heads = new Heads(workspace);
     this.#closer = new Closer(workspace, search, this.#heads);
@@ -46,7 +51,7 @@ export class Loader {
     const { tree, library } = this.workspace;
     await whenArrived(tree);
     // The page on screen is opened in the turn after the tree has changed.
-    await new Promise((resolve) => setTimeout(resolve));
+    await pause(0);
     await Promise.all(library.providers.filter((provider) => provider !== tree).map(whenArrived));
   }
 
@@ -65,8 +70,22 @@ export class Loader {
     };
     remuda.addEventListener("status", follow);
     follow();
-    this.#closer.run().catch(showError);
+    this.#sweep().catch(showError);
     await this.#load(this.#all.filter((lane) => !index.summaries.get(lane)?.version));
+  }
+
+  async #sweep(): Promise<never> {
+    for (;;) {
+      this.imported.sendMore();
+      this.#draw();
+      await pause(SWEEP_MS);
+      await this.#closer.sweep();
+    }
+  }
+
+  /** A page with missing history stays open, and must not hold up the others. */
+  get #isFull(): boolean {
+    return this.workspace.library.providers.filter(({ historyError }) => !historyError).length > MAX_OPEN;
   }
 
   get #all(): string[] {
@@ -106,7 +125,8 @@ export class Loader {
   async #load(lanes: string[]): Promise<void> {
     const { workspace } = this;
     for (const lane of lanes)
-      if (!workspace.isUntouchedSample(lane) && !workspace.library.isOpen(lane)) this.#due.add(lane);
+      if (!workspace.isUntouchedSample(lane) && !workspace.library.isOpen(lane) && !workspace.index.unsent.has(lane))
+        this.#due.add(lane);
     if (this.#due.size > 0) this.#running ??= this.#loadDue();
     await this.#running;
   }
@@ -121,21 +141,25 @@ export class Loader {
       this.#due.delete(lane);
       this.#draw();
     };
-    while (this.#due.size > 0) await Promise.all([...this.#due].slice(0, WAVE).map(load));
+    while (this.#due.size > 0)
+      await (this.#isFull ? pause(SWEEP_MS) : Promise.all([...this.#due].slice(0, WAVE).map(load)));
     clearTimeout(timer);
     [this.#running, this.#showsProgress] = [null, false];
     this.#draw();
   }
 
   #draw(): void {
-    const { size } = this.workspace.catalog;
-    const loaded = Math.max(0, size - this.#due.size);
-    byTestId("loading").hidden = !this.#showsProgress;
-    if (!this.#showsProgress) return;
-    say(byTestId("loading-text"), `Loading pages: ${loaded} of ${size}`);
-    Object.assign(byTestId<HTMLProgressElement>("loading-bar"), { max: size, value: loaded });
+    const { catalog, queuedPages } = this.workspace;
+    const isShown = this.#showsProgress || queuedPages > 0;
+    byTestId("loading").hidden = !isShown;
+    if (!isShown) return;
+    const done = Math.max(0, catalog.size - (this.#showsProgress ? this.#due.size : queuedPages));
+    say(byTestId("loading-text"), `${this.#showsProgress ? "Loading" : "Sending"} pages: ${done} of ${catalog.size}`);
+    Object.assign(byTestId<HTMLProgressElement>("loading-bar"), { max: catalog.size, value: done });
   }
 }
+
+const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
 /** Waits until a document is stored or downloaded, or cannot be now. */
 async function whenArrived(provider: RemudaProvider): Promise<void> {

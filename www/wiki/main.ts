@@ -11,6 +11,7 @@ import { prefetchImages } from "./files/prefetch.js";
 import { openFinder } from "./finder.js";
 import { History } from "./history/versions.js";
 import { openHistory } from "./history/dialog.js";
+import { ImportedPages } from "./imported-pages.js";
 import { Loader } from "./loader.js";
 import { askName, openMembers } from "./members.js";
 import { Membership } from "./membership.js";
@@ -27,6 +28,7 @@ import { openShare } from "./share.js";
 import { signInChoices, takeSignInAnswer } from "./sign-in.js";
 import { leaveAfterSignOut } from "./signed-out.js";
 import { drawTools } from "./tools.js";
+import { showInterruptedImport } from "./transfer/interruption.js";
 import { Tree } from "./tree.js";
 import { Workspace } from "./workspace.js";
 
@@ -41,6 +43,7 @@ class Wiki {
   readonly #tree: Tree;
   readonly #view: PageView;
   readonly #search: Search;
+  readonly #imported: ImportedPages;
   readonly #assurance: Assurance;
   readonly #place = new ReadingPlace();
   #recent: string[] = [];
@@ -50,6 +53,7 @@ class Wiki {
     this.#tree = new Tree(workspace.catalog, () => workspace.membership.mayWrite);
     this.#view = new PageView(workspace, this.#assurance);
     this.#search = new Search(workspace);
+    this.#imported = new ImportedPages(workspace, this.#search);
     new MergeNotices(workspace, (lane) => {
       if (this.#view.page?.lane !== lane) this.#navigate(lane);
       return this.#view.editor;
@@ -77,11 +81,14 @@ class Wiki {
     this.#search.addEventListener("change", () => (dataset["searchable"] = String(this.#search.size)));
     this.workspace.acceptLegacyGaps(() => showNote("upgrade", UPGRADED));
     this.#drawMembers();
+    showInterruptedImport();
     this.#go();
-    const loader = new Loader(this.workspace, this.#search);
+    const loader = new Loader(this.workspace, this.#search, this.#imported);
     dataset["state"] = "readable";
     performance.mark("wiki-readable");
 
+    // The badge must know of unsent imported pages before it can say Saved.
+    await this.workspace.index.whenLoaded;
     this.#assurance.follow(await remuda);
     files.follow(await remuda);
     this.workspace.whenOutdated().then(() => location.reload(), showError);
@@ -186,7 +193,7 @@ class Wiki {
     const shown = this.#view.page?.lane;
     // A person who went to another page meanwhile stays there.
     const open = (lane: string) => (!shown || this.#view.page?.lane === shown) && this.#navigate(lane);
-    await (await transfer()).importFiles(this.workspace, files, open);
+    await (await transfer()).importFiles(this.workspace, this.#imported, files, open);
   }
 
   #menu(isOpen: boolean): void {

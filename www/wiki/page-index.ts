@@ -7,6 +7,8 @@ export interface Summary {
   /** The lane that holds the page now. After a move to another stream, it is not the lane that names the page. */
   lane: string;
   isEmpty: boolean;
+  /** Whether this browser has imported the page, and has not seen it saved yet. */
+  isUnsent?: boolean;
 }
 
 export interface PageText {
@@ -31,6 +33,8 @@ export const deletePageIndex = (database: string): Promise<void> => deleteDB(nam
 /** Like the documents, the texts are encrypted under a key that no script can read. */
 export class PageIndex {
   readonly summaries = new Map<string, Summary>();
+  /** The pages whose summary has `isUnsent`. */
+  readonly unsent = new Set<string>();
   readonly whenLoaded: Promise<unknown>;
   readonly #opened: Promise<{ db: IDBDatabase; key: CryptoKey } | null>;
 
@@ -58,7 +62,7 @@ export class PageIndex {
       transaction.objectStore("keys").put(fresh, scope);
     }
     for (const { page, ...summary } of await rtop(transaction.objectStore("summaries").getAll()))
-      this.summaries.set(page, summary);
+      this.#note(page, summary);
     return { db, key: key ?? fresh };
   }
 
@@ -76,8 +80,14 @@ export class PageIndex {
 
   /** A summary is stored together with its text, or not at all. */
   async store(pages: [page: string, Summary, PageText][]): Promise<void> {
-    for (const [page, summary] of pages) this.summaries.set(page, summary);
+    for (const [page, summary] of pages) this.#note(page, summary);
     if (pages.length > 0) await this.#write(pages).catch(warn);
+  }
+
+  #note(page: string, summary: Summary): void {
+    this.summaries.set(page, summary);
+    if (summary.isUnsent) this.unsent.add(page);
+    else this.unsent.delete(page);
   }
 
   async #write(pages: [page: string, Summary, PageText][]): Promise<void> {

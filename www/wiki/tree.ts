@@ -13,7 +13,9 @@ export class Tree {
   /** The item that Tab reaches. */
   #focus: string | null = null;
   #isDue = false;
-  readonly #drawn = new Map<string, HTMLAnchorElement>();
+  #drawn = new Map<string, HTMLAnchorElement>();
+  /** The depth and the state with which each link was made. A link is used again while those hold. */
+  readonly #looks = new WeakMap<HTMLAnchorElement, string>();
   /** Only the member's own navigation scrolls the list. */
   #showsCurrent = false;
 
@@ -51,12 +53,14 @@ export class Tree {
   #draw(): void {
     const focused = this.#root.contains(document.activeElement) ? (document.activeElement as HTMLElement).dataset["lane"] : undefined;
     const restore = this.#keepPlace();
-    this.#drawn.clear();
-    this.#root.replaceChildren(...this.#items(null, 0));
+    const earlier = this.#drawn;
+    this.#drawn = new Map();
+    this.#fill(this.#root, null, 0, earlier);
+    this.#retitle([...this.#drawn.keys()]);
     this.#root.removeAttribute("aria-busy");
     const links = this.#links();
     const reached = links.find(({ dataset }) => dataset["lane"] === this.#focus) ?? links[0];
-    if (reached) reached.tabIndex = 0;
+    this.#setTabStop(reached);
     if (focused !== undefined) links.find(({ dataset }) => dataset["lane"] === focused)?.focus({ preventScroll: true });
     restore();
     if (this.#showsCurrent) this.#drawn.get(this.#current ?? "")?.scrollIntoView({ block: "nearest" });
@@ -89,18 +93,26 @@ export class Tree {
     }
   }
 
-  #items(parent: string | null, depth: number): HTMLLIElement[] {
-    return this.catalog.children(parent).map((page) => {
-      const below = this.catalog.children(page.lane);
-      const isOpen = below.length > 0 && this.#open.has(page.lane);
+  /** Leaves unchanged items in place, so the browser lays out only the others. */
+  #fill(list: Element, parent: string | null, depth: number, earlier: Map<string, HTMLAnchorElement>): void {
+    const items = this.catalog.children(parent).map((page) => {
+      const isOpen = this.catalog.children(page.lane).length > 0 ? this.#open.has(page.lane) : null;
+      const [known, look] = [earlier.get(page.lane), `${depth} ${isOpen} ${page.lane === this.#current}`];
       const group = `below-${page.lane.slice(0, 12)}`;
-      return element(
-        "li",
-        { role: "none" },
-        this.#link(page, depth, below.length > 0 ? isOpen : null, group),
-        isOpen && element("ul", { role: "group", id: group, "aria-label": page.title }, ...this.#items(page.lane, depth + 1)),
-      );
+      const link = known && this.#looks.get(known) === look ? known : this.#link(page, depth, isOpen, group);
+      this.#looks.set(link, look);
+      this.#drawn.set(page.lane, link);
+      const item = link.parentElement ?? element("li", { role: "none" }, link, isOpen && element("ul", { role: "group", id: group, "aria-label": page.title }));
+      if (link.nextElementSibling) this.#fill(link.nextElementSibling, page.lane, depth + 1, earlier);
+      return item;
     });
+    const wanted = new Set<Node>(items);
+    for (const item of [...list.childNodes]) if (!wanted.has(item)) item.remove();
+    let next = list.firstChild;
+    for (const item of items) {
+      if (item === next) next = item.nextSibling;
+      else list.insertBefore(item, next);
+    }
   }
 
   #link(page: Page, depth: number, isOpen: boolean | null, group: string): HTMLAnchorElement {
@@ -120,7 +132,6 @@ export class Tree {
       element("span", { dir: "auto" }, page.title),
     );
     link.style.setProperty("--depth", String(Math.min(depth, DEEPEST)));
-    this.#drawn.set(page.lane, link);
     return link;
   }
 
@@ -137,6 +148,7 @@ export class Tree {
       const isBefore = event.clientY < top + height / 3;
       link.dataset["drop"] = isBefore ? "before" : "under";
       if (event.type !== "drop") return;
+      link.removeAttribute("data-drop");
       this.catalog.place(dragged, isBefore ? page.parent : page.lane, isBefore ? page.lane : null);
       if (!isBefore) this.#toggle(page.lane, true);
       dragged = undefined;
@@ -155,7 +167,12 @@ export class Tree {
   #reach(lane: string | null): void {
     if (lane === null) return;
     this.#focus = lane;
-    for (const link of this.#links()) link.tabIndex = link.dataset["lane"] === lane ? 0 : -1;
+    this.#setTabStop(this.#drawn.get(lane));
+  }
+
+  #setTabStop(link: HTMLAnchorElement | undefined): void {
+    this.#root.querySelector("a[tabindex='0']")?.setAttribute("tabindex", "-1");
+    if (link) link.tabIndex = 0;
   }
 
   /** The mark opens and closes; the rest is a link, which opens what is below it as well. */

@@ -31,7 +31,9 @@ export class Workspace {
     this.remuda = membership.connect();
     this.library = new Library(this.remuda, texts);
     const [document, awareness] = membership.info.lanes;
-    this.tree = this.library.open(document ?? TREE, document && awareness ? { document, awareness } : TREE, true);
+    this.tree = this.library.open(document ?? TREE, document && awareness ? { document, awareness } : TREE, {
+      presence: true,
+    });
     this.catalog = new Catalog(this.tree.doc);
     this.files = new FileStore(this.remuda, this.tree, membership.outbox);
     const start = membership.remembered.get("start");
@@ -84,6 +86,12 @@ export class Workspace {
   isEmpty(lane: string): boolean {
     if (this.library.isOpen(lane)) return this.page(lane).doc.store.clients.size === 0;
     return !this.isUntouchedSample(lane) && (this.index.summaries.get(lane)?.isEmpty ?? true);
+  }
+
+  /** How many imported pages are unsent, apart from those whose open documents report that themselves. */
+  get queuedPages(): number {
+    const { unsent } = this.index;
+    return unsent.size - this.library.entries.filter(([lane, { synced }]) => synced && unsent.has(lane)).length;
   }
 
   isUntouchedSample(lane: string): boolean {

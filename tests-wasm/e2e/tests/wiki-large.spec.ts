@@ -8,7 +8,8 @@ import { ROOT } from "../support/root.js";
 import { expect } from "../support/test.js";
 import { test } from "../support/wiki-team.js";
 
-const PAGES = Number(process.env.REMUDA_PAGES ?? 100);
+const PAGES = Number(process.env.REMUDA_PAGES ?? 400);
+const MAX_OPEN_PAGES = 384;
 const WAIT = { timeout: 120_000 + 400 * PAGES };
 
 test.describe.configure({ timeout: 3 * WAIT.timeout });
@@ -36,6 +37,26 @@ async function heapMegabytes(page: Page): Promise<number> {
   return Math.round((await session.send("Runtime.getHeapUsage")).usedSize / 1e6);
 }
 
+/** Samples a tab until the returned function is called. The heap includes garbage. */
+async function watchPeaks(page: Page): Promise<() => Promise<{ seconds: number; peakHeap: number; peakOpen: number }>> {
+  const session = await page.context().newCDPSession(page);
+  const [startMs, peaks] = [Date.now(), { peakHeap: 0, peakOpen: 0 }];
+  const sample = async (): Promise<void> => {
+    const { usedSize } = await session.send("Runtime.getHeapUsage");
+    const open = await page.locator("body").getAttribute("data-open-pages");
+    peaks.peakHeap = Math.max(peaks.peakHeap, Math.round(usedSize / 1e6));
+    peaks.peakOpen = Math.max(peaks.peakOpen, Number(open));
+  };
+  // A sample fails while the tab navigates.
+  const timer = setInterval(() => Promise.allSettled([sample()]), 500).unref();
+  return async () => {
+    clearInterval(timer);
+    await sample();
+    expect.soft(peaks.peakOpen).toBeLessThanOrEqual(MAX_OPEN_PAGES);
+    return { seconds: Math.round((Date.now() - startMs) / 1_000), ...peaks };
+  };
+}
+
 async function openHit(page: Page, words: string): Promise<void> {
   await page.getByTestId("find").click();
   await page.getByTestId("finder-input").fill(words);
@@ -45,13 +66,25 @@ async function openHit(page: Page, words: string): Promise<void> {
   await expect(page.locator("mark.hit")).toBeInViewport();
 }
 
-test("a reload opens only the shown page and those that changed", async ({ team, browser }) => {
+test("an import outlasts a reload, and a reload opens only the shown page and those that changed", async ({
+  team,
+  browser,
+}) => {
   const ada = await team.join("Ada", team.ownerLink);
   await ada.part("more").click();
   const [chooser] = await Promise.all([ada.page.waitForEvent("filechooser"), ada.part("import").click()]);
   await chooser.setFiles(FILES);
+  const importing = await watchPeaks(ada.page);
   await expect(ada.part("note")).toContainText("Imported", WAIT);
-  await atRest(ada.page);
+  console.info("Import:", await importing(), { heap: await heapMegabytes(ada.page) });
+  const sending = await watchPeaks(ada.page);
+  await ada.page.reload();
+  await openHit(ada.page, `k${PAGES - 1}`);
+  await expect(ada.part("badge")).toHaveText("Saved", WAIT);
+  // Saved must cover the closed pages too, so the importer sends nothing while the new member loads.
+  console.info("Sending after a reload:", await sending(), { heap: await heapMegabytes(ada.page) });
+  const [invite, home] = [await ada.invite(), ada.page.url()];
+  await ada.page.goto("about:blank");
 
   const context = await browser.newContext();
   const [bytes, opened, errors] = [{ sent: 0, received: 0 }, new Set<string>(), [] as Error[]];
@@ -68,17 +101,25 @@ test("a reload opens only the shown page and those that changed", async ({ team,
     socket.on("framesent", ({ payload }) => (bytes.sent += payload.length));
     socket.on("framereceived", ({ payload }) => (bytes.received += payload.length));
   });
-  await page.goto(await ada.invite());
+  await page.goto(invite);
+  const loading = await watchPeaks(page);
   await page.getByTestId("my-name").fill("Ben");
   await page.keyboard.press("Enter");
   await expect(page.locator("body")).toHaveAttribute("data-searchable", String(PAGES), WAIT);
   await atRest(page);
   const gzipped = FILES.reduce((sum, { buffer }) => sum + gzipSync(buffer).length, 0);
-  console.info("First load:", { PAGES, gzipped, ...bytes, opened: opened.size, heap: await heapMegabytes(page) });
+  console.info("First load:", await loading(), {
+    PAGES,
+    gzipped,
+    ...bytes,
+    opened: opened.size,
+    heap: await heapMegabytes(page),
+  });
   expect.soft(bytes.received).toBeLessThanOrEqual(4 * gzipped);
 
   const address = page.url();
   await page.goto("about:blank");
+  await ada.page.goto(home);
   const write = async (title: string, word: string): Promise<void> => {
     await ada.part("tree").getByText(title).click();
     await expect(ada.part("title")).toHaveValue(title);
@@ -89,10 +130,11 @@ test("a reload opens only the shown page and those that changed", async ({ team,
   await write("Page 10007", "zeppelin");
   Object.assign(bytes, { sent: 0, received: 0 });
   opened.clear();
+  const reloading = await watchPeaks(page);
   await page.goto(address);
   await expect.poll(() => opened.size, WAIT).toBeGreaterThanOrEqual(3);
   await atRest(page);
-  console.info("Reload:", { ...bytes, opened: opened.size, heap: await heapMegabytes(page) });
+  console.info("Reload:", await reloading(), { ...bytes, opened: opened.size, heap: await heapMegabytes(page) });
   expect.soft(opened.size, "the tree, the shown page and the changed one").toBe(3);
   await openHit(page, "zeppelin");
   await write("Page 10009", "marzipan");

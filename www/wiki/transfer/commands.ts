@@ -8,6 +8,7 @@ import { action } from "../dialog.js";
 import { filesIn, parseFileAddress } from "../files/address.js";
 import { toDataUrl } from "../files/data-url.js";
 import { whyUnreadable } from "../files/dialogs.js";
+import type { ImportedPages } from "../imported-pages.js";
 import { writeMarkdown } from "../markdown/write.js";
 import { messageOf, showNote } from "../note.js";
 import { contentOf } from "../text.js";
@@ -15,7 +16,9 @@ import type { Workspace } from "../workspace.js";
 import { catchUp } from "./catch-up.js";
 import { encodingQuestion, openReport } from "./dialogs.js";
 import { type Export, exportWiki } from "./export.js";
-import { importWiki } from "./import.js";
+import { type ImportTarget, importWiki } from "./import.js";
+import { guardImport } from "./interruption.js";
+import { PageReader } from "./page-reader.js";
 import { fileName } from "./paths.js";
 import { Report } from "./report.js";
 
@@ -41,15 +44,29 @@ function showResult(topic: Topic, text: string, more: HTMLElement | false = fals
 }
 
 /** `open` shows the first new page, while the others are still being added. */
-export async function importFiles(workspace: Workspace, files: File[], open: (lane: string) => void): Promise<void> {
+export async function importFiles(
+  workspace: Workspace,
+  imported: ImportedPages,
+  files: File[],
+  open: (lane: string) => void,
+): Promise<void> {
   const report = new Report();
   const sentences: string[] = [];
   const running = new AbortController();
-  addEventListener("beforeunload", (event) => event.preventDefault(), { signal: running.signal });
+  let added = 0;
+  const target: ImportTarget = {
+    files: workspace.files,
+    newLane: () => workspace.newLane(),
+    async addPages(pages) {
+      await imported.add(pages);
+      added += pages.length;
+    },
+  };
+  guardImport(() => added, running.signal);
   showNote("import", "Opening the files…");
   try {
     const options = { report, askEncoding: encodingQuestion(), onProgress: progress("import") };
-    const count = await importWiki(workspace, files, { ...options, onFirstPage: open });
+    const count = await importWiki(target, files, { ...options, onFirstPage: open });
     sentences.push(count > 0 ? `Imported ${counted(count, "page")}.` : "No page was imported.");
   } catch (error) {
     sentences.push(`The import stopped. ${messageOf(error)}`);
@@ -68,29 +85,23 @@ export async function importFiles(workspace: Workspace, files: File[], open: (la
 }
 
 export async function exportAll(workspace: Workspace): Promise<void> {
-  const { catalog, library, membership, tree } = workspace;
+  const { catalog, files, membership, tree } = workspace;
   showNote("export", "Fetching the latest edits…");
-  const release = library.hold("transfer");
+  let reader: PageReader | undefined;
   try {
     const patienceMs = (await workspace.remuda).status.connection === "open" ? PATIENCE_MS : 0;
-    await catchUp([tree], patienceMs);
-    let [known, behind] = [-1, 0];
-    // Other members can add pages during the wait.
-    while (known !== catalog.size) {
-      known = catalog.size;
-      for (const { lane } of catalog.all) workspace.read(lane);
-      behind = (await catchUp(library.providers, patienceMs)).length;
-    }
-    behind += catalog.all.filter(({ lane }) => !workspace.hasArrived(lane)).length;
+    const isTreeBehind = (await catchUp([tree], patienceMs)).length > 0;
+    reader = new PageReader(workspace, catalog.outline({ withArchived: true }), patienceMs);
     const [{ title }, show, count] = [membership.info, progress("export"), counted(catalog.size, "page")];
-    const { zip, missing } = await exportWiki(workspace, title, (done, all) => show("Exporting", done, all));
+    const source = { catalog, files, read: reader.read };
+    const { zip, missing } = await exportWiki(source, title, (done, all) => show("Exporting", done, all));
     save(`${fileName(title)} ${new Date().toISOString().slice(0, 10)}.zip`, zip);
     const caveat = " This device is not up to date, so text may be missing. Export again when the badge says Saved.";
-    showResult("export", `Exported ${count}.${behind > 0 ? caveat : ""}${missingFiles(missing)}`);
+    showResult("export", `Exported ${count}.${isTreeBehind || reader.isBehind ? caveat : ""}${missingFiles(missing)}`);
   } catch (error) {
     showResult("export", `Nothing was exported. ${messageOf(error)}`);
   } finally {
-    release();
+    reader?.release();
   }
 }
 

@@ -19,7 +19,7 @@ const ID_DIGITS = 16;
 export interface ExportSource {
   catalog: Pick<Catalog, "outline">;
   files: { read(id: string): Promise<Blob> };
-  read(lane: string): Y.Doc;
+  read(lane: string): Y.Doc | Promise<Y.Doc>;
 }
 
 export interface Export {
@@ -98,7 +98,7 @@ export async function exportWiki(
   };
 
   for (const { lane, title, isArchiveRoot, movedTo } of pages) {
-    const [path, doc] = [`${paths.get(lane)}.md`, source.read(lane)];
+    const [path, doc] = [`${paths.get(lane)}.md`, await source.read(lane)];
     const content = contentOf(doc);
     await changeAddresses(content, { link: (href) => link(path, href), image: (src) => image(path, src) });
     const markdown = writeMarkdown(title, content);

@@ -1,10 +1,10 @@
 /** Imports files, a folder or a zip as pages, with their tree, images, attachments and links. */
 import { prosemirrorToYXmlFragment } from "@tiptap/y-tiptap";
 import * as Y from "yjs";
-import type { Catalog } from "../catalog.js";
 import { SCHEMA } from "../content/schema.js";
 import type { FileStore } from "../files/file-store.js";
 import { imageType } from "../files/image-types.js";
+import type { ImportedPage } from "../imported-pages.js";
 import { COMMENTS, TEXT } from "../names.js";
 import { addressOf } from "../route.js";
 import { type Draft, type Reading, readDrafts } from "./drafts.js";
@@ -18,10 +18,10 @@ import { listFiles, type SourceFile } from "./sources.js";
 const BATCH = 50;
 
 export interface ImportTarget {
-  catalog: Catalog;
   files: Pick<FileStore, "add">;
   newLane(): Promise<{ lane: string; room: string }>;
-  page(lane: string): { doc: Y.Doc; whenStored(): Promise<void> };
+  /** Resolves when the pages are stored on this device. */
+  addPages(pages: ImportedPage[]): Promise<void>;
 }
 
 export interface ImportOptions extends Reading {
@@ -53,17 +53,16 @@ export async function importWiki(
   let added = 0;
   for (const batch of batches(drafts)) {
     for (const draft of batch) await linker.link(draft);
-    target.catalog.addAll(
+    await target.addPages(
       batch.map((draft) => ({
         ...draft,
         ...placeOf(draft),
         parent: draft.parent && placeOf(draft.parent).lane,
         isWritten: draft.blocks.length > 0,
+        fill: (doc) => fill(doc, draft),
       })),
     );
-    for (const draft of batch) fill(target.page(placeOf(draft).lane).doc, draft);
     if (added === 0) options.onFirstPage(placeOf(batch[0] as Draft).lane);
-    await Promise.all(batch.map((draft) => target.page(placeOf(draft).lane).whenStored()));
     added += batch.length;
     options.onProgress("Adding", added, drafts.length);
   }
