@@ -142,7 +142,7 @@ export class Assurance {
     const stranded = this.#strandedEdits();
     const all = library.providers.filter((other) => other === provider || !stranded.includes(other));
     const connection = !navigator.onLine ? "offline" : status?.connection === "open" ? "open" : "connecting";
-    const queue = { stored: true, pendingDurable: this.workspace.queuedPages, saveError: null };
+    const queue = { stored: true, pendingDurable: this.workspace.index.unsent.size, saveError: null };
     const pending = [...all, queue].reduce((sum, { pendingDurable }) => sum + pendingDurable, 0);
     const waiting = all.filter(({ pendingDurable }) => pendingDurable > 0);
     const confirmed = waiting.map(({ doc, durableDoc }) => Y.getState(durableDoc.store, doc.clientID)).join();

@@ -45,7 +45,8 @@ export class Closer {
   #resting(): [string, RemudaProvider][] {
     return this.workspace.library.entries.filter(([lane, provider]) => {
       const { synced, durable, stored, pendingDurable, saveError, historyError } = provider;
-      const isQuiet = performance.now() - (this.#pages.get(lane)?.atMs ?? Infinity) > REST_MS;
+      const restMs = this.workspace.index.unsent.has(lane) ? PATIENCE_MS : REST_MS;
+      const isQuiet = performance.now() - (this.#pages.get(lane)?.atMs ?? Infinity) > restMs;
       const isOffline = !navigator.onLine || provider.remuda?.status.connection === "waiting";
       const isRead = synced || (isOffline && durable !== null);
       return isQuiet && isRead && stored && pendingDurable === 0 && !saveError && !historyError;

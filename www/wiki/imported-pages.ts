@@ -2,6 +2,7 @@
  * Stores imported pages without sending them, and then opens a few at a time to send them.
  * A provider creates only 256 lanes a minute, so a large import would otherwise hold all its pages in memory.
  */
+import type { RemudaProvider } from "remuda/yjs";
 import type * as Y from "yjs";
 import type { NewPage } from "./catalog.js";
 import type { Search } from "./search.js";
@@ -16,6 +17,8 @@ export interface ImportedPage extends NewPage {
 }
 
 export class ImportedPages {
+  readonly #sending = new Set<string>();
+
   constructor(
     private readonly workspace: Workspace,
     private readonly search: Search,
@@ -49,18 +52,27 @@ export class ImportedPages {
 
   /** Opens the next pages, once half of the window is free. Pages that open together share their requests. */
   sendMore(): void {
-    const { library, index, catalog } = this.workspace;
-    const waiting = library.entries.filter(
-      ([lane, { synced, pendingDurable }]) => index.unsent.has(lane) && (!synced || pendingDurable > 0),
-    );
-    let room = waiting.length > WINDOW / 2 ? 0 : WINDOW - waiting.length;
+    const { index, catalog, library } = this.workspace;
+    for (const lane of this.#sending) if (!index.unsent.has(lane)) this.#sending.delete(lane);
+    for (const [lane, provider] of library.entries)
+      if (index.unsent.has(lane) && !this.#sending.has(lane) && catalog.page(lane)) void this.#send(lane, provider);
+    if (this.#sending.size > WINDOW / 2) return;
     for (const lane of index.unsent) {
-      if (room === 0) return;
-      if (library.isOpen(lane)) continue;
-      if (catalog.page(lane)) this.workspace.page(lane);
-      // A reload came before the tree had this page.
-      else index.unsent.delete(lane);
-      room--;
+      if (this.#sending.size === WINDOW) return;
+      if (this.#sending.has(lane)) continue;
+      if (catalog.page(lane)) void this.#send(lane, this.workspace.page(lane));
+      // Unless the page is being added, a reload came before the tree had it.
+      else if (!library.isOpen(lane)) index.unsent.delete(lane);
     }
+  }
+
+  /** Without its snapshot, each new member would download more, and would then upload one. */
+  async #send(lane: string, provider: RemudaProvider): Promise<void> {
+    const { index, library } = this.workspace;
+    this.#sending.add(lane);
+    // A refused page keeps its place in the window, and the badge shows its error.
+    await Promise.allSettled([provider.whenArchived()]);
+    if (provider.synced && provider.pendingDurable === 0) index.unsent.delete(lane);
+    library.dispatchEvent(new Event("status"));
   }
 }

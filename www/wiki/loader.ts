@@ -149,11 +149,11 @@ export class Loader {
   }
 
   #draw(): void {
-    const { catalog, queuedPages } = this.workspace;
-    const isShown = this.#showsProgress || queuedPages > 0;
+    const { catalog, index } = this.workspace;
+    const isShown = this.#showsProgress || index.unsent.size > 0;
     byTestId("loading").hidden = !isShown;
     if (!isShown) return;
-    const done = Math.max(0, catalog.size - (this.#showsProgress ? this.#due.size : queuedPages));
+    const done = Math.max(0, catalog.size - (this.#showsProgress ? this.#due.size : index.unsent.size));
     say(byTestId("loading-text"), `${this.#showsProgress ? "Loading" : "Sending"} pages: ${done} of ${catalog.size}`);
     Object.assign(byTestId<HTMLProgressElement>("loading-bar"), { max: catalog.size, value: done });
   }

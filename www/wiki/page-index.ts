@@ -7,7 +7,7 @@ export interface Summary {
   /** The lane that holds the page now. After a move to another stream, it is not the lane that names the page. */
   lane: string;
   isEmpty: boolean;
-  /** Whether this browser has imported the page, and has not seen it saved yet. */
+  /** Whether this browser has imported the page, and has not sent its text and its snapshot yet. */
   isUnsent?: boolean;
 }
 
@@ -33,7 +33,7 @@ export const deletePageIndex = (database: string): Promise<void> => deleteDB(nam
 /** Like the documents, the texts are encrypted under a key that no script can read. */
 export class PageIndex {
   readonly summaries = new Map<string, Summary>();
-  /** The pages whose summary has `isUnsent`. */
+  /** The pages whose summary has `isUnsent`, until they are sent. */
   readonly unsent = new Set<string>();
   readonly whenLoaded: Promise<unknown>;
   readonly #opened: Promise<{ db: IDBDatabase; key: CryptoKey } | null>;

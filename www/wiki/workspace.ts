@@ -88,12 +88,6 @@ export class Workspace {
     return !this.isUntouchedSample(lane) && (this.index.summaries.get(lane)?.isEmpty ?? true);
   }
 
-  /** How many imported pages are unsent, apart from those whose open documents report that themselves. */
-  get queuedPages(): number {
-    const { unsent } = this.index;
-    return unsent.size - this.library.entries.filter(([lane, { synced }]) => synced && unsent.has(lane)).length;
-  }
-
   isUntouchedSample(lane: string): boolean {
     const page = this.catalog.page(lane);
     return !this.#legacyHead && page?.room === null && !page.isEdited;

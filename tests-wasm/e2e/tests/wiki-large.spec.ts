@@ -28,7 +28,8 @@ const FILES = Array.from({ length: PAGES }, (_, at) => ({
 
 async function atRest(page: Page): Promise<void> {
   await expect(page.getByTestId("badge")).toHaveText("Saved", WAIT);
-  await expect(page.locator("body[data-open-pages='1']:has([data-testid=loading][hidden])")).toBeAttached(WAIT);
+  // Each failed attempt of `expect` would describe the whole tree of pages.
+  await page.locator("body[data-open-pages='1'] [data-testid=loading][hidden]").waitFor({ state: "attached", ...WAIT });
 }
 
 async function heapMegabytes(page: Page): Promise<number> {
@@ -105,7 +106,7 @@ test("an import outlasts a reload, and a reload opens only the shown page and th
   const loading = await watchPeaks(page);
   await page.getByTestId("my-name").fill("Ben");
   await page.keyboard.press("Enter");
-  await expect(page.locator("body")).toHaveAttribute("data-searchable", String(PAGES), WAIT);
+  await page.locator(`body[data-searchable='${PAGES}']`).waitFor(WAIT);
   await atRest(page);
   const gzipped = FILES.reduce((sum, { buffer }) => sum + gzipSync(buffer).length, 0);
   console.info("First load:", await loading(), {
@@ -116,6 +117,7 @@ test("an import outlasts a reload, and a reload opens only the shown page and th
     heap: await heapMegabytes(page),
   });
   expect.soft(bytes.received).toBeLessThanOrEqual(4 * gzipped);
+  expect.soft(bytes.sent, "the importer has published the snapshots").toBeLessThan(gzipped / 2);
 
   const address = page.url();
   await page.goto("about:blank");
@@ -141,6 +143,11 @@ test("an import outlasts a reload, and a reload opens only the shown page and th
   await openHit(page, "marzipan");
   await context.setOffline(true);
   await openHit(page, "k42");
+  await page.getByTestId("more").click();
+  const exporting = await watchPeaks(page);
+  await page.getByTestId("export-all").click();
+  await expect(page.getByTestId("note")).toContainText(`Exported ${PAGES.toLocaleString("en")} pages.`, WAIT);
+  console.info("Export:", await exporting());
   expect(errors).toEqual([]);
   await context.close();
 });

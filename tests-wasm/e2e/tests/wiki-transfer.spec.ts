@@ -76,6 +76,26 @@ test("a folder comes in, and the whole wiki goes out by page and by command", as
   });
 });
 
+test("an offline import is sent later, and a reload says that it has cut another import short", async ({ team }) => {
+  const ada = await team.join("Ada", team.ownerLink);
+  const start = async (name: string, buffer: Buffer): Promise<void> => {
+    await ada.part("more").click();
+    await ada.choose(ada.part("import"), { name, mimeType: "text/markdown", buffer });
+  };
+  await expect(ada.page.locator("body")).toHaveAttribute("data-offline", "ready");
+  await ada.context.setOffline(true);
+  await start("Tides.md", Buffer.from("High at noon."));
+  await expect(ada.part("note")).toContainText("Imported 1 page");
+  await expect(ada.part("badge-text")).toHaveText("Offline, saved here");
+  await start("Old.md", Buffer.from([0xf0, 0xd2, 0xc9, 0xd7, 0xc5, 0xd4]));
+  await expect(ada.part("encoding")).toBeVisible();
+  await ada.page.reload();
+  await expect(ada.part("note")).toContainText("The import was interrupted");
+  await ada.context.setOffline(false);
+  await ada.verified();
+  await (await team.join("Ben", await ada.invite())).sees("High at noon.");
+});
+
 test("1,000 pages import with progress, and the badge never says Not saved", async ({ team, programs }) => {
   test.skip(!FULL, "the provider creates 256 lanes a minute");
   test.setTimeout(900_000);

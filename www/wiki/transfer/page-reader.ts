@@ -4,7 +4,7 @@ import type { Page } from "../catalog.js";
 import type { Workspace } from "../workspace.js";
 import { catchUp } from "./catch-up.js";
 
-const WAVE = 128;
+const WAVE = 64;
 
 export class PageReader {
   /** Whether a page was read that may lack text. */
