@@ -18,6 +18,8 @@ export interface EarlyConnection {
   token?: Promise<string | null | undefined>;
   created?: Promise<Remuda>;
   firstRead?: FirstRead;
+  /** Present once the first reader has shown a document. It resolves when that one has synced, or takes too long. */
+  lead?: Promise<unknown>;
   /** The worker starts once this has resolved. */
   delay?: Promise<unknown>;
 }

@@ -34,14 +34,12 @@ export interface FirstContent {
 
 /**
  * Gives nothing, or throws, unless all of `contents` passes. The client checks the same bytes later, and reports what is wrong.
- * `onAsked` is called when the reader has sent its last request.
  */
 export async function readFirst(
   client: Remuda,
   access: FreshAccess,
   name: LaneName,
   { snapshot, page = NOTHING }: Contents,
-  onAsked: () => void,
 ): Promise<FirstContent | undefined> {
   const file = snapshot ?? NOTHING;
   if (file.length + page.length > MAX_BYTES) return;
@@ -49,7 +47,7 @@ export async function readFirst(
   if (!opened) return;
   try {
     opened.swap(await decompress(opened.swap(NOTHING)));
-    await admitSigners(client, access, opened, onAsked);
+    await admitSigners(client, access, opened);
     const packed = opened.entries();
     const records = packed && unpack(packed);
     return records && { lane: bytesToHex(opened.lane()), snapshot: snapshot && records.shift()?.[0], records };
@@ -59,12 +57,7 @@ export async function readFirst(
 }
 
 /** Gives the module the certificates that the content names, and stores them for the client. */
-async function admitSigners(
-  client: Remuda,
-  { answer, lookUp }: FreshAccess,
-  opened: Opened,
-  onAsked: () => void,
-): Promise<void> {
+async function admitSigners(client: Remuda, { answer, lookUp }: FreshAccess, opened: Opened): Promise<void> {
   if (!answer.authors) return;
   const missing = new Set(bytesToHex(opened.signers()).match(/.{32}/g));
   const admit = ({ certificates, revision }: AuthorsAnswer): void => {
@@ -77,8 +70,6 @@ async function admitSigners(
   };
   admit(answer.authors);
   if (missing.size === 0) return;
-  const asking = lookUp([...missing]);
-  onAsked();
-  const { authors, streamId } = await asking;
+  const { authors, streamId } = await lookUp([...missing]);
   if (authors && streamId === answer.streamId) admit(authors);
 }

@@ -20,8 +20,8 @@ import type { Room } from "./types.js";
 const DELAY_MS = 100;
 /** The same for the first reader's requests. Their answers would queue behind the client's download. */
 const FIRST_DELAY_MS = 500;
-/** A server takes longer over the last of those answers than over a static file. */
-const HEAD_START_MS = 25;
+/** The longest time that later documents wait for the first one, once the client is open. */
+const LEAD_MS = 300;
 
 const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
@@ -43,12 +43,14 @@ interface Start {
   /** The first reader's module, if this document may use it. */
   reader: URL | undefined;
   /** Lets the client load. */
-  onAsked(): void;
+  onAnswered(): void;
 }
 
 export class Preview {
   /** Present once the first reader's text shows. It stores an edit with that text, so that a reload shows both. */
   storeEdit: ((row: Row) => void) | undefined;
+  /** An application may open many documents once it has its first text. They load after the shown one has synced. */
+  readonly turn: Promise<unknown> | undefined;
   #shownOwner: string | undefined;
   /** Undefined while the first attempt to connect runs. */
   #outcome: "fulfilled" | "rejected" | undefined;
@@ -57,6 +59,7 @@ export class Preview {
     private readonly connection: object & EarlyConnection,
     private readonly room: Room,
   ) {
+    this.turn = connection.lead;
     void Promise.allSettled([connection]).then(([{ status }]) => {
       this.#outcome = status;
     });
@@ -70,14 +73,14 @@ export class Preview {
     const { base, snapshots } = document.options;
     const reader = base || snapshots || !isConnecting() ? undefined : this.connection.firstRead?.request();
     // The load reads the same rows and the same answer, and reports the same failure.
-    const asked = new Promise<unknown>((resolve) => {
-      const onAsked = (): void => void sleep(HEAD_START_MS).then(resolve);
-      this.#show(document, { isConnecting, usesDisk, likely, reader, onAsked }).then(resolve, resolve);
+    const answered = new Promise<unknown>((resolve) => {
+      const onAnswered = (): void => resolve(null);
+      this.#show(document, { isConnecting, usesDisk, likely, reader, onAnswered }).then(resolve, resolve);
     });
     if (!usesDisk) return;
     // Starting the worker and compiling its module would compete for the processor.
-    const [drawn, limit] = [asked.then(() => sleep(0)), sleep(DELAY_MS)];
-    const ready = likely.then((store) => (store ? Promise.race([drawn, limit]) : reader && drawn));
+    const [drawn, limit] = [answered.then(() => sleep(0)), sleep(DELAY_MS)];
+    const ready = likely.then((store) => (store ? Promise.race([drawn, limit]) : reader && answered));
     this.connection.delay ??= Promise.race([Promise.allSettled([ready]), reader ? sleep(FIRST_DELAY_MS) : limit]);
   }
 
@@ -111,19 +114,20 @@ export class Preview {
     const stored = new Replica();
     const updates = stored.restore(states);
     const name = nonce ? { nonce } : { lane: (this.room as { document: string }).document };
-    if (isConnecting() && !document.options.snapshots) document.setEarly(askEarly(client, name, stored));
+    if (isConnecting() && !this.turn && !document.options.snapshots) document.setEarly(askEarly(client, name, stored));
     if (edits.length + states.length === 0) return this.#showFirst(document, client, name, start);
     this.#shownOwner = store.owner;
     document.preview([...updates, ...edits.map(({ bytes }) => bytes)], states);
   }
 
-  async #showFirst(document: Document, client: Remuda, name: LaneName, { reader, onAsked }: Start): Promise<void> {
+  async #showFirst(document: Document, client: Remuda, name: LaneName, { reader, onAnswered }: Start): Promise<void> {
     const [{ early }, access] = [document, this.connection.firstRead?.access];
     if (!early || !reader || !access || !(await loadReader(reader))) return;
     const hasAuthors = Boolean(access.answer.authors);
-    if (!hasAuthors) onAsked();
     const [contents] = (await early(client, document.replica))?.contents ?? [];
-    const content = contents && !this.#outcome && (await readFirst(client, access, name, contents, onAsked));
+    if (!hasAuthors) onAnswered();
+    const content = contents && !this.#outcome && (await readFirst(client, access, name, contents));
+    onAnswered();
     if (!content || this.#outcome || !document.view || !document.early) return;
     const updates = firstUpdates(content, hasAuthors, document.view);
     if (updates.length === 0) return;
@@ -137,6 +141,8 @@ export class Preview {
       // The safety net has the edit too, and reports a failing database.
       void Promise.allSettled([store.write(lane, rows), nonce && store.nameLane(nonce, lane)]);
     };
+    const late = Promise.allSettled([this.connection]).then(() => sleep(LEAD_MS));
+    this.connection.lead ??= Promise.race([late, Promise.allSettled([document.until(() => document.isSynced)])]);
     document.showFirst(updates);
   }
 

@@ -445,6 +445,7 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
     // It remembers the client's failures from now on.
     Diagnosis.of(remuda);
     document.changed();
+    await this.#preview.turn;
     const nonces = [laneNonce(room, "document"), laneNonce(room, "awareness")] as const;
     const [lanes, documentNonce, nonce] = await Promise.all([lanesOf(remuda, room), ...nonces]);
     const hub = Hub.of(remuda);

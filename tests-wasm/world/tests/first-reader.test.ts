@@ -96,6 +96,23 @@ test("the client's download starts after the reader's requests, or after half a 
   expect(await requestsOf(team.device("late").open())).toEqual(["remuda_reader", "access", "remuda_client"]);
 });
 
+for (const staysOpen of [true, false])
+  test(`documents that open after the first text load once it has ${staysOpen ? "synced" : "closed"}`, async (world) => {
+    const [tab, module] = [(await start(world)).device.open(), gate()];
+    void holdClient(tab, module.opened);
+    const connection = tab.imports.remuda.connect("/access");
+    const page = openDocument(tab.imports, connection);
+    await world.eventually(() => expect(page.text).toBe(WHOLE));
+    const later = new tab.imports.yjs.RemudaProvider(connection, "later", new tab.imports.Y.Doc());
+    later.doc.getText().insert(0, "draft");
+    if (!staysOpen) page.destroy();
+    module.open();
+    await later.whenLoaded;
+    expect(page.synced).toBe(staysOpen);
+    await later.whenDurable();
+    expect(`${later.durableDoc.getText()}`).toBe("draft");
+  });
+
 test("two first tabs use the same keys", async (world) => {
   const { device, visit } = await start(world);
   const keys = new Set<string>();
