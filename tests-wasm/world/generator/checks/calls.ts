@@ -87,7 +87,9 @@ export function checkError(stage: Stage, visit: Visit, source: string, code: str
   if (isFallback && visit.device === "b" && stage.features.has("polling")) return;
   // The provider recognises a retry for a day.
   if (code === "provider/idempotency-expired" && stage.world.now - startMs > DAY_MS) return;
-  const isFirstLoad = !stage.equipped.has(visit.device) && model.had("outage", visit.device, startMs);
+  // `fetchUnread` loads its code at its first call.
+  const loadsCode = !stage.equipped.has(visit.device) || source === "fetchUnread";
+  const isFirstLoad = loadsCode && model.had("outage", visit.device, startMs);
   if (isFirstLoad && code === "client/no-worker") return;
   if (tenant.deletion && [ENDED, UNREACHABLE, DENIED, REVOKED].some((codes) => codes.test(code))) return;
   if ((tenant.documentDeletion || tenant.documentMove) && CLOSED.test(code)) return;
