@@ -56,7 +56,7 @@ function causesOf({ device, user, tenant }: Visit): [Cause, subject: string, Spa
     ["copy", tenant.name, "call", [UNREACHABLE, REVOKED]],
     ["copy", tenant.name, "ever", [ENDED]],
     ["restore", tenant.name, "page", [ANY]],
-    ["backdating", tenant.name, "call", [/^client\/unexplained-gap$/]],
+    ["backdating", tenant.name, "call", [anyOf("client/unexplained-gap", "outbox/unverified")]],
     ["litter", tenant.name, "ever", [/^client\/(not-an-update|author-rejected)$/]],
     ["overwrite", tenant.name, "page", [/^client\/history-missing$/]],
   ];
@@ -87,6 +87,8 @@ export function checkError(stage: Stage, visit: Visit, source: string, code: str
   if (isFallback && visit.device === "b" && stage.features.has("polling")) return;
   // The provider recognises a retry for a day.
   if (code === "provider/idempotency-expired" && stage.world.now - startMs > DAY_MS) return;
+  // The checkpoint of an append may have expired before its writer could read it.
+  if (code === "outbox/unverified" && tenant.mayHaveGap && stage.world.now - startMs > tenant.retentionMs) return;
   // `fetchUnread` loads its code at its first call.
   const loadsCode = !stage.equipped.has(visit.device) || source === "fetchUnread";
   const isFirstLoad = loadsCode && model.had("outage", visit.device, startMs);
