@@ -71,8 +71,8 @@ export class ImportedPages {
     const { index, library } = this.workspace;
     this.#sending.add(lane);
     // A refused page keeps its place in the window, and the badge shows its error.
-    await Promise.allSettled([provider.whenArchived()]);
-    if (provider.synced && provider.pendingDurable === 0) index.unsent.delete(lane);
+    const [{ status }] = await Promise.allSettled([provider.whenArchived()]);
+    if (status === "fulfilled" || (provider.synced && provider.pendingDurable === 0)) index.unsent.delete(lane);
     library.dispatchEvent(new Event("status"));
   }
 }
