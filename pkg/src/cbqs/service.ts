@@ -1,6 +1,7 @@
 /** A stream in its worker. The leader runs the network and broadcasts its events. Followers read the same database. */
 
 import type { Client } from "../../generated/client/remuda_client.js";
+import { hasCode } from "../common/failure.js";
 import { WorkerError } from "../common/worker-error.js";
 import { FORGETFUL, vaultName } from "../keys/member-vault.js";
 import { isDurable } from "../keys/user-store.js";
@@ -271,8 +272,10 @@ export class StreamService implements Service {
   }
 
   #setStatus(status: Status): void {
+    // A status can show a lost database before the failure's own event. It would end the subscription's iterators.
+    const isLost = status.subscriptions.some(({ failure }) => hasCode(failure, ["store/evicted", "store/aborted"]));
     // Neither is broadcast: the next leader continues the other tabs' subscriptions.
-    if (status.storage === "evicted") this.context.report(EVICTED);
+    if (status.storage === "evicted" || isLost) this.context.report(EVICTED);
     else if (status.halted) this.context.halt(status.halted);
     else this.#share({ type: "status", status });
   }

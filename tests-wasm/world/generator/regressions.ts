@@ -492,4 +492,17 @@ export const REGRESSIONS: Regression[] = [
       "upload b1 small +9",
     ],
   },
+  {
+    title: "a chat ends for good when its database stops confirming commits",
+    symptom: "convergence/lacks-message:store/evicted",
+    seed: 56649548,
+    setup: "fast encrypted authors tokens",
+    steps: [
+      "open a2 globex start +7768",
+      "breakStorage a2 hides-commits +1006",
+      "edit a2 +216",
+      "breakStorage a2 hides-commits +59",
+      "wait +1",
+    ],
+  },
 ];

@@ -118,7 +118,11 @@ export const USER_STEPS: Record<string, StepKind> = {
   signOut: { args: [TABS, ["named", "unnamed"]], isProbe: true, run: inTab("signOut", signOut) },
   burst: {
     args: [TABS],
-    run: inTab("burst", async (_, { client }) => {
+    run: inTab("burst", async ({ visits }, { client, device }) => {
+      const own = visits.filter((it) => it.device === device);
+      const bursting = own.flatMap((it) => [...it.calls].filter(({ name }) => name === "burst"));
+      // The tabs of a device share that limit, so bursts that overlap can exceed it.
+      if (bursting.length > 2) for (const it of own) it.expectedErrors.push(/^misuse\/queue-full$/);
       const filler = () => client.send({ lane: "log", payload: "filler" });
       for (let sent = 0; sent < BURST_RECORDS; sent += BURST_STEP)
         await Promise.all(Array.from({ length: BURST_STEP }, filler));
