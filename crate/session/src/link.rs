@@ -164,6 +164,14 @@ impl Link {
         Ok(handle)
     }
 
+    /// The session in which the next command is sent. Requests keep their order only within one session.
+    pub const fn command_slot(&self) -> Slot {
+        match self.active {
+            Active::WebSocket | Active::LongPoll(Trial::Ready { .. }) => Slot::Socket,
+            Active::LongPoll(_) => Slot::Command,
+        }
+    }
+
     /// Takes a request back that was not sent: it is settled by that. False when it was sent, or is settled.
     pub fn withdraw(&mut self, handle: RequestHandle) -> bool {
         match handle.slot() {

@@ -20,7 +20,9 @@ impl Engine {
         let Some(lane) = lane_of(refused) else { return false };
         let is_missing = error.kind() == ErrorKind::LaneNotFound && !refused.has_awaited_lane;
         let Some(&lane_nonce) = self.lane_nonces.get(&lane).filter(|_| is_missing) else { return false };
-        if self.requests.values().any(|request| matches!(request.asker, Asker::Lane(asked) if asked == lane)) {
+        // A request on a new WebSocket would overtake a creation that still waits on long-poll.
+        let mut ahead = self.requests.iter().filter(|(handle, _)| handle.slot() == self.channel.command_slot());
+        if ahead.any(|(_, request)| matches!(request.asker, Asker::Lane(asked) if asked == lane)) {
             return true;
         }
         // The metadata hash repeats the nonce, so that a migration can recreate the lane under the same name.
