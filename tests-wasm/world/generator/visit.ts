@@ -202,7 +202,10 @@ export class Visit {
     client.addEventListener("failure", ({ detail }) => this.#note("event", detail.failure));
     const watch = ({ connection, halted }: Remuda["status"]): void => {
       this.hasConnected ||= connection === "open";
-      if (halted) this.#end(halted);
+      if (!halted) return;
+      // A tab that halts gives up the connection, as one that closes does.
+      if (halted.code !== this.error) this.stage.model.note("tab-change", this.device);
+      this.#end(halted);
     };
     client.addEventListener("status", ({ detail }) => watch(detail));
     watch(client.status);

@@ -38,7 +38,7 @@ export function follows({ model }: Stage, decision: Decision | undefined, item: 
 export function checkRecord(stage: Stage, record: LogRecord): void {
   for (const item of record.items) {
     const { tenant, user } = item;
-    const first = item.records.find((it) => it !== record && it.stream === record.stream && !it.isLost);
+    const first = item.records.find((it) => it !== record && it.from === record.from && !it.isLost);
     if (first && stage.features.has("fast"))
       item.isRetriedLate ||= item.mayExpire || item.mayExpireEarly || record.atMs - first.atMs > DAY_MS;
     if (item.isUnauthorized || item.isRepeated || item.records.length > 1) continue;

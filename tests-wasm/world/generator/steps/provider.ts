@@ -71,7 +71,8 @@ const lying = (manners: Lie["manner"][]): StepKind => ({
 async function prune(stage: Stage): Promise<void> {
   const owner = stage.site.impostor("pruner");
   stage.liar.lies.add({ victim: owner.process.link.name, about: "all", manner: "fork", random: stage.world.random });
-  for (const tenant of Object.values(stage.model.tenants))
+  // During a migration, a tenant may still be at another provider. The change would reach its honest history.
+  for (const tenant of Object.values(stage.model.tenants).filter(({ node }) => node === stage.liar.fork.url))
     await owner
       .stream(tenant)
       .then((stream) => stream.configure({ retentionMs: 3_000 }))
