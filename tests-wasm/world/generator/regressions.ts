@@ -526,4 +526,11 @@ export const REGRESSIONS: Regression[] = [
       "disconnect b1 +3215",
     ],
   },
+  {
+    title: "a migration's target keeps an admin key that was replaced during the copy",
+    symptom: "owner-calls/admin-key-kept",
+    seed: 1,
+    setup: "fast",
+    steps: ["edit a1 +2000", "migrate copyFirst +400", "replaceKey +200"],
+  },
 ];

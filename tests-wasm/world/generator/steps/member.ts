@@ -208,6 +208,8 @@ export const MEMBER_STEPS: Record<string, StepKind> = {
       stage.device("m").link.cut(APP);
       stage.model.note("fork", "m");
       stage.model.begin("outage", "m");
+      // This device never reaches the endpoint again, so nothing is owed to its writes.
+      stage.model.begin("lie", "m");
       return stage.load("m").then(() =>
         misuse(async (_, visit) => {
           await (visit.page ? edit(stage, visit) : send(stage, visit));
