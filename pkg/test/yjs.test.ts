@@ -21,5 +21,5 @@ async function bundleOwnCode() {
 }
 
 test("`remuda/yjs` imports only the client and Yjs", async () => {
-  expect((await bundleOwnCode()).imports.filter((id) => !/^(access|cbqs|common|documents|keys|runtime)\//.test(id)).sort()).toEqual(["y-protocols/awareness", "yjs"]);
+  expect((await bundleOwnCode()).imports.filter((id) => !/^(access|cbqs|common|documents|first-reader|keys|runtime)\//.test(id)).sort()).toEqual(["y-protocols/awareness", "yjs"]);
 });
