@@ -1,4 +1,6 @@
 //! Running other programs: every failure says which command it was, and a child's exit code can be passed on.
+//!
+//! No program inherits the standard input. Node can leave a shared pipe non-blocking, and our next read would then fail.
 
 use std::fmt;
 use std::io::{self, BufRead, BufReader, ErrorKind, Write};
@@ -33,7 +35,7 @@ impl std::error::Error for ChildFailed {}
 
 /// Runs to the end; its output goes where ours goes.
 pub fn run(command: &mut Command) -> Result<()> {
-    let status = command.status().map_err(|error| not_started(command, error))?;
+    let status = command.stdin(Stdio::null()).status().map_err(|error| not_started(command, error))?;
     succeeded(command, status)
 }
 
@@ -54,7 +56,8 @@ pub fn run_watched(command: &mut Command, mut watch: impl FnMut(&str)) -> Result
 
 /// Runs to the end, giving each line of its standard output to `take`, which alone decides what is shown.
 pub fn run_lines(command: &mut Command, mut take: impl FnMut(&str) -> io::Result<()>) -> Result<()> {
-    let mut child = command.stdout(Stdio::piped()).spawn().map_err(|error| not_started(command, error))?;
+    let mut child =
+        command.stdin(Stdio::null()).stdout(Stdio::piped()).spawn().map_err(|error| not_started(command, error))?;
     if let Some(stdout) = child.stdout.take() {
         for line in BufReader::new(stdout).split(b'\n') {
             take(&String::from_utf8_lossy(&line?)).context("standard output was closed")?;
