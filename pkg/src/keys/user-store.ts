@@ -25,6 +25,9 @@ export function isDurable({ storage }: { storage?: unknown }): boolean {
   return storage !== "memory";
 }
 
+/** The row that each sign-out changes. It names no user. */
+const SIGN_OUT = "token-of-sign-out";
+
 export class UserStore {
   /** The same in all clients of this user and database. It starts the keys of the user's documents and files. */
   readonly id: string;
@@ -56,7 +59,16 @@ export class UserStore {
   async clear(vaults: string[]): Promise<void> {
     const all = this.table().entry("");
     const names = [IDBKeyRange.bound(all, `${all}\uffff`), ...vaults.map((name) => `stream:${name}`)];
-    await withVaultStore((store) => Promise.all(names.map(store.delete)), this.profile);
+    await withVaultStore(async (store) => {
+      // A full disk must not stop the deletion.
+      await Promise.allSettled([store.put(SIGN_OUT, crypto.randomUUID())]);
+      await Promise.all(names.map(store.delete));
+    }, this.profile);
+  }
+
+  /** Differs after each sign-out on this device. Undefined if the browser has deleted the data since the last one. */
+  lastSignOut(): Promise<unknown> {
+    return this.use((store) => store.get(SIGN_OUT));
   }
 
   /** Reaches this user's other tabs. Null if they cannot see this client's data. */

@@ -10,20 +10,29 @@ import type { ServiceOptions } from "./service.js";
 export class SessionMark {
   /** The database was closed from outside, so the session may have gone with it. */
   isEvicted = false;
+  readonly #store: UserStore;
   readonly #rows: Table;
   #id: unknown;
+  #lastSignOut: unknown;
 
   constructor(private readonly options: ServiceOptions) {
-    this.#rows = new UserStore(options).table();
+    this.#store = new UserStore(options);
+    this.#rows = this.#store.table();
   }
 
   /** Each worker calls this once it holds the user's locks. Throws `client/signed-out`. */
   async check(): Promise<void> {
-    const [id, all] = await Promise.all([this.#rows.get("session"), indexedDB.databases?.()]);
+    const [id, signOut, all] = await Promise.all([
+      this.#rows.get("session"),
+      this.#store.lastSignOut(),
+      indexedDB.databases?.(),
+    ]);
     const hasEnded = this.#id && this.#id !== id;
-    if (hasEnded && !this.isEvicted) throw RemudaError.client("client/signed-out");
+    // A dead connection counts as an eviction too, and the user may sign out before the next worker starts.
+    const hasSignedOut = !this.isEvicted || (signOut && signOut !== this.#lastSignOut);
+    if (hasEnded && hasSignedOut) throw RemudaError.client("client/signed-out");
     if (hasEnded || (id && all?.every(({ name }) => name !== this.options.database))) losses.push("");
-    [this.#id, this.isEvicted] = [id, false];
+    [this.#id, this.#lastSignOut, this.isEvicted] = [id, signOut, false];
   }
 
   /** Call it once the worker has opened the database, so that a session without one means a loss. Returns that loss. */

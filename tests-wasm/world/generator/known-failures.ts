@@ -12,23 +12,7 @@ interface KnownFailure extends History {
   after: RegExp[];
 }
 
-export const KNOWN_FAILURES: KnownFailure[] = [
-  {
-    title: "a tab that is recovering from a dead database takes a sign-out for lost data, and stays signed in",
-    symptom: /^(calls\/unexplained:(event:client\/data-lost|halt:client\/items-gone)|access\/still-signed-in)$/,
-    after: [/^breakStorage$/, /^signOut$/],
-    seed: 1,
-    setup: "fast cold",
-    steps: [
-      "prove a1 +13447",
-      "pageBack a2 +777",
-      "pageBack b2 +5016",
-      "breakStorage a1 hangs +806",
-      "calm +0",
-      "signOut a1 named +200",
-    ],
-  },
-];
+export const KNOWN_FAILURES: KnownFailure[] = [];
 
 export function knownFailureOf({ symptom, after }: Violation): KnownFailure | undefined {
   const hasHappened = (pattern: RegExp): boolean => after.some((it) => pattern.test(it));

@@ -533,4 +533,18 @@ export const REGRESSIONS: Regression[] = [
     setup: "fast",
     steps: ["edit a1 +2000", "migrate copyFirst +400", "replaceKey +200"],
   },
+  {
+    title: "a tab that is recovering from a dead database takes a sign-out for lost data, and stays signed in",
+    symptom: "access/still-signed-in",
+    seed: 1,
+    setup: "fast cold",
+    steps: [
+      "prove a1 +13447",
+      "pageBack a2 +777",
+      "pageBack b2 +5016",
+      "breakStorage a1 hangs +806",
+      "calm +0",
+      "signOut a1 named +200",
+    ],
+  },
 ];
