@@ -1,5 +1,5 @@
-/** The heap that a reader needs for each object, in all its copies of the document. */
-const HEAP_PER_OBJECT = 2_000;
+/** A reader has up to three copies of a document, and an object takes up to about 300 bytes in each. */
+const HEAP_PER_OBJECT = 1_000;
 
 /** How many objects of one document fit into this process. A browser does not say. */
 export function capacity(): number {

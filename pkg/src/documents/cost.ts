@@ -96,7 +96,7 @@ class Meter {
     const clockOf = (client: number): number => Math.max(reached.get(client) ?? 0, this.#clocks.get(client) ?? 0);
     let waits = false;
     this.#needed.clear();
-    for (let clients = this.#count(1); clients > 0; clients--) {
+    for (let clients = this.#count(3); clients > 0; clients--) {
       let [structs, client, clock] = [this.#count(1), this.#number(), this.#number()];
       if (reached.has(client)) this.#repeated();
       waits ||= clock > clockOf(client);
@@ -174,7 +174,7 @@ class Meter {
   #value(depth: number): void {
     const tag = this.#byte();
     if (depth > MAX_DEPTH) this.#refuse();
-    if (tag <= OBJECT) this.#objects += 1 / 4;
+    if (tag <= OBJECT) this.#objects += tag === BYTES ? 3 / 4 : 1 / 4;
     if (tag === INTEGER) this.#number();
     else if (tag === TEXT || tag === BYTES) this.#string();
     else if (tag === FLOAT32) this.#at += 4;
