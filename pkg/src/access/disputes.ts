@@ -11,6 +11,7 @@ import {
   type HeldAppend,
   type HeldPage,
   HeldRows,
+  heldAppends,
   heldPages,
   heldRecord,
   isSetAside,
@@ -74,10 +75,11 @@ export async function settle(settling: Settling): Promise<string[]> {
   const isOwn = changes && (await askUser?.(changes));
   const isDecided = typeof isOwn === "boolean";
   const hasOpenPage = (await cache.pages.names()).some((name) => all.every(({ page }) => page !== name));
+  const sent = all.filter((left) => left.isKnown || (isOwn === true && unknown.includes(left)));
   await exclusively(settling, async () => {
     for (const left of all.filter((it) => isDecided || !unknown.includes(it))) {
       const { page } = left;
-      const isSent = left.isKnown || (isOwn === true && unknown.includes(left));
+      const isSent = sent.includes(left);
       if (page && isSent && left.answer.streamId === answer.streamId) {
         const held = await cache.pages.get<HeldPage>(page);
         if (held) await cache.pages.put(page, { ...held, user: answer.user, isKnown: true });
@@ -87,7 +89,11 @@ export async function settle(settling: Settling): Promise<string[]> {
         });
         continue;
       }
-      await withClient(settling, left, (client, rows) => release(client, rows, left, isSent));
+      const ofStream = sent.flatMap((it) => (it.answer === left.answer && it.page) || []);
+      await withClient(settling, left, async (client, rows) => {
+        await rows.settleEdits(isSent);
+        await (isSent ? queueAppends(client, ofStream, left.appends) : rows.deleteAppends());
+      });
       // An open page may still show the deleted edits. The row tells it that they are not the user's.
       if (page && (isSent || !hasOpenPage)) await cache.pages.delete(page);
     }
@@ -104,11 +110,12 @@ export async function settle(settling: Settling): Promise<string[]> {
 export function sendLeft(settling: Settling): Promise<void> {
   const { remuda, answer, cache } = settling;
   return exclusively(settling, async () => {
-    for (const [page, { isKnown, user, streamId }] of await closedPages(remuda, cache)) {
-      if (!isKnown || user !== answer.user || streamId !== answer.streamId) continue;
-      await release(remuda, new HeldRows(remuda, page), {}, true);
-      await cache.pages.delete(page);
-    }
+    const pages = (await closedPages(remuda, cache)).flatMap(([page, { isKnown, user, streamId }]) =>
+      isKnown && user === answer.user && streamId === answer.streamId ? page : [],
+    );
+    for (const page of pages) await new HeldRows(remuda, page).settleEdits(true);
+    await queueAppends(remuda, pages);
+    for (const page of pages) await cache.pages.delete(page);
   });
 }
 
@@ -231,16 +238,15 @@ async function withClient(
   }
 }
 
-async function release(client: Remuda, rows: HeldRows, { appends = [] }: Partial<Left>, isOwn: boolean): Promise<void> {
-  await rows.settleEdits(isOwn);
-  const held = await rows.appends();
-  if (isOwn) {
-    // An interrupted run may have queued some already. A withdrawn entry has failed.
-    const queued = new Set<string>();
-    for await (const { entry, messageId, state } of client.outbox())
-      if (state !== "failed" && entry < FIRST_HELD_ENTRY) queued.add(messageId);
-    for (const record of [...appends.map(recordOf), ...held.map(heldRecord)])
-      if (!queued.has(record.messageId)) await client.append(record);
-  }
-  if (held.length > 0) await rows.writeAppends([], held);
+/** Moves the held appends of `pages` to the outbox. `earlier` has those of release 0.4.0. */
+async function queueAppends(client: Remuda, pages: string[], earlier: HeldAppend[] = []): Promise<void> {
+  const held = await heldAppends(client, pages);
+  if (held.length + earlier.length === 0) return;
+  // An interrupted run may have queued some already. A withdrawn entry has failed.
+  const queued = new Set<string>();
+  for await (const { entry, messageId, state } of client.outbox())
+    if (state !== "failed" && entry < FIRST_HELD_ENTRY) queued.add(messageId);
+  for (const record of [...earlier.map(recordOf), ...held.map(([, row]) => heldRecord(row))])
+    if (!queued.has(record.messageId)) await client.append(record);
+  for (const page of pages) await new HeldRows(client, page).deleteAppends();
 }

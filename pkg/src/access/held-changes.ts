@@ -25,7 +25,16 @@ import {
   sendLeft,
   settle,
 } from "./disputes.js";
-import { appendRow, FIRST_HELD_ENTRY, type HeldPage, HeldRows, heldRecord, pageLock, timeOf } from "./held-rows.js";
+import {
+  appendRow,
+  FIRST_HELD_ENTRY,
+  type HeldPage,
+  HeldRows,
+  heldAppends,
+  heldRecord,
+  pageLock,
+  timeOf,
+} from "./held-rows.js";
 import type { Confirmation } from "./renewal.js";
 import { startCredentials } from "./sign-in.js";
 import type { AccessAnswer, PageStart } from "./types.js";
@@ -33,6 +42,8 @@ import type { AccessAnswer, PageStart } from "./types.js";
 /** The other calls that change something. Another tab of the cached user would make them under its own session. */
 const WRITES = /^(send|create|close|delete|update|put|redrive|decide|publish)/;
 const RETRY_MS = 1_000;
+/** How long a page waits for the older appends that other tabs hold. Such a tab may be frozen. */
+const OTHER_TABS_MS = 2_000;
 const WITHDRAWN = { code: "outbox/withdrawn", remedy: "fix-request", meaning: "The append was dismissed." } as const;
 
 const entryOf = (row: Row): bigint => BigInt(timeOf(row));
@@ -46,7 +57,7 @@ export class HeldChanges implements Layer, Confirmation {
   readonly #appends: Row[] = [];
   /** The entries of those that are. */
   readonly #released = new Map<bigint, bigint>();
-  /** The message ids of the held appends that this page shows, also those of other pages. */
+  /** The message ids of the held appends that this page shows, also those of other pages, oldest first. */
   readonly #queued = new Set<string>();
   /** Carries `append` events between the tabs that hold appends. */
   readonly #tabs: BroadcastChannel;
@@ -242,13 +253,8 @@ export class HeldChanges implements Layer, Confirmation {
 
   /** The held appends of this stream, also those of other pages. */
   async #all(): Promise<[HeldRows, Row][]> {
-    const all: [HeldRows, Row][] = [];
-    for (const page of await this.settling.cache.pages.names()) {
-      if (this.hold.hidden.includes(page)) continue;
-      const rows = new HeldRows(this.#remuda, page);
-      for (const row of await rows.appends()) all.push([rows, row]);
-    }
-    return all.sort(([, one], [, other]) => timeOf(one) - timeOf(other));
+    const pages = (await this.settling.cache.pages.names()).filter((page) => !this.hold.hidden.includes(page));
+    return heldAppends(this.#remuda, pages);
   }
 
   async #list(after: bigint): Promise<OutboxEntry[]> {
@@ -289,8 +295,15 @@ export class HeldChanges implements Layer, Confirmation {
   async #release(): Promise<void> {
     await sendLeft(this.settling).catch(this.settling.report);
     this.#isNext = true;
-    while (this.#appends.length > 0)
-      if (!(await this.#inTurn(() => this.#releaseNext()))) await this.#remuda.wait(RETRY_MS);
+    const signal = AbortSignal.timeout(OTHER_TABS_MS);
+    const changed = (): Promise<unknown> =>
+      new Promise((resolve) => this.#remuda.addEventListener("status", resolve, { once: true }));
+    while (this.#appends[0]) {
+      const [oldest] = this.#queued;
+      if (oldest && oldest !== heldRecord(this.#appends[0]).messageId && !signal.aborted)
+        await Promise.race([changed(), untilAborted(signal)]);
+      else if (!(await this.#inTurn(() => this.#releaseNext()))) await this.#remuda.wait(RETRY_MS);
+    }
     await this.settling.cache.pages.delete(this.hold.page);
     this.#ended.abort();
     this.#queued.clear();

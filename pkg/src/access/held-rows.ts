@@ -80,6 +80,16 @@ export function heldRecord(row: Row): AppendRecord & { messageId: string } {
   return { ...recordOf(jsonObject(row.bytes) as unknown as HeldAppend), ageMs: Math.max(0, Date.now() - timeOf(row)) };
 }
 
+/** Oldest first, because a user may have written in several tabs by turns. */
+export async function heldAppends(remuda: Remuda, pages: string[]): Promise<[HeldRows, Row][]> {
+  const all: [HeldRows, Row][] = [];
+  for (const page of pages) {
+    const rows = new HeldRows(remuda, page);
+    for (const row of await rows.appends()) all.push([rows, row]);
+  }
+  return all.sort(([, one], [, other]) => timeOf(one) - timeOf(other));
+}
+
 /** The held rows of one page. Without a page, they are the edits that release 0.4.0 set aside. */
 export class HeldRows {
   readonly #store: RowStore;
@@ -102,6 +112,11 @@ export class HeldRows {
 
   writeAppends(added: Row[], deleted: Row[] = []): Promise<void> {
     return this.#store.write(`${this.page}`, added, deleted);
+  }
+
+  async deleteAppends(): Promise<void> {
+    const rows = await this.appends();
+    if (rows.length > 0) await this.writeAppends([], rows);
   }
 
   /** Stores the edits that the page left in localStorage when it unloaded. */

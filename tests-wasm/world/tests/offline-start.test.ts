@@ -67,6 +67,25 @@ for (const [name, change] of Object.entries(CHANGES))
       expect([page.error, ...(await site.read())]).toEqual([null, "Online. One. Two.", "offline", "online"]);
     });
 
+for (const areClosed of [false, true])
+  test(`the offline appends of two ${areClosed ? "closed" : "open"} tabs keep their order`, async (world) => {
+    const { device, visit, open, read } = await start(world);
+    await visit("");
+    device.setOnline(false);
+    const [pages, texts] = [
+      [open(), open()],
+      ["1", "2", "3", "4", "5", "6"],
+    ];
+    for (const [at, payload] of texts.entries()) {
+      await (await pages[at % 2].connecting).append({ lane: "chat", payload });
+      await world.sleep(100);
+    }
+    for (const { tab } of areClosed ? pages : []) await tab.close();
+    device.setOnline(true);
+    await put(await (areClosed ? open() : pages[0]).connecting, "online");
+    expect(await read()).toEqual(["", ...texts, "online"]);
+  });
+
 test("the edits of a page with a cookie that never connected go to the browser's only user", async (world) => {
   const { team, open, visit, read } = await start(world);
   await visit("");
