@@ -547,4 +547,18 @@ export const REGRESSIONS: Regression[] = [
       "signOut a1 named +200",
     ],
   },
+  {
+    title: "a deploy that was rolled back and repeated is ignored after a configure",
+    symptom: "owner-calls/setting-ignored:retentionMs",
+    seed: 222,
+    setup: "fast short",
+    steps: [
+      "send a1 +2000",
+      "deploy kept +2000",
+      "configure acme command retentionMs short +2000",
+      "deploy short +500",
+      "open a1 acme start +2000",
+      "deploy kept +1000",
+    ],
+  },
 ];

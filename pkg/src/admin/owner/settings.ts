@@ -98,6 +98,8 @@ export async function applyDeclared(
   if (isOutdated || migration || stream.status !== "active") return;
   const wanted = settingsOf(stream, config);
   const changed = differing(wanted, declared?.config ?? {});
+  const unchanged = Object.keys(wanted).filter((field) => !(field in changed) && overridden?.[field]?.length);
+  if (unchanged.length > 0) await forgetWithdrawn(owner, unchanged);
   if (declared && Object.keys(changed).length === 0) return;
   const actual = { ...toNumbers(stream.config), ...stored };
   const latest = pick(changed, (field, value) => !overridden?.[field]?.includes(value));
@@ -122,6 +124,14 @@ export async function applyDeclared(
       else delete state.overridden?.[field];
     }
     state.declared = { config: { ...state.declared?.config, ...wanted }, atMs: startedAtMs };
+  });
+}
+
+/** A deploy was rolled back before it reached this stream. If it is repeated, it is later than the `configure` that overrode it. */
+async function forgetWithdrawn(owner: Owner, fields: string[]): Promise<void> {
+  const pending = await pendingValues(owner.directory, await owner.state.load(), fields);
+  await owner.state.change(({ overridden = {} }) => {
+    for (const field of fields) overridden[field] &&= overridden[field].filter((it) => pending[field]?.includes(it));
   });
 }
 
