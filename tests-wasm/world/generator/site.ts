@@ -33,6 +33,8 @@ export interface Owner {
   /** A server's stream set for a provider. A command makes its own. */
   set(node: string): StreamSet;
   stream(tenant: Tenant): Promise<StreamAdmin>;
+  /** Opens a tenant through the stream set, which creates it if necessary. */
+  serve(tenant: Tenant): Promise<StreamAdmin>;
 }
 
 /** An owner's call or an operator's procedure that has not succeeded yet. */
@@ -268,8 +270,8 @@ export class Site {
       admin,
       options: (tenant, node = tenant.node) => ({ ...kind, keys, state, node, name: tenant.name }),
       set: (node) => sets.get(node) ?? sets.set(node, admin.streamSet({ ...kind, keys, state, node })).get(node),
-      stream: async (tenant) => {
-        if (!isServer) return admin.openStream(owner.options(tenant));
+      stream: (tenant) => (isServer ? owner.serve(tenant) : admin.openStream(owner.options(tenant))),
+      serve: async (tenant) => {
         const startMs = this.world.now;
         const stream = await owner.set(tenant.node).get(tenant.name);
         if (!tenant.exists && shared !== this.state) void this.#confirmMembers(tenant);

@@ -119,7 +119,9 @@ function rollBack({ model, ledger }: Stage, { provider, records, atMs }: Backup)
     item.place = undefined;
     const isKept =
       item.records.length > 0 && !item.reversal ? item.records.some(({ isLost }) => !isLost) : item.durableAtMs < atMs;
-    if (isKept || item.durableAtMs === undefined) continue;
+    // A file that was queued during an earlier restore is confirmed without a time.
+    const wasDurable = item.durableAtMs !== undefined || (item.kind === "file" && item.isConfirmed);
+    if (isKept || !wasDurable) continue;
     item.durableAtMs = undefined;
     if (item.kind !== "edit" || item.storedAtMs === undefined) item.loss ??= "lost-in-restore";
   }

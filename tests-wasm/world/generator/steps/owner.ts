@@ -192,8 +192,9 @@ export const OWNER_STEPS: Record<string, StepKind> = {
         hasDocument(stage, tenant) && Object.assign(tenant, { documentMove: Object.assign(decision, { to }) });
       return decide(stage, ["move the document", "acme", via], begin, async (owner, tenant) => {
         if (to.deletion || to.documentDeletion) return;
-        const target = await owner.set(to.node).get(to.name);
-        Object.assign(to, { exists: true, createdAtMs: Math.min(to.createdAtMs, stage.world.now) });
+        const target = await owner.serve(to);
+        // A move copies the lane's records as they are.
+        if (stage.model.had("litter", tenant.name)) stage.model.note("litter", to.name);
         const clients = { from: await (await owner.stream(tenant)).connect(), to: await target.connect() };
         await owner.admin
           .moveDocument({ ...clients, document: "page" })
