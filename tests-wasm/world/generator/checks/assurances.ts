@@ -28,7 +28,14 @@ export function checkDocument(stage: Stage, visit: Visit): void {
     if (isSaved && !item.isConfirmed && item.device === device && item.user === visit.user)
       checkSaved(stage, visit, item);
     const needsPlace = item.durableAtMs && !item.place && !item.reversal && page.durable;
-    if (needsPlace && page.durableDoc.getMap().has(item.text) && !model.had("lie", device)) item.place = visit.place;
+    // During a catch-up, `durableDoc` has records beyond `durable`.
+    if (
+      needsPlace &&
+      page.completeness !== "indexed" &&
+      page.durableDoc.getMap().has(item.text) &&
+      !model.had("lie", device)
+    )
+      item.place = visit.place;
   }
   if (lacking.length > 0) checkCompleteness(stage, visit, lacking);
 }
