@@ -20,8 +20,8 @@ async function script(entry: string): Promise<number> {
 const wasm = (path: string) => gzipped(readFileSync(at(`../generated/${path}_bg.wasm`)));
 
 test("a page with a document, authors and presence downloads at most 630 kB of the package", async () => {
-  // The client imports the last two when a stream has authors and a document has presence.
-  const input = ["index", "yjs", "presence", "access/authors", "presence/documents"].map((name) => at(`../dist/${name}.js`));
+  // The client imports the last three by itself.
+  const input = ["index", "yjs", "presence", "access/authors", "presence/documents", "yjs/replay-proof"].map((name) => at(`../dist/${name}.js`));
   // The application brings Yjs itself.
   const bundle = await rolldown({ input, external: /^(yjs|y-protocols)(\/|$)/, platform: "browser", logLevel: "silent", preserveEntrySignatures: "allow-extension" });
   const { output } = await bundle.generate({ format: "esm", minify: true, comments: false });

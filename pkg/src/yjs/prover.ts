@@ -3,7 +3,6 @@
  *
  * A document that is far behind takes its batches from the index, which is quick and unsigned. The stream's outline then
  * confirms many documents in one pass. A replay proves the others, and finds the cause of any difference.
- * A page downloads the code of each method when it first needs it.
  */
 import { notLoaded, RemudaError } from "../common/error.js";
 import { isDamage } from "../common/failure.js";
@@ -24,6 +23,8 @@ const [REPLAY_DELAY_MS, OUTLINE_DELAY_MS] = [1_000, 100];
 const MAX_FAILURES = 3;
 /** A proof is reported if it gains fewer batches than this in as many seconds. */
 const PATIENCE = 30;
+
+const loadReplay = () => import("./replay-proof.js").catch(notLoaded);
 
 interface Method {
   readonly alarm: Alarm;
@@ -50,6 +51,8 @@ export class Prover {
     this.#replays = { alarm: new Alarm(signal, this.#replay), budget: 5_000, failures: 0 };
     this.#passes = { alarm: new Alarm(signal, this.#pass), budget: 40_000, failures: 0 };
     for (const { history } of hub.attached) history.noteProof();
+    // A deploy may remove the file before a tab needs its first proof. That proof reports a failure to load it.
+    void Promise.allSettled([loadReplay()]);
   }
 
   /** Starts a proof soon, if a document needs one. */
@@ -100,7 +103,7 @@ export class Prover {
     const links = empty ? [empty] : (asked.length > 0 ? asked : due).slice(0, MAX_LANES);
     if (links.length === 0) return;
     const error = await this.#attempt(this.#replays, links, async (stalled, spend) => {
-      const { ReplayProof } = await import("./replay-proof.js").catch(notLoaded);
+      const { ReplayProof } = await loadReplay();
       const proof = new ReplayProof(this.hub, stalled, this.#wantsReplay, () => spend(1));
       await (empty ? proof.proveEmpty(empty) : proof.prove(links));
     });
