@@ -17,10 +17,10 @@ export function checkAccess(stage: Stage, visit: Visit): void {
     if (!item && (author || !(model.had("lie", visit.device) && model.excuse("reader-deceived", visit))))
       model.report("access/invented", `${visit} shows ${JSON.stringify(data)}`);
     if (!item) continue;
-    checkReader(stage, visit, item);
-    checkAuthor(stage, visit, item, author);
     // A reader needs the endpoint for a certificate that it has not seen.
     const lacksCertificate = record.authorship === "unchecked" && wasDisturbed(stage, visit, visit.openedAtMs);
+    checkReader(stage, visit, item, lacksCertificate);
+    checkAuthor(stage, visit, item, author);
     if (author) checkDate(stage, visit, item, Number(createdAt));
     else if (
       features.has("authors") &&
@@ -54,12 +54,13 @@ function checkAuthor(stage: Stage, visit: Visit, item: Item, author: string | nu
   else stage.model.report("access/wrong-author", `${visit} has ${describe(item)} as by ${author}`);
 }
 
-function checkReader(stage: Stage, visit: Visit, item: Item): void {
+function checkReader(stage: Stage, visit: Visit, item: Item, isUnchecked = false): void {
   const [{ model, features }, { tenant, user, device }] = [stage, visit];
   if (item.tenant !== tenant && (item.kind !== "edit" || item.tenant.documentMove?.to !== tenant))
     model.report("access/other-tenant", `${visit} shows ${describe(item)} of ${item.tenant.name}`);
   if (item.isUnauthorized && !mayMissDemotion(stage, visit, item))
-    model.report("access/unauthorized-write", `${visit} shows ${describe(item)}`);
+    if (isUnchecked) model.excuse("shown-as-unchecked", item);
+    else model.report("access/unauthorized-write", `${visit} shows ${describe(item)}`);
   if (item.device === device || item.tenant !== tenant) return;
 
   // A provider can go on serving an unencrypted stream, and can take the records of anybody if there are no authors.
