@@ -561,4 +561,11 @@ export const REGRESSIONS: Regression[] = [
       "deploy kept +1000",
     ],
   },
+  {
+    title: "a recovery's successor keeps an admin key that was replaced meanwhile",
+    symptom: "owner-calls/admin-key-kept",
+    seed: 568,
+    setup: "fast",
+    steps: ["send a1 +1500", "recover acme +4", "replaceKey +553"],
+  },
 ];

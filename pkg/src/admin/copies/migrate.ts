@@ -5,6 +5,7 @@ import type { Abortable } from "../../common/abort.js";
 import { abortable } from "../../common/abort.js";
 import { invalid } from "../../common/arguments.js";
 import { defaultConfig, keepsHistory } from "../base/config.js";
+import { inheritAdminKey } from "../members/admin-key.js";
 import { revoke } from "../members/revocation.js";
 import { inheritAuthors } from "../owner/authors.js";
 import { deleteBeforeCopy } from "../owner/deleted-documents.js";
@@ -99,7 +100,7 @@ async function runSteps(options: MigrateOptions): Promise<MigrationResult> {
   if (progress.step === "redirect") {
     // `configure` may have run during the copy.
     await inheritSettings(options, "again");
-    await inheritAdminKey(options);
+    await inheritAdminKey(from.owner, to.owner);
     // Only the default copy maps lanes.
     await succeed(from.owner, await from.state.load(), to, Object.keys(progress.result.lanes).length > 0);
     await abortable(options, () => redirect(to));
@@ -147,13 +148,6 @@ async function inheritSettings({ from, to }: MigrateOptions, again?: "again"): P
   const isDefault = targetMs === Number(defaultConfig(target.deliveryClass).retentionMs);
   if (isDefault && retentionMs > targetMs && keepsHistory(source.deliveryClass, retentionMs))
     await configure(to.owner, { retentionMs });
-}
-
-/** The source's admin key may have been rotated since the target was created. The replaced key must not work there. */
-async function inheritAdminKey({ from, to }: MigrateOptions): Promise<void> {
-  if (!to.owner.hasEarlierAdminSeeds) return;
-  const [source, target, { adminKey }] = await Promise.all([from.read(), to.read(), to.owner.publicKeys()]);
-  if (source.stream.adminKey === adminKey && target.stream.adminKey !== adminKey) await to.rotateAdminKey();
 }
 
 async function copyData(options: MigrateOptions): Promise<Copied> {

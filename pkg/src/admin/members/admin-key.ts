@@ -123,3 +123,11 @@ async function republish(store: LaneStore, snapshot: OpenedSnapshot): Promise<vo
 async function streamAt({ chain, streamId }: Owner, { receipt }: Checkpoint): Promise<StreamRecord | undefined> {
   return (await chain.find(streamId, await chain.platform.use((wasm) => wasm.checkpointBlock(receipt))))?.stream;
 }
+
+/** A stream's admin key may have been rotated since its copy was created. The replaced key must not work there. */
+export async function inheritAdminKey(from: Owner, to: Owner): Promise<void> {
+  if (!to.hasEarlierAdminSeeds) return;
+  const [source, target, { adminKey }] = await Promise.all([from.read(), to.read(), to.publicKeys()]);
+  if (source.stream.adminKey === adminKey && target.stream.adminKey !== adminKey)
+    await rotateAdminKey(to, to.state, {});
+}

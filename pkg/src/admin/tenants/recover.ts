@@ -4,6 +4,7 @@ import { RemudaError } from "../../common/error.js";
 import { adminError, nullFor } from "../base/error.js";
 import type { StreamRecord } from "../base/types.js";
 import { copyStream, countStream } from "../copies/copy-stream.js";
+import { inheritAdminKey } from "../members/admin-key.js";
 import { revoke, submitAccounted } from "../members/revocation.js";
 import { inheritAuthors } from "../owner/authors.js";
 import { type Creation, create } from "../owner/create.js";
@@ -282,6 +283,7 @@ async function runSteps(
       return copied.result;
     });
   }
+  if (isOpen) await inheritAdminKey(owner, to.owner);
   await redirect(owner, current, to, { name: options.name.normalize(), remove });
   if (source.context !== to.context || (await first.state.load()).awaits) await reserveName(first, to, kind);
   else if (isLost && recovery.salt !== undefined && owner.streamId === first.streamId && (await isMissing(first)))
