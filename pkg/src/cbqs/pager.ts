@@ -162,7 +162,10 @@ export class Pager implements ItemSource {
           () =>
             hasPosition() || this.#hasCaughtUp(key) || client.status.connection === "waiting" || !!this.failure(key),
         );
-        if (this.#status(key)?.caughtUp && !this.#status(key)?.boundary) return;
+        const { caughtUp, boundary } = this.#status(key) ?? {};
+        // An empty lane gives no position, and only a range read can say that it is caught up.
+        const isFromStart = this.spec.verification === "receipts" && (this.spec.from ?? "start") === "start";
+        if (!boundary && (caughtUp || (caughtUp === null && isFromStart))) return;
         if (!(await this.#port.call("loadEarlier", [this.spec, missing], signal))) return;
       } catch (thrown) {
         if ((thrown as RemudaError).evidence) client.report(thrown);

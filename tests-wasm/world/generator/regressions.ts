@@ -568,4 +568,11 @@ export const REGRESSIONS: Regression[] = [
     setup: "fast",
     steps: ["send a1 +1500", "recover acme +4", "replaceKey +553"],
   },
+  {
+    title: "a connected chat cannot page back in an empty lane after a refused range read",
+    symptom: "calls/unexplained:loadEarlier:client/no-session",
+    seed: 603,
+    setup: "standard cold",
+    steps: ["open b2 globex start +3", "calm +0", "pageBack b2 +200"],
+  },
 ];
