@@ -63,16 +63,22 @@ export async function requestAccess(
     readable = globalThis.document?.cookie;
     const init = { method: "POST", headers, body: JSON.stringify({ ...keys, envelopes: false }), credentials, signal };
     // A page that follows a redirect to another site sees only a network error.
-    response = await fetch(url.href, { ...init, redirect: "manual" });
+    const ask = (): Promise<Response> => fetch(url.href, { ...init, redirect: "manual" });
+    response = await ask();
     if (isRedirect(response)) {
       redirect = response;
       await response.body?.cancel();
-      response = await fetch(url.href, init);
+      response = await fetch(url.href, init).catch(async () => {
+        // The network may have failed just then. The endpoint is then out of reach too.
+        const again = await ask();
+        if (!isRedirect(again)) return again;
+        await again.body?.cancel();
+        throw signIn(again);
+      });
     }
     bytes = await readBounded(response, MAX_ANSWER_BYTES);
   } catch (thrown) {
     if (RemudaError.is(thrown)) throw thrown;
-    if (redirect && !signal.aborted) throw signIn(redirect);
     throw RemudaError.client("client/access-unreachable", `${place}: ${describe(thrown)}`, thrown);
   }
   const [{ status, ok, headers }, body] = [response, jsonObject(bytes)];
