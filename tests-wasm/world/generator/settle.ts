@@ -38,6 +38,7 @@ export async function calm(stage: Stage): Promise<boolean> {
   await world.sleep(Math.max(stage.stalledUntilMs - world.now, isFlaky ? FLAKY_MS : IN_FLIGHT_MS));
   for (const lie of liar.lies) if (lie.share) liar.lies.delete(lie);
   liar.isCold = false;
+  if (isFlaky) await world.sleep(IN_FLIGHT_MS);
   const isCalm = await rest(stage);
   model.calmAtMs = world.now + 1;
   await world.sleep(1);
