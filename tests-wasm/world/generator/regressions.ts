@@ -598,4 +598,20 @@ export const REGRESSIONS: Regression[] = [
       "workBriefly b1 150 +1719",
     ],
   },
+  {
+    title: "a deploy that is being applied undoes a later configure",
+    symptom: "owner-calls/setting-ignored:retentionMs",
+    seed: 800006,
+    setup: "standard encrypted asks assigned lean flaky patient",
+    steps: [
+      "workBriefly b1 50 +4172",
+      "send b1 +1128",
+      "visitOffline b crash loaded +7157",
+      "pageBack b1 +4",
+      "post b2 +1214",
+      "deploy short +4",
+      "configure acme command retentionMs kept +5",
+      "open b1 acme last +6301",
+    ],
+  },
 ];

@@ -14,13 +14,18 @@ const MAX_ROUNDS = 8;
 
 /** A call of `configure`. It also overrides code that was deployed before it and has not reached this stream yet. */
 export async function override(owner: Owner, changes: ConfigChanges = {}): Promise<void> {
-  await configure(owner, changes, await pendingValues(owner.directory, await owner.state.load(), Object.keys(changes)));
+  const pending = await pendingValues(owner.directory, await owner.state.load(), Object.keys(changes));
+  await configure(owner, changes, (state, settings) => {
+    state.overridden = { ...state.overridden, ...pending };
+    return settings;
+  });
 }
 
+/** `decide` runs within the change of the state, and returns those of the new settings that are to be stored. */
 export async function configure(
   owner: Owner,
   changes: ConfigChanges = {},
-  overridden?: StreamState["overridden"],
+  decide = (_state: StreamState, settings: Settings): Settings => settings,
 ): Promise<void> {
   const { stream } = await owner.read();
   const config = changeConfig(stream.config, changes);
@@ -31,8 +36,7 @@ export async function configure(
     await owner.state.change((state) => allowExpiry(state, Number(config.retentionMs)));
   await submitConfig(owner, config);
   await owner.state.change((state) => {
-    storeConfig(state, { ...toNumbers(config), ...state.config, ...settingsOf(stream, changes) });
-    if (overridden) state.overridden = { ...state.overridden, ...overridden };
+    storeConfig(state, { ...toNumbers(config), ...state.config, ...decide(state, settingsOf(stream, changes)) });
     delete state.configBlock;
   });
   for (let round = 0; round < MAX_ROUNDS; round++) {
@@ -116,7 +120,13 @@ export async function applyDeclared(
     );
   // A state without a configuration takes the provider's only if the code confirms the retention.
   const isConfirmed = wanted.retentionMs !== undefined && wanted.retentionMs === actual.retentionMs;
-  if (Object.keys(applied).length > 0) await configure(owner, applied);
+  // The operator may call `configure` right after a deploy, while the first visit applies that deploy.
+  const unlessOverridden = (state: StreamState, settings: Settings): Settings =>
+    pick(
+      settings,
+      (field, value) => !state.overridden?.[field]?.includes(value) && state.declared?.config[field] !== value,
+    );
+  if (Object.keys(applied).length > 0) await configure(owner, applied, unlessOverridden);
   await owner.state.change((state) => {
     if (state.config || isConfirmed) storeConfig(state, state.config ?? actual);
     for (const [field, value] of Object.entries(changed)) {
