@@ -24,6 +24,8 @@ export { setAside } from "./set-aside.js";
 const LONGEST_GRANT_MS = 86_400_000;
 /** How long a start waits for the appends of earlier streams. They then move in the background, and new ones are held behind them. */
 const CARRY_WAIT_MS = 5_000;
+/** The same without a network. An append whose outcome is unknown cannot move before the provider answers. */
+const OFFLINE_WAIT_MS = 500;
 
 export interface Following extends Omit<Settling, "cache">, Pick<Carrying, "openReader"> {
   /** Null for a client that must not move stored data. */
@@ -87,9 +89,15 @@ export async function follow(following: Following): Promise<void> {
 async function queueInOrder(following: Following & Settling, olds: Earlier[]): Promise<void> {
   const { remuda, report } = following;
   const carrying = drainAll(following, olds).catch(report);
-  const signal = AbortSignal.timeout(CARRY_WAIT_MS);
-  await Promise.allSettled([abortable({ signal }, () => carrying)]);
-  const held = following.held ?? (signal.aborted ? await HeldChanges.open(following, newHold(false)) : undefined);
+  const endsWithin = (ms: number): Promise<boolean> =>
+    abortable({ signal: AbortSignal.timeout(ms) }, () => carrying).then(
+      () => true,
+      () => false,
+    );
+  const isCarried =
+    (await endsWithin(OFFLINE_WAIT_MS)) ||
+    (remuda.status.connection !== "waiting" && (await endsWithin(CARRY_WAIT_MS - OFFLINE_WAIT_MS)));
+  const held = following.held ?? (isCarried ? undefined : await HeldChanges.open(following, newHold(false)));
   if (held) void carrying.then(() => held.carried());
   else if (!remuda.ended) await sendLeft(following).catch(report);
 }

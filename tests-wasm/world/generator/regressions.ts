@@ -614,4 +614,18 @@ export const REGRESSIONS: Regression[] = [
       "open b1 acme last +6301",
     ],
   },
+  {
+    title: "an offline start waits for an append of the earlier stream",
+    symptom: "offline/no-start:silent",
+    seed: 28,
+    setup: "fast",
+    steps: [
+      "loseAnswer b1 3000 +1000",
+      "close b1 +10",
+      "recover acme +6000",
+      "silence b range refuse always 1 +10",
+      "open b1 acme start +7000",
+      "visitOffline b crash loaded +3000",
+    ],
+  },
 ];
