@@ -125,6 +125,9 @@ export class Liar {
   #forkFor(lies: Lie[], url: string, route: string): Provider | undefined {
     const lie = lies.find(({ manner }) => manner === "fork");
     if (!lie || !this.fork || new URL(this.fork.url).host !== new URL(url).host) return undefined;
+    // A stream that only the second history has is lost with it. The step `restore` covers lost streams.
+    const isCreating = Object.values(this.stage.model.tenants).some((it) => it.isRequested && !it.exists);
+    if (isCreating && route === "instructions") return undefined;
     this.#told(lie, route);
     return this.fork;
   }

@@ -69,6 +69,8 @@ export interface Decision {
 
 export class Tenant {
   exists = false;
+  /** A server has been asked for it. */
+  isRequested = false;
   createdAtMs = Infinity;
   /** The URL of the provider that the application uses for it. */
   node: string;

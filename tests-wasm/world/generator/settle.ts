@@ -8,7 +8,7 @@ import { checkLog } from "./checks/log.js";
 import { checkDecisions, reportUnfinished } from "./checks/owner-calls.js";
 import { type Coverage, count } from "./coverage.js";
 import { isOwed, isPromised, mayLack, mustBeAbsent } from "./excuses.js";
-import { describe, type Item, type Tenant } from "./model.js";
+import { DAY_MS, describe, type Item, type Tenant } from "./model.js";
 import type { Stage } from "./stage.js";
 import { edit } from "./steps/editor.js";
 import { work } from "./steps/queue.js";
@@ -132,7 +132,8 @@ async function deliver(stage: Stage, tenant: Tenant): Promise<Item[]> {
     const [device, user] = author.split(" ");
     if (stage.users[device] !== user) stage.signIn(device, user);
     await stage.load(`${device} again`, { tenant, user, from: "start" });
-    await waitFor(stage, () => !unsent().some((it) => it.device === device && it.user === user));
+    const isSent = await waitFor(stage, () => !unsent().some((it) => it.device === device && it.user === user));
+    if (!isSent) await noteExpiredRetries(stage, stage.tabs.get(`${device} again`));
   }
   await waitFor(stage, () => awaited().length === 0, unsent().length > 0 ? 10_000 : PATIENCE_MS);
   checkGaps(stage, newcomer);
@@ -146,6 +147,16 @@ async function deliver(stage: Stage, tenant: Tenant): Promise<Item[]> {
       `${newcomer} lacks ${describe(item)}`,
     );
   return excused;
+}
+
+/** An append whose outcome has stayed unknown for a day fails. If its page has closed, only the outbox tells the user. */
+async function noteExpiredRetries({ model, world }: Stage, { client, error }: Visit): Promise<void> {
+  for await (const { failure, payload } of client && !error ? client.outbox() : []) {
+    if (failure?.code !== "provider/idempotency-expired") continue;
+    for (const item of model.items.values())
+      if (!item.durableAtMs && world.now - item.madeAtMs > DAY_MS && Buffer.from(payload ?? []).includes(item.text))
+        item.loss ??= "outcome-unknown-for-a-day";
+  }
 }
 
 /** Reads the packed lane in the background. */

@@ -273,6 +273,7 @@ export class Site {
       stream: (tenant) => (isServer ? owner.serve(tenant) : admin.openStream(owner.options(tenant))),
       serve: async (tenant) => {
         const startMs = this.world.now;
+        tenant.isRequested = true;
         const stream = await owner.set(tenant.node).get(tenant.name);
         if (!tenant.exists && shared !== this.state) void this.#confirmMembers(tenant);
         tenant.exists = true;

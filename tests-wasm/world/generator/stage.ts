@@ -95,6 +95,8 @@ export class Stage {
     const { tenant = this.model.tenants.acme, from = "start" } = before?.options ?? {};
     const options = { tenant, from, user: this.users[tab[0]], ...changes };
     const visit = new Visit(this, this.device(deviceOf(tab)), options, () => void this.load(tab));
+    // The device still has the refused writes of the page before.
+    visit.isDishonest = before?.isDishonest ?? false;
     visit.tab.realm.onEnd(() => this.model.note("tab-change", visit.device));
     this.tabs.set(tab, visit);
     this.lastLoadsMs.set(visit.device, this.world.now);

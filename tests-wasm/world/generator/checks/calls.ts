@@ -6,6 +6,7 @@ import type { Visit } from "../visit.js";
 
 /** A client's timeouts and back-off can show a fault this long after its end. */
 const AFTERMATH_MS = 90_000;
+const PROBE_MS = 10_000;
 
 const anyOf = (...codes: string[]): RegExp => new RegExp(`^(${codes.join("|")})$`);
 
@@ -18,6 +19,7 @@ export const UNREACHABLE = anyOf(
   "client/no-recording",
   "command/outcome-unknown",
   "encryption/no-key",
+  "protocol/challenge-expired",
   "verify/key-unresolved",
 );
 const HANDOVER = anyOf("client/(owner-(lost|replaced|unreachable)|suspended|no-session|no-recording)");
@@ -85,6 +87,9 @@ export function checkError(stage: Stage, visit: Visit, source: string, code: str
   const isFallback =
     source === "event" ? code === "transport/closed" : code === "client/no-session" && !visit.hasConnected;
   if (isFallback && visit.device === "b" && stage.features.has("polling")) return;
+  // After a change of the network, the client gives up a poll that stays silent.
+  if (source === "event" && code === "transport/timeout" && model.had("outage", visit.device, startMs - PROBE_MS))
+    return;
   // The provider recognises a retry for a day.
   if (code === "provider/idempotency-expired" && stage.world.now - startMs > DAY_MS) return;
   // The checkpoint of an append may have expired before its writer could read it.

@@ -63,6 +63,13 @@ async function signOut(stage: Stage, visit: Visit, naming: string): Promise<void
   if (left) model.report(`deletion/${left.kind}-outlives-sign-out`, `${device} still has ${describe(left)}`);
 }
 
+/** The tabs of a device may get `codes` once they run more than `most` calls of this name together. */
+function expectOnOverlap({ visits }: Stage, { device }: Visit, name: string, most: number, codes: RegExp): void {
+  const own = visits.filter((it) => it.device === device);
+  const running = own.flatMap(({ calls }) => [...calls].filter((it) => it.name === name));
+  if (running.length > most) for (const it of own) it.expectedErrors.push(codes);
+}
+
 export const USER_STEPS: Record<string, StepKind> = {
   open: {
     args: [TABS, TENANTS, ["start", "last"]],
@@ -118,12 +125,10 @@ export const USER_STEPS: Record<string, StepKind> = {
   signOut: { args: [TABS, ["named", "unnamed"]], isProbe: true, run: inTab("signOut", signOut) },
   burst: {
     args: [TABS],
-    run: inTab("burst", async ({ visits }, { client, device }) => {
-      const own = visits.filter((it) => it.device === device);
-      const bursting = own.flatMap((it) => [...it.calls].filter(({ name }) => name === "burst"));
+    run: inTab("burst", async (stage, visit) => {
       // The tabs of a device share that limit, so bursts that overlap can exceed it.
-      if (bursting.length > 2) for (const it of own) it.expectedErrors.push(/^misuse\/queue-full$/);
-      const filler = () => client.send({ lane: "log", payload: "filler" });
+      expectOnOverlap(stage, visit, "burst", 2, /^misuse\/queue-full$/);
+      const filler = () => visit.client.send({ lane: "log", payload: "filler" });
       for (let sent = 0; sent < BURST_RECORDS; sent += BURST_STEP)
         await Promise.all(Array.from({ length: BURST_STEP }, filler));
     }),
@@ -131,6 +136,8 @@ export const USER_STEPS: Record<string, StepKind> = {
   record: {
     args: [TABS, DURATIONS],
     run: inTab("record", async (stage, visit, ms) => {
+      // A second recording takes the place of the first.
+      expectOnOverlap(stage, visit, "record", 1, /^client\/no-recording$/);
       const [stop, before] = [await visit.chat.subscription.record(), visit.failures.length];
       await stage.lasting(ms);
       const { file } = await stop();
