@@ -158,7 +158,7 @@ export class RowStore {
       return [rowKey(row), { ...row, version: 1, bytes } satisfies StoredRow];
     };
     const puts = await Promise.all(added.map(put));
-    if (this.hasEnded) throw RemudaError.client("client/signed-out");
+    if (this.hasEnded) throw this.remuda?.ended;
     await this.table.write([...deleted.map((row): Change => [rowKey(row), undefined]), ...puts]);
   }
 
