@@ -45,7 +45,8 @@ function causesOf({ device, user, tenant }: Visit): [Cause, subject: string, Spa
     ["lie", "owner", "call", [UNREACHABLE]],
     ["stale-owner", "owner", "call", [UNREACHABLE]],
     ["lie", device, "call", [ANY]],
-    ["lie", device, "ever", [ACCUSATION]],
+    // A document that has stored a false checkpoint later takes the true one for a rollback.
+    ["lie", device, "ever", [ACCUSATION, /^client\/stream-rolled-back$/]],
     ["fork", device, "ever", [ANY]],
     ["breakdown", device, "call", [UNREACHABLE, HANDOVER, /^store\/|^client\/(unexpected|trap|\w+-(store|cache))$/]],
     ["clock", device, "call", [UNREACHABLE, /^client\/clock/]],
