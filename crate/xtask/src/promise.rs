@@ -17,6 +17,9 @@ pub fn run(workspace: &Workspace, setup: &Setup, selection: &Selection, tally: &
     command.current_dir(&workspace.root).arg("tests-wasm/promise/run.mjs").args(&selection.filters);
     // Test counts are parsed from the output.
     command.env("NO_COLOR", "1").env_remove("FORCE_COLOR");
+    if selection.full {
+        command.env("NGINX", setup.nginx()?);
+    }
     playwright::set_environment(&mut command, workspace, setup, selection)?;
     process::run_watched(&mut command, |line| tally.read(Runner::Vitest, line))
 }
