@@ -124,7 +124,8 @@ test("100 MB move in flat memory in a browser", async ({ context, programs }) =>
     return size;
   });
   void Promise.allSettled([moving]).then(() => (isDone = true));
-  while (!isDone) peak = Math.max(peak, (await held()) - base);
+  // The page makes new garbage between a collection and its reading. Retained chunks would show in every reading.
+  while (!isDone) peak = Math.max(peak, Math.min(await held(), await held(), await held()) - base);
   console.log({ peak });
   expect(await moving).toBe(100e6);
   expect(peak).toBeLessThan(20e6);
