@@ -5,7 +5,7 @@ import { transferKey } from "../keys/member-vault.js";
 import type { Table, UserStore } from "../keys/user-store.js";
 import type { Wrapped } from "../keys/wrapping.js";
 import { unwrap, wrap } from "../keys/wrapping.js";
-import type { AccessAnswer } from "./types.js";
+import type { AccessAnswer, FormerAnswer } from "./types.js";
 
 /** `previous` is the last answer that named another stream. Release 0.4.0 stored changes of unknown authors as `disputed`. */
 type Slot = "current" | "previous" | "disputed";
@@ -50,6 +50,13 @@ export class AccessCache {
       throw RemudaError.client("client/key-not-kept", "the cached access was deleted; connect again", thrown);
     });
     return jsonObject(bytes) as AccessAnswer | null;
+  }
+
+  /** Whether a tab has started on another stream since it used this one. */
+  async hasLeft(streamId: string): Promise<boolean> {
+    for (let it: FormerAnswer | null | undefined = await this.get("previous"); it; it = it.before)
+      if (it.streamId === streamId) return (await this.get("current"))?.streamId !== streamId;
+    return false;
   }
 
   /** Stores a removal or a deletion, so that it still holds at an offline start. A 401 only asks for a sign-in. */

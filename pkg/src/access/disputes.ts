@@ -61,6 +61,8 @@ export interface Left extends Pick<HeldPage, "sinceMs" | "isKnown"> {
   /** Undefined for those of release 0.4.0. */
   page?: string;
   appends?: HeldAppend[];
+  /** The page is still open on an earlier stream. Only its appends move, so that those of other tabs do not overtake them. */
+  isOpen?: boolean;
 }
 
 /**
@@ -74,11 +76,11 @@ export async function settle(settling: Settling): Promise<string[]> {
   const { unknown, documents, changes } = await findUnknown(settling, all);
   const isOwn = changes && (await askUser?.(changes));
   const isDecided = typeof isOwn === "boolean";
-  const hasOpenPage = (await cache.pages.names()).some((name) => all.every(({ page }) => page !== name));
+  const hasOpenPage = (await cache.pages.names()).some((name) => all.every((it) => it.page !== name || it.isOpen));
   const sent = all.filter((left) => left.isKnown || (isOwn === true && unknown.includes(left)));
   await exclusively(settling, async () => {
     for (const left of all.filter((it) => isDecided || !unknown.includes(it))) {
-      const { page } = left;
+      const { page, isOpen } = left;
       const isSent = sent.includes(left);
       if (page && isSent && left.answer.streamId === answer.streamId) {
         const held = await cache.pages.get<HeldPage>(page);
@@ -91,11 +93,11 @@ export async function settle(settling: Settling): Promise<string[]> {
       }
       const ofStream = sent.flatMap((it) => (it.answer === left.answer && it.page) || []);
       await withClient(settling, left, async (client, rows) => {
-        await rows.settleEdits(isSent);
+        if (!isOpen) await rows.settleEdits(isSent);
         await (isSent ? queueAppends(client, ofStream, left.appends) : rows.deleteAppends());
       });
       // An open page may still show the deleted edits. The row tells it that they are not the user's.
-      if (page && (isSent || !hasOpenPage)) await cache.pages.delete(page);
+      if (page && !isOpen && (isSent || !hasOpenPage)) await cache.pages.delete(page);
     }
     if (isDecided || unknown.every(({ page }) => page)) await cache.delete("disputed");
   });
@@ -216,9 +218,12 @@ async function findLeft(settling: Settling): Promise<Left[]> {
     all.push({ answer: it, appends: it.appends, sinceMs: it.unconfirmedAtMs, isKnown: false });
   const answers = [answer];
   for (let it: FormerAnswer | null | undefined = await cache.get("previous"); it; it = it.before) answers.push(it);
-  for (const [page, held] of await closedPages(remuda, cache)) {
+  const closed = new Map(await closedPages(remuda, cache));
+  for (const [page, held] of await heldPages(cache)) {
     const own = answers.find(({ streamId }) => streamId === held.streamId);
-    if (own) all.push({ sinceMs: held.sinceMs, answer: own, page, isKnown: await isAuthor(held, settling) });
+    const [isOpen, isKnown] = [!closed.has(page), await isAuthor(held, settling)];
+    const isBehind = own !== answer && held.isKnown && isKnown;
+    if (own && (!isOpen || isBehind)) all.push({ sinceMs: held.sinceMs, answer: own, page, isKnown, isOpen });
   }
   return all.sort((one, other) => one.sinceMs - other.sinceMs);
 }
@@ -248,5 +253,10 @@ async function queueAppends(client: Remuda, pages: string[], earlier: HeldAppend
     if (state !== "failed" && entry < FIRST_HELD_ENTRY) queued.add(messageId);
   for (const record of [...earlier.map(recordOf), ...held.map(([, row]) => heldRecord(row))])
     if (!queued.has(record.messageId)) await client.append(record);
-  for (const page of pages) await new HeldRows(client, page).deleteAppends();
+  // An open page may have added more meanwhile.
+  for (const rows of new Set(held.map(([rows]) => rows)))
+    await rows.writeAppends(
+      [],
+      held.flatMap(([owner, row]) => (owner === rows ? row : [])),
+    );
 }

@@ -35,6 +35,7 @@ import {
   pageLock,
   timeOf,
 } from "./held-rows.js";
+import { haltIfMoved } from "./moved-appends.js";
 import type { Confirmation } from "./renewal.js";
 import { startCredentials } from "./sign-in.js";
 import type { AccessAnswer, PageStart } from "./types.js";
@@ -299,6 +300,8 @@ export class HeldChanges implements Layer, Confirmation {
     const changed = (): Promise<unknown> =>
       new Promise((resolve) => this.#remuda.addEventListener("status", resolve, { once: true }));
     while (this.#appends[0]) {
+      // A tab that has followed the stream to a successor takes these appends along.
+      if (await haltIfMoved(this.#remuda, this.settling.cache)) return;
       const [oldest] = this.#queued;
       if (oldest && oldest !== heldRecord(this.#appends[0]).messageId && !signal.aborted)
         await Promise.race([changed(), untilAborted(signal)]);

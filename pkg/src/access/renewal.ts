@@ -6,7 +6,7 @@ import { RemudaError } from "../common/error.js";
 import { hexToBytes } from "../common/hex.js";
 import type { AccessCache } from "./cache.js";
 import { retryAfterMs } from "./endpoint.js";
-import { watchMovedAppends } from "./moved-appends.js";
+import { haltIfMoved, watchMovedAppends } from "./moved-appends.js";
 import { generationOf, holderKeyOf } from "./own-grant.js";
 import type { AccessAnswer } from "./types.js";
 
@@ -100,7 +100,7 @@ export class Renewal {
       session.facts = this.answer.facts;
     };
     session.extend({ refresh });
-    watchMovedAppends(remuda.port, () => this.#haltIfMoved(remuda).catch(report));
+    watchMovedAppends(remuda.port, () => haltIfMoved(remuda, this.cache).catch(report));
     watchConnection(remuda, async (signal) => {
       if ((this.#pending || remuda.status.connection === "open") && !(await isDeleted(session))) return;
       // The endpoint may name a successor. Its other failures are not reported, because it usually fails with the provider.
@@ -123,12 +123,6 @@ export class Renewal {
     // After a sign-out of the keys' name, a later tab has another holder key.
     const isOwn = holderKeyOf(stored.grant) === holderKeyOf(answer.grant);
     this.answer = isOwn ? stored : { ...answer, ...(stored.dataKeys && { dataKeys: stored.dataKeys }) };
-  }
-
-  async #haltIfMoved(remuda: Remuda): Promise<void> {
-    const stored = await this.cache?.get("current");
-    if (stored && stored.streamId !== this.answer.streamId && !remuda.ended)
-      await this.#halt(remuda, RemudaError.client("client/stream-changed"));
   }
 
   async #retry(remuda: Remuda): Promise<AccessAnswer> {

@@ -18,12 +18,6 @@ function precedes(first: Item, second: Item): boolean {
   return isEarlier || logsBefore(first, second);
 }
 
-/** Whether two tabs of a device wrote the items for an earlier stream, which never logged them. */
-const areMovedApart = (one: Item, other: Item, { stream }: Visit): boolean =>
-  one.device === other.device &&
-  one.page !== other.page &&
-  [one, other].every(({ page, records }) => page?.stream !== stream && records[0]?.stream !== page?.stream);
-
 const shownBy = ({ model }: Stage, { messages }: Visit): Item[] =>
   messages.flatMap(({ data }) => model.items.get(data) ?? []);
 
@@ -57,7 +51,6 @@ export function checkChat(stage: Stage, visit: Visit): void {
   const list = [...new Set(shown)].filter((item) => logged.includes(item));
   for (const [at, item] of list.entries()) {
     const overtaken = list.slice(at + 1).find((later) => precedes(later, item));
-    if (overtaken && areMovedApart(overtaken, item, visit)) model.happened.add("two tabs moved apart");
     if (overtaken && !(model.had("fork", device) && model.excuse("reader-forked", item)))
       model.report("delivery/order", `${visit} shows ${describe(item)} before ${describe(overtaken)}`);
   }
