@@ -147,6 +147,7 @@ export const OWNER_STEPS: Record<string, StepKind> = {
   },
   interrupt: {
     args: [VIA],
+    needs: ["changeRole"],
     run({ site, model }, via) {
       if (site.pending.size === 0 || (via !== "command" && site.isStopped)) return false;
       model.note("outage", "owner");
