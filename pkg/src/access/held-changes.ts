@@ -27,6 +27,7 @@ import {
 } from "./disputes.js";
 import {
   appendRow,
+  entryOf,
   FIRST_HELD_ENTRY,
   type HeldPage,
   HeldRows,
@@ -46,8 +47,6 @@ const RETRY_MS = 1_000;
 /** How long a page waits for the older appends that other tabs hold. Such a tab may be frozen. */
 const OTHER_TABS_MS = 2_000;
 const WITHDRAWN = { code: "outbox/withdrawn", remedy: "fix-request", meaning: "The append was dismissed." } as const;
-
-const entryOf = (row: Row): bigint => BigInt(timeOf(row));
 
 export class HeldChanges implements Layer, Confirmation {
   readonly #remuda: Remuda;
@@ -265,7 +264,7 @@ export class HeldChanges implements Layer, Confirmation {
       const { lane, messageId, payload, expiresAtMs = 0n } = heldRecord(row);
       entries.push({
         ...{ entry: entryOf(row), lane: await this.#remuda.lane(lane), messageId, payload, expiresAtMs },
-        ...{ createdAtMs: entryOf(row), state: "queued", record: null, failure: null, sealed: null },
+        ...{ createdAtMs: BigInt(timeOf(row)), state: "queued", record: null, failure: null, sealed: null },
       });
     }
     return entries;

@@ -66,6 +66,8 @@ export const pageLock = (page: string): string => `remuda/held/${page}`;
 
 /** A row's id starts with its time. */
 export const timeOf = ({ id }: Row): number => Number(id.slice(0, 13));
+/** Rows of two tabs can have one time, so the number ends with random digits of the id. */
+export const entryOf = (row: Row): bigint => (BigInt(timeOf(row)) << 20n) + BigInt(`0x${row.id.slice(13, 18)}`);
 
 export function appendRow({ lane, payload, messageId = "", expiresAtMs = 0n, ordered, signAs }: AppendRecord): Row {
   const json = { lane, messageId, ordered, signAs, payload: bytesToHex(payload), expiresAtMs: String(expiresAtMs) };
@@ -87,7 +89,7 @@ export async function heldAppends(remuda: Remuda, pages: string[]): Promise<[Hel
     const rows = new HeldRows(remuda, page);
     for (const row of await rows.appends()) all.push([rows, row]);
   }
-  return all.sort(([, one], [, other]) => timeOf(one) - timeOf(other));
+  return all.sort(([, one], [, other]) => Number(entryOf(one) - entryOf(other)));
 }
 
 /** The held rows of one page. Without a page, they are the edits that release 0.4.0 set aside. */

@@ -86,6 +86,20 @@ for (const areClosed of [false, true])
     expect(await read()).toEqual(["", ...texts, "online"]);
   });
 
+test("dismissing a tab's offline appends leaves those that another tab made at the same time", async (world) => {
+  const { device, visit, open, read } = await start(world);
+  await visit("");
+  device.setOnline(false);
+  const [first, second] = await Promise.all([open().connecting, open().connecting]);
+  const texts = Array.from({ length: 20 }, (_, at) => `${at}`);
+  const append = (client, payloads) => Promise.all(payloads.map((payload) => client.append({ lane: "chat", payload })));
+  const [drafts] = await Promise.all([append(first, Array(20).fill("draft")), append(second, texts)]);
+  for (const { entry } of drafts) await first.dismiss(entry);
+  device.setOnline(true);
+  await put(second, "online");
+  expect(await read()).toEqual(["", ...texts, "online"]);
+});
+
 test("the edits of a page with a cookie that never connected go to the browser's only user", async (world) => {
   const { team, open, visit, read } = await start(world);
   await visit("");
