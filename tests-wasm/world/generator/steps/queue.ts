@@ -77,7 +77,7 @@ export const QUEUE_STEPS: Record<string, StepKind> = {
     needs: ["post"],
     blocks: true,
     async run(stage, handler) {
-      const end = stage.world.timer(45_000);
+      const end = stage.world.sleep(45_000);
       const first = work(stage, end, handler);
       await stage.world.sleep(1_000);
       await Promise.all([first, work(stage, end)]);

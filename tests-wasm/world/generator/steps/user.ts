@@ -13,6 +13,7 @@ import { DEVICES, DURATIONS, ifOpen, inTab, make, type StepKind, TABS, TENANTS }
 const BURST_RECORDS = 300;
 /** A client refuses more than 256 requests at once. */
 const BURST_STEP = 100;
+const BURST_STEP_MS = 2_000;
 const PAGE_MESSAGES = 8;
 /** After these codes the append stays in the outbox, for the next client. */
 const STAYS_QUEUED =
@@ -127,7 +128,9 @@ export const USER_STEPS: Record<string, StepKind> = {
     args: [TABS],
     run: inTab("burst", async (stage, visit) => {
       // The tabs of a device share that limit, so bursts that overlap can exceed it.
-      expectOnOverlap(stage, visit, "burst", 2, /^misuse\/queue-full$/);
+      // The requests of a tab that has just closed still count.
+      const hasClosedTab = stage.model.had("tab-change", visit.device, stage.world.now - BURST_STEP_MS);
+      expectOnOverlap(stage, visit, "burst", hasClosedTab ? 1 : 2, /^misuse\/queue-full$/);
       const filler = () => visit.client.send({ lane: "log", payload: "filler" });
       for (let sent = 0; sent < BURST_RECORDS; sent += BURST_STEP)
         await Promise.all(Array.from({ length: BURST_STEP }, filler));
