@@ -92,7 +92,14 @@ impl Evidence for VerifiedBatch<DeliveredRecord> {
                 || self.skipped_from().is_some_and(|from| boundary.point() == Some(from)),
             fork: Contradiction::CheckpointFork,
         };
-        Ok(end.leads_on(boundary)?.then_some(Place::Fast { checkpoint: Some(checkpoint), adopted: None }))
+        if end.leads_on(boundary)? {
+            return Ok(Some(Place::Fast { checkpoint: Some(checkpoint), adopted: None }));
+        }
+        // A restored provider can write in an epoch that a stored transition has ended. Such a batch is not a repeat.
+        if boundary.checkpoint().is_some_and(|last| StreamPoint::from(last) < end.point) {
+            return Err(VerifyError::CheckpointPredecessor.into());
+        }
+        Ok(None)
     }
 
     fn into_items(self, boundary: &Boundary) -> Vec<StoredItem> {

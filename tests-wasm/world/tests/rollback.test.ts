@@ -58,3 +58,27 @@ test("a worker whose jobs the provider has lost ends with the cause", async (wor
   await restore();
   expect(await consuming).toMatch(/^provider\/cursor-too-old.*restored/);
 });
+
+test("a reader that has seen more restarts than the backup is told, instead of missing the next messages", async (world) => {
+  const team = await startTeam(world, { class: "fast" });
+  const device = team.device("alice");
+  const read = async (tab) =>
+    (await tab.imports.remuda.connect("/access")).subscribe({ lanes: ["chat"], from: "start" });
+  await put(await team.join("bob"), "hello");
+  const restore = await backUp(team);
+  const tab = device.open();
+  const subscription = await read(tab);
+  for (let restarts = 0; restarts < 3; restarts++) {
+    team.provider.restart();
+    await world.sleep(20_000);
+    await subscription.caughtUp();
+  }
+  await tab.close();
+
+  await restore();
+  await put(await team.join("carol"), "after the restore");
+  const drain = async () => {
+    for await (const _ of await read(device.open()));
+  };
+  expect(await refusal(drain())).toMatch(/^(verify\/checkpoint-predecessor|provider\/not-checkpoint-boundary)/);
+});
