@@ -76,6 +76,8 @@ export class Visit {
   isSpoiled = false;
   isAway = false;
   isClosing = false;
+  /** The application has removed its chat and editor, so the user cannot act on them. */
+  isUnmounted = false;
   /** The checks have not seen the latest messages or edits. */
   hasNews = false;
   #isDisconnected = false;
@@ -151,7 +153,7 @@ export class Visit {
   }
 
   async disconnect(): Promise<void> {
-    this.isClosing = true;
+    this.isClosing = this.isUnmounted = true;
     this.error ??= "client/closed";
     this.page?.destroy();
     await this.client.close();
