@@ -110,7 +110,7 @@ export class Stage {
     const isUsable = current?.isOpen && !(current.error && this.world.now >= this.model.calmAtMs);
     const visit = isUsable ? current : await this.load(tab);
     this.comeBack(visit);
-    return (await visit.ready) && visit.isOpen && !visit.isAway && !visit.isUnmounted ? visit : null;
+    return (await visit.ready) && visit.isOpen && !visit.isAway ? visit : null;
   }
 
   comeBack(visit: Visit): void {

@@ -39,7 +39,7 @@ export const inTab =
   (name: string, action: Action): StepKind["run"] =>
   async (stage, tab, ...args) => {
     const visit = await stage.use(tab);
-    await visit?.attempt(name, () => action(stage, visit, ...args));
+    if (!visit?.isUnmounted) await visit?.attempt(name, () => action(stage, visit, ...args));
   };
 
 /** A step that applies only to an open tab. */
