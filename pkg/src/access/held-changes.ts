@@ -36,8 +36,7 @@ import {
   pageLock,
   timeOf,
 } from "./held-rows.js";
-import { haltIfMoved } from "./moved-appends.js";
-import type { Confirmation } from "./renewal.js";
+import { type Confirmation, haltIfMoved } from "./renewal.js";
 import { startCredentials } from "./sign-in.js";
 import type { AccessAnswer, PageStart } from "./types.js";
 

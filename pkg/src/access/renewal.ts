@@ -6,7 +6,7 @@ import { RemudaError } from "../common/error.js";
 import { hexToBytes } from "../common/hex.js";
 import type { AccessCache } from "./cache.js";
 import { retryAfterMs } from "./endpoint.js";
-import { haltIfMoved, watchMovedAppends } from "./moved-appends.js";
+import { watchMovedAppends } from "./moved-appends.js";
 import { generationOf, holderKeyOf } from "./own-grant.js";
 import type { AccessAnswer } from "./types.js";
 
@@ -54,6 +54,16 @@ function untilOnline(pause: Promise<void>): Promise<unknown> {
   const end = new AbortController();
   const online = new Promise((resolve) => globalThis.addEventListener?.("online", resolve, { signal: end.signal }));
   return Promise.race([pause, online]).finally(() => end.abort());
+}
+
+/** Returns whether another tab has followed the client's stream to a successor. */
+export async function haltIfMoved(remuda: Remuda, cache: AccessCache | null): Promise<boolean> {
+  if (!(await cache?.hasLeft(remuda.session.streamId))) return false;
+  if (remuda.ended) return true;
+  const error = RemudaError.client("client/stream-changed");
+  remuda.report(error);
+  await remuda.halt(error);
+  return true;
 }
 
 /** What a client does with its held changes once the endpoint has named a user. */
