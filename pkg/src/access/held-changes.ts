@@ -299,9 +299,9 @@ export class HeldChanges implements Layer, Confirmation {
       new Promise((resolve) => this.#remuda.addEventListener("status", resolve, { once: true }));
     while (this.#appends[0]) {
       // A tab that has followed the stream to a successor takes these appends along.
-      if (await haltIfMoved(this.#remuda, this.settling.cache)) return;
-      const [oldest] = this.#queued;
-      if (oldest && oldest !== heldRecord(this.#appends[0]).messageId && !signal.aborted)
+      if (await haltIfMoved(this.#remuda, this.settling.cache).catch(this.settling.report)) return;
+      const [[oldest], [next]] = [this.#queued, this.#appends];
+      if (oldest && next && oldest !== heldRecord(next).messageId && !signal.aborted)
         await Promise.race([changed(), untilAborted(signal)]);
       else if (!(await this.#inTurn(() => this.#releaseNext()))) await this.#remuda.wait(RETRY_MS);
     }
