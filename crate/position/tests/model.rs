@@ -290,6 +290,8 @@ struct Model {
     /// Its place in the honest history, also when it is another object in that place.
     head: Option<usize>,
     tail: Option<Object>,
+    /// The end of the last batch.
+    checkpoint: (Option<u64>, Option<u64>),
     items: Vec<Bytes32>,
 }
 
@@ -309,6 +311,9 @@ impl Model {
             };
         };
         match object.end().cmp(&tail.end()) {
+            Ordering::Less if matches!(object.body, Body::Batch(_)) && object.end() > self.checkpoint => {
+                Expected::Refused(VerifyError::CheckpointPredecessor.into())
+            }
             Ordering::Less => Expected::NothingToWrite,
             Ordering::Equal if object.digest == tail.digest => Expected::NothingToWrite,
             Ordering::Equal => Expected::Refused(match object.body {
@@ -323,6 +328,9 @@ impl Model {
     fn admit(&mut self, at: usize, object: Object) {
         self.items.extend(&object.items);
         self.head = Some(at);
+        if matches!(object.body, Body::Batch(_)) {
+            self.checkpoint = object.end();
+        }
         self.tail = Some(object);
     }
 }
@@ -432,6 +440,12 @@ proptest! {
     ) {
         play(&steps, join, &offers);
     }
+}
+
+#[test]
+fn a_record_between_the_last_checkpoint_and_a_stored_transition_is_refused() {
+    let offers = [(0, Offer::Honest, Fault::None), (0, Offer::Honest, Fault::None), (-2, Offer::Longer, Fault::None)];
+    play(&[Step::Batch(2), Step::Clean], 0, &offers);
 }
 
 /// The provider withholds the only batch of a lineage and shows the restart after it: the transition names a checkpoint
