@@ -74,6 +74,10 @@ const ROWS: Record<string, [numbers: number[], ...tests: [string, string][]]> = 
     [WORLD, "unsent appends"],
     [WORLD, "unsent bytes"],
   ],
+  "Waiting requests": [
+    [constant("crate/session/src/config.rs", "max_queued_requests: ")],
+    ["crate/session/tests/long_poll.rs", "misuse_changes_nothing"],
+  ],
   "A lane's": [
     [constant("pkg/src/common/arguments.ts", "value.length <= ")],
     [WORLD, "a lane's name"],
