@@ -41,6 +41,9 @@ export function checkRecord(stage: Stage, record: LogRecord): void {
     const first = item.records.find((it) => it !== record && it.from === record.from && !it.isLost);
     if (first && stage.features.has("fast"))
       item.isRetriedLate ||= item.mayExpire || item.mayExpireEarly || record.atMs - first.atMs > DAY_MS;
+    // A successor knows an earlier append only by its copy, which can expire.
+    if (first && first.stream !== record.stream && record.from === item.device)
+      item.isRetriedLate ||= item.mayExpire || item.mayExpireEarly;
     if (item.isUnauthorized || item.isRepeated || item.records.length > 1) continue;
     for (const [whose, decision] of Object.entries({ removed: tenant.removals, viewer: tenant.demotions }))
       if (
