@@ -38,7 +38,8 @@ test("the open page shows first and the others follow with progress, after at mo
   await page.keyboard.press("Enter");
   await expect(page.getByTestId("editor")).toContainText("Text 10.");
   const sizes = [...files];
-  await expect(page.getByTestId("loading")).toHaveText("Loading pages: 1 of 12");
+  // The held request has at least nine pages. Another page may have been ready earlier, and asked alone.
+  await expect(page.getByTestId("loading")).toHaveText(/^\s*Loading pages: [1-3] of 12\s*$/);
   await page.getByTestId("open-side").dispatchEvent("click");
   await look(page, "loading");
   release();
