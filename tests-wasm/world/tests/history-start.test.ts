@@ -103,3 +103,15 @@ for (const kind of ["fast", "standard"] as const)
       await world.eventually(() => expect(views.map((it) => it.error ?? it.shown)).toEqual([[0, 1], [1]]));
     });
   }
+
+test("messages become durable while their chat cannot read its last ones", async (world) => {
+  const team = await startTeam(world, { class: "fast" });
+  await say(team, "alice", "hello");
+  const ranges = watchRanges(world, team);
+  ranges.lie = LIES["status 503"];
+  const { chat, shown } = await readChat(await team.join("bob"), { from: { last: 1 } });
+  await world.sleep(1_000);
+  for (const text of ["one", "two", "three"]) await (await chat.append(text)).durable;
+  ranges.lie = null;
+  await world.eventually(() => expect(shown).toEqual(["three"]));
+});

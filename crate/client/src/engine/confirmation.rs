@@ -16,6 +16,7 @@ use super::follow::boundary_after;
 use super::outbox::{follows, verifies};
 use super::Engine;
 use crate::event::{Connection, Event};
+use crate::start::Start;
 use crate::subscription::{Load, Subscription, SubscriptionSpec, SubscriptionState};
 
 /// Internal subscriptions at a time. They count against the provider's limit per session.
@@ -106,11 +107,10 @@ impl Engine {
     /// Whether nothing follows the lane although the grant allows it.
     fn needs_subscription(&self, lane: &Bytes32) -> bool {
         let grant = &self.config.grant;
-        let is_tried = self.subscriptions.values().any(|it| it.is_internal() && follows(it, lane));
+        let counts = |it: &Subscription| it.is_internal() || it.state != SubscriptionState::Failed && !starts_later(it);
         grant.verbs.contains(Verb::Consume)
             && grant.lane_scope.contains(lane)
-            && !is_tried
-            && !verifies(&self.subscriptions, lane)
+            && !self.subscriptions.values().any(|it| follows(it, lane) && counts(it))
     }
 
     /// Whether a record appended now could precede the start of every subscription to its lane.
@@ -137,4 +137,12 @@ impl Engine {
         subscription.state = SubscriptionState::Due { attempt: 0, at_ms: now_ms };
         self.subscriptions.insert(key, subscription);
     }
+}
+
+/// Whether a subscription could not read where it starts. Appends do not wait for it, so it may start after them.
+fn starts_later(it: &Subscription) -> bool {
+    it.start != Start::First
+        && it.state != SubscriptionState::Live
+        && it.boundary.point().is_none()
+        && it.failure().is_some_and(|(failure, _)| failure.is_range_read())
 }
