@@ -6,7 +6,7 @@ import type { BrowserContext, Page } from "@playwright/test";
 import type { Remuda } from "remuda";
 import { createStream, migrateStream, recoverStream } from "remuda/admin";
 import { deleteFile, type FileReference, getFile, getFileBlob, listFiles, putFile } from "remuda/files";
-import { FULL } from "../../support/machine.mjs";
+import { FULL, SHELL_OPTIONS } from "../../support/machine.mjs";
 import { refusal, startHosted } from "../support/hosted.js";
 import { startOwned } from "../support/owner.js";
 import { expect, PRODUCTION, test } from "../support/programs.js";
@@ -102,31 +102,38 @@ test("100 MB move in flat memory in Node", async ({ programs }) => {
   expect(JSON.parse(stdout).peak).toBeLessThan(20e6);
 });
 
-test("100 MB move in flat memory in a browser", async ({ context, programs }) => {
+test("100 MB move in flat memory in a browser", async ({ playwright, programs }) => {
   test.skip(!FULL, "runs with --full");
   test.slow();
   const [team, path] = [await startHosted(programs), join(programs.folder, "large")];
   for (let written = 0; written < 100; written++) appendFileSync(path, randomBytes(1_000_000));
-  const page = await tab(context, team.url);
+  const args = [...(SHELL_OPTIONS.args ?? []), "--js-flags=--expose-gc", "--enable-precise-memory-info"];
+  await using browser = await playwright.chromium.launch({ ...SHELL_OPTIONS, args });
+  const page = await tab(await browser.newContext(), team.url);
   await page.evaluate(() => document.body.append(Object.assign(document.createElement("input"), { type: "file" })));
   await page.setInputFiles("input", path);
-  const devtools = await context.newCDPSession(page);
-  const held = async (): Promise<number> => {
-    await devtools.send("HeapProfiler.collectGarbage");
-    const { usedSize, backingStorageSize } = await devtools.send("Runtime.getHeapUsage");
-    return usedSize + backingStorageSize;
-  };
-  let [base, peak, isDone] = [await held(), 0, false];
-  const moving = page.evaluate(async () => {
-    const reference = await app.files.putFile(client, document.querySelector("input").files[0], { lane: "chat" });
-    let size = 0;
-    for await (const bytes of await app.files.getFile(client, reference, { cache: false })) size += bytes.length;
-    return size;
+  const { size, peak, control } = await page.evaluate(async () => {
+    // The page collects and reads in one task, so it makes no garbage between them.
+    const held = (): number => {
+      gc();
+      gc();
+      return performance.memory.usedJSHeapSize;
+    };
+    let [base, peak, calls, size] = [held(), 0, 0, 0];
+    const onProgress = (): void => {
+      if (calls++ % 5 === 0) peak = Math.max(peak, held() - base);
+    };
+    const [file] = document.querySelector("input").files;
+    const reference = await app.files.putFile(client, file, { lane: "chat", onProgress });
+    for await (const bytes of await app.files.getFile(client, reference, { cache: false, onProgress }))
+      size += bytes.length;
+    window.retained = new Uint8Array(30e6);
+    // Chromium repeats its last reading for 50 ms.
+    await new Promise((resolve) => setTimeout(resolve, 100));
+    return { size, peak, control: held() - base };
   });
-  void Promise.allSettled([moving]).then(() => (isDone = true));
-  // The page makes new garbage between a collection and its reading. Retained chunks would show in every reading.
-  while (!isDone) peak = Math.max(peak, Math.min(await held(), await held(), await held()) - base);
-  console.log({ peak });
-  expect(await moving).toBe(100e6);
+  console.log({ peak, control });
+  expect(size).toBe(100e6);
+  expect(control, "the reading includes buffers").toBeGreaterThan(25e6);
   expect(peak).toBeLessThan(20e6);
 });
