@@ -33,6 +33,9 @@ export interface Carrying {
   laneOf: LaneOf;
   /** Whether this device has used a stream between the two. An interrupted run may have sent queued appends there. */
   hasStreamBetween: boolean;
+  /** The sent appends that an earlier start has moved. Their copies may have expired since, so a search would repeat them. */
+  moved: string[];
+  storeMoved(moved: string[]): Promise<void>;
   /** Opens a client of the successor in memory, so that a search leaves the application's subscriptions alone. */
   openReader(): Promise<Remuda>;
 }
@@ -41,12 +44,12 @@ export interface Carrying {
 export async function carryAppends(
   old: Remuda,
   remuda: Remuda,
-  { laneOf, hasStreamBetween, openReader }: Carrying,
+  { laneOf, hasStreamBetween, moved, storeMoved, openReader }: Carrying,
 ): Promise<number> {
   // An interrupted run may have queued some already.
   const queued = new Set<string>();
   for await (const { entry, messageId } of remuda.outbox()) if (entry < FIRST_HELD_ENTRY) queued.add(messageId);
-  const entries = await unsentAppends(old);
+  const entries = (await unsentAppends(old)).filter(({ lane, messageId }) => !moved.includes(lane + messageId));
   const doubtful = entries.filter(
     ({ state, messageId }) => (state !== "queued" || hasStreamBetween) && !queued.has(messageId),
   );
@@ -67,6 +70,8 @@ export async function carryAppends(
     await old.dismiss(entry);
     carried.add(entry);
   }
+  const sent = entries.filter(({ entry, state }) => state !== "queued" && carried.has(entry));
+  if (sent.length > 0) await storeMoved([...moved, ...sent.map(({ lane, messageId }) => lane + messageId)]);
   await withdraw(old, carried);
   return entries.length - carried.size;
 }

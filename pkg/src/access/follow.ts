@@ -146,8 +146,10 @@ async function drain(
       await carrySent(source, remuda, laneOf, moves);
       await note(cache, old, { isSentCarried: true });
     }
+    const moved = old.movedAppends ?? [];
+    const storeMoved = (movedAppends: string[]): Promise<void> => note(cache, old, { movedAppends });
     const left = moves
-      ? await carryAppends(source, remuda, { laneOf, hasStreamBetween, openReader })
+      ? await carryAppends(source, remuda, { laneOf, hasStreamBetween, moved, storeMoved, openReader })
       : (await unsentAppends(source)).length;
     if (left > 0) throw RemudaError.client("client/stream-changed", `${left} appends were not moved`);
     if (Date.now() > (old.leftAtMs ?? 0) + LONGEST_GRANT_MS) await note(cache, old, { isDrained: true });

@@ -184,6 +184,8 @@ export interface FormerAnswer extends AccessAnswer {
   isDrained?: boolean;
   /** The message ids that it knew have moved. */
   isSentCarried?: boolean;
+  /** The lane and message id of each sent append that has moved. Such an append cannot be withdrawn from its outbox. */
+  movedAppends?: string[];
   /** The answer for the stream before it. */
   before?: FormerAnswer | null;
 }

@@ -664,4 +664,22 @@ export const REGRESSIONS: Regression[] = [
       "recover acme +20000",
     ],
   },
+  {
+    title: "each start searches again for a moved append, and repeats it once its copy has expired",
+    symptom: "log/message-twice",
+    seed: 900525,
+    setup: "standard authors short",
+    steps: [
+      "loseAnswer b1 12000 +6652",
+      "migrate serversFirst +3905",
+      "workTogether slow +1222",
+      "providerClock -25200000 12000 +1663",
+      "loseAnswer b2 12000 +1350",
+      "loseAnswer b1 12000 +523",
+      "loseAnswer b2 12000 +7228",
+      "migrate copyFirst +669",
+      "providerClock -25200000 12000 +1934",
+      "workTogether slow +1012",
+    ],
+  },
 ];

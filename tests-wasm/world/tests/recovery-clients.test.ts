@@ -193,6 +193,31 @@ test("an append whose answer was lost is not repeated in the successor", async (
   expect(await new Reader({ lanes: ["chat"] }).read(restarted, "last")).toEqual(["first", "once", "last"]);
 });
 
+test("an append whose answer was lost does not return once its copy has expired", async (world) => {
+  const team = await start(world, { class: "standard" });
+  const device = team.device("alice");
+  const visit = async (task) => {
+    const tab = device.open();
+    await task(await tab.imports.remuda.connect("/access"));
+    await tab.close();
+  };
+  await visit(async (client) => {
+    await put(client, "first");
+    device.link.stall(1_000, ["down"]);
+    const ticket = await client.append({ lane: "chat", payload: "once" });
+    await world.sleep(500);
+    expect(ticket.state).toBe("sent");
+  });
+  await team.migrate();
+  await visit((client) => put(client, "second"));
+  await world.skip(40 * 86_400_000);
+  await put(await team.join("bob"), "later");
+  await world.sleep(120_000);
+  await visit((client) => put(client, "last"));
+  const reader = new Reader({ lanes: ["chat"], from: { last: 2 } });
+  expect(await reader.read(await team.join("carol"), "last")).toEqual(["later", "last"]);
+});
+
 for (const state of ["queued", "sent"]) {
   test(`a ${state} append of a fast stream is one record after two recoveries and further starts`, async (world) => {
     const team = await start(world, { encrypted: true });

@@ -35,14 +35,24 @@ export function follows({ model }: Stage, decision: Decision | undefined, item: 
   return !(isHidden && item.madeAtMs < decision.doneAtMs + GRANT_MS + SKEW_MS && model.excuse("decision-hidden", item));
 }
 
+/** Whether the writer had looked for the item's copy before `repeat`. Its later messages reach a successor only after that search. */
+function hasSearched({ model }: Stage, item: Item, repeat: LogRecord): boolean {
+  const sent = item.records.findLast((it) => it !== repeat && it.from === item.device);
+  return model
+    .of(item.tenant, "message")
+    .filter(({ user, madeAtMs }) => user === item.user && madeAtMs > item.madeAtMs)
+    .flatMap(({ records }) => records)
+    .some(({ from, stream, atMs }) => from === item.device && stream !== sent.stream && atMs > sent.atMs);
+}
+
 export function checkRecord(stage: Stage, record: LogRecord): void {
   for (const item of record.items) {
     const { tenant, user } = item;
     const first = item.records.find((it) => it !== record && it.from === record.from && !it.isLost);
     if (first && stage.features.has("fast"))
       item.isRetriedLate ||= item.mayExpire || item.mayExpireEarly || record.atMs - first.atMs > DAY_MS;
-    // A successor knows an earlier append only by its copy, which can expire.
-    if (first && first.stream !== record.stream && record.from === item.device)
+    // A successor knows an earlier append only by its copy, which can expire before the writer looks for it.
+    if (first && first.stream !== record.stream && record.from === item.device && !hasSearched(stage, item, record))
       item.isRetriedLate ||= item.mayExpire || item.mayExpireEarly;
     if (item.isUnauthorized || item.isRepeated || item.records.length > 1) continue;
     for (const [whose, decision] of Object.entries({ removed: tenant.removals, viewer: tenant.demotions }))
