@@ -66,8 +66,8 @@ export const pageLock = (page: string): string => `remuda/held/${page}`;
 
 /** A row's id starts with its time. */
 export const timeOf = ({ id }: Row): number => Number(id.slice(0, 13));
-/** Rows of two tabs can have one time, so the number ends with random digits of the id. */
-export const entryOf = (row: Row): bigint => (BigInt(timeOf(row)) << 20n) + BigInt(`0x${row.id.slice(13, 18)}`);
+/** Rows of two tabs can have one time, so the number ends with random digits of the id. It still fits a `Number`. */
+export const entryOf = (row: Row): bigint => (BigInt(timeOf(row)) << 12n) + BigInt(`0x${row.id.slice(13, 16)}`);
 
 export function appendRow({ lane, payload, messageId = "", expiresAtMs = 0n, ordered, signAs }: AppendRecord): Row {
   const json = { lane, messageId, ordered, signAs, payload: bytesToHex(payload), expiresAtMs: String(expiresAtMs) };

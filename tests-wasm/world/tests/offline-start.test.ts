@@ -94,7 +94,8 @@ test("dismissing a tab's offline appends leaves those that another tab made at t
   const texts = Array.from({ length: 20 }, (_, at) => `${at}`);
   const append = (client, payloads) => Promise.all(payloads.map((payload) => client.append({ lane: "chat", payload })));
   const [drafts] = await Promise.all([append(first, Array(20).fill("draft")), append(second, texts)]);
-  for (const { entry } of drafts) await first.dismiss(entry);
+  // A program may keep an entry as a number.
+  for (const { entry } of drafts) await first.dismiss(BigInt(Number(entry)));
   device.setOnline(true);
   await put(second, "online");
   expect(await read()).toEqual(["", ...texts, "online"]);
