@@ -104,7 +104,7 @@ export class Ledger {
 
   /** The provider has gone back to a backup that has the first `count` records. */
   rollBack(provider: Provider, count: number): void {
-    for (const [at, record] of this.records.entries()) if (record.provider === provider) record.isLost = at >= count;
+    for (const [at, record] of this.records.entries()) if (record.provider === provider) record.isLost ||= at >= count;
   }
 
   #request(provider: Provider, frame: Buffer, from: Link): void {
