@@ -116,6 +116,8 @@ export type Cause =
   | "fork"
   /** Of a device: a tab ended or was suspended, so another may take over the connection. */
   | "tab-change"
+  /** Of a device: a tab ended during a burst, whose requests go on. */
+  | "suspended-burst"
   /** Of a device: its database or worker failed. */
   | "breakdown"
   /** Of a device or `provider`: its clock was wrong. */

@@ -128,12 +128,15 @@ export const USER_STEPS: Record<string, StepKind> = {
     args: [TABS],
     run: inTab("burst", async (stage, visit) => {
       // The tabs of a device share that limit, so bursts that overlap can exceed it.
-      // The requests of a tab that has just closed still count.
-      const hasClosedTab = stage.model.had("tab-change", visit.device, stage.world.now - BURST_STEP_MS);
+      // The requests of a burst whose tab has just closed still count.
+      const hasClosedTab = stage.model.had("suspended-burst", visit.device, stage.world.now - BURST_STEP_MS);
       expectOnOverlap(stage, visit, "burst", hasClosedTab ? 1 : 2, /^misuse\/queue-full$/);
       const filler = () => visit.client.send({ lane: "log", payload: "filler" });
       for (let sent = 0; sent < BURST_RECORDS; sent += BURST_STEP)
-        await Promise.all(Array.from({ length: BURST_STEP }, filler));
+        await Promise.all(Array.from({ length: BURST_STEP }, filler)).catch((thrown) => {
+          if (/^client\/(suspended|closed)$/.test(thrown.code)) stage.model.note("suspended-burst", visit.device);
+          throw thrown;
+        });
     }),
   },
   record: {
