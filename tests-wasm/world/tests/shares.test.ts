@@ -219,9 +219,11 @@ test("files have shares, and a removal deletes unfinished uploads but keeps file
   network.handle = async ({ route }, forward) => (/put|delete/.test(route) ? new Promise(() => {}) : forward());
   const unfinished = refusal(files.putFile(mallory, new Uint8Array(480 * KIB), CHAT));
   await world.eventually(async () => expect((await team.admin.usage()).fileBytes).toBeGreaterThan(480 * KIB));
-  network.handle = null;
   await mallory.close();
   await unfinished;
+  // A chunk may still be on its way.
+  await world.sleep(1_000);
+  network.handle = null;
   const share = expect.stringMatching(/^client\/file-quota.*member's share of the stream/);
   expect([await upload("mallory"), await upload("alice")]).toEqual([
     [6, share],
