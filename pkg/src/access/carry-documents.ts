@@ -35,20 +35,21 @@ export class StoredDocuments {
     if (edits.length + states.length + unloaded.length === 0) return;
     const { user, grant } = this.remuda.session;
     const canAppend = rightsOf(user, grant).verbs.includes("APPEND");
-    const edit = (bytes: Uint8Array, isPainted = false): Row => ({
+    const edit = (bytes: Uint8Array, isCarried: boolean, isPainted = false): Row => ({
       id: rowId(),
       kind: "edit",
       bytes,
-      // A reader's copy is shown as unverified, and is never sent.
-      isPainted: isPainted || !canAppend,
+      isCarried,
+      // A reader's copy is shown as unverified, and is never sent. Its own edits stay unsaved until it may write again.
+      isPainted: isPainted || (isCarried && !canAppend),
       laneNonce: DERIVED + nonce,
     });
     const joiner = new Joiner();
     const verified = states.flatMap(({ bytes }) => unpack(bytes)).flatMap((entry) => joiner.take(...entry) ?? []);
     const rows = [
-      ...verified.map((update) => ({ ...edit(update), isCarried: true })),
-      ...edits.map((row) => ({ ...edit(row.bytes, row.isPainted), isCarried: Boolean(row.isLost || row.isCarried) })),
-      ...unloaded.map(({ bytes }) => edit(bytes)),
+      ...verified.map((update) => edit(update, true)),
+      ...edits.map((row) => edit(row.bytes, Boolean(row.isLost || row.isCarried), row.isPainted)),
+      ...unloaded.map(({ bytes }) => edit(bytes, false)),
     ];
     const successor = laneId(this.remuda.session.streamId, nonce);
     await RowStore.confirmed(this.remuda).write(successor, rows);

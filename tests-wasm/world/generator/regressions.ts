@@ -682,4 +682,16 @@ export const REGRESSIONS: Regression[] = [
       "workTogether slow +1012",
     ],
   },
+  {
+    title: "a viewer's unsent edit is called saved in a successor",
+    symptom: "assurances/saved-without-other-tab",
+    seed: 1000014,
+    setup: "fast",
+    steps: [
+      "open b1 acme start +2000",
+      "changeRole acme server1 bob viewer +0",
+      "visitOffline b crash loaded +4899",
+      "migrate serversFirst +200",
+    ],
+  },
 ];
