@@ -694,4 +694,15 @@ export const REGRESSIONS: Regression[] = [
       "migrate serversFirst +200",
     ],
   },
+  {
+    title: "a grant that is signed after a revocation has the role from before it",
+    symptom: "log/viewer-member-writes",
+    seed: 1000014,
+    setup: "fast",
+    steps: [
+      "loseAnswer b1 always +22",
+      "changeRole acme server1 bob viewer +2657",
+      "visitOffline b crash loaded +4899",
+    ],
+  },
 ];

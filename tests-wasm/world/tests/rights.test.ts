@@ -39,3 +39,21 @@ for (const encrypted of [false, true]) {
     expect(access.verbs).toEqual([]);
   });
 }
+
+for (const role of ["viewer", "forbidden"])
+  test(`a user who becomes ${role} while \`authorize\` runs gets no grant with the earlier rights`, async (world) => {
+    const team = await startTeam(world, { encrypted: true });
+    await put(await team.join("alice"), "first");
+    let decide: (admission: object) => void;
+    team.decisions.bob = new Promise((resolve) => {
+      decide = resolve;
+    });
+    const writing = team.join("bob").then((bob) => put(bob, "late"));
+    await world.sleep(500);
+    team.decisions.bob = role === "viewer" ? { user: "bob", role } : role;
+    await team.admin.revokeGrants();
+    decide({ user: "bob", role: "editor" });
+    const code = role === "viewer" ? expect.stringMatching(/verb/) : "client/access-denied";
+    await expect(writing).rejects.toMatchObject({ code });
+    expect(team.errors).toEqual([]);
+  });

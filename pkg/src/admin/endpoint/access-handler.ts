@@ -4,7 +4,7 @@ import { RemudaError } from "../../common/error.js";
 import { jsonObject, readBounded } from "../../common/http.js";
 import { adminError } from "../base/error.js";
 import { publicKeyHex } from "../base/keys.js";
-import { type Admission, checkAuthorIds } from "../members/access.js";
+import { type AccessRequest, type Admission, checkAuthorIds } from "../members/access.js";
 import { isDeletion, requireNotDeleted } from "../state/standing.js";
 import type { StreamAdmin } from "../streams/stream.js";
 import { cookieDigests } from "./cookies.js";
@@ -25,7 +25,7 @@ export interface AccessHandlerOptions {
   /** The stream, or a function that picks it once the user is admitted. */
   stream: StreamAdmin | ((request: Request, admission: Admission) => StreamAdmin | Promise<StreamAdmin>);
   /**
-   * Identifies the caller by cookie or token. It runs again at every renewal.
+   * Identifies the caller by cookie or token. It runs again at every renewal, and if grants are revoked during a request.
    * Null means that nobody is signed in, so an open client keeps asking. `"forbidden"` halts the client.
    */
   authorize(request: Request): Decision | Promise<Decision>;
@@ -91,11 +91,33 @@ export function refusal(status: number, code: string, message: string): Reply {
   return [status, { code, message }];
 }
 
-async function reply({ stream, authorize }: AccessHandlerOptions, request: Request, served: Served): Promise<Reply> {
+async function reply(options: AccessHandlerOptions, request: Request, served: Served): Promise<Reply> {
   const bytes = await readBounded(request, MAX_BODY_BYTES);
   if (!bytes) return refusal(413, "too-large", `The body exceeds ${MAX_BODY_BYTES} bytes.`);
+  // `authorize` may decide just before a revocation. A grant that is signed after it would keep the revoked rights.
+  for (let seenAtMs = 0; ; ) {
+    const startMs = Date.now();
+    let isOutdated = false;
+    try {
+      return await admit(options, request, jsonObject(bytes), served, (revokedAtMs) => {
+        isOutdated = revokedAtMs >= startMs && revokedAtMs !== seenAtMs;
+        seenAtMs = revokedAtMs;
+        if (isOutdated) throw adminError("admin/refused", "the admission is older than a revocation");
+      });
+    } catch (thrown) {
+      if (!isOutdated) throw thrown;
+    }
+  }
+}
+
+async function admit(
+  { stream, authorize }: AccessHandlerOptions,
+  request: Request,
+  body: ReturnType<typeof jsonObject>,
+  served: Served,
+  checkAge: (revokedAtMs: number) => void,
+): Promise<Reply> {
   const admission = await authorize(request);
-  const body = jsonObject(bytes);
   if (admission === "forbidden") return refusal(403, "forbidden", "You have no access to this stream.");
   if (!admission) {
     const [, streamId = "", tag = ""] = RENEWS.exec(String(body?.renews)) ?? [];
@@ -122,12 +144,14 @@ async function reply({ stream, authorize }: AccessHandlerOptions, request: Reque
     const { details, meaning } = RemudaError.from(thrown);
     return refusal(400, "invalid-key", details ?? meaning);
   }
-  const answer = await admin.access({
+  const asked: AccessRequest = {
     ...admission,
     ...keys,
     envelopes: body?.envelopes !== false,
     signal: request.signal,
-  });
+    checkAge,
+  };
+  const answer = await admin.access(asked);
   served.set(answer.streamId, new WeakRef(admin));
   // A page reaches a `node` of its own origin whatever its `connect-src` is, which need not hold for the provider's `--url`.
   const { node } = admin.owner.chain;

@@ -49,7 +49,10 @@ export interface AuthorLookup {
   envelopes?: boolean | undefined;
 }
 
-export type AccessRequest = Admission & GrantRequest & AuthorLookup & Abortable;
+export interface AccessRequest extends Admission, Omit<GrantRequest, keyof Admission>, AuthorLookup, Abortable {
+  /** Runs before anything is signed, and throws if the admission may be older than the last revocation. */
+  checkAge?(revokedAtMs: number): void;
+}
 
 export function checkAuthorIds(ids: unknown = []): string[] {
   const isId = (id: unknown): boolean => typeof id === "string" && /^[0-9a-f]{32}$/.test(id);
@@ -109,6 +112,7 @@ export class Access {
     const { stream } = current;
     signal?.throwIfAborted();
     check(state, stream, user);
+    request.checkAge?.(state.revokedAtMs ?? 0);
     const facts = await owner.clientFacts(state);
     const answer: AccessAnswer = {
       version: 1,

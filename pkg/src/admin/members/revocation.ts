@@ -42,6 +42,7 @@ export async function revoke(
     account(state, stream);
     const wasDoubted = state.isDoubted;
     edit(state);
+    state.revokedAtMs = Date.now();
     // The endpoint waits for the first attempt to place this revocation.
     delete state.authors?.isPlaceOpen;
     // A stream that is being copied takes no more records.

@@ -73,6 +73,8 @@ export interface StreamState extends NameState {
   submitted?: number;
   /** An unfinished removal: the highest generations that the removed member may hold. `claimedKey` counts while `isDoubted`. */
   revoked?: { key: number; authorization: number; claimedKey?: number };
+  /** When the last revocation began. */
+  revokedAtMs?: number;
   /** Removals may be missing from `members`, so nobody is admitted before `confirmMembers`. */
   isStale?: true;
   /** The provider has named generations that the state cannot explain. It ends like `isStale`, or when the provider takes them back. */
