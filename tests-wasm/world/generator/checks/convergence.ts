@@ -33,13 +33,22 @@ export function lagOf(stage: Stage, visit: Visit): Lag | null {
 
 const isLive = (stage: Stage, visit: Visit): boolean => !visit.error && !excuseOf(stage, visit);
 
+/** A viewer cannot send an edit that a restore has lost, so its page shows the edit as unverified. */
+function showsLostText({ model }: Stage, { tenant, user, page, edits }: Visit): boolean {
+  if (tenant.roles[user] !== "viewer" || page.assurance !== "none") return false;
+  return model
+    .of(tenant, "edit")
+    .some(({ text, records }) => edits.has(text) && records.length > 0 && records.every(({ isLost }) => isLost));
+}
+
 function documentLagOf(stage: Stage, visit: Visit, cause: string): Lag | null {
   const { tenant, page, user } = visit;
   if (tenant.documentDeletion || tenant.documentMove) return null;
   // A viewer's earlier edits wait for the right to send them.
   if (!page.synced || (page.pendingDurable > 0 && tenant.roles[user] !== "viewer"))
     return [`convergence/never-saved:${cause}`, `${visit}`];
-  const isSaved = (it: Visit): boolean => it.page.pendingDurable === 0 && isLive(stage, it);
+  const isSaved = (it: Visit): boolean =>
+    it.page.pendingDurable === 0 && isLive(stage, it) && !showsLostText(stage, it);
   const other = stage.visits.find((it) => it.tenant === tenant && isSaved(it) && it.content !== visit.content);
   return other && isSaved(visit) ? ["convergence/tabs-differ", `${other} differs from ${visit}`] : null;
 }
