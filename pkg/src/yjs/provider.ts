@@ -257,7 +257,7 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
   }
 
   /**
-   * Proves all retained history, however long it is, and resolves to `proven` or `expired`. It waits while offline.
+   * Proves all retained history, however long it is, and resolves to `proven` or `expired`. It waits until the document is `synced`.
    * Rejects with `client/no-range-reads`, with the verdict on a false proof, or with the error that ended the client.
    */
   async whenProven(options: Abortable = {}): Promise<Completeness> {

@@ -70,6 +70,23 @@ const archive: Action = async ({ model, ledger }, visit) => {
     model.report("assurances/archived-without-snapshot", `${visit}`);
 };
 
+const prove: Action = async ({ world }, { page, tenant, tab, expectedErrors }) => {
+  let isWaiting = true;
+  const end = (): unknown => (isWaiting = false);
+  const proven = page.whenProven().finally(end);
+  tab.realm.onEnd(end);
+  while (isWaiting) {
+    // No member can bring a deleted document back, so the user does what the error says.
+    if (tenant.documentDeletion && page.error?.code === "client/history-missing") {
+      // The proof finds the records that have left the index and have not expired yet.
+      expectedErrors.push(/^client\/index-incomplete$/);
+      page.acceptGap();
+    }
+    await Promise.race([proven, world.timer(5_000)]);
+  }
+  await proven;
+};
+
 const onDocument = { streamClass: "fast", isProbe: true } as const;
 
 export const EDITOR_STEPS: Record<string, StepKind> = {
@@ -83,5 +100,5 @@ export const EDITOR_STEPS: Record<string, StepKind> = {
     run: inTab("edit", (stage, visit, at) => type(stage, visit, at, PASTE)),
   },
   archive: { ...onDocument, args: [TABS], run: inTab("whenArchived", archive) },
-  prove: { ...onDocument, args: [TABS], run: inTab("whenProven", (_, { page }) => page.whenProven()) },
+  prove: { ...onDocument, args: [TABS], run: inTab("whenProven", prove) },
 };
