@@ -207,8 +207,16 @@ function repeatsOf(
   const users = USERS.filter(isBack);
   for (const user of users) model.note("removal", tenant.member(user));
   const missing = (thrown: { code?: string }): unknown => thrown.code === "admin/no-document" || Promise.reject(thrown);
+  // The operator may remove the user during the recovery, and does not undo that.
+  const readmit = (user: string) => () =>
+    site.call(
+      `membership of ${user} in ${tenant.name}`,
+      "command",
+      async (owner) => (await owner.stream(tenant)).addMember({ user }),
+      () => !tenant.exists || Boolean(tenant.deletion) || tenant.removals.has(user),
+    );
   return [
-    ...users.map((user) => call(async (owner) => (await owner.stream(tenant)).addMember({ user }))),
+    ...users.map(readmit),
     ...(tenant.documentDeletion
       ? [call(async (owner) => (await owner.stream(tenant)).deleteDocument("page").catch(missing))]
       : []),
