@@ -93,6 +93,16 @@ async function recoverAll(
   const corrections = what === "provider" ? {} : { remove, admitNew: true };
   const outcomes = await owner.admin.recoverTenants({ ...options, ...corrections, confirm: () => true });
   for (const { name, result } of outcomes) if (result) noteCopy(stage, tenants[name], startMs, result);
+  // A plain copy of the folder expires records by its own retention until it is recovered. The error names the way out.
+  for (const { name, error } of outcomes) {
+    const { configuredAtMs, restores } = tenants[name];
+    const hasExpired = configuredAtMs >= backup.atMs && startMs - restores.at(-1).fromMs > backup.retentionsMs[name];
+    if (!hasExpired || error?.code !== "client/unexplained-gap") continue;
+    tenants[name].mayHaveGap = true;
+    for (const item of stage.model.of(tenants[name]).filter(({ durableAtMs }) => durableAtMs <= backup.atMs))
+      item.mayExpire = item.mayExpireEarly = true;
+    await (await owner.stream(tenants[name])).acceptGap();
+  }
   // The operator repeats a deletion afterwards.
   const failures = outcomes.filter(({ name, error }) => error && !tenants[name].deletion);
   if (failures.length > 0 && finish !== "byName") throw failures[0].error;
