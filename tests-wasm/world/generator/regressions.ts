@@ -705,4 +705,18 @@ export const REGRESSIONS: Regression[] = [
       "visitOffline b crash loaded +4899",
     ],
   },
+  {
+    title: "on long-poll, a chat that waits for its start never learns of a recovery",
+    symptom: "convergence/lacks-message:silent",
+    seed: 3,
+    setup: "standard cold polling",
+    steps: ["open b1 globex last +793", "recover globex +81"],
+  },
+  {
+    title: "on long-poll, a chat that waits for its start never renews a revoked grant",
+    symptom: "convergence/lacks-message:silent",
+    seed: 4,
+    setup: "standard cold polling",
+    steps: ["open b1 globex last +793", "changeRole globex command carol viewer +81"],
+  },
 ];
