@@ -9,6 +9,14 @@ import { follows } from "./log.js";
 /** A page's clock and the date of its message may differ by the time that an append takes. */
 const DATE_TOLERANCE_MS = 1_000;
 
+/** An open page can write between a restore and its recovery, although both backups are older than its certificate. */
+function mayBeUncertified({ model }: Stage, { tenant, records, device }: Item): boolean {
+  const isDuringRestore = (atMs: number): boolean => tenant.restores.some((it) => it.fromMs <= atMs && atMs <= it.toMs);
+  return (
+    model.happened.has("older state") && records.some(({ from, atMs }) => from === device && isDuringRestore(atMs))
+  );
+}
+
 export function checkAccess(stage: Stage, visit: Visit): void {
   const { model, features } = stage;
   for (const { data, author, createdAt, record } of visit.messages) {
@@ -27,6 +35,7 @@ export function checkAccess(stage: Stage, visit: Visit): void {
       item.page &&
       !item.isRepeated &&
       !lacksCertificate &&
+      !(record.authorship === "relayed" && mayBeUncertified(stage, item)) &&
       !model.had("lie", visit.device)
     )
       model.report("access/author-missing", `${visit} shows ${describe(item)} without its author`);
