@@ -13,6 +13,12 @@ const idOf = (text: string) => createHash("sha256").update(text).digest("hex");
 const send = async (client, payload: string, lane = "chat") =>
   (await client.append({ lane, payload, messageId: idOf(payload) })).durable;
 
+const visitOn = (device) => async (task) => {
+  const tab = device.open();
+  await task(await tab.imports.remuda.connect("/access"));
+  await tab.close();
+};
+
 async function start(world: World, kind: object) {
   const team = await startTeam(world, kind);
   const { createStream, migrateStream, recoverStream } = team.server.imports.admin;
@@ -196,11 +202,7 @@ test("an append whose answer was lost is not repeated in the successor", async (
 test("an append whose answer was lost does not return once its copy has expired", async (world) => {
   const team = await start(world, { class: "standard" });
   const device = team.device("alice");
-  const visit = async (task) => {
-    const tab = device.open();
-    await task(await tab.imports.remuda.connect("/access"));
-    await tab.close();
-  };
+  const visit = visitOn(device);
   await visit(async (client) => {
     await put(client, "first");
     device.link.stall(1_000, ["down"]);
@@ -222,11 +224,7 @@ for (const state of ["queued", "sent"]) {
   test(`a ${state} append of a fast stream is one record after two recoveries and further starts`, async (world) => {
     const team = await start(world, { encrypted: true });
     const device = team.device("alice");
-    const visit = async (task) => {
-      const tab = device.open();
-      await task(await tab.imports.remuda.connect("/access"));
-      await tab.close();
-    };
+    const visit = visitOn(device);
     await visit(async (client) => {
       await put(client, "first");
       if (state === "sent") device.link.stall(3_000, ["down"]);
