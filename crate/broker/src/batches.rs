@@ -42,6 +42,15 @@ pub fn checkpoint_covering(source: &dyn Read, epoch: u64, sequence: u64) -> Resu
     Ok(CHECKPOINTS.first(source, (epoch, sequence)..=(epoch, u64::MAX))?.map(|(_, receipt)| receipt))
 }
 
+/// Whether the stream has this checkpoint, or may have had it before its place expired.
+pub(crate) fn may_contain(source: &dyn Read, receipt: &CheckpointReceipt) -> Result<bool> {
+    let (epoch, sequence) = (receipt.broker_epoch, receipt.last_sequence);
+    Ok(match CHECKPOINTS.get(source, (epoch, sequence))? {
+        Some(own) => own == *receipt,
+        None => FLOORS.get(source, epoch)?.is_some_and(|floor| sequence < floor.first_retained_sequence),
+    })
+}
+
 /// The records of one checkpoint, ascending.
 pub fn records(source: &dyn Read, receipt: &CheckpointReceipt) -> Result<Vec<StoredRecord>> {
     let keys = (receipt.broker_epoch, receipt.first_sequence)..=(receipt.broker_epoch, receipt.last_sequence);

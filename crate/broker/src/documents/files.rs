@@ -9,6 +9,7 @@ use remuda_wire::{Bytes32, Canonical, Signed};
 use super::history::{drop_archived, is_crowded};
 use super::versions::{Version, DELETED, FILES, ROW_BYTES, VERSIONS};
 use super::{text, Denied};
+use crate::batches;
 use crate::env::Env;
 use crate::grant::AdmittedGrant;
 use crate::lane_index::{LaneState, Place};
@@ -110,6 +111,10 @@ fn check(env: &Env, caller: &AdmittedGrant, lane: &Bytes32, bytes: &[u8]) -> Res
         (manifest.snapshot_hash == keccak256(content), "the content does not match the manifest"),
     ] {
         holds.then_some(()).ok_or_else(|| Denied::malformed(cause))?;
+    }
+    // After a restore, a writer may still hold a lost checkpoint. No reader could prove a snapshot that ends there.
+    if !batches::may_contain(&*env.store, receipt)? {
+        return Err(Denied::LostCheckpoint);
     }
     if manifest.encryption_generation != stream.encryption_generation {
         return Err(Denied::StaleGeneration);

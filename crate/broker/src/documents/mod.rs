@@ -26,6 +26,8 @@ pub enum Denied {
     StaleGeneration,
     /// The grant in a snapshot did not allow it at its checkpoint, for example because a clock went back.
     StaleGrant,
+    /// The provider has signed a snapshot's checkpoint, but its history lacks it.
+    LostCheckpoint,
     /// The lane does not exist yet.
     NoLane,
     /// The file was deleted, or never uploaded in full.

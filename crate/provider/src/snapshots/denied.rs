@@ -50,6 +50,10 @@ impl From<documents::Denied> for Denied {
                 StatusCode::CONFLICT,
                 "the snapshot's grant was not valid at its checkpoint; renew the grant, and check the provider's clock",
             ),
+            documents::Denied::LostCheckpoint => Self::new(
+                StatusCode::CONFLICT,
+                "the stream lacks the snapshot's checkpoint, as after a restored backup; open the document again",
+            ),
             documents::Denied::NoLane => Self::new(StatusCode::CONFLICT, "the lane does not exist"),
             documents::Denied::NoFile => Self::new(StatusCode::GONE, "no complete file has this hash"),
             documents::Denied::GrantEnded(cause) => Self(StatusCode::UNAUTHORIZED, cause),
