@@ -7,8 +7,15 @@ const NOTHING = new Uint8Array();
 /** RFC 6455: the connection ended without a close frame. */
 const ABNORMAL = 1006;
 
-/** The signal that a script gave to a request. The request's own follows it only until a garbage collection. */
-const signals = new WeakMap<Request, AbortSignal | undefined>();
+/**
+ * Node's constructor must not get the signal. It would follow the signal only until a garbage collection.
+ * It would also keep the signal in a global registry, and with it the whole world of an unanswered request.
+ */
+function newRequest(input: RequestInfo | URL, init?: RequestInit): Request {
+  const signal = init?.signal ?? (input as Request).signal;
+  const request = new Request(input, { ...init, signal: null });
+  return signal ? Object.defineProperty(request, "signal", { value: signal }) : request;
+}
 
 /** A browser's additions to a request. */
 export interface Site {
@@ -34,9 +41,8 @@ export function webGlobals(realm: Realm, link: Link, site?: Site): object {
     input instanceof Request ? input : new URL(input, site?.origin);
 
   async function fetch(input: RequestInfo | URL, init?: RequestInit): Promise<Response> {
-    const request = new Request(resolveUrl(input), init);
-    const { method, url } = request;
-    const signal = init?.signal ?? signals.get(input as Request) ?? request.signal;
+    const request = newRequest(resolveUrl(input), init);
+    const { method, url, signal } = request;
     const { host, origin, pathname } = new URL(url);
     signal.throwIfAborted();
     if (url.startsWith(realm.scope.packageUrl)) return cachedFile(url.slice(realm.scope.packageUrl.length));
@@ -67,7 +73,7 @@ export function webGlobals(realm: Realm, link: Link, site?: Site): object {
       signal.addEventListener("abort", abort);
       connection.carry("up", `${method} ${pathname}`, body, async () => {
         network.requests.push({ host, from: link.name, line: `${method} ${pathname}` });
-        const received = new Request(url, { method, headers, signal: hungUp.signal, ...(body.length > 0 && { body }) });
+        const received = newRequest(url, { method, headers, signal: hungUp.signal, ...(body.length > 0 && { body }) });
         try {
           const answer = await network.server(host).fetch(received, link);
           const bytes = new Uint8Array(await answer.arrayBuffer());
@@ -162,13 +168,7 @@ export function webGlobals(realm: Realm, link: Link, site?: Site): object {
     }
   }
 
-  const RelativeRequest = new Proxy(Request, {
-    construct(_, [input, init]) {
-      const request = new Request(resolveUrl(input), init);
-      signals.set(request, init?.signal ?? signals.get(input));
-      return request;
-    },
-  });
+  const RelativeRequest = new Proxy(Request, { construct: (_, [input, init]) => newRequest(resolveUrl(input), init) });
   return { fetch, WebSocket, CloseEvent, Request: RelativeRequest };
 }
 
