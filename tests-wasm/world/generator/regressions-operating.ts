@@ -64,4 +64,20 @@ export const OPERATING_REGRESSIONS: typeof REGRESSIONS = [
     setup: "fast",
     steps: ["send a1 +1500", "deviceClock a 10800000 +1000", "providerClock 25200000 300000 +300000"],
   },
+  {
+    title: "the provider takes a snapshot of another history, which no reader can prove",
+    symptom: "owner-calls/never-succeeds:readDocument:client/history-withheld",
+    seed: 1001228,
+    setup: "fast slow flaky",
+    steps: [
+      "open a1 acme last +4819",
+      "type b1 8 +1607",
+      "open b2 acme last +1082",
+      "fork pruned +7775",
+      "split b all 3000 +1569",
+      "erase a1 8 +4146",
+      "split b open 3000 +1726",
+      "serverRead acme command +200",
+    ],
+  },
 ];

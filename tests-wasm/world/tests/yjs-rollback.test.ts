@@ -37,3 +37,31 @@ for (const [edits, records, reader] of [
     expect(errors).toContain("client/stream-rolled-back");
     await world.eventually(() => expect(colleague.text).toBe(author.text));
   });
+
+test("a restored provider refuses a late snapshot that ends at a lost checkpoint", async (world) => {
+  const team = await startTeam(world);
+  const author = team.open(await team.join("author"), "plan", { presence: false });
+  await author.whenSynced;
+  await author.type("old ").whenArchived();
+  const backup = team.provider.folder.copy();
+  let upload: Request;
+  world.network.wrap(team.provider.url, (server) => ({
+    socket: (...args) => server.socket(...args),
+    fetch(request, from) {
+      if (request.url.endsWith("/put")) upload = request.clone();
+      return server.fetch(request, from);
+    },
+  }));
+  await author.type("lost ").whenArchived();
+  author.disconnect();
+  team.provider.restart(backup);
+
+  const answer = await team.provider.fetch(upload);
+  expect([answer.status, await answer.text()]).toEqual([
+    409,
+    expect.stringContaining("lacks the snapshot's checkpoint"),
+  ]);
+  const colleague = team.open(await team.join("colleague"), "plan", { presence: false });
+  await colleague.whenProven();
+  expect(colleague.text).toBe("old ");
+});
