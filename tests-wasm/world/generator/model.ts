@@ -152,6 +152,10 @@ export interface Violation {
   after: string[];
 }
 
+/** Any date from a record's arrival to its writing is true. A provider that sleeps between the two makes that span long. */
+const trueDateOf = ({ receivedAtMs, dateMs, atMs }: LogRecord): number =>
+  Math.max(receivedAtMs, Math.min(dateMs, atMs));
+
 export class Model {
   readonly tenants = { acme: new Tenant("acme"), globex: new Tenant("globex") };
   readonly items = new Map<string, Item>();
@@ -212,7 +216,7 @@ export class Model {
     for (const tenant of Object.values(this.tenants)) {
       tenant.mayHaveGap ||= now - tenant.createdAtMs > tenant.retentionMs;
       for (const item of this.of(tenant)) {
-        item.mayExpire ||= item.records.some(({ atMs }) => now - atMs > tenant.retentionMs);
+        item.mayExpire ||= item.records.some((it) => now - trueDateOf(it) > tenant.retentionMs);
         // A clock that is ahead must expire nothing.
         item.mayExpireEarly ||= item.records.some(({ dateMs }) => now - dateMs > tenant.retentionMs);
         const isPastDeadline = item.records.some(({ dateMs }) => now + skewMs - dateMs > DAY_MS);
