@@ -122,11 +122,15 @@ impl EarlierReader {
         self.has_earlier |= page.has_earlier;
         let is_empty = page.entries.is_empty();
         for entry in page.entries.into_vec() {
-            let is_frame = !matches!(entry, RangeEntry::Link(_) | RangeEntry::Skip(_));
-            self.verify(entry).map_err(|refusal| match is_frame {
-                true => self.prove(refusal.into()),
-                false => refusal.into(),
-            })?;
+            let lone = match &entry {
+                RangeEntry::Link(receipt) => Some(Frame::Lone((*receipt).into())),
+                RangeEntry::Skip(claim) => Some(Frame::Skip(claim.clone())),
+                _ => None,
+            };
+            if let Err(refusal) = self.verify(entry) {
+                lone.into_iter().for_each(|frame| self.trail.push(frame));
+                return Err(self.prove(refusal.into()));
+            }
         }
         match page.end {
             RangeEnd::More(next) => {

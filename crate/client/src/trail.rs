@@ -6,6 +6,7 @@ use alloc::vec::Vec;
 use remuda_wire::audit::HeldObject;
 use remuda_wire::chain::BrokerState;
 use remuda_wire::checkpoint::{CheckpointFrame, CheckpointReceipt};
+use remuda_wire::claim::HeadClaim;
 use remuda_wire::context::{FinalizedView, SigningContext};
 use remuda_wire::delivery::RecordDelivery;
 use remuda_wire::frame::ServerMessage;
@@ -40,6 +41,10 @@ pub(crate) enum Frame {
     Held(HeldObject),
     /// The anchor of a refused cursor.
     Floor(HeldObject),
+    /// A refused head or link of a page.
+    Lone(HeldObject),
+    /// A refused claim that stands for skipped batches.
+    Skip(HeadClaim),
 }
 
 /// Finds the chain read at a view. `None` asks for the latest.
@@ -176,6 +181,9 @@ impl Trail {
             _ if code == "protocol/unknown-subscription" => return None,
             // The anchor is judged by the request's own cursor.
             (_, Frame::Floor(_)) => {}
+            // An audit lacks the page's request, so it can judge only the signature.
+            (_, Frame::Lone(_) | Frame::Skip(_)) if code != "verify/signature" => return None,
+            (_, Frame::Lone(_) | Frame::Skip(_)) => skipped = self.frames.len() - 1,
             (SubscriptionSource::Fast(source), _) => match (&self.checkpoint, &self.transition) {
                 _ if !needs_predecessor(code) => source.after = None,
                 (Some(receipt), None) => (checkpoint, source.after) = (Some(*receipt), Some(end_of(receipt))),
@@ -221,6 +229,8 @@ impl Trail {
                 Frame::Transition(it) => recorder.frame(ServerMessage::BrokerEpochTransition(*it)),
                 Frame::Group(update) => recorder.frame(update.message()),
                 Frame::Held(receipt) => recorder.predecessor(*receipt),
+                Frame::Lone(object) => recorder.held(*object),
+                Frame::Skip(claim) => recorder.claim(claim.clone()),
                 Frame::Floor(anchor) => recorder.cursor_too_old(request.subscription_id, anchor),
             }
         }
@@ -239,7 +249,8 @@ impl Frame {
             Self::Transition(transition) => [Some(&transition.served_at), None],
             Self::Group(update) => [Some(&update.receipt().served_at), None],
             Self::Held(_) => [None, None],
-            Self::Floor(anchor) => [Some(anchor.signed().served_at()), None],
+            Self::Floor(object) | Self::Lone(object) => [Some(object.signed().served_at()), None],
+            Self::Skip(claim) => [Some(&claim.served_at), None],
         }
     }
 }

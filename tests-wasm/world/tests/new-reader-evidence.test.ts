@@ -1,6 +1,8 @@
 /** A reader that has verified no record yet still keeps the evidence of a lie. */
 import { LIES } from "../../../pkg/src/testing/lies.js";
+import { open } from "../lies/answers.js";
 import { readChat } from "../support/chat-members.js";
+import { put, startTeam } from "../support/team.js";
 import { expect, test } from "../support/test.js";
 
 const TOLD = {
@@ -43,3 +45,43 @@ for (const [kind, lies] of Object.entries(TOLD))
           ).toEqual([LIES[lie]]);
         }
       });
+
+// With over 128 batches of another lane between two messages, a page has a claim in their place.
+for (const [kind, object, from, isPaging, others] of [
+  ["fast", "Head", "now", false, 0],
+  ["standard", "Head", "now", false, 0],
+  ["standard", "Link", { last: 1 }, true, 0],
+  ["fast", "Skip", { last: 2 }, false, 140],
+  ["fast", "Skip", { last: 1 }, true, 140],
+] as const)
+  test(`a false signature on the ${object} of ${isPaging ? "an earlier" : "the first"} ${kind} page leaves evidence`, async (world) => {
+    const team = await startTeam(world, { class: kind });
+    const writer = await team.join("alice");
+    await put(writer, "1");
+    for (let count = 0; count < others; count++) await (await writer.append({ lane: "other", payload: "0" })).durable;
+    await put(writer, "2");
+    await writer.close();
+    let isLying = !isPaging;
+    world.network.wrap(team.provider.url, (server) => ({
+      async fetch(request, link) {
+        const response = await server.fetch(request, link);
+        if (!isLying || !request.url.includes("/range")) return response;
+        const page = Buffer.from(await response.arrayBuffer());
+        const { slots } = open("range", page);
+        const slot = slots.find(({ path }) => path.startsWith("Range") && path.endsWith(`.${object}`));
+        // Each of these objects ends with its signature.
+        if (slot) (slot.value as Buffer).fill(0, (slot.value as Buffer).length - 32);
+        return new Response(page);
+      },
+    }));
+    const client = await team.join("bob");
+    const view = await readChat(client, { from });
+    await world.sleep(5_000);
+    isLying = true;
+    const error = isPaging ? await view.chat.loadEarlier(5).catch((thrown) => thrown) : view.error;
+    expect(error?.code).toBe("verify/signature");
+    const [{ evidence }] = await client.evidence();
+    const trust = { providerKey: client.setup.options.providerKey };
+    const { findings } = await team.node.imports.verify.audit(Uint8Array.from(evidence), { trust });
+    expect(findings.map(({ code }) => code)).toEqual(["verify/signature"]);
+  });

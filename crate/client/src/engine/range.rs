@@ -27,7 +27,7 @@ use crate::catch_up::{Early, RangeStep, Reason, Target};
 use crate::event::Connection;
 use crate::range_read::{RangeAsker, RangeFault, RangeRequest};
 use crate::subscription::{Subscription, SubscriptionSpec, SubscriptionState};
-use crate::trail::Trail;
+use crate::trail::{Frame, Trail};
 use crate::verifier::Verifier;
 use crate::work::{Told, TooOld, Work};
 use crate::{CommandId, Event, Failure, Start};
@@ -319,7 +319,10 @@ impl Engine {
             RangeStep::Next(point) => self.request_page(key, id, RangeStart::Continue(point), now_ms),
             RangeStep::Skip(claim) => match &mut subscription.verifier {
                 Some(Verifier::Fast(verifier)) => {
-                    verifier.handle_skip(claim, &self.keys)?;
+                    if let Err(refusal) = verifier.handle_skip(claim.clone(), &self.keys) {
+                        subscription.trail.push(Frame::Skip(claim));
+                        return Err(self.prove(&key, refusal.into()));
+                    }
                     subscription.trail = Trail::default();
                 }
                 _ => return Err(Refusal::from(ProtocolViolation::UnexpectedFrame).into()),
@@ -327,7 +330,13 @@ impl Engine {
             RangeStep::Head(latest, tails) => {
                 let authority =
                     Authority { context: &self.config.context, stream_id: &self.config.stream_id, keys: &self.keys };
-                let latest = authority.authenticate_held(latest).map_err(Refusal::from)?;
+                let latest = match authority.authenticate_held(latest) {
+                    Ok(latest) => latest,
+                    Err(error) => {
+                        subscription.trail.push(Frame::Lone(latest));
+                        return Err(self.prove(&key, Refusal::from(error).into()));
+                    }
+                };
                 subscription.trail.note(&[*latest]);
                 let start =
                     HeadStart::new(latest, subscription.spec.scope(), subscription.spec.is_fast()).with_tails(tails);
