@@ -101,12 +101,6 @@ export class Renewal {
       // A renewal reports its own failure.
       if (differs(session.facts?.offsetMs)) void Promise.allSettled([this.renew(remuda)]);
     });
-    // On long-poll, a subscription that waits for a range read has no open request that a revocation would end.
-    remuda.addEventListener("failure", ({ detail: { failure } }) => {
-      const isRefused = failure.code === "client/range-read" && /\b401\b/.test(failure.meaning);
-      if (isRefused && remuda.status.transport === "long-poll")
-        remuda.renew().catch((thrown: unknown) => remuda.ended || report(thrown));
-    });
     const refresh = async (): Promise<void> => {
       const known = this.answer;
       await this.#readStored().catch(report);

@@ -11,7 +11,7 @@ use alloc::boxed::Box;
 use alloc::rc::Rc;
 
 use remuda_position::{HeadStart, PositionKey, StreamPoint};
-use remuda_session::{ErrorKind, TransportError};
+use remuda_session::{ErrorKind, Transport, TransportError};
 use remuda_verify::authentic::Authority;
 use remuda_verify::fast::FastState;
 use remuda_wire::bound::MAX_PROOF_LANES_PER_SUBSCRIPTION;
@@ -77,6 +77,11 @@ impl Engine {
         if answer == Err(UNAUTHORIZED) {
             // The request's time may be wrong, and a chain read brings the provider's time.
             self.read_chain();
+            // On long-poll there may be no open request that a revocation would end.
+            let is_polling = self.connection == Connection::Open { transport: Transport::LongPoll };
+            if is_polling && self.config.renews_grant && !self.renewal.is_asked() {
+                self.renew_at(now_ms, now_ms);
+            }
         }
         let page =
             answer.map(|bytes| RangePage::from_bytes(bytes).map_err(|error| Failure::from(Refusal::from(error))));
