@@ -48,8 +48,8 @@ for (const [kind, lies] of Object.entries(TOLD))
 
 // With over 128 batches of another lane between two messages, a page has a claim in their place.
 for (const [kind, object, from, isPaging, others] of [
-  ["fast", "Head", "now", false, 0],
-  ["standard", "Head", "now", false, 0],
+  ["fast", "HeldObject", "now", false, 0],
+  ["standard", "HeldObject", "now", false, 0],
   ["standard", "Link", { last: 1 }, true, 0],
   ["fast", "Skip", { last: 2 }, false, 140],
   ["fast", "Skip", { last: 1 }, true, 140],
@@ -68,7 +68,7 @@ for (const [kind, object, from, isPaging, others] of [
         if (!isLying || !request.url.includes("/range")) return response;
         const page = Buffer.from(await response.arrayBuffer());
         const { slots } = open("range", page);
-        const slot = slots.find(({ path }) => path.startsWith("Range") && path.endsWith(`.${object}`));
+        const slot = slots.find(({ path }) => path.split(".").includes(object));
         // Each of these objects ends with its signature.
         if (slot) (slot.value as Buffer).fill(0, (slot.value as Buffer).length - 32);
         return new Response(page);
