@@ -80,4 +80,18 @@ export const OPERATING_REGRESSIONS: typeof REGRESSIONS = [
       "serverRead acme command +200",
     ],
   },
+  {
+    title: "a key that is replaced as a recovery ends stays valid on the successor",
+    symptom: "owner-calls/admin-key-kept",
+    seed: 8,
+    setup: "standard",
+    steps: ["send a1 +500", "recover acme +1100", "replaceKey +3000"],
+  },
+  {
+    title: "a key that is replaced as a migration ends stays valid on the target",
+    symptom: "owner-calls/admin-key-kept",
+    seed: 8,
+    setup: "standard",
+    steps: ["send a1 +500", "migrate copyFirst +1100", "replaceKey +3000"],
+  },
 ];

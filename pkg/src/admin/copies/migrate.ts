@@ -109,6 +109,7 @@ async function runSteps(options: MigrateOptions): Promise<MigrationResult> {
   }
   if (progress.step === "close") {
     if (!isClosed((await from.read()).stream)) await from.submit({ type: "CloseStream", streamId: from.streamId });
+    await inheritAdminKey(from.owner, to.owner);
     await advance("done");
   }
   return progress.result;

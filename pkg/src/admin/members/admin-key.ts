@@ -124,10 +124,15 @@ async function streamAt({ chain, streamId }: Owner, { receipt }: Checkpoint): Pr
   return (await chain.find(streamId, await chain.platform.use((wasm) => wasm.checkpointBlock(receipt))))?.stream;
 }
 
-/** A stream's admin key may have been rotated since its copy was created. The replaced key must not work there. */
+/**
+ * A stream's admin key may have been rotated since its copy was created. The replaced key must not work there.
+ * A rotation can succeed until the stream is closed, so a copy calls this before its redirection and again after the close.
+ * Throws `admin/wrong-key` if this process lacks the new key.
+ */
 export async function inheritAdminKey(from: Owner, to: Owner): Promise<void> {
+  const { stream: source } = await from.read();
+  await from.adminSeed(source);
   if (!to.hasEarlierAdminSeeds) return;
-  const [source, target, { adminKey }] = await Promise.all([from.read(), to.read(), to.publicKeys()]);
-  if (source.stream.adminKey === adminKey && target.stream.adminKey !== adminKey)
-    await rotateAdminKey(to, to.state, {});
+  const [target, { adminKey }] = await Promise.all([to.read(), to.publicKeys()]);
+  if (source.adminKey === adminKey && target.stream.adminKey !== adminKey) await rotateAdminKey(to, to.state, {});
 }

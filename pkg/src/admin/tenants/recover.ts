@@ -298,6 +298,7 @@ async function runSteps(
     if (salt !== undefined && !owner.chain.isIndependent) await writeLink(owner, record, salt);
     await owner.submit({ type: "CloseStream", streamId: owner.streamId });
   }
+  if (record) await inheritAdminKey(owner, to.owner);
   await names.finish();
   return { ...result, ...plan, stream: to };
 }
