@@ -2,7 +2,7 @@
  * Every reason why an item may not reach a reader. Each one concerns one device, one item and one interval.
  * `Model.excuse` counts an excuse when it stops a report.
  */
-import type { Item } from "./model.js";
+import { DAY_MS, type Item } from "./model.js";
 import type { Stage } from "./stage.js";
 import type { Visit } from "./visit.js";
 
@@ -35,6 +35,16 @@ export function lossOf(stage: Stage, item: Item): string | undefined {
   // A provider can sign for a write that it never logs, or keep it in a second history.
   if (model.had("lie", device, madeAtMs)) return "writer-deceived";
   return undefined;
+}
+
+/** An append whose outcome has stayed unknown for a day fails. If its page has closed, only the outbox tells the user. */
+export async function noteExpiredRetries({ model, world }: Stage, { client, error }: Visit): Promise<void> {
+  for await (const { failure, payload } of client && !error ? client.outbox() : []) {
+    if (failure?.code !== "provider/idempotency-expired") continue;
+    for (const item of model.items.values())
+      if (!item.durableAtMs && world.now - item.madeAtMs > DAY_MS && Buffer.from(payload ?? []).includes(item.text))
+        item.loss ??= "outcome-unknown-for-a-day";
+  }
 }
 
 /** Whether every entitled reader must get the item in the end. */

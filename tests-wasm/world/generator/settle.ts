@@ -7,8 +7,8 @@ import { checkGaps, lackedBy } from "./checks/delivery.js";
 import { checkLog } from "./checks/log.js";
 import { checkDecisions, reportUnfinished } from "./checks/owner-calls.js";
 import { type Coverage, count } from "./coverage.js";
-import { isOwed, isPromised, mayLack, mustBeAbsent } from "./excuses.js";
-import { DAY_MS, describe, type Item, type Tenant } from "./model.js";
+import { isOwed, isPromised, mayLack, mustBeAbsent, noteExpiredRetries } from "./excuses.js";
+import { describe, type Item, type Tenant } from "./model.js";
 import type { Stage } from "./stage.js";
 import { edit } from "./steps/editor.js";
 import { work } from "./steps/queue.js";
@@ -147,16 +147,6 @@ async function deliver(stage: Stage, tenant: Tenant): Promise<Item[]> {
       `${newcomer} lacks ${describe(item)}`,
     );
   return excused;
-}
-
-/** An append whose outcome has stayed unknown for a day fails. If its page has closed, only the outbox tells the user. */
-async function noteExpiredRetries({ model, world }: Stage, { client, error }: Visit): Promise<void> {
-  for await (const { failure, payload } of client && !error ? client.outbox() : []) {
-    if (failure?.code !== "provider/idempotency-expired") continue;
-    for (const item of model.items.values())
-      if (!item.durableAtMs && world.now - item.madeAtMs > DAY_MS && Buffer.from(payload ?? []).includes(item.text))
-        item.loss ??= "outcome-unknown-for-a-day";
-  }
 }
 
 /** Reads the packed lane in the background. */

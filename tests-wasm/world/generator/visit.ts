@@ -9,6 +9,7 @@ import { holdClient } from "../support/module-download.js";
 import { checkLackOfEvidence } from "./checks/accusations.js";
 import { checkError, UNREACHABLE } from "./checks/calls.js";
 import { confirmDurable } from "./checks/log.js";
+import { noteExpiredRetries } from "./excuses.js";
 import { type Item, type Place, TEXTS, type Tenant } from "./model.js";
 import type { Stage } from "./stage.js";
 
@@ -202,6 +203,11 @@ export class Visit {
   async #start(client: Remuda): Promise<boolean> {
     this.client = client;
     client.addEventListener("failure", ({ detail }) => this.#note("event", detail.failure));
+    // A failed append does not move to a successor, so the last outbox may no longer list it.
+    client.addEventListener("append", ({ detail }) => {
+      if (detail.failure?.code === "provider/idempotency-expired")
+        void this.attempt("outbox", () => noteExpiredRetries(this.stage, this));
+    });
     const watch = ({ connection, halted }: Remuda["status"]): void => {
       this.hasConnected ||= connection === "open";
       if (!halted) return;
