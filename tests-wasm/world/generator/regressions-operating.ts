@@ -94,4 +94,21 @@ export const OPERATING_REGRESSIONS: typeof REGRESSIONS = [
     setup: "standard",
     steps: ["send a1 +500", "migrate copyFirst +1100", "replaceKey +3000"],
   },
+  {
+    title: "edits wait for a new grant although the provider has accepted the old one",
+    symptom: "calls/never-ends:edit:client/no-progress",
+    seed: 1100752,
+    setup: "fast tokens rotating wiki",
+    steps: [
+      "pageBack b1 +539",
+      "providerClock 25200000 3000 +131",
+      "visitOffline b close loaded +1226",
+      "upload b2 large +1390",
+      "skip hours +10",
+      "visitOffline b close loaded +267",
+      "providerClock 25200000 45000 +878",
+      "open b1 acme start +802",
+      "edit b2 +1227",
+    ],
+  },
 ];

@@ -320,6 +320,14 @@ impl Engine {
         false
     }
 
+    /// Any chain read starts a session, also during the wait for a grant. If the provider accepts it, nothing need wait.
+    pub(super) fn grant_accepted(&mut self, now_ms: u64) {
+        if !self.channel.is_closed() {
+            self.renewal.needed = false;
+            self.resend_refused(now_ms);
+        }
+    }
+
     /// The conversation goes on: what the grant was refused for is asked once more.
     pub(super) fn resend_refused(&mut self, now_ms: u64) {
         for request in core::mem::take(&mut self.renewal.refused) {

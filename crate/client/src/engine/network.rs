@@ -383,6 +383,7 @@ impl Engine {
                 self.sessions = self.sessions.saturating_add(1);
                 self.outbox.session_opened();
                 self.set_connection(Connection::Open { transport: slot.transport() });
+                self.grant_accepted(now_ms);
                 self.open_due(now_ms);
                 self.send_all_decisions(now_ms);
             }
