@@ -3,7 +3,7 @@
 import { readFileSync, statSync, writeFileSync } from "node:fs";
 import type { OwnerKeys } from "remuda/admin";
 import { documented, startOwned } from "../support/owner.js";
-import { openDocument, refusal } from "../support/team.js";
+import { MemoryState, openDocument, refusal } from "../support/team.js";
 import { expect, test } from "../support/test.js";
 
 /** Records and earlier snapshots go at once, so that a newcomer depends on the current snapshot. */
@@ -94,4 +94,13 @@ test("the root is replaced by a migration to new keys", async (world) => {
   await from.deleteStream();
   expect(await team.newcomerText()).toBe("moved");
   expect(await refusal(team.join("author"))).toMatch(/removed/);
+});
+
+test("another provider's context creates nothing, so the name stays usable", async (world) => {
+  const { createStream, generateOwnerKeys } = world.process().imports.admin;
+  const options = { keys: generateOwnerKeys(), name: "team", encrypted: true };
+  const { context } = await createStream({ ...options, node: world.provider().url, state: new MemoryState() });
+  const moved = { ...options, node: world.provider().url, state: new MemoryState() };
+  await expect(createStream({ ...moved, context })).rejects.toMatchObject({ code: "admin/registry-mismatch" });
+  expect((await (await createStream(moved)).read()).stream.status).toBe("active");
 });

@@ -47,9 +47,15 @@ export async function create(
         : adminError("admin/stream-lost", owner.streamId);
     const { adminKey, rotationKey } = await owner.publicKeys();
     // A chain that names several providers has no registry.
-    const { provider, hasPredecessors } = options.provider
+    const { provider, hasPredecessors, context } = options.provider
       ? { provider: options.provider }
       : await owner.chain.registry();
+    // The stream would get another id than the one that its keys derive from, and its name would be lost.
+    if (context !== undefined && context !== (await owner.chain.context()))
+      throw adminError(
+        "admin/registry-mismatch",
+        `its context is ${context}; correct or remove the option \`context\``,
+      );
     await owner.state.change((state) => {
       // Another process has finished creating it meanwhile.
       if (state.config && !state.creations) return;
