@@ -35,6 +35,8 @@ const REFUSALS = [3913, 3914];
 
 /** The start of a presence message, which is JSON. */
 const PRESENCE = Buffer.from("PR");
+/** The tag of the instruction, after its version. */
+const CREATE_STREAM = 4;
 const COLD_MS = 2_000;
 const CHECKPOINT = "cbqs/checkpoint-receipt/v1";
 
@@ -60,6 +62,8 @@ export class Liar {
   isCold = false;
   /** By device, URL and size of a request: when it was first requested. */
   readonly #firstReadsMs = new Map<string, number>();
+  /** The machines whose last registry had a false context. */
+  readonly #misled = new Set<Link>();
   /** The honest answers so far, by route. */
   readonly #answers = new Map<string, { stream: string; body: Buffer }[]>();
 
@@ -153,6 +157,11 @@ export class Liar {
       this.#told({ victim: from.name, about: route, manner: "refuse", random: this.stage.world.random }, route);
       return new Response(null, { status: 404 });
     }
+    // A stream that is created under a false context spoils its name, and the model's tenants cannot take another.
+    if (route === "instructions" && sent[1] === CREATE_STREAM && this.#misled.has(from)) {
+      this.stage.model.excuse("creation-under-false-context", from);
+      return new Response(null, { status: 503 });
+    }
     const fork = this.#forkFor(lies, url, route);
     const request = new Request(url, { method, headers, ...(sent.length > 0 && { body: sent }) });
     const response = await (fork ?? server).fetch(request, from);
@@ -163,7 +172,11 @@ export class Liar {
     if (response.status !== 200 || route === "session") return response;
     const stream = /[\da-f]{64}/.exec(url)?.[0] ?? "";
     const honest = Buffer.from(await response.arrayBuffer());
-    return new Response(this.#answer(lies, route, stream, honest, key, Boolean(fork)), response);
+    const body = this.#answer(lies, route, stream, honest, key, Boolean(fork));
+    if (route === "registry")
+      if (body.includes(`"${JSON.parse(String(honest)).context}"`)) this.#misled.delete(from);
+      else this.#misled.add(from);
+    return new Response(body, response);
   }
 
   #socket(server: Server, key: () => Uint8Array, request: Request, client: Peer, from: Link): Peer | undefined {
