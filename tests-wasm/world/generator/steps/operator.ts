@@ -248,7 +248,8 @@ async function migrate(stage: Stage, order: string): Promise<void> {
     // A tenant that a server has created meanwhile, or again after a restore, may be at either provider.
     const mayBeNew = (): boolean => unborn.includes(tenant) || (tenant.node === url && tenant.restores.length > 0);
     const from = await admin.openStream(options(tenant, old)).catch((thrown) => {
-      if (thrown.code !== "admin/no-stream" || !mayBeNew()) throw thrown;
+      // Until its recovery, a restored provider may lack a stream that it will have again.
+      if (thrown.code !== "admin/no-stream" || !mayBeNew() || model.had("restore", tenant.name, startMs)) throw thrown;
     });
     if (!from) return;
     const to = await admin.createStream(options(tenant, url));
