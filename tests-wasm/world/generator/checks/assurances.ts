@@ -1,5 +1,5 @@
 /** Check 2: `synced`, `proven` and "Saved" are true at every moment at which a page can read them. */
-import { isOwed, mustBeAbsent } from "../excuses.js";
+import { isOwed, mayBeAnothers, mustBeAbsent } from "../excuses.js";
 import { describe, type Item, type Place } from "../model.js";
 import type { Stage } from "../stage.js";
 import type { Visit } from "../visit.js";
@@ -49,6 +49,9 @@ function checkSaved(stage: Stage, visit: Visit, item: Item): void {
   if (isOwn || durableDoc.getMap().has(item.text) || durableDoc.getText("text").toString().includes(item.text))
     confirmDurable(stage, device, item);
   else if (model.had("lie", device, item.madeAtMs)) model.excuse("writer-deceived", item);
+  // The edit's page started as the device's last user, so this page gets the edit as that user's record.
+  else if (mayBeAnothers(stage, item) && (item.page as Visit).client?.session.user !== page.remuda.session.user)
+    model.excuse("held-on-shared-device", item);
   else model.report("assurances/saved-without-other-tab", `${visit} says "Saved" over unsent ${describe(item)}`);
 }
 
