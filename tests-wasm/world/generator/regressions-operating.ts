@@ -111,4 +111,17 @@ export const OPERATING_REGRESSIONS: typeof REGRESSIONS = [
       "edit b2 +1227",
     ],
   },
+  {
+    title: "a recovery that another one overtakes ignores admitNew",
+    symptom: "convergence/newcomer-cannot-write:client/access-denied",
+    seed: 101,
+    setup: "standard",
+    steps: [
+      "send a1 +500",
+      "backUp +10",
+      "changeRole acme server1 alice viewer +1500",
+      "restore state again 0 0 +101",
+      "recover acme +3000",
+    ],
+  },
 ];

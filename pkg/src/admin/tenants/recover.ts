@@ -284,7 +284,12 @@ async function runSteps(
     });
   }
   if (isOpen) await inheritAdminKey(owner, to.owner);
-  await redirect(owner, current, to, { name: options.name.normalize(), remove });
+  await redirect(owner, current, to, {
+    name: options.name.normalize(),
+    add,
+    remove,
+    admitNew: options.admitNew === true,
+  });
   if (source.context !== to.context || (await first.state.load()).awaits) await reserveName(first, to, kind);
   else if (isLost && recovery.salt !== undefined && owner.streamId === first.streamId && (await isMissing(first)))
     await reserveFirst(first.chain.platform, kind, recovery.salt);
@@ -419,15 +424,19 @@ async function redirect(
   source: Owner,
   current: Owner,
   to: StreamAdmin,
-  { name, remove }: { name: string; remove: string[] },
+  { name, add, remove, admitNew }: { name: string; add: string[]; remove: string[]; admitNew: boolean },
 ): Promise<void> {
   const decisions = ({ members, deletedLanes, config }: StreamState): string =>
     JSON.stringify([members, deletedLanes, config]);
   for (let isDone = false; !isDone; ) {
     const old = await current.state.load();
     if (old.successor) {
-      // Members may hold the successor's key already.
+      // Another call has handed over, perhaps with other options. Members may hold the successor's key already.
       for (const user of remove) await to.removeMember(user);
+      const { members } = await to.state.load();
+      // A removal in the successor may be later than this call, so it stands.
+      for (const user of add) if (!members.some((it) => it.user === user)) await to.addMember({ user });
+      if (admitNew) await to.state.change((state) => delete state.isListOnly);
       return;
     }
     await configureSuccessor(to, old.config ?? {}, (_, value, own) => value !== own);
