@@ -71,7 +71,7 @@ export async function carryAppends(
     carried.add(entry);
   }
   const sent = entries.filter(({ entry, state }) => state !== "queued" && carried.has(entry));
-  if (sent.length > 0) await storeMoved([...moved, ...sent.map(({ lane, messageId }) => lane + messageId)]);
+  if (carried.size > 0) await storeMoved([...moved, ...sent.map(({ lane, messageId }) => lane + messageId)]);
   await withdraw(old, carried);
   return entries.length - carried.size;
 }

@@ -106,9 +106,14 @@ async function drainAll(following: Following & Settling, olds: Earlier[]): Promi
   const { remuda, cache, report } = following;
   if (olds.every(([old]) => old.isDrained)) return;
   await remuda.session.store.profile.navigator.locks.request(`remuda/carry/${cache.id}`, async () => {
-    for (const [old, moves] of olds)
+    for (const [old, moves] of inOrderOfAppends(olds))
       if (!old.isDrained && !remuda.ended) await drain(following, old, moves, old !== olds.at(-1)?.[0]).catch(report);
   });
+}
+
+/** A tab can append to an outbox that has already moved. Its earlier appends may still wait in a later stream's outbox. */
+function inOrderOfAppends(olds: Earlier[]): Earlier[] {
+  return [...olds.filter(([old]) => !old.movedAppends), ...olds.filter(([old]) => old.movedAppends).reverse()];
 }
 
 /** Stores progress. It reads the answers again, because another tab may have added one. */

@@ -124,4 +124,20 @@ export const OPERATING_REGRESSIONS: typeof REGRESSIONS = [
       "recover acme +3000",
     ],
   },
+  {
+    title: "a tab's late append stays behind its earlier ones through two moves",
+    symptom: "delivery/order",
+    seed: 1101571,
+    setup: "fast slow cold patient",
+    steps: [
+      "sendMany a2 +857",
+      "loseAnswer a2 12000 +0",
+      "migrate serversFirst +38",
+      "edit a1 +1",
+      "type a2 6 +1603",
+      "sendMany a2 +4939",
+      "loseAnswer a2 12000 +2574",
+      "recover acme +1758",
+    ],
+  },
 ];
