@@ -4,6 +4,8 @@ import { test } from "../support/wiki.js";
 const url = process.env.REMUDA_DEMO;
 if (!url) throw new Error("Run this test with `cargo xtask test demo`.");
 
+// The second stage brings a new service worker. With a debugger attached, Chromium can lose a request during the change.
+test.use({ serviceWorkers: "block" });
 // The first test ends the demo's first stage.
 test.describe.configure({ mode: "serial" });
 
