@@ -108,10 +108,14 @@ export class Hub extends Stream implements Links {
     if (!followers.some(hasRoom)) followers.push(new Follower(this, end.signal));
     link.retry();
     followers.find(hasRoom)?.add(link);
-    // Only a client with many documents downloads this module. Its first ones may have replayed a stretch by then.
-    if (this.#lanes.size <= MANY_DOCUMENTS) return;
+    this.#wakeUpkeep(connection);
+  }
+
+  /** Only a client with many documents downloads this module. It waits for a session, because the device may be offline. */
+  #wakeUpkeep(connection: Connection): void {
+    if (this.#lanes.size <= MANY_DOCUMENTS || !this.isOpen) return;
     connection.upkeep ??= import("./upkeep.js")
-      .then(({ Upkeep }) => new Upkeep(this, end.signal), notLoaded)
+      .then(({ Upkeep }) => new Upkeep(this, connection.end.signal), notLoaded)
       .catch((thrown: unknown) => void this.report(thrown));
     void connection.upkeep.then((upkeep) => upkeep?.wake());
   }
@@ -159,6 +163,7 @@ export class Hub extends Stream implements Links {
       for (const link of this.attached) link.retry();
       this.noteGeneration(this.generation);
       this.wake();
+      this.#wakeUpkeep(this.#connection);
     } else {
       this.#connection?.end.abort();
       this.#connection = this.isOpen || (this.#isFirst && this.#status === "connecting") ? this.#connect() : undefined;

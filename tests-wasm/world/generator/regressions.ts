@@ -719,4 +719,21 @@ export const REGRESSIONS: Regression[] = [
     setup: "standard cold polling",
     steps: ["open b1 globex last +793", "changeRole globex command carol viewer +81"],
   },
+  {
+    title: "a page with many documents reports a missing module at an offline start",
+    symptom: "calls/unexplained:document:client/no-worker",
+    seed: 1101813,
+    setup: "fast authors kept rotating slow lean cold patient wiki",
+    steps: [
+      "erase b1 2 +66",
+      "erase a2 2 +417",
+      "visitOffline a close loaded +184",
+      "edit a2 +76",
+      "signIn a bob +48",
+      "type a1 2 +870",
+      "visitOffline b close loaded +670",
+      "undo a2 +1859",
+      "type a1 2 +1594",
+    ],
+  },
 ];
