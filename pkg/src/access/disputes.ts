@@ -5,6 +5,7 @@ import type { Changes } from "../cbqs/session.js";
 import { RemudaError } from "../common/error.js";
 import { page as thisPage } from "../documents/database.js";
 import { disputedError } from "../documents/error.js";
+import type { Row } from "../documents/row-store.js";
 import type { AccessCache } from "./cache.js";
 import {
   FIRST_HELD_ENTRY,
@@ -94,7 +95,7 @@ export async function settle(settling: Settling): Promise<string[]> {
       const ofStream = sent.flatMap((it) => (it.answer === left.answer && it.page) || []);
       await withClient(settling, left, async (client, rows) => {
         if (!isOpen) await rows.settleEdits(isSent);
-        await (isSent ? queueAppends(client, ofStream, left.appends) : rows.deleteAppends());
+        await (isSent ? queueAppends(client, await heldAppends(client, ofStream), left.appends) : rows.deleteAppends());
       });
       // An open page may still show the deleted edits. The row tells it that they are not the user's.
       if (page && !isOpen && (isSent || !hasOpenPage)) await cache.pages.delete(page);
@@ -108,16 +109,28 @@ export async function settle(settling: Settling): Promise<string[]> {
   return isOwn === true ? [] : unknown.flatMap(({ page }) => page ?? []);
 }
 
-/** Queues the appends that {@link settle} has given to the user. Those of earlier streams must be in the outbox first. */
-export function sendLeft(settling: Settling): Promise<void> {
+/**
+ * Queues the appends that {@link settle} has given to the user. Those of earlier streams must be in the outbox first.
+ * `order` has the ids of all held appends, oldest first. Returns true if some still wait behind an open page's append.
+ */
+export function sendLeft(settling: Settling, order: Iterable<string> = []): Promise<boolean> {
   const { remuda, answer, cache } = settling;
   return exclusively(settling, async () => {
     const pages = (await closedPages(remuda, cache)).flatMap(([page, { isKnown, user, streamId }]) =>
       isKnown && user === answer.user && streamId === answer.streamId ? page : [],
     );
     for (const page of pages) await new HeldRows(remuda, page).settleEdits(true);
-    await queueAppends(remuda, pages);
-    for (const page of pages) await cache.pages.delete(page);
+    const held = await heldAppends(remuda, pages);
+    const ids = held.map(([, row]) => heldRecord(row).messageId);
+    const [left, later] = [new Set(ids), new Set(order)];
+    for (const id of later) {
+      if (!left.has(id)) break;
+      later.delete(id);
+    }
+    const end = ids.findIndex((id) => later.has(id));
+    await queueAppends(remuda, end < 0 ? held : held.slice(0, end));
+    if (end < 0) for (const page of pages) await cache.pages.delete(page);
+    return end >= 0;
   });
 }
 
@@ -151,8 +164,8 @@ export function watchClosedPages(settling: Settling, renew: () => Promise<Access
   });
 }
 
-async function exclusively({ remuda, cache }: Settling, task: () => Promise<void>): Promise<void> {
-  await remuda.session.store.profile.navigator.locks.request(`remuda/settle/${cache.id}`, task);
+async function exclusively<T>({ remuda, cache }: Settling, task: () => Promise<T>): Promise<T> {
+  return remuda.session.store.profile.navigator.locks.request(`remuda/settle/${cache.id}`, task);
 }
 
 /** Oldest first. */
@@ -243,9 +256,8 @@ async function withClient(
   }
 }
 
-/** Moves the held appends of `pages` to the outbox. `earlier` has those of release 0.4.0. */
-async function queueAppends(client: Remuda, pages: string[], earlier: HeldAppend[] = []): Promise<void> {
-  const held = await heldAppends(client, pages);
+/** Moves held appends to the outbox. `earlier` has those of release 0.4.0. */
+async function queueAppends(client: Remuda, held: [HeldRows, Row][], earlier: HeldAppend[] = []): Promise<void> {
   if (held.length + earlier.length === 0) return;
   // An interrupted run may have queued some already. A withdrawn entry has failed.
   const queued = new Set<string>();

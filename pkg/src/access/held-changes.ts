@@ -292,18 +292,21 @@ export class HeldChanges implements Layer, Confirmation {
   }
 
   async #release(): Promise<void> {
-    await sendLeft(this.settling).catch(this.settling.report);
-    this.#isNext = true;
+    const sendClosed = async (order: Iterable<string>): Promise<void> => {
+      this.#isNext ||= (await sendLeft(this.settling, order).catch(this.settling.report)) !== true;
+    };
+    await sendClosed(this.#queued);
     const signal = AbortSignal.timeout(OTHER_TABS_MS);
     const changed = (): Promise<unknown> =>
       new Promise((resolve) => this.#remuda.addEventListener("status", resolve, { once: true }));
-    while (this.#appends[0]) {
+    while (this.#isHolding) {
       // A tab that has followed the stream to a successor takes these appends along.
       if (await haltIfMoved(this.#remuda, this.settling.cache).catch(this.settling.report)) return;
       const [[oldest], [next]] = [this.#queued, this.#appends];
-      if (oldest && next && oldest !== heldRecord(next).messageId && !signal.aborted)
+      if (oldest && oldest !== (next && heldRecord(next).messageId) && !signal.aborted)
         await Promise.race([changed(), untilAborted(signal)]);
       else if (!(await this.#inTurn(() => this.#releaseNext()))) await this.#remuda.wait(RETRY_MS);
+      await sendClosed(signal.aborted ? [] : this.#queued);
     }
     await this.settling.cache.pages.delete(this.hold.page);
     this.#ended.abort();

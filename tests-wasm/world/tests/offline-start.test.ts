@@ -67,8 +67,8 @@ for (const [name, change] of Object.entries(CHANGES))
       expect([page.error, ...(await site.read())]).toEqual([null, "Online. One. Two.", "offline", "online"]);
     });
 
-for (const areClosed of [false, true])
-  test(`the offline appends of two ${areClosed ? "closed" : "open"} tabs keep their order`, async (world) => {
+for (const closed of [[], [0], [1], [0, 1]])
+  test(`the offline appends of two tabs keep their order, with tabs [${closed}] closed`, async (world) => {
     const { device, visit, open, read } = await start(world);
     await visit("");
     device.setOnline(false);
@@ -80,9 +80,9 @@ for (const areClosed of [false, true])
       await (await pages[at % 2].connecting).append({ lane: "chat", payload });
       await world.sleep(100);
     }
-    for (const { tab } of areClosed ? pages : []) await tab.close();
+    for (const at of closed) await pages[at].tab.close();
     device.setOnline(true);
-    await put(await (areClosed ? open() : pages[0]).connecting, "online");
+    await put(await (pages.find((_, at) => !closed.includes(at)) ?? open()).connecting, "online");
     expect(await read()).toEqual(["", ...texts, "online"]);
   });
 
