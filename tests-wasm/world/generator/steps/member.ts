@@ -155,7 +155,9 @@ export const MEMBER_STEPS: Record<string, StepKind> = {
       if (!victim || !stage.features.has("authors")) return;
       await page.whenSynced;
       visit.isSpoiled = true;
-      page.doc.clientID = victim.page.doc.clientID;
+      const client = victim.page.doc.clientID;
+      stage.takenIds.push({ client, clock: visit.tab.imports.Y.getState(page.doc.store, client) });
+      page.doc.clientID = client;
       page.doc.getText("unused").insert(0, "x".repeat(20));
       await page.whenDurable();
     }),
