@@ -140,4 +140,11 @@ export const OPERATING_REGRESSIONS: typeof REGRESSIONS = [
       "recover acme +1758",
     ],
   },
+  {
+    title: "a member who becomes a viewer learns that its unanswered message is stored",
+    symptom: "log/refused-but-logged:provider/verb-denied",
+    seed: 1,
+    setup: "standard",
+    steps: ["send b1 +3000", "loseAnswer b1 always +0", "send b1 +1000", "changeRole acme command bob viewer +5000"],
+  },
 ];

@@ -122,3 +122,18 @@ test("a client appends nothing once its grant has run out, whatever the provider
   team.portal = 0;
   await ticket.durable;
 });
+
+for (const kind of ["fast", "standard"])
+  test(`a retry on a ${kind} stream gets its outcome after the writer has lost its right`, async (world) => {
+    const { team, device, alice, records } = await start(world, { class: kind });
+    device.link.stall(60_000, ["down"]);
+    const stored = await alice.append({ lane: "chat", payload: "1" });
+    await world.eventually(() => expect(records).toEqual(["0", "1"]));
+    team.rights.alice = { role: "viewer" };
+    await team.admin.revokeGrants();
+    device.link.cut();
+    device.link.restore();
+    await stored.durable;
+    expect(await outcome(put(alice, "2"))).toBe("provider/verb-denied");
+    expect(records).toEqual(["0", "1"]);
+  });

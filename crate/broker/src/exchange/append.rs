@@ -6,9 +6,9 @@ use std::sync::PoisonError;
 use remuda_wire::chain::{DeliveryClass, Purpose};
 use remuda_wire::grant::Verb;
 use remuda_wire::pipelining::Position;
-use remuda_wire::preimage::signing_key_id;
+use remuda_wire::preimage::{request_body_hash, signing_key_id};
 use remuda_wire::record::RecordId;
-use remuda_wire::request::AppendRequest;
+use remuda_wire::request::{AppendRequest, RequestBody};
 use remuda_wire::response::{AppendResult, ResponseBody};
 
 use super::{Exchange, Staged};
@@ -55,7 +55,7 @@ impl Exchange {
             refused => refused,
         };
         match admitted {
-            Ok(DeliveryClass::Fast) => Ok((self.append_fast(body, member).await?.map(ResponseBody::Append), None)),
+            Ok(DeliveryClass::Fast) => self.append_fast(body, member, |record| self.admit_fast(record, member)).await,
             Ok(DeliveryClass::Standard) => {
                 let holder = signing_key_id(&session.admitted.grant.holder_signing_key);
                 let session_ms = session.now_ms(self.env.clock.steady_ms());
@@ -63,19 +63,49 @@ impl Exchange {
                     Ok(self.log.append(transaction, body, (&holder, member), session_ms)?.map(ResponseBody::Append))
                 })
             }
+            Err(refusal) if matches!(refusal.code, Code::VerbDenied | Code::LaneScopeDenied) => {
+                self.deny_unless_stored(body, session, refusal).await
+            }
             Err(refusal) => Ok((Err(refusal), None)),
         }
     }
 
-    async fn append_fast(&self, body: AppendRequest, member: Member) -> anyhow::Result<Result<AppendResult, Refusal>> {
+    /// A member can lose its right between an append and the retry. A refusal would then say that the record is not stored.
+    async fn deny_unless_stored(
+        &self,
+        body: AppendRequest,
+        session: &Session,
+        denial: Refusal,
+    ) -> anyhow::Result<Staged> {
+        let records = self.env.chain.records();
+        if body.stream_id != records.stream.stream_id {
+            return Ok((Err(denial), None));
+        }
+        if records.stream.delivery_class == DeliveryClass::Fast {
+            return self.append_fast(body, session.admitted.member(), |_| Ok(Err(denial))).await;
+        }
+        let (holder, message_id) = (signing_key_id(&session.admitted.grant.holder_signing_key), body.client_message_id);
+        let body_hash = request_body_hash(&RequestBody::Append(body));
+        self.stage(session, |transaction| {
+            let earlier = self.log.answer_retry(transaction, &holder, &message_id, &body_hash)?;
+            Ok(earlier.and_then(Result::ok).map(ResponseBody::Append).ok_or(denial))
+        })
+    }
+
+    async fn append_fast(
+        &self,
+        body: AppendRequest,
+        member: Member,
+        admit: impl FnOnce(&StoredRecord) -> anyhow::Result<Result<(), Refusal>>,
+    ) -> anyhow::Result<Staged> {
         let record = StoredRecord::from(body);
         let key = self.options.pipelining.then(|| retries::key(member, &record));
-        let appended = self.broker.append_once(record, member, key, |record| self.admit_fast(record, member)).await?;
-        Ok(appended.map(|(id, watermark)| AppendResult {
+        let appended = self.broker.append_once(record, member, key, admit).await?.map(|(id, watermark)| AppendResult {
             record_id: RecordId::Fast(id),
             append_receipt: None,
             durable_watermark: Some(watermark),
-        }))
+        });
+        Ok((appended.map(ResponseBody::Append), None))
     }
 
     /// The checks of a new record. A retry skips them, so that neither a rotation nor a full stream hides its outcome.

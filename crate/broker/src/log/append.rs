@@ -60,6 +60,10 @@ impl Accepted {
     }
 }
 
+fn answer(receipt: AppendReceipt) -> AppendResult {
+    AppendResult { record_id: receipt.record_id, append_receipt: Some(receipt), durable_watermark: None }
+}
+
 impl Log {
     /// Appends a message of the holder with this key id, or repeats the earlier answer. `session_ms` is the time by the
     /// session's steady clock. The inner error is 3905, 3914, 3915, 3916, 3926 or 3927.
@@ -74,19 +78,9 @@ impl Log {
         let body_hash = request_body_hash(&body);
         let RequestBody::Append(body) = body else { anyhow::bail!("an append is an append") };
         let (now_ms, horizon) = (self.env.now_ms(), self.env.chain.records().stream.config.idempotency_horizon_ms);
-        let answer = |receipt: AppendReceipt| AppendResult {
-            record_id: receipt.record_id,
-            append_receipt: Some(receipt),
-            durable_watermark: None,
-        };
         let key = Accepted::key(holder, &body.client_message_id);
-        if let Some(Charged { number: sequence, .. }) = KEYS.get(transaction, key)? {
-            let before = ACCEPTED.get(transaction, sequence)?.context("a retry key has no entry")?;
-            if let Err(refusal) = judge_retry(&before, &body_hash, now_ms, horizon) {
-                return Ok(Err(refusal));
-            }
-            let retained = self.record(transaction, sequence)?.map(|record| record.receipt);
-            return Ok(Ok(answer(before.receipt.or(retained).context("a retry entry has no receipt")?)));
+        if let Some(earlier) = self.answer_retry(transaction, holder, &body.client_message_id, &body_hash)? {
+            return Ok(earlier);
         }
         // A client may still go by the time from before a step of the provider's clock.
         let fitting = |at_ms| check_created(&body, at_ms, horizon).map(|()| at_ms.max(now_ms));
@@ -111,6 +105,26 @@ impl Log {
             member,
         )?;
         Ok(Ok(answer(self.append_in(transaction, body.into(), member)?)))
+    }
+
+    /// The answer to an append with a message id that this holder has used. `None` for a new id.
+    pub(crate) fn answer_retry(
+        &self,
+        transaction: &Transaction<'_>,
+        holder: &Bytes32,
+        message_id: &Bytes32,
+        body_hash: &Bytes32,
+    ) -> anyhow::Result<Option<Result<AppendResult, Refusal>>> {
+        let Some(Charged { number: sequence, .. }) = KEYS.get(transaction, Accepted::key(holder, message_id))? else {
+            return Ok(None);
+        };
+        let before = ACCEPTED.get(transaction, sequence)?.context("a retry key has no entry")?;
+        let horizon = self.env.chain.records().stream.config.idempotency_horizon_ms;
+        if let Err(refusal) = judge_retry(&before, body_hash, self.env.now_ms(), horizon) {
+            return Ok(Some(Err(refusal)));
+        }
+        let retained = self.record(transaction, sequence)?.map(|record| record.receipt);
+        Ok(Some(Ok(answer(before.receipt.or(retained).context("a retry entry has no receipt")?))))
     }
 
     /// Forgets what no retry can name any more: a message that old is refused by its own time.
