@@ -147,4 +147,11 @@ export const OPERATING_REGRESSIONS: typeof REGRESSIONS = [
     setup: "standard",
     steps: ["send b1 +3000", "loseAnswer b1 always +0", "send b1 +1000", "changeRole acme command bob viewer +5000"],
   },
+  {
+    title: "an idle long-poll session reports a bad proof long after a restart",
+    symptom: "calls/unexplained:event:provider/invalid-proof-of-possession",
+    seed: 1,
+    setup: "standard polling",
+    steps: ["send b1 +3000", "kill SIGTERM 300 +8000", "calm +10000", "send b1 +1000"],
+  },
 ];

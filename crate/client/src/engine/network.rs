@@ -518,7 +518,14 @@ impl Engine {
         self.withdraw_appends();
         if slot == Slot::Command {
             self.settle_unsent(&Failure::from(cause), now_ms);
-            if !self.renewal.is_needed() && !matches!(cause, CloseCause::Requested | CloseCause::Expired) {
+            // An idle session learns of a provider's restart only at its next request, which a new session repeats.
+            let is_routine = match cause {
+                CloseCause::Provider(error) => {
+                    error.kind() == ErrorKind::InvalidProofOfPossession && retry_at_ms.is_some()
+                }
+                _ => matches!(cause, CloseCause::Requested | CloseCause::Expired),
+            };
+            if !self.renewal.is_needed() && !is_routine {
                 self.fail(None, Failure::from(cause));
             }
             return;
