@@ -154,4 +154,16 @@ export const OPERATING_REGRESSIONS: typeof REGRESSIONS = [
     setup: "standard polling",
     steps: ["send b1 +3000", "kill SIGTERM 300 +8000", "calm +10000", "send b1 +1000"],
   },
+  {
+    title: "a server without its state says that a migrated document does not exist",
+    symptom: "deletion/document-served",
+    seed: 2,
+    setup: "fast",
+    steps: [
+      "edit a1 +3000",
+      "migrate serversFirst +6000",
+      "loseState server1 +500",
+      "deleteDocument acme server1 +2000",
+    ],
+  },
 ];

@@ -8,7 +8,7 @@ import { adminError } from "../base/error.js";
 import type { StreamRecord } from "../base/types.js";
 import { deleteLanes } from "../provider/operator.js";
 import { allowExpiry } from "../state/facts.js";
-import { isClosed } from "../state/generation.js";
+import { isClosed, requireCurrent } from "../state/generation.js";
 import { requireArrived, requireInCharge } from "../state/standing.js";
 import { markDeleted, noncesOf, noteApplied, settleDeletions } from "./deleted-documents.js";
 import type { Owner } from "./owner.js";
@@ -42,11 +42,15 @@ export function requireFast({ deliveryClass }: StreamRecord): void {
 
 /** Throws `admin/no-document` if the stream has none of the document's lanes, so a mistyped name never succeeds. */
 export async function findDocument(owner: Owner, remuda: Remuda, document: DocumentName): Promise<FoundDocument> {
-  requireArrived(await owner.state.load());
+  const state = await owner.state.load();
+  requireArrived(state);
   const wanted = await lanesOf(owner, document);
   const existing: Lane[] = [];
   for await (const entry of remuda.lanes()) if (wanted.some((it) => entry.lane.startsWith(it))) existing.push(entry);
   const [first] = existing;
+  // After a migration, only the state says which lane a name has. Without it, the document may well exist.
+  if (!first && typeof document === "string" && owner.state.isDurable && !state.redirection)
+    requireCurrent(state, (await owner.read()).stream);
   if (!first) throw adminError("admin/no-document", JSON.stringify(document));
   if (typeof document === "string") return { lane: wanted[0], existing };
   if (existing.length > 1) throw invalid("lane", "the start of one lane only", wanted[0]);
