@@ -259,13 +259,17 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
   /**
    * Proves all retained history, however long it is, and resolves to `proven` or `expired`. It waits until the document is `synced`.
    * Rejects with `client/no-range-reads`, with the verdict on a false proof, or with the error that ended the client.
+   * It rejects with `provider/lane-closed` if history is missing and an edit has found the lane closed, as after a deletion.
    */
   async whenProven(options: Abortable = {}): Promise<Completeness> {
     if (!this.#link) await this.#until(options, () => this.#link, this.#ended);
     const { history, stream } = this.#link as Link<Hub>;
     const isProven = (): boolean => this.#document.isSynced && this.completeness !== "indexed";
     stream.prover?.wake(0);
-    await history.proveFor(() => this.#until(options, isProven, () => history.proofError ?? this.#ended()));
+    const isDeleted = (): boolean =>
+      this.saveError?.code === "provider/lane-closed" && this.historyError?.code === "client/history-missing";
+    const error = (): unknown => history.proofError ?? (isDeleted() ? this.saveError : this.#ended());
+    await history.proveFor(() => this.#until(options, isProven, error));
     return this.completeness;
   }
 
