@@ -59,7 +59,7 @@ function causesOf({ device, user, tenant }: Visit): [Cause, subject: string, Spa
     ["copy", tenant.name, "call", [UNREACHABLE, REVOKED]],
     ["copy", tenant.name, "ever", [ENDED]],
     ["restore", tenant.name, "page", [ANY]],
-    ["backdating", tenant.name, "call", [anyOf("client/unexplained-gap", "outbox/unverified")]],
+    ["backdating", tenant.name, "call", [anyOf("client/(unexplained-gap|history-missing)", "outbox/unverified")]],
     ["litter", tenant.name, "ever", [/^client\/(not-an-update|author-rejected)$/]],
     ["overwrite", tenant.name, "page", [/^client\/history-missing$/]],
   ];
