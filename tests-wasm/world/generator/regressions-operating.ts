@@ -166,4 +166,21 @@ export const OPERATING_REGRESSIONS: typeof REGRESSIONS = [
       "deleteDocument acme server1 +2000",
     ],
   },
+  {
+    title: "whenProven never ends on a deleted document with unsaved edits",
+    symptom: "calls/never-ends:whenProven:provider/lane-closed",
+    seed: 4,
+    setup: "fast kept lean cold queues wiki",
+    steps: [
+      "send a1 +509",
+      "edit b1 +1418",
+      "erase b1 6 +207",
+      "loseAnswer a2 45000 +1856",
+      "open a1 acme last +19",
+      "type a1 2 +8000",
+      "edit a1 +732",
+      "prove a1 +1434",
+      "deleteDocument acme server1 +657",
+    ],
+  },
 ];
