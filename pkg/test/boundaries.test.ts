@@ -86,6 +86,13 @@ const RULES = [
     pattern: /\.test\([^;{]*?\bcode\b[^;{(]*\)|\bcode\??\.match\(/,
     example: "/no-key/.test(RemudaError.from(thrown).code)",
   },
+  {
+    rule: "no call of a page downloads a script",
+    // `connect` loads these two.
+    pattern: /\bimport\((?!\)|"\.\/follow\.js"|"[./]+generated\/client\/remuda_client\.js")/,
+    example: 'await import("./messages.js")',
+    allowed: /^(cli|node|platform\/node|testing)\//,
+  },
 ];
 
 test.each(RULES)("$rule", ({ pattern, example, allowed }) => {

@@ -2,7 +2,6 @@ import { expect, test } from "vitest";
 import { decodeItem } from "../dist/cbqs/message.js";
 import { openMessages } from "../dist/cbqs/messages.js";
 import type { Message } from "../dist/node.js";
-import { RemudaError } from "../dist/node.js";
 
 async function take<T>(messages: AsyncIterable<Message<T>>, count: number): Promise<Message<T>[]> {
   const found: Message<T>[] = [];
@@ -23,7 +22,7 @@ const SEALED = { payload: null, sealed: "encryption/no-key" };
 function scripted(subscription: object, session: object = {}) {
   const skipped: string[] = [];
   const remuda = { checkLane: String, session, subscribe: () => subscription, port: { call: async () => 0 } };
-  const messages = openMessages(remuda as never, RemudaError, "chat", { onSkip: ({ reason }) => skipped.push(reason) });
+  const messages = openMessages(remuda as never, "chat", { onSkip: ({ reason }) => skipped.push(reason) });
   return { messages, skipped };
 }
 

@@ -1,4 +1,4 @@
-/** Verified authors for a client of an access endpoint. `connect(url)` loads it only for a stream with `authors`. */
+/** Verified authors for a client of an access endpoint. */
 
 import type { CertificateSource } from "../authors/directory.js";
 import { certificateId, STAMP_REQUEST } from "../authors/format.js";

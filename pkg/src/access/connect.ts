@@ -4,7 +4,7 @@ import type { Remuda } from "../cbqs/remuda.js";
 import { newHold } from "../cbqs/session.js";
 import type { ConnectOptions } from "../cbqs/types.js";
 import { abortable } from "../common/abort.js";
-import { notLoaded, RemudaError } from "../common/error.js";
+import { RemudaError } from "../common/error.js";
 import { bytesToHex, hexToBytes } from "../common/hex.js";
 import { isLoopback, secureUrl } from "../common/http.js";
 import type { KeyOptions } from "../common/profile.js";
@@ -12,7 +12,7 @@ import { page } from "../documents/database.js";
 import type { MemberKey } from "../keys/agreement.js";
 import { generateHolderKey, type HolderKey, holderKey } from "../keys/holder-key.js";
 import { isDurable, UserStore } from "../keys/user-store.js";
-import type { Endpoint } from "./authors.js";
+import { checkAuthors, type Endpoint } from "./authors.js";
 import { AccessCache, lastUser, partitionsOf, setLastUser } from "./cache.js";
 import { digest } from "./credential.js";
 import { deviceKey } from "./device-keys.js";
@@ -30,6 +30,16 @@ interface Client {
   connect(options: ConnectOptions): Promise<Remuda>;
   memberKey(name: string, options: KeyOptions): Promise<MemberKey>;
   generateMemberKey(): Promise<MemberKey>;
+}
+
+/**
+ * Only `connect` itself runs this large module, so it downloads with the client and not before the first text.
+ * A start waits for it only if it must, because Rollup 4.30 deadlocks when a top-level `await connect()` does.
+ */
+function loadFollow(): Promise<typeof import("./follow.js")> {
+  return import("./follow.js").catch((thrown: unknown) => {
+    throw RemudaError.client("client/no-worker", String(thrown), thrown);
+  });
 }
 
 export async function connectThrough(api: Client, given: string | URL, options: AccessOptions): Promise<Remuda> {
@@ -65,9 +75,6 @@ export async function connectThrough(api: Client, given: string | URL, options: 
   const userOf = (answer: AccessAnswer): string => options.user ?? answer.user ?? keyName;
   const urlId = await digest(url.href);
   const partition = `\n${urlId}`;
-  // An offline start has only the modules that an earlier visit has loaded. These two load before an answer that needs them is stored.
-  const loadFollow = () => import("./follow.js").catch(notLoaded);
-  const loadAuthors = () => import("./authors.js").catch(notLoaded);
   const optionsOf = (answer: AccessAnswer): ConnectOptions => ({
     ...streamOptions(url, answer, options),
     signer: holder.privateKey,
@@ -80,11 +87,12 @@ export async function connectThrough(api: Client, given: string | URL, options: 
     isHeld: boolean,
     endpoint?: Endpoint,
   ): Promise<Remuda> => {
-    let authors: Awaited<ReturnType<typeof loadAuthors>> | undefined;
     // The first reader needs none of these, so the client is created before them and opens after them.
     const delay = async (): Promise<void> => {
       const waits = [(options as Partial<ConnectOptions>).delay?.(), durable?.holder.stored, durable?.member.stored];
-      [authors] = await Promise.all([answer.authors && loadAuthors(), ...waits]);
+      await Promise.all(waits);
+      // A later start may need it offline, or after a deploy. That start reports a failure.
+      if (endpoint && !isHeld) void Promise.allSettled([loadFollow()]);
     };
     const cache = cacheOf(userOf(answer));
     const left = isHeld && (await heldPages(cache));
@@ -107,7 +115,7 @@ export async function connectThrough(api: Client, given: string | URL, options: 
         });
     const isApart = await partitions.get(partition);
     const remuda = await (isApart ? openApart() : isDurable(options) && endpoint ? openShared() : api.connect(base));
-    authors?.checkAuthors(remuda, answer, holder.privateKey, endpoint);
+    if (answer.authors) checkAuthors(remuda, answer, holder.privateKey, endpoint);
     if (hold) {
       // A function may have given no token.
       const isKnown = options.token ? options.user || profile || !answer.user : !hidesUser(answer);
@@ -195,13 +203,7 @@ export async function connectThrough(api: Client, given: string | URL, options: 
 
   const cache = isDurable(options) ? cacheOf(userOf(answer)) : null;
   const asksUser = Boolean(options.onDisputed || answer.cookies?.[0]?.isSession);
-  const requestRenewal = async (timeoutMs?: number): Promise<AccessAnswer> => {
-    const next = await request(timeoutMs);
-    // The stream has got authors since this page started.
-    if (next.authors && !answer.authors) await loadAuthors().catch(reporter(await opening));
-    return next;
-  };
-  const renewal = new Renewal(answer, requestRenewal, cache);
+  const renewal = new Renewal(answer, request, cache);
   const renewed = (name: "grant" | "keyGrant") => async (): Promise<Uint8Array> =>
     hexToBytes((await renewal.renew(await opening))[name] ?? "");
   const opening: Promise<Remuda> = open(

@@ -1,4 +1,4 @@
-/** What `connect(url)` does after its endpoint has changed streams. It is loaded only then. */
+/** What `connect(url)` does after its endpoint has changed streams. */
 
 import { newHold } from "../cbqs/session.js";
 import { abortable } from "../common/abort.js";

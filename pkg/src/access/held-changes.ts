@@ -1,7 +1,6 @@
 /**
  * A client that started from a cached answer, before the endpoint has confirmed who is signed in. All tabs send from one
  * outbox, so its appends wait outside it. They also wait there while older appends move from an earlier stream.
- * An offline start needs this module, so it is not loaded lazily.
  */
 
 import type { ClientEvent, Enqueued } from "../cbqs/events.js";

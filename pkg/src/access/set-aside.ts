@@ -1,4 +1,4 @@
-/** Release 0.4.0 stored the changes of an unconfirmed page among the last user's own. This is loaded only if it has left some. */
+/** Release 0.4.0 stored the changes of an unconfirmed page among the last user's own. */
 
 import type { Remuda } from "../cbqs/remuda.js";
 import { bytesToHex } from "../common/hex.js";

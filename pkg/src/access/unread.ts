@@ -1,4 +1,4 @@
-/** A page's request to `StreamSet.unreadHandler`. It is loaded at the first call. */
+/** A page's request to `StreamSet.unreadHandler`. */
 import { abortable } from "../common/abort.js";
 import { invalid } from "../common/arguments.js";
 import { describe } from "../common/common-error.js";
@@ -12,15 +12,23 @@ const TIMEOUT_MS = 30_000;
 
 export type UnreadOptions = Pick<AccessOptions, "token" | "credentials" | "signal">;
 
-export async function requestUnread(
-  given: string | URL,
+/**
+ * Asks a server's `StreamSet.unreadHandler` which lanes have messages after the user's marks. It needs no client, and makes one request for 500 marks.
+ * The result leaves out the lanes that the user may not read, and those whose state the server cannot tell.
+ *
+ * Throws `client/invalid-argument`, `client/access-denied`, `client/access-unreachable` or `client/access-invalid`.
+ */
+export async function fetchUnread(
+  url: string | URL,
   marks: readonly ReadMark[],
   options: UnreadOptions = {},
 ): Promise<UnreadState[]> {
   if (typeof options !== "object" || !options) throw invalid("options", "an object", options);
-  const [url, checked, states] = [secureUrl(given, "url"), checkMarks(marks), [] as UnreadState[]];
+  const endpoint = secureUrl(url, "url");
+  const checked = checkMarks(marks);
+  const states: UnreadState[] = [];
   for (let from = 0; from < checked.length; from += MAX_MARKS)
-    states.push(...(await abortable(options, () => post(url, checked.slice(from, from + MAX_MARKS), options))));
+    states.push(...(await abortable(options, () => post(endpoint, checked.slice(from, from + MAX_MARKS), options))));
   return states;
 }
 

@@ -1,4 +1,5 @@
-/** Loaded at the first `Remuda.access()`. It imports no code, because that would split the main bundle. */
+/** The body of `Remuda.access`. */
+import { bytesToHex } from "../common/hex.js";
 import type { TypedEventTarget } from "../common/typed-event-target.js";
 import type { Remuda } from "./remuda.js";
 
@@ -56,8 +57,7 @@ export function rightsOf(user: string, given: Uint8Array | null): Rights {
   if (!given) return { user, role: null, verbs: [], lanes: [], closeLanes: false };
   const grant = new Uint8Array(given);
   const view = new DataView(grant.buffer);
-  const hex = (at: number, length: number): string =>
-    Array.from(grant.subarray(at, at + length), (byte) => byte.toString(16).padStart(2, "0")).join("");
+  const hex = (at: number, length: number): string => bytesToHex(grant.subarray(at, at + length));
   const verbsAt = MEMBER_KEY_AT + 1 + (grant[MEMBER_KEY_AT] ? MEMBER_KEY_BYTES : 0);
   const verbs = VERBS.filter((_, bit) => view.getUint16(verbsAt) & (1 << bit));
   const scope = grant[verbsAt + 2];

@@ -1,4 +1,4 @@
-/** The body of `Messages.list`. It imports no code of the main bundle, because that would split it. */
+/** The body of `Messages.list`. */
 import type { Abortable } from "../common/abort.js";
 import type { Message } from "./message.js";
 import type { Messages } from "./messages.js";

@@ -1,9 +1,9 @@
 /**
  * Reads the records of a lane between two positions. A position is unsigned, so no proof can start at it.
  * The reader therefore starts at the lane's end, and pages backwards until it meets the position.
- * This module imports no code of the main bundle, because that would split it.
  */
-import type { RemudaError } from "../common/error.js";
+import { RemudaError } from "../common/error.js";
+import { placeKey } from "../common/place.js";
 import type { HistoryOptions } from "./pager.js";
 import { isThrough, POSITION, positionOf } from "./position.js";
 import type { Remuda } from "./remuda.js";
@@ -30,12 +30,9 @@ export interface Reader {
 type Open = (from?: HistoryOptions["from"]) => Reader;
 
 /** An `after` that is no position is an item number, which the subscription checks. */
-export function toRange(
-  { from, after, through }: Record<"from" | "after" | "through", unknown>,
-  errors: typeof RemudaError,
-): Range {
+export function toRange({ from, after, through }: Record<"from" | "after" | "through", unknown>): Range {
   const refuse = (details: string): never => {
-    throw errors.client("client/invalid-argument", details);
+    throw RemudaError.client("client/invalid-argument", details);
   };
   const check = (name: string, value: unknown): string =>
     typeof value === "string" && POSITION.test(value)
@@ -66,8 +63,8 @@ export async function* readRange(
 
 function positionIn({ session }: Remuda, item: Item): string | null {
   if (!("record" in item) || item.record !== "application") return null;
-  const numbers = [item.kind === "record" ? item.brokerEpoch : 0n, item.sequence];
-  return positionOf(session, numbers.map((it) => it.toString(16).padStart(16, "0")).join(""), item.messageId);
+  const place = placeKey(item.kind === "record" ? item.brokerEpoch : null, item.sequence);
+  return positionOf(session, place, item.messageId);
 }
 
 async function* readAfter(remuda: Remuda, open: Open, mark: string, signal: AbortSignal): AsyncGenerator<Item> {

@@ -1,5 +1,6 @@
-/** A message is a record whose payload is JSON in UTF-8. This module imports no code of the main bundle, because that would split it. */
-import type { RemudaError } from "../common/error.js";
+/** A message is a record whose payload is JSON in UTF-8. */
+import { RemudaError } from "../common/error.js";
+import { placeKey } from "../common/place.js";
 import { type Lineage, positionOf } from "./position.js";
 import type { Item, RecordFields, RecordItem, StandardRecordItem } from "./types.js";
 
@@ -59,8 +60,7 @@ export function decodeRecord<T, Source extends Decodable>(
     const value = JSON.parse(decoder.decode(record.payload));
     const data = parse ? parse(value) : value;
     const { author = null, createdAtMs, messageId, brokerEpoch, sequence } = record;
-    const digits = (number: bigint): string => number.toString(16).padStart(16, "0");
-    const place = typeof sequence === "bigint" && digits(brokerEpoch ?? 0n) + digits(sequence);
+    const place = typeof sequence === "bigint" && placeKey(brokerEpoch ?? null, sequence);
     const position = place && messageId ? positionOf(lineage, place, messageId) : "";
     // The header has the provider's time, and the id has the writer's.
     const [, date] = (!author && DATED_ID.exec(messageId ?? "")) || [];
@@ -79,7 +79,7 @@ export function decodeItem<T>(item: Item, parse: Parse<T> | undefined, lineage: 
 }
 
 /** Refuses data that readers with the same `parse` would skip. */
-export function encodeData<T>(data: T, parse: Parse<T> | undefined, errors: typeof RemudaError): string {
+export function encodeData<T>(data: T, parse: Parse<T> | undefined): string {
   try {
     const text: string | undefined = JSON.stringify(data);
     if (text === undefined) throw new TypeError(`JSON has no ${typeof data}`);
@@ -87,6 +87,6 @@ export function encodeData<T>(data: T, parse: Parse<T> | undefined, errors: type
     return text;
   } catch (thrown) {
     const expected = parse ? "JSON that `parse` accepts" : "a JSON value";
-    throw errors.client("client/invalid-argument", `\`data\` must be ${expected} (${thrown})`, thrown);
+    throw RemudaError.client("client/invalid-argument", `\`data\` must be ${expected} (${thrown})`, thrown);
   }
 }

@@ -1,6 +1,6 @@
-/** Loaded at the first `Remuda.messages()`. It imports no code of the main bundle, because that would split it. */
+/** The body of `Remuda.messages`. */
 import { type Abortable, abortable } from "../common/abort.js";
-import type { RemudaError } from "../common/error.js";
+import { RemudaError } from "../common/error.js";
 import type { Decodable, Message, Parse, Skipped } from "./message.js";
 import { decodeItem, decodeRecord, encodeData } from "./message.js";
 import { type ListedMessages, listMessages } from "./message-list.js";
@@ -47,17 +47,12 @@ const KEY_WAIT_MS = 5_000;
 const RECALLED_ITEMS = 1_024n;
 const RECALL_PAGE_BYTES = 1 << 18;
 
-export function openMessages<T>(
-  remuda: Remuda,
-  errors: typeof RemudaError,
-  lane: string,
-  options?: MessagesOptions<T>,
-): Messages<T> {
+export function openMessages<T>(remuda: Remuda, lane: string, options?: MessagesOptions<T>): Messages<T> {
   const { parse, onSkip, from, after, through, onGap = "accept", ...rest } = options ?? {};
   for (const [name, value] of Object.entries({ parse, onSkip }))
     if (value !== undefined && typeof value !== "function")
-      throw errors.client("client/invalid-argument", `\`${name}\` must be a function, not this ${typeof value}`);
-  const range = toRange({ from, after, through }, errors);
+      throw RemudaError.client("client/invalid-argument", `\`${name}\` must be a function, not this ${typeof value}`);
+  const range = toRange({ from, after, through });
   const afterItem = range.after ? 0 : ((after ?? 0) as bigint);
   const spec = { ...rest, lanes: [remuda.checkLane(lane)], after: afterItem, onGap };
   const start = range.after ? NEAR_END : (from ?? "start");
@@ -72,13 +67,13 @@ export function openMessages<T>(
   return {
     subscription,
     append: async (data, { signal, ...record } = {}) =>
-      remuda.append({ ...record, lane, payload: encodeData(data, parse, errors) }, signal && { signal }),
+      remuda.append({ ...record, lane, payload: encodeData(data, parse) }, signal && { signal }),
     loadEarlier: pageBackwards(remuda, subscription, toMessages),
     ...(range.after && {
-      loadEarlier: () => Promise.reject(errors.client("client/invalid-argument", "a position has no `loadEarlier`")),
+      loadEarlier: () =>
+        Promise.reject(RemudaError.client("client/invalid-argument", "a position has no `loadEarlier`")),
     }),
-    list: () =>
-      listMessages(remuda, openMessages(remuda, errors, lane, options), new UnsentMessages(remuda, lane, parse)),
+    list: () => listMessages(remuda, openMessages(remuda, lane, options), new UnsentMessages(remuda, lane, parse)),
     decode(record) {
       const decoded = decodeRecord(record, parse, remuda.session);
       return "reason" in decoded ? null : decoded;

@@ -1,4 +1,4 @@
-/** A message's position, as `spec/CHANGES.md` defines it. This module imports no code, because that would split the main bundle. */
+/** A message's position, as `spec/CHANGES.md` defines it. */
 import type { PlaceKey } from "../common/place.js";
 
 /** The stream in which a record was first appended, and its place there. */

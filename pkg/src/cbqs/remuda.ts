@@ -1,8 +1,8 @@
-import type { Access } from "./access.js";
+import { type Access, openAccess } from "./access.js";
 import { deadLetters } from "./dead-letter.js";
 import type { DeadLetter } from "./dead-letter.js";
 import { abortable } from "../common/abort.js";
-import { notLoaded, RemudaError } from "../common/error.js";
+import { RemudaError } from "../common/error.js";
 import { authorTimeMs } from "../common/message-id.js";
 import { enqueue } from "./enqueue.js";
 import type { ClientEvent, SignedEvent } from "./events.js";
@@ -14,7 +14,8 @@ import type { Spawn } from "../runtime/supervisor.js";
 import { Supervisor } from "../runtime/supervisor.js";
 import { UNKNOWN } from "./options.js";
 import type { AnySpec } from "./options.js";
-import type { ConsumeOptions } from "./consume.js";
+import { type ConsumeOptions, consume } from "./consume.js";
+import { acceptGap } from "./gap.js";
 import { Delivery, GroupIterator, Groups } from "./group.js";
 import type {
   DeadLetterRecord,
@@ -27,12 +28,12 @@ import type {
 import type { PushListener } from "../runtime/pushed.js";
 import { LiveIterator } from "./live.js";
 import { Requests } from "./requests.js";
-import type { Messages, MessagesOptions } from "./messages.js";
+import { type Messages, type MessagesOptions, openMessages } from "./messages.js";
 import { type HistoryOptions, Pager } from "./pager.js";
 import { Subscription } from "./subscription.js";
 import { TailIterator } from "./tail.js";
 import { AppendTicket } from "./ticket.js";
-import type { VoidAppends, VoidHandler } from "./void.js";
+import { VoidAppends, type VoidHandler } from "./void.js";
 import type { StreamMethods } from "./methods.js";
 import { invalid, toCount, toOptions, toU64 } from "../common/arguments.js";
 import { lockName } from "../runtime/locks.js";
@@ -193,9 +194,9 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
     return this.#status;
   }
 
-  /** The user and their current rights, in an object that emits `change`. Its code loads at the first call. Throws `client/no-worker` if that fails, or the reason of `signal`. */
+  /** The user and their current rights, in an object that emits `change`. Throws the reason of `signal`. */
   access(options: { signal?: AbortSignal } = {}): Promise<Access> {
-    return abortable(options, async () => (await import("./access.js").catch(notLoaded)).openAccess(this));
+    return abortable(options, async () => openAccess(this));
   }
 
   /**
@@ -237,9 +238,8 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
   /** @internal */
   async open(): Promise<void> {
     try {
-      // Only an application with `onVoid` downloads this.
       if (this.#onVoid)
-        this.#void = new (await import("./void.js")).VoidAppends(this.#onVoid, {
+        this.#void = new VoidAppends(this.#onVoid, {
           resend: (entry) => this.worker.call("resend", [entry]),
           dismiss: (entry) => this.dismiss(entry),
           failed: (thrown) => this.#fail(null, thrown),
@@ -270,10 +270,7 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
       {
         spec: rest,
         worker: this.worker as Supervisor,
-        acceptGap: async (subscription, key, aborted) => {
-          const ends = [this.#ended.signal, aborted];
-          return (await import("./gap.js").catch(notLoaded)).acceptGap(this, subscription, key, ends, RemudaError);
-        },
+        acceptGap: (subscription, key, aborted) => acceptGap(this, subscription, key, [this.#ended.signal, aborted]),
       },
       after,
       signal,
@@ -282,10 +279,10 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
 
   /**
    * Opens one lane as JSON messages, to append, iterate and page through. Iterating skips lane events and other records, and continues over gaps.
-   * Its code loads at the first call. Throws `client/invalid-argument`, or `client/no-worker` if that code does not load.
+   * Throws `client/invalid-argument`.
    */
   async messages<T = unknown>(lane: string, options?: MessagesOptions<T>): Promise<Messages<T>> {
-    return (await import("./messages.js").catch(notLoaded)).openMessages(this, RemudaError, lane, options);
+    return openMessages(this, lane, options);
   }
 
   /**
@@ -365,8 +362,7 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
     const { concurrency = 1 } = toOptions(options);
     if (typeof handler !== "function") throw invalid("handler", "a function", handler);
     const length = toCount(concurrency, "concurrency", 1);
-    // Only a worker of a queue downloads this.
-    return (await import("./consume.js")).consume(this, options, handler, length);
+    return consume(this, options, handler, length);
   }
 
   /**

@@ -1,6 +1,4 @@
-import type { RemudaError } from "../common/error.js";
-import type { Supervisor } from "../runtime/supervisor.js";
-import type { StreamMethods } from "./methods.js";
+import { RemudaError } from "../common/error.js";
 
 /** Where a record is: by lineage and sequence in a fast stream, by sequence in a standard one. */
 export interface Place {
@@ -65,30 +63,11 @@ export interface SnapshotSigner {
 
 const SIGNATURE_BYTES = 64;
 
-/** See `Subscription.publishSnapshots`. `held` runs a call while the subscription is open. */
-export async function publishSnapshots(
-  worker: Supervisor<StreamMethods>,
-  held: (ask: (key: string) => Promise<SnapshotDraft>) => Promise<SnapshotDraft>,
-  errors: typeof RemudaError,
-  [lastItem, receipt]: [bigint, documentReceipt: Uint8Array | undefined],
-  parts: readonly SnapshotPart[],
-  signer: SnapshotSigner,
-  signal: AbortSignal | undefined,
-): Promise<SnapshotGeneration> {
-  const draft = receipt
-    ? worker.call("draftSnapshotsAt", [receipt, [...parts]], signal)
-    : held((key) => worker.call("draftSnapshots", [key, lastItem, [...parts]], signal));
-  return signDraft(await draft, parts, signer, errors);
-}
-
-/**
- * Signs a draft. The signature is the last field of a manifest (CIP-39 §15).
- * This module loads on demand. Importing `errors` would split the client's script in two.
- */
-export async function signDraft(draft: SnapshotDraft, parts: readonly SnapshotPart[], signer: SnapshotSigner, errors: typeof RemudaError): Promise<SnapshotGeneration> {
+/** Signs a draft. The signature is the last field of a manifest (CIP-39 §15). */
+export async function signDraft(draft: SnapshotDraft, parts: readonly SnapshotPart[], signer: SnapshotSigner): Promise<SnapshotGeneration> {
   const sign = async ({ bytes: manifest, digest }: SnapshotDraft["manifests"][number], part: SnapshotPart): Promise<Snapshot> => {
     const signature = await signer.sign(new Uint8Array(digest));
-    if (signature.length !== SIGNATURE_BYTES) throw errors.client("client/invalid-argument", "`sign` must return 64 bytes");
+    if (signature.length !== SIGNATURE_BYTES) throw RemudaError.client("client/invalid-argument", "`sign` must return 64 bytes");
     const signed = manifest.slice();
     signed.set(signature, signed.length - SIGNATURE_BYTES);
     return { ...part, manifest: signed, applicationKey: signer.publicKey };

@@ -5,11 +5,12 @@ import { retention } from "../runtime/retention.js";
 import type { Supervisor } from "../runtime/supervisor.js";
 import { documentReceipt } from "./document-items.js";
 import type { StreamMethods } from "./methods.js";
-import { notLoaded, RemudaError } from "../common/error.js";
+import { RemudaError } from "../common/error.js";
 import { allowProxy } from "../common/proxy.js";
 import { ItemIterator } from "../runtime/items.js";
 import { unpack } from "./page.js";
 import type { Pager } from "./pager.js";
+import { signDraft } from "./snapshots.js";
 import type { ExpectedGeneration, Hydrated, SnapshotGeneration, SnapshotPart, SnapshotSigner } from "./snapshots.js";
 import type { Boundary, Item, Recording, SubscriptionSpec } from "./types.js";
 
@@ -138,7 +139,11 @@ export class Subscription implements AsyncIterable<Item> {
     { signal }: { signal?: AbortSignal } = {},
   ): Promise<SnapshotGeneration> {
     const item = toU64(lastItem, "lastItem");
-    return (await import("./snapshots.js").catch(notLoaded)).publishSnapshots(this.#worker, (ask) => this.#held(signal, ask), RemudaError, [item, documentReceipt(this.#worker, item)], parts, signer, signal);
+    const receipt = documentReceipt(this.#worker, item);
+    const draft = receipt
+      ? this.#worker.call("draftSnapshotsAt", [receipt, [...parts]], signal)
+      : this.#held(signal, (key) => this.#worker.call("draftSnapshots", [key, item, [...parts]], signal));
+    return signDraft(await draft, parts, signer);
   }
 
   /**

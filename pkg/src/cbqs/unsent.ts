@@ -1,4 +1,4 @@
-/** Joins the messages of a lane with the user's entries in the outbox. It imports no code of the main bundle, because that would split it. */
+/** Joins the messages of a lane with the user's entries in the outbox. */
 import { decodeRecord, type Message, type Parse } from "./message.js";
 import type { Remuda } from "./remuda.js";
 import { fingerprint } from "./repeats.js";

@@ -5,6 +5,7 @@ import type { Abortable } from "../common/abort.js";
 import { abortable } from "../common/abort.js";
 import type { MemberKey } from "../keys/agreement.js";
 import { RemudaError } from "../common/error.js";
+import { loadImportedModules } from "../common/lazy.js";
 import type { KeyOptions } from "../common/profile.js";
 import { restartable } from "../common/restart.js";
 import type { WorkerLike } from "../runtime/supervisor.js";
@@ -74,19 +75,25 @@ export interface ClientApi {
   generateMemberKey(options?: Abortable): Promise<MemberKey>;
 }
 
+/** The page's half of the client's module, for `signOut` and for X25519 where WebCrypto has none. */
+const loadGlue = () => import("../../generated/client/remuda_client.js");
+
+/** Loads all that a later call may need, so that it works offline and after a deploy. A call that lacks its part reports the cause. */
+const loadRest = (): Promise<unknown> => Promise.allSettled([loadGlue(), loadImportedModules()]);
+
 /** `wasm` is where the WebAssembly is, null when only the caller knows; `start` starts the module worker of the package. `reader` locates the first reader's module. */
 export function clientApi(wasm: (() => WasmSource | Promise<WasmSource>) | null, start: () => Worker | WorkerLike, isNode = false, reader?: () => URL): ClientApi {
   const shared = new SharedModule(wasm);
   const [prepareWorker, takeWorker, discardWorker] = sharedWorker(start as () => WorkerLike);
   const software = async () => {
-    const client = await import("../../generated/client/remuda_client.js");
+    const client = await loadGlue();
     await client.default({ module_or_path: await shared.load() });
     return client;
   };
   const removeRows = (database: string, user: string): Promise<string[]> =>
     software().then(
       ({ Client }) => Client.removeUser(database, user),
-      // A deploy may have removed the module's file. A failure of the WebAssembly itself recurs in the worker.
+      // A browser remembers a failed import until the page reloads. A failure of the WebAssembly itself recurs in the worker.
       () => removeInWorker(takeWorker, () => shared.load(), database, user),
     );
   const api: ClientApi = {
@@ -94,12 +101,13 @@ export function clientApi(wasm: (() => WasmSource | Promise<WasmSource>) | null,
     async connect(target: ConnectOptions | string | URL, options: AccessOptions = {}) {
       if (typeof target !== "string" && !(target instanceof URL)) return connect(target, isNode ? start : takeWorker, shared, isNode);
       if (!isNode) requireBrowser();
-      // Both downloads overlap with the access request. The real start meets any failure again, and reports it.
+      // The downloads overlap with the access request. The real start meets any failure again, and reports it.
       // The caller's own turn comes first, because it may still call `init`.
       const delayed = Promise.resolve().then((options as Partial<ConnectOptions>).delay);
       delayed
         .then(() => {
           if (!isNode && !options.worker) prepareWorker();
+          if (!isNode) void loadRest();
           return shared.load();
         })
         .catch(() => undefined);
@@ -149,7 +157,7 @@ async function connect(options: ConnectOptions, start: () => Worker | WorkerLike
   let loading: Promise<WebAssembly.Module>;
   const spawn = (): WorkerLike => {
     // The WebAssembly loads while the worker starts. The worker asks for it, and so receives any failure.
-    loading = shared.load();
+    loading = Promise.all([shared.load(), isNode || loadRest()]).then(([module]) => module);
     loading.catch(() => undefined);
     return (options.worker ?? start)() as WorkerLike;
   };

@@ -79,8 +79,3 @@ function knownCause({ code, cause, details }: CommonError): string | false {
   const isForeign = Boolean(globalThis.location) && !details?.startsWith(`${location.origin}/`);
   return isForeign && "The access endpoint did not answer. Check the network, and that it is running and allows this page's origin.";
 }
-
-/** Types the failure of an `import()`. */
-export function notLoaded(thrown: unknown): never {
-  throw RemudaError.client("client/no-worker", String(thrown), thrown);
-}

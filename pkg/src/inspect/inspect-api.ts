@@ -4,7 +4,9 @@ import type { Abortable } from "../common/abort.js";
 import { type AuditSource, consume } from "../verify/audit-core.js";
 import type { DecodeOptions } from "../verify/file-decoding.js";
 import { type AuthorReport, auditAuthors } from "./audit-authors.js";
+import { auditExport } from "./export/audit.js";
 import type { ExportAuditOptions, ExportOptions, ExportReport } from "./export/types.js";
+import { exportEntries } from "./export/write.js";
 import { exportFork, type ForkPlace } from "./export-fork.js";
 import type { InspectModule } from "./inspect-glue.js";
 import type { Description, ItemRow, Outline, OutlineOptions } from "./inspect-types.js";
@@ -125,10 +127,8 @@ export function inspectApi(load: () => Promise<InspectModule>): InspectApi {
     portableEvidence: ({ head, a, b, headOfB = head }, options) => use((module) => module.portableEvidence(head, a, b, headOfB) ?? null, options),
     exportFork: (files, fork, options = {}) => exportFork(api, files, fork, options),
     auditAuthors: (file, remuda, options = {}) => use((module) => auditAuthors(module, file, remuda, options), options),
-    exportEntries: (remuda, options) =>
-      use(async (module) => (await import("./export/write.js")).exportEntries(module, remuda, options), options as Abortable),
-    auditExport: (file, options = {}) =>
-      use(async (module) => (await import("./export/audit.js")).auditExport(module, file, options), options as Abortable),
+    exportEntries: (remuda, options) => use((module) => exportEntries(module, remuda, options), options as Abortable),
+    auditExport: (file, options = {}) => use((module) => auditExport(module, file, options), options as Abortable),
   };
   return api;
 }

@@ -6,7 +6,6 @@ import type { Port } from "../cbqs/port.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import { type ExpectedGeneration, signDraft } from "../cbqs/snapshots.js";
 import type { Recording, SubscriptionStatus } from "../cbqs/types.js";
-import { RemudaError } from "../common/error.js";
 import { bytesToHex, hexToBytes } from "../common/hex.js";
 import { generateHolderKey } from "../keys/holder-key.js";
 import { described, type Verifier } from "../verify/audit-glue.js";
@@ -91,7 +90,6 @@ export class Recorder {
       { receipt, manifests: [{ bytes: hexToBytes(manifest), digest: hexToBytes(digest) }] },
       [{ bytes: EMPTY, lane: null, reference: EMPTY, encryptionGeneration: 0n }],
       { publicKey, sign: async (bytes) => new Uint8Array(await crypto.subtle.sign("Ed25519", key.privateKey, bytes)) },
-      RemudaError,
     );
     return { ...generation, authorizedKeys: [publicKey] };
   }

@@ -2,6 +2,7 @@
 import type { Remuda } from "../cbqs/remuda.js";
 import { RemudaError } from "../common/error.js";
 import type { Entry, SharedAwareness } from "./awareness.js";
+import { isOnConnection, joinLane } from "./documents.js";
 import type { Peer, Presence } from "./presence.js";
 
 /** Ids from here on stand for a holder key. No Yjs client has one. */
@@ -37,13 +38,11 @@ export class Relay {
     const { remuda } = this;
     const attempt = {};
     this.#joining = attempt;
-    // Without the module, as after a deploy, the lane carries the state. The next call tries again.
-    const relay = await import("./documents.js").catch(() => null);
-    const isUsable = await relay?.isOnConnection(remuda);
+    const isUsable = await isOnConnection(remuda);
     if (this.#joining !== attempt) return;
-    if (!relay || !isUsable) this.leave();
+    if (!isUsable) this.leave();
     else if (!this.#room) {
-      this.#room = relay.joinLane(remuda, lane);
+      this.#room = joinLane(remuda, lane);
       this.#room?.addEventListener("change", this.#show);
       this.set(this.#own);
     }

@@ -1,4 +1,4 @@
-/** The presence of Yjs documents. It loads once a document has connected, so that it does not delay the content. */
+/** The presence of Yjs documents. */
 import type { Remuda } from "../cbqs/remuda.js";
 import { Link } from "./link.js";
 import { Poller } from "./poller.js";

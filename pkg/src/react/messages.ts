@@ -67,7 +67,7 @@ export function useMessages<T = unknown>(
   const append = useCallback<MessageList<T>["append"]>(
     async (data, { signal, ...record } = {}) => {
       if (!remuda) throw RemudaError.client("client/closed", "it is not open yet");
-      const payload = encodeData(data, latest.current, RemudaError);
+      const payload = encodeData(data, latest.current);
       return remuda.append({ ...record, lane, payload }, signal && { signal });
     },
     [remuda, lane],

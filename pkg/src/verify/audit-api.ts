@@ -7,6 +7,7 @@ import type { Verifier } from "./audit-glue.js";
 import type { AuditOptions, AuditReport, EvidencePair } from "./audit-types.js";
 import type { Use } from "../common/lazy.js";
 import type { Encoded } from "./bytes.js";
+import { verifyObject } from "./objects.js";
 import type { LaneProofInput, ObjectOptions, ObjectReport, SnapshotAnchorInput, SnapshotTrustRoot } from "./objects.js";
 import type { TrustRoot } from "./trust.js";
 
@@ -66,10 +67,6 @@ export interface VerifyApi {
    */
   verifySignature(publicKey: Uint8Array, message: Uint8Array, signature: Uint8Array, options?: Abortable): Promise<boolean>;
 }
-
-/** An application that only audits files does not download this. */
-const verifyObject: typeof import("./objects.js").verifyObject = async (...args) =>
-  (await import("./objects.js")).verifyObject(...args);
 
 export function verifyApi(use: Use<Verifier>): VerifyApi {
   return {

@@ -1,10 +1,10 @@
 /** Unwraps gzip, hex and base64 while a file streams. Everything before a damaged spot is still delivered. */
 
 import { concatenate } from "../common/concatenate.js";
-import { hexToBytes } from "../common/hex.js";
 import { type AuditSource, chunks } from "./audit-core.js";
-import { BASE64_SEPARATORS, EMPTY, HEX_SEPARATORS, invalid, unbase64 } from "./bytes.js";
+import { EMPTY, invalid } from "./bytes.js";
 import { appearsToBe, type FileFormat, formatOf, HEAD_BYTES, isGzip, textDecoder } from "./file-kind.js";
+import { ALPHABETS, decodeText, gunzip, PREAMBLE } from "./file-wrappers.js";
 
 export type Chunks = AsyncGenerator<Uint8Array, void, void>;
 /** A wrapper that is removed before a file is read. `bom` is a byte order mark. */
@@ -27,17 +27,6 @@ export interface FileDescription {
 }
 
 const MAX_WRAPPERS = 3;
-export const PREAMBLE = /^\s*(-----BEGIN [A-Z ]+-----|data:[^,]*;base64,)/;
-
-export const ALPHABETS = {
-  hex: {
-    separators: HEX_SEPARATORS,
-    foreign: /[^\da-fx]|[^0]x|^x/i,
-    group: 2,
-    decode: (text: string) => hexToBytes(text.replace(/0x/gi, "")),
-  },
-  base64: { separators: BASE64_SEPARATORS, foreign: /[^\w+/-]/, group: 4, decode: unbase64 },
-};
 
 /** A file being read. Its description is final once `read` has ended. */
 export class DecodedFile {
@@ -75,8 +64,7 @@ export class DecodedFile {
       }
       description.encodings.push(encoding);
       if (encoding === "bom") return yield* this.read(prepend(head.subarray(3), source));
-      // A plain file does not download this.
-      const [{ decodeText, gunzip }, whole] = [await import("./file-wrappers.js"), prepend(head, source)];
+      const whole = prepend(head, source);
       if (encoding === "gzip") yield* this.read(gunzip(whole, description, this.#maxBytes));
       else yield* this.read(decodeText(whole, description, encoding, textDecoder(head)));
     } finally {

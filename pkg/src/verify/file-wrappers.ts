@@ -1,12 +1,25 @@
 /** Streaming decoders of gzip, hex and base64. They note damage in the file's description, and deliver what precedes it. */
 import { concatenate } from "../common/concatenate.js";
-import { EMPTY } from "./bytes.js";
-import { ALPHABETS, type Chunks, type FileDescription, PREAMBLE } from "./file-decoding.js";
+import { hexToBytes } from "../common/hex.js";
+import { BASE64_SEPARATORS, EMPTY, HEX_SEPARATORS, unbase64 } from "./bytes.js";
+import type { Chunks, FileDescription } from "./file-decoding.js";
 
 /** Deflate expands at most 1,032 times, so one slice makes at most 17 MB. */
 const SLICE_BYTES = 1 << 14;
 /** Browsers discard the output of a write that fails, so the last bytes are written one by one. */
 const TAIL_BYTES = 64;
+
+export const PREAMBLE = /^\s*(-----BEGIN [A-Z ]+-----|data:[^,]*;base64,)/;
+
+export const ALPHABETS = {
+  hex: {
+    separators: HEX_SEPARATORS,
+    foreign: /[^\da-fx]|[^0]x|^x/i,
+    group: 2,
+    decode: (text: string) => hexToBytes(text.replace(/0x/gi, "")),
+  },
+  base64: { separators: BASE64_SEPARATORS, foreign: /[^\w+/-]/, group: 4, decode: unbase64 },
+};
 
 export async function* decodeText(
   source: Chunks,

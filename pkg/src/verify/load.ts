@@ -13,9 +13,10 @@ import {
   verifySignature,
 } from "../../generated/verifier/remuda_verifier.js";
 import { lazily, type Use } from "../common/lazy.js";
+import { accelerate } from "../common/simd.js";
 import type { Verifier } from "./audit-glue.js";
 
-/** The SIMD kernels are loaded once the audited files add up to this. Less takes only milliseconds without them. */
+/** The SIMD kernels are compiled once the audited files add up to this. Less takes only milliseconds without them. */
 const KERNELS_FROM_BYTES = 256_000;
 
 let auditedBytes = 0;
@@ -24,8 +25,8 @@ let kernels: Promise<unknown> | undefined;
 async function prepare(bytes: number): Promise<void> {
   auditedBytes += bytes;
   if (auditedBytes < KERNELS_FROM_BYTES) return;
-  // If the kernels cannot be loaded, the module computes the same results by itself.
-  kernels ??= Promise.allSettled([import("../common/simd.js").then(({ accelerate }) => accelerate(useKernels))]);
+  // If the kernels cannot be compiled, the module computes the same results by itself.
+  kernels ??= Promise.allSettled([accelerate(useKernels)]);
   await kernels;
 }
 

@@ -10,12 +10,13 @@ import {
   readNode,
   type StreamName,
 } from "./chain-node.js";
-import { chainIdOf, type Trust, type TrustReport } from "./trust.js";
+import type { Trust, TrustReport } from "./trust.js";
 
 const PARALLEL_READS = 8;
 
 interface Question {
   subject: StreamName;
+  chainId: string;
   key: string | undefined;
   reads: readonly (ChainRead | string)[];
   report: TrustReport;
@@ -35,6 +36,7 @@ export class NodeWitnesses {
   /** Returns the key to verify with: the given one, or else that of the first node. */
   async ask({
     subject,
+    chainId,
     key,
     reads: given,
     report,
@@ -57,8 +59,7 @@ export class NodeWitnesses {
           mismatch("verify/stream-mismatch", `${name} has no stream ${subject.stream}`);
           continue;
         }
-        if (!this.#selfHosted.has(id))
-          this.#selfHosted.set(id, await isSelfHosted(node, chainIdOf(subject.context), this.trust.signal));
+        if (!this.#selfHosted.has(id)) this.#selfHosted.set(id, await isSelfHosted(node, chainId, this.trust.signal));
         if (!this.#selfHosted.get(id)) witnesses.push(name);
         else if (!this.trust.providerKey)
           report.notes.push(`${name} is a self-hosted provider, which cannot confirm itself. Pin its provider key`);

@@ -1,7 +1,6 @@
-/** The workers of one large file. A smaller file does not download this. */
+/** The workers of one large file. */
+import { EMPTY } from "./bytes.js";
 import type { AuditWorker, Threads } from "./worker-pool.js";
-
-const EMPTY = new Uint8Array();
 
 export class Pool {
   readonly #workers: { worker: AuditWorker; waiting: ((results: Uint8Array) => void)[] }[] = [];

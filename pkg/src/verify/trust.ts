@@ -3,7 +3,7 @@ import type { Verifier } from "./audit-glue.js";
 import type { AuditFinding } from "./audit-types.js";
 import { type Encoded, invalid, toFixedHex, toPublicKey } from "./bytes.js";
 import type { ChainNode, ChainRead, StreamName } from "./chain-node.js";
-import type { NodeWitnesses } from "./node-witnesses.js";
+import { NodeWitnesses } from "./node-witnesses.js";
 
 /** What you know from elsewhere than the file. Only `providerKey` or `node` confirms a signer. */
 export interface TrustRoot {
@@ -40,7 +40,7 @@ export class Trust {
   readonly #chainId: string | undefined;
   readonly #context: string | undefined;
   readonly #stream: string | undefined;
-  #witnesses: Promise<NodeWitnesses> | undefined;
+  #witnesses: NodeWitnesses | undefined;
 
   constructor(
     readonly verifier: Verifier,
@@ -104,9 +104,9 @@ export class Trust {
     compare("verify/signature", "signing key", key, this.providerKey);
     const witnesses = this.providerKey ? ["the pinned provider key"] : [];
     if (this.nodes.length > 0) {
-      // An audit with a pinned key does not download this.
-      this.#witnesses ??= import("./node-witnesses.js").then(({ NodeWitnesses }) => new NodeWitnesses(this));
-      key = await (await this.#witnesses).ask({ subject, key, reads, report, witnesses, mismatch, compare });
+      this.#witnesses ??= new NodeWitnesses(this);
+      const chainId = chainIdOf(subject.context);
+      key = await this.#witnesses.ask({ subject, chainId, key, reads, report, witnesses, mismatch, compare });
     }
     if (report.mismatches.length + report.errors.length === 0) {
       report.confirmed_by = witnesses;

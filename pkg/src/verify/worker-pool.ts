@@ -2,7 +2,7 @@
 import { abortable } from "../common/abort.js";
 import type { AuditOptions } from "./audit-types.js";
 import { EMPTY, invalid } from "./bytes.js";
-import type { Pool } from "./pool.js";
+import { Pool } from "./pool.js";
 import type { Request } from "./worker-service.js";
 
 export interface AuditWorker {
@@ -48,7 +48,7 @@ export async function* precompute(
         yield [chunk, EMPTY];
         continue;
       }
-      pool ??= new (await import("./pool.js")).Pool(threads, workers);
+      pool ??= new Pool(threads, workers);
       for (const judged of start.splice(0)) void pool.push(judged, false);
       queue.push(pool.push(chunk, true).then((results) => [chunk, results]));
       for (const next of queue.splice(0, queue.length - 3 * workers)) yield abortable(options, () => next);

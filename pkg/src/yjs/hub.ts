@@ -1,6 +1,6 @@
 import type { Remuda } from "../cbqs/remuda.js";
 import type { SnapshotStore } from "../cbqs/store/types.js";
-import { notLoaded, RemudaError } from "../common/error.js";
+import { RemudaError } from "../common/error.js";
 import { mayPass } from "../common/restart.js";
 import { Alarm, backoffMs, inParallel, REPORTED_ATTEMPT, share } from "../common/scheduling.js";
 import { WRONG_CLASS, wrongClassError } from "../documents/error.js";
@@ -11,7 +11,7 @@ import { Link, type Links } from "./link.js";
 import { MANY_DOCUMENTS, Prover } from "./prover.js";
 import { isOpened } from "./state.js";
 import { Stream } from "./stream.js";
-import type { Upkeep } from "./upkeep.js";
+import { Upkeep } from "./upkeep.js";
 
 const hubs = new WeakMap<Remuda, Hub>();
 
@@ -20,7 +20,7 @@ interface Connection {
   readonly end: AbortController;
   readonly followers: Follower[];
   readonly prover: Prover;
-  upkeep?: Promise<Upkeep | undefined>;
+  upkeep?: Upkeep;
   /** The generation whose snapshots were checked. */
   reencrypted: number;
 }
@@ -111,13 +111,11 @@ export class Hub extends Stream implements Links {
     this.#wakeUpkeep(connection);
   }
 
-  /** Only a client with many documents downloads this module. It waits for a session, because the device may be offline. */
+  /** Only a client with many documents needs upkeep. */
   #wakeUpkeep(connection: Connection): void {
     if (this.#lanes.size <= MANY_DOCUMENTS || !this.isOpen) return;
-    connection.upkeep ??= import("./upkeep.js")
-      .then(({ Upkeep }) => new Upkeep(this, connection.end.signal), notLoaded)
-      .catch((thrown: unknown) => void this.report(thrown));
-    void connection.upkeep.then((upkeep) => upkeep?.wake());
+    connection.upkeep ??= new Upkeep(this, connection.end.signal);
+    connection.upkeep.wake();
   }
 
   wake(): void {

@@ -4,13 +4,14 @@
  * A document that is far behind takes its batches from the index, which is quick and unsigned. The stream's outline then
  * confirms many documents in one pass. A replay proves the others, and finds the cause of any difference.
  */
-import { notLoaded, RemudaError } from "../common/error.js";
+import { RemudaError } from "../common/error.js";
 import { isDamage } from "../common/failure.js";
 import { Alarm, backoffMs, serialized } from "../common/scheduling.js";
 import type { Proof } from "../documents/coverage.js";
 import { noProgressError } from "../documents/error.js";
 import type { Link, Links } from "./link.js";
-import type { Outline } from "./outline.js";
+import { Outline } from "./outline.js";
+import { ReplayProof } from "./replay-proof.js";
 import { isOrphaned } from "./state.js";
 
 /** A client that has opened more documents than this proves them by the outline, and asks for compact answers. */
@@ -23,8 +24,6 @@ const [REPLAY_DELAY_MS, OUTLINE_DELAY_MS] = [1_000, 100];
 const MAX_FAILURES = 3;
 /** A proof is reported if it gains fewer batches than this in as many seconds. */
 const PATIENCE = 30;
-
-const loadReplay = () => import("./replay-proof.js").catch(notLoaded);
 
 interface Method {
   readonly alarm: Alarm;
@@ -51,8 +50,6 @@ export class Prover {
     this.#replays = { alarm: new Alarm(signal, this.#replay), budget: 5_000, failures: 0 };
     this.#passes = { alarm: new Alarm(signal, this.#pass), budget: 40_000, failures: 0 };
     for (const { history } of hub.attached) history.noteProof();
-    // A deploy may remove the file before a tab needs its first proof. That proof reports a failure to load it.
-    void Promise.allSettled([loadReplay()]);
   }
 
   /** Starts a proof soon, if a document needs one. */
@@ -81,7 +78,7 @@ export class Prover {
     if (links.length === 0) return;
     // A replay meets the same fault, and reports it with its evidence.
     await this.#attempt(this.#passes, links, async (_, spend) => {
-      this.#outline ??= new (await import("./outline.js")).Outline(this.hub.archive, this.signal);
+      this.#outline ??= new Outline(this.hub.archive, this.signal);
       const left = await this.#outline.prove(links, (batches) => {
         spend(batches);
         return links.some(this.wantsOutline);
@@ -103,14 +100,10 @@ export class Prover {
     const links = empty ? [empty] : (asked.length > 0 ? asked : due).slice(0, MAX_LANES);
     if (links.length === 0) return;
     const error = await this.#attempt(this.#replays, links, async (stalled, spend) => {
-      const { ReplayProof } = await loadReplay();
       const proof = new ReplayProof(this.hub, stalled, this.#wantsReplay, () => spend(1));
       await (empty ? proof.proveEmpty(empty) : proof.prove(links));
     });
-    // The import can fail with the network, before the connection has noticed. The next connection then proves.
-    const mayBeOffline = error?.code === "client/no-worker" && this.#replays.failures < MAX_FAILURES;
-    if (error && !mayBeOffline && error.code !== "client/no-progress")
-      this.#fail(links.filter(this.#wantsReplay), error);
+    if (error && error.code !== "client/no-progress") this.#fail(links.filter(this.#wantsReplay), error);
     for (const { replica, document } of links.filter((it) => this.hub.attached.has(it))) {
       if (replica.end) replica.compact();
       document.showVerified([]);

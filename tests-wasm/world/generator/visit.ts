@@ -228,7 +228,6 @@ export class Visit {
     };
     if (this.stage.features.has("queues")) this.queue = await this.tab.imports.files.fileQueue(client, { onUploaded });
     this.chat = await client.messages("chat", { from, onSkip });
-    this.stage.equipped.add(this.device);
     this.#read().catch((thrown) => this.#end(thrown));
     return true;
   }

@@ -1,18 +1,30 @@
-/** A tab stays open while a deploy removes the scripts that it has not loaded yet. */
+/** A tab stays open while a deploy removes the files that it has not loaded yet. */
 import { errorsOf, fill } from "../support/author-and-reader.js";
-import { follow, openDocument, put, startTeam } from "../support/team.js";
+import { follow, openDocument, put, refusal, startTeam } from "../support/team.js";
 import { expect, test } from "../support/test.js";
 import type { World } from "../support/world.js";
 
 async function start(world: World) {
-  const team = await startTeam(world, { encrypted: true });
+  const team = await startTeam(world, { encrypted: true, authors: true });
   const [author, device] = [await team.join("author"), team.device("reader")];
   const [tab, loaded] = [device.open(), new Set<string>()];
   tab.realm.scope.refuseImport = (file: string) => void loaded.add(file);
-  const deploy = (): void => {
-    tab.realm.scope.refuseImport = (file: string) => (loaded.has(file) ? null : Promise.reject(new TypeError(file)));
+  const { inspect, verify } = tab.imports;
+  /** The files that the tab has asked for since the deploy. */
+  const missed: string[] = [];
+  const miss = (file: string): Promise<never> => {
+    missed.push(file);
+    return Promise.reject(new TypeError(file));
   };
-  return { team, author, device, tab, deploy, reader: await tab.imports.remuda.connect("/access") };
+  const deploy = (): void => {
+    const { scope } = tab.realm;
+    const { fetch } = scope;
+    scope.refuseImport = (file: string) => (loaded.has(file) ? null : miss(file));
+    scope.fetch = (input: RequestInfo | URL, init?: RequestInit) =>
+      String(input).startsWith(scope.packageUrl) ? miss(String(input)) : fetch(input, init);
+  };
+  const reader = await tab.imports.remuda.connect("/access");
+  return { team, author, device, tab, deploy, missed, inspect, verify, reader };
 }
 
 test("a document is proven after its first long absence", async (world) => {
@@ -44,4 +56,45 @@ test("a subscription passes its first gap", async (world) => {
   await world.sleep(120_000);
   device.setOnline(true);
   await world.eventually(() => expect(texts).toEqual(["before", "after"]));
+});
+
+test("the first calls of a page work offline", async (world) => {
+  const { device, tab, deploy, missed, reader } = await start(world);
+  deploy();
+  device.setOnline(false);
+  const chat = await reader.messages("chat");
+  const ticket = await chat.append("offline");
+  expect((await reader.access()).user).toBe("reader");
+  const unread = tab.imports.remuda.fetchUnread("/unread", [{ tenant: "team", lane: "chat" }]);
+  expect(await refusal(unread)).toMatch(/^client\/access-unreachable/);
+  device.setOnline(true);
+  await ticket.durable;
+  await tab.imports.remuda.signOut();
+  expect(missed).toEqual([]);
+});
+
+test("many documents, an export and an audit need no download", async (world) => {
+  const { author, tab, deploy, missed, inspect, verify, reader } = await start(world);
+  deploy();
+  const pages = Array.from({ length: 10 }, (_, index) => openDocument(tab.imports, reader, `page ${index}`));
+  await Promise.all(pages.map((page) => page.type("Text.").whenDurable()));
+  await Promise.all(pages.map((page) => page.whenProven()));
+  await put(author, "exported");
+  const parts: Uint8Array[] = [];
+  await inspect.exportEntries(reader, { lanes: ["chat"], write: (part) => void parts.push(part) });
+  expect(parts).not.toEqual([]);
+  expect(await verify.verifySignature(new Uint8Array(32), new Uint8Array(1), new Uint8Array(64))).toBe(false);
+  expect(missed).toEqual([]);
+});
+
+test("a page connects again after its stream was recovered", async (world) => {
+  const { team, tab, deploy, missed, reader } = await start(world);
+  await put(reader, "before");
+  deploy();
+  await reader.close();
+  await team.server.imports.admin.recoverStream({ ...team.owner, confirm: () => true });
+  team.admin = await team.server.imports.admin.createStream({ ...team.owner, encrypted: true, authors: true });
+  const { texts } = follow(await tab.imports.remuda.connect("/access"), "chat", { from: "start" });
+  await world.eventually(() => expect(texts).toEqual(["before"]));
+  expect(missed).toEqual([]);
 });

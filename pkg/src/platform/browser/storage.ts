@@ -1,13 +1,17 @@
 /** Where feeds, broadcasts and their keys are stored in browsers: in the origin's own databases. */
+import { type Abortable, abortable } from "../../common/abort.js";
 import { invalid } from "../../common/arguments.js";
+import { loadImportedModules } from "../../common/lazy.js";
 import type { Profile, StoragePath } from "../../common/profile.js";
 import type { StorageOptions } from "../../runtime/source-types.js";
 import type { Spawn } from "../../runtime/supervisor.js";
 
-export function openSource<Options extends StorageOptions, Source>(
+export async function openSource<Options extends StorageOptions & Abortable, Source>(
   open: (options: Options, spawn?: Spawn) => Promise<Source>,
   options: Options,
 ): Promise<Source> {
+  // An open source needs no further download, for instance to make evidence.
+  await abortable({ signal: options?.signal }, loadImportedModules);
   return open(options);
 }
 

@@ -95,10 +95,6 @@ export function checkError(stage: Stage, visit: Visit, source: string, code: str
   if (code === "provider/idempotency-expired" && stage.world.now - startMs > DAY_MS) return;
   // The checkpoint of an append may have expired before its writer could read it.
   if (code === "outbox/unverified" && tenant.mayHaveGap && stage.world.now - startMs > tenant.retentionMs) return;
-  // `fetchUnread` loads its code at its first call.
-  const loadsCode = !stage.equipped.has(visit.device) || source === "fetchUnread";
-  const isFirstLoad = loadsCode && model.had("outage", visit.device, startMs);
-  if (isFirstLoad && code === "client/no-worker") return;
   if (tenant.deletion && [ENDED, UNREACHABLE, DENIED, REVOKED].some((codes) => codes.test(code))) return;
   if ((tenant.documentDeletion || tenant.documentMove) && CLOSED.test(code)) return;
   if (!visit.hasConnected && code === "client/no-session" && source === "burst") return;
