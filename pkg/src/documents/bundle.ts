@@ -70,12 +70,11 @@ export function askEarly(client: Remuda, name: LaneName, { end, last, place }: P
   // A client has no key until its user is confirmed, and its own chain reader if it must stay offline.
   if (!session.hasKey || session.readChain || count >= MAX_EARLY) return null;
   earlyRequests.set(client, count + 1);
+  // The worker repeats a refused request, by the provider's clock.
   const access = {
     ...{ nodes, streamId, nowMs: Date.now },
     grant: async () => grant,
     sign: (digest: Uint8Array) => session.sign(digest),
-    // The worker repeats a refused request, by the provider's clock.
-    relearnClock: () => undefined,
   };
   const query = { lanes: [], replay: REPLAY_RECORDS, epoch: Number(end?.brokerEpoch ?? Infinity) };
   const answer = getBundle((body) => request(access, "open", body), query, [{ ...name, after: place }]);

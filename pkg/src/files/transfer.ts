@@ -3,6 +3,7 @@ import type { Remuda } from "../cbqs/remuda.js";
 import { post } from "../cbqs/store/page-request.js";
 import { abortable } from "../common/abort.js";
 import { invalid, toOptions } from "../common/arguments.js";
+import { Backoff, pauseUntilOnline } from "../common/backoff.js";
 import { jsonObject } from "../common/http.js";
 import { type FileErrorCode, fileError, hasCode } from "./error.js";
 import { chunkIndexes, chunkSize, type FileId, Manifest, TAG_BYTES } from "./format.js";
@@ -42,7 +43,7 @@ const TIMEOUT_MS = 20_000;
 /** Any request gets this long, however short `retryMs` is. */
 const SHORTEST_MS = 1_000;
 const TICK_MS = 250;
-const MAX_DELAY_MS = 2_000;
+const RETRIES = { firstMs: 50, longestMs: 2_000 };
 /** Uploads that are started again because the provider has lost chunks. */
 const MAX_ROUNDS = 3;
 
@@ -203,7 +204,10 @@ export class Transfer {
     causes: Set<string>,
   ): Promise<Uint8Array> {
     const [{ remuda }, { signal }] = [this, limits];
-    for (let [delayMs, endMs, timeoutMs] = [50, 0, TIMEOUT_MS]; ; delayMs = Math.min(2 * delayMs, MAX_DELAY_MS)) {
+    const backoff = new Backoff(RETRIES);
+    let endMs = 0;
+    let timeoutMs = TIMEOUT_MS;
+    for (;;) {
       const { status, bytes, cause } = await post(remuda, route, body, { ...limits, timeoutMs });
       if (status === 200) return bytes;
       if (status === 409 && onConflict) {
@@ -221,8 +225,9 @@ export class Transfer {
           refusal ?? (status === 401 ? "client/file-denied" : "client/file-unreachable"),
           [...causes.add(cause)].join("; "),
         );
+      const delayMs = backoff.nextMs();
       timeoutMs = Math.max(SHORTEST_MS, Math.min(TIMEOUT_MS, leftMs - delayMs));
-      await remuda.wait(Math.min(delayMs, leftMs), { signal });
+      await pauseUntilOnline(Math.min(delayMs, leftMs), { signal }, remuda);
     }
   }
 }

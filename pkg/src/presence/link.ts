@@ -1,7 +1,8 @@
 /** Carries presence requests on the client's WebSocket, whichever tab holds it. `spec/PRESENCE.md` has the format. */
 import type { Port } from "../cbqs/port.js";
 import type { Remuda } from "../cbqs/remuda.js";
-import { type Answer, post, type RequestLimits, renew } from "../cbqs/store/page-request.js";
+import { type Answer, type RequestLimits, unanswered } from "../cbqs/store/http.js";
+import { post, renew } from "../cbqs/store/page-request.js";
 import { jsonObject } from "../common/http.js";
 
 const PREFIX_BYTES = 2;
@@ -118,8 +119,4 @@ export class Link {
       cause: `status ${status}, ${String(cause).slice(0, 300)}`,
     });
   }
-}
-
-function unanswered(cause: string): Answer {
-  return { status: 0, bytes: new Uint8Array(), cause };
 }

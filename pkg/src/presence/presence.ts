@@ -100,7 +100,8 @@ export class Presence<State = unknown> extends EventTarget implements AsyncDispo
 
   /** Whether the relay answers, so that `peers` is current. */
   get isConnected(): boolean {
-    return this.#isConnected;
+    // Sending the own state can notice an outage before the poll does.
+    return this.#isConnected && this.error?.code !== "client/presence-unreachable";
   }
 
   /**

@@ -1,6 +1,8 @@
 /** Requests to the provider's presence relay, and their errors. `spec/PRESENCE.md` has the format. */
 import type { Remuda } from "../cbqs/remuda.js";
-import { type Answer, post, type RequestLimits, readChain } from "../cbqs/store/page-request.js";
+import type { Answer, RequestLimits } from "../cbqs/store/http.js";
+import { post, readChain } from "../cbqs/store/page-request.js";
+import { backoffMs, pauseUntilOnline } from "../common/backoff.js";
 import { RemudaError } from "../common/error.js";
 import { Link } from "./link.js";
 
@@ -54,10 +56,10 @@ export async function request(
 /** The pause after `failures` failures in a row. It varies, so that clients do not return together. */
 export function delayAfter({ code }: RemudaError, failures: number): number {
   if (code === "client/presence-denied" || code === "client/presence-full") return REFUSED_DELAY_MS;
-  return Math.min(PACE_MS * 2 ** failures, MAX_DELAY_MS) * (0.75 + Math.random() / 4);
+  return backoffMs(failures, { firstMs: PACE_MS, longestMs: MAX_DELAY_MS });
 }
 
-/** Waits by the worker's clock, which a hidden tab does not slow down. It ends early with `signal` or the client. */
+/** Waits by the worker's clock, which a hidden tab does not slow down. It ends early with `signal`, the client or a network change. */
 export async function pause(remuda: Remuda, ms: number, signal: AbortSignal): Promise<void> {
-  await Promise.allSettled([remuda.wait(ms, { signal })]);
+  await Promise.allSettled([pauseUntilOnline(ms, { signal }, remuda)]);
 }

@@ -1,6 +1,6 @@
 import type { Port } from "../../cbqs/port.js";
 import type { Remuda } from "../../cbqs/remuda.js";
-import { request } from "../../cbqs/store/http.js";
+import { request, type StoreAccess } from "../../cbqs/store/http.js";
 import { generateHolderKey } from "../../keys/holder-key.js";
 import type { Owner } from "./owner.js";
 
@@ -17,15 +17,22 @@ export async function storeRequest(
     owner.chain.platform.client.generateMemberKey(),
   ]);
   const keys = { holderKey: publicKey, memberKey: member.publicKey };
+  const issue = (record: typeof stream): Promise<Uint8Array> =>
+    owner.grant(record, { ...keys, verbs: ["REPLAY", "GROUP_ADMIN"] }, "owner");
+  let grant = await issue(stream);
   const port: Port<"readChain"> | undefined = remuda?.port;
-  const access = {
+  const access: StoreAccess = {
     nodes: [owner.chain.node],
     streamId: owner.streamId,
-    grant: () => owner.grant(stream, { ...keys, verbs: ["REPLAY", "GROUP_ADMIN"] }, "owner"),
+    grant: async () => grant,
     sign: async (digest: Uint8Array) =>
       new Uint8Array(await crypto.subtle.sign("Ed25519", privateKey, new Uint8Array(digest))),
     nowMs: () => Date.now() + (remuda?.status.clockOffsetMs ?? owner.chain.providerOffsetMs),
     relearnClock: () => void port?.call("readChain", []).catch((thrown: unknown) => remuda?.report(thrown)),
+    // Another process may have revoked all grants since the stream was read.
+    async renew() {
+      grant = await issue((await owner.read()).stream);
+    },
   };
   return request(access, route, body);
 }

@@ -1,77 +1,176 @@
-/** Signed requests to the provider's snapshot store. `spec/SNAPSHOTS.md` of the repository has the format. */
+/**
+ * The HTTP client for signed requests to the provider's store. Pages, workers and the owner all send through it.
+ * `spec/SNAPSHOTS.md` of the repository has the format and the statuses.
+ */
+import { abortable } from "../../common/abort.js";
+import { describe } from "../../common/common-error.js";
 import { concatenate } from "../../common/concatenate.js";
-import { readBounded } from "../../common/http.js";
+import { bytesToHex } from "../../common/hex.js";
+import { isRedirect, readBounded } from "../../common/http.js";
 import { WorkerError } from "../../common/worker-error.js";
+import { TimeLimit } from "./time-limit.js";
 
 export const MAX_SNAPSHOT_BYTES = 64 << 20;
 const MAX_RESPONSE_BYTES = 320 << 20;
-/** A request fails after this long without progress. */
+const MAX_REFUSAL_BYTES = 64 << 10;
+const MAX_CAUSE_LENGTH = 300;
 const SILENCE_MS = 20_000;
-/** An upload reports no progress, so it gets the time that this rate needs. */
-const SLOWEST_BYTES_PER_MS = 20;
+/** A proxy is unlikely to refuse a smaller body for its size. */
+const LARGE_BODY_BYTES = 16 << 10;
 
+/** Refusals that a repetition does not change. */
+export const REFUSED = [400, 403, 413, 507];
+/** Answers that every node would give. After any other, the next node is tried. */
+const FINAL = [200, 409, 410, ...REFUSED];
+
+/** The sender of signed requests. */
 export interface StoreAccess {
   nodes: string[];
   streamId: string;
   /** Throws `client/no-session` while the grant has run out. */
-  grant(): Promise<Uint8Array>;
+  grant(signal: AbortSignal): Promise<Uint8Array>;
   sign(digest: Uint8Array): Promise<Uint8Array>;
   /** The provider's time. */
   nowMs(): number;
-  /** Learns the provider's time again, for the next request. */
-  relearnClock(): void;
+  /** Starts a read of the chain, which has the provider's time and shows a revocation. */
+  relearnClock?(): void;
+  /** Resolves once `grant` gives a new grant. */
+  renew?: (() => Promise<void>) | undefined;
+  /** Whether the sender has an open connection to the provider. */
+  isConnected?(): boolean;
 }
 
-/** Tries each node until one has a store. Throws `client/snapshot-store` or `client/snapshot-refused`. */
+export interface RequestLimits {
+  signal: AbortSignal | undefined;
+  /** The longest answer. */
+  maxBytes: number;
+  /** The longest silence. An answer that keeps arriving never times out. */
+  timeoutMs: number;
+}
+
+export interface Answer {
+  /** Zero if no usable answer came. */
+  status: number;
+  bytes: Uint8Array;
+  headers?: Headers;
+  /** Describes a failure. */
+  cause: string;
+}
+
+export function unanswered(cause: string): Answer {
+  return { status: 0, bytes: new Uint8Array(), cause };
+}
+
+/** Like `post`, but throws `client/snapshot-store` or `client/snapshot-refused` unless the status is 200. */
 export async function request(access: StoreAccess, route: string, body: Uint8Array | string): Promise<Uint8Array> {
-  const path = `/snapshots/${access.streamId}/${route}`;
-  const signed = await withProof(access, path, typeof body === "string" ? new TextEncoder().encode(body) : body);
-  let cause = "";
-  for (const node of access.nodes) {
-    const response = await post(node.replace(/\/+$/, "") + path, signed).catch((thrown: unknown) => {
-      cause = `${node}: ${thrown}`;
-    });
-    if (!response) continue;
-    if (response.status === 200) return response.bytes;
-    cause = `${node}: HTTP ${response.status}, ${new TextDecoder().decode(response.bytes.subarray(0, 200))}`;
-    if (response.status === 401 || response.status === 403) access.relearnClock();
-    if ([400, 403, 413, 507].includes(response.status)) throw WorkerError.client("client/snapshot-refused", cause);
-  }
-  throw WorkerError.client("client/snapshot-store", cause);
+  const encoded = typeof body === "string" ? new TextEncoder().encode(body) : body;
+  const { status, bytes, cause } = await post(access, route, encoded);
+  if (status === 200) return bytes;
+  throw WorkerError.client(REFUSED.includes(status) ? "client/snapshot-refused" : "client/snapshot-store", cause);
 }
 
-export async function withProof(
-  access: Pick<StoreAccess, "grant" | "sign" | "nowMs">,
+/**
+ * Posts to a route under `/snapshots/STREAM`. After a 401 it renews the grant, and repeats the request once.
+ * Throws the reason of `signal`, and the errors of `grant` and `sign`.
+ */
+export async function post(
+  access: StoreAccess,
+  route: string,
+  body: Uint8Array,
+  { signal, maxBytes = MAX_RESPONSE_BYTES, timeoutMs = SILENCE_MS }: Partial<RequestLimits> = {},
+): Promise<Answer> {
+  const limits = { signal, maxBytes, timeoutMs };
+  const path = `/snapshots/${access.streamId}/${route}`;
+  const currentGrant = (): Promise<Uint8Array> => TimeLimit.run(limits, (limit) => access.grant(limit.signal));
+  const send = async (grant: Uint8Array): Promise<Answer> =>
+    askNodes(access, path, await withProof(access, grant, path, body), limits);
+
+  const grant = await currentGrant();
+  const answer = await send(grant);
+  if (answer.status === 401 || answer.status === 403) access.relearnClock?.();
+  const { renew } = access;
+  if (answer.status !== 401 || !renew) return answer;
+
+  // The client may have renewed its grant while the request was on its way.
+  const latest = await currentGrant();
+  if (bytesToHex(latest) !== bytesToHex(grant)) return send(latest);
+  try {
+    await TimeLimit.run(limits, (limit) => abortable(limit, renew));
+  } catch (thrown) {
+    signal?.throwIfAborted();
+    return { ...answer, cause: `${answer.cause}; the grant was not renewed: ${describe(thrown)}` };
+  }
+  return send(await currentGrant());
+}
+
+async function askNodes(
+  access: StoreAccess,
+  path: string,
+  body: Uint8Array<ArrayBuffer>,
+  limits: RequestLimits,
+): Promise<Answer> {
+  const isConnected = (): boolean => access.isConnected?.() ?? false;
+  let failure = unanswered("the client has no `node`");
+  for (const node of access.nodes) {
+    const answer = await TimeLimit.run(limits, (limit) => {
+      limit.allowUpload(body.length, isConnected);
+      return exchange(node.replace(/\/+$/, "") + path, body, limits.maxBytes, limit);
+    }).catch((thrown: unknown) => {
+      limits.signal?.throwIfAborted();
+      // A browser hides a refusal that lacks CORS headers, and a proxy may reset the upload instead of answering.
+      const mayBeRefused = thrown instanceof TypeError && body.length > LARGE_BODY_BYTES && isConnected();
+      return unanswered(mayBeRefused ? `${thrown}; ${bodyLimitAdvice(body.length)}` : String(thrown));
+    });
+    answer.cause = `${node}: ${answer.cause}`;
+    if (FINAL.includes(answer.status)) return answer;
+    // Another node's outage must not hide that the grant needs a renewal.
+    if (failure.status !== 401) failure = answer;
+  }
+  return failure;
+}
+
+async function exchange(
+  url: string,
+  body: Uint8Array<ArrayBuffer>,
+  maxBytes: number,
+  limit: TimeLimit,
+): Promise<Answer> {
+  const { signal } = limit;
+  const response = await fetch(url, { method: "POST", body, signal, credentials: "omit", redirect: "manual" });
+  const { ok, status, headers } = response;
+  limit.restart();
+  const bytes = await readBounded(response, ok ? maxBytes : MAX_REFUSAL_BYTES, () => limit.restart());
+  if (isRedirect(response))
+    return unanswered("it redirects, perhaps to a sign-in page; the proxy must forward /snapshots to the provider");
+  if (!ok) return { status, bytes: new Uint8Array(), headers, cause: refusalCause(status, bytes, body.length) };
+  if (!bytes) return unanswered(`the answer is too long: it exceeds ${maxBytes} bytes`);
+  return { status, bytes, headers, cause: `HTTP ${status}` };
+}
+
+/** The provider explains a refusal in its body. A proxy sends a page, whose title has the reason. */
+function refusalCause(status: number, answer: Uint8Array | null, sentBytes: number): string {
+  const text = answer ? new TextDecoder().decode(answer) : "an answer that is too long";
+  const reason = /<title>([^<]*)/i.exec(text)?.[1] ?? text;
+  const cause = `HTTP ${status}, ${reason.trim().slice(0, MAX_CAUSE_LENGTH)}`;
+  return status === 413 ? `${cause}; the request is too large, so ${bodyLimitAdvice(sentBytes)}` : cause;
+}
+
+function bodyLimitAdvice(bytes: number): string {
+  return `check that every proxy accepts a body of ${bytes} bytes`;
+}
+
+/** The signature covers the path without its query. */
+async function withProof(
+  access: StoreAccess,
+  grant: Uint8Array,
   path: string,
   body: Uint8Array,
 ): Promise<Uint8Array<ArrayBuffer>> {
-  const [grant, hash] = await Promise.all([access.grant(), sha256(body)]);
+  const hash = await sha256(body);
   const time = u64(access.nowMs());
-  const digest = await sha256(new TextEncoder().encode(`remuda/snapshots/v1\nPOST ${path}\n`), time, hash);
+  const line = `remuda/snapshots/v1\nPOST ${path.replace(/\?.*/, "")}\n`;
+  const digest = await sha256(new TextEncoder().encode(line), time, hash);
   return concatenate([u64(grant.length).subarray(4), grant, time, hash, await access.sign(digest), body]);
-}
-
-async function post(url: string, body: Uint8Array<ArrayBuffer>): Promise<{ status: number; bytes: Uint8Array }> {
-  const end = new AbortController();
-  const expire = (): void => end.abort(new Error("no answer in time"));
-  let timer = setTimeout(expire, SILENCE_MS + body.length / SLOWEST_BYTES_PER_MS);
-  try {
-    const response = await fetch(url, {
-      method: "POST",
-      body,
-      signal: end.signal,
-      credentials: "omit",
-      redirect: "manual",
-    });
-    const bytes = await readBounded(response, MAX_RESPONSE_BYTES, () => {
-      clearTimeout(timer);
-      timer = setTimeout(expire, SILENCE_MS);
-    });
-    if (bytes) return { status: response.status, bytes };
-    throw new Error(`the answer exceeds ${MAX_RESPONSE_BYTES} bytes`);
-  } finally {
-    clearTimeout(timer);
-  }
 }
 
 async function sha256(...parts: Uint8Array[]): Promise<Uint8Array> {
