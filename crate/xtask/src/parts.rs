@@ -33,7 +33,7 @@ pub enum Part {
     Histories,
     /// The faults that generated histories must catch.
     Planted,
-    /// The latest release's own world stories and examples, against today's package.
+    /// The world stories and examples of earlier releases, against today's package.
     Promise,
 }
 

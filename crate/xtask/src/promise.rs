@@ -1,4 +1,4 @@
-//! The `promise` suite: the latest release's own world stories and examples, unchanged, against today's package.
+//! The `promise` suite: the world stories and examples of earlier releases, unchanged, against today's package.
 
 use std::process::Command;
 
