@@ -1,5 +1,5 @@
 import { execFileSync, spawnSync } from "node:child_process";
-import { readdirSync, readFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 
@@ -29,5 +29,17 @@ describe.each(readdirSync(FIXTURES).filter((name) => !name.endsWith(".md")))("re
     if (expected.tool) expected.tool.version = JSON.parse(readFileSync(join(PACKAGE, "package.json"), "utf8")).version;
     expect(JSON.parse(String(stdout))).toMatchObject(expected);
     expect(status).toBe(expected.verdict === "consistent" ? 0 : 1);
+  });
+
+  const folder = join(FIXTURES, release, "exports");
+  const exports = existsSync(folder) ? readdirSync(folder).filter((name) => name.endsWith(".export")) : [];
+  test.each(exports)("%s is verified, with the same entries, documents and files", (name) => {
+    const { keys, entries, report } = JSON.parse(read(`exports/${name}.json`));
+    const args = ["bin/remuda.mjs", "audit", join(folder, name), ...keys, "--json"];
+    const lines = execFileSync(process.execPath, args, options).trim().split("\n");
+    // The other fields are prose, which may change.
+    const { subject, lanes, period, documents, files } = report;
+    const facts = { result: "verified", entries: entries.length, subject, lanes, period, documents, files };
+    expect(lines.map((line) => JSON.parse(line))).toMatchObject([...entries, facts]);
   });
 });

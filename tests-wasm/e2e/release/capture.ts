@@ -12,12 +12,17 @@ import { captureCluster } from "./cluster.js";
 import { commandReport } from "./commands.js";
 import { test } from "./deployment.js";
 import { captureDev } from "./dev.js";
+import { captureExports } from "./exports.js";
 import { FIXTURES, restoreFixture, SCENARIOS, type ScenarioName, saveFixture, UPGRADES, WIKI_TEXT } from "./fixture.js";
 import { createFile } from "./folder.js";
 import { captureHost } from "./host.js";
+import { captureLargeDocuments } from "./large-documents.js";
 import { useTestKeys } from "./profile.js";
+import { captureQueuedFiles } from "./queued-files.js";
 import { captureTeamWiki } from "./team-wiki.js";
 import { captureTenants } from "./tenants.js";
+import { captureUptime } from "./uptime.js";
+import { captureWikiBlocks } from "./wiki-blocks.js";
 import { captureWikiMerge } from "./wiki-merge.js";
 
 const release = process.env.REMUDA_RELEASE;
@@ -88,6 +93,19 @@ test("changes on PostgreSQL", ({ deploy }) =>
   captureChanges(join(FIXTURES, release, "changes-cluster"), deploy, "database"));
 
 test("wiki merge", ({ deploy }) => captureWikiMerge(join(FIXTURES, release, "wiki-merge"), deploy));
+
+test("wiki blocks", ({ deploy }) => captureWikiBlocks(join(FIXTURES, release, "wiki-blocks"), deploy));
+
+test("queued files", ({ deploy }) => captureQueuedFiles(join(FIXTURES, release, "queued-files"), deploy));
+
+test("exports", ({ deploy }) => captureExports(join(FIXTURES, release, "exports"), deploy));
+
+test("uptime", ({ deploy }) => captureUptime(join(FIXTURES, release, "uptime"), deploy));
+
+test("large documents", ({ deploy }) => {
+  test.slow();
+  return captureLargeDocuments(join(FIXTURES, release, "large-documents"), deploy);
+});
 
 test("dev", ({ deploy }) => captureDev(join(FIXTURES, release, "dev"), deploy));
 

@@ -20,7 +20,7 @@ export async function commandReport(programs: Programs): Promise<string[]> {
   const facts = commands.map(async ([name, command]) => {
     const text = await help(command);
     const flags = text.match(/(?<![\w-])--[a-z][a-z-]*/g) ?? [];
-    const actions = text.match(/(?<=^ {2})[a-z][a-z-]*(?= (NAME|STREAM|GRANT)\b)/gm) ?? [];
+    const actions = text.match(/(?<=^ {2})[a-z][a-z-]*(?= \[?(NAME|ID|STREAM|GRANT|FOLDER|BACKUP)\b| {2})/gm) ?? [];
     const values = text.match(/(?<=^ +- )[a-z][a-z-]*(?=:)/gm) ?? [];
     const words = [...flags, ...actions, ...values.map((value) => `value ${value}`)];
     return [name, ...words.map((word) => `${name} ${word}`)];

@@ -1,12 +1,14 @@
 /** The programs and browsers of a fixture that has several folders. They share one clock and one working folder. */
-import { readdirSync } from "node:fs";
+import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { type Browser, type BrowserContext, chromium, type Page } from "@playwright/test";
 import { SHELL_OPTIONS } from "../../support/machine.mjs";
 import type { access } from "../pages/release/access.js";
 import type { checked } from "../pages/release/checked.js";
 import type { kept } from "../pages/release/kept.js";
+import type { large } from "../pages/release/large.js";
 import type {} from "../pages/release/main.js";
+import type { queued } from "../pages/release/queued.js";
 import type { signedActions } from "../pages/release/signed.js";
 import { freePort } from "../support/ports.js";
 import { test as base, expect, PROVIDER, type Program, type Programs, REMUDA } from "../support/programs.js";
@@ -94,7 +96,7 @@ export class Deployment {
     this.#browser = await this.programs.own(chromium.launch({ ...SHELL_OPTIONS, args }));
     this.page = await this.#newPage();
     this.pages = await (from ? shiftClock(this.page, pages, this.offsetMs) : useTestKeys(this.page, pages));
-    if (from) await restoreBrowser(from, this.page, this.origin);
+    if (from && existsSync(join(from, "browser.json.gz"))) await restoreBrowser(from, this.page, this.origin);
     return this;
   }
 
@@ -152,7 +154,10 @@ export class Deployment {
     return this.#run([...REMUDA, ...args]);
   }
 
-  async #inPage<T extends object>(page: Page, part: "access" | "signed" | "kept" | "checked"): Promise<T> {
+  async #inPage<T extends object>(
+    page: Page,
+    part: "access" | "signed" | "kept" | "checked" | "queued" | "large",
+  ): Promise<T> {
     await page.goto(`${this.origin}/release.html`);
     return remote((name, args) =>
       page.evaluate(({ part, name, args }) => window.release[part][name](...args), { part, name, args }),
@@ -177,6 +182,16 @@ export class Deployment {
   /** The same for `pages/release/checked.ts`. */
   checked(page = this.page): Promise<typeof checked> {
     return this.#inPage(page, "checked");
+  }
+
+  /** The same for `pages/release/queued.ts`. */
+  queued(page = this.page): Promise<typeof queued> {
+    return this.#inPage(page, "queued");
+  }
+
+  /** The same for `pages/release/large.ts`. */
+  large(page = this.page): Promise<typeof large> {
+    return this.#inPage(page, "large");
   }
 
   /** Each action runs in a new Node process. */

@@ -4,6 +4,8 @@ import { readFileSync } from "node:fs";
 import { issueTopicsToken, listTenants, moveDocument, openStream } from "remuda/admin";
 import { feedPublisher, openFeed } from "remuda/watchtower";
 import { feedActor } from "remuda/watchtower/actor";
+import { readDocument } from "remuda/yjs/keeper";
+import { summarize } from "../pages/release/large-shapes.js";
 import { tenantSet } from "./tenant-set.mjs";
 
 const [node, state, action, list] = process.argv.slice(2);
@@ -41,6 +43,25 @@ const actions = {
     const to = await (await tenantSet(owner).get(tenant)).connect();
     await moveDocument({ from, to, document });
     await Promise.all([from.close(), to.close()]);
+  },
+
+  /** @type {(name: string, shape: import("../pages/release/large-shapes.js").ShapeName) => ReturnType<typeof summarize>} */
+  readLarge: async (name, shape) => summarize(shape, await readDocument(await openStream({ ...owner, name }), shape)),
+
+  /**
+   * Appends a record as the owner, and returns the retained texts of its lane.
+   * @type {(name: string, payload: string) => Promise<string[]>}
+   */
+  async appendAndRead(name, payload) {
+    const remuda = await (await openStream({ ...owner, name })).connect();
+    await (await remuda.append({ lane: "chat", payload })).durable;
+    const texts = [];
+    for await (const item of remuda.subscribe({ lanes: ["chat"], from: "start" })) {
+      if ("record" in item && item.record === "application") texts.push(new TextDecoder().decode(item.payload));
+      if (texts.at(-1) === payload) break;
+    }
+    await remuda.close();
+    return texts;
   },
 
   tenants: () => listTenants(owner),

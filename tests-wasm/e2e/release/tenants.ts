@@ -1,6 +1,6 @@
 /** The `tenants` fixtures: a stream set with kept history, idle streams and a hosted feed, in a folder or on PostgreSQL. */
 import { randomUUID } from "node:crypto";
-import { mkdirSync, renameSync } from "node:fs";
+import { mkdirSync, readdirSync, renameSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { gzipSync } from "node:zlib";
 import { outline } from "remuda/inspect";
@@ -146,14 +146,16 @@ export async function captureTenants(fixture: string, deploy: Deploy, store: Exc
 
   const folders = ["owner", "ticker", "subscriber"];
   if (!postgres) {
+    const owner = ["--keys", "owner/keys.json", "--state", deployment.state];
     const commands = {
-      backup: ["backup", "--node", providerUrl],
-      "owner-backup": ["backup-owner", "copies", "--keys", "owner/keys.json", "--state", deployment.state],
+      backup: ["backup", "--node", providerUrl, ...owner],
+      "owner-backup": ["backup-owner", "copies", ...owner],
     };
     for (const [name, command] of Object.entries(commands)) {
       const { folder } = JSON.parse(await deployment.remuda("stream", ...command));
       renameSync(resolve(programs.folder, folder), join(programs.folder, name));
     }
+    expect(readdirSync(join(programs.folder, "backup"))).toContain("owner-state");
     folders.push("provider", ...Object.keys(commands));
   }
   await expect.poll(() => samples(deployment, "open_streams")).toEqual(["remuda_open_streams 0"]);

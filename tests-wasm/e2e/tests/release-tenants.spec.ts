@@ -64,7 +64,8 @@ for (const release of releasesWith("tenants")) {
         expect(await access.admission(globex("mallory"))).toBe("client/access-denied");
         await operator.addToSet("mallory");
         expect(await access.admission(globex("mallory"))).toBe("admitted");
-        expect((await access.answer(ledger("alice"))).facts).toMatchObject(expected.facts);
+        const { facts } = await access.answer(ledger("alice"));
+        expect(facts).toMatchObject({ ...expected.facts, nowMs: expect.any(Number) });
       });
 
       await test.step("a newcomer verifies signatures by digest, and reads the proof marks", async () => {

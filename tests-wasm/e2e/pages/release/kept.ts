@@ -13,7 +13,7 @@ const rowsOf = (items: Item[]): Row[] =>
   );
 
 /** The user is known only by a cookie, so the client cannot tell who is signed in until the endpoint answers. */
-function connectByCookie({ path, user }: User, options: Parameters<typeof connect>[1] = {}): Promise<Remuda> {
+export function connectByCookie({ path, user }: User, options: Parameters<typeof connect>[1] = {}): Promise<Remuda> {
   // biome-ignore lint/suspicious/noDocumentCookie: The cookie must be set before the next request.
   document.cookie = `user=${user}`;
   return connect(location.origin + path, options);

@@ -1,8 +1,10 @@
 import { access } from "./access.js";
 import { checked } from "./checked.js";
 import { kept } from "./kept.js";
+import { large } from "./large.js";
 import { mls } from "./mls.js";
 import { owner } from "./owner.js";
+import { queued } from "./queued.js";
 import { plain } from "./scenario.js";
 import { signedActions } from "./signed.js";
 import { bps, feed, topics } from "./sources.js";
@@ -18,7 +20,9 @@ const release = {
   access,
   checked,
   kept,
+  large,
   owner,
+  queued,
   signed: signedActions(location.origin),
 };
 
