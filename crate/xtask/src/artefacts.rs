@@ -83,7 +83,7 @@ fn packages(modules: &[&str]) -> Vec<String> {
 /// Names the sources of the release builds in `pkg/generated`.
 fn release_stamp(workspace: &Workspace) -> Result<Stamp> {
     let sources =
-        ["Cargo.lock", "Cargo.toml", "crate", "tools/shrink-wasm"].iter().map(|path| workspace.root.join(path));
+        ["Cargo.lock", "Cargo.toml", "crate", "crate/xtask/src/glue.rs"].iter().map(|path| workspace.root.join(path));
     let inputs = sources.map(|path| stamp::fingerprint_tree(&path, &["tests", "xtask"])).collect::<Result<Vec<_>>>()?;
     Ok(Stamp::new(generated(workspace).join(".stamp"), &inputs))
 }

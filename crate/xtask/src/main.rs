@@ -15,7 +15,6 @@ mod demo_test;
 mod error_codes;
 mod fuzz;
 mod glue;
-mod import_names;
 mod lints;
 mod mutants;
 mod native;

@@ -19,7 +19,7 @@ pub const WORKSPACE_HACK: &str = "remuda-workspace-hack";
 pub enum Build {
     /// As it ships: the profile `release-wasm`, then wasm-opt.
     Release,
-    /// As the verifier ships: optimised for size except in hashes and signature tables, with minified glue.
+    /// As the verifier ships: optimised for size except in hashes and signature tables.
     Small,
     /// The profile `dev`, with lints, and without LTO or wasm-opt.
     Dev,
