@@ -45,6 +45,11 @@ pub struct Moment {
 pub const CLOSE_UNAUTHENTICATED: u16 = 4401;
 /// The text message with which a broker asks for a new token.
 pub const RENEW_TOKEN: &str = "renew-token";
+/// The query parameter that asks Remuda's broker for keepalives, and the text message that is one.
+/// A page cannot see the pings of a WebSocket.
+pub const KEEPALIVE: &str = "keepalive";
+/// The time between two keepalives, in milliseconds.
+pub const KEEPALIVE_INTERVAL_MS: u64 = 15_000;
 
 /// Why a connection ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -140,6 +145,11 @@ impl Attempts {
 
     pub fn connected(&mut self, now_ms: u64) {
         self.connected_at_ms = Some(now_ms);
+    }
+
+    /// Failures on an earlier network do not lengthen the next delay.
+    pub fn reset(&mut self) {
+        self.failed = 0;
     }
 
     /// When the next attempt is due.

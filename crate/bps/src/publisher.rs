@@ -178,6 +178,15 @@ impl Publisher {
         }
     }
 
+    /// The network is back. A connection that waits after a failure is made now.
+    pub fn handle_online(&mut self, at: Moment) {
+        self.attempts.reset();
+        if let State::Idle { due_ms: Some(due_ms) } = &mut self.state {
+            *due_ms = at.now_ms;
+        }
+        self.handle_time(at);
+    }
+
     /// The clock says so.
     pub fn handle_time(&mut self, at: Moment) {
         match self.state {

@@ -225,3 +225,14 @@ fn attempts_wait_one_to_thirty_seconds_and_begin_anew_after_a_connection_that_la
     assert!(fail(&mut now, u64::MAX, Some(1_000)) > 2_000, "a connection that breaks at once is none");
     assert!(fail(&mut now, u64::MAX, Some(60_000)) <= 2_000);
 }
+
+#[test]
+fn online_ends_a_backoff_but_not_a_halt() {
+    for (code, expected) in [(1006, vec![SubscriberOutput::Connect(Dial::Direct)]), (4001, vec![])] {
+        let mut subscriber = live(Transport::Direct, None);
+        subscriber.handle_close(code, at(1));
+        outputs(&mut subscriber);
+        subscriber.handle_online(at(1));
+        assert_eq!(outputs(&mut subscriber), expected);
+    }
+}

@@ -380,6 +380,10 @@ impl Consumer {
         self.resends = self.resends.saturating_add(1);
     }
 
+    pub(crate) fn end_backoff(&mut self, now_ms: u64) {
+        self.resend_at_ms = self.resend_at_ms.map(|at_ms| at_ms.min(now_ms));
+    }
+
     /// A decision was refused. True when nothing was done, and it is over; what was sent before may have been done then, which the
     /// chain shows, or shows the end of the lease.
     pub(crate) fn refused(&mut self, id: CommandId) -> bool {

@@ -414,3 +414,25 @@ lies! {
     another_broker_is_caught = OtherBroker,
     other_topics_are_caught = OtherTopics,
 }
+
+#[test]
+fn only_a_peer_that_asks_gets_keepalives() {
+    let site = Site::start("bps-keepalive", &[]);
+    let keepalive = Message::text("keepalive");
+    let join = Message::binary(as_reader().to_bytes());
+    let mut plain = site.dial(&Dial::Direct);
+    plain.send(join.clone()).expect("sent");
+    assert!(plain.read().expect("the acknowledgement").is_binary());
+
+    let mut asking = site.dial(&Dial::Bridge("/bps/direct?keepalive=1".into()));
+    asking.send(join).expect("sent");
+    assert_eq!(asking.read().expect("the first one"), keepalive);
+    assert!(asking.read().expect("the acknowledgement").is_binary());
+    asking.send(keepalive.clone()).expect("sent");
+    assert_eq!(asking.read().expect("the answer"), keepalive);
+    sleep(Duration::from_millis(remuda_bps::connection::KEEPALIVE_INTERVAL_MS));
+    assert_eq!(asking.read().expect("the next one"), keepalive);
+
+    plain.send(Message::Ping(Default::default())).expect("sent");
+    assert!(!plain.read().expect("a pong").is_text());
+}

@@ -9,9 +9,10 @@ use gloo_net::http::Request;
 use remuda_verify::authors::CertificateId;
 use remuda_verify::hpke;
 use remuda_verify::secret::SecretBytes;
-use remuda_web::clock::{now_ms, sleep_until};
+use remuda_web::clock::now_ms;
 use remuda_web::dial::{Endpoint, Transport};
 use remuda_web::driver::Command;
+use remuda_web::network::Pause;
 use remuda_wire::chain::DeliveryClass;
 use remuda_wire::grant::StreamGrant;
 use remuda_wire::{Bytes32, Canonical, Refusal, Remedy, Signature};
@@ -25,7 +26,6 @@ use crate::{
 };
 
 const TIMEOUT_MS: u32 = 20_000;
-const RETRY_MS: u64 = 5_000;
 
 /// Connects with the default [`Access`] settings.
 ///
@@ -145,9 +145,9 @@ impl Source {
 
     /// As `fetch`, but it outlasts an outage.
     pub async fn fetch_patiently(&self, author_ids: &[CertificateId]) -> Result<Value, Failure> {
-        while self.client.borrow().strong_count() > 0 {
+        for failures in (0..).take_while(|_| self.client.borrow().strong_count() > 0) {
             match self.fetch(author_ids).await {
-                Err(failure) if failure.remedy == Remedy::Retry => sleep_until(now_ms() + RETRY_MS).await,
+                Err(failure) if failure.remedy == Remedy::Retry => Pause::after(failures).wait().await,
                 outcome => return outcome,
             }
         }

@@ -320,6 +320,7 @@ impl Client {
 
     /// Retries now instead of after the current backoff.
     pub fn online(&self) {
+        remuda_web::network::online();
         self.commands.send(Command::Online);
         self.members.iter().for_each(|members| members.online());
     }

@@ -271,6 +271,7 @@ impl LongPollChannel {
 
     /// [`LongPollSession::handle_online`] of both.
     pub fn handle_online(&mut self, now_ms: u64) {
+        self.resume_at_ms = self.resume_at_ms.min(now_ms);
         self.command.handle_online(now_ms);
         self.poll.handle_online(now_ms);
         self.settle(now_ms);

@@ -15,6 +15,7 @@ use alloc::collections::VecDeque;
 use remuda_wire::request::RequestBody;
 use remuda_wire::{Bytes32, Signature};
 
+use crate::backoff::Backoff;
 use crate::channel::{ChannelConfig, ChannelOutput, LongPollChannel};
 use crate::credit::CreditPolicy;
 use crate::entropy::Entropy;
@@ -28,10 +29,8 @@ use crate::web_socket::WebSocketSession;
 
 /// Connections without a session after which long-poll takes over.
 const MAX_SOCKET_FAILURES: u32 = 2;
-/// The first trial of a WebSocket comes this long after long-poll took over, each further one after twice the time.
-const FIRST_TRIAL_AFTER_MS: u64 = 60_000;
-/// Trials are at most this far apart.
-const LAST_TRIAL_AFTER_MS: u64 = 900_000;
+/// The delays before a WebSocket is tried again while long-poll is in use.
+const TRIALS: Backoff = Backoff { base_ms: 60_000, cap_ms: 900_000 };
 
 /// The transports that a provider offers and the caller may use.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -367,8 +366,7 @@ impl Link {
                 return;
             }
             (Active::LongPoll(trial), Output::Closed { .. }) => {
-                let delay_ms = FIRST_TRIAL_AFTER_MS.saturating_mul(1_u64.checked_shl(self.trials).unwrap_or(u64::MAX));
-                *trial = Trial::At(now_ms.saturating_add(delay_ms.min(LAST_TRIAL_AFTER_MS)));
+                *trial = Trial::At(now_ms.saturating_add(TRIALS.ceiling_ms(self.trials)));
                 self.trials = self.trials.saturating_add(1);
                 // Not again by itself: what it still says of its end is said already.
                 self.socket.close(CloseCause::Requested);

@@ -273,10 +273,13 @@ impl LongPollSession {
         self.begin(now_ms);
     }
 
-    /// The network is said to be back: a handshake that waits for its time begins now.
+    /// The network is said to be back: a handshake or request that waits after a failure begins now.
     pub fn handle_online(&mut self, now_ms: u64) {
-        if let State::Waiting { retry_at_ms } = &mut self.state {
-            *retry_at_ms = now_ms;
+        self.failures = 0;
+        match &mut self.state {
+            State::Waiting { retry_at_ms } => *retry_at_ms = now_ms,
+            State::Open(open) => open.resume_at_ms = now_ms,
+            _ => {}
         }
         self.advance(now_ms);
     }

@@ -91,6 +91,10 @@ impl core::fmt::Display for TransportError {
             Self::Http { status: 200 } => {
                 f.write_str("A proxy or captive portal answered with a web page. Check the network and the URL.")
             }
+            Self::Http { status: 413 } => f.write_str(
+                "The server or a proxy refused the request as too large (code 413). \
+                 Raise the proxy's size limit, such as nginx's `client_max_body_size`.",
+            ),
             Self::Http { status: number } | Self::Closed { code: number } => {
                 write!(f, "{} (code {number})", self.meaning())
             }

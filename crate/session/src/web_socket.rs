@@ -302,6 +302,8 @@ impl WebSocketSession {
 
     /// The network is said to be back: a connection that waits for its time is opened now, and an open one sends a heartbeat.
     pub fn handle_online(&mut self, now_ms: u64) {
+        // The delays start again. One failure still counts towards the fallback to long-poll.
+        self.failures = self.failures.min(1);
         match &mut self.state {
             State::Waiting { retry_at_ms } => *retry_at_ms = now_ms,
             State::Open(open) => open.last_heard_ms = now_ms.saturating_sub(self.config.heartbeat_ms),

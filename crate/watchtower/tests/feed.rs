@@ -373,3 +373,15 @@ fn without_push_mode_a_push_is_nothing() {
     assert_eq!(feed.poll_output(), None);
     assert_eq!(feed.verified_cursor().last_sequence, 1);
 }
+
+#[test]
+fn online_ends_a_backoff_with_one_request() {
+    let mut feed = from_zero();
+    feed.handle_time(0);
+    let request = feed.poll_output();
+    feed.handle_transport_failure(at(0));
+    feed.handle_online();
+    feed.handle_online();
+    assert!(matches!([request, feed.poll_output()], [Some(Output::Request(_)), Some(Output::Request(_))]));
+    assert!(feed.poll_output().is_none());
+}

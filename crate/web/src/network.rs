@@ -1,11 +1,16 @@
-//! What all connections of this thread share: silence detection after a network change, and `Retry-After`.
+//! The rules that all connections of this thread share: the end of back-offs, silence detection, and `Retry-After`.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
+use std::pin::pin;
 use std::rc::{Rc, Weak};
 
+use futures_channel::mpsc::{unbounded, UnboundedReceiver, UnboundedSender};
+use futures_util::future::select;
+use futures_util::StreamExt;
+use remuda_wire::backoff::Backoff;
 use vecmap::VecMap;
 
-use crate::clock::{date_ms, jitter, milliseconds, now_ms, Timer};
+use crate::clock::{date_ms, jitter, milliseconds, now_ms, sleep_until, Timer};
 use crate::dial::Endpoint;
 
 /// A connection that stays silent this long after a network change is half-open.
@@ -14,6 +19,8 @@ const SILENCE_AFTER_CHANGE_MS: u64 = 6_000;
 const MAX_RETRY_AFTER_MS: u64 = 3_600_000;
 
 thread_local! {
+    static DRIVERS: RefCell<Vec<UnboundedSender<()>>> = RefCell::default();
+    static ONLINE_COUNT: Cell<u64> = const { Cell::new(0) };
     static WATCHDOGS: RefCell<Vec<Weak<Watchdog>>> = RefCell::default();
     static RETRY_AT_MS: RefCell<VecMap<String, u64>> = RefCell::default();
 }
@@ -25,6 +32,49 @@ pub fn changed() {
             watchdog.after_change.borrow_mut().get_or_insert_with(|| watchdog.timer(SILENCE_AFTER_CHANGE_MS));
         }
     });
+    online();
+}
+
+/// Ends every [`Pause`], and the back-offs of this thread's topics, feeds and broadcasts. A `Retry-After` still holds.
+pub fn online() {
+    ONLINE_COUNT.set(ONLINE_COUNT.get().wrapping_add(1));
+    DRIVERS.with_borrow_mut(|all| all.retain(|driver| driver.unbounded_send(()).is_ok()));
+}
+
+/// Yields an item for each later call of [`online`].
+pub(crate) fn online_events() -> UnboundedReceiver<()> {
+    let (sender, receiver) = unbounded();
+    DRIVERS.with_borrow_mut(|all| {
+        all.retain(|driver| !driver.is_closed());
+        all.push(sender);
+    });
+    receiver
+}
+
+/// A delay before a retry, outside an engine. [`online`] ends it, also before anything waits for it.
+#[derive(Clone, Copy, Debug)]
+pub struct Pause {
+    until_ms: u64,
+    online_count: u64,
+}
+
+impl Pause {
+    /// A delay that starts now.
+    pub fn new(delay_ms: u64) -> Self {
+        Self { until_ms: now_ms().saturating_add(delay_ms), online_count: ONLINE_COUNT.get() }
+    }
+
+    /// The default back-off after `failures` earlier failures in a row.
+    pub fn after(failures: u32) -> Self {
+        Self::new(Backoff::DEFAULT.delay_ms(failures, jitter()))
+    }
+
+    /// Waits for the rest of the delay.
+    pub async fn wait(self) {
+        if self.online_count == ONLINE_COUNT.get() {
+            select(pin!(sleep_until(self.until_ms)), online_events().next()).await;
+        }
+    }
 }
 
 /// Ends one connection when it stays silent.

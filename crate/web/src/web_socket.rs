@@ -6,7 +6,7 @@
 //! ```
 //! A browser does not say why a connection could not be opened: it is 1006, as when one breaks.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 
 use futures_util::StreamExt;
@@ -43,6 +43,9 @@ pub enum SocketEvent {
 pub struct Socket {
     socket: web_sys::WebSocket,
     told: Rc<Teller>,
+    watchdog: Rc<Watchdog>,
+    /// How long the open connection may be silent. Without a limit, its user times it.
+    silence_ms: Rc<Cell<Option<u64>>>,
 }
 
 impl Socket {
@@ -77,10 +80,12 @@ impl Socket {
             }),
         ];
         let mut messages = WebSocket::try_from(socket.clone()).map_err(|_| TransportError::Other)?;
+        let silence_ms = Rc::new(Cell::new(None));
+        let connection = Self { socket, told, watchdog: Rc::clone(&watchdog), silence_ms: Rc::clone(&silence_ms) };
         // The task outlives `Self` until the close event: gloo-net's listener for it must not be dropped earlier.
         spawn_local(async move {
             while let Some(message) = messages.next().await {
-                watchdog.reset(None);
+                watchdog.reset(silence_ms.get());
                 heard.tell(match message {
                     Ok(Message::Bytes(bytes)) => SocketEvent::Message(bytes),
                     Ok(Message::Text(text)) => SocketEvent::Text(text),
@@ -93,7 +98,13 @@ impl Socket {
             }
             drop(listeners);
         });
-        Ok(Self { socket, told })
+        Ok(connection)
+    }
+
+    /// From now on, the connection ends with [`TransportError::Timeout`] if no message comes for `silence_ms`.
+    pub fn limit_silence(&self, silence_ms: Option<u64>) {
+        self.silence_ms.set(silence_ms);
+        self.watchdog.reset(silence_ms);
     }
 
     /// Sends one binary message. What cannot be sent is lost with the connection, whose end is told.
@@ -111,6 +122,7 @@ impl Socket {
 impl Drop for Socket {
     fn drop(&mut self) {
         self.told.0.take();
+        self.limit_silence(None);
         let _ = self.socket.close();
     }
 }

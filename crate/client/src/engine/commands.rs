@@ -122,6 +122,21 @@ impl Engine {
         if let Waiting::Key { retry_at_ms: Some(retry_at_ms), .. } = &mut self.waiting {
             *retry_at_ms = now_ms;
         }
+        self.chain_attempts = 0;
+        if let Reread::At(at_ms) = &mut self.chain_reread {
+            *at_ms = now_ms;
+        }
+        for subscription in self.subscriptions.values_mut() {
+            if let SubscriptionState::Due { at_ms, .. } = &mut subscription.state {
+                *at_ms = now_ms;
+            }
+            if let Some(at_ms) = &mut subscription.catch_up.probe_at_ms {
+                *at_ms = now_ms;
+            }
+            subscription.consumer.end_backoff(now_ms);
+        }
+        self.tails.values_mut().for_each(|tail| tail.end_backoff(now_ms));
+        self.renewal.end_backoff(now_ms);
         self.outbox.resume();
         self.channel.handle_online(now_ms);
         self.handle_time(now_ms);

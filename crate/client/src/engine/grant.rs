@@ -65,6 +65,13 @@ impl GrantRenewal {
         self.asked
     }
 
+    /// A planned renewal keeps its time.
+    pub(super) fn end_backoff(&mut self, now_ms: u64) {
+        if self.needed && self.wake_at().is_some() {
+            self.due_at_ms = Some(now_ms);
+        }
+    }
+
     pub(super) fn wake_at(&self) -> Option<u64> {
         self.due_at_ms.filter(|_| !self.asked)
     }

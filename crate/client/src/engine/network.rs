@@ -17,7 +17,7 @@ use remuda_wire::{retries, Bytes32, Canonical, Remedy, Signature};
 use super::{Engine, Output, Reread};
 use crate::command::{Asker, PendingRequest};
 use crate::event::{Connection, Event};
-use crate::failure::Failure;
+use crate::failure::{Failure, HIDDEN_REFUSAL};
 use crate::group::GroupUpdate;
 use crate::outcome::ChainReadError;
 use crate::subscription::SubscriptionState;
@@ -69,7 +69,33 @@ impl Engine {
     /// An exchange failed.
     pub fn handle_transport_error(&mut self, slot: Slot, post: PostId, error: TransportError, now_ms: u64) {
         self.channel.handle_transport_error(slot, post, error, now_ms);
+        while let Some(output) = self.channel.poll_output() {
+            if let ChannelOutput::Session { slot: Slot::Command, output: SessionOutput::Unanswered { handle } } = output
+            {
+                self.report_lost_command(handle, error, now_ms);
+            }
+            self.handle_channel_output(output, now_ms);
+        }
         self.handle_channel(now_ms);
+    }
+
+    /// The command session outlives a failed exchange, so no end of a session reports the cause.
+    fn report_lost_command(&mut self, handle: RequestHandle, error: TransportError, now_ms: u64) {
+        if error.remedy() != Remedy::Retry {
+            return;
+        }
+        let mut failure = Failure::from(&error);
+        if error == TransportError::Offline {
+            failure.meaning = alloc::format!("{} {HIDDEN_REFUSAL}", failure.meaning);
+        }
+        self.fail(None, failure.clone());
+        // After any other status, a proxy may have passed the request on. An append of the outbox stays queued.
+        if let (TransportError::Http { status: 413 }, Some(asker @ Asker::Command(_))) =
+            (error, self.requests.get(&handle).map(|request| request.asker))
+        {
+            self.requests.remove(&handle);
+            self.settle_refused(asker, failure, now_ms);
+        }
     }
 
     /// A WebSocket is open.
@@ -312,12 +338,16 @@ impl Engine {
                 output,
                 ChannelOutput::Session { output: SessionOutput::Send { .. } | SessionOutput::Sign { .. }, .. }
             );
-            match output {
-                ChannelOutput::Session { slot, output } => self.handle_session_output(slot, output, now_ms),
-                ChannelOutput::PollRefused { error, .. } => self.fail(None, Failure::from(&error)),
-            }
+            self.handle_channel_output(output, now_ms);
         }
         is_news
+    }
+
+    fn handle_channel_output(&mut self, output: ChannelOutput, now_ms: u64) {
+        match output {
+            ChannelOutput::Session { slot, output } => self.handle_session_output(slot, output, now_ms),
+            ChannelOutput::PollRefused { error, .. } => self.fail(None, Failure::from(&error)),
+        }
     }
 
     /// Takes everything that the channel asks for or tells.
@@ -517,7 +547,7 @@ impl Engine {
         self.closed_for_grant(cause, now_ms);
         self.withdraw_appends();
         if slot == Slot::Command {
-            self.settle_unsent(&Failure::from(cause), now_ms);
+            self.settle_unsent(&failure_of_close(slot, cause), now_ms);
             // An idle session learns of a provider's restart only at its next request, which a new session repeats.
             let is_routine = match cause {
                 CloseCause::Provider(error) => {
@@ -526,7 +556,7 @@ impl Engine {
                 _ => matches!(cause, CloseCause::Requested | CloseCause::Expired),
             };
             if !self.renewal.is_needed() && !is_routine {
-                self.fail(None, Failure::from(cause));
+                self.fail(None, failure_of_close(slot, cause));
             }
             return;
         }
@@ -563,7 +593,7 @@ impl Engine {
             cause,
             CloseCause::Requested | CloseCause::Expired | CloseCause::PollGivenUp | CloseCause::TransportChanged
         ) {
-            self.fail(None, Failure::from(cause));
+            self.fail(None, failure_of_close(slot, cause));
         }
         match retry_at_ms {
             // The connection has not failed. A caller that subscribes again after each loss would cause the next one.
@@ -575,5 +605,17 @@ impl Engine {
                 self.set_connection(Connection::Closed);
             }
         }
+    }
+}
+
+/// A browser or proxy sends a request again by itself when its connection is cut. The provider then sees one counter twice.
+fn failure_of_close(slot: Slot, cause: &CloseCause) -> Failure {
+    match cause {
+        CloseCause::Provider(error) if error.kind() == ErrorKind::RequestReplay && slot != Slot::Socket => {
+            let meaning = "A request was cut off, and the browser or a proxy sent it again. \
+                If this persists, check the proxy's timeouts and retries.";
+            Failure::new(TransportError::Aborted.code(), Remedy::Retry, meaning)
+        }
+        _ => Failure::from(cause),
     }
 }

@@ -66,6 +66,12 @@ impl Tail {
         is_new
     }
 
+    pub(super) const fn end_backoff(&mut self, now_ms: u64) {
+        if self.due_at().is_some() {
+            self.due(now_ms);
+        }
+    }
+
     const fn due(&mut self, at_ms: u64) {
         self.state = SubscriptionState::Due { attempt: self.attempts, at_ms };
     }

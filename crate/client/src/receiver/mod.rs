@@ -221,6 +221,12 @@ impl Receiver {
         self.run(now_ms);
     }
 
+    /// The network is back, so streams that wait after a failure open now.
+    pub(crate) fn handle_online(&mut self, now_ms: u64) {
+        self.streams.handle_online();
+        self.run(now_ms);
+    }
+
     /// Whether bytes of streams may be read: what was fetched has a bound (STR-063).
     pub fn has_room(&self) -> bool {
         self.inbox.has_room()

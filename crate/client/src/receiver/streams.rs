@@ -159,6 +159,12 @@ impl StaticStreams {
         self.settled = false;
     }
 
+    /// Ends the back-off. Failures on an earlier network do not lengthen the next one.
+    pub(super) fn handle_online(&mut self) {
+        self.failures = 0;
+        self.open_at_ms = 0;
+    }
+
     /// The head of an answer.
     pub fn handle_head(&mut self, id: StreamId, http_status: u16, headers: &[(&str, &str)], now_ms: u64) {
         let Some(stream) = self.streams.get_mut(&id) else { return };

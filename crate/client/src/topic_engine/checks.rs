@@ -102,6 +102,10 @@ impl Checks {
         let new: Vec<_> = topics.filter(|topic| !self.of_connection.contains_key(topic)).collect();
         let ticket = self.request(new.iter().copied());
         self.of_connection.extend(new.into_iter().map(|topic| (topic, ticket)));
+        self.handle_online();
+    }
+
+    pub fn handle_online(&mut self) {
         self.running.values_mut().filter(|check| check.call.is_none()).for_each(|check| check.due_at_ms = 0);
     }
 

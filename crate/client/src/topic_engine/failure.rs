@@ -9,6 +9,7 @@ use remuda_streaming::{GrpcCode, GrpcStatus, StreamRefused};
 use remuda_wire::Remedy;
 
 use super::CallFailure;
+use crate::failure::HIDDEN_REFUSAL;
 use crate::receiver::StreamEnd;
 use crate::{with_advice, Failure};
 
@@ -131,7 +132,9 @@ impl From<&CallFailure> for Failure {
                 code: "backend/unreachable".into(),
                 remedy: Remedy::Retry,
                 rule: "".into(),
-                meaning: "The backend cannot be reached. Check the network and the backend's CORS settings.".into(),
+                meaning: format!(
+                    "The backend cannot be reached. Check the network and the backend's CORS settings. {HIDDEN_REFUSAL}"
+                ),
             },
         }
     }

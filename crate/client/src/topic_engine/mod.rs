@@ -283,6 +283,14 @@ impl<S: TopicStore, P: Processor> TopicEngine<S, P> {
         Ok(())
     }
 
+    /// The network is back. Streams, sends and checks that wait after a failure are repeated now.
+    pub fn handle_online(&mut self, now_ms: u64) {
+        self.sends.handle_online();
+        self.checks.handle_online();
+        self.receiver.handle_online(now_ms);
+        self.drain();
+    }
+
     /// The database may have changed: the next step looks.
     pub fn wake(&mut self) {
         self.check_at_ms = 0;

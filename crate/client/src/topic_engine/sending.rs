@@ -112,9 +112,18 @@ impl Sends {
     /// A stream started, so sends that waited for the network go now.
     pub fn handle_connected(&mut self) {
         if core::mem::take(&mut self.is_offline) {
-            let waiting = self.groups.values_mut().filter(|sending| matches!(sending, Sending::Due(_)));
-            waiting.for_each(|sending| *sending = Sending::Due(0));
+            self.retry_now();
         }
+    }
+
+    pub fn handle_online(&mut self) {
+        self.failures = 0;
+        self.retry_now();
+    }
+
+    fn retry_now(&mut self) {
+        let waiting = self.groups.values_mut().filter(|sending| matches!(sending, Sending::Due(_)));
+        waiting.for_each(|sending| *sending = Sending::Due(0));
     }
 
     pub fn is_due(&self, now_ms: u64) -> bool {

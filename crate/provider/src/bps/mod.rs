@@ -132,17 +132,20 @@ impl Node {
         metrics.register("refusals", "Refused or delayed connections and messages", by_reason(&refusals));
     }
 
-    fn upgrade(self: Arc<Self>, upgrade: WebSocketUpgrade, route: Route) -> Response {
+    fn upgrade(self: Arc<Self>, upgrade: WebSocketUpgrade, route: Route, extensions: Extensions) -> Response {
         let upgrade = upgrade.max_message_size(MAX_MESSAGE_BYTES).max_frame_size(MAX_MESSAGE_BYTES);
         // The default of 128 KiB is allocated for each idle connection.
-        upgrade.read_buffer_size(MAX_MESSAGE_BYTES).on_upgrade(move |socket| self.serve(socket, route))
+        upgrade.read_buffer_size(MAX_MESSAGE_BYTES).on_upgrade(move |socket| self.serve(socket, route, extensions))
     }
 
-    async fn serve(self: Arc<Self>, socket: WebSocket, route: Route) {
+    async fn serve(self: Arc<Self>, socket: WebSocket, route: Route, extensions: Extensions) {
         let (mut peer, mut stop) = (Peer::new(socket), self.stop.clone());
         let conversation = async {
             if let Some(gate) = &self.gate {
                 peer.admit(gate).await?;
+            }
+            if extensions.keepalive.is_some() {
+                peer.keep_alive().await?;
             }
             socket::converse(&self.broker, &*self.relay, route, &mut peer).await
         };
@@ -152,6 +155,12 @@ impl Node {
         };
         peer.close(end).await;
     }
+}
+
+/// Remuda's own query parameters, on every route.
+#[derive(Deserialize)]
+struct Extensions {
+    keepalive: Option<String>,
 }
 
 #[derive(Deserialize)]
@@ -174,18 +183,23 @@ impl Bridge {
     }
 }
 
-async fn direct(State(node): State<Arc<Node>>, upgrade: WebSocketUpgrade) -> Response {
-    node.upgrade(upgrade, Route::Direct)
+async fn direct(
+    State(node): State<Arc<Node>>,
+    Query(extensions): Query<Extensions>,
+    upgrade: WebSocketUpgrade,
+) -> Response {
+    node.upgrade(upgrade, Route::Direct, extensions)
 }
 
 async fn subscribe(
     State(node): State<Arc<Node>>,
     Path((owner, topic)): Path<(String, String)>,
     Query(bridge): Query<Bridge>,
+    Query(extensions): Query<Extensions>,
     upgrade: WebSocketUpgrade,
 ) -> Response {
     match bridge.join(&node, &owner, &topic).filter(|_| bridge.identity.is_some()) {
-        Some(join) => node.upgrade(upgrade, Route::Subscribe(join, bridge.cursor)),
+        Some(join) => node.upgrade(upgrade, Route::Subscribe(join, bridge.cursor), extensions),
         None => (StatusCode::BAD_REQUEST, "no such stream, broker or identity").into_response(),
     }
 }
@@ -194,11 +208,12 @@ async fn publish(
     State(node): State<Arc<Node>>,
     Path((owner, topic)): Path<(String, String)>,
     Query(bridge): Query<Bridge>,
+    Query(extensions): Query<Extensions>,
     upgrade: WebSocketUpgrade,
 ) -> Response {
     let Some(join) = bridge.join(&node, &owner, &topic) else {
         return (StatusCode::BAD_REQUEST, "no such stream or broker").into_response();
     };
     let route = Route::Publish(join, node.overlay);
-    node.upgrade(upgrade, route)
+    node.upgrade(upgrade, route, extensions)
 }

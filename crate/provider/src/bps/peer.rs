@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::extract::ws::{CloseFrame, Message, WebSocket};
-use remuda_bps::connection::{CLOSE_UNAUTHENTICATED, RENEW_TOKEN};
+use remuda_bps::connection::{CLOSE_UNAUTHENTICATED, KEEPALIVE, KEEPALIVE_INTERVAL_MS, RENEW_TOKEN};
 use remuda_broker::clock::Clock;
 use tokio::time::{sleep, timeout, Instant};
 
@@ -68,11 +68,19 @@ pub(super) struct Peer<'a> {
     session: Option<Session<'a>>,
     ping_at: Instant,
     missed_pings: u32,
+    /// `None` for a peer that has not asked for keepalives. It would take one for a violation.
+    keepalive_at: Option<Instant>,
 }
 
 impl<'a> Peer<'a> {
     pub fn new(socket: WebSocket) -> Self {
-        Self { socket, session: None, ping_at: Instant::now() + PING_INTERVAL, missed_pings: 0 }
+        Self { socket, session: None, ping_at: Instant::now() + PING_INTERVAL, missed_pings: 0, keepalive_at: None }
+    }
+
+    /// Sends a keepalive now, and then one in each interval.
+    pub async fn keep_alive(&mut self) -> Result<(), End> {
+        self.keepalive_at = Some(Instant::now() + Duration::from_millis(KEEPALIVE_INTERVAL_MS));
+        self.send(KEEPALIVE).await
     }
 
     /// Reads the token, and takes one of its user's connections.
@@ -114,6 +122,7 @@ impl<'a> Peer<'a> {
         }
         match message {
             Message::Binary(bytes) => Ok(Some(bytes.into())),
+            Message::Text(text) if text.as_str() == KEEPALIVE => self.keep_alive().await.map(|()| None),
             Message::Text(token) => self.renew(token.as_str()).map(|()| None),
             Message::Ping(_) | Message::Pong(_) => Ok(None),
             Message::Close(_) => Err(None),
@@ -136,10 +145,11 @@ impl<'a> Peer<'a> {
 
     /// When [`Self::tick`] has work.
     pub fn due(&self) -> Instant {
-        self.session.as_ref().map_or(self.ping_at, |session| session.due.min(self.ping_at))
+        let token_due = self.session.as_ref().map(|session| session.due);
+        token_due.into_iter().chain(self.keepalive_at).fold(self.ping_at, Instant::min)
     }
 
-    /// Sends a ping, or asks for a new token. The connection stays open meanwhile, because a missed update is lost.
+    /// Sends a ping or keepalive, or asks for a new token. The connection stays open meanwhile, because a missed update is lost.
     pub async fn tick(&mut self) -> Result<(), End> {
         let now = Instant::now();
         if let Some(session) = self.session.as_mut().filter(|session| session.due <= now) {
@@ -152,6 +162,9 @@ impl<'a> Peer<'a> {
             }
             (session.due, session.is_asked) = (now + PATIENCE, true);
             return self.send(RENEW_TOKEN).await;
+        }
+        if self.keepalive_at.is_some_and(|at| at <= now) {
+            return self.keep_alive().await;
         }
         if self.missed_pings == 2 {
             return Err(None);

@@ -48,10 +48,14 @@ pub fn dialable(uri: String, name: &str, transport: Transport, options: &JsValue
     }
 }
 
-/// Reports a network change, after which silent connections are reopened.
+/// Ends the back-offs. Unless `may_be_dead` is false, connections that now stay silent are reopened.
 #[wasm_bindgen::prelude::wasm_bindgen(js_name = networkChanged)]
-pub fn network_changed() {
-    remuda_web::network::changed();
+pub fn network_changed(may_be_dead: Option<bool>) {
+    if may_be_dead.unwrap_or(true) {
+        remuda_web::network::changed();
+    } else {
+        remuda_web::network::online();
+    }
 }
 
 /// Tells an observer. One that throws is its own fault: the source goes on.

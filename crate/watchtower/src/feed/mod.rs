@@ -256,6 +256,14 @@ impl Feed {
         }
     }
 
+    /// The network is back. A feed that waits for its next pull asks now, and its back-off starts again.
+    pub fn handle_online(&mut self) {
+        self.failures = 0;
+        if matches!(self.phase, Phase::Idle { .. }) {
+            self.pull();
+        }
+    }
+
     fn ask(&mut self, request: Request) {
         self.counters.requests = self.counters.requests.saturating_add(1);
         self.phase = Phase::Awaiting(request);

@@ -15,13 +15,16 @@ pub mod subscriber;
 pub mod token;
 pub mod watchtower;
 
+use std::pin::pin;
+
 use futures_channel::mpsc::{unbounded, UnboundedReceiver, UnboundedSender};
-use futures_util::future::{select, Either};
+use futures_util::future::{pending, select, Either};
 use futures_util::StreamExt;
 use remuda_position::feed::SourceKey;
 use remuda_wire::preimage::keccak256;
 
 use crate::clock::{jitter as random, sleep_until};
+use crate::network::online_events;
 
 /// Names a source by all that decides which items it has.
 pub fn source_key(name: &[u8]) -> SourceKey {
@@ -32,20 +35,32 @@ pub fn source_key(name: &[u8]) -> SourceKey {
 struct Inputs<T> {
     sender: UnboundedSender<T>,
     receiver: UnboundedReceiver<T>,
+    /// Present once the driver runs.
+    online: Option<UnboundedReceiver<()>>,
+}
+
+/// Why a driver wakes.
+enum Wake<T> {
+    Input(T),
+    /// The time that its machine asked for has come.
+    Time,
+    /// The network is back.
+    Online,
 }
 
 impl<T> Inputs<T> {
     fn new() -> Self {
         let (sender, receiver) = unbounded();
-        Self { sender, receiver }
+        Self { sender, receiver, online: None }
     }
 
-    /// The next input, or `None` when `wake_at_ms` has come first.
-    async fn next(&mut self, wake_at_ms: Option<u64>) -> Option<T> {
-        let Some(at_ms) = wake_at_ms else { return self.receiver.next().await };
-        match select(self.receiver.next(), Box::pin(sleep_until(at_ms))).await {
-            Either::Left((input, _)) => input,
-            Either::Right(_) => None,
+    async fn next(&mut self, wake_at_ms: Option<u64>) -> Wake<T> {
+        let online = self.online.get_or_insert_with(online_events);
+        let timer = pin!(wake_at_ms.map_or(Either::Left(pending()), |at_ms| Either::Right(sleep_until(at_ms))));
+        match select(self.receiver.next(), select(online.next(), timer)).await {
+            Either::Left((input, _)) => input.map_or(Wake::Time, Wake::Input),
+            Either::Right((Either::Left(_), _)) => Wake::Online,
+            Either::Right((Either::Right(_), _)) => Wake::Time,
         }
     }
 }

@@ -17,7 +17,7 @@ use wasm_bindgen_futures::spawn_local;
 pub use super::line::BrokerAddress;
 use super::line::{close_code, moment, Heard, Line};
 use super::subscriber::LineState;
-use super::{failure, send, Inputs};
+use super::{failure, send, Inputs, Wake};
 use crate::web_socket::SocketEvent;
 use crate::OrderedStore;
 
@@ -140,9 +140,13 @@ impl<K: AdminSigner + 'static> PublisherDriver<K> {
         loop {
             self.drain(&mut publisher, &mut ledger, &observe).await?;
             match self.inputs.next(publisher.wake_at()).await {
-                None => publisher.handle_time(moment()),
-                Some(Input::Close) => break,
-                Some(Input::Publish(id, payload)) => match publisher.publish(payload) {
+                Wake::Time => publisher.handle_time(moment()),
+                Wake::Online => {
+                    self.line.probe();
+                    publisher.handle_online(moment());
+                }
+                Wake::Input(Input::Close) => break,
+                Wake::Input(Input::Publish(id, payload)) => match publisher.publish(payload) {
                     Ok(()) => {
                         self.queued.insert(self.taken, id);
                         self.taken = self.taken.wrapping_add(1);
@@ -151,12 +155,12 @@ impl<K: AdminSigner + 'static> PublisherDriver<K> {
                         observe(&PublisherEvent::Settled { id, outcome: Err(failure::of_publishing(refused)) });
                     }
                 },
-                Some(Input::Signed(id, Some(signature))) => publisher.handle_signature(id, &signature, moment()),
-                Some(Input::Signed(id, None)) => {
+                Wake::Input(Input::Signed(id, Some(signature))) => publisher.handle_signature(id, &signature, moment()),
+                Wake::Input(Input::Signed(id, None)) => {
                     observe(&PublisherEvent::Failure(not_signed()));
                     publisher.handle_signing_failed(id, moment());
                 }
-                Some(Input::Heard(heard)) => self.hear(&mut publisher, heard),
+                Wake::Input(Input::Heard(heard)) => self.hear(&mut publisher, heard),
             }
         }
         publisher.close(moment());
@@ -214,7 +218,7 @@ impl<K: AdminSigner + 'static> PublisherDriver<K> {
                 }
                 PublisherOutput::Disconnect => self.line.disconnect(),
                 PublisherOutput::Ended { reason, retry_at_ms } => {
-                    let ended = failure::of_close(reason);
+                    let ended = self.line.failure(reason);
                     let mut status = self.status.borrow_mut();
                     status.state = LineState::ended(&ended, retry_at_ms);
                     status.last_end = Some(ended.clone());

@@ -12,7 +12,7 @@ use remuda_position::StoreError;
 
 pub use super::line::BrokerAddress;
 use super::line::{close_code, moment, Heard, Line};
-use super::{failure, send, Inputs};
+use super::{failure, send, Inputs, Wake};
 use crate::web_socket::SocketEvent;
 use crate::OrderedStore;
 
@@ -140,12 +140,16 @@ impl SubscriberDriver {
         subscriber.handle_time(moment());
         loop {
             self.drain(&mut subscriber, &mut ledger, &observe).await?;
-            let Some(input) = self.inputs.next(subscriber.wake_at()).await else {
-                subscriber.handle_time(moment());
-                continue;
-            };
+            let mut next = None;
+            match self.inputs.next(subscriber.wake_at()).await {
+                Wake::Input(input) => next = Some(input),
+                Wake::Time => subscriber.handle_time(moment()),
+                Wake::Online => {
+                    self.line.probe();
+                    subscriber.handle_online(moment());
+                }
+            }
             // What has arrived together is stored together.
-            let mut next = Some(input);
             while let Some(input) = next {
                 match input {
                     Input::Close => {
@@ -199,7 +203,7 @@ impl SubscriberDriver {
                 }
                 SubscriberOutput::Disconnect => self.line.disconnect(),
                 SubscriberOutput::Ended { reason, retry_at_ms } => {
-                    let ended = failure::of_close(reason);
+                    let ended = self.line.failure(reason);
                     let mut status = self.status.borrow_mut();
                     status.state = LineState::ended(&ended, retry_at_ms);
                     status.last_end = Some(ended.clone());

@@ -21,9 +21,10 @@ use wasm_bindgen_futures::spawn_local;
 
 use super::failure::{of_store, of_watchtower};
 use super::token::TokenSource;
-use super::{random, send, Inputs};
+use super::{random, send, Inputs, Wake};
 use crate::clock::now_ms;
 use crate::dial::{Endpoint, PlainLoopback};
+use crate::driver::transport_error;
 use crate::fetch::{self, Answer, ExchangeLimits, HttpFault};
 use crate::{Callback, OrderedStore};
 
@@ -111,7 +112,7 @@ pub enum FeedEvent {
     CursorTooOld(CursorTooOld),
     /// The publisher signed two messages for one sequence: a file of evidence, where this database has both.
     Equivocation(Option<Vec<u8>>),
-    /// An answer was refused.
+    /// An answer was refused, or the host answered with an HTTP error. The latter is retried.
     Failure(Failure),
 }
 
@@ -219,9 +220,10 @@ impl FeedDriver {
             self.refresh(&feed);
             observe(&FeedEvent::Status);
             match self.inputs.next(feed.wake_at()).await {
-                None => feed.handle_time(now_ms()),
-                Some(Input::Command(FeedCommand::Close)) => break,
-                Some(input) => self.apply(&mut feed, input),
+                Wake::Time => feed.handle_time(now_ms()),
+                Wake::Online => feed.handle_online(),
+                Wake::Input(Input::Command(FeedCommand::Close)) => break,
+                Wake::Input(input) => self.apply(&mut feed, input, &observe),
             }
         }
         if let Some(request) = self.request.take() {
@@ -232,7 +234,7 @@ impl FeedDriver {
         Ok(())
     }
 
-    fn apply(&mut self, feed: &mut Feed, input: Input) {
+    fn apply(&mut self, feed: &mut Feed, input: Input, observe: &impl Fn(&FeedEvent)) {
         let at = moment();
         match input {
             Input::Answer(answer) => {
@@ -245,7 +247,11 @@ impl FeedDriver {
                     }
                     Err(fault) => {
                         status.unreachable = Some(fault.to_string());
+                        drop(status);
                         feed.handle_transport_failure(at);
+                        if matches!(fault, HttpFault::Http { .. } | HttpFault::Page { .. }) {
+                            observe(&FeedEvent::Failure(Failure::from(&transport_error(&fault))));
+                        }
                     }
                 }
             }

@@ -32,9 +32,8 @@ use remuda_streaming::{Bytes, Topic};
 
 use self::backend::{Backend, StreamPart};
 use crate::clock::{now_ms, random_bytes, sleep_until};
+use crate::network::online_events;
 
-/// Delays before a stream is opened again, or a publication repeated.
-const BACKOFF: Backoff = Backoff { base_ms: 250, cap_ms: 30_000 };
 /// How often a change of how far topics are is told while there is work, in milliseconds.
 const TELL_INTERVAL_MS: u64 = 100;
 
@@ -63,6 +62,7 @@ enum Input {
     Command(TopicsCommand),
     Answer(CallId, Result<Bytes, CallFailure>),
     Stream(StreamId, StreamPart),
+    Online,
 }
 
 /// Commands to topics, also before they run.
@@ -146,6 +146,7 @@ impl<S: TopicStore, P: Processor> TopicsDriver<S, P> {
     /// A `store/…` when the database fails. Nothing durable is lost.
     pub async fn run(mut self, observe: impl Fn(&TopicEvent)) -> Result<(), Failure> {
         self.status.borrow_mut().connection = Some(ConnectionState::Connecting);
+        self.inputs.push(online_events().map(|()| Input::Online).boxed_local());
         loop {
             if self.engine.wake_at() <= now_ms() {
                 self.engine.step(now_ms()).await.map_err(|error| Failure::from(&error))?;
@@ -161,6 +162,7 @@ impl<S: TopicStore, P: Processor> TopicsDriver<S, P> {
                     handled.map_err(|error| Failure::from(&error))?;
                 }
                 Some(Input::Stream(stream, part)) => self.handle_part(stream, part),
+                Some(Input::Online) => self.engine.handle_online(now_ms()),
             }
         }
         self.status.borrow_mut().connection = None;
@@ -287,5 +289,5 @@ impl<S: TopicStore, P: Processor> TopicsDriver<S, P> {
 }
 
 fn streams_config() -> StreamsConfig {
-    StreamsConfig { backoff: BACKOFF, entropy: Entropy::new(random_bytes().unwrap_or_default()) }
+    StreamsConfig { backoff: Backoff::DEFAULT, entropy: Entropy::new(random_bytes().unwrap_or_default()) }
 }

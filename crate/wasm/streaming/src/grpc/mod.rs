@@ -22,6 +22,7 @@ use remuda_wasm_js::source::{dialable, plain};
 use remuda_wasm_js::thrown::bad_argument;
 use remuda_web::clock::{now_ms, sleep_until};
 use remuda_web::dial::{Endpoint, PlainLoopback, Transport};
+use remuda_web::network::Pause;
 use remuda_web::topics::backend::{Backend, StreamPart};
 use tonic::metadata::MetadataMap;
 use tonic::{Request, Streaming};
@@ -49,6 +50,8 @@ pub struct GrpcBackend {
     token: Option<Function>,
     /// The earliest time for the next call of each method, by path.
     retry_at_ms: Rc<RefCell<BTreeMap<&'static str, u64>>>,
+    /// The client's own pauses, by path. Unlike the backend's delays, they end with a network change.
+    pauses: Rc<RefCell<BTreeMap<&'static str, Pause>>>,
 }
 
 /// The rest of a streaming response.
@@ -87,6 +90,7 @@ impl GrpcBackend {
             metadata,
             token: optional(options, "token").map(|_| function(options, "token")).transpose()?,
             retry_at_ms: Rc::default(),
+            pauses: Rc::default(),
         })
     }
 
@@ -95,6 +99,10 @@ impl GrpcBackend {
         if message.len() > MAX_MESSAGE_BYTES {
             let cause = format!("a request of {} bytes exceeds the limit of {MAX_MESSAGE_BYTES}", message.len());
             return Err(CallFailure::Status(GrpcStatus::new(GrpcCode::OutOfRange, cause)));
+        }
+        let pause = self.pauses.borrow().get(method.path()).copied();
+        if let Some(pause) = pause {
+            pause.wait().await;
         }
         let retry_at_ms = || self.retry_at_ms.borrow().get(method.path()).copied();
         while let Some(at_ms) = retry_at_ms().filter(|at_ms| *at_ms > now_ms()) {
@@ -151,11 +159,13 @@ impl GrpcBackend {
         let is_misconfigured = is_unauthenticated
             || status.code() == GrpcCode::Unimplemented
             || (status.http_status.is_some() && !status.code().reopens());
-        if let Some(delay_ms) = status.details.retry_after_ms.or(is_misconfigured.then_some(MISCONFIGURED_DELAY_MS)) {
+        if let Some(delay_ms) = status.details.retry_after_ms {
             let mut times = self.retry_at_ms.borrow_mut();
             let at_ms = times.entry(method.path()).or_default();
             // The clock rounds down, so one more millisecond keeps the retry from being early.
             *at_ms = (*at_ms).max(now_ms() + delay_ms + 1);
+        } else if is_misconfigured {
+            self.pauses.borrow_mut().insert(method.path(), Pause::new(MISCONFIGURED_DELAY_MS));
         }
         failure
     }
