@@ -19,6 +19,8 @@ class Origin {
   readonly channels = new Set<Channel>();
   /** The type of the messages that are lost between tabs. */
   loses = "";
+  /** Whether heartbeats are those of release 0.6.0. */
+  isOld = false;
   readonly rows: bigint[] = [];
   readonly sources: FakeSource[] = [];
 
@@ -36,7 +38,7 @@ class Origin {
       this.sources.push(source);
       return source;
     };
-    const module = { Feed: { open }, Subscriber: { open }, Publisher: { open } };
+    const module = { Feed: { open }, Subscriber: { open }, Publisher: { open }, networkChanged: () => undefined };
     const host = new Host(feedsService(async () => module), { locks: this.locks, channel: () => this.channel() }, post);
     return worker;
   };
@@ -45,6 +47,7 @@ class Origin {
     const channel: Channel = {
       onmessage: null,
       postMessage: (data) => {
+        if (this.isOld && data.type === "alive") delete data.obstacles;
         for (const other of this.channels) if (other !== channel && data.type !== this.loses) queueMicrotask(() => other.onmessage?.({ data }));
       },
       close: () => this.channels.delete(channel),
@@ -53,8 +56,8 @@ class Origin {
     return channel;
   }
 
-  feed(): Promise<Feed> {
-    return Feed.open({ endpoint: "https://a.example", stream: "s" }, this.spawn);
+  feed(options = {}): Promise<Feed> {
+    return Feed.open({ endpoint: "https://a.example", stream: "s", ...options }, this.spawn);
   }
 }
 
@@ -236,4 +239,65 @@ test("a publisher is signed for by the page, and learns when that refuses", asyn
   expect(await publisher.publish(Uint8Array.of(1))).toBe(65n);
   refuses = true;
   await expect(publisher.publish(Uint8Array.of(1))).rejects.toThrow("the wallet is locked");
+});
+
+describe("a leader that cannot go on", () => {
+  const ROTATED = { code: "watchtower/key-schedule", remedy: "halt", rule: "", meaning: "an unknown key", atMs: 0 };
+  const pinned = (pubkey: string) => ({ schedule: [{ signingKeyId: 1n, pubkey, effectiveSequence: 1n }] });
+
+  /** Opens a tab for each set of options. Only a leader that has pinned the key "new" works. */
+  async function play(all: object[], seconds: number) {
+    vi.useFakeTimers();
+    const origin = new Origin();
+    const feeds: Feed[] = [];
+    for (const options of all) feeds.push(await origin.feed(options));
+    const ended = vi.fn();
+    feeds.at(-1)!.items().next().catch(ended);
+    for (let step = 0; step < 4 * seconds; step++) {
+      for (const source of origin.sources)
+        if (source.state === "following" && source.options.schedule[0]?.pubkey !== "new") source.tell("failed", ROTATED);
+      await vi.advanceTimersByTimeAsync(250);
+    }
+    return { roles: feeds.map(({ role }) => role), restarts: origin.sources.length - all.length, hasEnded: ended.mock.calls.length > 0 };
+  }
+
+  test("gives way until a tab works, whose iterators notice nothing", async () => {
+    expect(await play(["old", "older", "new"].map(pinned), 30)).toMatchObject({ roles: ["follower", "follower", "owner"], hasEnded: false });
+  });
+
+  test("stays if the others have the same keys, or pin none", async () => {
+    expect(await play([pinned("old"), pinned("old"), {}], 30)).toEqual({ roles: ["owner", "follower", "follower"], restarts: 0, hasEnded: true });
+  });
+
+  test("does not take turns with another tab that fails", async () => {
+    expect(await play(["old", "older"].map(pinned), 300)).toEqual({ roles: ["follower", "owner"], restarts: 1, hasEnded: true });
+  });
+
+  test("stays if its own retry succeeds", async () => {
+    vi.useFakeTimers();
+    const origin = new Origin();
+    const feeds = [await origin.feed(pinned("old")), await origin.feed(pinned("new"))];
+    origin.sources[0]!.tell("failed", ROTATED);
+    await vi.advanceTimersByTimeAsync(500);
+    origin.sources[0]!.tell("following");
+    await vi.advanceTimersByTimeAsync(30_000);
+    expect(feeds.map(({ role }) => role)).toEqual(["owner", "follower"]);
+  });
+
+  test("is assumed of an earlier release, by a tab with a token", async () => {
+    vi.useFakeTimers();
+    const origin = new Origin();
+    origin.isOld = true;
+    const feeds = [await origin.feed(), await origin.feed(), await origin.feed({ authorization: "Bearer new" })];
+    await vi.advanceTimersByTimeAsync(5_000);
+    expect(feeds.map(({ role }) => role)).toEqual(["follower", "follower", "owner"]);
+  });
+
+  test("cannot remove the items of the tab that replaced it", async () => {
+    const origin = new Origin();
+    const [halted, next] = [await origin.feed(), await origin.feed()];
+    origin.sources[0]!.fail!(Object.assign(new Error("x"), { code: "store/quota", remedy: "surface", meaning: "full" }));
+    await expect.poll(() => next.role).toBe("owner");
+    await expect(halted.remove()).rejects.toMatchObject({ code: "client/subscription-in-use" });
+  });
 });

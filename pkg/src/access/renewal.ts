@@ -1,7 +1,10 @@
 /** Keeps an open client's grant and data keys current: from the endpoint, and from the answers that other tabs have stored. */
+
 import { haltIfDeleted, isDeleted, watchConnection } from "../cbqs/outages.js";
+import type { Port } from "../cbqs/port.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import type { DataKey } from "../cbqs/types.js";
+import { Backoff } from "../common/backoff.js";
 import { RemudaError } from "../common/error.js";
 import { hexToBytes } from "../common/hex.js";
 import type { AccessCache } from "./cache.js";
@@ -10,7 +13,7 @@ import { watchMovedAppends } from "./moved-appends.js";
 import { generationOf, holderKeyOf } from "./own-grant.js";
 import type { AccessAnswer } from "./types.js";
 
-const MAX_DELAY_MS = 15_000;
+const RETRIES = { firstMs: 250, longestMs: 15_000 };
 const CLOCK_STEP_MS = 30_000;
 const CHECK_TIMEOUT_MS = 15_000;
 /** Errors that halt the client. So does HTTP 403. */
@@ -49,11 +52,10 @@ function isFinal({ code, cause }: RemudaError): boolean {
   return FINAL.includes(code) || (code === "client/access-denied" && (cause as Response | undefined)?.status === 403);
 }
 
-/** Ends a pause early when the device gets a network. */
-function untilOnline(pause: Promise<void>): Promise<unknown> {
-  const end = new AbortController();
-  const online = new Promise((resolve) => globalThis.addEventListener?.("online", resolve, { signal: end.signal }));
-  return Promise.race([pause, online]).finally(() => end.abort());
+/** While a leader's renewal fails, a tab whose token still works takes over. */
+function setFailing(remuda: Remuda, isFailing: boolean): void {
+  const port: Port<"setRenewalFailing"> = remuda.port;
+  port.call("setRenewalFailing", [isFailing]).catch((thrown: unknown) => remuda.ended || remuda.report(thrown));
 }
 
 /** Returns whether another tab has followed the client's stream to a successor. */
@@ -109,7 +111,8 @@ export class Renewal {
       session.grant = hexToBytes(this.answer.grant);
       session.facts = this.answer.facts;
     };
-    session.extend({ refresh });
+    const canRenew = (): Promise<boolean> => this.#canRenew(remuda);
+    session.extend({ refresh, canRenew });
     watchMovedAppends(remuda.port, () => haltIfMoved(remuda, this.cache).catch(report));
     watchConnection(remuda, async (signal) => {
       if ((this.#pending || remuda.status.connection === "open") && !(await isDeleted(session))) return;
@@ -135,12 +138,21 @@ export class Renewal {
     this.answer = isOwn ? stored : { ...answer, ...(stored.dataKeys && { dataKeys: stored.dataKeys }) };
   }
 
+  /** A failure is not reported, because this tab needs no grant yet. An unconfirmed tab is already asking. */
+  async #canRenew(remuda: Remuda): Promise<boolean> {
+    if (this.#pending) return false;
+    const asking = this.#ask(remuda, CHECK_TIMEOUT_MS).then((answer) => requireNoRollback(this.answer, answer));
+    return asking.then(Boolean, () => false);
+  }
+
   async #retry(remuda: Remuda): Promise<AccessAnswer> {
-    for (let delayMs = 500; ; delayMs = Math.min(delayMs * 2, MAX_DELAY_MS)) {
+    const backoff = new Backoff(RETRIES, remuda);
+    for (let hasFailed = false; ; hasFailed = true) {
       try {
         const known = this.answer;
         const answer = await this.#ask(remuda);
         await this.#adopt(remuda, requireNoRollback(known, answer));
+        if (hasFailed) setFailing(remuda, false);
         await this.held?.confirm(answer);
         return this.answer;
       } catch (thrown) {
@@ -150,8 +162,9 @@ export class Renewal {
         if (isFinal(error)) throw await this.#halt(remuda, error);
         remuda.report(error);
         const askedMs = retryAfterMs(error);
-        const pause = remuda.wait(askedMs + delayMs * Math.random());
-        await (askedMs > 0 ? pause : untilOnline(pause));
+        // No other tab may ask during a `Retry-After` either.
+        setFailing(remuda, askedMs === 0);
+        await backoff.wait({ retryAfterMs: askedMs });
       }
     }
   }

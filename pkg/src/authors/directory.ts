@@ -3,13 +3,13 @@
 import type { AuthorCertificate, AuthorsAnswer } from "../cbqs/author-types.js";
 import type { Port } from "../cbqs/port.js";
 import type { Remuda } from "../cbqs/remuda.js";
+import { Backoff } from "../common/backoff.js";
 import { RemudaError } from "../common/error.js";
 import { later } from "../common/place.js";
 import { certificateId, MAX_LOOKUP } from "./format.js";
 
 /** A missing certificate is asked for again after this long, because its device may have returned. */
 const UNKNOWN_MS = 5_000;
-const MAX_DELAY_MS = 8_000;
 const MAX_ENTRIES = 20_000;
 
 /** A verified certificate, and the revision at which its `until` was current. */
@@ -53,7 +53,8 @@ export class Directory {
   async find(ids: string[], isPatient: boolean, through = ""): Promise<Map<string, Lookup>> {
     const current = await this.source.current();
     const missing = (): string[] => ids.filter((id) => this.#isMissing(id, current.revision, through));
-    for (let delayMs = 250; missing().length > 0; delayMs = Math.min(2 * delayMs, MAX_DELAY_MS)) {
+    const backoff = new Backoff({ firstMs: 250 }, this.remuda);
+    while (missing().length > 0) {
       // Concurrent readers usually lack the same certificate, so they take turns.
       const loading = this.#turn.then(() => this.#load(missing, current, through));
       this.#turn = Promise.allSettled([loading]);
@@ -64,7 +65,7 @@ export class Directory {
         const { connection } = this.remuda.status;
         if (connection === "closed" || (connection !== "open" && !isPatient)) break;
         this.remuda.report(thrown);
-        await this.remuda.wait(delayMs);
+        await backoff.wait();
       }
     }
     const lookUp = (id: string): Lookup => {

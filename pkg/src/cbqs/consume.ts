@@ -1,5 +1,7 @@
 /** The handler form of a consumer group. */
+
 import type { Abortable } from "../common/abort.js";
+import { ceilingMs } from "../common/backoff.js";
 import type { Delivery } from "./group.js";
 import type { GroupName } from "./group-types.js";
 import type { Remuda } from "./remuda.js";
@@ -12,8 +14,7 @@ export interface ConsumeOptions extends GroupName, Abortable {
   onError?(error: unknown, delivery: Delivery): void;
 }
 
-const FIRST_RETRY_MS = 1_000;
-const LONGEST_RETRY_MS = 300_000;
+const RETRIES = { firstMs: 1_000, longestMs: 300_000 };
 
 /** Runs `length` loops over a group. It ends only after all of them have. */
 export async function consume(
@@ -56,7 +57,7 @@ async function handle(
   try {
     await handler(delivery);
   } catch (thrown) {
-    retryMs = Math.min(FIRST_RETRY_MS * 2 ** (record.attempt - 1), LONGEST_RETRY_MS);
+    retryMs = ceilingMs(record.attempt - 1, RETRIES);
     onError(thrown, delivery);
   } finally {
     isRunning = false;

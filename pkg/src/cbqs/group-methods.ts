@@ -2,6 +2,7 @@
 
 import type { Client } from "../../generated/client/remuda_client.js";
 import { toId } from "../common/arguments.js";
+import { Backoff } from "../common/backoff.js";
 import { isInterruption } from "../common/failure.js";
 import { hexToBytes } from "../common/hex.js";
 import { WorkerError } from "../common/worker-error.js";
@@ -15,16 +16,18 @@ type Answer = GroupStatus & { created: NewGroup; receipt: string };
 /** A null `deadLetterTtlMs` stands for the default, which depends on the stream's retention. */
 type Asked<T> = Omit<T, "deadLetterTtlMs"> & { deadLetterTtlMs: bigint | null };
 
-const LAST_DELAY_MS = 4_000;
+const PATIENCE_MS = 8_000;
 
 /** Repeats an idempotent call for eight seconds, while the client starts or reconnects. */
-async function retrying<T>(call: () => Promise<T>, delayMs = LAST_DELAY_MS / 64): Promise<T> {
-  try {
-    return await call();
-  } catch (thrown) {
-    if (delayMs > LAST_DELAY_MS || !isInterruption(WorkerError.from(thrown))) throw thrown;
-    await new Promise((resolve) => setTimeout(resolve, delayMs));
-    return retrying(call, 2 * delayMs);
+async function retrying<T>(call: () => Promise<T>): Promise<T> {
+  const backoff = new Backoff({ firstMs: 60, totalMs: PATIENCE_MS });
+  for (;;) {
+    try {
+      return await call();
+    } catch (thrown) {
+      if (backoff.isSpent || !isInterruption(WorkerError.from(thrown))) throw thrown;
+      await backoff.wait();
+    }
   }
 }
 

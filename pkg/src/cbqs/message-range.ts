@@ -2,6 +2,7 @@
  * Reads the records of a lane between two positions. A position is unsigned, so no proof can start at it.
  * The reader therefore starts at the lane's end, and pages backwards until it meets the position.
  */
+import { Backoff } from "../common/backoff.js";
 import { RemudaError } from "../common/error.js";
 import { placeKey } from "../common/place.js";
 import type { HistoryOptions } from "./pager.js";
@@ -13,7 +14,6 @@ import type { Item } from "./types.js";
 /** The start of a subscription that reads after a position. Each earlier page is twice as long as the last. */
 export const NEAR_END = { last: 16 };
 const MAX_PAGE = 1_024;
-const RETRY_MS = 2_000;
 
 export interface Range {
   after: string | undefined;
@@ -116,7 +116,8 @@ async function patiently(
   count: number,
   options: { before: bigint; signal: AbortSignal },
 ): Promise<Item[]> {
-  for (; ; await remuda.wait(RETRY_MS, options)) {
+  const backoff = new Backoff({ firstMs: 1_000, longestMs: 2_000 }, remuda);
+  for (; ; await backoff.wait(options)) {
     try {
       return await subscription.loadEarlier(count, options);
     } catch (thrown) {

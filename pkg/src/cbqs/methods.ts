@@ -49,6 +49,7 @@ export function streamMethods(service: StreamService) {
       ...bind(names, "lane"),
       ...bind(keyWait, "keyChange"),
       ...bind(context, "halt"),
+      setRenewalFailing: (isFailing: boolean): void => context.setObstacle("access", isFailing ? {} : null),
       ...bind(service, "announce", "shareAccess"),
       key: (spec: AnySpec): string => client.key(names.resolve(spec)),
       ...bind(subscriptions, "unsubscribe", "want"),

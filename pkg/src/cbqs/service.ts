@@ -7,7 +7,8 @@ import { FORGETFUL, vaultName } from "../keys/member-vault.js";
 import { isDurable } from "../keys/user-store.js";
 import { COUNTS } from "../runtime/batching.js";
 import type { MethodTable, OpenService, Service, ServiceContext } from "../runtime/service.js";
-import { EVICTED, pageReader } from "../runtime/service.js";
+import { EVICTED, pageReader, tryPage } from "../runtime/service.js";
+import type { Alternative } from "../runtime/takeover.js";
 import type { Environment } from "./environment.js";
 import type { ClientEvent, TabMessage } from "./events.js";
 import { KeyWait } from "./key-wait.js";
@@ -195,6 +196,11 @@ export class StreamService implements Service {
   leaderChanged(): void {
     if (this.#hasMissedAccess) this.context.broadcast({ type: "access-wanted" } satisfies TabMessage);
     this.subscriptions.announce();
+  }
+
+  async alternative(name: string, request: unknown): Promise<Alternative | null> {
+    if (name === "readChain") return tryPage(this.context, name, request);
+    return name === "access" && (await this.context.callPage("canRenew")) ? {} : null;
   }
 
   online(isChanged: boolean): void {

@@ -39,6 +39,8 @@ interface Extensions {
   authors?: object;
   /** Takes the grant and keys that other tabs have stored. It runs before each later worker starts. */
   refresh?: () => Promise<void>;
+  /** Whether the access endpoint admits this tab now. It is asked when the leader's renewal fails. */
+  canRenew?: () => Promise<boolean>;
   /** On a successor stream: the nonce of the copy of the lane that a nonce had before. `isLookup` is set for `laneId`. */
   laneNonce?: (nonce: string, isLookup: boolean) => Promise<string>;
   /** On a successor stream: where a record was first appended. */
@@ -102,6 +104,10 @@ export class Session {
 
   get refresh(): Extensions["refresh"] {
     return this.#extensions.refresh;
+  }
+
+  get canRenew(): Extensions["canRenew"] {
+    return this.#extensions.canRenew;
   }
 
   get laneNonce(): Extensions["laneNonce"] {

@@ -75,6 +75,7 @@ export class Setup {
     this.methods = {
       wasm,
       facts: () => options.facts,
+      canRenew: () => this.session.canRenew?.(),
       transferKey: () => transferKey(use),
       vault: (method: "get" | "put", name: string, value: unknown) =>
         use<unknown>((store) => store[method](name, value)),

@@ -73,16 +73,26 @@ export interface WaitOptions extends Abortable {
 export class Backoff {
   #failures = 0;
   #networkChanges = networkChanges;
+  #leftMs: number;
 
+  /** `totalMs` limits the sum of the delays. */
   constructor(
-    private readonly schedule: Schedule = {},
+    private readonly schedule: Schedule & { totalMs?: number } = {},
     private readonly clock = THREAD_CLOCK,
-  ) {}
+  ) {
+    this.#leftMs = schedule.totalMs ?? Infinity;
+  }
+
+  get isSpent(): boolean {
+    return this.#leftMs <= 0;
+  }
 
   /** Counts a failure and returns its delay. Failures on an earlier network do not count. */
   nextMs(): number {
     if (this.#networkChanges !== networkChanges) this.reset();
-    return backoffMs(this.#failures++, this.schedule);
+    const delayMs = Math.min(backoffMs(this.#failures++, this.schedule), this.#leftMs);
+    this.#leftMs -= delayMs;
+    return delayMs;
   }
 
   /** Counts a failure and waits for its delay, or until the network changes. Throws as {@link pauseUntilOnline}. */

@@ -35,7 +35,7 @@ const CLIENT_CODES = {
   "client/no-floor": ["fix-request", "There is no gap to accept. Call `acceptGap()` only after `provider/cursor-too-old`."],
   "client/no-recording": ["retry", "The recording has ended, or another tab took over the connection. Call `record()` again."],
   "client/outcome-forgotten": ["surface", "The append's outcome is no longer stored. Look for its `messageId` in the lane."],
-  "client/owner-replaced": ["retry", "Another tab took over while this one was frozen. Repeat the request."],
+  "client/owner-replaced": ["retry", "Another tab took over while this one was frozen or stuck. Repeat the request."],
   "client/suspended": ["retry", "The page was suspended before the response arrived. Check whether the request took effect."],
   "client/items-gone": ["surface", "`after` is beyond the stored items, perhaps because the database was cleared. Iterate without `after`."],
   "client/owner-unreachable": ["retry", "No tab holds the connection, so the request was not sent. Try again."],

@@ -1,3 +1,4 @@
+import { ceilingMs, onOnline } from "./backoff.js";
 import type { RemudaError } from "./error.js";
 
 /** Lets any number of tasks listen to `target`. Node otherwise warns of a leak at the eleventh listener. */
@@ -13,6 +14,7 @@ export function share(target: EventTarget): void {
 export class Alarm {
   #timer: ReturnType<typeof setTimeout> | undefined;
   #dueMs = Infinity;
+  #stopListening: (() => void) | undefined;
 
   /** Nothing runs after `signal` is aborted. */
   constructor(
@@ -24,12 +26,18 @@ export class Alarm {
 
   within(ms: number): void {
     if (performance.now() + ms >= this.#dueMs || this.signal.aborted) return;
-    this.cancel();
+    clearTimeout(this.#timer);
     this.#dueMs = performance.now() + ms;
     this.#timer = setTimeout(() => {
       this.cancel();
       this.task();
     }, ms);
+  }
+
+  /** As {@link within}, for a back-off. A network change runs the task at once. */
+  retryWithin(ms: number): void {
+    this.within(ms);
+    if (!this.signal.aborted) this.#stopListening ??= onOnline(() => this.within(0));
   }
 
   /** Replaces the time, even by a later one. */
@@ -41,6 +49,8 @@ export class Alarm {
   cancel(): void {
     clearTimeout(this.#timer);
     this.#dueMs = Infinity;
+    this.#stopListening?.();
+    this.#stopListening = undefined;
   }
 }
 
@@ -94,9 +104,7 @@ export function limited(width: number): Limited {
 /** Failures that may pass, such as a key on its way, are reported from this attempt on: after about two seconds. */
 export const REPORTED_ATTEMPT = 4;
 
-export function backoffMs(attempts = 0): number {
-  return Math.min(125 * 2 ** attempts, 8_000);
-}
+export { backoffMs } from "./backoff.js";
 
 /** The failed attempts since the last success. */
 export interface Failures {
@@ -111,5 +119,5 @@ export interface Failures {
 export function oneMore(past: Failures | undefined, problem: RemudaError, isCertain: boolean, nowMs = 0): Failures {
   const attempts = (past?.attempts ?? 0) + 1;
   const error = isCertain || attempts >= REPORTED_ATTEMPT ? problem : past?.error;
-  return { attempts, problem, error, retryAtMs: nowMs + backoffMs(attempts) };
+  return { attempts, problem, error, retryAtMs: nowMs + ceilingMs(attempts) };
 }

@@ -1,33 +1,27 @@
 /** Watchtower and BPS share one WebAssembly module and one worker script. */
 import type * as Wasm from "../../generated/feeds/remuda_feeds.js";
-import { tokenCache } from "../common/authorization.js";
-import type { OpenService, ServiceContext } from "../runtime/service.js";
+import type { MethodTable, OpenService, Service, ServiceContext } from "../runtime/service.js";
 import { pageReader } from "../runtime/service.js";
 import { openSource } from "../runtime/source-service.js";
 import { publisherMethods, subscriberMethods } from "./bps-methods.js";
 import { feedMethods } from "./feed-methods.js";
+import { type Epoch, SharedEpochs } from "./shared-epochs.js";
+
+interface FeedOptions {
+  kind: "Feed";
+  hasReader: boolean;
+  keys: Epoch[];
+  epochs: Epoch[];
+}
 
 export function feedsService(load: (context: ServiceContext) => Promise<typeof Wasm>): OpenService {
-  return async (
-    given: { kind: "Feed" | "Subscriber" | "Publisher"; hasReader?: boolean; hasToken?: boolean },
-    context,
-  ) => {
-    const token = given.hasToken
-      ? tokenCache(
-          () => context.callPage("authorization"),
-          (error) => context.report(error),
-        )
-      : undefined;
-    const options = { ...given, token };
-    const { Feed, Subscriber, Publisher, networkChanged } = await load(context);
+  return async (options: FeedOptions | { kind: "Subscriber" | "Publisher" }, context) => {
+    const wasm = await load(context);
+    const { Subscriber, Publisher, networkChanged } = wasm;
     const bps = { networkChanged, isFailureFinal: true };
     switch (options.kind) {
       case "Feed":
-        return openSource(
-          { open: Feed.open, methods: feedMethods, networkChanged, isFailureFinal: false },
-          { ...options, read: options.hasReader ? pageReader(context, "read") : null },
-          context,
-        );
+        return openFeed(wasm, options, context);
       case "Subscriber":
         return openSource({ open: Subscriber.open, methods: subscriberMethods, ...bps }, options, context);
       case "Publisher": {
@@ -36,4 +30,19 @@ export function feedsService(load: (context: ServiceContext) => Promise<typeof W
       }
     }
   };
+}
+
+async function openFeed(wasm: typeof Wasm, options: FeedOptions, context: ServiceContext): Promise<Service> {
+  const { Feed, networkChanged } = wasm;
+  let epochs!: SharedEpochs;
+  const methods = (feed: Wasm.Feed): MethodTable => {
+    epochs = new SharedEpochs(feed, context, [...options.keys, ...options.epochs]);
+    return feedMethods(feed, epochs, context);
+  };
+  const service = await openSource(
+    { open: Feed.open, methods, networkChanged, isFailureFinal: false },
+    { ...options, read: options.hasReader ? pageReader(context, "read") : null },
+    context,
+  );
+  return epochs.attach(service);
 }

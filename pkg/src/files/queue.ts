@@ -1,7 +1,9 @@
 /** Files that are stored on the device first, and uploaded while the client is connected. */
+
 import type { Remuda } from "../cbqs/remuda.js";
 import { type Abortable, abortable } from "../common/abort.js";
 import { invalid, toOptions } from "../common/arguments.js";
+import { onOnline } from "../common/backoff.js";
 import { RemudaError } from "../common/error.js";
 import { allowProxy } from "../common/proxy.js";
 import { fileError } from "./error.js";
@@ -168,6 +170,8 @@ export class FileQueue extends EventTarget {
     remuda.addEventListener("status", look);
     // A confirmation, and any change of the user's rights, comes with a grant.
     remuda.addEventListener("grant", () => this.retry(), { signal });
+    const stopListening = onOnline(() => this.retry());
+    signal.addEventListener("abort", stopListening);
     this.#store.watch(() => void this.#refresh(), signal);
   }
 

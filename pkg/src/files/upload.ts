@@ -4,6 +4,7 @@ import { keccak256 } from "../access/keccak.js";
 import type { Port } from "../cbqs/port.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import { isName, toHex } from "../common/arguments.js";
+import { Backoff } from "../common/backoff.js";
 import { RemudaError } from "../common/error.js";
 import { isInterruption } from "../common/failure.js";
 import { bytesToHex } from "../common/hex.js";
@@ -107,7 +108,8 @@ async function prepare(transfer: Transfer, source: Source, lane: string, record:
 async function createLane(remuda: Remuda, name: string, signal: AbortSignal): Promise<void> {
   const digest = bytesToHex(keccak256(new TextEncoder().encode(`remuda/name/v1${name.normalize()}`)));
   const port: Port<"createLane"> = remuda.port;
-  for (let delayMs = 50; ; delayMs *= 2) {
+  const backoff = new Backoff({ firstMs: 50, totalMs: 6_400 }, remuda);
+  for (;;) {
     try {
       // `Remuda.createLane` would derive another nonce after a recovery.
       await port.call("createLane", [{ laneNonce: digest, metadataHash: digest }], signal);
@@ -115,8 +117,8 @@ async function createLane(remuda: Remuda, name: string, signal: AbortSignal): Pr
     } catch (thrown) {
       const error = RemudaError.from(thrown);
       if (!isInterruption(error)) throw thrown;
-      if (delayMs > 5_000) throw fileError("client/file-unreachable", error.message, thrown);
-      await remuda.wait(delayMs, { signal });
+      if (backoff.isSpent) throw fileError("client/file-unreachable", error.message, thrown);
+      await backoff.wait({ signal });
     }
   }
 }

@@ -1,7 +1,9 @@
 import type { DependencyList } from "react";
 import { useEffect, useRef, useState } from "react";
+import { Backoff } from "../common/backoff.js";
 import { RemudaError } from "../common/error.js";
 import { mayPass } from "../common/restart.js";
+import { Alarm } from "../common/scheduling.js";
 import type { Remuda } from "../cbqs/remuda.js";
 
 /** What a hook opened: nothing yet, the object, or why there is none. */
@@ -11,8 +13,6 @@ export interface Opened<T> {
 }
 
 const NOTHING = { value: null, error: null };
-const FIRST_RETRY_MS = 250;
-const MAX_RETRY_MS = 8_000;
 
 /**
  * Opens a connection once the component is there, closes it when it is gone, and opens another one when `dependencies` change:
@@ -32,32 +32,31 @@ export function useOpened<T>(open: () => T | Promise<T>, close: (value: T) => vo
   const is = (value: unknown, index: number) => Object.is(value, dependencies[index]);
   const kept = useRef<{ dependencies: DependencyList; value: Promise<T>; closing: ReturnType<typeof setTimeout> | undefined } | null>(null);
   useEffect(() => {
-    let isThere = true;
-    let retry: ReturnType<typeof setTimeout> | undefined;
+    const end = new AbortController();
+    const backoff = new Backoff({ firstMs: 250 });
     const start = async (): Promise<T> => open();
     if (kept.current?.closing === undefined || !kept.current.dependencies.every(is)) {
       kept.current = { dependencies, value: start(), closing: undefined };
     }
     const { current } = kept;
     clearTimeout(current.closing);
-    const follow = (delayMs: number): void =>
+    const retry = new Alarm(end.signal, () => {
+      current.value = start();
+      follow();
+    });
+    const follow = (): void =>
       void current.value.then(
-        (value) => isThere && setOpened({ result: { value, error: null }, dependencies }),
+        (value) => end.signal.aborted || setOpened({ result: { value, error: null }, dependencies }),
         (thrown) => {
-          if (!isThere) return;
+          if (end.signal.aborted) return;
           const error = RemudaError.from(thrown);
           setOpened({ result: { value: null, error }, dependencies });
-          if (!mayPass(error)) return;
-          retry = setTimeout(() => {
-            current.value = start();
-            follow(Math.min(2 * delayMs, MAX_RETRY_MS));
-          }, delayMs);
+          if (mayPass(error)) retry.retryWithin(backoff.nextMs());
         },
       );
-    follow(FIRST_RETRY_MS);
+    follow();
     return () => {
-      isThere = false;
-      clearTimeout(retry);
+      end.abort();
       current.closing = setTimeout(() => {
         if (kept.current === current) kept.current = null;
         current.value.then(close, () => undefined);

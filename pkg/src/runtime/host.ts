@@ -1,5 +1,6 @@
 /** The worker's side of the runtime. A host opens one service, routes the page's calls to it, and joins its leader election. */
 
+import { endBackoffs } from "../common/backoff.js";
 import { isTrap } from "../common/common-error.js";
 import { restartsWorker } from "../common/failure.js";
 import { errorData, WorkerError } from "../common/worker-error.js";
@@ -21,6 +22,7 @@ import type {
   WorkerMessage,
 } from "./service.js";
 import { EVICTED } from "./service.js";
+import type { Obstacle } from "./takeover.js";
 
 /** How long the network gets to close. */
 const CLOSE_MS = 1_000;
@@ -36,6 +38,7 @@ export class Host implements ServiceContext {
   readonly #page: Caller;
   /** Rejects the leader methods in progress. */
   readonly #interrupts = new Set<(error: unknown) => void>();
+  readonly #obstacles = new Map<string, Obstacle>();
   #release!: () => void;
   /** Ends the locks that the client holds while it is open. */
   readonly #released = new Promise<void>((resolve) => (this.#release = resolve));
@@ -69,8 +72,19 @@ export class Host implements ServiceContext {
         () => this.#run(message),
         (reply) => this.#post(reply, message.name),
       );
-    else if (message.type === "online") this.#service?.online(message.isChanged);
+    else if (message.type === "online") this.#online(message.isChanged);
     else this.#page.receive(message);
+  }
+
+  get takeover(): Promise<void> | undefined {
+    return this.#election?.takeover;
+  }
+
+  setObstacle(name: string, obstacle: Obstacle | null): void {
+    const { size } = this.#obstacles;
+    if (obstacle) this.#obstacles.set(name, obstacle);
+    else this.#obstacles.delete(name);
+    if (size !== this.#obstacles.size) this.#election?.announce();
   }
 
   emit(event: object, topic: string | undefined = (event as { type?: string }).type): void {
@@ -127,6 +141,8 @@ export class Host implements ServiceContext {
 
   /** Ends this worker. Its page decides whether another one follows. */
   abandon(thrown: unknown): void {
+    const refused = [...this.#obstacles.values()].map(({ value }) => value);
+    if (this.isLeader && refused.length > 0) this.#post({ type: "gave-way", refused });
     this.#post({ type: "broken", error: errorData(thrown) });
     this.#isBroken = true;
     this.#stop(thrown);
@@ -193,6 +209,15 @@ export class Host implements ServiceContext {
         elected: () => this.#lead(service),
         run: (call) => this.#run(call),
         isBlocked: () => this.#isPageBlocked(),
+        obstacles: () => Object.fromEntries([...this.#obstacles].map(([name, { detail }]) => [name, detail])),
+        canPass: async (name, detail) => {
+          const alternative = await service.alternative?.(name, detail);
+          return alternative ? this.callPage<boolean>("mayLead", alternative) : false;
+        },
+        online: (isChanged) => {
+          if (isChanged || this.#obstacles.size > 0) this.#post({ type: "online" });
+          this.#online(isChanged);
+        },
         report: (thrown) => this.report(thrown),
       });
       await this.#election.join();
@@ -208,6 +233,12 @@ export class Host implements ServiceContext {
       if (!this.#stopped) this.abandon(thrown);
     };
     this.#leading = service.lead().then(ended, ended);
+  }
+
+  #online(isChanged: boolean): void {
+    endBackoffs();
+    this.#service?.online(isChanged);
+    if (!this.isLeader) this.#election?.hurryLeader(isChanged);
   }
 
   /** Called once per heartbeat. A slow callback does not count, because its page still answers a ping. */

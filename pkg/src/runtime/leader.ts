@@ -4,6 +4,7 @@
  * The leader holds a Web Lock. The browser passes a closed tab's lock on at once. A frozen tab retains it, so the others steal it after
  * a silent lease. The database's fence refuses whatever the frozen tab writes when it wakes.
  * A leader that needs its page, while a dialog blocks that page, passes the lock on by itself.
+ * `takeover.ts` replaces a leader that runs, but cannot go on.
  */
 import { WorkerError } from "../common/worker-error.js";
 import type { Locks } from "./locks.js";
@@ -11,6 +12,7 @@ import { hold, untilAborted } from "./locks.js";
 import type { Call, Reply } from "./rpc.js";
 import { Caller, respond } from "./rpc.js";
 import type { Service } from "./service.js";
+import { type Obstacles, Takeover } from "./takeover.js";
 
 const HEARTBEAT_MS = 1_000;
 /** How long a leader may be silent. */
@@ -21,7 +23,13 @@ export const POLL_MS = 250;
 export const TAKE_MS = 30_000;
 
 type Payload =
-  { type: "hello" | "alive" } | { type: "service"; message: object } | { type: "taken"; id: number } | Call | Reply;
+  | { type: "hello" }
+  | { type: "alive"; obstacles?: Obstacles }
+  | { type: "online"; isChanged: boolean }
+  | { type: "service"; message: object }
+  | { type: "taken"; id: number }
+  | Call
+  | Reply;
 export type BetweenTabs = Payload & { from: string; to: string | undefined };
 
 /** The part of `BroadcastChannel` that is used. */
@@ -47,6 +55,11 @@ export interface Candidate {
   run(call: Call): unknown;
   /** Whether the leader waits for a page that does not answer. */
   isBlocked(): boolean;
+  obstacles(): Obstacles;
+  /** Whether this tab could go on in spite of an obstacle of the leader. */
+  canPass(name: string, detail: unknown): Promise<boolean>;
+  /** A follower asks for a retry now. */
+  online(isChanged: boolean): void;
   report(thrown: unknown): void;
 }
 
@@ -57,10 +70,15 @@ export class Election {
   readonly #candidate: Candidate;
   readonly #end = new AbortController();
   readonly #ended = untilAborted(this.#end.signal);
+  /** Aborted once this tab leads or leaves. */
+  readonly #following = new AbortController();
+  readonly #takeover: Takeover;
   readonly #calls = new Caller((call) => this.#forward(call));
   /** The timeouts of the calls that no leader has taken. Only those may go to the next leader. */
   readonly #untaken = new Map<number, ReturnType<typeof setTimeout>>();
   readonly #watched = new Set<string>();
+  /** The calls that wait for the outcome of a takeover. */
+  #held: Set<Call> | undefined;
   #leader: string | undefined;
   /** Counted in ticks, so that this tab's own sleep is not held against the leader. */
   #silentMs = 0;
@@ -75,6 +93,20 @@ export class Election {
     this.#candidate = candidate;
     this.#channel = origin.channel(name);
     this.#channel.onmessage = ({ data }) => this.#guard(this.#receive(data));
+    this.#takeover = new Takeover(
+      {
+        canPass: candidate.canPass,
+        report: candidate.report,
+        hurryLeader: () => this.hurryLeader(false),
+        holdCalls: (isHeld) => this.#holdCalls(isHeld),
+        takeLock: () => this.#takeLock(),
+      },
+      this.#following.signal,
+    );
+  }
+
+  get takeover(): Promise<void> | undefined {
+    return this.#takeover.attempt;
   }
 
   /** Leads at once if nobody does, and queues for it otherwise. */
@@ -84,7 +116,9 @@ export class Election {
     if (this.#isLeader || this.#end.signal.aborted) return;
     this.#timer = setInterval(() => this.#tick(), POLL_MS);
     this.#post({ type: "hello" });
-    this.#guard(this.#claim({ signal: this.#end.signal }));
+    // A request that outlived a steal would count as another tab.
+    const { signal } = this.#following;
+    this.#guard(this.#claim({ signal }), signal);
   }
 
   /** Releases the locks and rejects unanswered calls with `error`. */
@@ -93,11 +127,21 @@ export class Election {
     for (const timer of this.#untaken.values()) clearTimeout(timer);
     this.#calls.reject(error);
     this.#end.abort(error);
+    this.#following.abort(error);
     this.#channel.close();
   }
 
   broadcast(message: object, to?: string): void {
     if (this.#hasHeard || !this.#isLeader) this.#post({ type: "service", message }, to);
+  }
+
+  /** In the leader: sends a heartbeat now. */
+  announce(): void {
+    if (this.#isLeader) this.#postAlive();
+  }
+
+  hurryLeader(isChanged: boolean): void {
+    if (this.#leader && !this.#isLeader) this.#post({ type: "online", isChanged }, this.#leader);
   }
 
   /** Throws `client/owner-unreachable` if no leader took the call, and `client/owner-lost` if one ended before it replied. */
@@ -107,7 +151,10 @@ export class Election {
 
   /** Whether any other tab has the same service open. */
   async hasPeers(): Promise<boolean> {
-    return !this.#isLeader || ((await this.#locks.query()).pending ?? []).some(({ name }) => name === this.#name);
+    const hasLeft = this.#end.signal.aborted;
+    if (!this.#isLeader && !hasLeft) return true;
+    const { held = [], pending = [] } = await this.#locks.query();
+    return [...pending, ...(hasLeft ? held : [])].some(({ name }) => name === this.#name);
   }
 
   get #isLeader(): boolean {
@@ -120,13 +167,33 @@ export class Election {
     if (!isHeld || this.#isLeader || this.#end.signal.aborted) return;
     clearInterval(this.#timer);
     this.#timer = setInterval(() => this.#guard(this.#beat()), HEARTBEAT_MS);
-    this.#post({ type: "alive" });
+    this.#following.abort();
+    this.#postAlive();
     this.#candidate.elected();
     this.#setLeader(this.#candidate.tab);
   }
 
+  /** Several followers may decide at once. A second lock admits one, until the others have heard of it. */
+  async #takeLock(): Promise<void> {
+    const heard = new Promise<void>((resolve) => setTimeout(resolve, HEARTBEAT_MS));
+    const isFirst = await hold(this.#locks, `${this.#name}takeover`, { ifAvailable: true }, heard);
+    if (isFirst && !this.#following.signal.aborted) await this.#claim({ steal: true });
+    else await heard;
+  }
+
+  #holdCalls(isHeld: boolean): void {
+    const held = this.#held ?? new Set();
+    this.#held = isHeld ? held : undefined;
+    if (isHeld) return;
+    for (const call of held) if (this.#untaken.has(call.id)) this.#post(call, this.#leader);
+  }
+
+  #postAlive(): void {
+    this.#post({ type: "alive", obstacles: this.#candidate.obstacles() });
+  }
+
   async #beat(): Promise<void> {
-    this.#post({ type: "alive" });
+    this.#postAlive();
     if (!this.#candidate.isBlocked() || !(await this.hasPeers())) return;
     // The page cannot terminate this worker before its dialog closes.
     this.#candidate.service.close();
@@ -165,7 +232,8 @@ export class Election {
       this.#calls.reject(WorkerError.client("client/owner-unreachable"), (other) => other === call);
     };
     this.#untaken.set(call.id, setTimeout(giveUp, TAKE_MS));
-    if (this.#leader) this.#post(call, this.#leader);
+    if (this.#held) this.#held.add(call);
+    else if (this.#leader) this.#post(call, this.#leader);
   }
 
   #taken(id: number): void {
@@ -181,11 +249,15 @@ export class Election {
     switch (message.type) {
       case "hello":
         if (!this.#isLeader) return;
-        this.#post({ type: "alive" });
+        this.#postAlive();
         return service.tabJoined();
+      case "online":
+        return this.#candidate.online(message.isChanged);
       case "alive":
         this.#silentMs = 0;
-        if (this.#isLeader || this.#leader === from) return;
+        if (this.#isLeader) return;
+        this.#takeover.heard(from, message.obstacles);
+        if (this.#leader === from) return;
         this.#post({ type: "hello" });
         this.#setLeader(from);
         return service.leaderChanged?.();
@@ -221,8 +293,8 @@ export class Election {
     if (!this.#end.signal.aborted) this.#channel.postMessage({ ...payload, from: this.#candidate.tab, to });
   }
 
-  #guard(task: Promise<void>): void {
+  #guard(task: Promise<void>, signal = this.#end.signal): void {
     // Leaving aborts the queued lock requests.
-    task.catch((thrown: unknown) => this.#end.signal.aborted || this.#candidate.report(thrown));
+    task.catch((thrown: unknown) => signal.aborted || this.#candidate.report(thrown));
   }
 }

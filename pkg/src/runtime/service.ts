@@ -1,6 +1,7 @@
 /** The contract between the runtime and a protocol. */
 import type { ErrorData } from "../common/error.js";
 import type { Call, Methods, Reply } from "./rpc.js";
+import type { Alternative, Obstacle } from "./takeover.js";
 
 /** `owner`: this tab holds the connection. `follower`: another one of this origin does, and this one reads the same database. */
 export type Role = "owner" | "follower";
@@ -47,6 +48,8 @@ export interface Service {
   tabLeft?(tab: string): void;
   /** In a follower: another tab leads now. */
   leaderChanged?(): void;
+  /** In a follower: this tab's way around an obstacle of the leader, or null if it has none. */
+  alternative?(name: string, detail: unknown): Promise<Alternative | null>;
   /** Retries now. `isChanged` says that open connections may be dead. */
   online(isChanged: boolean): void;
   close(): void;
@@ -58,6 +61,10 @@ export interface Service {
 export interface ServiceContext {
   readonly tab: string;
   readonly isLeader: boolean;
+  /** Present while this follower decides whether to replace a leader that cannot go on. */
+  readonly takeover: Promise<void> | undefined;
+  /** Says why this tab cannot go on, so that another one may lead. Null withdraws the obstacle. */
+  setObstacle(name: string, obstacle: Obstacle | null): void;
   /** Sends an event to this tab's page. `topic` decides how it is batched, and defaults to the event's type. */
   emit(event: object, topic?: string): void;
   /** Sends a message to the service of one other tab, or of all. It must hold no secret. */
@@ -95,6 +102,10 @@ export type WorkerMessage =
   /** The worker's own script, for a restart after its URL has gone. */
   | { type: "script"; script: Blob }
   | { type: "role"; role: Role }
+  /** Another tab asks this one to retry now. */
+  | { type: "online" }
+  /** Another tab has replaced this leader, whose obstacles had these values. */
+  | { type: "gave-way"; refused: Obstacle["value"][] }
   | { type: "event"; event: object }
   /** A `broken` worker must be replaced. A `halted` one still reads. */
   | { type: "failure" | "broken" | "halted"; error: ErrorData };
@@ -108,9 +119,23 @@ export const EVICTED = {
 
 /** A reader in the page. WebAssembly sees only that it failed, so the cause is reported here. */
 export function pageReader(context: ServiceContext, name: string): (request: unknown) => Promise<unknown> {
-  return (request) =>
-    context.callPage(name, request).catch((thrown: unknown) => {
+  return async (request) => {
+    try {
+      const answer = await context.callPage(name, request);
+      context.setObstacle(name, null);
+      return answer;
+    } catch (thrown) {
+      context.setObstacle(name, { detail: request });
       context.report(thrown);
       throw thrown;
-    });
+    }
+  };
+}
+
+/** In a follower: makes a call that fails in the leader's page. The leader reports its own failure. */
+export function tryPage(context: ServiceContext, name: string, request?: unknown): Promise<Alternative | null> {
+  return context.callPage(name, request).then(
+    () => ({}),
+    () => null,
+  );
 }

@@ -1,6 +1,8 @@
 /** The page's side of the runtime. It calls one worker, and replaces it when it breaks or the page was suspended. */
+
 import { abortable } from "../common/abort.js";
 import { plain } from "../common/arguments.js";
+import { ceilingMs, endBackoffs } from "../common/backoff.js";
 import { refuseEdgeRuntime } from "../common/edge-runtime.js";
 import { RemudaError } from "../common/error.js";
 import { hasCode } from "../common/failure.js";
@@ -12,6 +14,7 @@ import type { Call, Methods } from "./rpc.js";
 import { Caller, invoke, respond } from "./rpc.js";
 import type { FromWorker, Role, ServiceOptions, ToWorker, WorkerMessage } from "./service.js";
 import { SessionMark } from "./session-mark.js";
+import { type Alternative, FailedTurns } from "./takeover.js";
 
 /** The part of `Worker` that is used. */
 export interface WorkerLike {
@@ -62,9 +65,7 @@ export interface Layer {
   deliver(event: never): void;
 }
 
-/** The delay before a restart doubles from the first to the second. */
-const MIN_RESTART_MS = 250;
-const MAX_RESTART_MS = 30_000;
+const RESTARTS = { firstMs: 250, longestMs: 30_000 };
 /** A worker that lived this long resets the delay. */
 const HEALTHY_MS = 60_000;
 /** How long an application's worker may take to send its first message. */
@@ -75,7 +76,7 @@ const MAX_LOSSES = 4;
 const LOAD_ERRORS = ["client/no-worker", "client/unexpected", "client/wasm-*"];
 /** The calls of iterators and of the client itself. They wait while the database cannot be opened, and all others fail. */
 const PATIENT_CALLS =
-  /^(read|replay|standing|boundary|(un)?subscribe|key(Change)?|lane|laneId|watch|wait|halt|addDataKey)$/;
+  /^(read|replay|standing|boundary|(un)?subscribe|key(Change)?|lane|laneId|watch|wait|halt|addDataKey|setRenewalFailing)$/;
 
 /** Throws `client/no-worker` or `client/no-locks` where the runtime cannot work. */
 export function requireBrowser(): void {
@@ -104,6 +105,7 @@ export class Supervisor<Table extends Methods = Methods> {
   });
   readonly #spawned = new WeakSet<WorkerLike>();
   readonly #losses = new WeakMap<Call, number>();
+  readonly #failedTurns = new FailedTurns();
   #worker: WorkerLike | null = null;
   /** Posts a call to the current worker. */
   #post: ((call: Call) => void) | undefined;
@@ -127,7 +129,8 @@ export class Supervisor<Table extends Methods = Methods> {
       this.#session ??= new SessionMark(facade.options);
       return this.#session.check();
     };
-    this.#methods = { ...facade.methods, checkSession, module: this.#files.module, ping: () => undefined };
+    const mayLead = (alternative: Alternative): boolean => this.#failedTurns.allows(alternative);
+    this.#methods = { ...facade.methods, checkSession, mayLead, module: this.#files.module, ping: () => undefined };
   }
 
   /** Starts the first worker. */
@@ -179,6 +182,7 @@ export class Supervisor<Table extends Methods = Methods> {
 
   /** Retries now. `isChanged` says that open connections may be dead. */
   online(isChanged: boolean): void {
+    if (isChanged) endBackoffs();
     if (this.#isOpen) this.#worker?.postMessage({ type: "online", isChanged });
     else if (this.#awaitsRestart) void this.#restart();
   }
@@ -282,6 +286,12 @@ export class Supervisor<Table extends Methods = Methods> {
         this.role = message.role;
         this.#facade.role(message.role);
         break;
+      case "online":
+        endBackoffs();
+        break;
+      case "gave-way":
+        this.#failedTurns.add(message.refused);
+        break;
       case "event":
         this.#up(0, message.event);
         break;
@@ -323,7 +333,7 @@ export class Supervisor<Table extends Methods = Methods> {
       return;
     }
     if (Date.now() - this.#startedAtMs >= HEALTHY_MS) this.#restarts = 0;
-    const delayMs = Math.min(MIN_RESTART_MS * 2 ** this.#restarts++, MAX_RESTART_MS);
+    const delayMs = ceilingMs(this.#restarts++, RESTARTS);
     this.#timer = setTimeout(() => void this.#restart(), delayMs);
     this.#awaitsRestart = true;
     this.#facade.restarting?.(error, Date.now() + delayMs);

@@ -3,6 +3,7 @@ import { abortable } from "../common/abort.js";
 import { toBytes, toLimit, toOptions, toText, toU64 } from "../common/arguments.js";
 import { tokenFunction } from "../common/authorization.js";
 import type { ItemIterator } from "../runtime/items.js";
+import { lockName } from "../runtime/locks.js";
 import { Source, commonOptions } from "../runtime/source.js";
 import type { SourceEvents } from "../runtime/source.js";
 import type { PruneOptions, Usage } from "../runtime/retention.js";
@@ -13,8 +14,12 @@ import { filterText } from "./filter.js";
 import type { CustomFeedOptions, FeedQuery } from "./reader.js";
 import { readFeed } from "./reader.js";
 import type { FeedMethods } from "../feeds/feed-methods.js";
+import type { Epoch } from "../feeds/shared-epochs.js";
 import type { ItemsOptions } from "../runtime/source-types.js";
 import type { CursorTooOld, FeedItem, FeedOptions, FeedStanding, FeedStatus, TooOldChoice } from "./types.js";
+
+/** How long the leader may take to report that it has a key. */
+const STATUS_MS = 2_000;
 
 /** The events of a {@link Feed}, by name. */
 export interface FeedEvents extends SourceEvents<FeedStatus> {
@@ -33,8 +38,7 @@ export interface FeedEvents extends SourceEvents<FeedStatus> {
  */
 export class Feed extends Source<FeedStatus, FeedEvents> {
   readonly #worker = this.supervisor as Supervisor<FeedMethods>;
-  /** Part of the options, so that a restarted worker has every key. */
-  #keys: { keyEpoch: bigint; key: Uint8Array }[] = [];
+  #lockName = "";
   /** @internal Set by `FeedAccess.unlock`. Gives the feed a newer key for an epoch whose messages do not open. */
   renewKey: ((keyEpoch: bigint) => Promise<void>) | null = null;
 
@@ -44,6 +48,12 @@ export class Feed extends Source<FeedStatus, FeedEvents> {
     const read = "read" in options ? options.read : undefined;
     const authorization = tokenFunction(options);
     const keys = [options.keys ?? []].flat();
+    // Part of the options, so that a restarted worker has every key.
+    const epochs: Epoch[] = [];
+    const keepEpoch = (epoch: Epoch): void => {
+      const known = epochs.findIndex(({ keyEpoch }) => keyEpoch === epoch.keyEpoch);
+      epochs[known < 0 ? epochs.length : known] = epoch;
+    };
     const feed = new Feed(spawn, {
       kind: "Feed",
       ...commonOptions({ endpoint: "custom:", ...options }),
@@ -53,12 +63,13 @@ export class Feed extends Source<FeedStatus, FeedEvents> {
       start,
       schedule,
       keys,
+      epochs,
       mode,
       ...(filter && { filter: filterText(filter) }),
       ...(cadence && { cadence: { leastMs: toMs(cadence.leastMs, "cadence.leastMs"), mostMs: toMs(cadence.mostMs, "cadence.mostMs") } }),
       ...(whenTooOld && { whenTooOld }),
-    }, read ? { read: (query: FeedQuery) => readFeed(read, query) } : { ...(authorization && { authorization }) });
-    feed.#keys = keys;
+    }, read ? { keepEpoch, read: (query: FeedQuery) => readFeed(read, query) } : { keepEpoch, ...(authorization && { authorization }) });
+    feed.#lockName = lockName(options.database ?? "remuda", options.user ?? "default", String(stream), "key");
     return feed.start(options);
   }
 
@@ -118,15 +129,11 @@ export class Feed extends Source<FeedStatus, FeedEvents> {
   }
 
   /**
-   * Takes the content key of an epoch. Messages that wait for it are stored, and those that were stored sealed open when they are read.
+   * Takes the content key of an epoch, for every tab. Messages that wait for it are stored, and those that were stored sealed open when they are read.
    * Throws `misuse/argument` for a key of another length.
    */
   async giveKey(keyEpoch: bigint, key: Uint8Array, options: Abortable = {}): Promise<void> {
-    const given = { keyEpoch: toU64(keyEpoch, "keyEpoch"), key: toBytes(key, "key").slice() };
-    await this.#worker.call("giveKey", [given.keyEpoch, given.key], options.signal);
-    const known = this.#keys.findIndex((entry) => entry.keyEpoch === given.keyEpoch);
-    if (known >= 0) this.#keys.splice(known, 1);
-    this.#keys.push(given);
+    return this.#worker.call("giveKey", [toU64(keyEpoch, "keyEpoch"), toBytes(key, "key").slice()], options.signal);
   }
 
   /**
@@ -135,6 +142,19 @@ export class Feed extends Source<FeedStatus, FeedEvents> {
    */
   async skipEpoch(keyEpoch: bigint, options: Abortable = {}): Promise<void> {
     return this.#worker.call("skipEpoch", [toU64(keyEpoch, "keyEpoch")], options.signal);
+  }
+
+  /** @internal Runs `supply` unless another tab supplies the key first. Each request for a key may cost a transaction. */
+  async supplyKey(keyEpoch: bigint, supply: () => Promise<void>, signal: AbortSignal): Promise<void> {
+    const isMissing = (): boolean => this.status.missingEpochs.includes(keyEpoch);
+    const turn = async (): Promise<void> => {
+      if (isMissing()) await supply();
+      // The next tab decides by the leader's status.
+      const endMs = performance.now() + STATUS_MS;
+      while (isMissing() && !signal.aborted && performance.now() < endMs) await this.changed(STATUS_MS, signal);
+    };
+    const locks = globalThis.navigator?.locks;
+    await (locks ? locks.request(this.#lockName + keyEpoch, { signal }, turn) : turn());
   }
 
   /** Goes on after `cursor-too-old`: with the oldest that is retained, or at the head. What is lost becomes an item. */

@@ -1,8 +1,9 @@
 import type { Remuda } from "../cbqs/remuda.js";
 import type { SnapshotStore } from "../cbqs/store/types.js";
+import { backoffMs, onOnline } from "../common/backoff.js";
 import { RemudaError } from "../common/error.js";
 import { mayPass } from "../common/restart.js";
-import { Alarm, backoffMs, inParallel, REPORTED_ATTEMPT, share } from "../common/scheduling.js";
+import { Alarm, inParallel, REPORTED_ATTEMPT, share } from "../common/scheduling.js";
 import { WRONG_CLASS, wrongClassError } from "../documents/error.js";
 import { RowStore } from "../documents/row-store.js";
 import { Document } from "./document.js";
@@ -173,6 +174,11 @@ export class Hub extends Stream implements Links {
   #connect(): Connection {
     const end = new AbortController();
     share(end.signal);
+    const stopListening = onOnline(() => {
+      for (const link of this.attached) link.retry();
+      this.wake();
+    });
+    end.signal.addEventListener("abort", stopListening);
     return { end, followers: [], prover: new Prover(this, end.signal), reencrypted: 0 };
   }
 
@@ -183,7 +189,7 @@ export class Hub extends Stream implements Links {
     } catch (thrown) {
       if (failures === 0) this.report(thrown);
       const retry = new Alarm(signal, () => this.#sendStoredEdits(signal, failures + 1));
-      if (mayPass(RemudaError.from(thrown))) retry.within(backoffMs(failures + REPORTED_ATTEMPT));
+      if (mayPass(RemudaError.from(thrown))) retry.retryWithin(backoffMs(failures + REPORTED_ATTEMPT));
     }
   }
 

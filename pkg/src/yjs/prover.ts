@@ -4,9 +4,10 @@
  * A document that is far behind takes its batches from the index, which is quick and unsigned. The stream's outline then
  * confirms many documents in one pass. A replay proves the others, and finds the cause of any difference.
  */
+import { ceilingMs } from "../common/backoff.js";
 import { RemudaError } from "../common/error.js";
 import { isDamage } from "../common/failure.js";
-import { Alarm, backoffMs, serialized } from "../common/scheduling.js";
+import { Alarm, serialized } from "../common/scheduling.js";
 import type { Proof } from "../documents/coverage.js";
 import { noProgressError } from "../documents/error.js";
 import type { Link, Links } from "./link.js";
@@ -87,7 +88,7 @@ export class Prover {
     });
     // A publisher may have waited for this pass.
     for (const { document } of this.hub.attached) document.changed();
-    this.#passes.alarm.within(backoffMs(this.#passes.failures));
+    this.#passes.alarm.retryWithin(ceilingMs(this.#passes.failures));
     this.#replays.alarm.within(0);
   });
 

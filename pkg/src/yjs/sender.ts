@@ -1,8 +1,9 @@
 import type { Place } from "../cbqs/snapshots.js";
+import { backoffMs } from "../common/backoff.js";
 import { RemudaError } from "../common/error.js";
 import { hasCode } from "../common/failure.js";
 import { NEVER } from "../common/place.js";
-import { Alarm, backoffMs, type Failures, oneMore, serialized } from "../common/scheduling.js";
+import { Alarm, type Failures, oneMore, serialized } from "../common/scheduling.js";
 import { costOf } from "../documents/cost.js";
 import { tooLargeError } from "../documents/error.js";
 import { ABANDONED_MS, PART_BYTES, split } from "../documents/message.js";
@@ -148,6 +149,7 @@ export class Sender {
     }
     this.#failures = oneMore(this.#failures, error, hasCode(error, REFUSALS));
     this.#pace = "paused";
-    this.#alarm.postpone(backoffMs(this.#failures.attempts));
+    this.#alarm.cancel();
+    this.#alarm.retryWithin(backoffMs(this.#failures.attempts));
   }
 }

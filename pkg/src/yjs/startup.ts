@@ -1,7 +1,8 @@
 import type { Remuda } from "../cbqs/remuda.js";
+import { backoffMs, ceilingMs } from "../common/backoff.js";
 import { RemudaError } from "../common/error.js";
 import { mayPass, type Restartable } from "../common/restart.js";
-import { Alarm, backoffMs } from "../common/scheduling.js";
+import { Alarm } from "../common/scheduling.js";
 import type { Document } from "./document.js";
 
 /** The latest attempt to replace a failed connection, by that connection's error. All its documents share one client. */
@@ -21,7 +22,7 @@ export class Startup {
     private readonly load: (remuda: Remuda) => Promise<void>,
     private readonly onEnd: () => void,
   ) {
-    this.#retry = new Alarm(document.signal, () => document.observer && this.run(backoffMs(this.#failures) / 2));
+    this.#retry = new Alarm(document.signal, () => document.observer && this.run(ceilingMs(this.#failures) / 2));
     // An attempt handles the error, and the first one may start late.
     void Promise.allSettled([connection]);
   }
@@ -46,7 +47,7 @@ export class Startup {
       const error = RemudaError.from(thrown);
       const isFinal = !canRepeat || !mayPass(error);
       this.#failures += 1;
-      if (!isFinal) this.#retry.within(backoffMs(this.#failures));
+      if (!isFinal) this.#retry.retryWithin(backoffMs(this.#failures));
       this.document.apply("fail-to-open", error, isFinal);
     }
     this.attempt = null;

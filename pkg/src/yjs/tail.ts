@@ -54,7 +54,7 @@ export class Tail {
     } catch (thrown) {
       if (signal.aborted) return;
       for (const link of this.links) link.document.report(thrown);
-      this.#retry.within(RETRY_MS);
+      this.#retry.retryWithin(RETRY_MS);
     }
   }
 }

@@ -1,5 +1,5 @@
 /** Proxies, dead connections and a device without a network. */
-import { startDemo, write } from "../support/demo-user.js";
+import { outcome, startDemo, write } from "../support/demo-user.js";
 import { captivePortal } from "../support/middleboxes.js";
 import { expect, test } from "../support/test.js";
 
@@ -66,4 +66,62 @@ test("without a network a client waits, and with one it tries at once", async (w
   device.setOnline(true);
   await world.sleep(1_000);
   expect(ticket.state).toBe("durable");
+});
+
+test("`online` in a follower ends the leader's back-off", async (world) => {
+  const { provider, open } = startDemo(world);
+  const device = world.device();
+  const { requestsAtMs } = captivePortal(world, provider.url, 503);
+  await open(device.open());
+  const follower = await open(device.open());
+  for (let round = 0; round < 3; round++) {
+    await world.sleep(60_000);
+    const before = requestsAtMs.length;
+    follower.client.online(true);
+    await world.sleep(700);
+    expect(requestsAtMs.length).toBeGreaterThan(before);
+  }
+});
+
+for (const isVisible of [true, false]) {
+  test(`a proxy's ${isVisible ? "" : "hidden "}413 is reported, and the append waits for a higher limit`, async (world) => {
+    const { provider, open } = startDemo(world);
+    const user = await open(world.device().open(), { schemes: ["http"] });
+    await user.follow().live();
+    const meanings: string[] = [];
+    user.client.addEventListener("failure", ({ detail }) => meanings.push(detail.failure.meaning));
+    const raiseLimit = world.network.wrap(provider.url, (server) => ({
+      async fetch(request, from) {
+        if ((await request.clone().arrayBuffer()).byteLength < 8_000) return server.fetch(request, from);
+        if (isVisible) return new Response("too large", { status: 413 });
+        for (const connection of world.network.connections({ url: provider.url })) connection.reset();
+        return new Response();
+      },
+    }));
+    const ticket = await user.append("x".repeat(10_000));
+    await world.eventually(() => expect(meanings.join()).toContain("413"));
+    const sent = await outcome(user.client.send({ lane: user.lane(1), payload: "x".repeat(10_000) }));
+    if (isVisible) expect(sent).toBe("transport/http-status");
+    raiseLimit();
+    expect(await outcome(ticket.durable)).toBe("ok");
+  });
+}
+
+test("a long-poll that the browser repeats after a cut is no replay", async (world) => {
+  const { provider, open } = startDemo(world);
+  const user = await open(world.device().open(), { schemes: ["http"] });
+  const reader = await user.follow().live();
+  await world.sleep(1_000);
+  const remove = world.network.wrap(provider.url, (server) => ({
+    async fetch(request, from) {
+      if (!request.url.endsWith("/cbqs")) return server.fetch(request, from);
+      remove();
+      await server.fetch(request.clone(), from);
+      return server.fetch(request, from);
+    },
+  }));
+  await world.sleep(90_000);
+  await write(provider, "after");
+  await reader.sees("after");
+  expect(user.failures).toEqual(["transport/aborted"]);
 });

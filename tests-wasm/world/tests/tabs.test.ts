@@ -83,3 +83,31 @@ test("text that another tab has left unsent is not saved until it is durable", a
   await carol.whenSynced;
   expect(carol.text).toBe("unsent");
 });
+
+test("a leader whose token has expired gives way to a tab with a valid one", async (world) => {
+  const team = await startTeam(world, { encrypted: true });
+  const device = world.device();
+  const valid = new Set(["old", "new"]);
+  team.userOf = (token) => (valid.has(token) ? "alice" : "");
+  const stale = await device.open().imports.remuda.connect("/access", { token: "old" });
+  const fresh = await device.open().imports.remuda.connect("/access", { token: "new" });
+  valid.delete("old");
+  await world.skip(2 * 3_600_000);
+  await put(fresh, "from the fresh tab");
+  await world.sleep(5_000);
+  await put(stale, "from the stale tab");
+  expect([stale.role, fresh.role]).toEqual(["follower", "owner"]);
+});
+
+test("an outage of the access endpoint changes no leader", async (world) => {
+  const { team, tabs } = await start(world, 3);
+  for (let round = 0; round < 4; round++) {
+    team.portal = 503;
+    await world.skip(2 * 3_600_000);
+    await world.sleep(60_000);
+    team.portal = 0;
+    await put(tabs[1].remuda, "after");
+    await world.sleep(5_000);
+    expect(tabs.map(({ remuda }) => remuda.role)).toEqual(["owner", "follower", "follower"]);
+  }
+});

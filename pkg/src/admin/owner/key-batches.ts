@@ -1,5 +1,7 @@
 /** Publishing data keys on the key stream (§9.3). */
+
 import type { KeyBatch } from "../../cbqs/types.js";
+import { Backoff } from "../../common/backoff.js";
 import { RemudaError } from "../../common/error.js";
 import { bytesToHex, hexToBytes } from "../../common/hex.js";
 import { adminError, nullFor } from "../base/error.js";
@@ -49,8 +51,9 @@ async function publish(owner: Owner, batch: KeyBatch): Promise<Uint8Array> {
     obstacle = detail.failure.meaning;
   });
   try {
-    for (let delayMs = 20; ; delayMs = Math.min(delayMs * 2, 500)) {
-      await remuda.wait(delayMs);
+    const backoff = new Backoff({ firstMs: 20, longestMs: 500 }, remuda);
+    for (;;) {
+      await backoff.wait();
       try {
         return await remuda.publishKeyBatch(batch, { signal });
       } catch (thrown) {

@@ -1,6 +1,8 @@
 /** The owner's own record of a stream: members, unfinished rotations and migration. It holds no secret. */
+
 import type { PlaceMap, Redirection } from "../../access/types.js";
 import { invalid } from "../../common/arguments.js";
+import { ceilingMs } from "../../common/backoff.js";
 import { describe } from "../../common/common-error.js";
 import { adminError } from "../base/error.js";
 import type { PinnedFacts } from "./facts.js";
@@ -316,7 +318,9 @@ export class StateFile {
 async function untilStored(attempt: () => Promise<boolean>): Promise<void> {
   for (let conflicts = 0; conflicts < MAX_CONFLICTS; conflicts++) {
     if (await attempt()) return;
-    await new Promise((resolve) => setTimeout(resolve, Math.random() * Math.min(2 ** conflicts, 200)));
+    // Writers that compete need the widest spread.
+    const delayMs = Math.random() * ceilingMs(conflicts, { firstMs: 1, longestMs: 200 });
+    await new Promise((resolve) => setTimeout(resolve, delayMs));
   }
   throw adminError("admin/state", `${MAX_CONFLICTS} writes in a row met a conflict; check \`compareAndSet\``);
 }

@@ -1,6 +1,8 @@
 /** Finding the key package of an installation to invite. */
+
 import { Installation } from "../../../generated/mls/remuda_mls.js";
 import type { Topics } from "../../../generated/streaming/remuda_streaming.js";
+import { Backoff } from "../../common/backoff.js";
 import { isTrap, RemudaError } from "../../common/error.js";
 import { bytesToHex, hexToBytes } from "../../common/hex.js";
 import { mlsError } from "./errors.js";
@@ -34,12 +36,13 @@ export async function fetchInvitation(topics: Topics, installation: string): Pro
 
 async function withinRate<T>(call: () => Promise<T>): Promise<T> {
   const endMs = performance.now() + RATE_WAIT_MS;
-  for (let delayMs = 1_000; ; delayMs = Math.min(2 * delayMs, 16_000)) {
+  const backoff = new Backoff({ firstMs: 1_000, longestMs: 16_000 });
+  for (;;) {
     try {
       return await call();
     } catch (thrown) {
       if (!RemudaError.from(thrown).message.includes("RESOURCE_EXHAUSTED") || performance.now() > endMs) throw thrown;
-      await new Promise((resolve) => setTimeout(resolve, delayMs * (0.5 + Math.random())));
+      await backoff.wait();
     }
   }
 }

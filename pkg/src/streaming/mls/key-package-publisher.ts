@@ -1,4 +1,5 @@
 /** In the leader: keeps this installation's key package on the backend. */
+import { backoffMs, onOnline } from "../../common/backoff.js";
 import { RemudaError } from "../../common/error.js";
 import type { ServiceContext } from "../../runtime/service.js";
 import type { EngineEvent } from "../tabs.js";
@@ -38,10 +39,12 @@ export class KeyPackagePublisher {
       } catch (thrown) {
         this.#context.report(thrown);
         const longestMs = RemudaError.from(thrown).remedy === "retry" ? MAX_RETRY_MS : REPUBLISH_MS;
-        delayMs = Math.min(1_000 * 2 ** failures++, longestMs);
+        delayMs = backoffMs(failures++, { firstMs: 1_000, longestMs });
       }
       const timer = setTimeout(this.#wake, delayMs);
+      const stopListening = onOnline(() => failures > 0 && this.#wake());
       await woken;
+      stopListening();
       clearTimeout(timer);
     }
   }

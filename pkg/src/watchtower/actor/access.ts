@@ -1,6 +1,7 @@
 import type { Abortable } from "../../common/abort.js";
 import { abortable } from "../../common/abort.js";
 import { invalid, toOptions, toU64 } from "../../common/arguments.js";
+import { onOnline } from "../../common/backoff.js";
 import type { RemudaError } from "../../common/error.js";
 import { bytesToHex } from "../../common/hex.js";
 import { TypedEventTarget } from "../../common/typed-event-target.js";
@@ -94,7 +95,7 @@ export class FeedAccess extends TypedEventTarget<AccessEvents> {
 
   /**
    * Gives a feed of this stream each key that it waits for, until the feed is closed or `signal` aborts. It buys nothing.
-   * Call it in every tab. Problems are reported as `failure` events.
+   * Its keys reach every open tab. Problems are reported as `failure` events.
    */
   unlock(feed: Feed, options: Abortable = {}): void {
     if (typeof feed?.skipEpoch !== "function") throw invalid("feed", "a result of `await openFeed`", feed);
@@ -115,11 +116,13 @@ export class FeedAccess extends TypedEventTarget<AccessEvents> {
     return new Promise((resolve) => {
       const resume = (): void => {
         clearTimeout(timer);
+        stopListening();
         this.#paused.delete(resume);
         signal.removeEventListener("abort", resume);
         resolve();
       };
       const timer = setTimeout(resume, signal.aborted ? 0 : ms);
+      const stopListening = onOnline(resume);
       this.#paused.add(resume);
       signal.addEventListener("abort", resume);
     });

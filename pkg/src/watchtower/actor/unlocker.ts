@@ -1,10 +1,10 @@
 /** Supplies one feed with the content keys that it waits for. */
+import { Backoff, backoffMs } from "../../common/backoff.js";
 import { RemudaError } from "../../common/error.js";
 import type { Feed } from "../feed.js";
 import { hasCode } from "./error.js";
 
-const FIRST_WAIT_MS = 250;
-const LONGEST_POLL_MS = 4_000;
+const POLLS = { firstMs: 500, longestMs: 4_000 };
 /** These usually end soon, and asking again takes only queries. */
 const POLLED: readonly string[] = [
   "actor/committee-epoch-mismatch",
@@ -13,14 +13,14 @@ const POLLED: readonly string[] = [
   "actor/too-few-partials",
   "actor/unreachable",
 ];
-/** After any other failure. Each attempt may submit a transaction, which costs gas and may ask a person. */
-const LONGEST_WAIT_MS = 300_000;
+/** After any other failure. Each attempt may submit a transaction, which costs gas and may ask a person, so it counts twice. */
+const COSTLY_ATTEMPTS = { firstMs: 1_000, longestMs: 300_000 };
 
 export interface KeySource {
   contentKey(keyEpoch: bigint, signal: AbortSignal): Promise<Uint8Array>;
   /** `error` is null once the feed has the key. */
   report(keyEpoch: bigint, error: RemudaError | null): void;
-  /** Resolves after `ms`, after a purchase, or when `signal` aborts. */
+  /** Resolves after `ms`, after a purchase or a network change, or when `signal` aborts. */
   pause(ms: number, signal: AbortSignal): Promise<void>;
 }
 
@@ -64,16 +64,17 @@ export class Unlocker {
     const { signal } = this.#stop;
     this.#running.add(keyEpoch);
     let reported: string | undefined;
-    let waitMs = FIRST_WAIT_MS;
+    const polls = new Backoff(POLLS);
+    let costlyFailures = 0;
     while (!signal.aborted && this.feed.status.missingEpochs.includes(keyEpoch)) {
       try {
-        await this.#giveOrSkip(keyEpoch);
+        await this.feed.supplyKey(keyEpoch, () => this.#giveOrSkip(keyEpoch), signal);
         break;
       } catch (thrown) {
         const { code, message } = RemudaError.from(thrown);
         if (message !== reported) this.#report(keyEpoch, thrown);
         reported = message;
-        waitMs = POLLED.includes(code) ? Math.min(2 * waitMs, LONGEST_POLL_MS) : Math.min(4 * waitMs, LONGEST_WAIT_MS);
+        const waitMs = POLLED.includes(code) ? polls.nextMs() : backoffMs(2 * costlyFailures++, COSTLY_ATTEMPTS);
         await this.source.pause(waitMs, signal);
       }
     }

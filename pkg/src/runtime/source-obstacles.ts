@@ -1,0 +1,74 @@
+/** The obstacles of a feed, broadcast or topic set, and a follower's alternatives. See `takeover.ts`. */
+import { tokenCache } from "../common/authorization.js";
+import { type ServiceContext, tryPage } from "./service.js";
+import { type Alternative, UNSTATED } from "./takeover.js";
+
+const TOKEN = "authorization";
+
+export class SourceObstacles {
+  /** For the engine, if the page has a token function. The argument is a token that must be replaced. */
+  readonly token: ((rejected?: string) => Promise<string>) | undefined;
+  readonly #options: Record<string, unknown>;
+  readonly #context: ServiceContext;
+  /** The token in use. */
+  #current: string | undefined;
+  #isReplacement = false;
+
+  constructor(options: object, context: ServiceContext) {
+    this.#options = { ...options };
+    this.#context = context;
+    this.#current = this.#options.authorization as string | undefined;
+    if (!this.#options.hasToken && !this.#options.hasTokenFunction) return;
+    const cache = tokenCache(this.#ask, (error) => {
+      this.#current = undefined;
+      this.setTokenRefused(true);
+      context.report(error);
+    });
+    this.token = async (rejected) => {
+      this.#isReplacement = rejected !== undefined;
+      const token = await cache(rejected);
+      if (token !== this.#current) this.setTokenRefused(false);
+      this.#current = token;
+      return token;
+    };
+  }
+
+  /** Whether the last request had no token, or followed one whose token was refused. */
+  get isTokenSuspect(): boolean {
+    return this.#current === undefined || this.#isReplacement;
+  }
+
+  setTokenRefused(isRefused: boolean): void {
+    this.#context.setObstacle(TOKEN, isRefused ? { value: this.#current } : null);
+  }
+
+  /** Says whether a tab with another value of this option may do better. */
+  setOption(name: string, isSuspect: boolean): void {
+    const value = isSuspect ? this.#valueOf(name) : undefined;
+    this.#context.setObstacle(name, isSuspect ? { value, detail: value } : null);
+  }
+
+  async alternative(name: string, detail: unknown): Promise<Alternative | null> {
+    if (name === TOKEN) return this.#ownToken();
+    if (name === "read") return tryPage(this.#context, name, detail);
+    // An old tab never gives way by itself. Only a token or a key schedule can have gone stale in it.
+    if (name === UNSTATED) return this.token || this.#current ? this.#ownToken() : this.alternative("schedule", null);
+    const value = this.#valueOf(name);
+    return value === undefined || value === detail ? null : { value };
+  }
+
+  readonly #ask = (): Promise<unknown> => this.#context.callPage("authorization");
+
+  /** A function that fails offers no alternative. It is reported if this tab ever needs it. */
+  async #ownToken(): Promise<Alternative | null> {
+    const value = this.token ? await tokenCache(this.#ask)().catch(() => undefined) : this.#current;
+    return value === undefined ? null : { value };
+  }
+
+  /** An empty key schedule trusts the endpoint, so it is no alternative to a pinned one. A URL's query may hold a secret. */
+  #valueOf(name: string): string | undefined {
+    const option = this.#options[name];
+    if (!Array.isArray(option)) return option === undefined ? undefined : String(option).replace(/\?.*/, "");
+    return option.map((entry) => Object.entries(entry).sort()).join() || undefined;
+  }
+}

@@ -1,0 +1,162 @@
+/** Each rule for tabs and connections, against each protocol, on `remuda-provider`. */
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import type { BrowserContext } from "@playwright/test";
+import { accessHandler, createStream, generateOwnerKeys } from "remuda/admin";
+import { Gateway } from "../support/gateway.js";
+import { servePackage } from "../support/package.js";
+import { expect, type Programs, TOKEN, test } from "../support/programs.js";
+import { type Kit, PROTOCOLS, type Protocol, WORKERS } from "../support/protocols.js";
+import { bearer, hostTopics } from "../support/topics-host.js";
+
+const EXPIRED = "Bearer expired";
+
+async function startSite(programs: Programs, context: BrowserContext, protocol: Protocol) {
+  const gateway = await programs.own(new Gateway().listen());
+  const script = async (path: string) => (WORKERS[path] ? { type: "text/javascript", text: WORKERS[path] } : null);
+  const pages = await programs.own(servePackage(script));
+  const provider = await hostTopics(programs, ["--feeds", "--bps", "--origin", pages.url, "--url", gateway.url]);
+  gateway.providerPort = Number(new URL(provider.url).port);
+  gateway.forwardsWebSockets = !protocol.isLongPoll;
+  const owner = { node: gateway.url, token: TOKEN, keys: generateOwnerKeys(), state: join(programs.folder, "state") };
+  const access = accessHandler({
+    stream: await createStream({ ...owner, name: "team" }),
+    authorize: ({ headers }) =>
+      headers.get("authorization") === EXPIRED ? null : { user: "alice", ttlMs: site.lifetimeMs },
+  });
+  await context.route("**/access", async (route, request) => {
+    const init = { method: "POST", headers: request.headers(), body: request.postData() };
+    const answer = await access(new Request(request.url(), init));
+    await route.fulfill({ status: answer.status, contentType: "application/json", body: await answer.text() });
+  });
+  const publish = await protocol.serve?.(provider.url);
+  let tabs = 0;
+  let messages = 0;
+
+  async function openTab() {
+    const page = await context.newPage();
+    const user = { authorization: (): Promise<string> => bearer("alice", site.lifetimeMs) };
+    await page.exposeFunction("authorization", () => user.authorization());
+    await page.goto(pages.url);
+    const makeKit = ([endpoint, isFirst]: readonly [string, boolean]): Kit => ({
+      load: (entry) => import(`/pkg/dist/${entry}.js`),
+      options: { endpoint, allowLoopback: true, authorization: Reflect.get(self, "authorization") },
+      worker: (name) => () => new Worker(`/${name}.js`, { type: "module" }),
+      isFirst,
+    });
+    const kit = await page.evaluateHandle(makeKit, [gateway.url, tabs++ === 0] as const);
+    const opened = await kit.evaluateHandle(protocol.open);
+    const log = await opened.evaluateHandle(({ clients, items }) => {
+      const log = { texts: [] as string[], failures: [] as string[] };
+      const note = ({ detail }: CustomEvent): number => log.failures.push((detail.failure ?? detail).meaning);
+      for (const client of clients) client.addEventListener("failure", note);
+      const read = async (): Promise<void> => {
+        for await (const { payload, content } of items) log.texts.push(new TextDecoder().decode(payload ?? content));
+      };
+      // An HTTP 413 for a single topic is final, and ends the iterator.
+      read().catch(({ message }) => log.failures.push(message));
+      return log;
+    });
+    const texts = async (): Promise<string[]> => (await log.jsonValue()).texts;
+    const sees = (text: string) => expect.poll(texts).toContain(text);
+    return {
+      page,
+      user,
+      sees,
+      failures: async (): Promise<string> => (await log.jsonValue()).failures.join("\n"),
+      role: (): Promise<string> => opened.evaluate(({ clients }) => [...new Set(clients.map((it) => it.role))].join()),
+      online: () => page.evaluate(() => dispatchEvent(new Event("online"))),
+      /** Makes the protocol's call in this tab, and waits for its message. */
+      async say(text: string): Promise<void> {
+        const number = ++messages;
+        await publish?.(Buffer.from(text), number);
+        do {
+          await opened.evaluate(({ call }, it) => call(new TextEncoder().encode(it.text), it.number), { text, number });
+          await sleep(300);
+        } while (protocol.isLossy && !(await texts()).includes(text));
+        await sees(text);
+      },
+    };
+  }
+
+  const site = { gateway, protocol, openTab, lifetimeMs: 3_600_000 };
+  return site;
+}
+
+type Site = Awaited<ReturnType<typeof startSite>>;
+
+const givesWay = (authorization: () => Promise<string>) => async (site: Site) => {
+  site.lifetimeMs = 10_000;
+  const stale = await site.openTab();
+  await stale.say("before");
+  stale.user.authorization = authorization;
+  await sleep(site.lifetimeMs + 1_000);
+  site.lifetimeMs = 3_600_000;
+  const fresh = await site.openTab();
+  await fresh.say("after");
+  await expect.poll(() => Promise.all([stale.role(), fresh.role()])).toEqual(["follower", "owner"]);
+  await stale.say("from the stale tab");
+};
+
+const RULES: Record<string, (site: Site) => Promise<void>> = {
+  async "`online` in any tab ends the back-off"({ gateway, openTab }) {
+    const tabs = [await openTab(), await openTab()];
+    await tabs[0].say("before");
+    gateway.refuse(503);
+    // Without the events, the delays would reach half a minute.
+    for (let round = 0; round < 24; round++) {
+      await sleep(200);
+      const before = gateway.paths.length;
+      await tabs[round < 12 ? 1 : 0].online();
+      await expect.poll(() => gateway.paths.length, { timeout: 4_000 }).toBeGreaterThan(before);
+    }
+    gateway.refuse(null);
+    await tabs[0].say("after");
+    expect(await tabs[0].role()).toBe("owner");
+  },
+
+  "a leader whose token has expired gives way": givesWay(async () => EXPIRED),
+
+  "a leader whose token function fails gives way": givesWay(() => Promise.reject(new Error("signed out"))),
+
+  async "a frozen leader gives way"({ openTab }) {
+    const frozen = await openTab();
+    const other = await openTab();
+    await frozen.page.evaluate(() => document.dispatchEvent(new Event("freeze")));
+    await expect.poll(other.role).toBe("owner");
+    await other.say("meanwhile");
+    await frozen.page.evaluate(() => document.dispatchEvent(new Event("resume")));
+    await frozen.sees("meanwhile");
+  },
+
+  async "a call has the same effect in every tab"({ openTab }) {
+    const tabs = [await openTab(), await openTab()];
+    for (const tab of tabs) await tab.say(await tab.role());
+    for (const tab of tabs) await Promise.all(["owner", "follower"].map(tab.sees));
+  },
+
+  async "a silent connection is replaced"({ gateway, protocol, openTab }) {
+    const tab = await openTab();
+    await tab.say("before");
+    await sleep(2_000);
+    await gateway.silence(protocol.route);
+    const requests = (): number => gateway.paths.filter((path) => protocol.route.test(path)).length;
+    const before = requests();
+    await expect.poll(requests, { timeout: 1_000 * (protocol.silence + 10) }).toBeGreaterThan(before);
+    await tab.say("after");
+  },
+
+  async "a proxy's refusal is reported with its cause in every tab"({ gateway, protocol, openTab }) {
+    const tabs = [await openTab(), await openTab()];
+    await tabs[0].say("before");
+    gateway.refuse(413);
+    for (const tab of tabs) await expect.poll(tab.failures).toMatch(protocol.refusal ?? /413/);
+  },
+};
+
+for (const [name, protocol] of Object.entries(PROTOCOLS))
+  for (const [rule, check] of Object.entries(RULES))
+    test(`${name}: ${rule}`, async ({ programs, context }) => {
+      test.setTimeout(240_000);
+      await check(await startSite(programs, context, protocol));
+    });
