@@ -1,6 +1,5 @@
 import { abortable } from "../common/abort.js";
 import { invalid, toBytes, toId, toLimit, toOptions, toU64 } from "../common/arguments.js";
-import type { RemudaError } from "../common/error.js";
 import { TypedEventTarget } from "../common/typed-event-target.js";
 import { ReadableGenerator } from "../runtime/readable.js";
 import type { Supervisor } from "../runtime/supervisor.js";
@@ -65,13 +64,7 @@ export abstract class Requests<Events> extends TypedEventTarget<Events> {
    * Throws `client/snapshot-refused` without those rights, and `client/snapshot-store` if the provider does not answer.
    */
   async readGroup(group: GroupName, options: { signal?: AbortSignal } = {}): Promise<GroupStatus | null> {
-    const read = () => this.worker.call("readGroup", [toOptions(group)], options.signal);
-    // A client without a subscription does not notice a revocation by itself.
-    return read().catch((error: RemudaError) =>
-      error?.details?.includes("HTTP 401") && this.setup.options.renewsGrant
-        ? this.renew(options).then(read)
-        : Promise.reject(error),
-    );
+    return this.worker.call("readGroup", [toOptions(group)], options.signal);
   }
 
   /**

@@ -22,6 +22,7 @@ import { removalService } from "./removal.js";
 import { SharedKeys } from "./shared-keys.js";
 import { SharedSubscriptions } from "./shared-subscriptions.js";
 import type { StoreAccess } from "./store/http.js";
+import { pacedRenewal } from "./store/paced-renewal.js";
 import type { AppendRecord, Status } from "./types.js";
 
 /** How often a leader retries its fence while the database is full. */
@@ -113,12 +114,15 @@ export class StreamService implements Service {
     const expectsKeys = Boolean(options.keyStream || (options.renewsGrant && options.dataKeys?.length));
     this.appends = new OwnAppends(client, context, expectsKeys ? this.keyWait : null);
     this.dataKeys = new SharedKeys(client, environment, context, options);
+    const renew = async (): Promise<void> => this.useGrant(await askOwner(client, context));
     this.storeAccess = {
       nodes: options.nodes,
       streamId: options.streamId,
       sign,
       nowMs: () => Date.now() + this.#status.clockOffsetMs,
       relearnClock: () => client.readChain(),
+      renew: options.renewsGrant ? pacedRenewal(renew) : undefined,
+      isConnected: () => this.#status.connection === "open",
     };
     this.methods = streamMethods(this);
   }
