@@ -207,6 +207,22 @@ describe("a feed", () => {
     await expect(next).rejects.toMatchObject({ code: "watchtower/gap" });
   });
 
+  test("every tab is asked once for a missing key, also one that opens later", async () => {
+    vi.useFakeTimers();
+    const origin = new Origin();
+    const asked: string[] = [];
+    const open = async (name: string) =>
+      (await origin.feed()).addEventListener("access-required", ({ detail }) => asked.push(`${name} ${detail.keyEpoch}`));
+    await open("leader");
+    await open("follower");
+    const source = origin.sources[0]!;
+    source.options.onEvent({ type: "access-required", keyEpoch: 7n });
+    source.options.onEvent({ type: "status", status: { ...source.status(), state: "awaiting-key", missingEpochs: [7n] } });
+    await open("late");
+    await vi.advanceTimersByTimeAsync(5_000);
+    expect(asked).toEqual(["leader 7", "follower 7", "late 7"]);
+  });
+
   test("a database that fails stops it for good, with its code", async () => {
     const origin = new Origin();
     const feed = await origin.feed();

@@ -70,7 +70,27 @@ export class Feed extends Source<FeedStatus, FeedEvents> {
       ...(whenTooOld && { whenTooOld }),
     }, read ? { keepEpoch, read: (query: FeedQuery) => readFeed(read, query) } : { keepEpoch, ...(authorization && { authorization }) });
     feed.#lockName = lockName(options.database ?? "remuda", options.user ?? "default", String(stream), "key");
-    return feed.start(options);
+    await feed.start(options);
+    feed.#repeatMissedEvents();
+    return feed;
+  }
+
+  /** A tab that opens while the leader waits for the application has missed the event that says so. */
+  #repeatMissedEvents(): void {
+    const seen = new Set<string>();
+    const emit = (): void => {
+      const { state, missingEpochs, cursorTooOld } = this.status;
+      const type = state === "awaiting-key" ? "access-required" : "cursor-too-old";
+      const all = state === "awaiting-key" ? missingEpochs.map((keyEpoch) => ({ keyEpoch })) : [cursorTooOld];
+      if (!isWaiting() || seen.has(type)) return;
+      for (const detail of all) this.dispatchEvent(new CustomEvent(type, { detail: { type, ...detail } }));
+    };
+    const isWaiting = (): boolean => ["awaiting-key", "cursor-too-old"].includes(this.status.state);
+    // The caller of `openFeed` adds its listeners first.
+    const look = (): void => void (isWaiting() && setTimeout(emit));
+    for (const type of ["access-required", "cursor-too-old"] as const) this.addEventListener(type, () => seen.add(type));
+    this.addEventListener("status", look);
+    look();
   }
 
   /**
