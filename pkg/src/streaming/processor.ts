@@ -59,7 +59,7 @@ export interface Preparation {
 
 /** Exact bytes, published as they are until it is known what came of them. */
 export interface Prepared {
-  /** The inner bytes: `GroupMessage.data`. They are an MLS message of the group, or start with the group's id. */
+  /** The inner bytes: `GroupMessage.data`. They are an MLS message of the group, or start with the group's id, unless your backend routes them otherwise. */
   data: Uint8Array;
   senderHmac?: Uint8Array;
   shouldPush?: boolean;

@@ -8,13 +8,13 @@ import { openSource } from "../runtime/source-service.js";
 import { topicsMethods } from "./methods.js";
 import { workerModule } from "../runtime/worker-module.js";
 import type { StrictProcessor } from "./strict.js";
-import { requireGroupId } from "./group-id.js";
-import type { Preparation, TopicProcessor } from "./processor.js";
+import { warnWithoutGroupId } from "./group-id.js";
+import type { TopicProcessor } from "./processor.js";
 import { storageKey } from "./storage-key.js";
 import { Tabs } from "./tabs.js";
 
 export function topicsService({ process, prepare }: TopicProcessor): OpenService {
-  const checked = typeof prepare === "function" ? (given: Preparation) => requireGroupId(given, prepare(given)) : prepare;
+  const checked = typeof prepare === "function" ? warnWithoutGroupId(prepare) : prepare;
   const processor = { process, ...(checked && { prepare: checked }) };
   return async (options: ServiceOptions, context) => (await openService(processor, options, context)).service;
 }
