@@ -188,12 +188,16 @@ export async function connectThrough(api: Client, given: string | URL, options: 
     await requireAuthor(start, answer, options);
   // The stream's id and the member's tag let the endpoint tell a removed member from one who is not signed in.
   const request = (timeoutMs = TIMEOUT_MS, more?: object): Promise<AccessAnswer> =>
-    requestAccess(url, { ...keys, renews: renewalTagOf(answer.grant), ...more }, options, timeoutMs).catch(
-      async (error) => {
-        await cache?.noteRefusal(error).catch(reporter(await opening));
-        throw error;
-      },
-    );
+    requestAccess(
+      url,
+      { ...keys, renews: renewalTagOf(answer.grant), ...more },
+      options,
+      timeoutMs,
+      renewal.answer,
+    ).catch(async (error) => {
+      await cache?.noteRefusal(error).catch(reporter(await opening));
+      throw error;
+    });
 
   const { facts } = answer;
   // A real chain or the application's own reader names the keys otherwise. A successor stream has other lanes.
@@ -203,7 +207,7 @@ export async function connectThrough(api: Client, given: string | URL, options: 
 
   const cache = isDurable(options) ? cacheOf(userOf(answer)) : null;
   const asksUser = Boolean(options.onDisputed || answer.cookies?.[0]?.isSession);
-  const renewal = new Renewal(answer, request, cache);
+  const renewal: Renewal = new Renewal(answer, request, cache);
   const renewed = (name: "grant" | "keyGrant") => async (): Promise<Uint8Array> =>
     hexToBytes((await renewal.renew(await opening))[name] ?? "");
   const opening: Promise<Remuda> = open(

@@ -3,7 +3,6 @@
 import { abortable } from "../common/abort.js";
 import { invalid } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
-import { isRedirect } from "../common/http.js";
 import type { AccessCache } from "./cache.js";
 import { credentialOf } from "./credential.js";
 import { requestAccess, retryAfterMs, TIMEOUT_MS } from "./endpoint.js";
@@ -12,6 +11,8 @@ import type { AccessAnswer, AccessOptions } from "./types.js";
 
 /** How long a start waits for the endpoint before it uses the cached answer. */
 const CACHED_TIMEOUT_MS = 3_000;
+/** After these, a start never uses the cached answer. */
+const REFUSALS = ["client/access-denied", "client/stream-deleted", "client/invalid-argument"];
 
 type Start = [AccessAnswer, isConfirmed: boolean];
 
@@ -41,7 +42,7 @@ export async function firstAnswer(
   let token: string | null | undefined;
   // webpack 5.114 minifies this wrongly if the callback has a variable of its own.
   const ask = (): Promise<Start> =>
-    requestAccess(url, keys, options, TIMEOUT_MS, (sent) => {
+    requestAccess(url, keys, options, TIMEOUT_MS, cached, (sent) => {
       token = sent;
       options.onToken?.(sent);
     }).then((now): Start => [requireNoRollback(cached, now), true]);
@@ -60,18 +61,12 @@ export async function firstAnswer(
       const mayBeOwn = await mayUseCache(true);
       // The caller gets the refusal even if it cannot be stored.
       if (mayBeOwn) await Promise.allSettled([cache?.noteRefusal(error)]);
-      if (isRefusal(error)) throw error;
+      if (REFUSALS.includes(error.code)) throw error;
       if (mayBeOwn && cached.refusal) throw RemudaError.client(cached.refusal, "at the last visit", error);
       noteDate(cached, error);
       return (await mayUseCache(unconfirmed !== "hide")) || endpoints();
     })
   );
-}
-
-/** A redirect whose target the page cannot see may lead to a maintenance page, so it does not count. */
-function isRefusal({ code, cause }: RemudaError): boolean {
-  if (code === "client/access-denied") return !(cause && isRedirect(cause as Response));
-  return code === "client/stream-deleted" || code === "client/invalid-argument";
 }
 
 /** The device's clock may have been set since the cached answer. The date of the endpoint's error page shows that. */

@@ -1,10 +1,9 @@
 /** A page's request to `StreamSet.unreadHandler`. */
 import { abortable } from "../common/abort.js";
 import { invalid } from "../common/arguments.js";
-import { describe } from "../common/common-error.js";
 import { RemudaError } from "../common/error.js";
-import { bearer, jsonObject, readBounded, secureUrl } from "../common/http.js";
-import { isSignInPage } from "./endpoint.js";
+import { secureUrl } from "../common/http.js";
+import { post } from "./post.js";
 import { checkMarks, MAX_BODY_BYTES, MAX_MARKS, type ReadMark, type UnreadState } from "./read-marks.js";
 import type { AccessOptions } from "./types.js";
 
@@ -28,32 +27,21 @@ export async function fetchUnread(
   const checked = checkMarks(marks);
   const states: UnreadState[] = [];
   for (let from = 0; from < checked.length; from += MAX_MARKS)
-    states.push(...(await abortable(options, () => post(endpoint, checked.slice(from, from + MAX_MARKS), options))));
+    states.push(...(await abortable(options, () => ask(endpoint, checked.slice(from, from + MAX_MARKS), options))));
   return states;
 }
 
-async function post(url: URL, marks: ReadMark[], options: UnreadOptions): Promise<UnreadState[]> {
-  const { token, credentials = "same-origin" } = options;
-  // The query may hold a secret.
-  const [place, signal] = [url.origin + url.pathname, AbortSignal.timeout(TIMEOUT_MS)];
-  let response: Response;
-  let bytes: Uint8Array | null;
-  try {
-    const sent = typeof token === "function" ? await abortable({ signal }, token) : token;
-    const headers = { "content-type": "application/json", ...bearer(sent) };
-    response = await fetch(url.href, { method: "POST", headers, body: JSON.stringify({ marks }), credentials, signal });
-    bytes = await readBounded(response, 2 * MAX_BODY_BYTES);
-  } catch (thrown) {
-    if (RemudaError.is(thrown)) throw thrown;
-    throw RemudaError.client("client/access-unreachable", `${place}: ${describe(thrown)}`, thrown);
-  }
-  const [{ status, ok }, body] = [response, jsonObject(bytes)];
+async function ask(url: URL, marks: ReadMark[], options: UnreadOptions): Promise<UnreadState[]> {
+  const { response, body, details } = await post(url, options, {
+    body: { marks },
+    timeoutMs: TIMEOUT_MS,
+    maxBytes: 2 * MAX_BODY_BYTES,
+    field: "states",
+    // An outage of this route shows no stored data, so any token will do.
+    isKnown: Boolean,
+  });
+  const { status, ok } = response;
   if (ok && Array.isArray(body?.states)) return body.states;
-  if (response.redirected && !body?.code)
-    throw isSignInPage(url, response, bytes)
-      ? RemudaError.client("client/access-denied", `${place} redirects, probably to a sign-in page`, response)
-      : RemudaError.client("client/access-unreachable", `${place} redirects to another page`, response);
-  const details = `${place}: HTTP ${status}${typeof body?.message === "string" ? `: ${body.message.slice(0, 300)}` : ""}`;
   if (status === 401 || status === 403) throw RemudaError.client("client/access-denied", details, response);
   if (status >= 500 || status === 408 || status === 429)
     throw RemudaError.client("client/access-unreachable", details, response);

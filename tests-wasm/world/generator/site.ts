@@ -294,7 +294,10 @@ export class Site {
     const name = from.name === "b" ? "server2" : "server1";
     const { realm } = this.#servers.get(name).process;
     const failure = new Response("Bad gateway", { status: 502 });
-    if (this.outages.has(from.name)) return new Response("<h1>Back soon</h1>", this.outages.get(from.name));
+    const outage = this.outages.get(from.name);
+    // A request that follows the proxy's redirect ends at the maintenance page.
+    const isFollowed = outage?.status === 302 && request.redirect === "follow";
+    if (outage) return new Response("<h1>Back soon</h1>", isFollowed ? { status: 503 } : outage);
     if (realm.isEnded) return failure;
     const response = await Promise.race([
       this.world.network.server(name).fetch(request, from),

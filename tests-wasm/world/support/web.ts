@@ -42,7 +42,7 @@ export function webGlobals(realm: Realm, link: Link, site?: Site): object {
 
   async function fetch(input: RequestInfo | URL, init?: RequestInit): Promise<Response> {
     const request = newRequest(resolveUrl(input), init);
-    const { method, url, signal } = request;
+    const { method, url, signal, redirect } = request;
     const { host, origin, pathname } = new URL(url);
     signal.throwIfAborted();
     if (url.startsWith(realm.scope.packageUrl)) return cachedFile(url.slice(realm.scope.packageUrl.length));
@@ -73,7 +73,13 @@ export function webGlobals(realm: Realm, link: Link, site?: Site): object {
       signal.addEventListener("abort", abort);
       connection.carry("up", `${method} ${pathname}`, body, async () => {
         network.requests.push({ host, from: link.name, line: `${method} ${pathname}` });
-        const received = newRequest(url, { method, headers, signal: hungUp.signal, ...(body.length > 0 && { body }) });
+        const received = newRequest(url, {
+          method,
+          headers,
+          redirect,
+          signal: hungUp.signal,
+          ...(body.length > 0 && { body }),
+        });
         try {
           const answer = await network.server(host).fetch(received, link);
           const bytes = new Uint8Array(await answer.arrayBuffer());

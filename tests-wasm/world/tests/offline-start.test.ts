@@ -170,16 +170,45 @@ test("a script cannot test a guess of a cookie or a session id against the answe
   for (const digest of [code, ...(await ask("user=alice"))]) expect(plain).not.toContain(digest);
 });
 
-test("a redirect to a maintenance page is an outage", async (world) => {
-  const { team, type, visit, read } = await start(world);
-  await visit("Before.");
-  const portal = captivePortal(world, team.url, 302, { location: "/maintenance.html?back=/login" });
-  const page = await type(" During.", "whenStored");
-  expect(await refusal(team.join("bob"))).toMatch(/^client\/access-unreachable.*redirects/);
-  portal.remove();
-  await page.whenDurable();
-  expect(await read()).toEqual(["Before. During."]);
-});
+const HIDDEN = 0;
+const PASSWORD = '<input type="password">';
+
+for (const [token, location, status, body, isOutage] of [
+  [null, "/maintenance.html", 503, "", true],
+  [null, "/welcome", 200, "", false],
+  [null, "/welcome", 403, "", false],
+  [null, "/session", 200, '{"code":"anonymous"}', false],
+  [null, "https://identity.example/", HIDDEN, "", false],
+  ["alice", "/maintenance.html?back=/login", 200, "", true],
+  ["alice", "/login", 503, "", true],
+  ["alice", "/login", 200, "", false],
+  ["alice", "/welcome", 200, PASSWORD, false],
+  ["alice", "/welcome", 401, "", false],
+  ["alice", "https://identity.example/", HIDDEN, "", false],
+] as const)
+  test(`with ${token ? "its token" : "a cookie"}, a redirect to ${location} with ${status} ${body} is ${isOutage ? "an outage" : "a refusal"}`, async (world) => {
+    const { device, open, type, visit, read } = await start(world, token ? { token } : {});
+    await visit("Before.");
+    device.setOnline(false);
+    await (await type(" Unsent.", "whenStored")).tab.close();
+    device.setOnline(true);
+
+    const page = open();
+    const { scope } = page.tab.realm;
+    const { fetch } = scope;
+    scope.fetch = async (url, init) => {
+      if (!`${url}`.endsWith("/access")) return fetch(url, init);
+      if (init.redirect === "manual") return new Response(null, { status: 302 });
+      if (status === HIDDEN) throw new TypeError("Failed to fetch");
+      return Object.defineProperty(new Response(body, { status }), "url", { value: new URL(location, url).href });
+    };
+    expect(await refusal(page.connecting)).toMatch(isOutage ? "accepted" : /^client\/access-denied/);
+    await world.sleep(2_000);
+    expect(page.text).toBe(isOutage ? "Before. Unsent." : "");
+    await page.tab.close();
+    await visit(" After.");
+    expect(await read()).toEqual(["Before. Unsent. After."]);
+  });
 
 for (const [clock, beforeMs, afterMs] of [
   ["is fast", 5 * HOUR_MS, 5 * HOUR_MS],
