@@ -5,6 +5,7 @@ import { jsonObject, readBounded } from "../../common/http.js";
 import { adminError } from "../base/error.js";
 import { publicKeyHex } from "../base/keys.js";
 import { type AccessRequest, type Admission, checkAuthorIds } from "../members/access.js";
+import { revokingCaller } from "../members/revocation.js";
 import { isDeletion, requireNotDeleted } from "../state/standing.js";
 import type { StreamAdmin } from "../streams/stream.js";
 import { cookieDigests } from "./cookies.js";
@@ -12,6 +13,8 @@ import { originMatcher } from "./origins.js";
 
 const MAX_BODY_BYTES = 4_096;
 const MAX_SERVED = 100_000;
+/** A request ends after this many runs of `authorize` that each overlapped a revocation. */
+const MAX_OVERLAPS = 10;
 /** The stream, generation and nonce of the grant that a client renews. It captures the stream and the member's tag. */
 const RENEWS = /^([\da-f]{64})[\da-f]{32}([\da-f]{24})[\da-f]{24}$/;
 
@@ -25,7 +28,7 @@ export interface AccessHandlerOptions {
   /** The stream, or a function that picks it once the user is admitted. */
   stream: StreamAdmin | ((request: Request, admission: Admission) => StreamAdmin | Promise<StreamAdmin>);
   /**
-   * Identifies the caller by cookie or token. It runs again at every renewal, and if grants are revoked during a request.
+   * Identifies the caller by cookie or token. It runs again at every renewal, and if another caller revokes grants during a request.
    * Null means that nobody is signed in, so an open client keeps asking. `"forbidden"` halts the client.
    */
   authorize(request: Request): Decision | Promise<Decision>;
@@ -95,19 +98,30 @@ async function reply(options: AccessHandlerOptions, request: Request, served: Se
   const bytes = await readBounded(request, MAX_BODY_BYTES);
   if (!bytes) return refusal(413, "too-large", `The body exceeds ${MAX_BODY_BYTES} bytes.`);
   // `authorize` may decide just before a revocation. A grant that is signed after it would keep the revoked rights.
-  for (let seenAtMs = 0; ; ) {
+  let seenAtMs = 0;
+  for (let overlaps = 0; overlaps < MAX_OVERLAPS; ) {
     const startMs = Date.now();
+    const caller = { hasRevoked: false };
     let isOutdated = false;
+    const checkAge = (revokedAtMs: number, decidedAtMs: number): void => {
+      // An `authorize` that revokes would do so again in each run.
+      isOutdated = revokedAtMs >= startMs && revokedAtMs !== seenAtMs && !caller.hasRevoked;
+      seenAtMs = revokedAtMs;
+      if (!isOutdated) return;
+      if (revokedAtMs <= decidedAtMs) overlaps += 1;
+      throw adminError("admin/refused", "the admission is older than a revocation");
+    };
     try {
-      return await admit(options, request, jsonObject(bytes), served, (revokedAtMs) => {
-        isOutdated = revokedAtMs >= startMs && revokedAtMs !== seenAtMs;
-        seenAtMs = revokedAtMs;
-        if (isOutdated) throw adminError("admin/refused", "the admission is older than a revocation");
-      });
+      return await revokingCaller.run(caller, () => admit(options, request, jsonObject(bytes), served, checkAge));
     } catch (thrown) {
       if (!isOutdated) throw thrown;
     }
   }
+  return refusal(
+    503,
+    "revoking",
+    "Grants were revoked during each run of `authorize`. Try again, or revoke less often.",
+  );
 }
 
 async function admit(
@@ -115,9 +129,10 @@ async function admit(
   request: Request,
   body: ReturnType<typeof jsonObject>,
   served: Served,
-  checkAge: (revokedAtMs: number) => void,
+  checkAge: (revokedAtMs: number, decidedAtMs: number) => void,
 ): Promise<Reply> {
   const admission = await authorize(request);
+  const decidedAtMs = Date.now();
   if (admission === "forbidden") return refusal(403, "forbidden", "You have no access to this stream.");
   if (!admission) {
     const [, streamId = "", tag = ""] = RENEWS.exec(String(body?.renews)) ?? [];
@@ -149,7 +164,7 @@ async function admit(
     ...keys,
     envelopes: body?.envelopes !== false,
     signal: request.signal,
-    checkAge,
+    checkAge: (revokedAtMs) => checkAge(revokedAtMs, decidedAtMs),
   };
   const answer = await admin.access(asked);
   served.set(answer.streamId, new WeakRef(admin));

@@ -4,6 +4,7 @@ import type { Abortable } from "../../common/abort.js";
 import { toId } from "../../common/arguments.js";
 import { RemudaError } from "../../common/error.js";
 import { hasCode } from "../../common/failure.js";
+import { AsyncContext } from "../base/async-context.js";
 import { adminError } from "../base/error.js";
 import type { Instruction, StreamRecord } from "../base/types.js";
 import { publishKeys } from "../owner/key-batches.js";
@@ -17,6 +18,9 @@ import { freeShares } from "./shares.js";
 
 /** A generation that every stream has passed. */
 const NONE = -1;
+
+/** Lets the access endpoint tell a revocation by its own `authorize` from one that overlaps the request. */
+export const revokingCaller = new AsyncContext<{ hasRevoked: boolean }>();
 
 /** Options of the calls that void grants. */
 export interface RevocationOptions extends Abortable {
@@ -37,6 +41,8 @@ export async function revoke(
   edit: (state: StreamState) => void = () => undefined,
   { keepsKey = false, onOpenPlace }: { keepsKey?: boolean } & RevocationOptions = {},
 ): Promise<void> {
+  const caller = revokingCaller.current;
+  if (caller) caller.hasRevoked = true;
   const { stream } = await owner.read();
   await change((state) => {
     account(state, stream);
