@@ -117,6 +117,15 @@ impl Rights<'_> {
     }
 }
 
+/// Whether a certificate allows a record at `place`. `until` is the place of its user's removal.
+fn may_append(rights: Option<Rights<'_>>, until: Option<u128>, lane_id: &Bytes32, place: u128) -> bool {
+    match until {
+        // A readmitted device sends the records that it had queued under its earlier certificate.
+        Some(until) if place > until => rights.is_some_and(|it| it.allow(lane_id, until.max(1)..place, place)),
+        _ => rights.is_none_or(|it| it.allow(lane_id, 0..place, place)),
+    }
+}
+
 fn take_span<'a>(bytes: &mut &'a [u8]) -> Option<(u128, u128, &'a [u8])> {
     let (after, rest) = bytes.split_first_chunk()?;
     let (until, rest) = rest.split_first_chunk()?;
@@ -358,26 +367,22 @@ impl AuthorVerifier {
         }
         let (lane_id, place) = (&subject.binding.lane_id, number(subject.end));
         let rights = known.and_then(|(_, rights)| rights.as_deref()).map(Rights);
-        let (place, may_write) = if subject.carrier == Carrier::Snapshot {
+        let until = certificate.and_then(|it| it.until).map(number);
+        let may_write = if subject.carrier == Carrier::Snapshot {
+            let is_member_at = |place: u128| until.is_none_or(|until| place <= until);
             match self.is_stamped(&envelope, lane_id, receipt) {
                 Some(false) => return Authorship::Forged,
-                Some(true) => (place, true),
+                Some(true) => is_member_at(place),
                 None => {
                     let place = rights.map_or(place, |it| it.place_of_unstamped(place));
                     // A snapshot is published after its checkpoint, so the right may start after that.
-                    (place, rights.is_none_or(|it| it.allow(lane_id, 0..u128::MAX, place)))
+                    is_member_at(place) && rights.is_none_or(|it| it.allow(lane_id, 0..u128::MAX, place))
                 }
             }
         } else {
-            (place, rights.is_none_or(|it| it.allow(lane_id, 0..place, place)))
+            may_append(rights, until, lane_id, place)
         };
-        // A readmitted device sends the records that it had queued under its earlier certificate.
-        let is_readmitted = |until: u128| {
-            subject.carrier != Carrier::Snapshot
-                && rights.is_some_and(|it| it.allow(lane_id, until.max(1)..place, place))
-        };
-        let until = certificate.and_then(|it| it.until).map(number);
-        if !may_write || until.is_some_and(|until| place > until && !is_readmitted(until)) {
+        if !may_write {
             return Authorship::Removed;
         }
         if envelope.kind == RELAYED {
@@ -393,6 +398,14 @@ impl AuthorVerifier {
             return Authorship::Repeated;
         }
         authentic
+    }
+
+    /// Whether a certificate has a right to write the lane that has not ended. An unknown certificate has none.
+    ///
+    /// A record that the stream lacks has no place to be judged at. A member relays it only while this holds.
+    pub fn is_writer(&self, id: &CertificateId, lane_id: &Bytes32) -> bool {
+        let Some((certificate, rights)) = self.certificates.get(id) else { return *id == OWNER_ID };
+        may_append(rights.as_deref().map(Rights), certificate.until.map(number), lane_id, u128::MAX)
     }
 
     /// Notes a stored record from before a reader's position without checking it, so that its repeats are noticed.

@@ -140,3 +140,26 @@ fn a_false_certificate_is_refused_and_a_removal_stays() {
     let (payload, end) = (bytes(&removed["payload"]), point_after(removed["place"].as_str().unwrap()).unwrap());
     assert_eq!(verifier.judge(&Subject { end, ..record(&file, &payload, 0) }), Authorship::Removed);
 }
+
+#[test]
+fn only_a_right_that_has_not_ended_makes_a_writer() {
+    let file = file();
+    let lane = binding(&file).lane_id;
+    let [member, removed] = [0, 1].map(|at| certificate(&file["certificates"][at]).id(&id(&file["streamId"])));
+    let span = |after: u128, until: u128| [&[0; 16][..], &after.to_be_bytes(), &until.to_be_bytes(), &[0; 4]].concat();
+    for (name, signer, rights, expected) in [
+        ("the owner", [0; 16], None, true),
+        ("an unknown key", [1; 16], None, false),
+        ("a member without listed rights", member, None, true),
+        ("an editor", member, Some(span(0, u128::MAX)), true),
+        ("a former editor", member, Some(span(0, 9)), false),
+        ("a removed member", removed, Some(span(0, u128::MAX)), false),
+        ("a readmitted member", removed, Some(span(u128::MAX / 2, u128::MAX)), true),
+    ] {
+        let mut verifier = verifier(&file);
+        if let Some(rights) = rights {
+            verifier.restrict(&signer, rights);
+        }
+        assert_eq!(verifier.is_writer(&signer, &lane), expected, "{name}");
+    }
+}

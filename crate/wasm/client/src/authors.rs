@@ -2,7 +2,7 @@
 
 use js_sys::Array;
 use remuda::{invalid_certificate, AuthorVerifier};
-use remuda_verify::authors::{point_after, Binding, Carrier, Certificate, Envelope, Subject};
+use remuda_verify::authors::{point_after, Authorship, Binding, Carrier, Certificate, Envelope, Subject};
 use remuda_wire::range::StreamPoint;
 use remuda_wire::Signature;
 use wasm_bindgen::prelude::wasm_bindgen;
@@ -16,6 +16,7 @@ use crate::thrown::{bad_argument, thrown};
 #[wasm_bindgen]
 impl Client {
     /// Takes an `AuthorCheck` of `pkg/src/cbqs/author-types.ts`, and returns `{ author, authorship, signedAtMs }` for each subject.
+    /// A subject with a `signer` has no payload. It is `relayed` if that certificate may still write the lane.
     ///
     /// # Errors
     /// Throws `client/access-invalid` for a false certificate, or `misuse/argument`.
@@ -38,6 +39,13 @@ impl Client {
         let verdicts = Array::new();
         for subject in list(check, "subjects")?.iter() {
             let id = |name| digest(&text(&subject, name)?, name);
+            if optional(&subject, "signer").is_some() {
+                let signer = fixed(&decode(&subject, "signer")?, "signer")?;
+                let is_writer = verifier.is_writer(&signer, &id("lane")?);
+                let authorship = if is_writer { Authorship::Relayed } else { Authorship::Removed };
+                verdicts.push(&Builder::new().with("authorship", authorship.name()).build());
+                continue;
+            }
             let binding = Binding { lane_id: id("lane")?, message_id: id("messageId")? };
             let (carrier, payload) = (carrier(&text(&subject, "carrier")?)?, &bytes(&subject, "payload")?);
             let receipt = if carrier == Carrier::Snapshot { bytes(&subject, "receipt")? } else { Vec::new() };
