@@ -1,15 +1,17 @@
 /** A process that reads ever larger input of one shape as the owner's server does, up to the largest that it accepts. */
 import * as Y from "yjs";
-import { capacity, costOfContent } from "../src/documents/cost.js";
+import { capacity } from "../src/documents/capacity.js";
+import { costOfContent } from "../src/documents/cost.js";
 import { Replica } from "../src/yjs/replica.js";
-import { applyAll } from "../src/yjs/updates.js";
+import { applyAll, encodeState } from "../src/yjs/updates.js";
 import { entryOf, SNAPSHOTS, UPDATES } from "./hostile-updates.js";
 
 const [name, seed] = [process.argv[2], Number(process.argv[3])];
 
 function fits(count: number): boolean {
   try {
-    return costOfContent(SNAPSHOTS[name](count)) <= capacity();
+    const { verdict, heapBytes } = costOfContent(SNAPSHOTS[name](count));
+    return verdict === "within-limits" && 2 * heapBytes <= capacity();
   } catch (error) {
     if (error.code === "client/document-too-large") return false;
     throw error;
@@ -20,15 +22,16 @@ let count = 1 + (seed % 7);
 for (const factor of [4, 1.4, 1.08]) while (fits(Math.ceil(count * factor))) count = Math.ceil(count * factor);
 
 function read(take: (replica: Replica) => Uint8Array[]): void {
-  const [replica, view, copy] = [new Replica(true), new Y.Doc(), new Y.Doc()];
+  const replica = new Replica(true);
+  const view = new Y.Doc();
   applyAll(view, take(replica));
   replica.compact();
-  applyAll(copy, [Y.encodeStateAsUpdate(view)]);
+  encodeState(view);
   replica.expose();
 }
 
 read((replica) => replica.hydrate(SNAPSHOTS[name](count), { place: "" } as never));
-const signed = { author: "mallory", authorship: "verified" } as const;
+const signed = { author: "mallory", authorship: "verified", signer: "01" } as const;
 if (UPDATES[name]) read((replica) => replica.add([[entryOf(UPDATES[name](count))[0], 1, signed]]).updates);
 try {
   new Replica().hydrate(SNAPSHOTS[name](2 * count), { place: "" } as never);

@@ -3,10 +3,20 @@ import * as Y from "yjs";
 import { type Claim, tableEntry } from "../src/documents/author-table.js";
 import { pack } from "../src/documents/content.js";
 import { costOf, costOfContent } from "../src/documents/cost.js";
+import type { Cost } from "../src/documents/meter.js";
 import { unpack } from "../src/pack/format.js";
 import { Attribution } from "../src/yjs/attribution.js";
-import { isUpdate } from "../src/yjs/updates.js";
+import { encodeState, isUpdate } from "../src/yjs/updates.js";
+import { DOCUMENTS } from "./honest-documents.js";
 import { announcing, entryOf, SNAPSHOTS, UPDATES } from "./hostile-updates.js";
+
+const isWithin = ({ verdict }: Cost): boolean => verdict === "within-limits";
+
+function apply(update: Uint8Array): Y.Doc {
+  const doc = new Y.Doc();
+  Y.applyUpdate(doc, update);
+  return doc;
+}
 
 function randomOf(seed: number): (below: number) => number {
   let state = seed;
@@ -18,13 +28,12 @@ function randomOf(seed: number): (below: number) => number {
 
 test.each([
   ["empty entries", 100_000],
-  ["rival insertions", 50_000],
+  ["rival insertions", 200_000],
   ["waiting clients", 10_000],
-  ["roots", 25_000],
   ["nested values", 1_000],
   ["nested JSON", 1_000],
 ])("a snapshot may have %s up to %i", (name, limit) => {
-  expect([limit, limit + 1].map((count) => costOfContent(SNAPSHOTS[name](count)) < Infinity)).toEqual([true, false]);
+  expect([limit, limit + 1].map((count) => isWithin(costOfContent(SNAPSHOTS[name](count))))).toEqual([true, false]);
 });
 
 test.each([
@@ -32,21 +41,48 @@ test.each([
   [20_000_000, 5_000_000],
   [80_000_000, 16_000_000],
 ])("an update of %i bytes may have %i objects", (bytes, limit) => {
-  const isAccepted = (share: number): boolean => costOf(announcing(share * limit, bytes)) < Infinity;
+  const isAccepted = (share: number): boolean => isWithin(costOf(announcing(share * limit, bytes)));
   expect([0.97, 1.01].map(isAccepted)).toEqual([true, false]);
 });
 
-test("a snapshot may have a thousand rows that are top-level types", () => {
+test.each([
+  ["sheet", 13_000],
+  ["sheet of top-level rows", 13_000],
+  ["whiteboard", 200],
+  ["top-level texts", 100_000],
+])("a %s of %i is within the limits", { timeout: 600_000 }, (name, count) => {
   const doc = new Y.Doc();
-  doc.transact(() => {
-    for (let cell = 0; cell < 60_000; cell++) doc.getMap(`row ${cell % 1_000}`).set(`${cell}`, cell);
-  });
-  expect(costOfContent(pack([entryOf(Y.encodeStateAsUpdate(doc))]))).toBeLessThan(Infinity);
+  doc.transact(() => DOCUMENTS[name](Y, doc, count));
+  expect(costOf(encodeState(doc)).verdict).toBe("within-limits");
+});
+
+test("a document with many top-level types is encoded as by Yjs, and stays usable", () => {
+  const doc = new Y.Doc();
+  DOCUMENTS["top-level texts"](Y, doc, 100);
+  const earlier = Y.encodeStateVector(doc);
+  DOCUMENTS["sheet of top-level rows"](Y, doc, 100);
+  for (const known of [undefined, earlier]) expect(encodeState(doc, known)).toEqual(Y.encodeStateAsUpdate(doc, known));
+  doc.getText("key 7").delete(0, 5);
+  expect(`${doc.getText("key 7")}`).toBe("7");
+});
+
+test("the state of 20,000 visits may hold an update that builds on a lost one", () => {
+  const update = Y.mergeUpdates([UPDATES.gaps(2), encodeState(apply(UPDATES.clients(20_000)))]);
+  expect(costOf(update).verdict).toBe("within-limits");
+});
+
+test.each([
+  ["nested values", 1_001, "excessive"],
+  ["nested values", 10_001, "malformed"],
+  ["nested JSON", 10_001, "malformed"],
+  ["repeated deletions", 20, "malformed"],
+])("%s of %i are %s", (name, count, verdict) => {
+  expect(costOf(UPDATES[name](count)).verdict).toBe(verdict);
 });
 
 test("a snapshot may name the authors of 100,000 visits", () => {
   const claims = Array.from({ length: 100_000 }, (_, at): Claim => [1e9 + at, 0, 9, "u".repeat(36), true]);
-  expect(costOfContent(pack([tableEntry({ vouchers: [], claims })]))).toBeLessThan(Infinity);
+  expect(costOfContent(pack([tableEntry({ vouchers: [], claims })])).verdict).toBe("within-limits");
 });
 
 test("the cost of a damaged update covers the structs and deletions that Yjs decodes", () => {
@@ -58,7 +94,8 @@ test("the cost of a damaged update covers the structs and deletions that Yjs dec
       update[random(update.length)] ^= 1 << random(8);
       if (!isUpdate(update)) continue;
       const { structs, ds } = Y.decodeUpdate(update);
-      expect(costOf(update), name).toBeGreaterThan(structs.length + [...ds.clients.values()].flat().length);
+      const objects = structs.length + [...ds.clients.values()].flat().length;
+      expect(costOf(update).heapBytes, name).toBeGreaterThanOrEqual(48 * objects);
     }
   }
 });
@@ -76,7 +113,7 @@ test("a long honest history with every kind of content is far below the limits",
   doc.on("update", (update) => updates.push(update));
   while (updates.length < 4_000) edits[random(edits.length)]();
   // A misread clock would make every later update seem to wait, and exceed the limit.
-  expect(costOfContent(pack(updates.map(entryOf)))).toBeLessThan(50_000);
+  expect(costOfContent(pack(updates.map(entryOf))).verdict).toBe("within-limits");
 });
 
 test("overlapping claims give each clock its only signer, or else its only voucher", () => {

@@ -2,8 +2,7 @@
 
 import { rightsOf } from "../cbqs/access.js";
 import type { Remuda } from "../cbqs/remuda.js";
-import { unpack } from "../documents/content.js";
-import { Joiner } from "../documents/message.js";
+import { unpack, updatesOf } from "../documents/content.js";
 import { rescued } from "../documents/rescued-edits.js";
 import { type Row, RowStore, rowId } from "../documents/row-store.js";
 import { shareEdits } from "./held-rows.js";
@@ -44,11 +43,12 @@ export class StoredDocuments {
       isPainted: isPainted || (isCarried && !canAppend),
       laneNonce: DERIVED + nonce,
     });
-    const joiner = new Joiner();
-    const verified = states.flatMap(({ bytes }) => unpack(bytes)).flatMap((entry) => joiner.take(...entry) ?? []);
+    const verified = updatesOf(states.flatMap(({ bytes }) => unpack(bytes)));
     const rows = [
       ...verified.map((update) => edit(update, true)),
-      ...edits.map((row) => edit(row.bytes, Boolean(row.isLost || row.isCarried), row.isPainted)),
+      ...edits.map((row) =>
+        row.isUnaccepted ? row : edit(row.bytes, Boolean(row.isLost || row.isCarried), row.isPainted),
+      ),
       ...unloaded.map(({ bytes }) => edit(bytes, false)),
     ];
     const successor = laneId(this.remuda.session.streamId, nonce);

@@ -1,11 +1,12 @@
 /** Fetches the certificates that payloads name, and passes both to the verifier in the worker. */
 
+import { authorError } from "../cbqs/author-error.js";
 import type { AuthorCheck, AuthorFields, AuthorSubject, Authorship } from "../cbqs/author-types.js";
 import type { Port } from "../cbqs/port.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import { later } from "../common/place.js";
 import { type CertificateSource, Directory } from "./directory.js";
-import { decodeEnvelope, OWNER_ID } from "./format.js";
+import { decodeEnvelope, MAX_LOOKUP, OWNER_ID } from "./format.js";
 
 /** A null payload is still sealed. */
 export type Subject = Omit<AuthorSubject, "payload"> & { payload: Uint8Array | null };
@@ -73,6 +74,23 @@ export class Verifier {
         ...(isDated && { createdAtMs: signedAtMs, ...(envelope?.hasDate && { signedAtMs }) }),
       };
     });
+  }
+
+  /** Of some certificates, those that may no longer write a lane. It asks the endpoint, because a provider can hide a revocation. */
+  async formerWriters(ids: string[], lane: string): Promise<string[]> {
+    const port: Port<"checkAuthors"> = this.remuda.port;
+    const { authority } = await this.source.current();
+    const rest = ids.filter((id) => id !== OWNER_ID);
+    const former: string[] = [];
+    while (rest.length > 0) {
+      if (!this.source.fetch) throw authorError("client/author-unchecked");
+      const asked = rest.splice(0, MAX_LOOKUP);
+      const { certificates } = await this.source.fetch(asked);
+      const subjects = asked.map((signer) => ({ lane, signer }));
+      const verdicts = await port.call("checkAuthors", [{ authority, certificates, earlier: [], subjects }]);
+      former.push(...asked.filter((_, index) => verdicts[index]?.authorship === "removed"));
+    }
+    return former;
   }
 
   /** The user of a certificate, if it is for this key and the user has not been removed. */

@@ -21,6 +21,8 @@ export interface AuthorFields {
   authorship?: Authorship;
   /** @internal The date in a signed payload whose message id has none. */
   signedAtMs?: bigint;
+  /** @internal The id of the certificate that signed a document's record. */
+  signer?: string | undefined;
 }
 
 /** The owner's statement that a user holds a key. `spec/AUTHORS.md` has the format. */
@@ -73,5 +75,6 @@ export interface AuthorCheck {
   certificates: AuthorCertificate[];
   /** Stored records whose repeats are to be noticed. They are not judged. */
   earlier: Pick<AuthorSubject, "payload" | "place">[];
-  subjects: AuthorSubject[];
+  /** A `signer` is a certificate's id. Its verdict is `removed` unless it may still write the lane. */
+  subjects: (AuthorSubject | { lane: string; signer: string })[];
 }

@@ -1,8 +1,12 @@
-/** A reader has up to three copies of a document, and an object takes up to about 300 bytes in each. */
-const HEAP_PER_OBJECT = 1_000;
+/** V8's heap limit includes its young generation, which holds no document. */
+const YOUNG_BYTES = 48 << 20;
+/** The rest is left for the program and for the garbage collector. */
+const USABLE_SHARE = 0.86;
 
-/** How many objects of one document fit into this process. A browser does not say. */
+let heapLimit: number | undefined;
+
+/** The bytes of heap that all copies of one document may take in this process. A browser does not say. */
 export function capacity(): number {
-  const heap = globalThis.process?.getBuiltinModule?.("node:v8")?.getHeapStatistics().heap_size_limit;
-  return (heap ?? Infinity) / HEAP_PER_OBJECT;
+  heapLimit ??= globalThis.process?.getBuiltinModule?.("node:v8")?.getHeapStatistics().heap_size_limit ?? Infinity;
+  return USABLE_SHARE * Math.max(heapLimit - YOUNG_BYTES, heapLimit / 4);
 }

@@ -2,13 +2,32 @@
 import { concatenate } from "../common/concatenate.js";
 import { capacity } from "./capacity.js";
 import { tooLargeError } from "./error.js";
-import { type Entry, PART } from "./message.js";
+import { type Entry, encode, Joiner, PART, UPDATE } from "./message.js";
 
 /** Each packed entry starts with its length (u32) and its time (u64). */
 const HEADER_BYTES = 12;
-const MAX_ENTRIES = 100_000;
-/** Marks and tables of authors are parsed as JSON. This many of their bytes take the memory of one object. */
-const NOTE_BYTES_PER_OBJECT = 32;
+/** Content of any size may have this many entries. Larger content may have more, because each edit takes some bytes. */
+const BASE_ENTRIES = 100_000;
+const BYTES_PER_ENTRY = 18;
+const HEAP_PER_ENTRY = 400;
+/** Marks and tables of authors are parsed as JSON. Each of their bytes can take this many bytes of heap. */
+const HEAP_PER_NOTE_BYTE = 22;
+/** The time of an entry that holds an update above the limits. No record has it. */
+const LEFT_OUT_MS = 2 ** 52;
+
+export function leftOutEntry(update: Uint8Array): Entry {
+  return [encode(UPDATE, [], update), LEFT_OUT_MS];
+}
+
+export function isLeftOut([payload, atMs]: Entry): boolean {
+  return atMs === LEFT_OUT_MS && payload[0] === UPDATE;
+}
+
+/** The updates that a reader applies. */
+export function updatesOf(entries: Entry[]): Uint8Array[] {
+  const joiner = new Joiner();
+  return entries.flatMap((entry) => (isLeftOut(entry) ? [] : (joiner.take(...entry) ?? [])));
+}
 
 export function pack(entries: Entry[]): Uint8Array {
   return concatenate(
@@ -21,14 +40,13 @@ export function pack(entries: Entry[]): Uint8Array {
   );
 }
 
-/** Throws a RangeError if the bytes end within an entry, or have more than `maxEntries`. */
-export function unpack(bytes: Uint8Array, maxEntries = Infinity): Entry[] {
+/** Throws a RangeError if the bytes end within an entry. */
+export function unpack(bytes: Uint8Array): Entry[] {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   const entries: Entry[] = [];
   for (let at = 0; at < bytes.length; ) {
     const end = at + HEADER_BYTES + view.getUint32(at);
     if (end > bytes.length) throw new RangeError("an entry of the document is cut short");
-    if (entries.length === maxEntries) throw new RangeError("the document has too many entries");
     entries.push([bytes.subarray(at + HEADER_BYTES, end), Number(view.getBigUint64(at + 4))]);
     at = end;
   }
@@ -36,18 +54,31 @@ export function unpack(bytes: Uint8Array, maxEntries = Infinity): Entry[] {
 }
 
 /**
- * Unpacks a member's snapshot. Null for bytes that are no document, or that exceed the limits.
- * Throws `client/document-too-large` if this process lacks the memory for its authors.
+ * Unpacks a member's snapshot. Null for bytes that are no document.
+ * Throws `client/document-too-large` if this process lacks the memory for its entries or its authors.
  */
 export function entriesOf(content: Uint8Array): Entry[] | null {
   try {
-    const entries = unpack(content, MAX_ENTRIES);
+    const count = countEntries(content);
+    if (count > Math.max(BASE_ENTRIES, content.length / BYTES_PER_ENTRY)) return null;
+    requireHeap(count * HEAP_PER_ENTRY);
+    const entries = unpack(content);
     const notes = entries.filter(([payload, atMs]) => atMs === 0 && (payload[0] ?? 0) > PART);
-    const objects = notes.reduce((sum, [{ length }]) => sum + length, 0) / NOTE_BYTES_PER_OBJECT;
-    if (objects > capacity()) throw tooLargeError("it does not fit into this process");
+    requireHeap(notes.reduce((sum, [{ length }]) => sum + length, 0) * HEAP_PER_NOTE_BYTE);
     return entries;
   } catch (thrown) {
     if (thrown instanceof RangeError) return null;
     throw thrown;
   }
+}
+
+function countEntries(bytes: Uint8Array): number {
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  let count = 0;
+  for (let at = 0; at < bytes.length; at += HEADER_BYTES + view.getUint32(at)) count += 1;
+  return count;
+}
+
+function requireHeap(bytes: number): void {
+  if (bytes > capacity()) throw tooLargeError("it does not fit into this process");
 }

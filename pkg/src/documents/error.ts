@@ -40,6 +40,18 @@ export function tooLargeError(details: string): RemudaError {
   });
 }
 
+/** `details` names the content and the way out. More heap does not help here. */
+export function overLimitsError(details: string): RemudaError {
+  const meaning = "Part of the document exceeds the limits of a document. It is kept, but not shown.";
+  return new RemudaError({ code: "client/document-too-large", remedy: "surface", meaning, details });
+}
+
+export function unacceptedError(): RemudaError {
+  const meaning =
+    "This page shows text that the stream lacks, and that no current writer has sent. Other members do not see it. Copy any of it that you need, call `acceptGap()`, and open the document again.";
+  return new RemudaError({ code: "client/stream-rolled-back", remedy: "surface", meaning });
+}
+
 export function disputedError(): RemudaError {
   const [code, meaning] = [
     "client/changes-disputed",

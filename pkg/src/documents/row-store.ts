@@ -9,6 +9,15 @@ import { unwrap, type Wrapped, wrap } from "../keys/wrapping.js";
 import type { ProofState } from "./proof-mark.js";
 import { type Change, documentTableOf, type RowKey, type Table } from "./table.js";
 
+/** The Yjs ids that some updates insert and delete. Each set is encoded as the deletions of an update. */
+export interface Footprint {
+  inserted: Uint8Array;
+  deleted: Uint8Array;
+}
+
+/** The footprint of each certificate's records, by its id. */
+export type Signers = Record<string, Footprint>;
+
 /** Rows never change. A tab deletes a row only together with writing one that includes it. */
 export interface Row {
   id: string;
@@ -24,6 +33,10 @@ export interface Row {
   isPainted?: boolean;
   /** Content that was verified before the provider lost it. */
   isLost?: boolean;
+  /** Content that is shown, and never sent. */
+  isUnaccepted?: boolean | undefined;
+  /** Who signed the records in this row, on a stream with authors. */
+  signers?: Signers | undefined;
   /** Content of an earlier stream, which may be another member's. */
   isCarried?: boolean;
   /** The Yjs id under which this device has made the edit. */

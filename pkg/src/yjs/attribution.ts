@@ -25,7 +25,7 @@ export class Attribution {
       const { client, clock } = struct.id;
       const [from, to] = [Math.max(clock, Y.getState(doc.store, client)), clock + struct.length];
       if (from >= to || struct instanceof Y.Skip) continue;
-      table.claims.push([client, from, to, isExclusive && this.isTaken(doc, client, user) ? null : user, false]);
+      append(table.claims, [client, from, to, isExclusive && this.isTaken(doc, client, user) ? null : user, false]);
     }
     this.merge(table);
     return table;
@@ -83,7 +83,7 @@ function ensure<Value>(map: Map<number, Value>, key: number, create: () => Value
 /** Joins the claim with the last one if it continues that. */
 function append(claims: Claim[], [client, from, to, user, isVouched]: Claim): void {
   const last = claims.at(-1);
-  if (last && last[1] <= from && from <= last[2] && last[3] === user && last[4] === isVouched)
+  if (last?.[0] === client && last[1] <= from && from <= last[2] && last[3] === user && last[4] === isVouched)
     last[2] = Math.max(last[2], to);
   else claims.push([client, from, to, user, isVouched]);
 }

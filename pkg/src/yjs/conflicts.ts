@@ -3,6 +3,8 @@
  * These functions find such a conflict, and move the later content to an unused id.
  */
 import * as Y from "yjs";
+import { encodeRanges, type Range } from "./footprint.js";
+import { encodeStruct } from "./rewrite.js";
 import { merge } from "./updates.js";
 
 /**
@@ -77,13 +79,7 @@ export class Move {
     const { structs, ds } = Y.decodeUpdate(update);
     const [{ from, to }, parts] = [this, [] as Uint8Array[]];
     let isChanged = false;
-    const write = (numbers: number[], struct?: Y.Item | Y.GC, offset = 0): void => {
-      const encoder = new Y.UpdateEncoderV1();
-      for (const number of numbers) encoder.writeLen(number);
-      struct?.write(encoder, offset);
-      if (struct) encoder.writeLen(0);
-      parts.push(encoder.toUint8Array());
-    };
+    const deletions: Range[] = [];
     for (const struct of structs) {
       if (struct instanceof Y.Skip) continue;
       const { client, clock } = struct.id;
@@ -91,17 +87,17 @@ export class Move {
       // The document has the part before `from`.
       const offset = isMoved ? Math.max(0, from.clock - clock) : 0;
       isChanged = this.#relink(struct) || isMoved || isChanged;
-      write(isMoved ? [1, 1, to, clock + offset - from.clock] : [1, 1, client, clock], struct, offset);
+      parts.push(encodeStruct(struct, offset, this.#id(Y.createID(client, clock + offset))));
     }
     for (const [client, ranges] of ds.clients) {
       for (const { clock, len } of ranges) {
         const kept = client === from.client ? Math.max(0, Math.min(len, from.clock - clock)) : len;
-        if (kept > 0) write([0, 1, client, 1, clock, kept]);
-        if (kept < len) write([0, 1, to, 1, clock + kept - from.clock, len - kept]);
+        if (kept > 0) deletions.push([client, clock, clock + kept]);
+        if (kept < len) deletions.push([to, clock + kept - from.clock, clock + len - from.clock]);
         isChanged ||= kept < len;
       }
     }
-    return isChanged ? merge(parts) : update;
+    return isChanged ? merge([...parts, encodeRanges(deletions)]) : update;
   }
 
   /** Changes the ids in place, so that editors keep their text and their bindings. */

@@ -6,19 +6,24 @@ import type { TransitionItem } from "../cbqs/types.js";
 import { RemudaError } from "../common/error.js";
 import { Alarm } from "../common/scheduling.js";
 import type { EarlyBundle } from "../documents/bundle.js";
-import { documentError } from "../documents/error.js";
+import { costOf } from "../documents/cost.js";
+import { documentError, overLimitsError } from "../documents/error.js";
 import type { Journal } from "../documents/journal.js";
 import { decode, type Entry, UPDATE } from "../documents/message.js";
 import type { Row } from "../documents/row-store.js";
 import { clear } from "./clear.js";
 import { findConflict } from "./conflicts.js";
-import { type Edit, Edits, isEqual, isRelayed, MANY_UPDATES } from "./edits.js";
-import { isMarked, MARK } from "./history-mark.js";
+import { type Edit, Edits, isRelayed, MANY_UPDATES } from "./edits.js";
+import { footprintOf } from "./footprint.js";
+import { isMarked, MARK_CLIENT, markOf } from "./history-mark.js";
 import { Replica, updateEntry } from "./replica.js";
 import { next, type State, type Transition } from "./state.js";
 import type { Stream } from "./stream.js";
 import type { ProviderOptions, PublishedSnapshot } from "./types.js";
-import { applyAll, contains, hasOrphans, isUpdate, merge, waitsFor } from "./updates.js";
+import { Unaccepted } from "./unaccepted.js";
+import { applyAll, contains, encodeState, hasOrphans, isUpdate, merge, waitsFor } from "./updates.js";
+
+const LEFT_OUT = /* @__PURE__ */ overLimitsError("call `acceptGap()` to continue without it");
 
 /** The storage and the stream of a document, once its client is open. */
 export interface DocumentLink {
@@ -48,6 +53,7 @@ export class Document {
   readonly #end = new AbortController();
   readonly signal = this.#end.signal;
   readonly edits = new Edits();
+  readonly unaccepted = new Unaccepted();
   readonly replica: Replica;
   state: State = { kind: "opening" };
   link: DocumentLink | null = null;
@@ -68,8 +74,9 @@ export class Document {
   #isChangeQueued = false;
   /** The ids of the state rows that the view got before `load`. */
   readonly #previewed = new Set<string>();
-  /** The updates that the first reader has shown, and that the replica has not taken yet. */
-  #first: Uint8Array[] = [];
+  #hasReportedLeftOut = false;
+  /** Whether the replica has changed since it was compared with the unaccepted content. */
+  #needsJudging = false;
 
   /** `view` is the application's document. */
   constructor(
@@ -78,7 +85,7 @@ export class Document {
     public observer: DocumentObserver | null = null,
     gc: boolean | undefined = view?.gc,
   ) {
-    this.replica = new Replica(gc);
+    this.replica = new Replica(gc, view ? 2 : 1);
   }
 
   /** The number of appends that this user's edits still need or await. */
@@ -95,10 +102,14 @@ export class Document {
     return this.state.kind === "synced";
   }
 
+  /** Present while the replica lacks an update that exceeds the limits. */
+  get leftOutError(): RemudaError | null {
+    return this.replica.lacksContent ? LEFT_OUT : null;
+  }
+
   apply(...transition: Transition): void {
     const { state } = this;
     this.state = next(state, transition);
-    if (this.isSynced) this.#paintFirst();
     if (this.state !== state) this.changed();
   }
 
@@ -117,7 +128,7 @@ export class Document {
   }
 
   rows(): Row[] {
-    return [...this.replica.rows, ...this.edits.rows];
+    return [...this.replica.rows, ...this.unaccepted.rows, ...this.edits.rows];
   }
 
   /** Shows stored rows that `load` will take. */
@@ -127,17 +138,35 @@ export class Document {
   }
 
   showFirst(updates: Uint8Array[]): void {
-    this.#first = [...updates];
+    for (const update of updates) this.unaccepted.add(update);
     this.#show(updates);
   }
 
-  /**
-   * An edit may build on the first text, and the stream may have lost that text before the client reads it.
-   * In both cases it counts as painted from now on, so it is stored with the edit, and sent again if it never arrives.
-   */
-  #paintFirst(): void {
-    for (const update of this.#first.splice(0))
-      if (!contains(this.replica.doc, update)) this.edits.add(update, "painted");
+  /** The rows that a new own edit may build on, and that are not stored yet. */
+  storeDependencies(): Row[] {
+    return [...this.unaccepted.storeDependencies(), ...this.edits.storeDependencies()];
+  }
+
+  /** Refuses the unaccepted content that a replica lacks which has caught up, and frees the unsent edits from it. */
+  settleUnaccepted(isCaughtUp: boolean): void {
+    const { unaccepted, edits, replica } = this;
+    if (unaccepted.isEmpty) return;
+    let hasChanged = false;
+    if (isCaughtUp && this.#needsJudging) {
+      this.#needsJudging = false;
+      hasChanged = unaccepted.judge(replica);
+    }
+    for (const edit of edits.all.filter(({ sent }) => !sent))
+      if (edits.rewrite(edit, unaccepted.detach(edit.row.bytes, replica, this.view))) hasChanged = true;
+    if (hasChanged) this.showVerified([]);
+  }
+
+  /** Continues without the updates above the limits. A writer decides that for all members. Their bytes are still kept. */
+  acceptLeftOut(): void {
+    const marks = this.replica.leftOut.missingMarks(() => this.replica.doc);
+    if (marks.length === 0) return;
+    if (this.link?.stream.canAppend) this.adopt(merge(marks));
+    else this.addVerified(marks.map(updateEntry));
   }
 
   /** Takes the stored rows, the `recent` edits of other documents of this page, and then what `importMore` adds. */
@@ -146,12 +175,13 @@ export class Document {
     link.journal.save();
     await link.journal.load((states, edits) => {
       const updates = this.replica.restore(states);
-      for (const row of edits) this.edits.restore(row);
+      for (const row of edits) (row.isUnaccepted ? this.unaccepted : this.edits).restore(row);
       this.#reissue();
       // The tab that saw the rollback has deleted rows that another tab's later rows may build on.
-      if (this.replica.end && edits.some(({ isLost }) => isLost)) this.replica.coverage.distrust();
+      if (this.replica.end && this.edits.lost.length > 0) this.replica.coverage.distrust();
       const isShown = states.every(({ id }) => this.#previewed.has(id));
-      this.#show([...(isShown ? [] : updates), ...this.edits.all.map(({ row }) => row.bytes)]);
+      const unaccepted = edits.filter(({ isUnaccepted }) => isUnaccepted).map(({ bytes }) => bytes);
+      this.#show([...(isShown ? [] : updates), ...unaccepted, ...this.edits.all.map(({ row }) => row.bytes)]);
     });
     for (const { row } of recent) this.adopt(row.bytes, "tab");
     const base = await this.options.base;
@@ -170,7 +200,6 @@ export class Document {
   flush(): void {
     const typed = this.#typed.splice(0);
     if (typed.length === 0) return;
-    this.#paintFirst();
     const update = (typed.length >= MANY_UPDATES && this.#unverified()) || merge(typed);
     // Both are deferred. The record then leaves before the status and the storage take their turns.
     this.link?.sender.wake();
@@ -179,7 +208,7 @@ export class Document {
     if (this.isLoaded && contains(this.replica.doc, update)) return;
     const { row } = this.edits.addTyped(this.#marked(update), this.view?.clientID);
     this.hasEdited = true;
-    this.link?.journal.append([...this.edits.storeDependencies(), row]);
+    this.link?.journal.append([...this.storeDependencies(), row]);
     this.observer?.edited(row);
     this.edits.compact(() => this.#unverified());
   }
@@ -187,7 +216,6 @@ export class Document {
   /** Takes an update of this user that the view may not have. */
   adopt(update: Uint8Array, source: "own" | "tab" = "own"): void {
     if (contains(this.replica.doc, update) || (source === "tab" && this.edits.awaits(update))) return;
-    this.#paintFirst();
     this.edits.add(update, source);
     this.#show([update]);
     this.edits.compact(() => this.#unverified());
@@ -197,16 +225,17 @@ export class Document {
 
   /** Appends the verified content that is not in `theirs`, unless another member does so first. */
   repair(theirs: Y.Snapshot): void {
-    const missing = Y.encodeStateAsUpdate(this.replica.doc, Y.encodeStateVector(theirs.sv));
+    const missing = encodeState(this.replica.doc, Y.encodeStateVector(theirs.sv));
     // `missing` also has the updates that wait for lost ones.
     const isNeeded =
       !Y.snapshotContainsUpdate(theirs, missing) && !Y.equalSnapshots(theirs, Y.snapshot(this.replica.doc));
-    if (this.link?.stream.canAppend && isNeeded) this.edits.add(missing, "repair");
+    if (this.link?.stream.canAppend && isNeeded && costOf(missing).verdict === "within-limits")
+      this.edits.add(missing, "repair");
     this.changed();
   }
 
   /** Shows a record before its proof. Parts of large updates wait for theirs. */
-  paint(place: PlaceKey, payload: Uint8Array): void {
+  paint(place: PlaceKey, payload: Uint8Array, signer?: string): void {
     const message = decode(payload);
     if (!this.view || this.options.paint === false || message?.kind !== UPDATE) return;
     const update = message.bytes;
@@ -215,22 +244,29 @@ export class Document {
     // Content under the id of an unsaved edit must first be compared with that edit.
     const clients = Y.parseUpdateMeta(update).from;
     if (this.edits.own.some(({ row }) => clients.has(row.client as number)) || findConflict(this.view, update)) return;
-    this.edits.add(update, "painted", { sent: { place, update } });
+    const { row } = this.edits.add(update, "painted", { sent: { place, update } });
+    if (signer) row.signers = { [signer]: footprintOf(update) };
     this.#show([update]);
     this.changed();
   }
 
   addVerified(entries: Entry[]): void {
-    const { updates, malformed } = this.replica.add(entries);
+    const { updates, malformed, excessive } = this.replica.add(entries);
     if (malformed > 0) this.report(documentError("client/not-an-update", `${malformed} in lane ${this.link?.lane}`));
+    if (excessive > 0) {
+      this.#hasReportedLeftOut = true;
+      this.report(documentError("client/not-an-update", `${excessive} in lane ${this.link?.lane}, above the limits`));
+    }
     this.showVerified(updates);
   }
 
   /** The replica has taken these updates. */
   showVerified(updates: Uint8Array[]): void {
-    const isNew = (update: Uint8Array): boolean =>
-      !(this.#first[0] && isEqual(this.#first[0], update) && this.#first.shift());
-    this.#show(updates.length > 0 ? [...updates.filter(isNew), ...this.#reissue()] : []);
+    this.#show(updates.length > 0 ? [...this.unaccepted.accept(updates), ...this.#reissue()] : []);
+    this.#needsJudging = true;
+    const { leftOutError } = this;
+    if (leftOutError && !this.#hasReportedLeftOut) this.observer?.error(leftOutError);
+    this.#hasReportedLeftOut = leftOutError !== null;
     this.edits.confirm(this.replica, updates);
     this.link?.journal.save();
     if (this.replica.rows.length > 1) this.#compaction.postpone(700 + this.replica.storedBytes / 2_000);
@@ -290,7 +326,9 @@ export class Document {
 
   #reissue(): Uint8Array[] {
     const identity = this.#identity;
-    return identity ? this.edits.reissue(this.replica, identity.user, this.view, this.observer?.origin) : [];
+    if (!identity) return [];
+    const withoutUnaccepted = (update: Uint8Array): Uint8Array => this.unaccepted.removeFrom(update);
+    return this.edits.reissue(this.replica, identity.user, this.view, this.observer?.origin, withoutUnaccepted);
   }
 
   /** Gives the view a new Yjs id if another member has used its own, or has sent something that waits for its next edits. */
@@ -304,14 +342,14 @@ export class Document {
   #unverified(): Uint8Array | null {
     const repeats = this.edits.all.some(({ sent }) => sent && sent.update.length > 100_000);
     const isMixed = this.#identity && (this.edits.all.some(isRelayed) || hasOrphans(this.replica.doc));
-    return this.view && this.isLoaded && !repeats && !isMixed
-      ? this.#marked(Y.encodeStateAsUpdate(this.view, Y.encodeStateVector(this.replica.doc)))
+    return this.view && this.isLoaded && !repeats && !isMixed && this.unaccepted.isEmpty
+      ? this.#marked(encodeState(this.view, Y.encodeStateVector(this.replica.doc)))
       : null;
   }
 
   /** Each edit of a view with `gc: false` carries the history mark, until the stream has the mark. */
   #marked(update: Uint8Array): Uint8Array {
-    return this.view?.gc === false && !isMarked(this.replica.doc) ? merge([update, MARK]) : update;
+    return this.view?.gc === false && !isMarked(this.replica.doc) ? merge([update, markOf(MARK_CLIENT)]) : update;
   }
 
   #show(updates: Uint8Array[]): void {

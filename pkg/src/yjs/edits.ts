@@ -4,7 +4,7 @@ import { NEVER, type PlaceKey, placeKey } from "../common/place.js";
 import { type Row, rowId } from "../documents/row-store.js";
 import { findConflict, Move } from "./conflicts.js";
 import type { Replica } from "./replica.js";
-import { contains, merge, waitingDeletions } from "./updates.js";
+import { contains, encodeState, isEqual, merge, waitingDeletions } from "./updates.js";
 
 /** The provisional record that has an edit, and the whole update of that record. */
 export type Sent = { place: PlaceKey; update: Uint8Array };
@@ -94,17 +94,26 @@ export class Edits {
   }
 
   /** Takes verified content that the provider has lost. It counts as an own edit, because its author may never return. */
-  addLost(bytes: Uint8Array): void {
+  addLost({ bytes, signers }: Pick<Row, "bytes" | "signers">): void {
     // Places of the lost history mean nothing now.
     this.requeue(() => true);
-    this.add(bytes, "own", { dueMs: afterAuthor(bytes), number: 0 }).row.isLost = true;
+    const { row } = this.add(bytes, "own", { dueMs: afterAuthor(bytes), number: 0 });
+    row.isLost = true;
+    row.signers = signers;
   }
 
   /** Stops waiting for the lost content. It stays stored and shown, as unproven content of others. */
   acceptLoss(): void {
     const { lost } = this;
     this.all = this.all.filter((edit) => !lost.includes(edit));
-    for (const { row } of lost) this.add(row.bytes, "painted", { needsStoring: true });
+    for (const { row } of lost) this.add(row.bytes, "painted", { needsStoring: true }).row.signers = row.signers;
+  }
+
+  /** Replaces the update of an unsent edit. Returns whether it differs. */
+  rewrite(edit: Edit, bytes: Uint8Array): boolean {
+    if (bytes === edit.row.bytes) return false;
+    edit.row = { ...edit.row, id: rowId(), bytes };
+    return true;
   }
 
   restore(row: Row): void {
@@ -135,7 +144,13 @@ export class Edits {
    * Moves the edits whose Yjs ids another writer has taken in `replica` to unused ids, and so has them sent again.
    * `view` must not have got that writer's content yet. Returns the updates that the view must get after it.
    */
-  reissue({ doc, attribution }: Replica, user: string | undefined, view: Y.Doc | null, origin: unknown): Uint8Array[] {
+  reissue(
+    { doc, attribution }: Replica,
+    user: string | undefined,
+    view: Y.Doc | null,
+    origin: unknown,
+    withoutUnaccepted = (update: Uint8Array): Uint8Array => update,
+  ): Uint8Array[] {
     const conflictOf = ({ bytes, client, isLost }: Row): Y.ID | null => {
       if (user === undefined || client === undefined || isLost) return findConflict(doc, bytes);
       const isForeign = (id: Y.ID): boolean =>
@@ -168,9 +183,9 @@ export class Edits {
     for (const client of shown) {
       const [state, end] = [Y.decodeStateVector(Y.encodeStateVector(view)), this.#endOf(client)];
       if (Y.getState(view.store, client) > end)
-        this.add(Y.encodeStateAsUpdate(view, Y.encodeStateVector(state.set(client, end))), "repair");
+        this.add(withoutUnaccepted(encodeState(view, Y.encodeStateVector(state.set(client, end)))), "repair");
     }
-    return [...updates, Y.encodeStateAsUpdate(doc, Y.encodeStateVector(view))];
+    return [...updates, encodeState(doc, Y.encodeStateVector(view))];
   }
 
   /** The clock after the last that the edits have of a client. */
@@ -208,10 +223,6 @@ export class Edits {
       edit.dueMs = edit.source === "own" ? 0 : afterAuthor(edit.row.bytes);
     }
   }
-}
-
-export function isEqual(one: Uint8Array, other: Uint8Array): boolean {
-  return one.length === other.length && one.every((byte, index) => byte === other[index]);
 }
 
 function movedRow(row: Row, move: Move): Row {

@@ -13,7 +13,8 @@ export function firstUpdates({ snapshot, records }: FirstContent, hasAuthors: bo
   if (replica.admit(records)) return [];
   // A replica looks for conflicts in the records that have an author, whoever that is.
   const signed = hasAuthors ? ({ author: "any", authorship: "verified" } as const) : {};
-  const { updates, malformed } = replica.add(records.map(([payload, atMs]) => [payload, atMs, signed]));
+  const { updates, malformed, excessive } = replica.add(records.map(([payload, atMs]) => [payload, atMs, signed]));
   const all = [...covered, ...updates];
-  return malformed > 0 || (view.store.clients.size > 0 && all.some((it) => findConflict(view, it))) ? [] : all;
+  const hasSkipped = malformed + excessive > 0 || replica.lacksContent;
+  return hasSkipped || (view.store.clients.size > 0 && all.some((it) => findConflict(view, it))) ? [] : all;
 }

@@ -5,8 +5,13 @@
 import * as Y from "yjs";
 
 export const MARK_CLIENT = 0x72_6d_67_63;
-/** An update with one struct of `MARK_CLIENT`, at clock 0, of the kind GC and the length 1. It deletes nothing. */
-export const MARK = Uint8Array.of(1, 1, 0xe3, 0xce, 0xb5, 0x93, 0x07, 0, 0, 1, 0);
+
+/** An update with one struct of `client`, at clock 0, of the kind GC and the length 1. It deletes nothing. */
+export function markOf(client: number): Uint8Array {
+  const encoder = new Y.UpdateEncoderV1();
+  for (const number of [1, 1, client, 0, 0, 1, 0]) encoder.writeLen(number);
+  return encoder.toUint8Array();
+}
 
 export function isMarked({ store }: Y.Doc): boolean {
   return store.clients.has(MARK_CLIENT);

@@ -41,6 +41,8 @@ export class History {
   proofError: RemudaError | undefined;
   /** The index entry under which history was found missing. A retry under the same one downloads nothing again. */
   #missingAt: string | null = null;
+  /** Whether the last records did not fit into this process. */
+  #isFull = false;
   readonly #alarm: Alarm;
 
   constructor(
@@ -65,11 +67,17 @@ export class History {
     return target !== undefined && (this.seen >= target || Boolean(setback?.problem));
   }
 
+  /** Whether the replica has all content that the stream had when this connection began. */
+  get isCaughtUp(): boolean {
+    const { state, replica } = this.document;
+    return this.isCurrent && !state.setback?.problem && replica.isExact;
+  }
+
   /** Has the edits sent again whose provisional record the stream has passed. */
   requeueLost(): void {
-    const { edits, epoch, state } = this.document;
+    const { edits, epoch } = this.document;
     // Such a replica takes no record, so each edit would seem lost.
-    if (state.setback?.problem?.code === "client/document-too-large") return;
+    if (this.#isFull) return;
     if (this.isCurrent) edits.requeue((place) => place <= this.seen || place < placeKey(epoch, 0));
   }
 
@@ -240,7 +248,7 @@ export class History {
         // A signer is also unknown until the chain has been read for an earlier admin key.
         if (error.code !== "admission/snapshot-signer") this.document.report(error);
       }
-      return error;
+      return hasCode(error.cause as RemudaError, TEMPORARY) ? (error.cause as RemudaError) : error;
     }
   }
 
@@ -252,6 +260,7 @@ export class History {
     let complete: Batch | undefined;
     const fresh = batches.filter(({ end }) => end.place > replica.place);
     const refusal = replica.admit(fresh.flatMap(readableEntries));
+    if (fresh.some(({ records }) => records.length > 0)) this.#isFull = refusal !== null;
     if (refusal) return refusal;
     for (const batch of fresh) {
       for (const record of batch.records) {

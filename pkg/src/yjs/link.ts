@@ -41,7 +41,7 @@ export class Link<Owner extends Links = Links> {
     this.journal = new Journal(store, lane, document);
     this.publisher = new Publisher(document, stream, lane, () => stream.prover?.wantsOutline(this));
     this.history = new History(document, stream, lane, this.publisher, () => stream.prover?.wake());
-    this.sender = new Sender(document, stream, lane, () => this.history.isCurrent);
+    this.sender = new Sender(document, stream, lane, this.history);
     this.outbox = new OutboxCopy(document, stream, lane);
   }
 
@@ -53,6 +53,7 @@ export class Link<Owner extends Links = Links> {
 
   changed(): void {
     this.history.requeueLost();
+    this.document.settleUnaccepted(this.history.isCaughtUp);
     this.sender.schedule();
     this.journal.check();
     this.publisher.schedule();

@@ -117,6 +117,8 @@ export class Preview {
     if (isConnecting() && !this.turn && !document.options.snapshots) document.setEarly(askEarly(client, name, stored));
     if (edits.length + states.length === 0) return this.#showFirst(document, client, name, start);
     this.#shownOwner = store.owner;
+    // Another tab may delete these rows before the load reads them.
+    for (const { isUnaccepted, bytes } of edits) if (isUnaccepted) document.unaccepted.add(bytes);
     document.preview([...updates, ...edits.map(({ bytes }) => bytes)], states);
   }
 
@@ -137,7 +139,7 @@ export class Preview {
     this.storeEdit = (row) => {
       // A sign-out may have ended the start.
       if (this.#outcome === "rejected") return;
-      const rows = document.edits.storeDependencies().length > 0 ? document.edits.rows : [row];
+      const rows = document.storeDependencies().length > 0 ? document.rows() : [row];
       // The safety net has the edit too, and reports a failing database.
       void Promise.allSettled([store.write(lane, rows), nonce && store.nameLane(nonce, lane)]);
     };

@@ -1,5 +1,5 @@
 import { Awareness } from "y-protocols/awareness";
-import * as Y from "yjs";
+import type * as Y from "yjs";
 import { typistOf } from "../access/typist.js";
 import { documentItem } from "../cbqs/document-items.js";
 import type { Remuda } from "../cbqs/remuda.js";
@@ -11,7 +11,7 @@ import { hasCode } from "../common/failure.js";
 import { allowProxy } from "../common/proxy.js";
 import { completenessOf } from "../documents/coverage.js";
 import { mayUseDisk } from "../documents/database.js";
-import { disputedError, documentError, WRONG_CLASS } from "../documents/error.js";
+import { disputedError, documentError, unacceptedError, WRONG_CLASS } from "../documents/error.js";
 import { Diagnosis } from "./diagnosis.js";
 import { Document } from "./document.js";
 import { Emitter } from "./emitter.js";
@@ -30,6 +30,7 @@ import { claim, Subdocuments } from "./subdocuments.js";
 import type { Completeness, DocumentAuthor, DurablePlace, ProviderOptions, PublishedSnapshot, Room } from "./types.js";
 
 const ROLLED_BACK = /* @__PURE__ */ documentError("client/stream-rolled-back");
+const UNACCEPTED = /* @__PURE__ */ unacceptedError();
 const DISPUTED = /* @__PURE__ */ disputedError();
 /** The code of a `closed` event: that of a server which took a decision. */
 const CLOSED = 4_400;
@@ -105,7 +106,7 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
     this.roomname = typeof room === "string" ? room : "document" in room ? room.document : room.name;
     this.doc = doc;
     this.awareness = options.awareness ?? new Awareness(doc);
-    const document: Document = new Document(options, doc, {
+    const document: Document = new Document(options, options.hasView === false ? null : doc, {
       origin: this,
       changed: () => this.#update(),
       wantsEveryBatch: () => this.hasListener("durable"),
@@ -136,7 +137,8 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
       this.#attach();
     });
     this.#stall = new Stall(document, () => this.remuda);
-    if (doc.store.clients.size > 0) document.type(Y.encodeStateAsUpdate(doc));
+    const initial = document.unaccepted.attach(doc, this.roomname);
+    if (initial) document.type(initial);
     onLocalUpdate(doc, this, signal, (update) => document.type(update));
     doc.on("destroy", this.#destroyed);
     claim(doc);
@@ -163,13 +165,13 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
   }
 
   /**
-   * Resolves when `synced` first becomes true.
+   * Resolves when `synced` first becomes true, or when only content above the limits is missing. `historyError` says so.
    * Rejects with a startup error that retrying cannot fix, on a standard stream, or with the error that halted the client.
    */
   get whenSynced(): Promise<void> {
     const obstacle = ({ failure } = this.#state): unknown =>
       failure?.code === WRONG_CLASS ? failure : this.#link && this.remuda?.status.halted && this.remuda.ended;
-    this.#whenSynced ??= this.#when(() => this.#hasSynced || this.synced, obstacle);
+    this.#whenSynced ??= this.#when(() => this.#hasSynced || this.#isCaughtUp, obstacle);
     return this.#whenSynced;
   }
 
@@ -184,7 +186,7 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
    * After a rollback it is false until the stream has the lost content again.
    */
   get synced(): boolean {
-    return !this.isDestroyed && this.#document.isSynced && this.#document.edits.lost.length === 0;
+    return this.#isCaughtUp && !this.#document.leftOutError;
   }
 
   /** Whether every own edit survives closing the page. */
@@ -200,7 +202,7 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
   /** Whether every edit is in a published snapshot, and so safe beyond the stream's retention. */
   get archived(): boolean {
     const isCovered = this.#document.pending === 0 && Boolean(this.#link?.publisher.covers(this.#link.replica.last));
-    return this.synced && isCovered && this.#children.every(({ archived }) => archived);
+    return this.#isCaughtUp && isCovered && this.#children.every(({ archived }) => archived);
   }
 
   /** Why edits cannot be stored or sent now. Being offline is no error. The edits are retained and retried. */
@@ -217,7 +219,9 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
 
   /** Why `doc` is incomplete, or may be. The provider keeps trying. */
   get historyError(): RemudaError | null {
-    return this.#state.setback?.error ?? (this.#document.edits.lost.length > 0 ? ROLLED_BACK : null);
+    const { state, edits, leftOutError } = this.#document;
+    const lost = edits.lost.length > 0 ? ROLLED_BACK : null;
+    return state.setback?.error ?? lost ?? leftOutError ?? this.#unacceptedError;
   }
 
   /** The checkpoint through which `durableDoc` is complete; null before there is one. */
@@ -237,7 +241,8 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
 
   /** `lane-set` when everything that others wrote in `doc` is verified and nothing is known to be missing. */
   get assurance(): "none" | "lane-set" {
-    const { edits, state, replica } = this.#document;
+    const { edits, state, replica, unaccepted } = this.#document;
+    if (unaccepted.hasRefused || replica.lacksContent) return "none";
     const isUnproven = edits.all.some(({ source, row }) => source === "painted" || row.isLost);
     return isUnproven || state.setback?.problem || state.setback?.error || !replica.isExact ? "none" : "lane-set";
   }
@@ -252,13 +257,13 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
    */
   get completeness(): Completeness {
     const { replica, state, edits } = this.#document;
-    const isInDoubt = state.setback?.problem || !replica.isExact || edits.lost.length > 0;
+    const isInDoubt = state.setback?.problem || !replica.isExact || edits.lost.length > 0 || replica.lacksContent;
     return isInDoubt || replica.coverage.needsProof ? "indexed" : completenessOf([replica.coverage.mark]);
   }
 
   /**
    * Proves all retained history, however long it is, and resolves to `proven` or `expired`. It waits until the document is `synced`.
-   * Rejects with `client/no-range-reads`, with the verdict on a false proof, or with the error that ended the client.
+   * Rejects with `client/no-range-reads` or `client/document-too-large`, with the verdict on a false proof, or with the error that ended the client.
    * It rejects with `provider/lane-closed` if history is missing and an edit has found the lane closed, as after a deletion.
    */
   async whenProven(options: Abortable = {}): Promise<Completeness> {
@@ -268,7 +273,11 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
     stream.prover?.wake(0);
     const isDeleted = (): boolean =>
       this.saveError?.code === "provider/lane-closed" && this.historyError?.code === "client/history-missing";
-    const error = (): unknown => history.proofError ?? (isDeleted() ? this.saveError : this.#ended());
+    const tooLarge = (): RemudaError | null =>
+      this.historyError?.code === "client/document-too-large" && this.#document.pending === 0
+        ? this.historyError
+        : null;
+    const error = (): unknown => history.proofError ?? tooLarge() ?? (isDeleted() ? this.saveError : this.#ended());
     await history.proveFor(() => this.#until(options, isProven, error));
     return this.completeness;
   }
@@ -340,7 +349,11 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
     const hasGap = state.kind !== "failed" && Boolean(state.setback?.error);
     if (state.kind === "failed") this.#link?.history.rebase();
     else if (!this.historyError) return;
-    else if (!hasGap) edits.acceptLoss();
+    else if (!hasGap) {
+      edits.acceptLoss();
+      this.#document.unaccepted.dismiss();
+      this.#document.acceptLeftOut();
+    }
     this.#document.showVerified([]);
     this.#document.apply("dismiss-error", hasGap);
     this.connect();
@@ -404,6 +417,19 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
   release(): void {
     this.destroy();
     if (!this.#document.options.awareness) this.awareness.destroy();
+  }
+
+  /** @internal For a provider without a view. */
+  get document(): Document {
+    return this.#document;
+  }
+
+  get #isCaughtUp(): boolean {
+    return !this.isDestroyed && this.#document.isSynced && this.#document.edits.lost.length === 0;
+  }
+
+  get #unacceptedError(): RemudaError | null {
+    return this.#document.unaccepted.needsReport ? UNACCEPTED : null;
   }
 
   get #state(): State {
@@ -520,7 +546,7 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
       return;
     }
     this.#stall.watch(this.#waitsFor());
-    this.#hasSynced ||= this.synced;
+    this.#hasSynced ||= this.#isCaughtUp;
     // A document can be synced over HTTP while the first session opens. As in y-websocket, it is connected by then.
     this.wsconnected = this.shouldConnect && (this.#link?.stream.isOpen || this.#document.isSynced);
     this.wsconnecting = this.shouldConnect && !this.wsconnected && !this.#link?.stream.isOffline;
@@ -536,6 +562,7 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
       journal: this.#link?.journal.error,
       sender: this.#link?.sender.error,
       history: this.#state.setback?.error,
+      unaccepted: this.#unacceptedError,
       // A cause that the document shares with its subdocuments is reported once.
       subdocument: this.error === this.#subdocumentError ? this.error : null,
     };

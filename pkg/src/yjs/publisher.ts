@@ -1,7 +1,8 @@
 import type { LaneHead, PlaceKey, SnapshotStore } from "../cbqs/store/types.js";
+import { backoffMs } from "../common/backoff.js";
 import { RemudaError } from "../common/error.js";
 import { later, placeKey } from "../common/place.js";
-import { Alarm, backoffMs, type Failures, oneMore } from "../common/scheduling.js";
+import { Alarm, type Failures, oneMore } from "../common/scheduling.js";
 import { costOfContent } from "../documents/cost.js";
 import type { Entry } from "../documents/message.js";
 import type { Document } from "./document.js";
@@ -131,7 +132,8 @@ export class Publisher {
       this.covered < this.#lastOutdated;
     // A proxy may cut a large upload off instead of refusing it, so each megabyte lengthens the back-off.
     const retryMs = Math.min(backoffMs(attempts) * (1 + replica.storedBytes / 1e6), REFUSED_MS);
-    if (attempts) this.#deadline.within(refusedBytes === undefined ? retryMs : REFUSED_MS);
+    if (attempts && refusedBytes === undefined) this.#deadline.retryWithin(retryMs);
+    else if (attempts) this.#deadline.within(REFUSED_MS);
     else if (isUrgent && this.stream.canAppend) void this.#run();
     else if (isUrgent || !this.covered) this.#deadline.within(this.#delay(2_000));
     else this.#deadline.within(this.#delay(Math.min(LATEST_MS + replica.storedBytes / 20, 300_000)));
@@ -194,7 +196,7 @@ export class Publisher {
     const awaitsProof = replica.coverage.needsProof;
     const content = replica.encode();
     // No reader would take it, and the provider would let the records that it covers expire.
-    if (costOfContent(content) === Infinity)
+    if (costOfContent(content).verdict !== "within-limits")
       throw RemudaError.client("client/snapshot-refused", "it exceeds the limits of a document; split the document");
     const file = await archive.sealSnapshot(lane, end.receipt, content, generation);
     await this.withStore((store) => store.put(lane, file, end.place + placeKey(0, generation)));

@@ -5,6 +5,7 @@ import type { AuditItem, Claimed, FollowedEvent } from "../cbqs/store/types.js";
 import { RemudaError } from "../common/error.js";
 import { bytesToHex } from "../common/hex.js";
 import { NEVER } from "../common/place.js";
+import { costOf } from "../documents/cost.js";
 import type { Proof } from "../documents/coverage.js";
 import { documentError } from "../documents/error.js";
 import { type Entry, Joiner, PART } from "../documents/message.js";
@@ -161,7 +162,12 @@ function take({ link, evidence, joiner, ahead }: Task, batch: FollowedEvent): vo
   const isPart = ([payload]: Entry): boolean => payload[0] === PART;
   const missing = entries.flatMap((entry): Entry[] => {
     const update = joiner.take(...entry);
-    if (!update || !isUpdate(update) || contains(replica.doc, update)) return [];
+    if (!update) return [];
+    if (!isUpdate(update)) {
+      if (costOf(update).verdict === "excessive") document.addVerified([updateEntry(update)]);
+      return [];
+    }
+    if (contains(replica.doc, update)) return [];
     return [isPart(entry) ? updateEntry(update) : entry];
   });
   // The other parts of an update may lie outside this replay, so the replica joins them.

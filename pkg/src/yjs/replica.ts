@@ -4,17 +4,20 @@ import { RemudaError } from "../common/error.js";
 import { isDatedId } from "../common/message-id.js";
 import { later } from "../common/place.js";
 import { isTable, TABLE, tableEntry } from "../documents/author-table.js";
-import { pack, unpack } from "../documents/content.js";
-import { capacity, costOf, costOfContent, updatesOf } from "../documents/cost.js";
+import { isLeftOut, pack, unpack, updatesOf } from "../documents/content.js";
+import { costOf, costOfContent } from "../documents/cost.js";
 import { Coverage } from "../documents/coverage.js";
-import { tooLargeError } from "../documents/error.js";
+import { overLimitsError } from "../documents/error.js";
 import { type Entry, encode, Joiner, UPDATE } from "../documents/message.js";
 import { markEntries } from "../documents/proof-mark.js";
-import { type Row, rowId } from "../documents/row-store.js";
+import { type Row, rowId, type Signers } from "../documents/row-store.js";
 import { Attribution } from "./attribution.js";
 import { findConflict } from "./conflicts.js";
+import { mergeSigners, type Range, SignerLog } from "./footprint.js";
+import { HeapBudget } from "./heap-budget.js";
 import { hasDeletedContent } from "./history-mark.js";
-import { applyAll, isUpdate } from "./updates.js";
+import { LeftOut } from "./left-out.js";
+import { applyAll, encodeState, isUpdate, isWellFormed } from "./updates.js";
 
 /** About what a row takes beside its entries. */
 const ROW_BYTES = 500;
@@ -41,17 +44,24 @@ export class Replica {
   /** How often it was cleared. Places from before that mean nothing. */
   rollbacks = 0;
   readonly joiner = new Joiner();
+  readonly leftOut = new LeftOut();
+  readonly heap: HeapBudget;
   attribution = new Attribution();
   #doc: Y.Doc;
   /** Applied on first use, so that opening a document builds it only once. */
   readonly #deferred: Uint8Array[] = [];
   #isExposed = false;
-  /** The objects that it has admitted since they were last counted. Yjs has merged or ignored many of them. */
-  #objects = 0;
 
-  /** `gc` is the application's choice. Without one, the replica follows the snapshots that it takes. */
-  constructor(private readonly gc?: boolean) {
+  /**
+   * `gc` is the application's choice. Without one, the replica follows the snapshots that it takes.
+   * `copies` is the number of Yjs documents in this process that get its content.
+   */
+  constructor(
+    private readonly gc?: boolean,
+    copies = 2,
+  ) {
     this.#doc = new Y.Doc({ gc: gc ?? true });
+    this.heap = new HeapBudget(() => this.doc, copies);
   }
 
   get doc(): Y.Doc {
@@ -78,6 +88,11 @@ export class Replica {
     return this.place >= this.last;
   }
 
+  /** Whether it has left out an update for its size, and no member has accepted that. */
+  get lacksContent(): boolean {
+    return this.leftOut.missingMarks(() => this.doc).length > 0;
+  }
+
   get storedBytes(): number {
     return this.rows.reduce((sum, { bytes }) => sum + bytes.length + ROW_BYTES, 0);
   }
@@ -96,17 +111,8 @@ export class Replica {
   /** Returns an error if this process lacks the memory for these records. They must then be neither taken nor skipped. */
   admit(entries: Entry[]): RemudaError | null {
     if (entries.length === 0) return null;
-    const costs = updatesOf([...this.joiner.unfinished(), ...entries]).map(costOf);
-    return this.#admit(costs.filter(Number.isFinite).reduce((sum, cost) => sum + cost, 0));
-  }
-
-  /** A snapshot mostly repeats the content that the replica has. */
-  #admit(objects: number, isSnapshot = false): RemudaError | null {
-    const room = capacity() - (isSnapshot ? 0 : objects);
-    if (this.#objects > room) this.#objects = Math.min(this.#objects, costOf(Y.encodeStateAsUpdate(this.doc)));
-    if (this.#objects > room || objects > capacity()) return tooLargeError("it does not fit into this process");
-    this.#objects += objects;
-    return null;
+    const updates = (): Uint8Array[] => updatesOf([...this.joiner.unfinished(), ...entries]);
+    return this.heap.admit((clockOf) => updates().map((update) => costOf(update, clockOf)));
   }
 
   /** Takes stored rows and returns their updates. */
@@ -124,10 +130,9 @@ export class Replica {
 
   /** Takes the content of a verified snapshot and returns its updates. The replica is then at most as proven as the snapshot. */
   hydrate(content: Uint8Array, end: Checkpoint | null): Uint8Array[] {
-    const objects = costOfContent(content);
-    const meaning = "A snapshot is malformed, or exceeds the limits of a document. A writer replaces it.";
-    if (objects === Infinity) throw new RemudaError({ code: "decode/length-over-bound", remedy: "surface", meaning });
-    const refusal = this.#admit(objects, true);
+    const cost = costOfContent(content);
+    if (cost.verdict !== "within-limits") throw unusableSnapshot(cost.verdict === "excessive");
+    const refusal = this.heap.admit((clockOf) => [clockOf ? costOfContent(content, clockOf) : cost]);
     if (refusal) throw refusal;
     if (end) this.coverage.addSnapshot(unpack(content), end);
     const updates = this.restore([{ ...this.#row(content), end }]);
@@ -137,66 +142,83 @@ export class Replica {
   }
 
   /** Takes verified entries. If they complete a batch, advance `coverage` first, so that their row has the new end. */
-  add(entries: Entry[]): { updates: Uint8Array[]; malformed: number } {
-    const [added, authors] = [new Attribution(), new Map<Uint8Array, Signed>()];
+  add(entries: Entry[]): { updates: Uint8Array[]; malformed: number; excessive: number } {
+    const added = new Attribution();
+    const authors = new Map<Uint8Array, Signed>();
+    const log = new SignerLog(this.#doc);
     const joined = this.#join(entries, authors);
     const conflicting = new Set<Uint8Array>();
-    const claim = (update: Uint8Array): boolean => {
+    const claim = (update: Uint8Array): void => {
       const { author = null, last } = authors.get(update) ?? {};
       // Yjs would attach the rest of such an update to the other content. Its writer sends it again under a new id.
-      if (last?.author && findConflict(this.#doc, update)) conflicting.add(update);
+      if (last?.author && findConflict(this.#doc, update)) {
+        conflicting.add(update);
+        return;
+      }
       // Writers of earlier releases did not leave an id that another user had.
-      else added.merge(this.attribution.claim(this.#doc, update, author, isDatedId(last?.messageId ?? "")));
-      return !conflicting.has(update);
+      const table = this.attribution.claim(this.#doc, update, author, isDatedId(last?.messageId ?? ""));
+      added.merge(table);
+      const inserted = table.claims.map(([client, from, to]): Range => [client, from, to]);
+      if (last?.signer) log.apply(last.signer, update, inserted);
+      else Y.applyUpdate(this.#doc, update);
     };
+    const verdicts = joined.map((update) => costOf(update).verdict);
+    const tooLarge = joined.filter((_, index) => verdicts[index] === "excessive");
+    const excessive = tooLarge.filter((update) => this.leftOut.add(update)).length;
     // The batches after a snapshot wait with it, unless their authors must be matched with the content.
     const waits = this.#deferred.length > 0 && authors.size === 0;
-    const wellFormed = joined.filter(isUpdate);
+    const wellFormed = joined.filter((update, index) => verdicts[index] === "within-limits" && isWellFormed(update));
     if (waits) for (const update of wellFormed) this.#deferred.push(update);
     const failed = waits ? [] : applyAll(this.doc, wellFormed, null, authors.size > 0 ? claim : undefined);
     const updates = wellFormed.filter((update) => !conflicting.has(update));
-    const malformed = joined.length - updates.length + failed.length;
+    const malformed = joined.length - tooLarge.length - updates.length + failed.length;
     for (const [payload, , signed] of entries)
       if (payload[0] === TABLE && signed?.authorship === "owner") added.read(payload);
     this.attribution.merge(added.table());
-    this.rows.push(this.#row(pack([...entries, ...tableOf(added)])));
+    this.rows.push({ ...this.#row(pack([...entries, ...tableOf(added)])), signers: log.signers });
     const largest = this.rows.reduce((most, { bytes }) => Math.max(most, bytes.length), 0);
     // The row has the skipped updates too, so it must not be read again.
-    if (malformed > 0 || this.storedBytes > 1.5 * largest + 32_000) this.compact();
-    return { updates, malformed };
+    if (malformed + tooLarge.length > 0 || this.storedBytes > 1.5 * largest + 32_000) this.compact();
+    return { updates, malformed, excessive };
   }
 
-  /** Forgets everything, and returns the content as one update. */
-  clear(): Uint8Array {
-    const content = Y.encodeStateAsUpdate(this.doc);
+  /** Forgets all content that it has applied, and returns that as one update. */
+  clear(): { bytes: Uint8Array; signers: Signers | undefined } {
+    const content = { bytes: encodeState(this.doc), signers: this.#signers };
     this.#doc = new Y.Doc({ gc: this.#doc.gc });
     this.attribution = new Attribution();
     this.rollbacks += 1;
     this.rows = [];
     this.last = this.imported = "";
     this.coverage.clear();
+    if (this.lacksContent) this.compact();
     return content;
   }
 
   /** The content of a snapshot. It includes the parts of updates that end after it, and says what is not proven. */
   encode(hasAcceptedGap = this.hasAcceptedGap): Uint8Array {
     const accepted = hasAcceptedGap ? [GAP_ACCEPTED] : [];
-    const update = updateEntry(Y.encodeStateAsUpdate(this.doc));
+    const update = updateEntry(encodeState(this.doc));
     const marks = markEntries(this.coverage.mark);
-    return pack([update, ...this.joiner.unfinished(), ...accepted, ...marks, ...tableOf(this.attribution)]);
+    const unapplied = [...this.joiner.unfinished(), ...this.leftOut.entries];
+    return pack([update, ...unapplied, ...accepted, ...marks, ...tableOf(this.attribution)]);
   }
 
   /** Replaces all rows by one, unless it would take more than `share` of their bytes. */
   compact(share = Infinity): void {
     const bytes = this.encode();
     if (bytes.length + ROW_BYTES > share * this.storedBytes) return;
-    this.rows = [this.#row(bytes, true)];
+    this.rows = [{ ...this.#row(bytes, true), signers: this.#signers }];
   }
 
   /** Puts the end and the mark into the rows. The content is encoded again only if a row has a mark to remove. */
   storeEnd(): void {
     if (this.rows.some(({ unproven }) => unproven)) this.compact();
     else this.rows = [...this.rows.filter(({ bytes }) => bytes.length > 0), this.#row(new Uint8Array())];
+  }
+
+  get #signers(): Signers | undefined {
+    return mergeSigners(this.rows.map(({ signers }) => signers));
   }
 
   #row(bytes: Uint8Array, replacesAll = false): Row {
@@ -208,12 +230,24 @@ export class Replica {
   #join(entries: Entry[], authors?: Map<Uint8Array, Signed>): Uint8Array[] {
     this.hasAcceptedGap ||= entries.some(([payload, atMs]) => atMs === 0 && payload[0] === GAP_ACCEPTED[0][0]);
     return entries.flatMap((entry) => {
+      if (isLeftOut(entry)) {
+        this.leftOut.add(entry[0].slice(1));
+        return [];
+      }
       if (isTable(entry)) this.attribution.read(entry[0]);
       const update = this.joiner.take(...entry);
       if (update && entry[2]?.authorship) authors?.set(update, { author: this.joiner.author, last: entry[2] });
       return update ?? [];
     });
   }
+}
+
+/** Readers use the kept records instead. If those have a gap, the `cause` says that the content is not lost. */
+function unusableSnapshot(mayBeHonest: boolean): RemudaError {
+  const meaning =
+    "A snapshot is malformed, or exceeds the limits of a document. A writer who has all records replaces it.";
+  const cause = mayBeHonest ? overLimitsError("its snapshot; the owner can call `restoreDocument`") : undefined;
+  return new RemudaError({ code: "decode/length-over-bound", remedy: "surface", meaning }, { cause });
 }
 
 function tableOf(attribution: Attribution): Entry[] {

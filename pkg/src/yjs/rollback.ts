@@ -2,7 +2,7 @@
 
 import type { Checkpoint, FollowedEvent, Heads, LaneHead, PlaceKey } from "../cbqs/store/types.js";
 import { placeKey } from "../common/place.js";
-import { updatesOf } from "../documents/cost.js";
+import { updatesOf } from "../documents/content.js";
 import type { Link } from "./link.js";
 import { readableEntries } from "./records.js";
 import type { Replica } from "./replica.js";

@@ -8,7 +8,7 @@ import { documentTable } from "../documents/table.js";
 import { hold, untilAborted } from "../runtime/locks.js";
 import type { Document, DocumentLink } from "./document.js";
 import type { Room } from "./types.js";
-import { isUpdate, merge } from "./updates.js";
+import { isWellFormed, merge } from "./updates.js";
 
 const RETRY_MS = 2_000;
 /** Starts the ids of this page's rows. */
@@ -78,7 +78,7 @@ export class SafetyNet {
     const { document } = this;
     const isHeld = link.journal.store.holder !== undefined;
     const found = link.journal.store.table === documentTable ? await this.#find(link) : [];
-    for (const { bytes } of found) if (isUpdate(bytes)) document.adopt(bytes);
+    for (const { bytes } of found) if (isWellFormed(bytes)) document.adopt(bytes);
     const clear = async (): Promise<void> => {
       await Promise.allSettled([...this.#writes, document.until(() => document.isStored)]);
       // Held edits may never be sent, so the originals stay.

@@ -9,6 +9,7 @@ import { tooLargeError } from "../documents/error.js";
 import { ABANDONED_MS, PART_BYTES, split } from "../documents/message.js";
 import type { Document } from "./document.js";
 import { isRelayed, type Sent } from "./edits.js";
+import { RelayCheck } from "./relay-check.js";
 import type { Stream } from "./stream.js";
 
 /** Only another grant, configuration or edit can change these answers. */
@@ -28,6 +29,7 @@ export class Sender {
   /** How many parts of large updates the provider has taken. */
   partsSent = 0;
   readonly #alarm: Alarm;
+  readonly #relays: RelayCheck;
   /** The update being sent. A large one resumes at its next part after a reconnect. */
   #current: { sent: Sent; parts: Uint8Array[]; progressMs: number; relays: boolean } | null = null;
   #partBytes = PART_BYTES;
@@ -40,14 +42,15 @@ export class Sender {
     private readonly document: Document,
     private readonly stream: Stream,
     private readonly lane: string,
-    private readonly isCurrent: () => boolean,
+    private readonly history: { isCurrent: boolean; isCaughtUp: boolean },
   ) {
     this.#alarm = new Alarm(document.signal, () => this.retry(this.#failures));
+    this.#relays = new RelayCheck(document, stream, lane);
   }
 
   /** Why edits are not being sent. Sending is retried. */
   get error(): RemudaError | undefined {
-    return this.#failures.error;
+    return this.#failures.error ?? (this.document.edits.lost.length > 0 ? this.#relays.error : undefined);
   }
 
   get refusal(): RemudaError | undefined {
@@ -69,7 +72,7 @@ export class Sender {
 
   readonly wake = serialized(async () => {
     const isHeldUp = this.#pace === "paused" || this.#inFlight >= WINDOW;
-    if (!this.stream.isOpen || !this.isCurrent() || isHeldUp || this.document.edits.all.length === 0) return;
+    if (!this.stream.isOpen || !this.history.isCurrent || isHeldUp || this.document.edits.all.length === 0) return;
     try {
       if (!(await this.#sendPart())) return;
       this.retry();
@@ -120,7 +123,10 @@ export class Sender {
 
   #begin(): void {
     const { edits } = this.document;
-    const unsent = (this.stream.canAppend ? edits.all : edits.unsaved).filter(({ sent }) => !sent);
+    const { isCaughtUp } = this.history;
+    this.document.settleUnaccepted(isCaughtUp);
+    const candidates = (this.stream.canAppend ? edits.all : edits.unsaved).filter(({ sent }) => !sent);
+    const unsent = this.#relays.filter(candidates, isCaughtUp);
     const nowMs = performance.now();
     const ready = unsent.filter(({ dueMs }) => dueMs <= nowMs);
     const relays = this.stream.archive.hasAuthors && ready.some(isRelayed);
@@ -128,7 +134,7 @@ export class Sender {
     for (const { dueMs } of unsent) if (dueMs > nowMs) this.#alarm.within(dueMs - nowMs);
     if (due.length === 0) return;
     const sent = edits.send(due);
-    if (costOf(sent.update) === Infinity) {
+    if (costOf(sent.update).verdict !== "within-limits") {
       this.#abandon();
       throw tooLargeError("readers would skip this edit");
     }

@@ -47,7 +47,7 @@ export class Tail {
         const place = placeKey(brokerEpoch, sequence);
         for (const link of this.#readers.get(lane) ?? []) {
           if (!this.links.has(link)) continue;
-          if (lane === link.lane && place > link.history.seen) link.document.paint(place, payload);
+          if (lane === link.lane && place > link.history.seen) link.document.paint(place, payload, record.signer);
           if (lane === link.awareness?.lane) link.document.observer?.heard(payload);
         }
       }

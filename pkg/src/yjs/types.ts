@@ -9,6 +9,8 @@ export type Room = string | { document: string; awareness: string } | { name: st
 
 /** Options of the `RemudaProvider` constructor. By default it connects at once and shares presence and subdocuments. */
 export interface ProviderOptions {
+  /** @internal False leaves `doc` empty, which saves a server one copy of the document. */
+  hasView?: boolean;
   /** Default: a new one. */
   awareness?: Awareness;
   /**

@@ -1,21 +1,25 @@
 /** Operations on Yjs updates. */
 
 import * as Y from "yjs";
-import { costOf, mayDecode } from "../documents/cost.js";
+import { capacity } from "../documents/capacity.js";
+import { costOf } from "../documents/cost.js";
 import { isMarked, MARK_CLIENT } from "./history-mark.js";
+
+/** With fewer top-level types, Yjs finds their names quickly enough. */
+const MANY_ROOTS = 64;
 
 /** Applies updates in one remote transaction. Returns the malformed ones: any writer may append anything. */
 export function applyAll(
   doc: Y.Doc,
   updates: Uint8Array[],
   origin?: unknown,
-  accepts?: (update: Uint8Array) => boolean,
+  applyOne = (update: Uint8Array): void => Y.applyUpdate(doc, update),
 ): Uint8Array[] {
   const malformed: Uint8Array[] = [];
   const apply = (): void => {
     for (const update of updates) {
       try {
-        if (accepts?.(update) !== false) Y.applyUpdate(doc, update);
+        applyOne(update);
         dropOvertaken(doc);
       } catch {
         malformed.push(update);
@@ -57,8 +61,14 @@ function waitingFrom({ store }: Y.Doc): Map<number, number> {
   return (update && firstClocks.get(update)) ?? new Map();
 }
 
-/** Whether Yjs could have written it, within the limits. Yjs applies some other updates halfway, or cannot encode the document afterwards. */
+/** Whether a member's update is within the limits, fits into this process and is well formed. */
 export function isUpdate(bytes: Uint8Array): boolean {
+  const { verdict, heapBytes } = costOf(bytes);
+  return verdict === "within-limits" && heapBytes <= capacity() && isWellFormed(bytes);
+}
+
+/** Whether Yjs could have written it. Yjs applies some other updates halfway, or cannot encode the document afterwards. */
+export function isWellFormed(bytes: Uint8Array): boolean {
   const isRange = (clock: number, length: number): boolean => length > 0 && clock + length < 2 ** 52;
   const isSound = (struct: Y.AbstractStruct): boolean => {
     const { id, length, origin, rightOrigin, parent } = struct as Y.Item;
@@ -66,7 +76,6 @@ export function isUpdate(bytes: Uint8Array): boolean {
       other instanceof Y.ID && other.client === id.client && other.clock >= id.clock;
     return isRange(id.clock, length) && !isAhead(origin) && !isAhead(rightOrigin) && !isAhead(parent);
   };
-  if (!mayDecode(costOf(bytes))) return false;
   try {
     const { structs, ds } = Y.decodeUpdate(bytes);
     return structs.every(isSound) && [...ds.clients.values()].flat().every(({ clock, len }) => isRange(clock, len));
@@ -92,6 +101,28 @@ export function contains({ store }: Y.Doc, update: Uint8Array): boolean {
     }
   }
   return true;
+}
+
+export function isEqual(one: Uint8Array, other: Uint8Array): boolean {
+  return one.length === other.length && one.every((byte, index) => byte === other[index]);
+}
+
+/**
+ * Gives the bytes of `Y.encodeStateAsUpdate` in linear time. Yjs searches all top-level types for the name of an item's parent.
+ * It also accepts the name itself as the parent, so the items have that while they are encoded.
+ */
+export function encodeState(doc: Y.Doc, stateVector?: Uint8Array): Uint8Array {
+  if (doc.share.size < MANY_ROOTS) return Y.encodeStateAsUpdate(doc, stateVector);
+  const names = new Map<unknown, string>([...doc.share].map(([name, type]) => [type, name]));
+  const namesRoot = (struct: Y.AbstractStruct): struct is Y.Item =>
+    struct instanceof Y.Item && !struct.origin && !struct.rightOrigin && names.has(struct.parent);
+  const items: { parent: unknown }[] = [...doc.store.clients.values()].flatMap((structs) => structs.filter(namesRoot));
+  for (const item of items) item.parent = names.get(item.parent);
+  try {
+    return Y.encodeStateAsUpdate(doc, stateVector);
+  } finally {
+    for (const item of items) item.parent = doc.share.get(item.parent as string);
+  }
 }
 
 /** `Y.mergeUpdates` takes quadratic time, so long lists are merged by halves. */

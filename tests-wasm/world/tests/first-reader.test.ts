@@ -168,18 +168,47 @@ for (const next of ["the client's start", "a reload", "a crash", "another user's
     expect(Buffer.from(records[2].payload).includes("snapshot")).toBe(false);
   });
 
-test("first text that the stream has lost before the client reads it is appended again", async (world) => {
+/** Shows the first text. The client then reads a history that lacks its last record. */
+async function visitSecondHistory(world: World) {
   const { team, author, earlier, visit } = await start(world);
-  const { page, load } = await visit();
+  const first = await visit();
   await author.close();
   await world.sleep(5_000);
   world.network.wrap(team.provider.url, () => ({
     fetch: (...args) => earlier.fetch(...args),
     socket: (...args) => earlier.socket(...args),
   }));
-  expect([await load(), `${page.durableDoc.getText()}`, page.assurance]).toEqual([WHOLE, SNAPSHOT, "none"]);
-  await world.eventually(() => expect([`${page.durableDoc.getText()}`, page.assurance]).toEqual([WHOLE, "lane-set"]));
+  const read = async (): Promise<string> => {
+    await world.sleep(60_000);
+    return `${(await team.node.imports.keeper.readDocument(team.admin, "page")).getText()}`;
+  };
+  return { ...first, visit, read };
+}
+
+test("first text that the client does not accept is reported, and never sent", async (world) => {
+  const { tab, page, load, errors, visit, read } = await visitSecondHistory(world);
+  expect([await load(), await read(), page.assurance]).toEqual([WHOLE, SNAPSHOT, "none"]);
+  expect([page.error.code, errors]).toEqual(["client/stream-rolled-back", ["client/stream-rolled-back"]]);
+  await tab.close();
+  const again = await visit();
+  expect([await again.load(), again.page.assurance, again.errors]).toEqual([SNAPSHOT, "lane-set", []]);
 });
+
+for (const moment of ["before the client's start", "before a reload", "afterwards", "through a second provider"])
+  test(`words that are typed after unaccepted first text arrive without it: ${moment}`, async (world) => {
+    const { tab, page, load, visit, read } = await visitSecondHistory(world);
+    if (!moment.startsWith("before")) await load();
+    if (moment === "through a second provider") {
+      page.destroy();
+      await new tab.imports.yjs.RemudaProvider(page.remuda, "page", page.doc).whenLoaded;
+    }
+    // So many edits are sent as one difference of two documents.
+    for (let count = 0; count < 250; count++) page.type("x");
+    await world.sleep(50);
+    if (moment === "before a reload") await tab.close();
+    await (moment === "before a reload" ? await visit() : { load }).load();
+    expect(await read()).toBe(SNAPSHOT + "x".repeat(250));
+  });
 
 for (const signer of ["nobody", "a viewer", "a removed member", "a forger"])
   test(`a record that ${signer} has signed leaves the document to the client`, async (world) => {

@@ -19,8 +19,50 @@ test("edits run in the order of their calls, past one that fails and one that gi
   expect((await calls).map((it) => ("value" in it ? it.value : it.reason))).toEqual([1, "gave up", "failed", 2]);
 });
 
-test("an edit that waits for another edit of its document ends", async (world) => {
+const increment = (doc): number => doc.getMap().set("count", (doc.getMap().get("count") ?? 0) + 1);
+
+async function start(world) {
   const { node, admin } = await startTeam(world);
-  const { editDocument } = node.imports.keeper;
-  expect(await editDocument(admin, "plan", () => editDocument(admin, "plan", () => "inner"))).toBe("inner");
+  const signal = node.realm.scope.abortAfter(20_000);
+  return (name, change) => node.imports.keeper.editDocument(admin, name, change, { signal });
+}
+
+test("nested edits of the outer edit's document run at once and in turn, before an independent one", async (world) => {
+  const edit = await start(world);
+  const outer = edit("plan", async () => {
+    await world.sleep(1_000);
+    return Promise.all([edit("plan", increment), edit("plan", increment)]);
+  });
+  expect(await Promise.all([outer, edit("plan", increment)])).toEqual([[1, 2], 3]);
+});
+
+for (const size of [2, 3])
+  test(`${size} edits that each wait for the next one's document all end`, async (world) => {
+    const edit = await start(world);
+    const calls = Array.from({ length: size }, (_, at) =>
+      edit(`board ${at}`, () => world.sleep(1_000).then(() => edit(`board ${(at + 1) % size}`, increment))),
+    );
+    expect(await Promise.all(calls)).toEqual(Array(size).fill(1));
+  });
+
+test("nested edits of independent calls run in turn", async (world) => {
+  const edit = await start(world);
+  const counts = await Promise.all(["a", "b", "c"].map((name) => edit(name, () => edit("total", increment))));
+  expect(counts.sort()).toEqual([1, 2, 3]);
+});
+
+test("an edit that the outer one does not await sees that one's result", async (world) => {
+  const edit = await start(world);
+  let inner: Promise<number>;
+  await edit("plan", (doc) => {
+    inner = edit("plan", increment);
+    increment(doc);
+  });
+  expect(await inner).toBe(2);
+});
+
+test("an edit that hangs does not block its document for ever", async (world) => {
+  const { node, admin } = await startTeam(world);
+  void node.imports.keeper.editDocument(admin, "plan", () => new Promise(() => {}));
+  expect(await node.imports.keeper.editDocument(admin, "plan", increment)).toBe(1);
 });

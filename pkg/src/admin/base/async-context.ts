@@ -1,3 +1,5 @@
+import type { AsyncLocalStorage } from "node:async_hooks";
+
 /**
  * A value that follows a task through the calls that the task makes.
  * A browser has no `AsyncLocalStorage`, so there the value lasts only until the task's first `await`.
@@ -34,7 +36,7 @@ export class AsyncContext<Value> {
   }
 }
 
-function newStorage<Value>(): import("node:async_hooks").AsyncLocalStorage<Value> | undefined {
+function newStorage<Value>(): AsyncLocalStorage<Value> | undefined {
   const hooks = globalThis.process?.getBuiltinModule?.("node:async_hooks");
   return hooks && new hooks.AsyncLocalStorage<Value>();
 }

@@ -67,14 +67,14 @@ export async function ensureSnapshot(
   const index = await target.index();
   const current = await target.snapshot(index);
   if (hasMarks(current) && !marks.some(isTable)) return;
-  if (current) await target.publish(pack([...current.entries, ...marks]), current.end);
+  if (current) await target.publishCopy(pack([...current.entries, ...marks]), current.end);
   else {
     const batch = await first();
     const mark = markAfter(null, batch);
     const archived = mark ? [] : (await target.batches(index, "", batch.end.place)).batches;
     const own = { ...batch, records: batch.records.filter(({ lane }) => lane === target.lane) };
     const covered = [...recordsOf(target, [...archived, own]), ...markEntries(mark ?? UNPROVEN)];
-    await target.publish(pack([[EMPTY_UPDATE, 0], ...content, ...covered, ...marks]), batch.end);
+    await target.publishCopy(pack([[EMPTY_UPDATE, 0], ...content, ...covered, ...marks]), batch.end);
   }
   if (!hasMarks(await target.snapshot(await target.index())))
     throw adminError("admin/not-stored", `another snapshot of lane ${target.lane} has replaced the copy's`);

@@ -5,23 +5,18 @@ import { inheritLanes, laneId } from "../../access/lineage.js";
 import { type Abortable, abortable } from "../../common/abort.js";
 import { invalid, toId, toOptions } from "../../common/arguments.js";
 import { RemudaProvider } from "../../yjs/provider.js";
-import { merge } from "../../yjs/updates.js";
+import { encodeState, merge } from "../../yjs/updates.js";
 import { adminError } from "../base/error.js";
 import { noncesOf } from "../owner/deleted-documents.js";
 import { type DocumentName, requireFast } from "../owner/documents.js";
 import type { Owner } from "../owner/owner.js";
 import { requireArrived } from "../state/standing.js";
 import type { StreamAdmin } from "../streams/stream.js";
+import { currentCaller, inTurn } from "./turns.js";
 
 const CHECK_MS = 250;
 /** A document may report a failure for this long before the call gives up. A restart of the provider takes less. */
 const PATIENCE_MS = 10_000;
-
-/** An `edit` function may hang, or wait for another edit of its own document. The next call then starts after this long. */
-const TURN_MS = 30_000;
-
-/** The end of the last turn that was taken under each key. */
-const turns = new Map<unknown, Promise<unknown>>();
 
 interface DocumentOptions extends Abortable {
   /** Whether to prove that the provider has left out no edit, as `RemudaProvider.whenProven` does. That replays the stream since the last proof. Default true. */
@@ -43,14 +38,19 @@ export async function readDocument(
   options: DocumentOptions = {},
 ): Promise<Y.Doc> {
   check(stream, document, options);
-  return withDocument(stream, document, "read", options, async ({ doc }) => copyOf(doc));
+  return withDocument(stream, document, "read", options, async (provider) =>
+    // The client closes now, so the caller can have its document. One that keeps deleted content is copied without it.
+    provider.durableDoc.gc ? provider.durableDoc : copyOf(provider),
+  );
 }
 
 /**
  * Reads a document, passes it to `edit`, and resolves to the result of `edit` once its changes are durable.
  * It creates a document that does not exist. If `edit` throws, nothing is changed. After any other failure the edit may have been stored.
  *
- * In one process, the calls for one document run in turn, unless an `edit` takes over 30 seconds. Edits of other processes merge as those of two pages do.
+ * In one process, the calls for one document run in turn, unless an `edit` takes over 30 seconds.
+ * An `edit` may call `editDocument` itself. That call never waits for an edit that waits for it.
+ * Edits of other processes merge as those of two pages do.
  *
  * Throws `admin/no-document` for a deleted document, `admin/migrating`, `admin/unreachable`, `client/no-progress` without a proof, and the document's `historyError` or `saveError`.
  */
@@ -62,33 +62,22 @@ export async function editDocument<T>(
 ): Promise<T> {
   if (typeof edit !== "function") throw invalid("edit", "a function", edit);
   check(stream, document, options);
+  const caller = currentCaller();
   // Finding the lanes in turn keeps the order of the calls.
-  const { lane } = await inTurn(stream, options, () => locate(stream, document));
-  return inTurn(lane, options, (endTurn) =>
+  const { lane } = await inTurn(stream, caller, options, () => locate(stream, document));
+  return inTurn(lane, caller, options, (runCallback) =>
     withDocument(stream, document, "edit", options, async (provider, wait) => {
-      const [draft, updates] = [copyOf(provider.doc), [] as Uint8Array[]];
+      const draft = copyOf(provider);
+      const updates: Uint8Array[] = [];
       draft.on("update", (update: Uint8Array) => updates.push(update));
-      const timer = setTimeout(endTurn, TURN_MS);
-      const result = await abortable(options, () => edit(draft)).finally(() => clearTimeout(timer));
+      const result = await runCallback(() => abortable(options, () => edit(draft)));
       if (updates.length > 0) {
-        Y.applyUpdate(provider.doc, merge(updates));
+        provider.document.type(merge(updates));
         await wait(provider.whenDurable());
       }
       return result;
     }),
   );
-}
-
-/** Runs `task` after the earlier tasks of its key. A caller that gives up lets nobody pass them. */
-function inTurn<T>(key: unknown, options: Abortable, task: (endTurn: () => void) => Promise<T>): Promise<T> {
-  const earlier = turns.get(key);
-  let endTurn = (): void => undefined;
-  const turn = new Promise<void>((resolve) => (endTurn = resolve)).then(() => earlier);
-  turns.set(key, turn);
-  void turn.then(() => turns.get(key) === turn && turns.delete(key));
-  return abortable(options, () => earlier)
-    .then(() => abortable(options, () => task(endTurn)))
-    .finally(endTurn);
 }
 
 function check(stream: StreamAdmin, document: DocumentName, options: DocumentOptions): void {
@@ -126,9 +115,10 @@ async function withDocument<T>(
       signal?.throwIfAborted();
       const room = typeof document === "string" ? document : { document: lane, awareness: lane };
       const client = inheritLanes(remuda, state.redirection?.predecessors ?? []);
-      const provider = new RemudaProvider(client, room, doc, { presence: false, subdocuments: false, paint: false });
+      const provider = new RemudaProvider(client, room, doc, { presence: false, subdocuments: false, hasView: false });
       const wait: Await = (promise) => unlessStuck(provider, promise, options);
       await wait(provider.whenSynced);
+      if (provider.document.leftOutError) throw provider.document.leftOutError;
       if (prove) await wait(proofOf(provider));
       return await task(provider, wait);
     } finally {
@@ -163,8 +153,10 @@ function unlessStuck<T>(provider: RemudaProvider, promise: Promise<T>, options: 
   return abortable(options, () => Promise.race([promise, stuck])).finally(() => clearInterval(timer));
 }
 
-function copyOf(doc: Y.Doc): Y.Doc {
+function copyOf({ document: { replica } }: RemudaProvider): Y.Doc {
+  const refusal = replica.heap.admitCopy();
+  if (refusal) throw refusal;
   const copy = new Y.Doc();
-  Y.applyUpdate(copy, Y.encodeStateAsUpdate(doc));
+  Y.applyUpdate(copy, encodeState(replica.doc));
   return copy;
 }

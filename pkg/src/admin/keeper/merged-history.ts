@@ -3,12 +3,13 @@
 import * as Y from "yjs";
 import type { Batch, Checkpoint, PlaceKey } from "../../cbqs/store/types.js";
 import { later, NEVER } from "../../common/place.js";
-import { unpack } from "../../documents/content.js";
-import { capacity, costOfContent, updatesOf } from "../../documents/cost.js";
+import { capacity } from "../../documents/capacity.js";
+import { unpack, updatesOf } from "../../documents/content.js";
+import { costOfContent } from "../../documents/cost.js";
 import { tooLargeError } from "../../documents/error.js";
 import { readableEntries } from "../../yjs/records.js";
 import { Replica } from "../../yjs/replica.js";
-import { applyAll, hasOrphans, isUpdate } from "../../yjs/updates.js";
+import { applyAll, encodeState, hasOrphans, isUpdate } from "../../yjs/updates.js";
 
 /** Call `addSnapshot` for each readable snapshot, oldest first, and then `finish`. */
 export class MergedHistory {
@@ -17,6 +18,8 @@ export class MergedHistory {
   coveredThrough: PlaceKey = "";
   /** The states of readers that lack some content. */
   readonly #behind: Y.Snapshot[] = [];
+  /** The content of the last snapshot that exceeds the limits. */
+  #excessive: Uint8Array | undefined;
   #mergedThrough: PlaceKey = "";
 
   /** `batches` are all kept batches of the lane, in order. */
@@ -37,6 +40,16 @@ export class MergedHistory {
     this.whole.hydrate(content, end);
   }
 
+  /** Takes content that has failed `isContent`. */
+  noteUnreadable(content: Uint8Array): void {
+    if (costOfContent(content).verdict === "excessive") this.#excessive = content;
+  }
+
+  /** After a gap, a snapshot above the limits may be the only copy of its content. The restored one then carries it. */
+  keepExcessive(): void {
+    if (this.#excessive) for (const update of updatesOf(unpack(this.#excessive))) this.whole.leftOut.add(update);
+  }
+
   /**
    * `newcomer` holds the current snapshot, or nothing if that is unreadable.
    * Returns one update with all that any reader lacks, or null.
@@ -50,7 +63,7 @@ export class MergedHistory {
       client,
       Math.min(...this.#behind.map(({ sv }) => sv.get(client) ?? 0)),
     ]);
-    return Y.encodeStateAsUpdate(this.whole.doc, Y.encodeStateVector(new Map(common)));
+    return encodeState(this.whole.doc, Y.encodeStateVector(new Map(common)));
   }
 
   /** Whether content may be lost, given the last batch that is gone or cannot be read. */
@@ -86,9 +99,9 @@ export function addBatches(replica: Replica, batches: Batch[]): void {
 
 /** Whether the bytes are a list of entries that holds at least one update, and no malformed one. */
 export function isContent(bytes: Uint8Array): boolean {
-  const objects = costOfContent(bytes);
-  if (objects === Infinity) return false;
-  if (objects > capacity()) throw tooLargeError("a snapshot does not fit into this process");
+  const { verdict, heapBytes } = costOfContent(bytes);
+  if (verdict !== "within-limits") return false;
+  if (2 * heapBytes > capacity()) throw tooLargeError("a snapshot does not fit into this process");
   const updates = updatesOf(unpack(bytes));
   return updates.length > 0 && updates.every(isUpdate) && applyAll(new Y.Doc(), updates).length === 0;
 }

@@ -160,7 +160,7 @@ async function readHistory(archive: LaneArchive, untilMs = Infinity): Promise<Ke
   let snapshots = 0;
   let current: OpenedSnapshot | null = null;
   for (const version of versions) {
-    const snapshot = await openVersion(archive, version);
+    const snapshot = await openVersion(archive, version, history);
     current = typeof snapshot === "string" ? null : snapshot;
     if (typeof snapshot === "string") {
       unreadable.push({ kind: "snapshot", atMs: version.storedAtMs, code: snapshot });
@@ -171,16 +171,23 @@ async function readHistory(archive: LaneArchive, untilMs = Infinity): Promise<Ke
   }
   const missing = history.finish(readerOf(current));
   const hasGap = history.hasGap(later(expired, lastSealed));
+  if (hasGap) history.keepExcessive();
   return { whole: history.whole, missing, end, snapshots, records, unreadable, hasGap };
 }
 
 /** Returns the code of the error if the snapshot cannot be used. Without `version` it opens the current one. */
-async function openVersion(archive: LaneArchive, version?: SnapshotVersion): Promise<OpenedSnapshot | string> {
+async function openVersion(
+  archive: LaneArchive,
+  version?: SnapshotVersion,
+  history?: MergedHistory,
+): Promise<OpenedSnapshot | string> {
   const file = await archive.file(version?.number);
   if (!file) throw RemudaError.client("client/snapshot-store", "a snapshot was replaced while it was read; try again");
   const snapshot = await archive.open(file);
   if (snapshot instanceof RemudaError) return snapshot.code;
-  return isContent(snapshot.content) ? snapshot : "client/not-an-update";
+  if (isContent(snapshot.content)) return snapshot;
+  history?.noteUnreadable(snapshot.content);
+  return "client/not-an-update";
 }
 
 function readerOf(snapshot: OpenedSnapshot | null): Replica {

@@ -45,14 +45,14 @@ export class LaneStore {
     return { ...lanes[0], checkpoint };
   }
 
-  /** The current snapshot. Null if there is none, or if no member can use it. */
+  /** The current snapshot. Null if there is none, or if it is damaged. One above the limits may be honest, so a copy keeps it. */
   async snapshot(index: LaneIndex): Promise<Snapshot | null> {
     const file = await this.client.getSnapshot(this.lane);
     if (!file && index.snapshot)
       throw adminError("admin/copy-incomplete", `the snapshot of lane ${this.lane} is listed, but not served`);
     const opened = file && (await this.open(file));
     if (!opened || opened instanceof RemudaError) return null;
-    const entries = costOfContent(opened.content) < Infinity ? entriesOf(opened.content) : null;
+    const entries = costOfContent(opened.content).verdict === "malformed" ? null : entriesOf(opened.content);
     return entries && { entries, end: opened.end };
   }
 
@@ -90,9 +90,14 @@ export class LaneStore {
 
   /** Stores `content`, which must be complete through `end`, as the lane's snapshot under the active data key. */
   async publish(content: Uint8Array, end: Checkpoint): Promise<void> {
+    if (costOfContent(content).verdict !== "within-limits")
+      throw RemudaError.client("client/snapshot-refused", `lane ${this.lane} exceeds the limits of a document`);
+    await this.publishCopy(content, end);
+  }
+
+  /** The same for the content of another snapshot, whatever its size. */
+  async publishCopy(content: Uint8Array, end: Checkpoint): Promise<void> {
     const { client, lane } = this;
-    if (costOfContent(content) === Infinity)
-      throw RemudaError.client("client/snapshot-refused", `lane ${lane} exceeds the limits of a document`);
     const { generation } = await client.heads({ lanes: [] });
     await client.putSnapshot(lane, await client.sealSnapshot(lane, end.receipt, content, generation));
   }

@@ -1,0 +1,48 @@
+/** Keeps a document within the heap of a Node process, which would otherwise crash. */
+import * as Y from "yjs";
+import type { RemudaError } from "../common/error.js";
+import { capacity } from "../documents/capacity.js";
+import { costOf } from "../documents/cost.js";
+import { tooLargeError } from "../documents/error.js";
+import type { ClockOf, Cost } from "../documents/meter.js";
+import { encodeState } from "./updates.js";
+
+export class HeapBudget {
+  /** An upper bound for one copy. Yjs has merged or ignored much of the content that was admitted. */
+  #heapBytes = 0;
+
+  /** `copies` counts the replica's document and the application's. */
+  constructor(
+    private readonly doc: () => Y.Doc,
+    private copies: number,
+  ) {}
+
+  /** Returns an error if the content that `measure` describes does not fit. */
+  admit(measure: (clockOf?: ClockOf) => Cost[]): RemudaError | null {
+    if (capacity() === Infinity || this.#reserve(measure())) return null;
+    // The exact count costs a pass over the document.
+    const doc = this.doc();
+    this.#heapBytes = costOf(encodeState(doc)).heapBytes;
+    if (this.#reserve(measure((client) => Y.getState(doc.store, client)))) return null;
+    return tooLargeError("it does not fit into this process");
+  }
+
+  /** Returns an error if one more copy of the document does not fit. */
+  admitCopy(): RemudaError | null {
+    this.copies += 1;
+    return this.admit(() => []);
+  }
+
+  #reserve(costs: Cost[]): boolean {
+    let total = this.#heapBytes;
+    let transient = 0;
+    for (const { verdict, heapBytes, repeatedBytes } of costs) {
+      if (verdict !== "within-limits") continue;
+      total += heapBytes - repeatedBytes;
+      transient = Math.max(transient, repeatedBytes);
+    }
+    if (this.copies * total + transient > capacity()) return false;
+    this.#heapBytes = total;
+    return true;
+  }
+}
