@@ -104,8 +104,6 @@ export function limited(width: number): Limited {
 /** Failures that may pass, such as a key on its way, are reported from this attempt on: after about two seconds. */
 export const REPORTED_ATTEMPT = 4;
 
-export { backoffMs } from "./backoff.js";
-
 /** The failed attempts since the last success. */
 export interface Failures {
   attempts?: number;

@@ -1,6 +1,5 @@
 /** The worker's side of topics: the application's processor beside the WebAssembly that calls it. */
 import { isDurable } from "../keys/user-store.js";
-import { tokenCache } from "../common/authorization.js";
 import init, { Topics, networkChanged } from "../../generated/streaming/remuda_streaming.js";
 import { lockName } from "../runtime/locks.js";
 import type { OpenService, Service, ServiceContext, ServiceOptions } from "../runtime/service.js";
@@ -34,9 +33,8 @@ export async function openService(
     topics = opened;
     return topicsMethods(topics, consumerLock, tabs);
   };
-  const token = options.hasTokenFunction ? tokenCache(() => context.callPage("authorization"), (error) => context.report(error)) : undefined;
   const kind = { open: Topics.open, methods, networkChanged, isFailureFinal: false };
   const key = isDurable(options) ? () => storageKey(options, context) : undefined;
-  const service = await openSource(kind, { ...options, process, prepare, strict, token, storageKey: key }, tabs.context);
+  const service = await openSource(kind, { ...options, process, prepare, strict, storageKey: key }, tabs.context);
   return { service: tabs.attach(service, () => topics.wake()), topics, tabs };
 }

@@ -2,6 +2,7 @@
 
 import type { StoreClient } from "../../cbqs/store/client.js";
 import type { Batch, Checkpoint, HistoryPage, LaneHead, OpenedSnapshot, PlaceKey } from "../../cbqs/store/types.js";
+import { Backoff } from "../../common/backoff.js";
 import { RemudaError } from "../../common/error.js";
 import { isDamage } from "../../common/failure.js";
 import { jsonObject } from "../../common/http.js";
@@ -11,8 +12,8 @@ import { costOfContent } from "../../documents/cost.js";
 import type { Entry } from "../../documents/message.js";
 import { adminError } from "../base/error.js";
 
-/** A snapshot's signer is unknown until the client has read the chain for an earlier admin key. It gets this long. */
-const SIGNER_WAITS_MS = [50, 100, 200, 400, 800, 1_600, 3_200];
+/** A snapshot's signer is unknown until the client has read the chain for an earlier admin key. These retries take about seven seconds. */
+const SIGNER_RETRIES = 7;
 
 /** One kept snapshot, by the provider's unsigned word. */
 export interface SnapshotVersion {
@@ -58,15 +59,15 @@ export class LaneStore {
 
   /** Verifies and decrypts a file. Returns the error of a snapshot that no member can use. */
   async open(file: Uint8Array): Promise<OpenedSnapshot | RemudaError> {
-    for (const waitsMs = [...SIGNER_WAITS_MS]; ; ) {
+    const backoff = new Backoff({ firstMs: 64 }, this.client);
+    for (let retries = 0; ; retries++) {
       try {
         return await this.client.openSnapshot(this.lane, file);
       } catch (thrown) {
         const error = RemudaError.from(thrown);
         if (!isDamage(error)) throw error;
-        const waitMs = error.code === "admission/snapshot-signer" ? waitsMs.shift() : undefined;
-        if (waitMs === undefined) return error;
-        await this.client.wait(waitMs);
+        if (error.code !== "admission/snapshot-signer" || retries === SIGNER_RETRIES) return error;
+        await backoff.wait();
       }
     }
   }
