@@ -31,7 +31,7 @@ function read(take: (replica: Replica) => Uint8Array[]): void {
 }
 
 read((replica) => replica.hydrate(SNAPSHOTS[name](count), { place: "" } as never));
-const signed = { author: "mallory", authorship: "verified", signer: "01" } as const;
+const signed = { author: "mallory", authorship: "verified", signer: { id: "01", receivedAtMs: 1 } } as const;
 if (UPDATES[name]) read((replica) => replica.add([[entryOf(UPDATES[name](count))[0], 1, signed]]).updates);
 try {
   new Replica().hydrate(SNAPSHOTS[name](2 * count), { place: "" } as never);

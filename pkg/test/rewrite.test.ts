@@ -32,16 +32,21 @@ test.each([
   const refused = edit(view, refusedEdit);
   edit(view, ownEdit);
   const { part, rest } = divide(Y.encodeStateAsUpdate(view), footprintOf(refused), reader);
-  const { update } = new MissingContent(part, reader).detach(rest);
+  const update = new MissingContent(part, reader).detach(rest);
   Y.applyUpdate(reader, update);
   expect([`${reader.getText()}`, `${reader.getText("new")}`, reader.getMap("map").toJSON()]).toEqual(expected);
   expect([reader.store.pendingStructs, reader.store.pendingDs]).toEqual([null, null]);
 });
 
-test("words inside a refused type keep waiting for it", () => {
+test("words inside a refused type hold back no later edit", () => {
   const view = new Y.Doc();
   const text = new Y.Text("XX");
   const refused = edit(view, set("text", text));
-  const update = edit(view, () => text.insert(1, "+"));
-  expect(new MissingContent(refused, new Y.Doc()).detach(update)).toEqual({ update, isWaiting: true });
+  const update = edit(view, (doc) => {
+    text.insert(1, "+");
+    doc.getText().insert(0, "later");
+  });
+  const reader = new Y.Doc();
+  Y.applyUpdate(reader, new MissingContent(refused, reader).detach(update));
+  expect([`${reader.getText()}`, reader.getMap("map").size]).toEqual(["later", 0]);
 });

@@ -1,6 +1,6 @@
 /** Tells whether cached access belongs to the credential at hand. Only digests of a token are stored. */
 import { bytesToHex } from "../common/hex.js";
-import type { Credential } from "./types.js";
+import type { AccessAnswer, Credential } from "./types.js";
 
 export async function digest(text: string): Promise<string> {
   return bytesToHex(new Uint8Array(await crypto.subtle.digest("SHA-256", new TextEncoder().encode(text))));
@@ -9,6 +9,14 @@ export async function digest(text: string): Promise<string> {
 /** Undefined without a token. The page cannot see a cookie. */
 export async function credentialOf(token: string | null | undefined): Promise<Credential | undefined> {
   return token ? Promise.all([digest(token), digest(subjectOf(token))]) : undefined;
+}
+
+/** Whether the endpoint gave an answer for this very token. */
+export async function hasToken(
+  answer: AccessAnswer | null | undefined,
+  token: string | null | undefined,
+): Promise<boolean> {
+  return Boolean(token) && (await credentialOf(token))?.[0] === answer?.credential?.[0];
 }
 
 /** The issuer and subject of a JSON Web Token, which outlast its renewal. Any other token stands for itself. */

@@ -1,7 +1,7 @@
 /** One request to an access endpoint. */
 import { RemudaError } from "../common/error.js";
 import { isLoopback } from "../common/http.js";
-import { credentialOf } from "./credential.js";
+import { credentialOf, hasToken } from "./credential.js";
 import { issuedAtMs } from "./own-grant.js";
 import { placeOf, post } from "./post.js";
 import { withReadable } from "./sign-in.js";
@@ -47,7 +47,7 @@ export async function requestAccess(
       onToken?.(sent);
       readable = globalThis.document?.cookie;
     },
-    isKnown: async (sent) => Boolean(sent) && (await credentialOf(sent))?.[0] === stored?.credential?.[0],
+    isKnown: (sent) => hasToken(stored, sent),
   });
   const { status, ok, headers } = response;
   if (/^http:/.test(String(body?.node)) && !isLoopback(url.hostname))

@@ -4,8 +4,9 @@ import { abortable } from "../common/abort.js";
 import { invalid } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
 import type { AccessCache } from "./cache.js";
-import { credentialOf } from "./credential.js";
+import { credentialOf, hasToken } from "./credential.js";
 import { requestAccess, retryAfterMs, TIMEOUT_MS } from "./endpoint.js";
+import { HIDDEN_TARGET } from "./post.js";
 import { requireNoRollback } from "./renewal.js";
 import type { AccessAnswer, AccessOptions } from "./types.js";
 
@@ -61,7 +62,9 @@ export async function firstAnswer(
       const mayBeOwn = await mayUseCache(true);
       // The caller gets the refusal even if it cannot be stored.
       if (mayBeOwn) await Promise.allSettled([cache?.noteRefusal(error)]);
-      if (REFUSALS.includes(error.code)) throw error;
+      // The stored answer's own token opens it, unless the page has seen a sign-in page.
+      const mayBeOutage = error.cause === HIDDEN_TARGET && (await hasToken(cached, token));
+      if (REFUSALS.includes(error.code) && !mayBeOutage) throw error;
       if (mayBeOwn && cached.refusal) throw RemudaError.client(cached.refusal, "at the last visit", error);
       noteDate(cached, error);
       return (await mayUseCache(unconfirmed !== "hide")) || endpoints();

@@ -12,6 +12,9 @@ const OWN_REFUSALS = [401, 403, 408, 410, 429];
 /** A page that is drawn by a script has no password field yet. These words can only confirm a refusal. */
 const SIGN_IN_ADDRESS = /\b(log.?[io]n|sign.?[io]n|o?auth2?|authorize|sso|saml)\b/i;
 
+/** The `cause` of a refusal by a redirect whose target the page cannot read, such as one on another site. */
+export const HIDDEN_TARGET = "the target of the redirect is hidden";
+
 type Token = string | null | undefined;
 
 export interface Post {
@@ -88,7 +91,7 @@ async function fetchAndFollow(url: URL, init: RequestInit, maxBytes: number): Pr
     // The network may have failed just then. The route itself is then out of reach too.
     const again = await fetchDirectly(url, { ...init, signal: AbortSignal.timeout(RECHECK_MS) }, maxBytes);
     if (again) return again;
-    throw refusal(url, describe(thrown));
+    throw refusal(url, describe(thrown), HIDDEN_TARGET);
   }
 }
 
@@ -107,7 +110,7 @@ function isSignInPage(route: URL, { response, bytes }: Fetched): boolean {
 }
 
 /** It has no `Response` as its cause, because a 403 of the target does not say that the user is forbidden. */
-function refusal(url: URL, outcome: string): RemudaError {
+function refusal(url: URL, outcome: string, cause?: string): RemudaError {
   const details = `${placeOf(url)} redirects, probably to a sign-in page (${outcome}); a maintenance page needs the status 503`;
-  return RemudaError.client("client/access-denied", details);
+  return RemudaError.client("client/access-denied", details, cause);
 }

@@ -8,7 +8,7 @@ import { isTable, readTable, tableEntry } from "../documents/author-table.js";
 import { entriesOf, pack } from "../documents/content.js";
 import type { Entry } from "../documents/message.js";
 import type { CertificateSource } from "./directory.js";
-import { NO_MESSAGE_ID, STAMP, signerOf } from "./format.js";
+import { NO_MESSAGE_ID, STAMP } from "./format.js";
 import type { Subject, Verdict, Verifier } from "./verifier.js";
 
 /** One rule for records and snapshots, so that all readers apply the same edits. */
@@ -39,7 +39,7 @@ export class DocumentChecks {
       if (record.payload && verdict.authorship === "unchecked")
         return [{ ...record, payload: null, problem: "client/author-unchecked" }];
       if (!isFalse && mayApply(verdict.authorship, isStrict))
-        return [{ ...record, ...verdict, signer: signerOf(record.payload) }];
+        return [{ ...record, ...verdict, signer: this.verifier.signerOf(record.payload) }];
       const code = verdict.authorship === "unknown-key" ? "client/author-unknown" : "client/author-rejected";
       this.remuda.report(authorError(code, `${record.sealed ?? verdict.authorship}, in lane ${record.lane}`));
       return [];

@@ -103,8 +103,3 @@ export function decodeEnvelope(
 export async function sign(key: CryptoKey, message: Uint8Array<ArrayBuffer>): Promise<Uint8Array> {
   return new Uint8Array(await crypto.subtle.sign("Ed25519", key, message));
 }
-
-/** The id of the certificate that a payload names. */
-export function signerOf(payload: Uint8Array | null): string | undefined {
-  return payload ? decodeEnvelope(payload)?.certificateId : undefined;
-}

@@ -9,7 +9,7 @@ import type { AppendRecord, Item, OutboxEntry, RecordFields } from "../cbqs/type
 import type { Layer, Link, Supervisor } from "../runtime/supervisor.js";
 import type { CertificateSource } from "./directory.js";
 import { DocumentChecks } from "./documents.js";
-import { decodeEnvelope, signerOf } from "./format.js";
+import { decodeEnvelope } from "./format.js";
 import { placeOf, Recall } from "./recall.js";
 import { type Identity, Signer } from "./signer.js";
 import { type Subject, type Verdict, Verifier } from "./verifier.js";
@@ -105,7 +105,7 @@ export class AuthorLayer implements Layer {
       case "painted": {
         const [verdict] = await this.#check([event.record], { isFinal: false });
         // Only documents need the signer, so an application's copy of the record does not list it.
-        const signer = { value: signerOf(event.record.payload) };
+        const signer = { value: this.verifier.signerOf(event.record.payload) };
         return { ...event, record: Object.defineProperty({ ...event.record, ...verdict }, "signer", signer) };
       }
       case "delivery":

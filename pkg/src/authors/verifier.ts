@@ -1,12 +1,13 @@
 /** Fetches the certificates that payloads name, and passes both to the verifier in the worker. */
 
 import { authorError } from "../cbqs/author-error.js";
-import type { AuthorCheck, AuthorFields, AuthorSubject, Authorship } from "../cbqs/author-types.js";
+import type { AuthorCheck, AuthorFields, AuthorSubject, Authorship, RecordSigner } from "../cbqs/author-types.js";
 import type { Port } from "../cbqs/port.js";
 import type { Remuda } from "../cbqs/remuda.js";
+import { authorTimeMs } from "../common/message-id.js";
 import { later } from "../common/place.js";
 import { type CertificateSource, Directory } from "./directory.js";
-import { decodeEnvelope, MAX_LOOKUP, OWNER_ID } from "./format.js";
+import { certificateId, decodeEnvelope, MAX_LOOKUP, OWNER_ID } from "./format.js";
 
 /** A null payload is still sealed. */
 export type Subject = Omit<AuthorSubject, "payload"> & { payload: Uint8Array | null };
@@ -76,19 +77,32 @@ export class Verifier {
     });
   }
 
-  /** Of some certificates, those that may no longer write a lane. It asks the endpoint, because a provider can hide a revocation. */
-  async formerWriters(ids: string[], lane: string): Promise<string[]> {
+  /** Call it when the payload arrives. */
+  signerOf(payload: Uint8Array | null): RecordSigner | undefined {
+    const envelope = payload && decodeEnvelope(payload);
+    return envelope ? { id: envelope.certificateId, receivedAtMs: authorTimeMs(this.remuda) } : undefined;
+  }
+
+  /**
+   * Of some certificates, those that may no longer write a lane. Each has the time at which it lost the right, or zero if that is unknown.
+   * It asks the endpoint, because a provider can hide a revocation.
+   */
+  async formerWriters(ids: string[], lane: string): Promise<Map<string, number>> {
     const port: Port<"checkAuthors"> = this.remuda.port;
     const { authority } = await this.source.current();
     const rest = ids.filter((id) => id !== OWNER_ID);
-    const former: string[] = [];
+    const former = new Map<string, number>();
     while (rest.length > 0) {
       if (!this.source.fetch) throw authorError("client/author-unchecked");
       const asked = rest.splice(0, MAX_LOOKUP);
       const { certificates } = await this.source.fetch(asked);
       const subjects = asked.map((signer) => ({ lane, signer }));
       const verdicts = await port.call("checkAuthors", [{ authority, certificates, earlier: [], subjects }]);
-      former.push(...asked.filter((_, index) => verdicts[index]?.authorship === "removed"));
+      for (const [index, id] of asked.entries()) if (verdicts[index]?.authorship === "removed") former.set(id, 0);
+      for (const certificate of certificates) {
+        const id = await certificateId(this.remuda.session.streamId, certificate);
+        if (former.has(id)) former.set(id, certificate.revokedAtMs ?? 0);
+      }
     }
     return former;
   }

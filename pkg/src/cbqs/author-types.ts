@@ -21,8 +21,14 @@ export interface AuthorFields {
   authorship?: Authorship;
   /** @internal The date in a signed payload whose message id has none. */
   signedAtMs?: bigint;
-  /** @internal The id of the certificate that signed a document's record. */
-  signer?: string | undefined;
+  /** @internal Present on a document's record. */
+  signer?: RecordSigner | undefined;
+}
+
+/** @internal The certificate that signed a record, and when this device got the record, by the owner's clock. */
+export interface RecordSigner {
+  id: string;
+  receivedAtMs: number;
 }
 
 /** The owner's statement that a user holds a key. `spec/AUTHORS.md` has the format. */
@@ -37,6 +43,8 @@ export interface AuthorCertificate {
   until?: string;
   /** The lanes that the key could write in each stretch of the stream, in hexadecimal. Without it, nothing but `until` limits the key. */
   rights?: string;
+  /** @internal When the key lost a right that it has not regained, by the owner's clock. */
+  revokedAtMs?: number;
 }
 
 /** The part of an access endpoint's answer that a stream with `authors` adds. */

@@ -48,7 +48,7 @@ export function overLimitsError(details: string): RemudaError {
 
 export function unacceptedError(): RemudaError {
   const meaning =
-    "This page shows text that the stream lacks, and that no current writer has sent. Other members do not see it. Copy any of it that you need, call `acceptGap()`, and open the document again.";
+    "This page shows text that the stream lacks, and that no current writer has sent. Other members do not see it, or edits inside it. Copy any of it that you need, call `acceptGap()`, and open the document again.";
   return new RemudaError({ code: "client/stream-rolled-back", remedy: "surface", meaning });
 }
 

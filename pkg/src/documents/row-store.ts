@@ -15,8 +15,8 @@ export interface Footprint {
   deleted: Uint8Array;
 }
 
-/** The footprint of each certificate's records, by its id. */
-export type Signers = Record<string, Footprint>;
+/** The footprint of each certificate's records, by its id, and when the last of them arrived. */
+export type Signers = Record<string, Footprint & { receivedAtMs: number }>;
 
 /** Rows never change. A tab deletes a row only together with writing one that includes it. */
 export interface Row {

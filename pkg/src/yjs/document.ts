@@ -1,6 +1,7 @@
 import * as Y from "yjs";
 import type { AuthorLayer } from "../authors/layer.js";
 import type { Identity } from "../authors/signer.js";
+import type { RecordSigner } from "../cbqs/author-types.js";
 import type { Heads, PlaceKey } from "../cbqs/store/types.js";
 import type { TransitionItem } from "../cbqs/types.js";
 import { RemudaError } from "../common/error.js";
@@ -157,7 +158,7 @@ export class Document {
       hasChanged = unaccepted.judge(replica);
     }
     for (const edit of edits.all.filter(({ sent }) => !sent))
-      if (edits.rewrite(edit, unaccepted.detach(edit.row.bytes, replica, this.view))) hasChanged = true;
+      if (edits.rewrite(edit, unaccepted.detach(edit.row.bytes, replica))) hasChanged = true;
     if (hasChanged) this.showVerified([]);
   }
 
@@ -235,7 +236,7 @@ export class Document {
   }
 
   /** Shows a record before its proof. Parts of large updates wait for theirs. */
-  paint(place: PlaceKey, payload: Uint8Array, signer?: string): void {
+  paint(place: PlaceKey, payload: Uint8Array, signer?: RecordSigner): void {
     const message = decode(payload);
     if (!this.view || this.options.paint === false || message?.kind !== UPDATE) return;
     const update = message.bytes;
@@ -245,7 +246,7 @@ export class Document {
     const clients = Y.parseUpdateMeta(update).from;
     if (this.edits.own.some(({ row }) => clients.has(row.client as number)) || findConflict(this.view, update)) return;
     const { row } = this.edits.add(update, "painted", { sent: { place, update } });
-    if (signer) row.signers = { [signer]: footprintOf(update) };
+    if (signer) row.signers = { [signer.id]: { ...footprintOf(update), receivedAtMs: signer.receivedAtMs } };
     this.#show([update]);
     this.changed();
   }

@@ -1,5 +1,6 @@
 /** The Yjs ids that some updates insert and delete. A replica keeps them for each signer, to find that signer's part again. */
 import * as Y from "yjs";
+import type { RecordSigner } from "../cbqs/author-types.js";
 import type { Footprint, Signers } from "../documents/row-store.js";
 import { contains, merge } from "./updates.js";
 
@@ -47,13 +48,18 @@ export function mergeFootprints(footprints: Footprint[]): Footprint {
 
 /** Undefined without any signer, as on a stream without authors. */
 export function mergeSigners(all: (Signers | undefined)[]): Signers | undefined {
-  const lists = new Map<string, Footprint[]>();
+  const lists = new Map<string, Signers[string][]>();
   for (const [signer, footprint] of all.flatMap((signers) => Object.entries(signers ?? {}))) {
     if (!lists.has(signer)) lists.set(signer, []);
     lists.get(signer)?.push(footprint);
   }
   if (lists.size === 0) return undefined;
-  return Object.fromEntries([...lists].map(([signer, list]) => [signer, mergeFootprints(list)]));
+  const merged: Signers = {};
+  for (const [signer, list] of lists) {
+    const receivedAtMs = list.reduce((latest, it) => Math.max(latest, it.receivedAtMs), 0);
+    merged[signer] = { ...mergeFootprints(list), receivedAtMs };
+  }
+  return merged;
 }
 
 /** Whether `doc` has every insertion and deletion of a footprint. */
@@ -65,24 +71,24 @@ export function hasFootprint(doc: Y.Doc, { inserted, deleted }: Footprint): bool
 
 /** Collects what each signer's updates change in one transaction of a document. */
 export class SignerLog {
-  readonly #ranges = new Map<string, { inserted: Range[][]; deleted: Range[][] }>();
+  readonly #ranges = new Map<string, { inserted: Range[][]; deleted: Range[][]; receivedAtMs: number }>();
 
   constructor(private readonly doc: Y.Doc) {}
 
   get signers(): Signers | undefined {
     return mergeSigners(
-      [...this.#ranges].map(([signer, { inserted, deleted }]) => ({
-        [signer]: { inserted: encodeRanges(inserted.flat()), deleted: encodeRanges(deleted.flat()) },
+      [...this.#ranges].map(([signer, { inserted, deleted, receivedAtMs }]) => ({
+        [signer]: { inserted: encodeRanges(inserted.flat()), deleted: encodeRanges(deleted.flat()), receivedAtMs },
       })),
     );
   }
 
   /** Applies an update. Yjs also deletes content that the update does not list, such as a key's earlier value. */
-  apply(signer: string, update: Uint8Array, inserted: Range[]): void {
+  apply({ id, receivedAtMs }: RecordSigner, update: Uint8Array, inserted: Range[]): void {
     const { deleteSet } = this.doc._transaction as Y.Transaction;
     const earlier = new Map([...deleteSet.clients].map(([client, { length }]) => [client, length]));
-    const ranges = this.#ranges.get(signer) ?? { inserted: [], deleted: [] };
-    this.#ranges.set(signer, ranges);
+    const ranges = this.#ranges.get(id) ?? { inserted: [], deleted: [] };
+    this.#ranges.set(id, { ...ranges, receivedAtMs });
     ranges.inserted.push(inserted);
     try {
       Y.applyUpdate(this.doc, update);

@@ -1,7 +1,7 @@
 /**
  * A member signs the lost records of others anew, so readers cannot see their first signers.
  * A provider can put a former writer's record into a second history, at a place before the revocation.
- * A record is therefore relayed only if its signer may still write.
+ * A record is therefore relayed only if its signer may still write, or if this device had it before the revocation.
  */
 import type { AuthorLayer } from "../authors/layer.js";
 import { backoffMs } from "../common/backoff.js";
@@ -15,7 +15,7 @@ import { divide } from "./rewrite.js";
 import type { Stream } from "./stream.js";
 
 export class RelayCheck {
-  /** The signers of an edit that may no longer write. An edit without any is ready to be sent. */
+  /** The signers of an edit that had lost the right. An edit without any is ready to be sent. */
   readonly #refused = new WeakMap<Edit, string[]>();
   readonly #retry: Alarm;
   #state: "idle" | "asking" | "paused" = "idle";
@@ -56,10 +56,12 @@ export class RelayCheck {
     const authors = this.stream.remuda.session.authors as AuthorLayer | undefined;
     this.#state = "asking";
     try {
-      const former = (await authors?.verifier.formerWriters([...signers], this.lane)) ?? [];
+      const former = await authors?.verifier.formerWriters([...signers], this.lane);
       for (const edit of edits) {
-        const own = former.filter((signer) => edit.row.signers?.[signer]);
-        this.#refused.set(edit, own);
+        const refused = Object.entries(edit.row.signers as Signers)
+          .filter(([signer, { receivedAtMs }]) => receivedAtMs >= (former?.get(signer) ?? Infinity))
+          .map(([signer]) => signer);
+        this.#refused.set(edit, refused);
       }
       this.#resume();
     } catch (thrown) {

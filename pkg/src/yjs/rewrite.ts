@@ -52,43 +52,38 @@ export class MissingContent {
 
   /**
    * Yjs holds an insertion back until its neighbours arrive. This gives it the nearest neighbours that are not missing.
-   * An insertion inside a missing shared type has no other place, so it keeps waiting for that type.
+   * An insertion inside a missing shared type has no other place, and would hold back all later edits of its client.
+   * It ends as one inside a deleted type does.
    */
-  detach(update: Uint8Array): { update: Uint8Array; isWaiting: boolean } {
+  detach(update: Uint8Array): Uint8Array {
     const { structs, ds } = Y.decodeUpdate(update);
     const missing = withoutSkips([...this.#structs.values()].flat());
     const ranges = missing.map(({ id, length }): Range => [id.client, id.clock, id.clock + length]);
     const deletions = subtract(rangesOf(ds), ranges);
-    let isChanged = subtract(rangesOf(ds), deletions).length > 0;
-    let isWaiting = false;
-    for (const item of structs) {
-      if (!(item instanceof Y.Item) || !this.#isTied(item)) continue;
-      const position = this.#freePosition(item);
-      Object.assign(item, position);
-      isChanged ||= position !== null;
-      isWaiting ||= position === null;
-    }
-    if (!isChanged) return { update, isWaiting };
-    const insertions = withoutSkips(structs).map((struct) => encodeStruct(struct));
-    return { update: merge([...insertions, encodeRanges(deletions)]), isWaiting };
+    const isTied = (struct: Struct): struct is Y.Item => struct instanceof Y.Item && this.#isTied(struct);
+    if (!withoutSkips(structs).some(isTied) && subtract(rangesOf(ds), deletions).length === 0) return update;
+    const insertions = withoutSkips(structs).map((struct) =>
+      encodeStruct(isTied(struct) ? this.#freed(struct) : struct),
+    );
+    return merge([...insertions, encodeRanges(deletions)]);
   }
 
   #isTied({ origin, rightOrigin, parent }: Position): boolean {
     return [origin, rightOrigin, parent].some((id) => this.#find(id));
   }
 
-  #freePosition(item: Y.Item): Position | null {
+  #freed(item: Y.Item): Struct {
     let position = positionOf(item);
     // Crafted items can name each other in a circle.
     for (let steps = 2 * this.#count; this.#isTied(position); steps--) {
       const side = this.#find(position.origin) ? "origin" : "rightOrigin";
       const neighbour = this.#find(position[side]);
-      if (!(neighbour instanceof Y.Item) || steps === 0) return null;
+      if (!(neighbour instanceof Y.Item) || steps === 0) return new Y.GC(item.id, item.length);
       position[side] = neighbour[side];
       // Only an item without neighbours names its parent.
       if (!position.origin && !position.rightOrigin) position = positionOf(neighbour);
     }
-    return position;
+    return Object.assign(item, position);
   }
 
   #find(id: unknown): Struct | undefined {

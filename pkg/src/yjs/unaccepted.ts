@@ -106,20 +106,13 @@ export class Unaccepted {
   }
 
   /** Returns the edit without its ties to refused content, so that other readers can apply it. */
-  detach(edit: Uint8Array, replica: Replica, view: Y.Doc | null): Uint8Array {
+  detach(edit: Uint8Array, replica: Replica): Uint8Array {
     const refused = this.#in("refused", "dismissed");
     if (refused.length === 0 || this.#detached.has(edit)) return edit;
     const missing = new MissingContent(merge(refused.map(({ row }) => row.bytes)), replica.doc);
-    const { update, isWaiting } = missing.detach(edit);
+    const update = missing.detach(edit);
     this.#detached.add(update);
     this.#hasMovedEdits ||= update !== edit;
-    if (!isWaiting) return update;
-    // The user's words show only inside the refused content, and would hold back all later edits under this id.
-    for (const item of this.#in("refused")) {
-      if (!item.row.isLost) item.row = { ...item.row, id: rowId(), isLost: true };
-      item.needsStoring = true;
-    }
-    if (view) view.clientID = new Y.Doc().clientID;
     return update;
   }
 

@@ -184,7 +184,7 @@ for (const [token, location, status, body, isOutage] of [
   ["alice", "/login", 200, "", false],
   ["alice", "/welcome", 200, PASSWORD, false],
   ["alice", "/welcome", 401, "", false],
-  ["alice", "https://identity.example/", HIDDEN, "", false],
+  ["alice", "https://status.example/", HIDDEN, "", true],
 ] as const)
   test(`with ${token ? "its token" : "a cookie"}, a redirect to ${location} with ${status} ${body} is ${isOutage ? "an outage" : "a refusal"}`, async (world) => {
     const { device, open, type, visit, read } = await start(world, token ? { token } : {});

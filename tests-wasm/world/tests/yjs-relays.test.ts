@@ -1,4 +1,4 @@
-/** A member sends the lost records of others again only while their signers may still write. */
+/** A member sends the lost records of others again unless their signers had lost the right to write. */
 import { errorsOf } from "../support/author-and-reader.js";
 import { openDocument, put, startTeam } from "../support/team.js";
 import { expect, test } from "../support/test.js";
@@ -9,8 +9,8 @@ const EDITS = {
   overwrite: (page) => page.doc.getMap("terms").set("payee", "Mallory"),
 };
 
-/** Bob's device stores a second history with an edit of Mallory and one of his own. The true history then ends her right. */
-async function start(world, edit, endRight) {
+/** Bob's device stores a second history with an edit of Mallory and one of his own. In the true one, her right ends `before` or `after` that. */
+async function start(world, edit, { before, after }) {
   const team = await startTeam(world, { encrypted: true, authors: true });
   const device = team.device("bob");
   const visit = ({ imports }) => openDocument(imports, imports.remuda.connect("/access"));
@@ -18,10 +18,22 @@ async function start(world, edit, endRight) {
   const page = visit(tab);
   page.doc.getMap("terms").set("payee", "Alice");
   await page.type("Price: 100.").whenArchived();
-  const backup = team.provider.folder.copy();
   const mallory = await team.join("mallory");
   const hers = team.open(mallory);
   await hers.whenSynced;
+  const second = team.provider.fork();
+  const isDeceived = (from) => ["bob", "node"].includes(from.name);
+  const undeceive = world.network.wrap(team.provider.url, (server) => ({
+    fetch: (request, from) => (isDeceived(from) ? second : server).fetch(request, from),
+    socket: (request, client, from) => (isDeceived(from) ? second : server).socket(request, client, from),
+  }));
+  team.provider.restart();
+  for (const connection of world.network.connections({ url: team.provider.url })) connection.reset();
+  // The revocation's place then lies after her edit.
+  const bot = await team.admin.connect();
+  for (let count = 0; count < 9; count++) await put(bot, "later");
+  await bot.close();
+  await before?.(team);
   edit(hers);
   await hers.whenDurable();
   await mallory.close();
@@ -30,9 +42,8 @@ async function start(world, edit, endRight) {
   await world.sleep(3_000);
   await tab.close();
 
-  team.provider.restart(backup);
-  await put(await team.join("alice"), "later");
-  await endRight(team);
+  undeceive();
+  await after?.(team);
   const read = async () => {
     const doc = await team.node.imports.keeper.readDocument(team.admin, "page");
     return [`${doc.getText()}`, doc.getMap("terms").get("payee")];
@@ -52,7 +63,7 @@ for (const [kind, endRight] of [
   ["overwrite", demote],
 ] as const)
   test(`the repair after a rollback leaves out a former writer's ${kind}`, async (world) => {
-    const { device, visit, read } = await start(world, EDITS[kind], endRight);
+    const { device, visit, read } = await start(world, EDITS[kind], { before: endRight });
     let tab = device.open();
     const errors = errorsOf(visit(tab));
     await world.sleep(60_000);
@@ -70,9 +81,10 @@ for (const [kind, endRight] of [
     expect([reopened.text, reopened.error, reopened.assurance]).toEqual(["Price: 100. Signed.", null, "lane-set"]);
   });
 
-test("the repair brings back the edit of an absent writer", async (world) => {
-  const { device, visit, read } = await start(world, EDITS.insertion, () => null);
-  const page = visit(device.open());
-  await page.whenSynced;
-  expect([await read(), page.error]).toEqual([["Price: 100. Pay Mallory. Signed.", "Alice"], null]);
-});
+for (const [name, after] of Object.entries({ absent: undefined, removed: remove, demoted: demote }))
+  test(`the repair brings back an edit whose writer is ${name} afterwards`, async (world) => {
+    const { device, visit, read } = await start(world, EDITS.insertion, { after });
+    const page = visit(device.open());
+    await page.whenSynced;
+    expect([await read(), page.error]).toEqual([["Price: 100. Pay Mallory. Signed.", "Alice"], null]);
+  });

@@ -2,10 +2,11 @@
 import { invalid } from "../../common/arguments.js";
 import { RemudaError } from "../../common/error.js";
 import { jsonObject, readBounded } from "../../common/http.js";
+import { limited } from "../../common/scheduling.js";
 import { adminError } from "../base/error.js";
 import { publicKeyHex } from "../base/keys.js";
 import { type AccessRequest, type Admission, checkAuthorIds } from "../members/access.js";
-import { revokingCaller } from "../members/revocation.js";
+import { ownRevocations } from "../members/revocation.js";
 import { isDeletion, requireNotDeleted } from "../state/standing.js";
 import type { StreamAdmin } from "../streams/stream.js";
 import { cookieDigests } from "./cookies.js";
@@ -17,6 +18,9 @@ const MAX_SERVED = 100_000;
 const MAX_OVERLAPS = 10;
 /** The stream, generation and nonce of the grant that a client renews. It captures the stream and the member's tag. */
 const RENEWS = /^([\da-f]{64})[\da-f]{32}([\da-f]{24})[\da-f]{24}$/;
+
+/** Requests whose `authorize` revokes are repeated in turn. They would otherwise outdate each other in every run. */
+const oneAtATime = limited(1);
 
 export type Decision = Admission | "forbidden" | null | undefined | false;
 
@@ -99,23 +103,30 @@ async function reply(options: AccessHandlerOptions, request: Request, served: Se
   if (!bytes) return refusal(413, "too-large", `The body exceeds ${MAX_BODY_BYTES} bytes.`);
   // `authorize` may decide just before a revocation. A grant that is signed after it would keep the revoked rights.
   let seenAtMs = 0;
+  let hasRevoked = false;
   for (let overlaps = 0; overlaps < MAX_OVERLAPS; ) {
-    const startMs = Date.now();
-    const caller = { hasRevoked: false };
+    let startMs = 0;
+    const own = new Map<number, number>();
     let isOutdated = false;
-    const checkAge = (revokedAtMs: number, decidedAtMs: number): void => {
-      // An `authorize` that revokes would do so again in each run.
-      isOutdated = revokedAtMs >= startMs && revokedAtMs !== seenAtMs && !caller.hasRevoked;
-      seenAtMs = revokedAtMs;
+    const checkAge = (latestMs: number, decidedAtMs: number): void => {
+      // An `authorize` that revokes would do so again in each run, so only the revocations of others count.
+      const revokedAtMs = own.get(latestMs) ?? latestMs;
+      isOutdated = revokedAtMs >= startMs && revokedAtMs !== seenAtMs;
+      seenAtMs = latestMs;
       if (!isOutdated) return;
-      if (revokedAtMs <= decidedAtMs) overlaps += 1;
+      if (revokedAtMs <= decidedAtMs || own.size > 0) overlaps += 1;
       throw adminError("admin/refused", "the admission is older than a revocation");
     };
+    const run = (): Promise<Reply> => {
+      startMs = Date.now();
+      return ownRevocations.run(own, () => admit(options, request, jsonObject(bytes), served, checkAge));
+    };
     try {
-      return await revokingCaller.run(caller, () => admit(options, request, jsonObject(bytes), served, checkAge));
+      return await (hasRevoked ? oneAtATime(run) : run());
     } catch (thrown) {
       if (!isOutdated) throw thrown;
     }
+    hasRevoked ||= own.size > 0;
   }
   return refusal(
     503,

@@ -19,8 +19,11 @@ import { freeShares } from "./shares.js";
 /** A generation that every stream has passed. */
 const NONE = -1;
 
-/** Lets the access endpoint tell a revocation by its own `authorize` from one that overlaps the request. */
-export const revokingCaller = new AsyncContext<{ hasRevoked: boolean }>();
+/**
+ * Lets the access endpoint tell a revocation by its own `authorize` from one that overlaps the request.
+ * It maps the time of each revocation in the context to that of the stream's previous one.
+ */
+export const ownRevocations = new AsyncContext<Map<number, number>>();
 
 /** Options of the calls that void grants. */
 export interface RevocationOptions extends Abortable {
@@ -41,14 +44,15 @@ export async function revoke(
   edit: (state: StreamState) => void = () => undefined,
   { keepsKey = false, onOpenPlace }: { keepsKey?: boolean } & RevocationOptions = {},
 ): Promise<void> {
-  const caller = revokingCaller.current;
-  if (caller) caller.hasRevoked = true;
+  const own = ownRevocations.current;
   const { stream } = await owner.read();
   await change((state) => {
     account(state, stream);
     const wasDoubted = state.isDoubted;
     edit(state);
+    const previousMs = state.revokedAtMs ?? 0;
     state.revokedAtMs = Date.now();
+    own?.set(state.revokedAtMs, own.get(previousMs) ?? previousMs);
     // The endpoint waits for the first attempt to place this revocation.
     delete state.authors?.isPlaceOpen;
     // A stream that is being copied takes no more records.

@@ -28,6 +28,7 @@ import {
   hasRecorded,
   isUnlimited,
   joinRights,
+  lostRightAtMs,
   spansAfterRemoval,
   UNRECORDED,
   withGrant,
@@ -220,7 +221,9 @@ export class Certificates {
       const regained = successors.flatMap((it) => spansAfterRemoval(it.rights ?? UNRECORDED, until ?? ""));
       const spans = [...rights.spans, ...regained];
       const limits = tenure !== COPY_TENURE && { rights: encodeRights({ ...rights, spans }, state) };
-      return { user, key, tenure, signature, ...(until !== null && { until }), ...limits };
+      const revokedAtMs = limits && lostRightAtMs(spans, state);
+      const ends = { ...(until !== null && { until }), ...(revokedAtMs && { revokedAtMs }) };
+      return { user, key, tenure, signature, ...ends, ...limits };
     };
     return {
       authority: this.authority.publicKey,

@@ -43,7 +43,7 @@ export async function placeRemovals(owner: Owner, change: Change): Promise<Remud
       if (removal.until === null) Object.assign(removal, { until: found.place, digest: found.digest });
     if (!authors.lacksRevocationPlace || revoked || generation !== state.generation) return null;
     delete authors.lacksRevocationPlace;
-    authors.revocations = [...(authors.revocations ?? []), { generation, ...found }];
+    authors.revocations = [...(authors.revocations ?? []), { generation, ...found, atMs: now.revokedAtMs }];
     return null;
   });
 }

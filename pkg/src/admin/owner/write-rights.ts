@@ -125,6 +125,13 @@ export function isUnlimited({ spans }: WriteRights, state: AuthorsState): boolea
   return spans.some(({ lanes, after, generation }) => lanes === "all" && after === "" && !endOf(generation, state));
 }
 
+/** When a certificate first lost a lane that it has not regained. Undefined if it has lost none, or if the time is unknown. */
+export function lostRightAtMs(spans: Span[], state: AuthorsState): number | undefined {
+  const laterSpans = (generation: number): Span[] => spans.filter((span) => span.generation > generation);
+  const last = spans.filter(({ lanes, generation }) => lacking(lanes, laterSpans(generation)).length > 0);
+  return endOf(Math.min(...last.map(({ generation }) => generation)), state)?.atMs;
+}
+
 /** The `rights` of a certificate in the endpoint's answer. */
 export function encodeRights({ spans, needsStamps }: WriteRights, state: AuthorsState): string {
   const until = (generation: number): string => pointAfter(endOf(generation, state)?.place);

@@ -157,6 +157,8 @@ export interface Revocation {
   place: string;
   /** The checkpoint or receipt that has `place`. Release 0.5.0 stored none. */
   digest?: string;
+  /** When the owner decided it. Release 0.6.0 stored no time. */
+  atMs?: number | undefined;
 }
 
 /** The data that a migration or recovery copied to the new stream. */

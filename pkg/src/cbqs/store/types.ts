@@ -39,8 +39,8 @@ export interface Batch {
 
 export interface BatchRecord
   extends Pick<RecordFields, "lane" | "messageId" | "payload" | "sealed" | "author" | "authorship"> {
-  /** @internal The id of its signer's certificate. */
-  signer?: string | undefined;
+  /** @internal */
+  signer?: RecordFields["signer"];
   generation: bigint;
   /** Why the payload is withheld although it was decrypted. */
   problem?: AuthorCode;
