@@ -38,6 +38,7 @@ export const DOCUMENTS: Record<string, Fill> = {
       paragraph.insert(0, [text]);
       text.insert(0, `This is paragraph ${index}.`, { bold: {} });
     }),
+  drawing: (_, doc, count) => doc.getArray().push([Array.from({ length: count }, (_, x) => [x, x % 500])]),
   "list of objects": (_, doc, count) =>
     doc
       .getArray()

@@ -45,9 +45,9 @@ const HEAP = {
   string: 20,
   type: 560,
   subdocument: 2_100,
-  /** An array that has grown by `push` has room for 17 elements. */
-  list: 176,
-  array: 48,
+  /** An array that has grown by `push` has room for `LIST_ROOM` elements. */
+  list: 184,
+  emptyList: 32,
   object: 56,
   buffer: 104,
   element: 10,
@@ -59,6 +59,7 @@ const HEAP = {
   split: 250,
 };
 const FAST_PROPERTIES = 16;
+const LIST_ROOM = 17;
 
 /** The kinds of struct, and the flags in a struct's first byte. */
 const [GC, DELETED, JSONS, BINARY, STRING, EMBED, FORMAT, TYPE, VALUES, SUBDOCUMENT, SKIP] = Array(11).keys();
@@ -267,8 +268,8 @@ export class Meter {
       const tag = this.#byte();
       if (tag === ARRAY) {
         const left = this.#count(1 / 16);
-        this.#charge(1 / 4, HEAP.array);
-        open.push({ left, hasKeys: false, bytesEach: HEAP.element });
+        this.#charge(1 / 4, left > 0 ? HEAP.list : HEAP.emptyList);
+        open.push({ left, hasKeys: false, bytesEach: left > LIST_ROOM ? HEAP.element : 0 });
       } else if (tag === OBJECT) {
         const left = this.#count(1 / 4);
         this.#charge(1 / 4, HEAP.object);

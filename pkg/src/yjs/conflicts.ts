@@ -10,8 +10,14 @@ import { merge } from "./updates.js";
 /**
  * The first id at which `update` has other content than `doc`. `isForeign` decides for content that `doc` has deleted.
  * The result is the same before and after Yjs has collected that content.
+ * With `isLost`, another device may have sent an item again without a neighbour that it refused. That is no conflict.
  */
-export function findConflict(doc: Y.Doc, update: Uint8Array, isForeign?: (id: Y.ID) => boolean): Y.ID | null {
+export function findConflict(
+  doc: Y.Doc,
+  update: Uint8Array,
+  isForeign?: (id: Y.ID) => boolean,
+  isLost = false,
+): Y.ID | null {
   for (const item of Y.decodeUpdate(update).structs) {
     if (!(item instanceof Y.Item)) continue;
     const { client } = item.id;
@@ -21,7 +27,7 @@ export function findConflict(doc: Y.Doc, update: Uint8Array, isForeign?: (id: Y.
       const known: Y.Item | Y.GC = Y.getItem(doc.store, id);
       const count = Math.min(end, known.id.clock + known.length) - clock;
       const hasPosition = known instanceof Y.Item && !(known.parent as Y.AbstractType<unknown>)._item?.deleted;
-      if (hasPosition && !isSamePosition(doc, item, known, clock)) return id;
+      if (hasPosition && !(isLost && lacksNeighbour(doc, item)) && !isSamePosition(doc, item, known, clock)) return id;
       if (hasContent(item)) {
         const same = hasContent(known) ? sameLength(item, known, clock, count) : isForeign?.(id) ? 0 : count;
         if (same < count) return Y.createID(client, clock + same);
@@ -30,6 +36,10 @@ export function findConflict(doc: Y.Doc, update: Uint8Array, isForeign?: (id: Y.
     }
   }
   return null;
+}
+
+function lacksNeighbour({ store }: Y.Doc, { origin, rightOrigin }: Y.Item): boolean {
+  return [origin, rightOrigin].some((id) => id && id.clock >= Y.getState(store, id.client));
 }
 
 function hasContent(struct: Y.Item | Y.GC): struct is Y.Item {

@@ -152,7 +152,7 @@ export class Edits {
     withoutUnaccepted = (update: Uint8Array): Uint8Array => update,
   ): Uint8Array[] {
     const conflictOf = ({ bytes, client, isLost }: Row): Y.ID | null => {
-      if (user === undefined || client === undefined || isLost) return findConflict(doc, bytes);
+      if (user === undefined || client === undefined || isLost) return findConflict(doc, bytes, undefined, isLost);
       const isForeign = (id: Y.ID): boolean =>
         id.client === client && attribution.authorOf(client, id.clock)?.user !== user;
       return findConflict(doc, bytes, isForeign) ?? this.#deletedUnseen(doc, bytes, client, isForeign);

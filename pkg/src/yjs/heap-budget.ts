@@ -7,6 +7,9 @@ import { tooLargeError } from "../documents/error.js";
 import type { ClockOf, Cost } from "../documents/meter.js";
 import { encodeState } from "./updates.js";
 
+/** The budgets of the documents that a server has open at once. */
+const shared = new Set<HeapBudget>();
+
 export class HeapBudget {
   /** An upper bound for one copy. Yjs has merged or ignored much of the content that was admitted. */
   #heapBytes = 0;
@@ -16,6 +19,12 @@ export class HeapBudget {
     private readonly doc: () => Y.Doc,
     private copies: number,
   ) {}
+
+  /** Counts this document together with the other shared ones, until the returned function is called. */
+  share(): () => void {
+    shared.add(this);
+    return () => shared.delete(this);
+  }
 
   /** Returns an error if the content that `measure` describes does not fit. */
   admit(measure: (clockOf?: ClockOf) => Cost[]): RemudaError | null {
@@ -41,7 +50,9 @@ export class HeapBudget {
       total += heapBytes - repeatedBytes;
       transient = Math.max(transient, repeatedBytes);
     }
-    if (this.copies * total + transient > capacity()) return false;
+    const others = shared.has(this) ? [...shared].filter((other) => other !== this) : [];
+    const taken = others.reduce((sum, other) => sum + other.copies * other.#heapBytes, 0);
+    if (taken + this.copies * total + transient > capacity()) return false;
     this.#heapBytes = total;
     return true;
   }

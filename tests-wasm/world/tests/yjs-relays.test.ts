@@ -18,11 +18,14 @@ async function start(world, edit, { before, after }) {
   const page = visit(tab);
   page.doc.getMap("terms").set("payee", "Alice");
   await page.type("Price: 100.").whenArchived();
+  const witness = team.device("erin");
+  const witnessTab = witness.open();
+  await visit(witnessTab).whenSynced;
   const mallory = await team.join("mallory");
   const hers = team.open(mallory);
   await hers.whenSynced;
   const second = team.provider.fork();
-  const isDeceived = (from) => ["bob", "node"].includes(from.name);
+  const isDeceived = (from) => ["bob", "erin", "node"].includes(from.name);
   const undeceive = world.network.wrap(team.provider.url, (server) => ({
     fetch: (request, from) => (isDeceived(from) ? second : server).fetch(request, from),
     socket: (request, client, from) => (isDeceived(from) ? second : server).socket(request, client, from),
@@ -41,6 +44,7 @@ async function start(world, edit, { before, after }) {
   await page.type(" Signed.").whenDurable();
   await world.sleep(3_000);
   await tab.close();
+  await witnessTab.close();
 
   undeceive();
   await after?.(team);
@@ -48,7 +52,7 @@ async function start(world, edit, { before, after }) {
     const doc = await team.node.imports.keeper.readDocument(team.admin, "page");
     return [`${doc.getText()}`, doc.getMap("terms").get("payee")];
   };
-  return { device, visit, read };
+  return { device, witness, visit, read };
 }
 
 const remove = (team) => team.admin.removeMember("mallory");
@@ -63,9 +67,11 @@ for (const [kind, endRight] of [
   ["overwrite", demote],
 ] as const)
   test(`the repair after a rollback leaves out a former writer's ${kind}`, async (world) => {
-    const { device, visit, read } = await start(world, EDITS[kind], { before: endRight });
+    const { device, witness, visit, read } = await start(world, EDITS[kind], { before: endRight });
     let tab = device.open();
     const errors = errorsOf(visit(tab));
+    await world.sleep(60_000);
+    visit(witness.open());
     await world.sleep(60_000);
     expect(errors).toContain("client/stream-rolled-back");
     expect(await read()).toEqual(["Price: 100. Signed.", "Alice"]);

@@ -116,6 +116,7 @@ async function withDocument<T>(
       const room = typeof document === "string" ? document : { document: lane, awareness: lane };
       const client = inheritLanes(remuda, state.redirection?.predecessors ?? []);
       const provider = new RemudaProvider(client, room, doc, { presence: false, subdocuments: false, hasView: false });
+      doc.on("destroy", provider.document.replica.heap.share());
       const wait: Await = (promise) => unlessStuck(provider, promise, options);
       await wait(provider.whenSynced);
       if (provider.document.leftOutError) throw provider.document.leftOutError;
