@@ -84,11 +84,21 @@ export function isWellFormed(bytes: Uint8Array): boolean {
   }
 }
 
+/** A struct that a document lacked of an update. A large unsaved edit is then not decoded again for each batch. */
+const lacked = new WeakMap<Uint8Array, Pick<Y.AbstractStruct, "id" | "length">>();
+
 /** Whether `update` would change no content. `Y.snapshotContainsUpdate` would cost a pass over the whole document. */
 export function contains({ store }: Y.Doc, update: Uint8Array): boolean {
+  const isMissing = ({ id, length }: Pick<Y.AbstractStruct, "id" | "length">): boolean =>
+    id.client !== MARK_CLIENT && id.clock + length > Y.getState(store, id.client);
+  const earlier = lacked.get(update);
+  if (earlier && isMissing(earlier)) return false;
   const { structs, ds } = Y.decodeUpdate(update);
-  if (structs.some(({ id, length }) => id.client !== MARK_CLIENT && id.clock + length > Y.getState(store, id.client)))
+  const missing = structs.find(isMissing);
+  if (missing) {
+    lacked.set(update, { id: missing.id, length: missing.length });
     return false;
+  }
   ds.clients.delete(MARK_CLIENT);
   for (const [client, ranges] of ds.clients) {
     for (const { clock, len } of ranges) {

@@ -31,7 +31,7 @@ test("nested edits of the outer edit's document run at once and in turn, before 
   const edit = await start(world);
   const outer = edit("plan", async () => {
     await world.sleep(1_000);
-    return Promise.all([edit("plan", increment), edit("plan", increment)]);
+    return Promise.all([edit("plan", increment), edit("plan", increment).catch(String)]);
   });
   expect(await Promise.all([outer, edit("plan", increment)])).toEqual([[1, 2], 3]);
 });
@@ -54,8 +54,9 @@ test("nested edits of independent calls run in turn", async (world) => {
 test("an edit that the outer one does not await sees that one's result", async (world) => {
   const edit = await start(world);
   let inner: Promise<number>;
-  await edit("plan", (doc) => {
-    inner = edit("plan", increment);
+  await edit("plan", async (doc) => {
+    inner = edit("plan", increment).catch(String);
+    await world.sleep(1_000);
     increment(doc);
   });
   expect(await inner).toBe(2);

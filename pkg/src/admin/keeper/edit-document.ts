@@ -12,7 +12,7 @@ import { type DocumentName, requireFast } from "../owner/documents.js";
 import type { Owner } from "../owner/owner.js";
 import { requireArrived } from "../state/standing.js";
 import type { StreamAdmin } from "../streams/stream.js";
-import { currentCaller, inTurn } from "./turns.js";
+import { asCaller, type Caller, inTurn } from "./turns.js";
 
 const CHECK_MS = 250;
 /** A document may report a failure for this long before the call gives up. A restart of the provider takes less. */
@@ -54,15 +54,24 @@ export async function readDocument(
  *
  * Throws `admin/no-document` for a deleted document, `admin/migrating`, `admin/unreachable`, `client/no-progress` without a proof, and the document's `historyError` or `saveError`.
  */
-export async function editDocument<T>(
+export function editDocument<T>(
   stream: StreamAdmin,
   document: DocumentName,
   edit: (doc: Y.Doc) => T | Promise<T>,
   options: DocumentOptions = {},
 ): Promise<T> {
+  return asCaller((caller) => editInTurn(caller, stream, document, edit, options));
+}
+
+async function editInTurn<T>(
+  caller: Caller,
+  stream: StreamAdmin,
+  document: DocumentName,
+  edit: (doc: Y.Doc) => T | Promise<T>,
+  options: DocumentOptions,
+): Promise<T> {
   if (typeof edit !== "function") throw invalid("edit", "a function", edit);
   check(stream, document, options);
-  const caller = currentCaller();
   // Finding the lanes in turn keeps the order of the calls.
   const { lane } = await inTurn(stream, caller, options, () => locate(stream, document));
   return inTurn(lane, caller, options, (runCallback) =>

@@ -4,15 +4,25 @@
  */
 import { type Abortable, abortable } from "../../common/abort.js";
 import { AsyncContext } from "../base/async-context.js";
+import { ObservedPromise } from "./observed-promise.js";
 
 /** A callback may hang, or wait for a call by way of another process. It loses its turn after this long. */
 const TURN_MS = 30_000;
 
 /** The unfinished calls that one callback has made. */
-export type NestedCalls = Set<Call>;
+type NestedCalls = Set<Call>;
+
+/** The origin of a call. */
+export interface Caller {
+  /** Present if a callback has made the call. */
+  calls: NestedCalls | undefined;
+  /** A callback may start a call without waiting for it. That call keeps its place in the queue. */
+  isWaiting: boolean;
+}
 
 interface Call {
   queue: Queue;
+  caller: Caller;
   start(): void;
   /** Present while its callback runs. */
   nested?: NestedCalls | undefined;
@@ -29,32 +39,37 @@ type RunCallback = <T>(callback: () => Promise<T>) => Promise<T>;
 const queues = new Map<unknown, Queue>();
 const callbacks = new AsyncContext<NestedCalls>();
 
-/** Identifies the callback that makes a call, if any does. Read it before the first `await`. */
-export function currentCaller(): NestedCalls | undefined {
-  return callbacks.current;
+/** Starts an application's call. For a nested one, it notes when the application begins to wait for the result. */
+export function asCaller<T>(call: (caller: Caller) => Promise<T>): Promise<T> {
+  const caller: Caller = { calls: callbacks.current, isWaiting: false };
+  if (!caller.calls) return call(caller);
+  return ObservedPromise.of(call(caller), () => {
+    caller.isWaiting = true;
+    schedule();
+  });
 }
 
 /** Runs `task` after the earlier tasks of its key. The task runs the application's code through `runCallback`. */
 export async function inTurn<T>(
   key: unknown,
-  caller: NestedCalls | undefined,
+  caller: Caller,
   options: Abortable,
   task: (runCallback: RunCallback) => Promise<T>,
 ): Promise<T> {
   const queue = queues.get(key) ?? { holders: new Set(), waiting: new Set() };
-  const call: Call = { queue, start: () => undefined };
+  const call: Call = { queue, caller, start: () => undefined };
   const started = new Promise<void>((resolve) => {
     call.start = resolve;
   });
   queues.set(key, queue);
   queue.waiting.add(call);
-  caller?.add(call);
+  caller.calls?.add(call);
   schedule();
   try {
     await abortable(options, () => started);
     return await abortable(options, () => task((callback) => runCallback(call, callback)));
   } finally {
-    caller?.delete(call);
+    caller.calls?.delete(call);
     leave(call);
   }
 }
@@ -101,7 +116,8 @@ function awaitedBy(holder: Call): Set<Call> {
   const found = new Set([holder]);
   for (const call of found) {
     const { waiting, holders } = call.queue;
-    for (const next of (waiting.has(call) ? holders : call.nested) ?? []) found.add(next);
+    const awaited = [...(call.nested ?? [])].filter(({ caller }) => caller.isWaiting);
+    for (const next of waiting.has(call) ? holders : awaited) found.add(next);
   }
   return found;
 }
