@@ -4,6 +4,7 @@ import type { Remuda } from "../cbqs/remuda.js";
 import { newHold } from "../cbqs/session.js";
 import type { ConnectOptions } from "../cbqs/types.js";
 import { abortable } from "../common/abort.js";
+import { digest } from "../common/digest.js";
 import { RemudaError } from "../common/error.js";
 import { bytesToHex, hexToBytes } from "../common/hex.js";
 import { isLoopback, secureUrl } from "../common/http.js";
@@ -14,7 +15,6 @@ import { generateHolderKey, type HolderKey, holderKey } from "../keys/holder-key
 import { isDurable, UserStore } from "../keys/user-store.js";
 import { checkAuthors, type Endpoint } from "./authors.js";
 import { AccessCache, lastUser, partitionsOf, setLastUser } from "./cache.js";
-import { digest } from "./credential.js";
 import { deviceKey } from "./device-keys.js";
 import { contest, requireAuthor, type Settling, sendAllLeft, watchClosedPages } from "./disputes.js";
 import { requestAccess, TIMEOUT_MS } from "./endpoint.js";

@@ -1,10 +1,6 @@
 /** Tells whether cached access belongs to the credential at hand. Only digests of a token are stored. */
-import { bytesToHex } from "../common/hex.js";
+import { digest } from "../common/digest.js";
 import type { AccessAnswer, Credential } from "./types.js";
-
-export async function digest(text: string): Promise<string> {
-  return bytesToHex(new Uint8Array(await crypto.subtle.digest("SHA-256", new TextEncoder().encode(text))));
-}
 
 /** Undefined without a token. The page cannot see a cookie. */
 export async function credentialOf(token: string | null | undefined): Promise<Credential | undefined> {

@@ -1,6 +1,6 @@
 /** One request to an access endpoint. */
 import { RemudaError } from "../common/error.js";
-import { isLoopback } from "../common/http.js";
+import { isLoopback, requestedPauseMs } from "../common/http.js";
 import { credentialOf, hasToken } from "./credential.js";
 import { issuedAtMs } from "./own-grant.js";
 import { placeOf, post } from "./post.js";
@@ -24,7 +24,7 @@ const REQUIRED = {
 
 /** The pause that a refusal asks for, or zero. */
 export function retryAfterMs({ cause }: RemudaError): number {
-  return Math.min(Number((cause as Partial<Response> | undefined)?.headers?.get("retry-after")) * 1_000 || 0, 300_000);
+  return requestedPauseMs((cause as Partial<Response> | undefined)?.headers);
 }
 
 /** `stored` is the endpoint's last answer. An HTTP refusal has its `Response` as `cause`. */

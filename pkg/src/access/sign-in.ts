@@ -1,5 +1,7 @@
 /** Decides whether the token or cookies with which a page started belong to the user whom the endpoint names later. */
-import { credentialOf, digest } from "./credential.js";
+
+import { digest } from "../common/digest.js";
+import { credentialOf } from "./credential.js";
 import type { AccessAnswer, AccessOptions, CookieDigest, PageStart } from "./types.js";
 
 /** What a page knew about its credentials when it started. */

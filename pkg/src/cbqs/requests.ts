@@ -1,5 +1,7 @@
 import { abortable } from "../common/abort.js";
 import { invalid, toBytes, toId, toLimit, toOptions, toU64 } from "../common/arguments.js";
+import type { RemudaError } from "../common/error.js";
+import { hasCode } from "../common/failure.js";
 import { TypedEventTarget } from "../common/typed-event-target.js";
 import { ReadableGenerator } from "../runtime/readable.js";
 import type { Supervisor } from "../runtime/supervisor.js";
@@ -17,6 +19,7 @@ import type { StreamMethods } from "./methods.js";
 import { RateQueue } from "./rate-queue.js";
 import type { Setup } from "./setup.js";
 import type { Place } from "./snapshots.js";
+import { NOT_RENEWED } from "./store/http.js";
 import type {
   AppendRecord,
   DataKey,
@@ -64,7 +67,14 @@ export abstract class Requests<Events> extends TypedEventTarget<Events> {
    * Throws `client/snapshot-refused` without those rights, and `client/snapshot-store` if the provider does not answer.
    */
   async readGroup(group: GroupName, options: { signal?: AbortSignal } = {}): Promise<GroupStatus | null> {
-    return this.worker.call("readGroup", [toOptions(group)], options.signal);
+    const read = (): Promise<GroupStatus | null> => this.worker.call("readGroup", [toOptions(group)], options.signal);
+    return read().catch(async (error: RemudaError) => {
+      if (hasCode(error, ["client/owner-lost", "client/owner-replaced"])) return read();
+      if (!error?.details?.includes(NOT_RENEWED)) throw error;
+      // The leading tab has got no grant in time. This call waits for its own tab's renewal.
+      await this.renew(options);
+      return read();
+    });
   }
 
   /**

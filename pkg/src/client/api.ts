@@ -5,7 +5,8 @@ import type { Abortable } from "../common/abort.js";
 import { abortable } from "../common/abort.js";
 import type { MemberKey } from "../keys/agreement.js";
 import { RemudaError } from "../common/error.js";
-import { loadImportedModules } from "../common/lazy.js";
+import { loadImportedModules, PRELOAD_MS } from "../common/lazy.js";
+import { endsWithin } from "../common/scheduling.js";
 import type { KeyOptions } from "../common/profile.js";
 import { restartable } from "../common/restart.js";
 import type { WorkerLike } from "../runtime/supervisor.js";
@@ -157,7 +158,11 @@ async function connect(options: ConnectOptions, start: () => Worker | WorkerLike
   let loading: Promise<WebAssembly.Module>;
   const spawn = (): WorkerLike => {
     // The WebAssembly loads while the worker starts. The worker asks for it, and so receives any failure.
-    loading = Promise.all([shared.load(), isNode || loadRest()]).then(([module]) => module);
+    const rest = isNode ? null : loadRest();
+    loading = shared.load().then(async (module) => {
+      if (rest) await endsWithin(rest, PRELOAD_MS);
+      return module;
+    });
     loading.catch(() => undefined);
     return (options.worker ?? start)() as WorkerLike;
   };

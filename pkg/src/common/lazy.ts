@@ -7,6 +7,9 @@ export type Use<Module> = <T>(task: (module: Module) => T | Promise<T>, options?
 
 const loaders = new Set<() => Promise<unknown>>();
 
+/** A start waits this long for code that it does not run itself. A slower download continues in the background. */
+export const PRELOAD_MS = 5_000;
+
 /** Loads the modules of every entry point that the page has imported. A call that needs a failed one tries again, and reports the cause. */
 export async function loadImportedModules(): Promise<void> {
   await Promise.allSettled(Array.from(loaders, (load) => load()));

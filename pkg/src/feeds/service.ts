@@ -11,6 +11,7 @@ interface FeedOptions {
   kind: "Feed";
   hasReader: boolean;
   keys: Epoch[];
+  openedAtMs: number;
   epochs: Epoch[];
 }
 
@@ -36,7 +37,7 @@ async function openFeed(wasm: typeof Wasm, options: FeedOptions, context: Servic
   const { Feed, networkChanged } = wasm;
   let epochs!: SharedEpochs;
   const methods = (feed: Wasm.Feed): MethodTable => {
-    epochs = new SharedEpochs(feed, context, [...options.keys, ...options.epochs]);
+    epochs = new SharedEpochs(feed, context, [...options.keys, ...options.epochs], options.openedAtMs);
     return feedMethods(feed, epochs, context);
   };
   const service = await openSource(

@@ -33,6 +33,7 @@ export class SharedEpochs {
     private readonly feed: Pick<Feed, "giveKey" | "skipEpoch">,
     private readonly context: ServiceContext,
     known: Epoch[],
+    private readonly openedAtMs: number,
   ) {
     for (const epoch of known) this.#use({ ...epoch, keyEpoch: BigInt(epoch.keyEpoch) });
   }
@@ -100,7 +101,11 @@ export class SharedEpochs {
   }
 
   #receive(wrapped: Epoch<Wrapped>[]): Promise<void> {
-    const isNewer = (epoch: Epoch<unknown>): boolean => rank(epoch) > rank(this.#epochs.get(epoch.keyEpoch));
+    const isNewer = (epoch: Epoch<unknown>): boolean => {
+      const own = this.#epochs.get(epoch.keyEpoch);
+      // A key of this tab's options is as new as the tab.
+      return rank(epoch) > (own?.key ? (own.version ?? this.openedAtMs - 1) : rank(own));
+    };
     return this.#inOrder(async () => {
       for (const epoch of await convert(wrapped.filter(isNewer), unwrap)) if (isNewer(epoch)) this.#keep(epoch);
     });

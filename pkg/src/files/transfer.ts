@@ -4,7 +4,7 @@ import { post } from "../cbqs/store/page-request.js";
 import { abortable } from "../common/abort.js";
 import { invalid, toOptions } from "../common/arguments.js";
 import { Backoff, pauseUntilOnline } from "../common/backoff.js";
-import { jsonObject } from "../common/http.js";
+import { jsonObject, requestedPauseMs } from "../common/http.js";
 import { type FileErrorCode, fileError, hasCode } from "./error.js";
 import { chunkIndexes, chunkSize, type FileId, Manifest, TAG_BYTES } from "./format.js";
 
@@ -208,7 +208,7 @@ export class Transfer {
     let endMs = 0;
     let timeoutMs = TIMEOUT_MS;
     for (;;) {
-      const { status, bytes, cause } = await post(remuda, route, body, { ...limits, timeoutMs });
+      const { status, bytes, headers, cause } = await post(remuda, route, body, { ...limits, timeoutMs });
       if (status === 200) return bytes;
       if (status === 409 && onConflict) {
         await onConflict(signal);
@@ -225,7 +225,7 @@ export class Transfer {
           refusal ?? (status === 401 ? "client/file-denied" : "client/file-unreachable"),
           [...causes.add(cause)].join("; "),
         );
-      const delayMs = backoff.nextMs();
+      const delayMs = requestedPauseMs(headers) + backoff.nextMs();
       timeoutMs = Math.max(SHORTEST_MS, Math.min(TIMEOUT_MS, leftMs - delayMs));
       await pauseUntilOnline(Math.min(delayMs, leftMs), { signal }, remuda);
     }

@@ -12,7 +12,7 @@ import { hold, untilAborted } from "./locks.js";
 import type { Call, Reply } from "./rpc.js";
 import { Caller, respond } from "./rpc.js";
 import type { Service } from "./service.js";
-import { type Obstacles, Takeover } from "./takeover.js";
+import { type Obstacles, Takeover, TOKEN } from "./takeover.js";
 
 const HEARTBEAT_MS = 1_000;
 /** How long a leader may be silent. */
@@ -82,6 +82,8 @@ export class Election {
   #leader: string | undefined;
   /** Counted in ticks, so that this tab's own sleep is not held against the leader. */
   #silentMs = 0;
+  /** How long this leader's token has been refused. */
+  #refusedMs = 0;
   #isPolling = false;
   /** Whether any other tab was heard. A follower greets each leader, so a leader that has heard nobody has no listener. */
   #hasHeard = false;
@@ -194,7 +196,10 @@ export class Election {
 
   async #beat(): Promise<void> {
     this.#postAlive();
-    if (!this.#candidate.isBlocked() || !(await this.hasPeers())) return;
+    this.#refusedMs = TOKEN in this.#candidate.obstacles() ? this.#refusedMs + HEARTBEAT_MS : 0;
+    // A tab of an earlier release never takes the lock back by itself.
+    const owesTurn = this.#takeover.hasFollowedOldTab && this.#refusedMs >= LEASE_MS;
+    if (!(this.#candidate.isBlocked() || owesTurn) || !(await this.hasPeers())) return;
     // The page cannot terminate this worker before its dialog closes.
     this.#candidate.service.close();
     this.#candidate.report(WorkerError.client("client/owner-replaced"));

@@ -1,9 +1,8 @@
 /** The obstacles of a feed, broadcast or topic set, and a follower's alternatives. See `takeover.ts`. */
 import { tokenCache } from "../common/authorization.js";
+import { digest } from "../common/digest.js";
 import { type ServiceContext, tryPage } from "./service.js";
-import { type Alternative, UNSTATED } from "./takeover.js";
-
-const TOKEN = "authorization";
+import { type Alternative, TOKEN, UNSTATED } from "./takeover.js";
 
 export class SourceObstacles {
   /** For the engine, if the page has a token function. The argument is a token that must be replaced. */
@@ -13,6 +12,10 @@ export class SourceObstacles {
   /** The token in use. */
   #current: string | undefined;
   #isReplacement = false;
+  /** Whether the page has just replaced a refused token by a new one. If that is refused too, the server is at fault. */
+  #isFresh = false;
+  /** Shows a follower whether it has the same token. */
+  #digest: string | undefined;
 
   constructor(options: object, context: ServiceContext) {
     this.#options = { ...options };
@@ -20,14 +23,19 @@ export class SourceObstacles {
     this.#current = this.#options.authorization as string | undefined;
     if (!this.#options.hasToken && !this.#options.hasTokenFunction) return;
     const cache = tokenCache(this.#ask, (error) => {
-      this.#current = undefined;
+      this.#current = this.#digest = undefined;
+      this.#isFresh = false;
       this.setTokenRefused(true);
       context.report(error);
     });
     this.token = async (rejected) => {
       this.#isReplacement = rejected !== undefined;
       const token = await cache(rejected);
-      if (token !== this.#current) this.setTokenRefused(false);
+      if (token !== this.#current) {
+        this.#digest = await digest(token);
+        this.setTokenRefused(false);
+      }
+      if (rejected !== undefined) this.#isFresh = token !== rejected;
       this.#current = token;
       return token;
     };
@@ -39,7 +47,9 @@ export class SourceObstacles {
   }
 
   setTokenRefused(isRefused: boolean): void {
-    this.#context.setObstacle(TOKEN, isRefused ? { value: this.#current } : null);
+    this.#isFresh &&= isRefused;
+    const obstacle = { value: this.#current, detail: this.#digest };
+    this.#context.setObstacle(TOKEN, isRefused && !this.#isFresh ? obstacle : null);
   }
 
   /** Says whether a tab with another value of this option may do better. */
@@ -49,7 +59,7 @@ export class SourceObstacles {
   }
 
   async alternative(name: string, detail: unknown): Promise<Alternative | null> {
-    if (name === TOKEN) return this.#ownToken();
+    if (name === TOKEN) return this.#ownToken(detail);
     if (name === "read") return tryPage(this.#context, name, detail);
     // An old tab never gives way by itself. Only a token or a key schedule can have gone stale in it.
     if (name === UNSTATED) return this.token || this.#current ? this.#ownToken() : this.alternative("schedule", null);
@@ -60,9 +70,9 @@ export class SourceObstacles {
   readonly #ask = (): Promise<unknown> => this.#context.callPage("authorization");
 
   /** A function that fails offers no alternative. It is reported if this tab ever needs it. */
-  async #ownToken(): Promise<Alternative | null> {
+  async #ownToken(refusedDigest?: unknown): Promise<Alternative | null> {
     const value = this.token ? await tokenCache(this.#ask)().catch(() => undefined) : this.#current;
-    return value === undefined ? null : { value };
+    return value === undefined || (await digest(value)) === refusedDigest ? null : { value };
   }
 
   /** An empty key schedule trusts the endpoint, so it is no alternative to a pinned one. A URL's query may hold a secret. */

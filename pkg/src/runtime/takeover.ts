@@ -25,6 +25,8 @@ export type Obstacles = Record<string, unknown>;
 
 /** Stands for the obstacles of a leader of release 0.6.0 or earlier, which names none. */
 export const UNSTATED = "unstated";
+/** The obstacle of a refused token. */
+export const TOKEN = "authorization";
 
 /** The time that a leader gets for its retry, beyond the time that the follower's check took. */
 const RETRY_MS = 2_000;
@@ -68,6 +70,11 @@ export class Takeover {
     if (!isNew) return;
     this.#backoff.reset();
     this.#start();
+  }
+
+  /** Whether the last leader that this tab has followed was of an earlier release. */
+  get hasFollowedOldTab(): boolean {
+    return UNSTATED in this.#obstacles;
   }
 
   #has(leader: string | undefined, name: string): boolean {

@@ -20,6 +20,8 @@ import type { CursorTooOld, FeedItem, FeedOptions, FeedStanding, FeedStatus, Too
 
 /** How long the leader may take to report that it has a key. */
 const STATUS_MS = 2_000;
+/** A frozen tab never releases its lock, so the leader asks for the key itself after this long. */
+const LOCK_MS = 10_000;
 
 /** The events of a {@link Feed}, by name. */
 export interface FeedEvents extends SourceEvents<FeedStatus> {
@@ -64,6 +66,7 @@ export class Feed extends Source<FeedStatus, FeedEvents> {
       schedule,
       keys,
       epochs,
+      openedAtMs: Date.now(),
       mode,
       ...(filter && { filter: filterText(filter) }),
       ...(cadence && { cadence: { leastMs: toMs(cadence.leastMs, "cadence.leastMs"), mostMs: toMs(cadence.mostMs, "cadence.mostMs") } }),
@@ -174,7 +177,16 @@ export class Feed extends Source<FeedStatus, FeedEvents> {
       while (isMissing() && !signal.aborted && performance.now() < endMs) await this.changed(STATUS_MS, signal);
     };
     const locks = globalThis.navigator?.locks;
-    await (locks ? locks.request(this.#lockName + keyEpoch, { signal }, turn) : turn());
+    if (!locks) return turn();
+    do {
+      const timeout = AbortSignal.timeout(LOCK_MS);
+      try {
+        return await locks.request(this.#lockName + keyEpoch, { signal: AbortSignal.any([signal, timeout]) }, turn);
+      } catch (thrown) {
+        if (thrown !== timeout.reason) throw thrown;
+      }
+    } while (this.role !== "owner");
+    await turn();
   }
 
   /** Goes on after `cursor-too-old`: with the oldest that is retained, or at the head. What is lost becomes an item. */

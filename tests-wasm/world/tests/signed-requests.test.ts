@@ -73,3 +73,38 @@ test("refused requests share their renewals, and pause between them", async (wor
   while (world.now < endMs) await Promise.allSettled([send(team, client), send(team, client)]);
   expect(team.requests).toBe(4);
 });
+
+test("`readGroup` waits for a renewal through an outage of the endpoint", async (world) => {
+  const { team, client } = await start(world, /\/group$/, async () => undefined);
+  team.portal = 503;
+  await team.admin.revokeGrants();
+  const reading = client.readGroup(GROUP);
+  await world.sleep(30_000);
+  team.portal = 0;
+  expect(await reading).toBeNull();
+});
+
+test("`readGroup` outlasts a leader that gives way", async (world) => {
+  const team = await startTeam(world, { class: "standard" });
+  const device = world.device();
+  let token = "alice";
+  await put(await device.open().imports.remuda.connect("/access", { token: () => token }), "first");
+  const follower = await device.open().imports.remuda.connect("/access", { token: "alice" });
+  token = null;
+  await team.admin.revokeGrants();
+  expect(await follower.readGroup(GROUP)).toBeNull();
+});
+
+for (const headers of [{}, { "retry-after": "20" }])
+  test(`an export outlasts a short outage and a network change, with the headers ${JSON.stringify(headers)}`, async (world) => {
+    const { route, send } = SENDERS["an export"];
+    const endMs = world.now + 20_000;
+    let refused = 0;
+    const { team, client } = await start(world, route, async () =>
+      world.now < endMs && ++refused ? new Response(null, { status: 503, headers }) : undefined,
+    );
+    const exporting = refusal(send(team, client));
+    await world.sleep(8_000);
+    client.online(true);
+    expect([await exporting, refused === 1]).toEqual(["accepted", "retry-after" in headers]);
+  });

@@ -1,7 +1,8 @@
 /** Describes a request's cookies, so that a page which started offline can tell whether they have changed since. */
-import { digest } from "../../access/credential.js";
+
 import type { CookieDigest } from "../../access/types.js";
 import { invalid } from "../../common/arguments.js";
+import { digest } from "../../common/digest.js";
 import type { Admission } from "../members/access.js";
 import type { Owner } from "../owner/owner.js";
 

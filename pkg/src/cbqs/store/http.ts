@@ -18,6 +18,8 @@ const SILENCE_MS = 20_000;
 /** A proxy is unlikely to refuse a smaller body for its size. */
 const LARGE_BODY_BYTES = 16 << 10;
 
+/** Part of the cause of a 401 after which the renewal has failed. */
+export const NOT_RENEWED = "the grant was not renewed";
 /** Refusals that a repetition does not change. */
 export const REFUSED = [400, 403, 413, 507];
 /** Answers that every node would give. After any other, the next node is tried. */
@@ -98,7 +100,7 @@ export async function post(
     await TimeLimit.run(limits, (limit) => abortable(limit, renew));
   } catch (thrown) {
     signal?.throwIfAborted();
-    return { ...answer, cause: `${answer.cause}; the grant was not renewed: ${describe(thrown)}` };
+    return { ...answer, cause: `${answer.cause}; ${NOT_RENEWED}: ${describe(thrown)}` };
   }
   return send(await currentGrant());
 }

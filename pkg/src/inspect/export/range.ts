@@ -4,10 +4,12 @@ import { REFUSED } from "../../cbqs/store/http.js";
 import { post } from "../../cbqs/store/page-request.js";
 import { Backoff } from "../../common/backoff.js";
 import { RemudaError } from "../../common/error.js";
+import { requestedPauseMs } from "../../common/http.js";
 
 const MAX_PAGE_BYTES = 16 << 20;
-/** An export waits through an outage of at least half a minute. */
-const MAX_ATTEMPTS = 9;
+/** An export waits through an outage of at least this long, and makes at least this many attempts. */
+const OUTAGE_MS = 30_000;
+const MIN_ATTEMPTS = 8;
 
 export interface RangeAnswer {
   status: number;
@@ -19,6 +21,7 @@ export interface RangeAnswer {
 export async function readRange(remuda: Remuda, query: Uint8Array, signal?: AbortSignal): Promise<RangeAnswer> {
   const backoff = new Backoff({ firstMs: 250, longestMs: 15_000 }, remuda);
   const limits = { signal, maxBytes: MAX_PAGE_BYTES };
+  const endMs = performance.now() + OUTAGE_MS;
   for (let attempt = 1; ; attempt++) {
     const { status, bytes, headers, cause } = await post(remuda, "range?predecessors", query, limits);
     if (status === 200) return { status, bytes, claim: headers?.get("remuda-claim") ?? null };
@@ -27,7 +30,7 @@ export async function readRange(remuda: Remuda, query: Uint8Array, signal?: Abor
       const meaning = `The provider refused the export.${fix}`;
       throw new RemudaError({ code: "client/snapshot-refused", remedy: "fix-request", meaning, details: cause });
     }
-    if (attempt === MAX_ATTEMPTS) throw RemudaError.client("client/snapshot-store", cause);
-    await backoff.wait({ signal });
+    if (attempt >= MIN_ATTEMPTS && performance.now() > endMs) throw RemudaError.client("client/snapshot-store", cause);
+    await backoff.wait({ signal, retryAfterMs: requestedPauseMs(headers) });
   }
 }

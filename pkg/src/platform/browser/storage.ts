@@ -1,8 +1,9 @@
 /** Where feeds, broadcasts and their keys are stored in browsers: in the origin's own databases. */
 import { type Abortable, abortable } from "../../common/abort.js";
 import { invalid } from "../../common/arguments.js";
-import { loadImportedModules } from "../../common/lazy.js";
+import { loadImportedModules, PRELOAD_MS } from "../../common/lazy.js";
 import type { Profile, StoragePath } from "../../common/profile.js";
+import { endsWithin } from "../../common/scheduling.js";
 import type { StorageOptions } from "../../runtime/source-types.js";
 import type { Spawn } from "../../runtime/supervisor.js";
 
@@ -11,7 +12,7 @@ export async function openSource<Options extends StorageOptions & Abortable, Sou
   options: Options,
 ): Promise<Source> {
   // An open source needs no further download, for instance to make evidence.
-  await abortable({ signal: options?.signal }, loadImportedModules);
+  await abortable({ signal: options?.signal }, () => endsWithin(loadImportedModules(), PRELOAD_MS));
   return open(options);
 }
 
