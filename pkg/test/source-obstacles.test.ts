@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import "./stepped-clock.js";
 import { SourceObstacles } from "../src/runtime/source-obstacles.js";
 
 /** A tab whose token function gives these tokens in turn. */
@@ -9,12 +10,12 @@ function openTab(...tokens: string[]) {
 }
 
 test.each([
-  ["has only its old token", ["a", "a"], "b", true],
-  ["has a new token that is refused too", ["a", "c"], "b", false],
-  ["has the follower's token", ["a", "a"], "a", false],
+  ["has only its old token", ["a", "a", "a"], "b", true],
+  ["has a new token that is refused too", ["a", "c", "c"], "b", false],
+  ["has the follower's token", ["a", "a", "a"], "a", false],
 ])("a follower decides whether to replace a leader that %s", async (_, tokens, own, replaces) => {
   const { named, obstacles } = openTab(...tokens);
-  await obstacles.token(await obstacles.token());
+  await obstacles.token(await obstacles.token(await obstacles.token()));
   obstacles.setTokenRefused(true);
   const obstacle = named.get("authorization");
   const alternative = obstacle && (await openTab(own).obstacles.alternative("authorization", obstacle.detail));

@@ -4,6 +4,9 @@ import { digest } from "../common/digest.js";
 import { type ServiceContext, tryPage } from "./service.js";
 import { type Alternative, TOKEN, UNSTATED } from "./takeover.js";
 
+/** A server that refuses a token of this age would refuse another tab's too. */
+const FRESH_MS = 3_000;
+
 export class SourceObstacles {
   /** For the engine, if the page has a token function. The argument is a token that must be replaced. */
   readonly token: ((rejected?: string) => Promise<string>) | undefined;
@@ -12,8 +15,8 @@ export class SourceObstacles {
   /** The token in use. */
   #current: string | undefined;
   #isReplacement = false;
-  /** Whether the page has just replaced a refused token by a new one. If that is refused too, the server is at fault. */
-  #isFresh = false;
+  /** When the page last gave a new token in place of an earlier one. */
+  #replacedAtMs = -Infinity;
   /** Shows a follower whether it has the same token. */
   #digest: string | undefined;
 
@@ -24,7 +27,7 @@ export class SourceObstacles {
     if (!this.#options.hasToken && !this.#options.hasTokenFunction) return;
     const cache = tokenCache(this.#ask, (error) => {
       this.#current = this.#digest = undefined;
-      this.#isFresh = false;
+      this.#replacedAtMs = -Infinity;
       this.setTokenRefused(true);
       context.report(error);
     });
@@ -35,8 +38,8 @@ export class SourceObstacles {
         this.#digest = await digest(token);
         this.setTokenRefused(false);
       }
-      if (rejected !== undefined) this.#isFresh = token !== rejected;
       this.#current = token;
+      if (rejected !== undefined && token !== rejected) this.#replacedAtMs = performance.now();
       return token;
     };
   }
@@ -47,9 +50,9 @@ export class SourceObstacles {
   }
 
   setTokenRefused(isRefused: boolean): void {
-    this.#isFresh &&= isRefused;
+    const isFresh = performance.now() < this.#replacedAtMs + FRESH_MS;
     const obstacle = { value: this.#current, detail: this.#digest };
-    this.#context.setObstacle(TOKEN, isRefused && !this.#isFresh ? obstacle : null);
+    this.#context.setObstacle(TOKEN, isRefused && !isFresh ? obstacle : null);
   }
 
   /** Says whether a tab with another value of this option may do better. */

@@ -87,7 +87,7 @@ export class SignerLog {
   apply({ id, receivedAtMs }: RecordSigner, update: Uint8Array, inserted: Range[]): void {
     const { deleteSet } = this.doc._transaction as Y.Transaction;
     const earlier = new Map([...deleteSet.clients].map(([client, { length }]) => [client, length]));
-    const ranges = this.#ranges.get(id) ?? { inserted: [], deleted: [] };
+    const ranges = this.#ranges.get(id) ?? { inserted: [], deleted: [], receivedAtMs };
     this.#ranges.set(id, { ...ranges, receivedAtMs });
     ranges.inserted.push(inserted);
     try {
