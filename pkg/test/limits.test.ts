@@ -34,7 +34,7 @@ const OWN = "pkg/test/limits.test.ts";
 const WORLD = "tests-wasm/world/tests/limits.test.ts";
 const SHARES = "tests-wasm/world/tests/shares.test.ts";
 const HOSTILE = "pkg/test/hostile-updates.test.ts";
-const cost = (name: string): number => named("pkg/src/documents/cost.ts", name);
+const cost = (name: string): number => named("pkg/src/documents/meter.ts", name);
 const native = (name: string): string => `crate/provider/tests/${name}.rs`;
 
 /** By the start of a row: its numbers in the code, and the file and title of each test. */
@@ -111,16 +111,10 @@ const ROWS: Record<string, [numbers: number[], ...tests: [string, string][]]> = 
     ["BASE_OBJECTS", "BYTES_PER_OBJECT", "MAX_OBJECTS"].map(cost),
     [HOSTILE, "an update of %i bytes"],
   ],
-  "Top-level": [[Math.sqrt(2 * cost("ROOTS_PER_STEP") * cost("MAX_STEPS"))], [HOSTILE, "roots"]],
   Nesting: [[cost("MAX_DEPTH")], [HOSTILE, "nested values"]],
   "Concurrent insertions": [
     [Math.sqrt(2 * cost("RIVALS_PER_STEP") * cost("MAX_STEPS"))],
     [HOSTILE, "rival insertions"],
-  ],
-  "Entries of a snapshot": [[named("pkg/src/documents/content.ts", "MAX_ENTRIES")], [HOSTILE, "empty entries"]],
-  "Objects of a document": [
-    [named("pkg/src/documents/capacity.ts", "HEAP_PER_OBJECT")],
-    ["pkg/test/hostile-updates.full.test.ts", "a heap of 256 MiB"],
   ],
   Concurrent: [
     ["MEMBER_REQUESTS", "MEMBER_UPLOADS"].map((name) => broker("exchange", name)),

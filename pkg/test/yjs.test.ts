@@ -20,6 +20,6 @@ async function bundleOwnCode() {
   return (await bundle.generate({ format: "esm", minify: true, codeSplitting: false })).output[0];
 }
 
-test("`remuda/yjs` imports only the client and Yjs", async () => {
-  expect((await bundleOwnCode()).imports.filter((id) => !/^(access|cbqs|common|documents|first-reader|keys|runtime)\//.test(id)).sort()).toEqual(["y-protocols/awareness", "yjs"]);
+test("`remuda/yjs` imports only the client, the presence relay and Yjs", async () => {
+  expect((await bundleOwnCode()).imports.filter((id) => !/^(access|cbqs|common|documents|first-reader|keys|runtime)\//.test(id)).sort()).toEqual(["presence/documents.ts", "y-protocols/awareness", "yjs"]);
 });

@@ -90,7 +90,8 @@ const givesWay = (authorization: () => Promise<string>) => async (site: Site) =>
   const stale = await site.openTab();
   await stale.say("before");
   stale.user.authorization = authorization;
-  await sleep(site.lifetimeMs + 1_000);
+  // The first refusals of a changed token count as the server's fault.
+  await sleep(site.lifetimeMs + 10_000);
   site.lifetimeMs = 3_600_000;
   const fresh = await site.openTab();
   await fresh.say("after");
