@@ -33,7 +33,10 @@ const MAX_REPETITIONS = 16;
 
 /** Bytes of heap, measured with Yjs 13.6 in Node 20. `document-heap.full.test.ts` compares the sums with the real heap. */
 const HEAP = {
-  client: 220,
+  /** Yjs takes 220. The rest is for the client's entries in state vectors, and among the authors and signers. */
+  client: 1_300,
+  /** A hole in a client's clocks starts another range among the authors and signers. */
+  hole: 500,
   root: 620,
   /** A struct of the kind GC or Skip, without its id. */
   placeholder: 48,
@@ -197,6 +200,7 @@ export class Meter {
     const kind = info & 31;
     const isPlaceholder = kind === GC || kind === SKIP;
     this.#cost.heapBytes += isPlaceholder ? HEAP.placeholder : HEAP.item;
+    if (kind === SKIP) this.#cost.heapBytes += HEAP.hole;
     if (isPlaceholder) return this.#number();
     this.#position(info);
     if (kind === DELETED) return this.#number();
