@@ -31,5 +31,8 @@ test("a server's concurrent calls share the heap", () => {
   const [endFirst] = replicas.map(({ heap }) => heap.share());
   expect(replicas.map((it) => it.admit(sheet(70))?.code)).toEqual([undefined, "client/document-too-large"]);
   endFirst();
-  expect(replicas[1].admit(sheet(70))).toBeNull();
+  expect(replicas[1].admit(sheet(70))?.code).toBe("client/document-too-large");
+  const later = new Replica(true, 1);
+  later.heap.share();
+  expect(later.admit(sheet(70))).toBeNull();
 });

@@ -13,6 +13,8 @@ const shared = new Set<HeapBudget>();
 export class HeapBudget {
   /** An upper bound for one copy. Yjs has merged or ignored much of the content that was admitted. */
   #heapBytes = 0;
+  /** The heap of the other documents at the last refusal. Their callers may still hold them after their calls. */
+  #retainedBytes = 0;
 
   /** `copies` counts the replica's document and the application's. */
   constructor(
@@ -51,8 +53,12 @@ export class HeapBudget {
       transient = Math.max(transient, repeatedBytes);
     }
     const others = shared.has(this) ? [...shared].filter((other) => other !== this) : [];
-    const taken = others.reduce((sum, other) => sum + other.copies * other.#heapBytes, 0);
-    if (taken + this.copies * total + transient > capacity()) return false;
+    const open = others.reduce((sum, other) => sum + other.copies * other.#heapBytes, 0);
+    const taken = Math.max(open, this.#retainedBytes);
+    if (taken + this.copies * total + transient > capacity()) {
+      this.#retainedBytes = taken;
+      return false;
+    }
     this.#heapBytes = total;
     return true;
   }
