@@ -16,7 +16,13 @@ export default defineConfig({
     // Each world has its own globals, so files can share a process and its compiled code.
     isolate: false,
     // Pages run on Node's `EventTarget`. A browser has no limit on listeners.
-    execArgv: ["--disable-warning=MaxListenersExceededWarning"],
+    // The other flags save processor time: V8 collects garbage less often, and optimises only the hottest WebAssembly.
+    execArgv: [
+      "--disable-warning=MaxListenersExceededWarning",
+      "--min-semi-space-size=64",
+      "--max-semi-space-size=64",
+      "--wasm-tiering-budget=30000000",
+    ],
     maxWorkers: "100%",
     // A world limits its virtual time. A limit on real time would depend on the machine.
     testTimeout: 0,

@@ -9,7 +9,7 @@ const OPERATIONS = "verify importKey exportKey deriveBits deriveKey encrypt decr
 const PKCS8 = { Ed25519: "302e020100300506032b657004220420", X25519: "302e020100300506032b656e04220420" };
 
 /** All worlds of a process share compiled code. Each realm still has its own instance. */
-const modules = new Map<string, WebAssembly.Module>();
+const modules: { source: Buffer; module: WebAssembly.Module }[] = [];
 
 const nameOf = (algorithm: string | { name: string }): string =>
   typeof algorithm === "string" ? algorithm : algorithm.name;
@@ -18,9 +18,11 @@ const view = (data: BufferSource): Uint8Array =>
 const toArrayBuffer = (bytes: Uint8Array): ArrayBuffer => new Uint8Array(bytes).buffer;
 
 function compile(bytes: BufferSource): WebAssembly.Module {
-  const digest = createHash("sha1").update(view(bytes)).digest("hex");
-  if (!modules.has(digest)) modules.set(digest, new WebAssembly.Module(bytes));
-  return modules.get(digest);
+  const known = modules.find(({ source }) => source.length === bytes.byteLength && source.equals(view(bytes)));
+  if (known) return known.module;
+  const module = new WebAssembly.Module(bytes);
+  modules.push({ source: Buffer.from(view(bytes)), module });
+  return module;
 }
 
 async function generateKey(secret: Buffer, algorithm, isExtractable: boolean, usages: KeyUsage[]): Promise<unknown> {

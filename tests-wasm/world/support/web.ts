@@ -181,5 +181,12 @@ export function webGlobals(realm: Realm, link: Link, site?: Site): object {
 /** The package's own files come from the HTTP cache, so they also load offline. */
 function cachedFile(path: string): Response {
   const type = path.endsWith(".wasm") ? "application/wasm" : "text/javascript";
-  return new Response(packageFile(path), { headers: { "content-type": type } });
+  // `Response` would copy a buffer, and a module has megabytes.
+  const body = new ReadableStream({
+    start(controller) {
+      controller.enqueue(packageFile(path));
+      controller.close();
+    },
+  });
+  return new Response(body, { headers: { "content-type": type } });
 }
