@@ -10,9 +10,9 @@ import type { Visit } from "./visit.js";
 export const ACCUSATION =
   /^(verify\/(?!key-unresolved)|evidence\/|protocol\/)|^client\/(unexplained-gap|position-rolled-back)$/;
 
-/** Whether the item was deleted, or its signer had no right to write it. Other checks demand its absence. */
-export const mustBeAbsent = ({ isUnauthorized, deletion, kind, tenant }: Item): boolean =>
-  Boolean(isUnauthorized || deletion || tenant.deletion || (kind === "edit" && tenant.documentDeletion));
+/** Whether the item was deleted, is too large, or its signer had no right to write it. Other checks demand its absence. */
+export const mustBeAbsent = ({ isUnauthorized, isOversized, deletion, kind, tenant }: Item): boolean =>
+  Boolean(isUnauthorized || isOversized || deletion || tenant.deletion || (kind === "edit" && tenant.documentDeletion));
 
 /** Whether the provider has logged the item, or its page was told that it is stored and will be sent. */
 export const isPromised = (item: Item): boolean =>

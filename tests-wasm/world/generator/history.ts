@@ -94,6 +94,7 @@ export function generate(seed: number): History {
       ),
     )
     .filter(Boolean);
+  enabled.push(...possible.filter((kind) => STEPS[kind].isCommon && random.chance(1 / 3)));
   enabled.push(...(theme?.kinds.filter((kind) => possible.includes(kind)) ?? []));
 
   const values = new Map<readonly string[], string[]>();

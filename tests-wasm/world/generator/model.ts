@@ -34,8 +34,8 @@ export interface Item {
   /** Of an edit: a later edit has reversed it. */
   isReversed?: boolean;
   /** The page that made it. */
-  page?: { onStored: (() => unknown) | undefined; openedAtMs: number; stream: string | undefined };
-  /** Its page may not have known its user yet, and so may hold it apart from the outbox that tabs share. */
+  page?: { onStored: (() => unknown) | undefined };
+  /** Its page may not have known its user yet. That matters only on a device that users share. */
   isHeld?: boolean;
   /** Its record has been older than the retention. */
   mayExpire?: boolean;
@@ -45,6 +45,8 @@ export interface Item {
   isRepeated?: boolean;
   /** Its writer never learned the outcome, and has sent it again after the provider had forgotten it (`spec/RETRIES.md`). */
   isRetriedLate?: boolean;
+  /** It is too large for a record. */
+  isOversized?: boolean;
   /** Its signer had no right to write it. */
   isUnauthorized?: boolean;
   /** Of a file: its uploader has deleted it. */
@@ -93,8 +95,8 @@ export class Tenant {
   documentDeletion: Decision | undefined;
   /** The tenant that the document has moved to. */
   documentMove: (Decision & { to: Tenant }) | undefined;
-  /** From each start of a backup's provider to the end of its recovery. */
-  readonly restores: { fromMs: number; toMs: number }[] = [];
+  /** From each start of a backup's provider to the end of its recovery. Both sides have lost all after `knownUntilMs`. */
+  readonly restores: { fromMs: number; toMs: number; knownUntilMs: number }[] = [];
   /** The stream has been older than its retention, so a gap is true. */
   mayHaveGap = false;
 
@@ -124,6 +126,8 @@ export type Cause =
   | "clock"
   /** Of a device: another user signed in. */
   | "sign-in"
+  /** Of a device: the application did not accept its token or cookie. */
+  | "expired-sign-in"
   /** Of `USER on DEVICE`. */
   | "sign-out"
   /** Of a member: from the start of a removal to the end of the readmission. */

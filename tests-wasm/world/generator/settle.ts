@@ -5,6 +5,7 @@ import { excuseOf, lagOf } from "./checks/convergence.js";
 import { checkDeletion, checkFileServed } from "./checks/deletion.js";
 import { checkGaps, lackedBy } from "./checks/delivery.js";
 import { checkLog } from "./checks/log.js";
+import { checkFailedAppends } from "./checks/outbox.js";
 import { checkDecisions, reportUnfinished } from "./checks/owner-calls.js";
 import { type Coverage, count } from "./coverage.js";
 import { isOwed, isPromised, mayLack, mustBeAbsent, noteExpiredRetries } from "./excuses.js";
@@ -74,6 +75,7 @@ export async function settle(stage: Stage, coverage: Coverage): Promise<void> {
     checkGaps(stage, visit);
   }
   for (const visit of stage.visits) await checkEvidence(stage, visit);
+  for (const visit of stage.visits) await checkFailedAppends(stage, visit);
 
   const excused = new Set<Item>();
   for (const tenant of living) for (const item of await deliver(stage, tenant)) excused.add(item);
@@ -136,10 +138,13 @@ async function deliver(stage: Stage, tenant: Tenant): Promise<Item[]> {
     if (!isSent) await noteExpiredRetries(stage, stage.tabs.get(`${device} again`));
   }
   await waitFor(stage, () => awaited().length === 0, unsent().length > 0 ? 10_000 : PATIENCE_MS);
+  const unreadable = await unreadableFiles(stage, newcomer);
+  // An item that was logged during these waits is still on its way.
+  await waitFor(stage, () => !awaited().some(({ durableAtMs }) => stage.world.now - durableAtMs < IN_FLIGHT_MS));
   checkGaps(stage, newcomer);
   if (working) stop();
 
-  const missing = [...lacked(), ...(await unreadableFiles(stage, newcomer))];
+  const missing = [...lacked(), ...unreadable];
   const excused = missing.filter((item) => mayLack(stage, newcomer, item));
   for (const item of missing.filter((it) => !excused.includes(it)))
     model.report(

@@ -24,6 +24,11 @@ const PATIENCE_MS = 120_000;
 const userOf = (headers: Headers): string | undefined =>
   /^[a-z]+/.exec(headers.get("authorization")?.slice(7) ?? headers.get("cookie") ?? "")?.[0];
 
+function signInPage({ redirect }: Request): Response {
+  if (redirect !== "follow") return new Response(null, { status: 302, headers: { location: "/login" } });
+  return new Response('<input type="password">', { headers: { "content-type": "text/html" } });
+}
+
 /** One process of the owner. */
 export interface Owner {
   process: NodeProcess;
@@ -63,6 +68,10 @@ export class Site {
   readonly providers: Provider[] = [];
   /** By machine: what a proxy answers in place of the endpoint. */
   readonly outages = new Map<string, ResponseInit>();
+  /** By machine: whether its expired sign-in gets a `401` from the endpoint, or a `redirect` to the sign-in page. */
+  readonly expiredSignIns = new Map<string, string>();
+  /** By `USER on DEVICE/TENANT`: when the endpoint first admitted it. */
+  readonly firstAnswersMs = new Map<string, number>();
   /** By machine and tenant: the endpoint's last answer. */
   readonly answers = new Map<string, AccessAnswer>();
   /** By user: every data key that the endpoint has given out. */
@@ -298,6 +307,9 @@ export class Site {
     // A request that follows the proxy's redirect ends at the maintenance page.
     const isFollowed = outage?.status === 302 && request.redirect === "follow";
     if (outage) return new Response("<h1>Back soon</h1>", isFollowed ? { status: 503 } : outage);
+    const expiry = this.expiredSignIns.get(from.name);
+    if (expiry === "redirect") return signInPage(request);
+    if (expiry) for (const header of ["authorization", "cookie"]) request.headers.delete(header);
     if (realm.isEnded) return failure;
     const response = await Promise.race([
       this.world.network.server(name).fetch(request, from),
@@ -306,6 +318,8 @@ export class Site {
     if (!response.ok || request.url.endsWith("/unread")) return response;
     const [answer, user] = [await response.json(), userOf(request.headers)];
     this.answers.set(from.name + new URL(request.url).pathname, answer);
+    const seat = `${user} on ${from.name}${new URL(request.url).pathname}`;
+    if (!this.firstAnswersMs.has(seat)) this.firstAnswersMs.set(seat, this.world.now);
     const keys = answer.dataKeys?.map(({ key }) => key) ?? [];
     this.keysGiven.set(user, new Set([...(this.keysGiven.get(user) ?? []), ...keys]));
     return Response.json(answer, response);

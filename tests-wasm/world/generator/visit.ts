@@ -9,11 +9,12 @@ import { holdClient } from "../support/module-download.js";
 import { checkLackOfEvidence } from "./checks/accusations.js";
 import { checkError, UNREACHABLE } from "./checks/calls.js";
 import { confirmDurable } from "./checks/log.js";
-import { noteExpiredRetries } from "./excuses.js";
 import { type Item, type Place, TEXTS, type Tenant } from "./model.js";
 import type { Stage } from "./stage.js";
 
 const RELOAD_MS = 5_000;
+/** Another tab has replaced a silent leader by then. */
+const TAKEOVER_MS = 15_000;
 /** A newcomer downloads the client for this long, so its first reader hears each lie before the client does. */
 export const DOWNLOAD_MS = 300;
 /** With this many further documents, a client proves them all by the stream's outline. */
@@ -81,6 +82,9 @@ export class Visit {
   isUnmounted = false;
   /** The checks have not seen the latest messages or edits. */
   hasNews = false;
+  /** Resolves when the tab has ended, or has frozen for good. */
+  readonly gone: Promise<void>;
+  #leave: () => void;
   #isDisconnected = false;
 
   constructor(
@@ -118,17 +122,14 @@ export class Visit {
       const other = new yjs.RemudaProvider(connection, `page ${at}`, new Y.Doc());
       other.on("connection-error", (error) => this.#note("document", error));
     }
-    const ended = new Promise<boolean>((resolve) => this.tab.realm.onEnd(() => resolve(false)));
+    this.gone = new Promise((resolve) => (this.#leave = resolve));
+    this.tab.realm.onEnd(this.#leave);
     const started = connection.then((client) => this.#start(client)).catch((thrown) => this.#end(thrown));
-    this.ready = Promise.race([started, ended]);
+    this.ready = Promise.race([started, this.gone.then(() => false)]);
   }
 
   get isOpen(): boolean {
     return !this.tab.realm.isEnded && !this.#isDisconnected;
-  }
-
-  get stream(): string | undefined {
-    return this.client?.setup.options.streamId;
   }
 
   /** The checkpoint through which the document is complete. */
@@ -150,7 +151,7 @@ export class Visit {
     const done = action()
       .catch((thrown) => (thrown?.code ? this.#note(name, thrown, startMs) : Promise.reject(thrown)))
       .finally(() => this.calls.delete(call));
-    return Promise.race([done, new Promise<void>((resolve) => this.tab.realm.onEnd(resolve))]);
+    return Promise.race([done, this.gone]);
   }
 
   async disconnect(): Promise<void> {
@@ -160,6 +161,20 @@ export class Visit {
     await this.client.close();
     this.stage.model.note("tab-change", this.device);
     this.#isDisconnected = true;
+  }
+
+  /** The tab never runs again. Unless the browser tells it so, the other tabs must wait for the end of its lease. */
+  async freeze(isTold: boolean): Promise<void> {
+    const { model, world } = this.stage;
+    this.#isDisconnected = true;
+    model.happened.add("frozen tab");
+    model.note("tab-change", this.device);
+    if (!isTold) {
+      this.stage.stalledUntilMs = Math.max(this.stage.stalledUntilMs, world.now + TAKEOVER_MS);
+      void model.during("outage", this.device, model.during("tab-change", this.device, world.timer(TAKEOVER_MS)));
+    }
+    await this.tab.freeze(isTold);
+    this.#leave();
   }
 
   #accessOptions(device: Device): AccessOptions | undefined {
@@ -203,11 +218,6 @@ export class Visit {
   async #start(client: Remuda): Promise<boolean> {
     this.client = client;
     client.addEventListener("failure", ({ detail }) => this.#note("event", detail.failure));
-    // A failed append does not move to a successor, so the last outbox may no longer list it.
-    client.addEventListener("append", ({ detail }) => {
-      if (detail.failure?.code === "provider/idempotency-expired")
-        void this.attempt("outbox", () => noteExpiredRetries(this.stage, this));
-    });
     const watch = ({ connection, halted }: Remuda["status"]): void => {
       this.hasConnected ||= connection === "open";
       if (!halted) return;
@@ -244,17 +254,25 @@ export class Visit {
     return this.stage.features.has("patient") ? this.tab.realm.random.pick([100, 2_000, 12_000]) : 100;
   }
 
+  /** Whether only an expired sign-in explains a refusal. */
+  #hasOnlyExpired(): boolean {
+    const { model } = this.stage;
+    const mayBeRemoved = model.had("removal", this.tenant.member(this.user)) || model.had("sign-in", this.device);
+    return !mayBeRemoved && model.had("expired-sign-in", this.device, this.openedAtMs);
+  }
+
   #end(thrown: { code?: string }): false {
     if (!thrown?.code) throw thrown;
     if (thrown.code === this.error) return false;
     this.error = thrown.code;
     this.#note("halt", { code: thrown.code }, this.client ? undefined : this.openedAtMs);
     // A refusal is no reason to end a chat. The page is loaded again, so that the history can go on.
-    const isPassing = Boolean(this.chat) && UNREACHABLE.test(thrown.code);
+    const isExpired = thrown.code === "client/access-denied" && this.#hasOnlyExpired();
+    const isPassing = Boolean(this.chat) && (UNREACHABLE.test(thrown.code) || isExpired);
     if (isPassing && !this.isDishonest && !this.stage.model.had("lie", this.device))
       this.stage.model.report(`convergence/needs-reload:${thrown.code}`, `${this}`);
     if (thrown.code === "client/stream-changed") this.tab.realm.scope.setTimeout(this.reload, this.#movedReloadMs());
-    else if (isPassing || (!this.chat && !/access-denied|signed-out|stream-deleted/.test(thrown.code)))
+    else if (isPassing || isExpired || (!this.chat && !/access-denied|signed-out|stream-deleted/.test(thrown.code)))
       this.tab.realm.scope.setTimeout(this.reload, RELOAD_MS);
     return false;
   }

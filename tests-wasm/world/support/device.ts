@@ -153,6 +153,15 @@ export class Tab {
     this.realm.pause();
   }
 
+  /** Stops a background tab. Only Chromium tells the page. */
+  async freeze(isTold: boolean): Promise<void> {
+    this.#setVisibility("hidden");
+    if (isTold) emit(this.#document, new Event("freeze"));
+    const { clock } = this.device;
+    await new Promise<void>((resolve) => clock.at(clock.now, resolve));
+    this.realm.pause();
+  }
+
   back(): void {
     this.realm.resume();
     emit(this.#document, new Event("resume"));

@@ -9,12 +9,16 @@ import { follows } from "./log.js";
 /** A page's clock and the date of its message may differ by the time that an append takes. */
 const DATE_TOLERANCE_MS = 1_000;
 
-/** An open page can write between a restore and its recovery, although both backups are older than its certificate. */
-function mayBeUncertified({ model }: Stage, { tenant, records, device }: Item): boolean {
-  const isDuringRestore = (atMs: number): boolean => tenant.restores.some((it) => it.fromMs <= atMs && atMs <= it.toMs);
-  return (
-    model.happened.has("older state") && records.some(({ from, atMs }) => from === device && isDuringRestore(atMs))
-  );
+/** `authors.md`: both backups are from before the device's first visit, and its open page wrote before the recovery. */
+function mayBeUncertified({ model, site }: Stage, item: Item): boolean {
+  const { tenant, records, device, user } = item;
+  const firstVisitMs = site.firstAnswersMs.get(`${user} on ${device}/${tenant.name}`);
+  const isUncertified = tenant.restores.some(({ fromMs, toMs, knownUntilMs }) => {
+    // A sign-out deletes the device's key.
+    const isNew = firstVisitMs >= knownUntilMs || model.had("sign-out", `${user} on ${device}`, knownUntilMs);
+    return isNew && records.some(({ from, atMs }) => from === device && fromMs <= atMs && atMs <= toMs);
+  });
+  return isUncertified && model.excuse("certificate-in-no-backup", item);
 }
 
 export function checkAccess(stage: Stage, visit: Visit): void {

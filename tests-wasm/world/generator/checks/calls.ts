@@ -52,6 +52,7 @@ function causesOf({ device, user, tenant }: Visit): [Cause, subject: string, Spa
     ["clock", device, "call", [UNREACHABLE, /^client\/clock/]],
     ["clock", "provider", "call", [UNREACHABLE, DENIED, /^client\/clock|^provider\/invalid-grant$/]],
     ["sign-in", device, "ever", [/^client\/(user-changed|changes-disputed|access-denied|snapshot-refused)$/]],
+    ["expired-sign-in", device, "call", [UNREACHABLE, HANDOVER, DENIED, /^client\/access-denied$/]],
     ["sign-out", `${user} on ${device}`, "page", [/^client\/signed-out$/]],
     ["removal", tenant.member(user), "page", [UNREACHABLE, DENIED, /^client\/access-denied$/]],
     ["demotion", tenant.member(user), "page", [DENIED]],

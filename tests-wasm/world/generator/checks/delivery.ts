@@ -1,5 +1,5 @@
 /** Check 1: every reader gets the provider's log, once and in its order, or is told of a gap. */
-import { ACCUSATION, isPromised, mayLack } from "../excuses.js";
+import { ACCUSATION, isPromised, mayBeAnothers, mayLack } from "../excuses.js";
 import { logsBefore } from "../ledger.js";
 import { describe, type Item } from "../model.js";
 import type { Stage } from "../stage.js";
@@ -8,15 +8,16 @@ import { reflects } from "./assurances.js";
 
 /** Whether `first` must precede `second`: the log has it first, or one outbox had it first. */
 function precedes(first: Item, second: Item): boolean {
-  // A page that stays on a replaced stream has that stream's outbox. Its appends move at the device's next start.
-  const isLeftBehind = first.page?.stream !== second.page?.stream && first.storedAtMs > second.page?.openedAtMs;
-  const isSameOutbox =
-    first.isHeld || isLeftBehind
-      ? first.page === second.page
-      : first.device === second.device && first.user === second.user;
+  const isSameOutbox = first.device === second.device && first.user === second.user;
   const isEarlier = first.durableAtMs < second.madeAtMs || (isSameOutbox && first.storedAtMs < second.madeAtMs);
   return isEarlier || logsBefore(first, second);
 }
+
+/** A page that could not know its user may have used the outbox of the device's last one. Only the log then orders the two. */
+const mayBeInTwoOutboxes = (stage: Stage, first: Item, second: Item): boolean =>
+  first.page !== second.page &&
+  !logsBefore(first, second) &&
+  (mayBeAnothers(stage, first) || mayBeAnothers(stage, second));
 
 const shownBy = ({ model }: Stage, { messages }: Visit): Item[] =>
   messages.flatMap(({ data }) => model.items.get(data) ?? []);
@@ -49,15 +50,23 @@ export function checkChat(stage: Stage, visit: Visit): void {
     !item.isRetriedLate && (!item.isRepeated || (visit.options.from === "start" && !item.mayExpire));
   const logged = model.of(tenant, "message").filter((it) => isPromised(it) && it.durableAtMs && hasPlace(it));
   const list = [...new Set(shown)].filter((item) => logged.includes(item));
+  const isOvertaken = (item: Item): boolean =>
+    list.some((it) => it.page !== item.page && precedes(item, it) && logsBefore(it, item));
+  if (logged.some(isOvertaken)) model.happened.add("overtaken by another tab");
   for (const [at, item] of list.entries()) {
     const overtaken = list.slice(at + 1).find((later) => precedes(later, item));
-    if (overtaken && !(model.had("fork", device) && model.excuse("reader-forked", item)))
-      model.report("delivery/order", `${visit} shows ${describe(item)} before ${describe(overtaken)}`);
+    if (!overtaken) continue;
+    if (model.had("fork", device)) model.excuse("reader-forked", item);
+    else if (mayBeInTwoOutboxes(stage, overtaken, item)) model.excuse("held-on-shared-device", overtaken);
+    else model.report("delivery/order", `${visit} shows ${describe(item)} before ${describe(overtaken)}`);
   }
   for (const item of logged) {
     if (shown.includes(item) || !list.some((it) => precedes(item, it))) continue;
     const isAfterShown = visit.options.from === "start" || list.some((it) => precedes(it, item));
-    if ((isAfterShown || visit.hasReachedStart) && !mayLack(stage, visit, item))
+    if (!(isAfterShown || visit.hasReachedStart) || mayLack(stage, visit, item)) continue;
+    if (list.every((it) => !precedes(item, it) || mayBeInTwoOutboxes(stage, item, it)))
+      model.excuse("held-on-shared-device", item);
+    else
       model.report(isAfterShown ? "delivery/hole" : "delivery/false-start", `${visit} passes over ${describe(item)}`);
   }
 }

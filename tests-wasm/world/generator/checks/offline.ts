@@ -5,11 +5,12 @@ import type { Visit } from "../visit.js";
 import { reflects } from "./assurances.js";
 
 /** Whether anything since `sinceMs` may have emptied the device, or made its data unusable. */
-function mayLackData({ model }: Stage, { device, user, tenant }: Visit, sinceMs: number): boolean {
+function mayLackData({ model }: Stage, { device, user, tenant, openedAtMs }: Visit, sinceMs: number): boolean {
   return (
     Boolean(tenant.deletion ?? tenant.documentDeletion) ||
     (["sign-in", "breakdown", "lie"] as const).some((cause) => model.had(cause, device)) ||
     (["copy", "overwrite"] as const).some((cause) => model.had(cause, tenant.name, sinceMs)) ||
+    model.had("expired-sign-in", device, openedAtMs) ||
     model.had("sign-out", `${user} on ${device}`, sinceMs) ||
     model.had("removal", tenant.member(user), sinceMs)
   );

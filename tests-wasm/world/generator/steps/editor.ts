@@ -7,6 +7,8 @@ import { type Action, CHOICES, chosen, inTab, make, type StepKind, TABS } from "
 
 /** More than one record takes. */
 const PASTE = "lorem ipsum ".repeat(6_000);
+/** An answer crosses an ordinary link within this time. */
+const ANSWER_MS = 22;
 
 async function save(stage: Stage, { page, device }: Visit, item: Item): Promise<void> {
   await page.whenStored();
@@ -76,21 +78,20 @@ const archive: Action = async ({ model, ledger }, visit) => {
     model.report("assurances/archived-without-snapshot", `${visit}`);
 };
 
-const prove: Action = async ({ world }, { page, tenant, tab, expectedErrors }) => {
-  let isWaiting = true;
-  const end = (): unknown => (isWaiting = false);
-  const proven = page.whenProven().finally(end);
-  tab.realm.onEnd(end);
-  while (isWaiting) {
-    // No member can bring a deleted document back, so the user does what the error says.
-    if (tenant.documentDeletion && page.error?.code === "client/history-missing") {
-      // The proof finds the records that have left the index and have not expired yet.
-      expectedErrors.push(/^client\/index-incomplete$/);
-      page.acceptGap();
+/** The provider or the tab dies when the provider has accepted a large edit, and has not made it durable. */
+const pasteAndCrash: Action = (stage, visit, victim) => {
+  const { model, ledger, site, world } = stage;
+  const saving = type(stage, visit, "8", PASTE);
+  ledger.onArrival.set(visit.undoable.at(-1), async () => {
+    await world.timer(ANSWER_MS);
+    if (stage.calm.signal.aborted) return;
+    if (victim === "tab") visit.tab.crash();
+    else if (site.provider.isRunning) {
+      model.note("outage", "provider");
+      site.provider.restart();
     }
-    await Promise.race([proven, world.timer(5_000)]);
-  }
-  await proven;
+  });
+  return saving;
 };
 
 const onDocument = { streamClass: "fast", isProbe: true } as const;
@@ -105,6 +106,12 @@ export const EDITOR_STEPS: Record<string, StepKind> = {
     args: [TABS, CHOICES],
     run: inTab("edit", (stage, visit, at) => type(stage, visit, at, PASTE)),
   },
+  pasteAndCrash: {
+    args: [TABS, ["provider", "provider", "tab"]],
+    streamClass: "fast",
+    isCommon: true,
+    run: inTab("edit", pasteAndCrash),
+  },
   archive: { ...onDocument, args: [TABS], run: inTab("whenArchived", archive) },
-  prove: { ...onDocument, args: [TABS], run: inTab("whenProven", prove) },
+  prove: { ...onDocument, args: [TABS], run: inTab("whenProven", (_, { page }) => page.whenProven()) },
 };

@@ -1,7 +1,7 @@
 /** Members upload, list, read and delete files. */
 import { wasDisturbed } from "../checks/calls.js";
 import { confirmDurable } from "../checks/log.js";
-import { isOwed } from "../excuses.js";
+import { isOwed, mayBeAnothers } from "../excuses.js";
 import { describe, type Item } from "../model.js";
 import type { Stage } from "../stage.js";
 import type { Visit } from "../visit.js";
@@ -13,7 +13,7 @@ const FILE_BYTES = { small: 0, large: 600_000 };
 const storedFiles = (stage: Stage, { tenant }: Visit): Item[] =>
   stage.model.of(tenant, "file").filter((it) => it.durableAtMs && isOwed(stage, it));
 
-const upload: Action = async (stage, visit, size) => {
+export const upload: Action = async (stage, visit, size) => {
   const item = make(stage, visit, "file");
   const content = item.text.padStart(FILE_BYTES[size] ?? 0);
   const file = [new Blob([content]), { lane: "chat" }] as const;
@@ -40,7 +40,7 @@ const download: Action = async (stage, visit) => {
 };
 
 const deleteFile: Action = async (stage, visit) => {
-  const item = storedFiles(stage, visit).find(({ user, isHeld }) => user === visit.user && !isHeld);
+  const item = storedFiles(stage, visit).find((it) => it.user === visit.user && !mayBeAnothers(stage, it));
   if (!item) return;
   item.deletion = { startedAtMs: stage.world.now, device: visit.device };
   await visit.tab.imports.files.deleteFile(visit.client, stage.files.get(item).reference);

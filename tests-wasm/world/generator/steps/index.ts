@@ -2,6 +2,7 @@ import { DEVICE_STEPS } from "./device.js";
 import { EDITOR_STEPS } from "./editor.js";
 import { FEATURE_STEPS } from "./features.js";
 import { FILE_STEPS } from "./files.js";
+import { LIMIT_STEPS } from "./limits.js";
 import { MEMBER_STEPS } from "./member.js";
 import { NETWORK_STEPS } from "./network.js";
 import { OPERATOR_STEPS } from "./operator.js";
@@ -11,6 +12,7 @@ import { QUEUE_STEPS } from "./queue.js";
 import { SERVER_STEPS } from "./server.js";
 import type { StepKind } from "./step.js";
 import { TIME_STEPS } from "./time.js";
+import { UNCONFIRMED_STEPS } from "./unconfirmed.js";
 import { USER_STEPS } from "./user.js";
 
 /** A seed draws a few actors. Those with many kinds of fault stand here twice. */
@@ -20,6 +22,7 @@ export const ACTORS: Record<string, StepKind>[] = [
     steps,
   ]),
   ...[EDITOR_STEPS, FEATURE_STEPS, { ...FILE_STEPS, ...QUEUE_STEPS }, SERVER_STEPS, DEVICE_STEPS, TIME_STEPS],
+  ...[UNCONFIRMED_STEPS, LIMIT_STEPS],
 ];
 
 export const STEPS: Record<string, StepKind> = Object.assign({}, ...ACTORS);

@@ -1,9 +1,6 @@
 /** Faults between a device and the servers. */
 import type { Direction } from "../../support/network.js";
-import { APP } from "../../support/world.js";
-import { expectOfflineStart } from "../checks/offline.js";
 import type { Stage } from "../stage.js";
-import { edit } from "./editor.js";
 import { DEVICES, DURATIONS, inTab, make, type StepKind, TABS } from "./step.js";
 import { send } from "./user.js";
 
@@ -12,8 +9,6 @@ const PROXY_ANSWERS: Record<string, ResponseInit> = {
   error: { status: 502 },
   maintenance: { status: 302, headers: { location: "/maintenance.html" } },
 };
-/** A page without a network has read its storage by then. */
-const LOAD_MS = 900;
 const SPANS = [...DURATIONS, "always"];
 
 const outage = (stage: Stage, name: string, ms: string): Promise<void> =>
@@ -26,10 +21,16 @@ async function cut(stage: Stage, name: string, what: string, ms: string): Promis
   link.restore();
 }
 
-async function offline(stage: Stage, name: string, ms: string): Promise<void> {
+export async function offline(stage: Stage, name: string, ms: string): Promise<void> {
   stage.device(name).setOnline(false);
   await outage(stage, name, ms);
   stage.device(name).setOnline(true);
+}
+
+export async function endpointDown(stage: Stage, name: string, ms: string, answer = "error"): Promise<void> {
+  stage.site.outages.set(name, PROXY_ANSWERS[answer]);
+  await outage(stage, name, ms);
+  stage.site.outages.delete(name);
 }
 
 export const NETWORK_STEPS: Record<string, StepKind> = {
@@ -63,38 +64,5 @@ export const NETWORK_STEPS: Record<string, StepKind> = {
     }),
   },
   offline: { args: [DEVICES, DURATIONS], run: offline },
-  /** A user opens a tab without a network and writes. The tab ends as soon as it says that everything is stored, or a moment later. */
-  visitOffline: {
-    args: [DEVICES, ["close", "crash"], ["atOnce", "loaded", "loaded"]],
-    isEveryday: true,
-    async run(stage, name, ending, start = "atOnce") {
-      const [away, visit] = [offline(stage, name, "3000"), await stage.load(`${name}3`)];
-      const checkStart = expectOfflineStart(stage, visit);
-      const write = async (): Promise<void> => {
-        if (start === "loaded") await stage.world.timer(LOAD_MS);
-        const { link } = stage.device(name);
-        // A skip of time ends the wait early, and on a delayed link the first request has not failed yet.
-        const hadTime = stage.world.now === visit.openedAtMs + LOAD_MS && link.latencyMs[1] < LOAD_MS;
-        if (hadTime && !link.reaches(APP)) checkStart();
-        if (!(await visit.ready) || !visit.isOpen) return;
-        await new Promise<void>((stored) => {
-          const writes = visit.page ? [send, edit] : [send];
-          let left = writes.length;
-          visit.onStored = () => --left === 0 && stored();
-          void visit.attempt("send", () => Promise.all(writes.map((it) => it(stage, visit))));
-        });
-      };
-      await Promise.race([write(), stage.lasting(2_000)]);
-      if (start === "loaded") await stage.lasting(LOAD_MS);
-      await Promise.all([away, visit.isOpen && visit.tab[ending]()]);
-    },
-  },
-  endpointDown: {
-    args: [DEVICES, SPANS, Object.keys(PROXY_ANSWERS)],
-    async run(stage, name, ms, answer = "error") {
-      stage.site.outages.set(name, PROXY_ANSWERS[answer]);
-      await outage(stage, name, ms);
-      stage.site.outages.delete(name);
-    },
-  },
+  endpointDown: { args: [DEVICES, SPANS, Object.keys(PROXY_ANSWERS)], run: endpointDown },
 };

@@ -165,7 +165,8 @@ async function restore(
   const [shelf, tenants] = [shelfOf(site), Object.values(model.tenants)];
   const backup = takeBackup(shelf.provider, what === "state" ? "0" : providerAge);
   const stateBackup = takeBackup(shelf.state, what === "provider" ? "0" : stateAge);
-  const span = { fromMs: world.now, toMs: Infinity };
+  const knownUntilMs = what === "both" ? Math.max(backup.atMs, stateBackup.atMs) : Infinity;
+  const span = { fromMs: world.now, toMs: Infinity, knownUntilMs };
   site.stopServers();
   model.begin("outage", "owner");
   for (const tenant of tenants) {

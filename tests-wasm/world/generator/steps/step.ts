@@ -9,6 +9,8 @@ export interface StepKind {
   streamClass?: "fast" | "standard";
   /** Every seed enables it. */
   isEveryday?: boolean;
+  /** It is ordinary trouble, which a third of the seeds enable. */
+  isCommon?: boolean;
   /** It is an honest call. Any seed may also make it after the faults, when it must succeed at once. */
   isProbe?: boolean;
   /** Kinds that give this one something to act on. Each often comes just before it, in this order. */

@@ -35,6 +35,15 @@ export function send(stage: Stage, visit: Visit, item = make(stage, visit, "mess
   return track(stage, item, visit.chat.append(item.text));
 }
 
+/** The user takes a message back before the page says that it was sent. */
+export async function retract(stage: Stage, visit: Visit): Promise<void> {
+  const item = Object.assign(make(stage, visit, "message"), { isDismissed: true });
+  const appending = visit.chat.append(item.text);
+  visit.expectedErrors.push(/^(outbox\/withdrawn|client\/outcome-forgotten)$/);
+  await visit.client.dismiss((await appending).entry);
+  await track(stage, item, appending);
+}
+
 export async function pageBack(stage: Stage, visit: Visit): Promise<void> {
   const [startMs, failures, wasOpen] = [
     stage.world.now,
@@ -53,7 +62,7 @@ async function signOut(stage: Stage, visit: Visit, naming: string): Promise<void
   const [{ model, world }, { user, device, tab }] = [stage, visit];
   const [subject, startMs, earlier] = [`${user} on ${device}`, world.now, [...model.items.values()]];
   const signingOut = tab.imports.remuda.signOut(...(naming === "named" ? [user] : []));
-  await model.during("sign-out", subject, Promise.race([signingOut, new Promise<void>((end) => tab.realm.onEnd(end))]));
+  await model.during("sign-out", subject, Promise.race([signingOut, visit.gone]));
   await world.timer(2_000);
   if (!visit.isOpen || visit.isAway) return;
   if (!visit.client.status.halted) model.report("access/still-signed-in", `${visit}`);
@@ -86,18 +95,7 @@ export const USER_STEPS: Record<string, StepKind> = {
     run: inTab("send", (stage, visit) => Promise.all([1, 2, 3].map(() => send(stage, visit)))),
   },
   pageBack: { args: [TABS], isEveryday: true, isProbe: true, run: inTab("loadEarlier", pageBack) },
-  /** The user takes a message back before the page says that it was sent. */
-  retract: {
-    args: [TABS],
-    needs: ["offline"],
-    run: inTab("send", async (stage, visit) => {
-      const item = Object.assign(make(stage, visit, "message"), { isDismissed: true });
-      const appending = visit.chat.append(item.text);
-      visit.expectedErrors.push(/^(outbox\/withdrawn|client\/outcome-forgotten)$/);
-      await visit.client.dismiss((await appending).entry);
-      await track(stage, item, appending);
-    }),
-  },
+  retract: { args: [TABS], needs: ["offline"], run: inTab("send", retract) },
   /** The application shows another view. The tab stays open, so only `close` can hand the connection to another tab. */
   disconnect: {
     args: [TABS],
@@ -106,6 +104,11 @@ export const USER_STEPS: Record<string, StepKind> = {
   },
   close: { args: [TABS], run: ifOpen((_, { tab }) => tab.close()) },
   crash: { args: [TABS], run: ifOpen(async (_, { tab }) => tab.crash()) },
+  freeze: {
+    args: [TABS, ["told", "untold"]],
+    isCommon: true,
+    run: ifOpen(async (_, visit, manner) => visit.isAway || visit.freeze(manner === "told")),
+  },
   suspend: {
     args: [TABS, DURATIONS],
     run: ifOpen(async (stage, visit, ms) => {
