@@ -8,9 +8,11 @@ use std::collections::BTreeSet;
 use anyhow::{Context, Result};
 use remuda_store::{Read, Transaction};
 use remuda_wire::grant::{StreamGrant, Verb};
+use remuda_wire::scope::LaneScope;
 use remuda_wire::{object, Bytes, Bytes32, Canonical};
 use serde::Serialize;
 
+use crate::deleted_files;
 use crate::documents::{require_lane, Denied};
 use crate::env::Env;
 use crate::expiry::Cutoff;
@@ -148,6 +150,7 @@ pub fn begin(
         let admitted = Budget::Files.admit(transaction, env.limit(), sharer, file.charge())?;
         admitted.map_err(|refusal| Denied::Full(refusal.message))?;
         Budget::Files.charge(transaction, member, file.charge())?;
+        deleted_files::remove(transaction, id)?;
         FILES.put(transaction, id, &file);
         MANIFESTS.put(transaction, id, &Raw(manifest.bytes));
         record_upload(transaction, id, now_ms, vec![0; count])?;
@@ -220,7 +223,9 @@ pub fn get(env: &Env, grant: &StreamGrant, id: Bytes32, index: Option<u32>) -> R
 }
 
 fn find(source: &dyn Read, grant: &StreamGrant, id: Bytes32) -> Result<StoredFile, Denied> {
-    let file = FILES.get(source, id)?.ok_or(Denied::NoFile)?;
+    let Some(file) = FILES.get(source, id)? else {
+        return Err(if deleted_files::contains(source, id)? { Denied::DeletedFile } else { Denied::NoFile });
+    };
     require_lane(grant, &file.lane)?;
     Ok(file)
 }
@@ -236,15 +241,46 @@ fn is_moderator(caller: &AdmittedGrant) -> bool {
 /// Unless the caller uploaded the file or is a moderator.
 pub fn delete(env: &Env, caller: &AdmittedGrant, id: Bytes32) -> Result<(), Denied> {
     env.store.write(|transaction| {
-        let Some(file) = FILES.get(transaction, id)? else { return Ok(()) };
+        let Some(file) = FILES.get(transaction, id)? else {
+            // The reference of a queued file can reach readers before its upload begins.
+            if caller.grant.verbs.contains(Verb::Append) {
+                deleted_files::insert(transaction, id)?;
+            }
+            return Ok(());
+        };
         require_lane(&caller.grant, &file.lane)?;
         let is_own = file.member == caller.member() && caller.grant.verbs.contains(Verb::Append);
         if !is_own && !is_moderator(caller) {
             let cause = "only its uploader with APPEND, or a grant with LANE_ADMIN and GROUP_ADMIN, may delete a file";
             return Err(Denied::Forbidden(cause.into()));
         }
+        deleted_files::insert(transaction, id)?;
         Ok(file.remove(transaction, id)?)
     })
+}
+
+/// Notes the files that an earlier stream has deleted, except those that this stream has. Returns all deleted files, oldest first.
+///
+/// # Errors
+/// Unless the caller's grant covers every lane. Only a moderator may pass `inherited` files.
+pub fn deleted(env: &Env, caller: &AdmittedGrant, inherited: &[Bytes32]) -> Result<Vec<Bytes32>, Denied> {
+    if !matches!(caller.grant.lane_scope, LaneScope::Any) {
+        return Err(Denied::Forbidden("the list of deleted files needs a grant for every lane".into()));
+    }
+    if !inherited.is_empty() && !is_moderator(caller) {
+        return Err(Denied::Forbidden("copying deletions needs LANE_ADMIN and GROUP_ADMIN".into()));
+    }
+    for ids in inherited.chunks(PAGE_FILES) {
+        env.store.write(|transaction| {
+            for &id in ids {
+                if FILES.get(transaction, id)?.is_none() {
+                    deleted_files::insert(transaction, id)?;
+                }
+            }
+            anyhow::Ok(())
+        })?;
+    }
+    Ok(deleted_files::list(&*env.store)?)
 }
 
 /// The complete files of the grant's lanes, ascending by id. A page before the last may be empty.
@@ -308,6 +344,7 @@ pub(crate) fn delete_lanes(env: &Env, lanes: &[Bytes32]) -> Result<()> {
             let is_deleted = lanes.contains(&file.lane);
             step.spend(if is_deleted { usize::try_from(file.size)? } else { 0 });
             if is_deleted {
+                deleted_files::insert(transaction, id)?;
                 file.remove(transaction, id)?;
             }
         }

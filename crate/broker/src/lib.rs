@@ -18,6 +18,7 @@ pub mod broker;
 pub mod chain;
 pub mod claim;
 pub mod clock;
+mod deleted_files;
 mod deliver;
 pub mod documents;
 pub mod env;

@@ -98,7 +98,7 @@ async function findUnread(
   signal: AbortSignal,
 ): Promise<Item[] | null> {
   const first = await items.next();
-  if (first.done) return [];
+  if (first.done) return null;
   let unread: Item[] = [];
   for (let [page, count] = [[first.value], NEAR_END.last]; page[0]; count = Math.min(2 * count, MAX_PAGE)) {
     const handled = page.map(isHandled).lastIndexOf(true);

@@ -7,6 +7,7 @@ import { type ListedMessages, listMessages } from "./message-list.js";
 import { NEAR_END, type Reader, readRange, toRange } from "./message-range.js";
 import type { HistoryOptions } from "./pager.js";
 import type { Port } from "./port.js";
+import { untilPassed } from "./range-end.js";
 import type { Remuda, SubscribeOptions } from "./remuda.js";
 import { Repeats } from "./repeats.js";
 import type { Subscription } from "./subscription.js";
@@ -18,7 +19,10 @@ import { UnsentMessages } from "./unsent.js";
 export interface MessagesOptions<T> extends HistoryOptions, Omit<SubscribeOptions, "after"> {
   /** Starts after this item number, or after a `position` of a message or of `changes()`. A position needs no stored data. */
   after?: bigint | number | string | null | undefined;
-  /** Ends the iteration with the record at this `position`. With null, which `changes()` gives for an expired record, it ends at once. */
+  /**
+   * Ends the iteration with the record at this `position`, or with the gap in its place. With null, which `changes()` gives for an expired record, it ends at once.
+   * It throws `client/stream-rolled-back` if a recovered or migrated stream has neither that record nor a later one.
+   */
   through?: string | null | undefined;
   /** Checks each JSON value and gives it its type, as a schema's `parse` does. Without it, `T` is only the writers' word. */
   parse?: Parse<T>;
@@ -83,7 +87,11 @@ export function openMessages<T>(remuda: Remuda, lane: string, options?: Messages
       const signal = rest.signal ? AbortSignal.any([rest.signal, end.signal]) : end.signal;
       const open = (from: HistoryOptions["from"] = start): Reader => {
         const source = from === start ? subscription : remuda.subscribe({ ...spec, from });
-        return { subscription: source, items: readItems(remuda, source, afterItem ? repeats : null, signal) };
+        const read = (until: AbortSignal): Reader["items"] =>
+          readItems(remuda, source, afterItem ? repeats : null, until);
+        if (!range.through) return { subscription: source, items: read(signal) };
+        const bounds = { afterItem, through: range.through, isNearEnd: from === NEAR_END };
+        return { subscription: source, items: untilPassed(remuda, source, read, bounds, signal) };
       };
       return iterate(remuda, readRange(remuda, open, range, signal), end, toMessages);
     },

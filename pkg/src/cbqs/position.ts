@@ -1,5 +1,5 @@
 /** A message's position, as `spec/CHANGES.md` defines it. */
-import type { PlaceKey } from "../common/place.js";
+import { NEVER, type PlaceKey } from "../common/place.js";
 
 /** The stream in which a record was first appended, and its place there. */
 export interface Origin {
@@ -45,6 +45,17 @@ export function isThrough(position: string, mark: string): boolean {
   if (/^0+$/.test(stream)) return position.slice(PLACE_END) === mark.slice(PLACE_END);
   const end = stream === markStream ? PLACE_END : GENERATION_END;
   return position.slice(0, end) < mark.slice(0, end) || position === mark;
+}
+
+/** Whether `position` names a record of the client's own stream before `place`. */
+export function liesBefore({ streamId }: Lineage, position: string, place: PlaceKey): boolean {
+  const isOwn = streamId.startsWith(position.slice(GENERATION_END, STREAM_END));
+  return isOwn && position.slice(STREAM_END, PLACE_END) < place;
+}
+
+/** Whether `position` names a record of a stream that the client's own has replaced. */
+export function isInherited({ originOf }: Lineage, position: string): boolean {
+  return Number.parseInt(position.slice(0, GENERATION_END), 16) < (originOf?.(NEVER).generation ?? 0);
 }
 
 function streamPart(generation: number, streamId: string): string {

@@ -14,6 +14,11 @@ export function documentError(code: DocumentCode, details = ""): RemudaError {
   return new RemudaError({ code, remedy: "surface", meaning: MEANINGS[code], details });
 }
 
+export function deletedError(): RemudaError {
+  const meaning = "The provider says that the owner has deleted this document. Remove your application's links to it.";
+  return new RemudaError({ code: "client/history-missing", remedy: "surface", meaning });
+}
+
 /** The provider refuses a document's subscription with this code if the stream is a standard one. */
 export const WRONG_CLASS = "provider/verification-mode-incompatible";
 

@@ -15,7 +15,7 @@ const PASSIVE_TYPES = /^(image\/(png|jpeg|gif|webp|avif)|(audio|video)\/(mp4|mpe
  *
  * The call and the stream throw:
  * - `client/file-not-found`, `client/file-denied` or `client/file-corrupt`.
- *   A file from another device's queue is awaited for `retryMs` first.
+ *   A file from another device's queue is awaited for `retryMs` first, unless it was deleted.
  * - `client/file-unreachable` after `retryMs`, or `client/file-unsupported`.
  * - `client/invalid-argument` for a malformed reference, the error that ended the client, or the reason of `signal`.
  */

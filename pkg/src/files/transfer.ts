@@ -47,6 +47,9 @@ const RETRIES = { firstMs: 50, longestMs: 2_000 };
 /** Uploads that are started again because the provider has lost chunks. */
 const MAX_ROUNDS = 3;
 
+/** The body of a 410 for a deleted file (`spec/FILES.md`). */
+const DELETED = "the file was deleted";
+
 /** Refusals that a repetition does not change. An earlier provider answers 400 or 404, and a proxy 413. */
 const REFUSALS: Record<number, FileErrorCode> = {
   400: "client/file-unsupported",
@@ -116,7 +119,7 @@ export class Transfer {
     return parse(await this.request(route, body, MAX_JSON_BYTES));
   }
 
-  /** With `mayArrive`, a missing file counts as an outage. */
+  /** With `mayArrive`, a missing file counts as an outage, unless it was deleted. */
   async manifest(file: FileId, mayArrive = false): Promise<Manifest> {
     const bytes = await this.request(`files/get/${file.hash}`, NOTHING, MAX_JSON_BYTES, { mayArrive });
     const manifest = await Manifest.verify(bytes, file);
@@ -215,7 +218,8 @@ export class Transfer {
         return this.#repeat(route, body, limits, {}, causes);
       }
       const refusal = REFUSALS[status];
-      if (refusal && !(mayArrive && refusal === "client/file-not-found")) throw fileError(refusal, cause);
+      const isAwaited = mayArrive && refusal === "client/file-not-found" && !cause.endsWith(DELETED);
+      if (refusal && !isAwaited) throw fileError(refusal, cause);
       if (endMs === 0) causes.add(cause);
       endMs ||= performance.now() + this.#retryMs;
       const leftMs = endMs - performance.now();

@@ -1,6 +1,7 @@
 /** Tells which documents have changed, without opening them. */
 import type { Remuda } from "../cbqs/remuda.js";
 import { storeClient } from "../cbqs/store/client.js";
+import { permissionsOf } from "../cbqs/store/page-request.js";
 import type { Abortable } from "../common/abort.js";
 import { invalid, toId, toOptions } from "../common/arguments.js";
 
@@ -29,6 +30,8 @@ export async function documentHeads(
   const [{ signal }, waiting] = [toOptions(options), lanes.map((lane) => toId(lane, "lanes"))];
   const heads: DocumentHead[] = [];
   while (waiting.length > 0) {
+    // `connect` resolves before the client can sign a request.
+    if (["idle", "connecting"].includes(remuda.status.connection)) await permissionsOf(remuda, signal);
     const asked = waiting.splice(0, LANES_PER_REQUEST);
     const answer = await storeClient(remuda).heads(
       { lanes: [...new Set(asked)], compact: true, epoch: Infinity },

@@ -7,7 +7,7 @@ import { Alarm } from "../common/scheduling.js";
 import type { Contents } from "../documents/bundle.js";
 import { unpack } from "../documents/content.js";
 import { markAfter } from "../documents/coverage.js";
-import { documentError } from "../documents/error.js";
+import { deletedError, documentError } from "../documents/error.js";
 import type { Entry } from "../documents/message.js";
 import { readMarks } from "../documents/proof-mark.js";
 import type { Document } from "./document.js";
@@ -39,6 +39,8 @@ export class History {
   proofWaiters = 0;
   /** Why that proof has failed in this connection. */
   proofError: RemudaError | undefined;
+  /** Set while the provider's index calls the document deleted. That claim ends waits, and deletes nothing. */
+  deletion: RemudaError | null = null;
   /** The index entry under which history was found missing. A retry under the same one downloads nothing again. */
   #missingAt: string | null = null;
   /** Whether the last records did not fit into this process. */
@@ -161,6 +163,7 @@ export class History {
     const { replica, options, state } = this.document;
     const head = heads.lanes.find(({ lane }) => lane === this.lane);
     if (!head) throw RemudaError.client("client/snapshot-store", `it did not answer for lane ${this.lane}`);
+    this.deletion = head.deleted ? deletedError() : null;
     replica.note({ last: head.last });
     this.publisher.noteIndex(head);
     const acceptsGap = state.setback?.acceptsGap;
@@ -179,7 +182,8 @@ export class History {
     let after = replica.place;
     const { rollbacks } = replica;
     if (isMissing(head.expired)) {
-      problem = unusable ?? documentError("client/history-missing", "records expired before a snapshot had them");
+      problem = unusable ?? this.deletion;
+      problem ??= documentError("client/history-missing", "records expired before a snapshot had them");
       if (this.#missingAt === head.expired && !acceptsGap) throw problem;
     }
     while (after < head.last) {

@@ -11,7 +11,7 @@ import { hasCode } from "../common/failure.js";
 import { allowProxy } from "../common/proxy.js";
 import { completenessOf } from "../documents/coverage.js";
 import { mayUseDisk } from "../documents/database.js";
-import { disputedError, documentError, unacceptedError, WRONG_CLASS } from "../documents/error.js";
+import { disputedError, documentError, unacceptedError } from "../documents/error.js";
 import { Diagnosis } from "./diagnosis.js";
 import { Document } from "./document.js";
 import { Emitter } from "./emitter.js";
@@ -166,12 +166,14 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
 
   /**
    * Resolves when `synced` first becomes true, or when only content above the limits is missing. `historyError` says so.
-   * Rejects with a startup error that retrying cannot fix, on a standard stream, or with the error that halted the client.
+   * Rejects with the error of a `closed` event, with the error that ended the client, or with `client/history-missing` for a deleted document.
+   * After `destroy()` it stays pending.
    */
   get whenSynced(): Promise<void> {
-    const obstacle = ({ failure } = this.#state): unknown =>
-      failure?.code === WRONG_CLASS ? failure : this.#link && this.remuda?.status.halted && this.remuda.ended;
-    this.#whenSynced ??= this.#when(() => this.#hasSynced || this.#isCaughtUp, obstacle);
+    this.#whenSynced ??= this.#when(
+      () => this.#hasSynced || this.#isCaughtUp,
+      () => this.#syncObstacle,
+    );
     return this.#whenSynced;
   }
 
@@ -264,7 +266,7 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
   /**
    * Proves all retained history, however long it is, and resolves to `proven` or `expired`. It waits until the document is `synced`.
    * Rejects with `client/no-range-reads` or `client/document-too-large`, with the verdict on a false proof, or with the error that ended the client.
-   * It rejects with `provider/lane-closed` if history is missing and an edit has found the lane closed, as after a deletion.
+   * For a deleted document it rejects with `client/history-missing`, or with `provider/lane-closed` once an edit was refused.
    */
   async whenProven(options: Abortable = {}): Promise<Completeness> {
     if (!this.#link) await this.#until(options, () => this.#link, this.#ended);
@@ -277,7 +279,8 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
       this.historyError?.code === "client/document-too-large" && this.#document.pending === 0
         ? this.historyError
         : null;
-    const error = (): unknown => history.proofError ?? tooLarge() ?? (isDeleted() ? this.saveError : this.#ended());
+    const error = (): unknown =>
+      history.proofError ?? tooLarge() ?? (isDeleted() ? this.saveError : this.#deletion) ?? this.#ended();
     await history.proveFor(() => this.#until(options, isProven, error));
     return this.completeness;
   }
@@ -374,7 +377,8 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
   connect(): void {
     if (this.isDestroyed) return;
     this.shouldConnect = true;
-    if (this.#startFailure) this.#whenLoaded = this.#whenSynced = null;
+    if (this.#startFailure) this.#whenLoaded = null;
+    if (this.#state.failure || this.#link?.history.deletion) this.#whenSynced = null;
     this.#document.apply("retry");
     this.#link?.sender.retry();
     this.#held.abort();
@@ -426,6 +430,17 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
 
   get #isCaughtUp(): boolean {
     return !this.isDestroyed && this.#document.isSynced && this.#document.edits.lost.length === 0;
+  }
+
+  /** Nobody can supply the content that a deleted document lacks. */
+  get #deletion(): RemudaError | null {
+    return this.historyError && (this.#link?.history.deletion ?? null);
+  }
+
+  /** Applications destroy a provider that is still loading, and expect no rejection from that. */
+  get #syncObstacle(): RemudaError | null {
+    if (this.isDestroyed && !this.remuda?.status.halted) return null;
+    return this.#link?.stream.remuda.ended ?? this.#state.failure ?? this.#deletion;
   }
 
   get #unacceptedError(): RemudaError | null {

@@ -17,8 +17,8 @@ export const TYPES = {
   claim: "HeadClaim",
 };
 
-/** The routes whose answers have no fields, because one hash covers them. */
-const OPAQUE_ROUTES = ["files/get", "files/get/chunk"];
+/** The routes whose answers have no fields, because they are hashes or one hash covers them. */
+const OPAQUE_ROUTES = ["files/deleted", "files/get", "files/get/chunk"];
 
 /** The lies that apply to each shape. `other` is a value from another answer, usually of another stream. */
 export const KINDS: Record<string, Kind[]> = {

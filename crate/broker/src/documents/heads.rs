@@ -58,6 +58,9 @@ pub(super) struct LaneHead {
     expired: String,
     pub(super) snapshot: String,
     generation: u64,
+    /// Whether the owner has deleted the lane.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    deleted: bool,
 }
 
 /// Answers a JSON query, and registers its documents. `sign` makes the claim about its lanes.
@@ -191,6 +194,7 @@ fn lane_head(source: &dyn Read, lane: &Bytes32, through: Option<Place>) -> anyho
         expired: text(state.expired),
         snapshot: text(state.snapshot),
         generation: state.generation,
+        deleted: !state.is_document && DELETED.get(source, *lane)?.is_some(),
     })
 }
 

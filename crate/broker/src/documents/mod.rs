@@ -30,8 +30,10 @@ pub enum Denied {
     LostCheckpoint,
     /// The lane does not exist yet.
     NoLane,
-    /// The file was deleted, or never uploaded in full.
+    /// The file is unknown, or not uploaded in full.
     NoFile,
+    /// The file was deleted.
+    DeletedFile,
     /// The grant expired or was revoked while the request was held.
     GrantEnded(String),
     /// The budget or the member's share is used up.

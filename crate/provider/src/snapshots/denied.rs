@@ -56,6 +56,8 @@ impl From<documents::Denied> for Denied {
             ),
             documents::Denied::NoLane => Self::new(StatusCode::CONFLICT, "the lane does not exist"),
             documents::Denied::NoFile => Self::new(StatusCode::GONE, "no complete file has this hash"),
+            // Clients read this text (`spec/FILES.md`).
+            documents::Denied::DeletedFile => Self::new(StatusCode::GONE, "the file was deleted"),
             documents::Denied::GrantEnded(cause) => Self(StatusCode::UNAUTHORIZED, cause),
             documents::Denied::Full(cause) => Self(StatusCode::INSUFFICIENT_STORAGE, cause),
             documents::Denied::Failed(error) => error.into(),

@@ -6,6 +6,7 @@
 //! files/put/HASH/INDEX       APPEND   a chunk in
 //! files/get/HASH[/INDEX]     REPLAY   the manifest or a chunk out
 //! files/delete/HASH
+//! files/deleted              REPLAY   hashes to add in, the hashes of deleted files out
 //! ```
 
 use axum::response::{IntoResponse, Response};
@@ -27,6 +28,7 @@ pub(super) enum Request {
     Put(Bytes32, u32, Hashed),
     Get(Bytes32, Option<u32>),
     Delete(Bytes32),
+    Deleted(Vec<Bytes32>),
 }
 
 impl Request {
@@ -47,6 +49,10 @@ impl Request {
             ["get", hash] => Self::Get(parse_hex(hash)?, None),
             ["get", hash, index] => Self::Get(parse_hex(hash)?, Some(index.parse().map_err(Denied::malformed)?)),
             ["delete", hash] => Self::Delete(parse_hex(hash)?),
+            ["deleted"] => {
+                let hashes = body.bytes.chunks(32).map(|hash| hash.try_into().map(Bytes32));
+                Self::Deleted(hashes.collect::<Result<_, _>>().map_err(|_| Denied::malformed("a hash has 32 bytes"))?)
+            }
             _ => return Err(Denied::no_route()),
         })
     }
@@ -62,6 +68,10 @@ impl Request {
             Self::Put(id, index, chunk) => files::put_chunk(env, &admitted.grant, id, index, &chunk)?.into_response(),
             Self::Get(id, index) => files::get(env, &admitted.grant, id, index)?.into_response(),
             Self::Delete(id) => files::delete(env, admitted, id)?.into_response(),
+            Self::Deleted(inherited) => {
+                let hashes = files::deleted(env, admitted, &inherited)?;
+                hashes.iter().flat_map(|hash| hash.0).collect::<Vec<u8>>().into_response()
+            }
         })
     }
 }

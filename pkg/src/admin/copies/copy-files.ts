@@ -10,6 +10,8 @@ import { createMissing, mapLanes } from "../records/copy-lanes.js";
 import type { Progress } from "../records/copy-progress.js";
 import type { StreamAdmin } from "../streams/stream.js";
 
+const MAX_DELETIONS_BYTES = 16_384 * 32;
+
 /** The owner's client of a stream. */
 export interface Side {
   admin: StreamAdmin;
@@ -26,6 +28,7 @@ export async function copyFiles(
   const source = new Transfer(from.remuda, { signal });
   // A proxy may also answer 404 while its provider is down, so that answer counts only after the provider has answered.
   const files = (await listSource(source)) ?? (await from.admin.read().then(() => listSource(source))) ?? [];
+  if (to) await copyDeletions(source, new Transfer(to.remuda, { signal }));
   if (files.length === 0 || !to) return files.length;
   const target = new Transfer(to.remuda, { signal });
   const lanes = new Map((await mapLanes(from.remuda, to.remuda)).map((copy) => [copy.from, copy]));
@@ -48,6 +51,17 @@ export async function copyFiles(
     progress.add("files", 1, file.size);
   }
   return files.length;
+}
+
+/** Without them, a reader of the new stream would take a deleted file for one that is still queued. */
+async function copyDeletions(source: Transfer, target: Transfer): Promise<void> {
+  try {
+    const hashes = await source.request("files/deleted", new Uint8Array(), MAX_DELETIONS_BYTES);
+    if (hashes.length > 0) await target.request("files/deleted", hashes, MAX_DELETIONS_BYTES);
+  } catch (thrown) {
+    // A provider of release 0.6.0 or earlier remembers no deletions.
+    if (!hasCode(thrown, "client/file-unsupported")) throw thrown;
+  }
 }
 
 /** Returns null for a node without a file store. */

@@ -137,6 +137,8 @@ export interface LaneHead {
   snapshot: PlaceKey;
   /** The encryption generation of the snapshot. */
   generation: number;
+  /** Present once the owner has deleted the lane. */
+  deleted?: boolean;
 }
 
 export interface HeadsQuery {

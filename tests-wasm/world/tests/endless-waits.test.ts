@@ -1,0 +1,100 @@
+/** A wait for a document, a file or a position that cannot come ends, and names the cause. */
+import type { Remuda } from "remuda";
+import type { FileReference } from "remuda/files";
+import { collect } from "../support/demo-user.js";
+import { put, refusal, startTeam, type Team } from "../support/team.js";
+import { expect, test } from "../support/test.js";
+
+async function recover(team: Team): Promise<void> {
+  team.admin = (await team.server.imports.admin.recoverStream({ ...team.owner, confirm: () => true })).stream;
+}
+
+/** Writes two messages, and returns their positions. */
+async function positions(remuda: Remuda, between = (): unknown => undefined): Promise<string[]> {
+  await put(remuda, "1");
+  between();
+  await put(remuda, "2");
+  const found: string[] = [];
+  for await (const { position } of await remuda.messages("chat")) if (found.push(position) === 2) break;
+  await remuda.close();
+  return found;
+}
+
+test("every wait for a deleted document ends", async (world) => {
+  const team = await startTeam(world);
+  await team
+    .open(await team.join("ada"))
+    .type("text")
+    .whenArchived();
+  await team.admin.deleteDocument("page");
+  const page = team.open(await team.join("ben"));
+  for (const message of await Promise.all([page.whenSynced, page.whenProven(), page.whenArchived()].map(refusal)))
+    expect(message).toMatch(/^client\/history-missing.*deleted/);
+  page.acceptGap();
+  await page.whenSynced;
+});
+
+test("`whenSynced` ends outside the grant and with its client, and starts again with `connect`", async (world) => {
+  const team = await startTeam(world);
+  team.rights.ada = { documents: ["other"] };
+  const ada = await team.join("ada");
+  const page = team.open(ada);
+  expect(await refusal(page.whenSynced)).toMatch(/^provider\/lane-scope-denied/);
+  team.rights.ada = {};
+  page.connect();
+  await page.whenSynced;
+  team.provider.kill();
+  const waiting = refusal(team.open(ada, "other").whenSynced);
+  await world.sleep(1_000);
+  await ada.close();
+  expect(await waiting).toMatch(/^client\/closed/);
+});
+
+test("a read of a deleted file of the queue ends, also after a recovery", async (world) => {
+  const team = await startTeam(world);
+  const { deleteFile, fileQueue, getFile } = team.node.imports.files;
+  const ada = await team.join("ada");
+  await team.open(ada).type("text").whenDurable();
+  const queue = await fileQueue(ada);
+  const photo = await queue.add("photo", { lane: "chat" });
+  const figure = await queue.add("figure", { lane: (await team.node.imports.yjs.lanesOf(ada, "page")).document });
+  await queue.whenUploaded();
+  const neverUploaded: FileReference = { ...photo, hash: "ab".repeat(32) };
+  await deleteFile(ada, photo);
+  await deleteFile(ada, neverUploaded);
+  await team.admin.deleteDocument("page");
+  const expectDeleted = async (reader: Remuda): Promise<void> => {
+    for (const file of [photo, figure, neverUploaded])
+      expect(await refusal(getFile(reader, file, { retryMs: Infinity }))).toMatch(/not-found.*the file was deleted/);
+  };
+  await expectDeleted(await team.join("ben"));
+  await recover(team);
+  await expectDeleted(await team.join("carol"));
+});
+
+for (const kind of ["fast", "standard"] as const) {
+  test(`a read of a ${kind} stream through an expired position ends with a gap`, async (world) => {
+    const team = await startTeam(world, { class: kind, config: { retentionMs: 3_600_000 } });
+    const [first, through] = await positions(await team.join("ada"));
+    await world.skip(3 * 3_600_000);
+    await world.sleep(120_000);
+    for (const after of [null, first]) {
+      const skipped: string[] = [];
+      const server = await team.admin.connect();
+      const chat = await server.messages("chat", { after, through, onSkip: ({ reason }) => skipped.push(reason) });
+      expect([await collect(chat), skipped]).toEqual([[], ["gap"]]);
+    }
+  });
+
+  test(`a read of a ${kind} stream through a position that a restore has lost throws`, async (world) => {
+    const team = await startTeam(world, { class: kind });
+    let backup = team.provider.folder;
+    const [first, through] = await positions(await team.join("ada"), () => (backup = backup.copy()));
+    team.provider.restart(backup);
+    await recover(team);
+    const server = await team.admin.connect();
+    expect(await collect(await server.messages("chat", { through: first }))).toMatchObject([{ data: 1 }]);
+    for (const after of [null, first])
+      expect(await refusal(collect(await server.messages("chat", { after, through })))).toMatch(/lost in a restore/);
+  });
+}
