@@ -305,8 +305,8 @@ describe("a leader that cannot go on", () => {
     const origin = new Origin();
     origin.isOld = true;
     const feeds = [await origin.feed(), await origin.feed(), await origin.feed({ authorization: "Bearer new" })];
-    await vi.advanceTimersByTimeAsync(5_000);
-    expect(feeds.map(({ role }) => role)).toEqual(["follower", "follower", "owner"]);
+    // WebCrypto hashes the token in real time, so no amount of virtual time is sure to be enough.
+    await vi.waitFor(() => expect(feeds.map(({ role }) => role)).toEqual(["follower", "follower", "owner"]), { timeout: 60_000 });
   });
 
   test("cannot remove the items of the tab that replaced it", async () => {
