@@ -4,4 +4,4 @@ import { client } from "#platform/client";
 export { holderKey } from "#platform/client";
 export * from "./client/exports.js";
 
-export const { init, connect, signOut, memberKey, generateMemberKey } = client;
+export const { init, connect, signOut, countUnsent, memberKey, generateMemberKey } = client;

@@ -8,7 +8,7 @@ export * from "./client/exports.js";
 let script: string | null = null;
 
 /** A content security policy must allow `worker-src blob:`. */
-export const { init, connect, signOut, memberKey, generateMemberKey } = clientApi(() => unpackWasm(WASM), () => {
+export const { init, connect, signOut, countUnsent, memberKey, generateMemberKey } = clientApi(() => unpackWasm(WASM), () => {
   script ??= URL.createObjectURL(new Blob([WORKER], { type: "text/javascript" }));
   return new Worker(script, { type: "module" });
 });

@@ -4,4 +4,4 @@ import { startWorker } from "./spawn.js";
 
 export * from "./client/exports.js";
 
-export const { init, connect, signOut, memberKey, generateMemberKey } = clientApi(null, startWorker);
+export const { init, connect, signOut, countUnsent, memberKey, generateMemberKey } = clientApi(null, startWorker);

@@ -32,7 +32,7 @@ const RULES = [
     example: "const tabs = store.isDurable ? new BroadcastChannel(name) : null;",
     // These choose the storage, the keys and the worker's role, or report that choice.
     allowed:
-      /^(keys\/user-store|documents\/|runtime\/|node\/|streaming\/|access\/connect|client\/api|cbqs\/(remuda|service))/,
+      /^(keys\/user-store|documents\/|runtime\/|node\/|streaming\/|access\/(connect|device-keys|opener|start)\.|client\/api|cbqs\/(remuda|service))/,
   },
   {
     rule: "a feature uses `session` and `port`, not the client's `setup` and `worker`",
@@ -46,7 +46,7 @@ const RULES = [
     rule: "no feature halts a client, or changes its grant",
     pattern: /(remuda|client)\??\.(halt|shareAccess|suspend|resume)\(|session\.(grant|facts) = /,
     example: "await this.remuda.halt(error);",
-    allowed: /^(access\/(connect|renewal)|admin\/owner\/owner|cbqs\/(remuda|outages)|runtime\/page-life)\.ts/,
+    allowed: /^(access\/(start|renewal)|admin\/owner\/owner|cbqs\/(remuda|outages)|runtime\/page-life)\.ts/,
   },
   {
     rule: "only the modules of coverage make a proof mark, or call content proven",

@@ -20,6 +20,7 @@ mod window;
 use alloc::collections::{BTreeSet, VecDeque};
 use alloc::vec::Vec;
 
+use remuda_position::outbox::cursor::Cursor;
 use remuda_position::outbox::{AppendOrder, OutboxChange, OutboxChanges, OutboxEntry, OutboxKey, OutboxState};
 use remuda_position::{CheckpointEnd, StreamPoint};
 use remuda_wire::record::FastRecordId;
@@ -29,7 +30,7 @@ use remuda_wire::Bytes32;
 use crate::failure::Failure;
 
 pub(crate) use entry::Reconciliation;
-use entry::{displaced, withdrawn, Entry};
+use entry::{displaced, Entry};
 use index::{Among, Entries, InLane};
 use order::Placement;
 pub(crate) use stale::Rules;
@@ -106,6 +107,9 @@ pub(crate) struct Outbox {
     pub(crate) read_attempts: u32,
     is_known: bool,
     last_number: u64,
+    pub(crate) cursor: Cursor,
+    /// The entries that were dismissed before they were read.
+    dismissed_early: Vec<u64>,
     entries: Entries,
     kept_durable: VecDeque<u64>,
     kept_failed: VecDeque<u64>,
@@ -137,6 +141,10 @@ pub(crate) struct Outbox {
     pub(crate) held_lanes: Vec<Bytes32>,
 }
 
+fn insert_sorted(numbers: &mut VecDeque<u64>, number: u64) {
+    numbers.insert(numbers.partition_point(|other| *other < number), number);
+}
+
 impl Outbox {
     pub(crate) fn new(key: OutboxKey) -> Self {
         Self {
@@ -145,6 +153,8 @@ impl Outbox {
             read_attempts: 0,
             is_known: false,
             last_number: 0,
+            cursor: Cursor::default(),
+            dismissed_early: Vec::new(),
             entries: Entries::default(),
             kept_durable: VecDeque::new(),
             kept_failed: VecDeque::new(),
@@ -192,7 +202,7 @@ impl Outbox {
     pub(crate) fn counts(&self) -> OutboxCounts {
         let count = |set| self.entries.set(set).len();
         OutboxCounts {
-            queued: count(Among::Queued),
+            queued: count(Among::Queued).saturating_add(usize::try_from(self.cursor.waiting).unwrap_or(usize::MAX)),
             sent: count(Among::Sent),
             provisional: count(Among::Provisional),
             void: count(Among::Void),
@@ -215,16 +225,19 @@ impl Outbox {
             self.last_number = self.last_number.max(number);
             match &entry.state {
                 OutboxState::Durable(durable) => {
-                    self.kept_durable.push_back(number);
+                    insert_sorted(&mut self.kept_durable, number);
                     if entry.order == AppendOrder::Ordered && !self.is_known {
                         let placement =
                             Placement { number, oldest_peer: 0, at: StreamPoint::before(durable.record_id) };
                         self.entries.lane_mut(entry.request.lane_id).placements.add(placement);
                     }
                 }
-                OutboxState::Failed(_) => self.kept_failed.push_back(number),
+                OutboxState::Failed(_) => insert_sorted(&mut self.kept_failed, number),
                 _ => self.entries.insert(number, Entry::read(entry)),
             }
+        }
+        for number in core::mem::take(&mut self.dismissed_early) {
+            self.dismiss(number);
         }
         self.forget_oldest();
         more
@@ -253,13 +266,16 @@ impl Outbox {
     /// Forgets a failure that was seen, or a void entry that is not to be sent again, or takes back what was never sent; what is on its
     /// way goes on.
     pub(crate) fn dismiss(&mut self, number: u64) {
-        if self.entries.get(number).is_some_and(Entry::is_void) {
+        let is_read = self.entries.get(number).is_some() || self.kept_failed.binary_search(&number).is_ok();
+        if !is_read && self.reading != Reading::Done {
+            self.dismissed_early.push(number);
+        } else if self.entries.get(number).is_some_and(Entry::is_void) {
             self.entries.remove(number);
             self.forgotten.insert(number);
         } else if let Ok(place) = self.kept_failed.binary_search(&number) {
             self.forgotten.extend(self.kept_failed.remove(place));
         } else if let Some(mut entry) = self.entries.edit(number).filter(|entry| entry.is_at_rest()) {
-            entry.fail(&withdrawn());
+            entry.fail(&Failure::withdrawn_append());
             entry.is_withdrawn = true;
         }
     }
@@ -303,8 +319,7 @@ impl Outbox {
                 self.forgotten.insert(update.number);
                 continue;
             }
-            let place = kept.partition_point(|number| *number < update.number);
-            kept.insert(place, update.number);
+            insert_sorted(kept, update.number);
         }
         if writer == Writer::Settle {
             self.is_settling = false;

@@ -6,11 +6,13 @@ use alloc::vec::Vec;
 use core::cell::RefCell;
 
 use remuda_wire::request::AppendRequest;
-use remuda_wire::Canonical;
+use remuda_wire::{Bytes32, Canonical};
 
 use crate::boundary::{PositionKey, StoredPosition};
 use crate::history::{share, Coverage, HistoryStore, HistoryTransaction};
 use crate::item::RowBytes;
+use crate::outbox::cursor::Cursor;
+use crate::outbox::rows::{self, Address};
 use crate::outbox::{
     AppendOrder, Enqueued, OutboxChanges, OutboxEntry, OutboxHead, OutboxKey, OutboxWrite, RowChange, HEAD,
 };
@@ -29,7 +31,7 @@ struct Inner {
     catalog: Vec<Coverage>,
     positions: BTreeMap<PositionKey, Vec<u8>>,
     rows: BTreeMap<(PositionKey, u64), Vec<u8>>,
-    outbox: BTreeMap<(OutboxKey, u64), Vec<u8>>,
+    outbox: BTreeMap<Vec<u8>, Vec<u8>>,
 }
 
 impl Store for MemoryStore {
@@ -72,16 +74,7 @@ impl Store for MemoryStore {
         let inner = self.inner.borrow();
         let next = after_item.saturating_add(1);
         let start = inner.rows.range((key, 0)..=(key, next)).next_back().map_or(next, |((_, first), _)| *first);
-        let mut taken = 0;
-        let rows = inner.rows.range((key, start)..=(key, u64::MAX)).map(|(_, bytes)| bytes);
-        Ok(rows
-            .take_while(|bytes| {
-                let fits = taken == 0 || taken + bytes.len() <= max_bytes;
-                taken += bytes.len();
-                fits
-            })
-            .cloned()
-            .collect())
+        Ok(page(inner.rows.range((key, start)..=(key, u64::MAX)).map(|(_, bytes)| bytes), max_bytes))
     }
 
     async fn enqueue_all(
@@ -89,27 +82,21 @@ impl Store for MemoryStore {
         key: OutboxKey,
         requests: &[(AppendRequest, AppendOrder)],
     ) -> Result<Enqueued, StoreError> {
-        let mut inner = self.inner.borrow_mut();
-        let mut head = inner.outbox_head(key)?;
-        let entries: Vec<_> = requests.iter().map(|(request, order)| head.enqueue(request, *order)).collect();
-        inner.outbox.extend(entries.iter().flatten().map(|entry| ((key, entry.number), entry.to_bytes())));
-        inner.outbox.insert((key, HEAD), head.to_bytes());
-        Ok(entries.into_iter().map(|entry| Ok(entry?.number)).collect())
+        address(key).add_ordinary(self, requests).await
     }
 
     async fn outbox_after(&self, key: OutboxKey, after: u64, max_bytes: usize) -> Result<Vec<OutboxEntry>, StoreError> {
-        let inner = self.inner.borrow();
-        // Above the head, whatever is asked for.
-        let next = after.saturating_add(1);
-        let mut taken = 0;
-        let rows = inner.outbox.range((key, next)..=(key, u64::MAX)).map(|(_, bytes)| bytes);
-        rows.take_while(|bytes| {
-            let fits = taken == 0 || taken + bytes.len() <= max_bytes;
-            taken += bytes.len();
-            fits
-        })
-        .map(|bytes| OutboxEntry::from_bytes(bytes).map_err(|_| StoreError::Corrupt))
-        .collect()
+        address(key).entries(&self, after, u64::MAX, max_bytes).await
+    }
+
+    async fn outbox_page(
+        &self,
+        key: OutboxKey,
+        cursor: Cursor,
+        after: u64,
+        max_bytes: usize,
+    ) -> Result<(Cursor, Vec<OutboxEntry>), StoreError> {
+        cursor.read(&self, &address(key), after, max_bytes).await
     }
 
     async fn settle(&self, write: &OutboxWrite) -> Result<(), StoreError> {
@@ -119,6 +106,47 @@ impl Store for MemoryStore {
         }
         inner.change_outbox(&write.changes)
     }
+}
+
+/// Only the rules for held entries need the id of the stream.
+fn address(key: OutboxKey) -> Address {
+    Address::new(key, Bytes32::ZERO)
+}
+
+/// No method waits or fails, so a sequence of them is atomic.
+impl rows::Transaction for &MemoryStore {
+    async fn get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, StoreError> {
+        Ok(self.inner.borrow().outbox.get(key).cloned())
+    }
+
+    async fn range(&self, first: &[u8], last: &[u8], max_bytes: usize) -> Result<Vec<Vec<u8>>, StoreError> {
+        Ok(page(self.inner.borrow().outbox.range(first.to_vec()..=last.to_vec()).map(|(_, row)| row), max_bytes))
+    }
+
+    fn put(&self, key: &[u8], row: &[u8]) -> Result<(), StoreError> {
+        self.inner.borrow_mut().outbox.insert(key.into(), row.into());
+        Ok(())
+    }
+
+    fn delete(&self, key: &[u8]) -> Result<(), StoreError> {
+        self.inner.borrow_mut().outbox.remove(key);
+        Ok(())
+    }
+
+    async fn commit(self) -> Result<(), StoreError> {
+        Ok(())
+    }
+}
+
+/// The first row, and then those that fit into `max_bytes`.
+fn page<'a>(rows: impl Iterator<Item = &'a Vec<u8>>, max_bytes: usize) -> Vec<Vec<u8>> {
+    let mut taken = 0;
+    let fits = |bytes: &&Vec<u8>| {
+        let is_first = taken == 0;
+        taken += bytes.len();
+        is_first || taken <= max_bytes
+    };
+    rows.take_while(fits).cloned().collect()
 }
 
 impl HistoryStore for MemoryStore {
@@ -186,7 +214,7 @@ impl Inner {
     }
 
     fn outbox_head(&self, key: OutboxKey) -> Result<OutboxHead, StoreError> {
-        OutboxHead::stored(self.outbox.get(&(key, HEAD)).map(Vec::as_slice))
+        OutboxHead::stored(self.outbox.get(&address(key).entry_key(HEAD)).map(Vec::as_slice))
     }
 
     /// Nothing is written before everything is known to be readable.
@@ -194,7 +222,7 @@ impl Inner {
         let mut head = self.outbox_head(changes.key)?;
         let mut rows = BTreeMap::new();
         for change in &changes.changes {
-            let place = (changes.key, change.number());
+            let place = address(changes.key).entry_key(change.number());
             let row = match rows.get(&place) {
                 Some(RowChange::Put(row)) => Some(row),
                 Some(RowChange::Delete) => None,
@@ -212,7 +240,7 @@ impl Inner {
                 RowChange::Keep => {}
             }
         }
-        self.outbox.insert((changes.key, HEAD), head.to_bytes());
+        self.outbox.insert(address(changes.key).entry_key(HEAD), head.to_bytes());
         Ok(())
     }
 }

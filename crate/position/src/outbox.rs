@@ -7,6 +7,12 @@
 //! ```
 //! The request is stored as it is sent, sealed already, and changes only where it had no effect: a retry that is not byte-identical
 //! is another message (CIP-39 §11.1). Numbers ascend in the order of [`crate::Store::enqueue`], from 1, and are not used again.
+//! An entry may be [held](hold) before it is queued.
+
+pub mod cursor;
+pub mod hold;
+pub mod rows;
+pub mod writes;
 
 use alloc::vec::Vec;
 
@@ -183,14 +189,28 @@ impl OutboxHead {
     /// # Errors
     /// [`StoreError::OutboxFull`] above [`MAX_OPEN_ENTRIES`] or [`MAX_OPEN_BYTES`].
     pub fn enqueue(&mut self, request: &AppendRequest, order: AppendOrder) -> Result<OutboxEntry, StoreError> {
-        let open_bytes = self.open_bytes.saturating_add(size(request));
-        if self.open_entries >= MAX_OPEN_ENTRIES || open_bytes > MAX_OPEN_BYTES {
+        let number = self.next_number()?;
+        let entry = OutboxEntry { order, number, state: OutboxState::Queued, request: request.clone(), after: None };
+        if !self.open(&entry) {
             return Err(StoreError::OutboxFull);
         }
-        let number = self.last_number.checked_add(1).ok_or(StoreError::Corrupt)?;
-        (self.last_number, self.open_bytes) = (number, open_bytes);
-        self.open_entries += 1;
-        Ok(OutboxEntry { order, number, state: OutboxState::Queued, request: request.clone(), after: None })
+        self.last_number = number;
+        Ok(entry)
+    }
+
+    fn next_number(&self) -> Result<u64, StoreError> {
+        self.last_number.checked_add(1).ok_or(StoreError::Corrupt)
+    }
+
+    /// Counts an entry that waits for its outcome. Returns false if it does not fit.
+    fn open(&mut self, entry: &OutboxEntry) -> bool {
+        let open_bytes = self.open_bytes.saturating_add(size(&entry.request));
+        let fits = self.open_entries < MAX_OPEN_ENTRIES && open_bytes <= MAX_OPEN_BYTES;
+        if fits {
+            self.open_entries += 1;
+            self.open_bytes = open_bytes;
+        }
+        fits
     }
 
     /// What a change makes of the row that is stored. Repeating it changes nothing, and what has ended stays as it ended.

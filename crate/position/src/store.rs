@@ -9,6 +9,7 @@ use remuda_wire::{Canonical, List, Remedy};
 use crate::admission::Admission;
 use crate::boundary::{Boundary, PositionKey, StoredPosition};
 use crate::item::RowBytes;
+use crate::outbox::cursor::Cursor;
 use crate::outbox::{AppendOrder, Enqueued, OutboxChanges, OutboxEntry, OutboxKey, OutboxWrite};
 
 /// The generation of the one owner that may write. Taking ownership raises it; a write under an older one is refused.
@@ -182,6 +183,20 @@ pub trait Store {
     /// [`StoreError`], [`StoreError::Corrupt`] when one does not decode.
     async fn outbox_after(&self, key: OutboxKey, after: u64, max_bytes: usize) -> Result<Vec<OutboxEntry>, StoreError>;
 
+    /// The sender's next page, as by [`Cursor::read`]. The default suits a store without held entries.
+    ///
+    /// # Errors
+    /// As [`Self::outbox_after`].
+    async fn outbox_page(
+        &self,
+        key: OutboxKey,
+        cursor: Cursor,
+        after: u64,
+        max_bytes: usize,
+    ) -> Result<(Cursor, Vec<OutboxEntry>), StoreError> {
+        Ok((cursor, self.outbox_after(key, after, max_bytes).await?))
+    }
+
     /// Writes every change or none, strictly durable, after comparing the fence inside the transaction.
     ///
     /// # Errors
@@ -225,6 +240,16 @@ impl<S: Store> Store for alloc::rc::Rc<S> {
 
     async fn outbox_after(&self, key: OutboxKey, after: u64, max_bytes: usize) -> Result<Vec<OutboxEntry>, StoreError> {
         S::outbox_after(self, key, after, max_bytes).await
+    }
+
+    async fn outbox_page(
+        &self,
+        key: OutboxKey,
+        cursor: Cursor,
+        after: u64,
+        max_bytes: usize,
+    ) -> Result<(Cursor, Vec<OutboxEntry>), StoreError> {
+        S::outbox_page(self, key, cursor, after, max_bytes).await
     }
 
     async fn settle(&self, write: &OutboxWrite) -> Result<(), StoreError> {

@@ -1,6 +1,7 @@
 //! The crate's integration tests, linked as one binary.
 
 mod groups;
+mod holds;
 mod memory_store;
 mod model;
 mod outbox;

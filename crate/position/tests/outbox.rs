@@ -19,7 +19,7 @@ use remuda_wire::{Bytes, Bytes24, Bytes32, ProviderEpoch, Remedy};
 const KEY: OutboxKey = OutboxKey(Bytes32([0xaa; 32]));
 
 /// The memory store never waits: one poll is the whole future.
-fn now<T>(future: impl Future<Output = T>) -> T {
+pub fn now<T>(future: impl Future<Output = T>) -> T {
     match pin!(future).poll(&mut Context::from_waker(Waker::noop())) {
         Poll::Ready(value) => value,
         Poll::Pending => panic!("a store in memory has nothing to wait for"),

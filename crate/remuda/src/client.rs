@@ -9,8 +9,10 @@ use remuda_client::{
     Append, Archive, CommandId, CommandOutcome, Engine, EngineConfig, Event, Failure, FloorRule, GroupNews, Hydrated,
     Keyring, SnapshotDraft, StalePolicy, VoidPolicy,
 };
+use remuda_position::outbox::rows::Address;
+use remuda_position::outbox::writes::{Added, NewEntry};
 use remuda_position::outbox::{AppendOrder, OutboxKey};
-use remuda_position::{history, AdmissionBudget, Fence, PositionKey, StoredItem};
+use remuda_position::{history, AdmissionBudget, Fence, PositionKey, StoreError, StoredItem};
 use remuda_registry::name_digest;
 use remuda_session::{ApiMisuse, CreditTarget};
 use remuda_verify::secret::SecretBytes;
@@ -214,11 +216,29 @@ impl Client {
     /// # Errors
     /// An `encryption/…` or a `store/…`.
     pub async fn enqueue(&self, append: Append, order: AppendOrder) -> Result<u64, Failure> {
-        let request = match self.keyring().filter(|_| self.stale_appends == StalePolicy::Reseal) {
-            Some(keyring) => keyring.seal_to_store(append.into_request(self.stream_id), self.nonce()?)?,
-            None => self.seal(append)?,
-        };
-        Ok(self.appends.enqueue(&self.store, self.outbox_key(), (request, order)).await?)
+        let entry = NewEntry::new(self.seal_for_outbox(append, false)?, order);
+        Ok(self.add_to_outbox(entry).await?.number)
+    }
+
+    /// A record that will be sealed again before it is sent need not wait for the active key.
+    #[doc(hidden)]
+    pub fn seal_for_outbox(&self, append: Append, is_held: bool) -> Result<AppendRequest, Failure> {
+        match self.keyring().filter(|_| is_held || self.stale_appends == StalePolicy::Reseal) {
+            Some(keyring) => keyring.seal_to_store(append.into_request(self.stream_id), self.nonce()?),
+            None => self.seal(append),
+        }
+    }
+
+    /// Concurrent calls share a transaction.
+    #[doc(hidden)]
+    pub async fn add_to_outbox(&self, entry: NewEntry) -> Result<Added, StoreError> {
+        self.appends.enqueue(&self.store, self.outbox()?, entry).await
+    }
+
+    /// Where this user's outbox lies in the store.
+    #[doc(hidden)]
+    pub fn outbox(&self) -> Result<Address, StoreError> {
+        self.store.outbox(self.outbox_key(), self.stream_id)
     }
 
     /// The key of this stream's outbox in the store.

@@ -20,6 +20,7 @@ use remuda_client::{
     SnapshotGeneration, SnapshotPart, Start, SubscriptionSpec, TailKey, TimeReading,
 };
 use remuda_position::history::{HistoryStore, Opened};
+use remuda_position::outbox::cursor::Cursor;
 use remuda_position::outbox::OutboxEntry;
 use remuda_position::{commit, stored_receipts, Committed, PositionKey, Store, StoreError};
 use remuda_session::{ApiMisuse, PostId, Slot, SocketId, Transport, TransportError, Transports};
@@ -240,7 +241,7 @@ enum Input {
     ClockStep { is_forward: bool },
     Loaded { key: PositionKey, answer: Result<(Opened, Vec<HeldObject>), StoreError> },
     Committed(Result<Committed, StoreError>),
-    Outbox(Result<Vec<OutboxEntry>, StoreError>),
+    Outbox(Result<(Cursor, Vec<OutboxEntry>), StoreError>),
     Settled(Result<(), StoreError>),
     FloorBounds { accepted: Option<StreamPoint>, retained_from: Option<StreamPoint> },
     Command(Command),
@@ -440,7 +441,7 @@ impl<S: Store + HistoryStore + 'static, H: Holder + 'static> Driver<S, H> {
             Input::Loaded { key, answer: Err(error) } => engine.handle_load_failed(key, &error, now),
             Input::Committed(Ok(committed)) => engine.handle_committed(committed, now),
             Input::Committed(Err(error)) => engine.handle_store_error(&error, now),
-            Input::Outbox(Ok(entries)) => engine.handle_outbox(entries, now),
+            Input::Outbox(Ok((cursor, entries))) => engine.handle_outbox_page(cursor, entries, now),
             Input::Outbox(Err(error)) => engine.handle_outbox_failed(&error, now),
             Input::Settled(Ok(())) => engine.handle_settled(now),
             Input::Settled(Err(error)) => engine.handle_settle_failed(&error, now),
@@ -558,7 +559,10 @@ impl<S: Store + HistoryStore + 'static, H: Holder + 'static> Driver<S, H> {
                 }
                 Output::ReadOutbox { key, after } => {
                     let store = Rc::clone(&self.store);
-                    self.beside(async move { Input::Outbox(store.outbox_after(key, after, OUTBOX_PAGE_BYTES).await) });
+                    let cursor = engine.outbox_cursor();
+                    self.beside(async move {
+                        Input::Outbox(store.outbox_page(key, cursor, after, OUTBOX_PAGE_BYTES).await)
+                    });
                 }
                 Output::Settle(write) => {
                     let store = Rc::clone(&self.store);

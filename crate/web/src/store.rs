@@ -5,10 +5,14 @@ use std::rc::Rc;
 
 use remuda_position::history::{Coverage, HistoryStore, HistoryTransaction, RecentRows};
 use remuda_position::memory::MemoryStore;
+use remuda_position::outbox::cursor::Cursor;
+use remuda_position::outbox::rows::{self, Address};
 use remuda_position::outbox::{AppendOrder, Enqueued, OutboxEntry, OutboxKey, OutboxWrite};
 use remuda_position::{Fence, PositionKey, RowBytes, Store, StoreError, StoredItem, StoredPosition, WriteSet};
 use remuda_wire::request::AppendRequest;
+use remuda_wire::Bytes32;
 
+use crate::database::IdbOutboxes;
 use crate::IdbStore;
 
 /// A store that an application chose, and how its last write went.
@@ -71,6 +75,29 @@ impl AnyStore {
     pub fn read_recent(&self, key: PositionKey, after: u64, max_bytes: usize) -> Option<Vec<(u64, StoredItem)>> {
         let is_open = matches!(&self.kind, Kind::Idb(store) if !store.is_evicted());
         self.recent.borrow().as_ref().filter(|_| is_open)?.read(key, after, max_bytes)
+    }
+
+    /// Where this user's outbox of a stream lies.
+    ///
+    /// # Errors
+    /// [`StoreError`].
+    pub fn outbox(&self, key: OutboxKey, stream_id: Bytes32) -> Result<Address, StoreError> {
+        match &self.kind {
+            Kind::Idb(store) => store.outbox(key, stream_id),
+            Kind::Memory(_) => Ok(Address::new(key, stream_id)),
+        }
+    }
+
+    /// Opens a transaction for the methods of [`Address`].
+    ///
+    /// # Errors
+    /// [`StoreError`].
+    pub fn outboxes(&self, is_writable: bool) -> Result<AnyOutboxes<'_>, StoreError> {
+        let kind = match &self.kind {
+            Kind::Idb(store) => Kind::Idb(store.outboxes(is_writable)?),
+            Kind::Memory(store) => Kind::Memory(store),
+        };
+        Ok(AnyOutboxes { kind, store: self })
     }
 
     /// Its health, as a status names it.
@@ -139,8 +166,49 @@ impl Store for AnyStore {
         of_either!(self, store => store.outbox_after(key, after, max_bytes).await)
     }
 
+    async fn outbox_page(
+        &self,
+        key: OutboxKey,
+        cursor: Cursor,
+        after: u64,
+        max_bytes: usize,
+    ) -> Result<(Cursor, Vec<OutboxEntry>), StoreError> {
+        cursor.read(&self.outboxes(false)?, &self.outbox(key, Bytes32::ZERO)?, after, max_bytes).await
+    }
+
     async fn settle(&self, write: &OutboxWrite) -> Result<(), StoreError> {
         self.wrote(of_either!(self, store => store.settle(write).await))
+    }
+}
+
+/// A transaction on the outboxes of either store.
+pub struct AnyOutboxes<'a> {
+    kind: Kind<IdbOutboxes<'a>, &'a MemoryStore>,
+    store: &'a AnyStore,
+}
+
+impl rows::Transaction for AnyOutboxes<'_> {
+    async fn get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, StoreError> {
+        of_either!(self, inner => inner.get(key).await)
+    }
+
+    async fn range(&self, first: &[u8], last: &[u8], max_bytes: usize) -> Result<Vec<Vec<u8>>, StoreError> {
+        of_either!(self, inner => inner.range(first, last, max_bytes).await)
+    }
+
+    fn put(&self, key: &[u8], row: &[u8]) -> Result<(), StoreError> {
+        of_either!(self, inner => inner.put(key, row)).or_else(|error| self.store.wrote(Err(error)))
+    }
+
+    fn delete(&self, key: &[u8]) -> Result<(), StoreError> {
+        of_either!(self, inner => inner.delete(key))
+    }
+
+    async fn commit(self) -> Result<(), StoreError> {
+        self.store.wrote(match self.kind {
+            Kind::Idb(inner) => inner.commit().await,
+            Kind::Memory(inner) => inner.commit().await,
+        })
     }
 }
 

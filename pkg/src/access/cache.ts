@@ -5,18 +5,24 @@ import { transferKey } from "../keys/member-vault.js";
 import type { Table, UserStore } from "../keys/user-store.js";
 import type { Wrapped } from "../keys/wrapping.js";
 import { unwrap, wrap } from "../keys/wrapping.js";
+import { HeldPages } from "./held-pages.js";
 import type { AccessAnswer, FormerAnswer } from "./types.js";
 
 /** `previous` is the last answer that named another stream. Release 0.4.0 stored changes of unknown authors as `disputed`. */
 type Slot = "current" | "previous" | "disputed";
 
-/** The user whom an endpoint last named for the keys that `store` is named after. */
-export async function lastUser(store: UserStore): Promise<string | undefined> {
-  return (await store.table().get<{ user: string }>("user"))?.user;
+/** The user whom an endpoint last named for the keys that `store` is named after. A doubted one may have been replaced by a refused visitor. */
+export function lastUser(store: UserStore): Promise<{ user: string; isDoubted?: boolean } | undefined> {
+  return store.table().get("user");
 }
 
-export function setLastUser(store: UserStore, user: string): Promise<void> {
-  return store.table().put("user", { version: 1, user });
+export function setLastUser(store: UserStore, user: string, isDoubted = false): Promise<void> {
+  return store.table().put("user", { version: 1, user, isDoubted });
+}
+
+/** The answers in the slot `previous`. */
+export function oldestFirst(answer: FormerAnswer | null | undefined): FormerAnswer[] {
+  return answer ? [...oldestFirst(answer.before), answer] : [];
 }
 
 /** The rows that name a user's partitions. A partition stores the records of one access URL apart. */
@@ -26,8 +32,7 @@ export function partitionsOf(store: UserStore): Table {
 
 /** The answers of one endpoint to one user. Signing out deletes them. */
 export class AccessCache {
-  /** The pages that have held changes (`held-rows.ts`), by their ids. */
-  readonly pages: Table;
+  readonly pages: HeldPages;
   /** The same in all tabs. */
   readonly id: string;
   readonly #answers: Table;
@@ -38,7 +43,13 @@ export class AccessCache {
   ) {
     this.#answers = store.table(`access:${url.href}:`);
     this.id = store.id + url.href;
-    this.pages = store.table(`held:${url.href}\n`);
+    this.pages = new HeldPages(store, url.href);
+  }
+
+  /** The caches of all endpoints that have answered this user. */
+  static async all(store: UserStore): Promise<AccessCache[]> {
+    const urls = (await store.table("access:").names()).map((name) => name.slice(0, name.lastIndexOf(":")));
+    return [...new Set(urls)].map((url) => new AccessCache(store, new URL(url)));
   }
 
   async get(slot: Slot): Promise<AccessAnswer | null> {
@@ -54,9 +65,8 @@ export class AccessCache {
 
   /** Whether a tab has started on another stream since it used this one. */
   async hasLeft(streamId: string): Promise<boolean> {
-    for (let it: FormerAnswer | null | undefined = await this.get("previous"); it; it = it.before)
-      if (it.streamId === streamId) return (await this.get("current"))?.streamId !== streamId;
-    return false;
+    const isFormer = oldestFirst(await this.get("previous")).some((old) => old.streamId === streamId);
+    return isFormer && (await this.get("current"))?.streamId !== streamId;
   }
 
   /** Stores a removal or a deletion, so that it still holds at an offline start. A 401 only asks for a sign-in. */

@@ -22,6 +22,13 @@ const REQUIRED = {
   grant: HEX,
 };
 
+/** The `cause` of `client/access-denied`. The endpoint names a signed-in user who is no member. */
+export type Refusal = Response & { user?: string };
+
+function withUser(response: Response, user: unknown): Refusal {
+  return typeof user === "string" ? Object.assign(response, { user }) : response;
+}
+
 /** The pause that a refusal asks for, or zero. */
 export function retryAfterMs({ cause }: RemudaError): number {
   return requestedPauseMs((cause as Partial<Response> | undefined)?.headers);
@@ -54,7 +61,7 @@ export async function requestAccess(
     throw RemudaError.client("client/access-invalid", `${body?.node} is private; start the provider with --url`);
   // A 403 page of HTML comes from a proxy, and says nothing about the user.
   const isDenied = status === 401 || (status === 403 && !headers.get("content-type")?.includes("html"));
-  if (isDenied) throw RemudaError.client("client/access-denied", details, response);
+  if (isDenied) throw RemudaError.client("client/access-denied", details, withUser(response, body?.user));
   if (status === 410 && body?.code === "stream-deleted")
     throw RemudaError.client("client/stream-deleted", placeOf(url), response);
   if (status >= 500 || [403, 408, 429].includes(status))

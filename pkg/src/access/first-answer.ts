@@ -1,13 +1,14 @@
-/** Chooses the answer with which a client starts: the endpoint's, or the cached one. */
+/** Gets the answer with which a client starts: the endpoint's, or the cached one. */
 
-import { abortable } from "../common/abort.js";
 import { invalid } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
+import { endsWithin } from "../common/scheduling.js";
 import type { AccessCache } from "./cache.js";
 import { credentialOf, hasToken } from "./credential.js";
 import { requestAccess, retryAfterMs, TIMEOUT_MS } from "./endpoint.js";
 import { HIDDEN_TARGET } from "./post.js";
 import { requireNoRollback } from "./renewal.js";
+import { type Plan, planStart, type Reply, type StoredAccess, usesCookie } from "./start-plan.js";
 import type { AccessAnswer, AccessOptions } from "./types.js";
 
 /** How long a start waits for the endpoint before it uses the cached answer. */
@@ -15,14 +16,19 @@ const CACHED_TIMEOUT_MS = 3_000;
 /** After these, a start never uses the cached answer. */
 const REFUSALS = ["client/access-denied", "client/stream-deleted", "client/invalid-argument"];
 
-type Start = [AccessAnswer, isConfirmed: boolean];
+export interface FirstAnswer {
+  answer: AccessAnswer;
+  plan: Extract<Plan, "endpoint" | "stored" | "stored-unconfirmed">;
+}
+
+type Token = string | null | undefined;
 
 /** Whose a cached answer is. With `user`, the application has said that any token is that user's. */
-export async function ownership(
+async function ownership(
   { credential }: AccessAnswer,
-  token: string | null | undefined,
+  token: Token,
   { user }: AccessOptions,
-): Promise<"own" | "unconfirmed" | "foreign"> {
+): Promise<StoredAccess["owner"]> {
   const now = await credentialOf(token);
   // Earlier releases stored no credential.
   if (!now || !credential) return now && user ? "own" : "unconfirmed";
@@ -30,46 +36,67 @@ export async function ownership(
   return now[1] === credential[1] || user ? "unconfirmed" : "foreign";
 }
 
-/** The flag says whether the answer is known to be this user's. */
+async function describe(
+  cached: AccessAnswer | null,
+  token: Token,
+  options: AccessOptions,
+): Promise<StoredAccess | null> {
+  if (!cached) return null;
+  const owner = await ownership(cached, token, options);
+  return { owner, hasToken: await hasToken(cached, token), isRefused: Boolean(cached.refusal) };
+}
+
+function replyOf({ code, cause }: RemudaError): Reply {
+  if (cause === HIDDEN_TARGET) return "hidden-redirect";
+  return REFUSALS.includes(code) ? "refusal" : "outage";
+}
+
 export async function firstAnswer(
   url: URL,
   keys: object,
   options: AccessOptions,
   cached: AccessAnswer | null,
-  cache: AccessCache | null,
-): Promise<Start> {
+  cache: AccessCache | undefined,
+): Promise<FirstAnswer> {
+  if (options.offline) return offlineAnswer(cached, options);
   const { unconfirmed = options.user ? "show" : "offline" } = options;
   if (!/^(offline|show|hide)$/.test(unconfirmed)) throw invalid("unconfirmed", "offline, show or hide", unconfirmed);
-  let token: string | null | undefined;
+  let token: Token;
   // webpack 5.114 minifies this wrongly if the callback has a variable of its own.
-  const ask = (): Promise<Start> =>
+  const ask = (): Promise<FirstAnswer> =>
     requestAccess(url, keys, options, TIMEOUT_MS, cached, (sent) => {
       token = sent;
       options.onToken?.(sent);
-    }).then((now): Start => [requireNoRollback(cached, now), true]);
+    }).then((now) => ({ answer: requireNoRollback(cached, now), plan: "endpoint" }));
   const asked = ask();
-  const endpoints = (): Promise<Start> => withinRate(asked, ask, options);
-  if (!cached) return endpoints();
-  const mayUseCache = async (mayShow: boolean): Promise<Start | false> => {
-    const owner = await ownership(cached, token, options);
-    return (owner === "own" || (owner === "unconfirmed" && mayShow)) && [cached, owner === "own"];
-  };
-  const signal = AbortSignal.timeout(CACHED_TIMEOUT_MS);
-  const isEnded = await abortable({ signal }, () => Promise.allSettled([asked])).catch(() => false);
-  return (
-    (!isEnded && !cached.refusal && (await mayUseCache(unconfirmed === "show"))) ||
-    asked.catch(async (error: RemudaError) => {
-      const mayBeOwn = await mayUseCache(true);
-      // The caller gets the refusal even if it cannot be stored.
-      if (mayBeOwn) await Promise.allSettled([cache?.noteRefusal(error)]);
-      // The stored answer's own token opens it, unless the page has seen a sign-in page.
-      const mayBeOutage = error.cause === HIDDEN_TARGET && (await hasToken(cached, token));
-      if (REFUSALS.includes(error.code) && !mayBeOutage) throw error;
-      if (mayBeOwn && cached.refusal) throw RemudaError.client(cached.refusal, "at the last visit", error);
-      noteDate(cached, error);
-      return (await mayUseCache(unconfirmed !== "hide")) || endpoints();
-    })
-  );
+  if (cached && !(await endsWithin(Promise.allSettled([asked]), CACHED_TIMEOUT_MS))) {
+    const plan = planStart("slow", await describe(cached, token, options), unconfirmed);
+    if (usesCache(plan)) return { answer: cached, plan };
+  }
+  return asked.catch(async (error: RemudaError) => {
+    const stored = await describe(cached, token, options);
+    // The caller gets the refusal even if it cannot be stored.
+    if (stored && stored.owner !== "foreign") await Promise.allSettled([cache?.noteRefusal(error)]);
+    const plan = planStart(replyOf(error), stored, unconfirmed);
+    if (cached?.refusal && plan === "stored-refusal")
+      throw RemudaError.client(cached.refusal, "at the last visit", error);
+    if (!cached || !usesCache(plan)) return withinRate(asked, ask, options);
+    noteDate(cached, error);
+    return { answer: cached, plan };
+  });
+}
+
+function usesCache(plan: Plan): plan is "stored" | "stored-unconfirmed" {
+  return plan === "stored" || plan === "stored-unconfirmed";
+}
+
+async function offlineAnswer(cached: AccessAnswer | null, options: AccessOptions): Promise<FirstAnswer> {
+  const token = typeof options.token === "function" ? null : options.token;
+  const plan = planStart("not-asked", await describe(cached, token, options), options.unconfirmed);
+  if (!cached || !usesCache(plan))
+    throw RemudaError.client("client/invalid-argument", "`offline`: nothing is stored for this URL and user");
+  // No endpoint will confirm this client, so only a cookie that hides its user makes it hold changes.
+  return { answer: cached, plan: usesCookie(options) && cached.user !== undefined ? plan : "stored" };
 }
 
 /** The device's clock may have been set since the cached answer. The date of the endpoint's error page shows that. */
@@ -79,7 +106,11 @@ function noteDate({ facts }: AccessAnswer, { cause }: RemudaError): void {
 }
 
 /** Repeats a request that a rate limit has refused, for as long as one request may take. */
-async function withinRate(first: Promise<Start>, ask: () => Promise<Start>, { signal }: AccessOptions): Promise<Start> {
+async function withinRate(
+  first: Promise<FirstAnswer>,
+  ask: () => Promise<FirstAnswer>,
+  { signal }: AccessOptions,
+): Promise<FirstAnswer> {
   for (let [asked, leftMs] = [first, TIMEOUT_MS]; ; asked = ask()) {
     try {
       return await asked;

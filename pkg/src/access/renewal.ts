@@ -9,7 +9,6 @@ import { RemudaError } from "../common/error.js";
 import { hexToBytes } from "../common/hex.js";
 import type { AccessCache } from "./cache.js";
 import { retryAfterMs } from "./endpoint.js";
-import { watchMovedAppends } from "./moved-appends.js";
 import { generationOf, holderKeyOf } from "./own-grant.js";
 import type { AccessAnswer } from "./types.js";
 
@@ -58,16 +57,6 @@ function setFailing(remuda: Remuda, isFailing: boolean): void {
   port.call("setRenewalFailing", [isFailing]).catch((thrown: unknown) => remuda.ended || remuda.report(thrown));
 }
 
-/** Returns whether another tab has followed the client's stream to a successor. */
-export async function haltIfMoved(remuda: Remuda, cache: AccessCache | null): Promise<boolean> {
-  if (!(await cache?.hasLeft(remuda.session.streamId))) return false;
-  if (remuda.ended) return true;
-  const error = RemudaError.client("client/stream-changed");
-  remuda.report(error);
-  await remuda.halt(error);
-  return true;
-}
-
 /** What a client does with its held changes once the endpoint has named a user. */
 export interface Confirmation {
   confirm(answer: AccessAnswer): Promise<void>;
@@ -77,7 +66,7 @@ export interface Confirmation {
 export class Renewal {
   /** Resolves once `answer` is as new as the grant that another tab last announced. */
   reading: Promise<unknown> | undefined;
-  held: Confirmation | undefined;
+  held: Promise<Confirmation | undefined> | undefined;
   #pending: Promise<AccessAnswer> | undefined;
 
   constructor(
@@ -113,7 +102,6 @@ export class Renewal {
     };
     const canRenew = (): Promise<boolean> => this.#canRenew(remuda);
     session.extend({ refresh, canRenew });
-    watchMovedAppends(remuda.port, () => haltIfMoved(remuda, this.cache).catch(report));
     watchConnection(remuda, async (signal) => {
       if ((this.#pending || remuda.status.connection === "open") && !(await isDeleted(session))) return;
       // The endpoint may name a successor. Its other failures are not reported, because it usually fails with the provider.
@@ -128,6 +116,17 @@ export class Renewal {
       this.#pending = undefined;
     });
     return this.#pending;
+  }
+
+  /** Asks once who is signed in. It halts the client if that is another user. */
+  async checkUser(remuda: Remuda): Promise<AccessAnswer> {
+    const known = this.answer;
+    const answer = await this.#ask(remuda, CHECK_TIMEOUT_MS).catch(async (thrown: unknown) => {
+      const error = RemudaError.from(thrown);
+      throw isFinal(error) && !remuda.ended ? await this.#halt(remuda, error) : error;
+    });
+    await this.#adopt(remuda, requireNoRollback(known, answer));
+    return answer;
   }
 
   async #readStored(): Promise<void> {
@@ -153,7 +152,7 @@ export class Renewal {
         const answer = await this.#ask(remuda);
         await this.#adopt(remuda, requireNoRollback(known, answer));
         if (hasFailed) setFailing(remuda, false);
-        await this.held?.confirm(answer);
+        await (await this.held)?.confirm(answer);
         return this.answer;
       } catch (thrown) {
         const error = RemudaError.from(thrown);
@@ -177,7 +176,7 @@ export class Renewal {
     if (answer.user !== this.answer.user) throw RemudaError.client("client/user-changed");
     if (answer.streamId === this.answer.streamId) return answer;
     // The next client carries the changes to the new stream.
-    await this.held?.confirm(answer);
+    await (await this.held)?.confirm(answer);
     throw RemudaError.client("client/stream-changed");
   }
 
@@ -191,7 +190,8 @@ export class Renewal {
 
   async #halt(remuda: Remuda, error: RemudaError): Promise<RemudaError> {
     remuda.report(error);
-    if (error.code === "client/user-changed") await this.held?.takeBack().catch((thrown) => remuda.report(thrown));
+    if (error.code === "client/user-changed")
+      await (await this.held)?.takeBack().catch((thrown) => remuda.report(thrown));
     await remuda.halt(error);
     return error;
   }

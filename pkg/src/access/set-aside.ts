@@ -1,13 +1,20 @@
 /** Release 0.4.0 stored the changes of an unconfirmed page among the last user's own. */
 
+import type { Port } from "../cbqs/port.js";
 import type { Remuda } from "../cbqs/remuda.js";
-import { bytesToHex } from "../common/hex.js";
 import { type Rescued, rescued } from "../documents/rescued-edits.js";
 import { type Row, RowStore, rowId } from "../documents/row-store.js";
-import type { AccessCache } from "./cache.js";
-import { unsentAppends, withdraw } from "./carry-appends.js";
-import type { Dispute } from "./disputes.js";
-import type { AccessAnswer } from "./types.js";
+import { type AccessCache, oldestFirst } from "./cache.js";
+import { RELEASE_4 } from "./held-pages.js";
+import { importAppends, type OldAppend } from "./import-appends.js";
+import type { Settling } from "./settler.js";
+import type { AccessAnswer, FormerAnswer } from "./types.js";
+
+/** The changes that an earlier release has set aside, with their answer. The edits stay among their documents' rows. */
+interface Dispute extends FormerAnswer {
+  unconfirmedAtMs: number;
+  appends: OldAppend[];
+}
 
 type OpenOffline = (answer: AccessAnswer) => Promise<Remuda>;
 
@@ -18,29 +25,48 @@ export async function setAside(cached: AccessAnswer, cache: AccessCache, openOff
   const [unconfirmedAtMs, lastEntry] = unconfirmed;
   const source = await openOffline(confirmed);
   try {
-    const entries = (await unsentAppends(source)).filter((it) => it.payload && it.entry > lastEntry);
+    const page = await addPage(cache, confirmed, unconfirmedAtMs);
+    const port: Port<"setAsideAfter"> = source.port;
+    await port.call("setAsideAfter", [BigInt(lastEntry), page]);
     const store = RowStore.confirmed(source);
     const edits = await editsSince(store, unconfirmedAtMs);
-    if (entries.length + edits.length > 0) {
-      const appends = entries.map(({ lane, payload, messageId, expiresAtMs }) => ({
-        ...{ lane, messageId },
-        payload: bytesToHex(payload as Uint8Array),
-        expiresAtMs: String(expiresAtMs),
-      }));
-      const [lanes, before] = [edits.map(({ lane }) => lane), (await cache.get("disputed")) as Dispute | null];
-      const dispute: Dispute = { ...confirmed, unconfirmedAtMs, appends, lanes, before };
-      await cache.put("disputed", dispute);
-    }
     for (const { lane, rows, unloaded } of edits) {
       const copies = unloaded.map(({ bytes }): Row => ({ id: rowId(), kind: "edit", bytes }));
       await store.write(lane, ofKind([...rows, ...copies], "disputed"), rows);
       for (const { remove } of unloaded) remove();
     }
-    await withdraw(source, new Set(entries.map(({ entry }) => entry)));
     await cache.put("current", confirmed);
   } finally {
     await source.close();
   }
+}
+
+export async function importDisputes({ remuda, cache, openOffline }: Settling): Promise<void> {
+  await remuda.session.store.profile.navigator.locks.request(`remuda/settle/${cache.id}`, async () => {
+    for (const dispute of oldestFirst(await cache.get("disputed")) as Dispute[]) {
+      const heldBy = await addPage(cache, dispute, dispute.unconfirmedAtMs);
+      const appends = dispute.appends.map((append) => ({ ...append, heldBy }));
+      const client = dispute.streamId === remuda.session.streamId ? remuda : await openOffline(dispute);
+      await importAppends(client, appends).finally(() => client === remuda || client.close());
+    }
+    await cache.delete("disputed");
+  });
+}
+
+/** That release stored no credentials, so only the user's claim releases the changes. Returns the name of their page. */
+async function addPage(cache: AccessCache, { streamId, user }: AccessAnswer, sinceMs: number): Promise<string> {
+  const page = RELEASE_4 + streamId.slice(0, 32);
+  const credentials = { subject: "unknown", readable: [], confirmed: [] };
+  await cache.pages.put(page, {
+    streamId,
+    user,
+    sinceMs,
+    credentials,
+    isKnown: false,
+    mayBeForeign: true,
+    isContested: true,
+  });
+  return page;
 }
 
 /** A row's id starts with its time. `unloaded` are the edits that a closing page could not store in a row. */

@@ -2,17 +2,19 @@
 
 import type { RemovalMethods } from "../cbqs/removal.js";
 import { invalid } from "../common/arguments.js";
-import { RemudaError } from "../common/error.js";
-import { deleteDocuments } from "../documents/database.js";
+import type { Profile } from "../common/profile.js";
+import { deleteDocuments, earlyEdits, UNCLAIMED } from "../documents/database.js";
+import { documentTable } from "../documents/table.js";
 import { deleteHolderKey } from "../keys/holder-key.js";
 import { deleteMemberKey } from "../keys/member-key.js";
 import { UserStore } from "../keys/user-store.js";
-import { hold, untilAborted, userLocks } from "../runtime/locks.js";
+import { userLocks } from "../runtime/locks.js";
 import type { Spawn } from "../runtime/supervisor.js";
 import { Supervisor } from "../runtime/supervisor.js";
-import { lastUser, partitionsOf } from "./cache.js";
+import { AccessCache, lastUser, partitionsOf } from "./cache.js";
 import { forgetPageUser, pageUser } from "./page-user.js";
-import type { AccessOptions } from "./types.js";
+import { starts, subjects } from "./start-guard.js";
+import { type Account, countWork, type UnsentCounts, type UnsentLanes } from "./unsent-count.js";
 
 /** How long open clients get to end. A frozen tab never answers, and its fence is deleted with the data. */
 const GRACE_MS = 3_000;
@@ -20,24 +22,82 @@ const GRACE_MS = 3_000;
 /** Deletes a user's records, and returns the streams that the user had adopted from database version 2. */
 type RemoveRows = (user: string) => Promise<string[]>;
 
-/** Signs out the user called `name`, or the user of the keys called so. Without a name, it is the user of this page. */
-export async function signOut(name: string | undefined, database: string, removeRows: RemoveRows): Promise<void> {
-  const [ownKeys, own] = pageUser(database) ?? [];
-  const keyName = name === undefined ? (ownKeys ?? "default") : name;
-  if (typeof keyName !== "string") throw invalid("user", "a string", keyName);
-  // `connect(url)` stores data under the name that the access endpoint gave.
-  const last = await lastUser(new UserStore({ database, user: keyName }));
-  const user = (keyName === ownKeys ? own : last) ?? keyName;
-  if (user !== keyName) await removeUser(user, database, removeRows);
-  // Another user who has signed in since still needs the keys.
-  if (user === keyName || (last ?? user) === user) await removeUser(keyName, database, removeRows);
-  // The name stays while another user could be taken for this page's.
-  if (user === own && (last ?? user) === user) forgetPageUser(database);
+interface Target extends Account {
+  keyName: string;
+  /** The user whom the endpoint last named for those keys. */
+  last: string | undefined;
 }
 
-async function removeUser(user: string, database: string, removeRows: RemoveRows): Promise<void> {
+/** Signs out the user called `name`, or the user of the keys called so. Without a name, it is the user of this page. */
+export async function signOut(
+  name: string | undefined,
+  database: string,
+  removeRows: RemoveRows,
+  unsentLanes: UnsentLanes,
+): Promise<void> {
+  const target = await findTarget(name, database, unsentLanes);
+  if (!target) return;
+  const { user, keyName, last = user, typists } = target;
+  for (const start of starts) if (start.database === database) start.signedOut(user);
+  await removeUser(user, database, removeRows, typists);
+  // Another user who has signed in since still needs the keys, and must not be taken for this page's.
+  if (last !== user) return;
+  if (user !== keyName) await removeUser(keyName, database, removeRows, typists);
+  const shared = new UserStore({ database, user: "default" });
+  const next = (await lastUser(shared))?.user;
+  if (next === user) await shared.table().delete("user");
+  if (user === pageUser(database)?.[1] && (next ?? user) === user) forgetPageUser(database);
+}
+
+/** Counts the unsent work that {@link signOut} would delete with the same `name`. */
+export async function countUnsent(
+  name: string | undefined,
+  database: string,
+  unsentLanes: UnsentLanes,
+  profile?: Profile,
+): Promise<UnsentCounts> {
+  const target = await findTarget(name, database, unsentLanes, profile);
+  return target ? countWork(target, unsentLanes) : { appends: 0, documents: 0, files: 0 };
+}
+
+/** Null if no fact names the user. `connect(url)` stores data under the name that the access endpoint gave. */
+async function findTarget(
+  name: string | undefined,
+  database: string,
+  unsentLanes: UnsentLanes,
+  profile?: Profile,
+): Promise<Target | null> {
+  const keyName = name === undefined ? (pageUser(database)?.[0] ?? "default") : name;
+  if (typeof keyName !== "string") throw invalid("user", "a string", keyName);
+  const keys = new UserStore({ database, user: keyName }, profile);
+  const starting = [...starts].filter((it) => it.database === database && (name ?? it.keyName) === it.keyName);
+  // The endpoint may be about to name another user than the stored one.
+  if (starting.length > 0 && (await lastUser(keys))) await Promise.all(starting.map((start) => start.identified()));
+  const last = await lastUser(keys);
+  const [ownKeys, own, isDoubted] = pageUser(database) ?? [];
+  const isOfPage = name === undefined ? ownKeys !== undefined : name === ownKeys;
+  if (isOfPage ? own === null : last?.isDoubted) return null;
+  const user = (isOfPage ? own : last?.user) ?? keyName;
+  const store = new UserStore({ database, user }, profile);
+  const typists = [`user ${user}`, ...(await cachedSubjects(store))];
+  const subject = (own ?? user) === user && (await subjects.get(database));
+  if (subject) typists.push(subject);
+  const target = { user, keyName, last: last?.user, store, typists };
+  // The refused visitor may be this tab's earlier user, or a colleague. Only a copy that the provider has too is deleted.
+  const isKept = isOfPage && isDoubted && Object.values(await countWork(target, unsentLanes)).some(Boolean);
+  return isKept ? null : target;
+}
+
+/** An answer that cannot be read must not prevent a sign-out, which is the way out of that error. */
+async function cachedSubjects(store: UserStore): Promise<string[]> {
+  const answers = await Promise.allSettled((await AccessCache.all(store)).map((cache) => cache.get("current")));
+  return answers.flatMap((it) => (it.status === "fulfilled" && it.value?.credential?.[1]) || []);
+}
+
+async function removeUser(user: string, database: string, removeRows: RemoveRows, typists: string[]): Promise<void> {
   const store = new UserStore({ database, user });
-  for (const partition of await partitionsOf(store).names()) await removeUser(user + partition, database, removeRows);
+  for (const partition of await partitionsOf(store).names())
+    await removeUser(user + partition, database, removeRows, typists);
   const { session, presence } = userLocks(database, user);
   const remove = async (): Promise<void> => {
     await Promise.allSettled([
@@ -45,6 +105,7 @@ async function removeUser(user: string, database: string, removeRows: RemoveRows
     ]);
     await store.clear((await removeRows(user)).map((streamId) => `${database}:${streamId}`));
     await deleteDocuments(store);
+    await earlyEdits(await documentTable.keys([UNCLAIMED]), typists).remove();
     await deleteMemberKey(user);
     await deleteHolderKey(user);
   };
@@ -52,26 +113,11 @@ async function removeUser(user: string, database: string, removeRows: RemoveRows
   await navigator.locks.request(`${session}:sign-out`, () => navigator.locks.request(session, { steal: true }, remove));
 }
 
-/** Runs the start of a client, which has no worker yet. Signing out aborts it with `client/signed-out`. */
-export async function duringSession<T>(
-  { database = "remuda", user = "default", signal }: AccessOptions,
-  start: (signal: AbortSignal) => Promise<T>,
-): Promise<T> {
-  const [end, done] = [new AbortController(), new AbortController()];
-  signal?.throwIfAborted();
-  signal?.addEventListener("abort", () => end.abort(signal.reason), { signal: done.signal });
-  const signedOut = (): void => end.abort(RemudaError.client("client/signed-out"));
-  // A worker reports why locks are refused.
-  await Promise.allSettled([
-    hold(navigator.locks, userLocks(database, user).session, { mode: "shared" }, untilAborted(done.signal), signedOut),
-  ]);
-  return start(end.signal).finally(() => done.abort());
-}
-
-/** Removes a user's rows in a worker. That works after a deploy, because the page retains the worker's files. */
-export async function removeInWorker(
+/** Calls a method on a user's rows in a worker. That works after a deploy, because the page retains the worker's files. */
+export async function callInWorker(
   spawn: Spawn,
   wasm: () => Promise<WebAssembly.Module>,
+  method: keyof RemovalMethods,
   database: string,
   user: string,
 ): Promise<string[]> {
@@ -89,7 +135,7 @@ export async function removeInWorker(
   });
   try {
     await worker.open();
-    return await worker.call("removeUser", [database, user]);
+    return await worker.call(method, [database, user]);
   } finally {
     await worker.close();
   }

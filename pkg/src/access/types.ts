@@ -184,10 +184,7 @@ export interface FormerAnswer extends AccessAnswer {
   isDrained?: boolean;
   /** The message ids that it knew have moved. */
   isSentCarried?: boolean;
-  /**
-   * The lane and message id of each sent append that has moved. Such an append cannot be withdrawn from its outbox.
-   * The list is absent until some append has moved, sent or not.
-   */
+  /** Written by release 0.6.0: the lane and message id of each sent append that it has copied to the successor. */
   movedAppends?: string[];
   /** The answer for the stream before it. */
   before?: FormerAnswer | null;

@@ -67,7 +67,8 @@ export async function sha256(bytes: Uint8Array): Promise<Uint8Array> {
 
 /** A holder key otherwise signs only digests of 32 bytes, so the longer text that it signs here can never pass for a request. */
 export async function signedPayload(
-  key: CryptoKey,
+  /** Null leaves the signature blank. The payload then has its final size, and proves nothing. */
+  key: CryptoKey | null,
   { streamId, lane, messageId }: Binding,
   { kind, certificateId, content }: Unsigned,
 ): Promise<Uint8Array> {
@@ -77,12 +78,19 @@ export async function signedPayload(
       : [SIGNS_CONTENT, "payload", content];
   const fixed = hexToBytes(streamId + lane + messageId + certificateId);
   const message = concatenate([utf8(`remuda/authored-${domain}/v1\n`), fixed, Uint8Array.of(kind), signed]);
-  return concatenate([Uint8Array.of(...magic, kind), hexToBytes(certificateId), await sign(key, message), content]);
+  const signature = key ? await sign(key, message) : new Uint8Array(HEADER_BYTES - SIGNATURE_AT);
+  return concatenate([Uint8Array.of(...magic, kind), hexToBytes(certificateId), signature, content]);
 }
 
 export function withDate(content: Uint8Array, atMs: bigint | number): Uint8Array {
   const digits = BigInt.asUintN(48, BigInt(atMs)).toString(4).padStart(24, "0");
   return concatenate([content, utf8(digits.replace(/./g, (digit) => DATE_DIGITS.charAt(Number(digit))) + DATE_END)]);
+}
+
+/** The date that {@link withDate} has added. */
+export function dateOf(dated: Uint8Array): bigint {
+  const digits = [...dated.subarray(-DATE_BYTES, -DATE_END.length)];
+  return digits.reduce((date, byte) => 4n * date + BigInt(DATE_DIGITS.indexOf(String.fromCharCode(byte))), 0n);
 }
 
 export function endsWithDate(content: Uint8Array): boolean {

@@ -1,6 +1,7 @@
 /** Signs payloads on their way to a client's worker, and checks those that come from it. */
 
 import type { ClientEvent } from "../cbqs/events.js";
+import type { HeldDecision, HeldEntry } from "../cbqs/held.js";
 import type { StreamMethods } from "../cbqs/methods.js";
 import { unpack } from "../cbqs/page.js";
 import type { LayerPort } from "../cbqs/port.js";
@@ -9,7 +10,7 @@ import type { AppendRecord, Item, OutboxEntry, RecordFields } from "../cbqs/type
 import type { Layer, Link, Supervisor } from "../runtime/supervisor.js";
 import type { CertificateSource } from "./directory.js";
 import { DocumentChecks } from "./documents.js";
-import { decodeEnvelope } from "./format.js";
+import { dateOf, decodeEnvelope } from "./format.js";
 import { placeOf, Recall } from "./recall.js";
 import { type Identity, Signer } from "./signer.js";
 import { type Subject, type Verdict, Verifier } from "./verifier.js";
@@ -82,6 +83,9 @@ export class AuthorLayer implements Layer {
       this.#signer.record(record, (signed) => this.#call("append", [signed, isRetry])),
     send: (record: AppendRecord) => this.#signer.record(record, (signed) => this.#call("send", [signed])),
     outbox: async (...args) => (await this.#call("outbox", args)).map(withoutSignature),
+    heldEntries: async () => (await this.#call("heldEntries", [])).map(withDateOnly),
+    decideHeld: async (decisions) =>
+      this.#call("decideHeld", [await Promise.all(decisions.map((it) => this.#signed(it)))]),
     read: async (key, after, ...limits): Promise<Item[]> => {
       const items = unpack(await this.#call("read", [key, after, ...limits]));
       const records = items.filter((item) => "record" in item);
@@ -99,6 +103,13 @@ export class AuthorLayer implements Layer {
       this.#call("sealSnapshot", [lane, receipt, await this.#signer.snapshot(lane, receipt, content), generation]),
     openSnapshot: async (lane, file) => this.#documents.snapshot(lane, await this.#call("openSnapshot", [lane, file])),
   };
+
+  async #signed(decision: HeldDecision): Promise<HeldDecision> {
+    const { record, action } = decision;
+    if (!record) return decision;
+    const { payload } = await this.#signer.record(record, async (signed) => signed, action !== "release");
+    return { ...decision, record: { ...record, payload } };
+  }
 
   async #checked(event: ClientEvent): Promise<ClientEvent> {
     switch (event.type) {
@@ -128,7 +139,14 @@ export class AuthorLayer implements Layer {
   }
 }
 
-function withoutSignature(entry: OutboxEntry): OutboxEntry {
+/** The next signature covers the same date. */
+function withDateOnly(entry: HeldEntry): HeldEntry {
+  const { payload } = entry;
+  const signedAtMs = payload && decodeEnvelope(payload)?.hasDate ? dateOf(payload) : undefined;
+  return { ...withoutSignature(entry), signedAtMs };
+}
+
+function withoutSignature<Entry extends OutboxEntry>(entry: Entry): Entry {
   const envelope = entry.payload && decodeEnvelope(entry.payload);
   return envelope ? { ...entry, payload: envelope.content.slice() } : entry;
 }

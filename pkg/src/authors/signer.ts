@@ -43,8 +43,12 @@ export class Signer {
     private readonly identity: Identity,
   ) {}
 
-  /** Calls `send` with the signed record, after the `send` of every earlier call has started. */
-  async record<T>(given: AppendRecord, send: (signed: AppendRecord) => Promise<T>): Promise<T> {
+  /** Calls `send` with the signed record, after the `send` of every earlier call has started. A held record gets a blank signature. */
+  async record<T>(
+    given: AppendRecord,
+    send: (signed: AppendRecord) => Promise<T>,
+    isHeld = Boolean(given.heldBy),
+  ): Promise<T> {
     const nowMs = authorTimeMs(this.remuda) - (given.ageMs ?? 0);
     const { signAs, signedAtMs = nowMs, unverified, ...record } = given;
     const messageId = toId(record.messageId ?? datedId(nowMs), "messageId");
@@ -59,7 +63,7 @@ export class Signer {
       // Readers would cut off an end that looks like a date.
       const addsDate = endsWithDate(content) || (lacksDate && (await this.#mayAddDate(content)));
       const unsigned = { kind: RECORD, content: addsDate ? withDate(content, signedAtMs ?? nowMs) : content };
-      return this.#sign(record.lane, messageId, unsigned, signAs ?? undefined);
+      return this.#sign(record.lane, messageId, { ...unsigned, isHeld }, signAs ?? undefined);
     };
     const turn = Promise.all([sign(), this.#turn]).then(([payload]) => ({
       answer: send({ ...record, messageId, payload }),
@@ -85,12 +89,12 @@ export class Signer {
   async #sign(
     lane: string,
     messageId: string,
-    unsigned: Omit<Unsigned, "certificateId"> & Partial<Unsigned>,
+    unsigned: Omit<Unsigned, "certificateId"> & Partial<Unsigned> & { isHeld?: boolean },
     user?: string,
   ): Promise<Uint8Array> {
     const binding = { streamId: this.remuda.session.streamId, lane: await this.#laneId(lane), messageId };
     const certificateId = await this.identity.certificateId(user);
-    return signedPayload(this.identity.key, binding, { certificateId, ...unsigned });
+    return signedPayload(unsigned.isHeld ? null : this.identity.key, binding, { certificateId, ...unsigned });
   }
 
   async #laneId(lane: string): Promise<string> {

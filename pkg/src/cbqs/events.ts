@@ -42,8 +42,8 @@ export type ClientEvent =
   | { type: "grant"; grant: Uint8Array }
   /** Another tab has given a data key. This event goes only to the worker's own page. */
   | { type: "received-key"; dataKey: DataKey }
-  /** A held append has entered the outbox. */
-  | { type: "renumbered"; from: bigint; entry: bigint }
+  /** A tab has changed held entries of the outbox. */
+  | { type: "outbox" }
   /** A call has failed with evidence. This event goes only to the worker's own page. */
   | { type: "evidence"; failure: Failure }
   /** A reply of the presence relay. */
@@ -91,6 +91,7 @@ export interface TailFailedEvent {
 export interface Enqueued {
   entry: bigint;
   messageId: string;
+  isHeld?: boolean;
 }
 
 /** A message may be lost. Followers also poll the database, and repeat their subscriptions to every new leader. */
@@ -100,6 +101,7 @@ export type TabMessage =
   | { type: "demand"; key: string; wanted: Wanted }
   | { type: "unsubscribe"; key: string }
   | { type: "enqueued" }
+  | { type: "decided"; events: AppendEvent[] }
   /** A tab has deleted items, which the leader may still have in memory. */
   | { type: "pruned" }
   | ({ type: "queued" } & Enqueued)

@@ -18,7 +18,7 @@ import type { AppendRecord, DataKey, KeyBatch, LaneMutation } from "./types.js";
 const wait = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
 export function streamMethods(service: StreamService) {
-  const { client, context, subscriptions, appends, dataKeys, keyWait, names } = service;
+  const { client, context, subscriptions, appends, held, dataKeys, keyWait, names } = service;
   /** Has the page store the evidence of a failed call. */
   const keep = (thrown: unknown): void => {
     const failure = WorkerError.from(thrown).toFailure();
@@ -76,7 +76,8 @@ export function streamMethods(service: StreamService) {
       },
       prune: (...args: Parameters<typeof client.prune>): Promise<bigint> =>
         client.prune(...args).finally(() => context.broadcast({ type: "pruned" } satisfies TabMessage)),
-      dismiss: (entry: bigint): Promise<void> => context.callLeader("dismissEntry", entry),
+      ...bind(held, "dismiss", "decideHeld"),
+      ...bind(client, "heldEntries", "outboxAddress", "takeOverOutbox", "reopenOutbox", "setAsideAfter"),
       async addDataKey(dataKey: DataKey): Promise<void> {
         client.addDataKey(dataKey.generation, dataKey.key);
         keyWait.changed();
@@ -116,7 +117,11 @@ export function streamMethods(service: StreamService) {
       hydrate: (spec: AnySpec, generation: ExpectedGeneration): Promise<Hydrated> =>
         subscriptions.hydrate(names.resolve(spec), generation),
       send: (record: AppendRecord): Promise<Place> => client.send(service.dated(names.resolve(record))),
-      dismissEntry: (entry: bigint): void => client.dismiss(entry),
+      dismissEntry(entry: bigint): void {
+        // The message that announces the entry may still be on its way.
+        client.enqueued();
+        client.dismiss(entry);
+      },
       uploadKeyBatch: (batch: Omit<KeyBatch, "dataKey"> & { dataKey: Uint8Array | Wrapped }): Promise<Uint8Array> =>
         dataKeys.publish(batch),
     },

@@ -26,6 +26,8 @@ export interface WorkerOptions extends ServiceOptions {
   facts?: OwnerFacts | undefined;
   /** Whether the client has had a worker before. It may then have missed a grant or a key. */
   isRestart?: boolean;
+  /** Whether the page has started before the endpoint had confirmed its user. */
+  isUnconfirmed?: boolean;
   laneNames: boolean;
   dataKeys: readonly DataKey[] | null;
   grant: Uint8Array;

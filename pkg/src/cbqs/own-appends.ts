@@ -2,7 +2,7 @@
 import type { Client } from "../../generated/client/remuda_client.js";
 import type { ServiceContext } from "../runtime/service.js";
 import type { Layer, Link } from "../runtime/supervisor.js";
-import type { Enqueued, TabMessage } from "./events.js";
+import type { ClientEvent, Enqueued, TabMessage } from "./events.js";
 import type { KeyWait } from "./key-wait.js";
 import type { AppendEvent, AppendRecord, AppendState, OutboxEntry } from "./types.js";
 
@@ -21,7 +21,12 @@ export class OwnAppends {
   /** The entries that earlier workers stored, by message id. It is read for the first retry. */
   #earlier: Promise<Map<string, bigint>> | undefined;
 
-  constructor(client: Client, context: ServiceContext, keyWait: KeyWait | null) {
+  constructor(
+    client: Client,
+    context: ServiceContext,
+    keyWait: KeyWait | null,
+    private readonly settlesHolds: boolean,
+  ) {
     this.#client = client;
     this.#context = context;
     this.#keyWait = keyWait;
@@ -52,12 +57,16 @@ export class OwnAppends {
       setTimeout(() => this.watch([entry]).catch((thrown: unknown) => this.#context.report(thrown)));
       return { entry, messageId: record.messageId as string };
     }
-    const enqueue = (): Promise<Enqueued> => this.#client.enqueue(record);
+    const enqueue = (): Promise<Enqueued> => this.#client.enqueue(record, this.settlesHolds);
     const enqueued = await (this.#keyWait?.run(enqueue) ?? enqueue());
     this.#states.set(enqueued.entry, "queued");
     // The page emits this event itself, so that the replies to a burst stay in one message.
-    if (!record.isConfirmed) this.#context.broadcast({ type: "queued", ...enqueued } satisfies TabMessage);
-    this.#wakeLeader();
+    this.#context.broadcast({
+      type: "queued",
+      entry: enqueued.entry,
+      messageId: enqueued.messageId,
+    } satisfies TabMessage);
+    this.wakeLeader();
     return enqueued;
   }
 
@@ -71,6 +80,16 @@ export class OwnAppends {
     const { entry, state, failure } = event;
     if (state === "durable" || failure) this.#states.delete(entry);
     else if (this.#states.has(entry)) this.#states.set(entry, state);
+    this.#emit(event);
+  }
+
+  /** A tab has changed held entries. `events` are of those that have ended. */
+  decided(events: AppendEvent[]): void {
+    for (const event of events) this.update(event);
+    this.#emit({ type: "outbox" });
+  }
+
+  #emit(event: ClientEvent): void {
     if (this.#layer) this.#layer.deliver(event as never);
     else this.#context.emit(event);
   }
@@ -80,6 +99,7 @@ export class OwnAppends {
       const [found]: OutboxEntry[] = await this.#client.outbox(entry - 1n, 1);
       if (!this.#states.has(entry)) continue;
       if (found?.entry !== entry) {
+        if (await this.#client.hasSuccessor()) return this.#haltAsMoved();
         this.#states.delete(entry);
         this.#context.emit({ type: "forgotten", entry });
       } else if (this.#states.get(entry) !== found.state) {
@@ -89,12 +109,21 @@ export class OwnAppends {
     }
     if (![...this.#states.values()].includes("queued") || Date.now() - this.#remindedAtMs < REMIND_MS) return;
     this.#remindedAtMs = Date.now();
-    this.#wakeLeader();
+    this.wakeLeader();
+  }
+
+  /** The successor's outbox sends this tab's appends. If they looked forgotten, the application might append them again. */
+  async #haltAsMoved(): Promise<void> {
+    this.#states.clear();
+    await this.#context.callPage("haltAsMoved");
   }
 
   async #readEntries(): Promise<Map<string, bigint>> {
     const entries = new Map<string, bigint>();
     try {
+      // These may lie in a successor's outbox.
+      for (const { messageId, entry, state } of await this.#client.heldEntries())
+        if (state !== "failed") entries.set(messageId, entry);
       for (let after = 0n; ; ) {
         const page: OutboxEntry[] = await this.#client.outbox(after, PAGE_BYTES);
         if (page.length === 0) return entries;
@@ -109,7 +138,7 @@ export class OwnAppends {
     }
   }
 
-  #wakeLeader(): void {
+  wakeLeader(): void {
     if (this.#context.isLeader) this.#client.enqueued();
     else this.#context.broadcast({ type: "enqueued" } satisfies TabMessage);
   }

@@ -151,7 +151,7 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
     this.identity = isDurable ? lockName(database, user, context) : lockName(user, context);
     this.worker = new Supervisor(spawn, {
       options: this.setup.options,
-      methods: this.setup.methods,
+      methods: { ...this.setup.methods, whenConfirmed: () => this.#whenConfirmed(), haltAsMoved: () => this.haltAsMoved() },
       event: (event: ClientEvent) => this.#happened(event),
       role: (role) => this.#emit("role", role),
       failure: (error) => this.#fail(null, error),
@@ -394,13 +394,16 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
    */
   async append(record: AppendRecord | TextRecord, options: { signal?: AbortSignal } = {}): Promise<AppendTicket> {
     if (this.#haltedBy?.code === "client/stream-deleted") throw this.#haltedBy;
-    const nowMs = authorTimeMs(this);
-    const { entry, messageId } = await enqueue(this.worker, this.setup.record(record), nowMs, options.signal);
+    const hold = this.session.hold?.isActive ? this.session.hold : undefined;
+    if (hold && this.ended && this.ended.code !== "client/stream-changed") throw this.ended;
+    const storing = enqueue(this.worker, { heldBy: hold?.page, ...this.setup.record(record) }, authorTimeMs(this), options.signal);
+    hold?.writes.add(storing);
+    const { entry, messageId, isHeld } = await (hold ? storing.finally(() => hold.writes.delete(storing)) : storing);
+    if (isHeld) this.dispatchEvent(new Event("held"));
     const ticket = this.#tickets.get(entry) ?? new AppendTicket(entry, messageId);
     if (this.#ended.signal.aborted) ticket.reject(this.#ended.signal.reason);
     else this.#tickets.set(entry, ticket);
-    // A confirmed append was announced by the page that held it.
-    if (!record.isConfirmed && ticket.state === "queued") this.#emit("append", { type: "append", entry, messageId, state: "queued", record: null, failure: null });
+    if (ticket.state === "queued") this.#emit("append", { type: "append", entry, messageId, state: "queued", record: null, failure: null });
     return ticket;
   }
 
@@ -431,6 +434,14 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
     return this.worker.call("halt", [this.#haltedBy.toFailure()]);
   }
 
+  /** @internal Another tab has followed the stream to its successor. */
+  async haltAsMoved(): Promise<void> {
+    if (this.#haltedBy || this.ended) return;
+    const error = RemudaError.client("client/stream-changed");
+    this.report(error);
+    await this.halt(error);
+  }
+
   /** @internal The page is put to rest: it lets go of connection, database and lock. */
   suspend(): void {
     this.worker.suspend();
@@ -455,6 +466,11 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
   /** `await using remuda = await connect(…)` closes it. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
+  }
+
+  async #whenConfirmed(): Promise<void> {
+    if (!this.session.hold?.isActive) return;
+    await abortable(this.#ended, () => new Promise((resolve) => this.addEventListener("confirmed", resolve)));
   }
 
   /** What is stored of a subscription. */
@@ -490,6 +506,7 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
       case "followed":
       case "floor":
       case "presence":
+      case "outbox":
         this.dispatchEvent(new CustomEvent(event.type, { detail: event }));
         return;
       case "grant":
@@ -499,12 +516,6 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
       case "received-key":
         this.session.addDataKey(event.dataKey);
         return;
-      case "renumbered": {
-        const ticket = this.#tickets.get(event.from);
-        if (ticket) this.#tickets.set(event.entry, Object.assign(ticket, { entry: event.entry }));
-        this.#tickets.delete(event.from);
-        return;
-      }
       case "forgotten":
         this.#settle(event.entry, (ticket) => ticket.reject(RemudaError.client("client/outcome-forgotten")));
         return;

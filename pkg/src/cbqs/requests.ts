@@ -15,6 +15,7 @@ import type {
   Redrive,
   Redriven,
 } from "./group-types.js";
+import { type ListedEntry, listsPage } from "./held.js";
 import type { StreamMethods } from "./methods.js";
 import { RateQueue } from "./rate-queue.js";
 import type { Setup } from "./setup.js";
@@ -149,11 +150,13 @@ export abstract class Requests<Events> extends TypedEventTarget<Events> {
   }
 
   async *#outbox(options: { signal?: AbortSignal }): AsyncGenerator<OutboxEntry, void, undefined> {
-    let page: OutboxEntry[];
+    const { session } = this.setup;
+    let page: ListedEntry[];
     let after = 0n;
     do {
       page = await this.worker.call("outbox", [after, OUTBOX_PAGE_BYTES], options.signal);
-      yield* page;
+      for (const { hold, ...entry } of page)
+        if (!hold || (hold.streamId === session.streamId && listsPage(session.hold, hold))) yield entry;
       after = page.at(-1)?.entry ?? after;
     } while (page.length > 0);
   }

@@ -8,9 +8,10 @@ import { isDurable } from "../keys/user-store.js";
 import { COUNTS } from "../runtime/batching.js";
 import type { MethodTable, OpenService, Service, ServiceContext } from "../runtime/service.js";
 import { EVICTED, pageReader, tryPage } from "../runtime/service.js";
-import type { Alternative } from "../runtime/takeover.js";
+import { type Alternative, UNSTATED } from "../runtime/takeover.js";
 import type { Environment } from "./environment.js";
 import type { ClientEvent, TabMessage } from "./events.js";
+import { HeldEntries } from "./held-entries.js";
 import { KeyWait } from "./key-wait.js";
 import { streamMethods } from "./methods.js";
 import { Names } from "./names.js";
@@ -84,12 +85,14 @@ export class StreamService implements Service {
   readonly subscriptions: SharedSubscriptions;
   readonly names: Names;
   readonly appends: OwnAppends;
+  readonly held: HeldEntries;
   readonly dataKeys: SharedKeys;
   readonly keyWait: KeyWait = new KeyWait();
   readonly storeAccess: Omit<StoreAccess, "grant">;
   /** Until then, a read waits for a missing data key. The owner publishes it only when it admits this device again. */
   keyDueMs = 0;
   readonly #environment: Environment;
+  readonly #isUnconfirmed: boolean | undefined;
   /** The tabs that have sent presence messages through this one. */
   readonly #present = new Set<string>();
   #status: Status;
@@ -112,7 +115,11 @@ export class StreamService implements Service {
     this.names = new Names(client, context, options);
     // A new key comes from the key stream, or with a renewed grant.
     const expectsKeys = Boolean(options.keyStream || (options.renewsGrant && options.dataKeys?.length));
-    this.appends = new OwnAppends(client, context, expectsKeys ? this.keyWait : null);
+    // Only a client of an access endpoint has `keyName`.
+    const settlesHolds = options.keyName !== undefined;
+    this.appends = new OwnAppends(client, context, expectsKeys ? this.keyWait : null, settlesHolds);
+    this.held = new HeldEntries(client, context, this.appends, this.names);
+    this.#isUnconfirmed = options.isUnconfirmed;
     this.dataKeys = new SharedKeys(client, environment, context, options);
     const renew = async (): Promise<void> => this.useGrant(await askOwner(client, context));
     this.storeAccess = {
@@ -165,6 +172,8 @@ export class StreamService implements Service {
       case "enqueued":
         if (isLeader) this.client.enqueued();
         return;
+      case "decided":
+        return this.appends.decided(message.events);
       case "queued":
         return this.context.emit({ ...message, type: "append", state: "queued", record: null, failure: null });
       case "pruned":
@@ -202,7 +211,15 @@ export class StreamService implements Service {
     this.subscriptions.announce();
   }
 
+  /** A leader without a connection fails the call, or lets it wait, by itself. */
+  beforeForwarding(method: string): Promise<void> | undefined {
+    return this.#isUnconfirmed && this.#status.connection !== "waiting"
+      ? this.held.beforeForwarding(method)
+      : undefined;
+  }
+
   async alternative(name: string, request: unknown): Promise<Alternative | null> {
+    if (name === UNSTATED) return this.held.hasPassedEntries ? {} : null;
     if (name === "readChain") return tryPage(this.context, name, request);
     return name === "access" && (await this.context.callPage("canRenew")) ? {} : null;
   }

@@ -6,7 +6,7 @@ import type { WorkerOptions } from "./options.js";
 import type { Lineage } from "./position.js";
 import type { ConnectOptions, DataKey, OwnerFacts } from "./types.js";
 
-/** The changes of a page that started before the endpoint had confirmed its user. They are stored apart, and only that page may send them. */
+/** The changes of a page that started before the endpoint had confirmed its user. No tab sends them before then. */
 export interface Hold {
   /** Marks this page's rows. */
   readonly page: string;
@@ -16,14 +16,24 @@ export interface Hold {
   readonly rows: Set<string>;
   /** The pages whose held edits this page shows. */
   readonly shown: Set<string>;
+  /** The pages whose held appends this page has listed. */
+  readonly listed: Set<string>;
   /** The pages whose held edits are set aside, and are not shown. */
   readonly hidden: readonly string[];
-  /** The writes of held rows that have not ended. */
+  /** The writes of held changes that have not ended. */
   readonly writes: Set<Promise<unknown>>;
 }
 
-export function newHold(isActive: boolean, hidden: readonly string[] = []): Hold {
-  return { page: crypto.randomUUID(), isActive, hidden, rows: new Set(), shown: new Set(), writes: new Set() };
+export function newHold(hidden: readonly string[] = []): Hold {
+  return {
+    page: crypto.randomUUID(),
+    isActive: true,
+    hidden,
+    rows: new Set(),
+    shown: new Set(),
+    listed: new Set(),
+    writes: new Set(),
+  };
 }
 
 /** Changes that were set aside, because nobody knows who made them. */
@@ -45,6 +55,8 @@ interface Extensions {
   laneNonce?: (nonce: string, isLookup: boolean) => Promise<string>;
   /** On a successor stream: where a record was first appended. */
   originOf?: Lineage["originOf"];
+  /** The ids of the streams that this one has replaced. */
+  predecessors?: readonly string[];
 }
 
 export class Session {
@@ -116,6 +128,10 @@ export class Session {
 
   get originOf(): Extensions["originOf"] {
     return this.#extensions.originOf;
+  }
+
+  get predecessors(): readonly string[] {
+    return this.#extensions.predecessors ?? [];
   }
 
   get facts(): OwnerFacts | undefined {

@@ -47,6 +47,7 @@ export class Setup {
       facts: given.facts,
       keyName: given.keyName,
       route: given.route,
+      isUnconfirmed: Boolean(given.hold),
       laneNames: given.laneNames ?? false,
       dataKeys: given.dataKeys ?? null,
       grant: given.grant,

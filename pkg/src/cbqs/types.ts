@@ -169,8 +169,10 @@ export interface AppendRecord {
   unverified?: "unsigned" | "unknown-key";
   /** @internal The date to sign if `messageId` has none. Defaults to now. Null signs no date. */
   signedAtMs?: bigint | null;
-  /** @internal The client's user is known to have made it, so it is never held. */
-  isConfirmed?: boolean;
+  /** @internal The unconfirmed page that has made it. It is signed and sent only after its release. */
+  heldBy?: string | undefined;
+  /** @internal Why it can never be sent. */
+  failure?: Pick<AppendFailure, "code" | "meaning"> | null;
   /** @internal How long ago it was made. */
   ageMs?: number;
 }
@@ -479,8 +481,6 @@ export interface ConnectOptions {
   partition?: string;
   /** @internal Present if the endpoint has not confirmed the user yet. */
   hold?: Hold | undefined;
-  /** @internal The package has opened this client for itself, so its user is not the page's. */
-  isBackground?: boolean;
   /** @internal The stored grant is of a user whom the endpoint has refused since. */
   isRefused?: boolean;
   /** @internal See `Session`. */

@@ -60,7 +60,7 @@ export class UnsentMessages<T> {
     };
     remuda.addEventListener("append", onAppend, { signal });
     remuda.addEventListener("status", onStatus, { signal });
-    remuda.addEventListener("key", look, { signal });
+    for (const type of ["key", "outbox"]) remuda.addEventListener(type, look, { signal });
     signal.addEventListener("abort", look);
     const lane = await remuda.lane(this.lane);
     for (let isFirst = true; !signal.aborted; isFirst = false) {
@@ -100,12 +100,9 @@ export class UnsentMessages<T> {
   /** Returns whether anything has changed. */
   async #read(lane: string): Promise<boolean> {
     const entries = new Map<string, OutboxEntry>();
-    const missing = (): string[] =>
-      [...this.#own].flatMap(([id, { state }]) => (state === "confirmed" || entries.has(id) ? [] : id));
-    // One pass can miss an append that an offline start has held, while it moves into the outbox.
-    for (let pass = 0; pass === 0 || (pass === 1 && missing().length > 0); pass++)
-      for await (const entry of this.remuda.outbox()) if (entry.lane === lane) entries.set(entry.messageId, entry);
-    const removals = missing().map((id) => this.#own.delete(id));
+    for await (const entry of this.remuda.outbox()) if (entry.lane === lane) entries.set(entry.messageId, entry);
+    const missing = [...this.#own].filter(([id, { state }]) => state !== "confirmed" && !entries.has(id));
+    const removals = missing.map(([id]) => this.#own.delete(id));
     return [...removals, ...[...entries.values()].map((entry) => this.#note(entry))].includes(true);
   }
 

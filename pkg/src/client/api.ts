@@ -15,7 +15,10 @@ import { invalid, toId } from "../common/arguments.js";
 import { sharedWorker } from "../runtime/shared-worker.js";
 import { requireBrowser } from "../runtime/supervisor.js";
 import { page } from "../documents/database.js";
-import { duringSession, removeInWorker, signOut } from "../access/sign-out.js";
+import { callInWorker, countUnsent, signOut } from "../access/sign-out.js";
+import { StartGuard } from "../access/start-guard.js";
+import type { UnsentCounts } from "../access/unsent-count.js";
+import type { RemovalMethods } from "../cbqs/removal.js";
 import { setPageUser } from "../access/page-user.js";
 import { isDurable } from "../keys/user-store.js";
 import { haltIfDeleted, watchConnection } from "../cbqs/outages.js";
@@ -58,11 +61,19 @@ export interface ClientApi {
 
   /**
    * Deletes a user's records, positions, unsent appends and data keys, and the holder and member keys of that name. The user's open clients end with
-   * `client/signed-out`, in every tab. Other users are untouched. Without `user`, it is the user of this tab's latest client.
+   * `client/signed-out`, in every tab. Other users are untouched. Without `user`, it is the user of this tab's latest `connect`.
+   * After a refusal that names nobody, it deletes no unsent work.
    *
    * Throws `RemudaError`: a `store/…` code, `client/key-store`, what `init` throws; or the reason of `signal`. Call it again to finish.
    */
   signOut(user?: string, options?: { database?: string } & KeyOptions): Promise<void>;
+
+  /**
+   * Counts the appends, edited documents and queued files that `signOut` would delete with the same arguments. It covers all tenants, and works offline.
+   *
+   * Throws `RemudaError`: a `store/…` code, `client/key-store`, `client/document-store`, what `init` throws; or the reason of `signal`.
+   */
+  countUnsent(user?: string, options?: { database?: string } & KeyOptions): Promise<UnsentCounts>;
 
   /**
    * The member key of that name, made at the first call and kept in a database of its own. Two tabs that call at once get the same one.
@@ -91,11 +102,11 @@ export function clientApi(wasm: (() => WasmSource | Promise<WasmSource>) | null,
     await client.default({ module_or_path: await shared.load() });
     return client;
   };
-  const removeRows = (database: string, user: string): Promise<string[]> =>
+  const onRows = (method: keyof RemovalMethods, database: string) => (user: string): Promise<string[]> =>
     software().then(
-      ({ Client }) => Client.removeUser(database, user),
+      ({ Client }) => Client[method](database, user),
       // A browser remembers a failed import until the page reloads. A failure of the WebAssembly itself recurs in the worker.
-      () => removeInWorker(takeWorker, () => shared.load(), database, user),
+      () => callInWorker(takeWorker, () => shared.load(), method, database, user),
     );
   const api: ClientApi = {
     init: (source, options = {}) => abortable(options, async () => void (await shared.load(source))),
@@ -114,12 +125,18 @@ export function clientApi(wasm: (() => WasmSource | Promise<WasmSource>) | null,
         .catch(() => undefined);
       page.usesMemory ||= !isDurable(options);
       if (isNode) return connectThrough(api, target, options);
-      return duringSession(options, (signal) => connectThrough(api, target, { ...options, signal })).finally(() => void delayed.then(discardWorker));
+      const guard = new StartGuard(options);
+      return guard.run((guarded) => connectThrough(api, target, guarded, guard)).finally(() => void delayed.then(discardWorker));
     },
     signOut: (user, { database = "remuda", signal } = {}) =>
       abortable({ signal }, () => {
         requireBrowser();
-        return signOut(user, database, (name) => removeRows(database, name)).catch((thrown) => Promise.reject(RemudaError.from(thrown)));
+        return signOut(user, database, onRows("removeUser", database), onRows("unsentLanes", database)).catch((thrown) => Promise.reject(RemudaError.from(thrown)));
+      }),
+    countUnsent: (user, { database = "remuda", signal } = {}) =>
+      abortable({ signal }, () => {
+        requireBrowser();
+        return countUnsent(user, database, onRows("unsentLanes", database)).catch((thrown) => Promise.reject(RemudaError.from(thrown)));
       }),
     memberKey: (name = "default", options = {}) => abortable(options, () => storedMemberKey(name, software, options)),
     generateMemberKey: (options = {}) => abortable(options, () => newMemberKey(software)),
@@ -168,7 +185,8 @@ async function connect(options: ConnectOptions, start: () => Worker | WorkerLike
   };
   const remuda = new Remuda(Object.assign(spawn, { isCustom: Boolean(options.worker), factory: options.worker ?? start }), options, () => loading);
   const { database, keyName, user, store } = remuda.session;
-  if (!isNode && !options.isBackground) setPageUser(database, [keyName, user], store);
+  // `connect(url)` names the page's user itself.
+  if (!isNode && !options.keyName) setPageUser(database, [keyName, user], store);
   // Only a client of an access endpoint has `keyName`. It asks there, because the stream may have a successor.
   if (!options.keyName) watchConnection(remuda, () => haltIfDeleted(remuda));
   options.onCreated?.(remuda);

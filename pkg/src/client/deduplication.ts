@@ -19,6 +19,7 @@ export class Deduplication {
   readonly #open = new Map<string, Promise<Enqueued>>();
   readonly #messages = new Map<bigint, string>();
   readonly #unsaved: Sent[] = [];
+  #reading: Promise<void> = Promise.resolve();
 
   constructor(
     private readonly sent: SentMessages,
@@ -27,18 +28,8 @@ export class Deduplication {
 
   /** Reads what earlier processes left in the outbox, and takes over the service's appends. Call it before the service leads. */
   async attach(service: StreamService): Promise<void> {
-    const { appends, client, context } = service;
-    let page: OutboxEntry[] = [];
-    do {
-      page = await client.outbox(page.at(-1)?.entry ?? 0n, PAGE_BYTES);
-      for (const found of page) {
-        if (found.state === "failed") continue;
-        const { entry, lane, messageId } = found;
-        this.#open.set(lane + messageId, Promise.resolve({ entry, messageId }));
-        this.#messages.set(entry, lane + messageId);
-        this.#take(found, context);
-      }
-    } while (page.length > 0);
+    const { appends, context } = service;
+    await this.#read(service);
     Object.assign(service.methods.idempotent, {
       listSent: async (before) => {
         this.#save();
@@ -50,17 +41,35 @@ export class Deduplication {
       // This layer recognises a repeat itself, so the outbox gets no retry.
       send: (name, [record]) =>
         this.#append(service, record as AppendRecord, () => link.call(name, [record, false]) as Promise<Enqueued>),
-      deliver: (event: AppendEvent) => {
-        this.#take(event, context);
+      deliver: (event: AppendEvent | { type: "outbox" }) => {
+        // Entries of an earlier stream have got their lanes.
+        if (event.type === "outbox")
+          this.#reading = this.#reading.then(() => this.#read(service)).catch((thrown) => context.report(thrown));
+        else this.#take(event, context);
         link.deliver(event);
       },
     });
+  }
+
+  async #read({ client, context }: StreamService): Promise<void> {
+    let page: OutboxEntry[] = [];
+    do {
+      page = await client.outbox(page.at(-1)?.entry ?? 0n, PAGE_BYTES);
+      for (const found of page) {
+        if (found.state === "failed") continue;
+        const { entry, lane, messageId } = found;
+        this.#open.set(lane + messageId, Promise.resolve({ entry, messageId }));
+        this.#messages.set(entry, lane + messageId);
+        this.#take(found, context);
+      }
+    } while (page.length > 0);
   }
 
   async #append(service: StreamService, record: AppendRecord, enqueue: () => Promise<Enqueued>): Promise<Enqueued> {
     const { appends, client, context } = service;
     const messageId = record.messageId as string;
     const message = toId(record.lane, "lane") + messageId;
+    await this.#reading;
     for (let open = this.#open.get(message); open; open = this.#open.get(message)) {
       const first = await open;
       const [found]: OutboxEntry[] = await client.outbox(first.entry - 1n, 1);

@@ -57,11 +57,12 @@ function inTurn<T>(load: () => Promise<T>, closed: Promise<void>): Promise<T> {
 }
 
 async function loadClient(context: ServiceContext): ReturnType<Environment["load"]> {
-  const { open, removeUser } = await workerEnvironment.load(context);
+  const { open, removeUser, unsentLanes } = await workerEnvironment.load(context);
   return {
     open,
+    unsentLanes,
     async removeUser(database, user) {
-      await storage?.signOut(database, user, (name) => removeUser(database, name));
+      await storage?.signOut(database, user, { removeUser, unsentLanes });
       return [];
     },
   };

@@ -3,6 +3,7 @@
 
 import { signOut } from "../access/sign-out.js";
 import type { WorkerOptions } from "../cbqs/options.js";
+import type { RemovalMethods } from "../cbqs/removal.js";
 import type { StreamService } from "../cbqs/service.js";
 import { UserStore } from "../keys/user-store.js";
 import { installGlobally, SqliteFactory } from "../node/storage/factory.js";
@@ -45,14 +46,15 @@ export class ThreadStorage {
   }
 
   /** The whole sign-out runs in this thread, because the locks of the user's clients are here. */
-  signOut(database: string, user: string, removeRows: (user: string) => Promise<string[]>): Promise<void> {
-    return signOut(user, database, (name) => {
+  signOut(database: string, user: string, { removeUser, unsentLanes }: RemovalMethods): Promise<void> {
+    const removeRows = (name: string): Promise<string[]> => {
       // First, because a new outbox numbers its entries from 1 again.
       const { id } = new UserStore({ database, user: name });
       this.#sent.deleteUser(id);
       this.#outboxes.delete(id);
-      return removeRows(name);
-    });
+      return removeUser(database, name);
+    };
+    return signOut(user, database, removeRows, (name) => unsentLanes(database, name));
   }
 
   async close(): Promise<void> {

@@ -27,13 +27,32 @@ export function isSameUser(one: string, other: string): boolean {
   return one.startsWith(other.slice(0, other.lastIndexOf("]") + 1));
 }
 
-/** Deletes a user's documents, and all unclaimed edits. */
+/** Deletes a user's documents and files. */
 export function deleteDocuments({ id }: UserStore): Promise<void> {
-  const prefixes = [id, UNCLAIMED];
-  for (const key of prefixes.flatMap(rescuedKeys)) localStorage.removeItem(key);
-  return transact(documents, "readwrite", (store) => {
-    for (const prefix of prefixes) store.delete(IDBKeyRange.bound([prefix], [`${prefix}\uffff`]));
-  });
+  for (const key of rescuedKeys(id)) localStorage.removeItem(key);
+  return transact(documents, "readwrite", (store) => void store.delete(IDBKeyRange.bound([id], [`${id}\uffff`])));
+}
+
+/**
+ * The unclaimed edits of these typists and those of an unknown one, in localStorage and among the rows with `keys`.
+ * `yjs/safety-net.ts` names them by a JSON list of the page's path, the room and the typist.
+ */
+export function earlyEdits(keys: string[][], typists: string[]): { names: string[]; remove(): Promise<void> } {
+  const nameIn = (text = ""): string => text.slice(text.indexOf("["), text.lastIndexOf("]") + 1);
+  const isOwn = (text: string | undefined): boolean => {
+    const [, , typist] = JSON.parse(nameIn(text) || "[]");
+    return typist === undefined || typists.includes(typist);
+  };
+  const rows = keys.filter(([owner, , name]) => owner === UNCLAIMED && isOwn(name));
+  const unloaded = rescuedKeys(UNCLAIMED).filter(isOwn);
+  return {
+    names: [...rows.map(([, , name]) => name), ...unloaded].map(nameIn),
+    async remove() {
+      for (const key of unloaded) localStorage.removeItem(key);
+      if (rows.length > 0)
+        await transact(documents, "readwrite", (store) => rows.map((key) => store.delete(key)).at(-1));
+    },
+  };
 }
 
 export async function transact<T>(

@@ -6,6 +6,7 @@ import type { Checkpoint, Claimed, PlaceKey } from "../cbqs/store/types.js";
 import { RemudaError } from "../common/error.js";
 import { transferKey } from "../keys/member-vault.js";
 import { unwrap, type Wrapped, wrap } from "../keys/wrapping.js";
+import { isSameUser } from "./database.js";
 import type { ProofState } from "./proof-mark.js";
 import { type Change, documentTableOf, type RowKey, type Table } from "./table.js";
 
@@ -23,7 +24,7 @@ export interface Row {
   id: string;
   /**
    * An `edit` is an update that is not verified yet. A `state` is a list of verified entries.
-   * A `disputed` edit and an `append` were made before the endpoint had confirmed their user.
+   * A `disputed` edit was made before the endpoint had confirmed its user. Releases through 0.6.0 stored an `append` so too.
    */
   kind: "edit" | "state" | "disputed" | "append";
   /** The page that made a `disputed` edit. */
@@ -116,6 +117,12 @@ export class RowStore {
   /** Whether the user's session is over for this client. Nothing is stored after that. */
   get hasEnded(): boolean {
     return Boolean(this.remuda?.hasLostUser);
+  }
+
+  /** Whether `owner` has the same user's rows of this stream, or of one that it has replaced. */
+  continues(owner: string): boolean {
+    const isOfPredecessor = this.remuda?.session.predecessors.some((streamId) => owner.endsWith(streamId));
+    return owner === this.owner || (isOfPredecessor === true && isSameUser(owner, this.owner));
   }
 
   /** The page under which new edits are held, while they are. */

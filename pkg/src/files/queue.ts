@@ -170,6 +170,7 @@ export class FileQueue extends EventTarget {
     remuda.addEventListener("status", look);
     // A confirmation, and any change of the user's rights, comes with a grant.
     remuda.addEventListener("grant", () => this.retry(), { signal });
+    remuda.addEventListener("settled", () => void this.#refresh(), { signal });
     const stopListening = onOnline(() => this.retry());
     signal.addEventListener("abort", stopListening);
     this.#store.watch(() => void this.#refresh(), signal);

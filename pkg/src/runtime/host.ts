@@ -100,6 +100,8 @@ export class Host implements ServiceContext {
   }
 
   async callLeader<T>(name: string, ...args: unknown[]): Promise<T> {
+    const permission = this.isLeader ? undefined : this.#service?.beforeForwarding?.(name);
+    if (permission) await permission;
     if (this.#stopped) throw this.#stopped;
     if (this.#election && !this.isLeader) return this.#election.callLeader(name, args);
     const result = invoke(this.#service?.methods.leader ?? {}, name, args) as T;

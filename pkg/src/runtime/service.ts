@@ -48,6 +48,8 @@ export interface Service {
   tabLeft?(tab: string): void;
   /** In a follower: another tab leads now. */
   leaderChanged?(): void;
+  /** In a follower: a call of this leader method waits for the result. */
+  beforeForwarding?(method: string): Promise<void> | undefined;
   /** In a follower: this tab's way around an obstacle of the leader, or null if it has none. */
   alternative?(name: string, detail: unknown): Promise<Alternative | null>;
   /** Retries now. `isChanged` says that open connections may be dead. */

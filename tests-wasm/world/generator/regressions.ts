@@ -9,6 +9,34 @@ interface Regression extends History {
 
 export const REGRESSIONS: Regression[] = [
   {
+    title: "a frozen tab strands the work that it stored offline",
+    symptom: "delivery/stored-message-lost",
+    seed: 1,
+    setup: "fast",
+    steps: ["send a1 +1500", "visitOffline a freeze loaded plain +4000", "send a1 +1500"],
+  },
+  {
+    title: "a message that is too large blocks the later ones of an offline page",
+    symptom: "delivery/stored-message-lost",
+    seed: 1,
+    setup: "standard",
+    steps: ["send a1 +1500", "close a1 +1500", "visitOffline a close loaded oversized +4000", "send a1 +1500"],
+  },
+  {
+    title: "another tab's append overtakes one that is held, or that waits on a replaced stream",
+    symptom: "delivery/order",
+    seed: 1,
+    setup: "standard",
+    steps: ["send a1 +1500", "visitOffline a close loaded plain +2000", "send a1 +1500"],
+  },
+  {
+    title: "a failed append leaves the outbox at a recovery",
+    symptom: "outbox/failed-append-gone",
+    seed: 1,
+    setup: "standard",
+    steps: ["sendLarge a1 aboveRecord +1500", "recover acme +1500"],
+  },
+  {
     title: "an editor repeats another member's message under a new date",
     symptom: "access/wrong-date",
     seed: 31,

@@ -85,7 +85,7 @@ export const FAULTS: Record<string, [file: string, original: string | RegExp, pl
     "$& if (ON) return Promise.resolve({});",
   ],
   "a carried append repeats": [
-    "access/carry-appends.js",
+    "access/find-copies.js",
     "if (hasCode(error, BAD_ANSWERS))",
     'if (error.code === "client/range-read" && ON) return []; $&',
   ],

@@ -3,6 +3,7 @@
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
+use remuda_position::outbox::cursor::Cursor;
 use remuda_position::outbox::{DurableAppend, OutboxEntry, OutboxState, OutboxWrite};
 use remuda_position::{CheckpointEnd, DeliveredRecord, PositionKey, StoreError, StreamPoint};
 use remuda_session::{ErrorKind, ProviderError, Slot};
@@ -85,9 +86,20 @@ impl Engine {
 
     /// A page of the outbox was read; an empty one when there was no more.
     pub fn handle_outbox(&mut self, entries: Vec<OutboxEntry>, now_ms: u64) {
+        self.handle_outbox_page(self.outbox_cursor(), entries, now_ms);
+    }
+
+    /// The argument of [`remuda_position::Store::outbox_page`].
+    pub fn outbox_cursor(&self) -> Cursor {
+        self.outbox.cursor.clone()
+    }
+
+    /// As [`Self::handle_outbox`], for a store that can hold entries.
+    pub fn handle_outbox_page(&mut self, cursor: Cursor, entries: Vec<OutboxEntry>, now_ms: u64) {
         if !matches!(self.outbox.reading, Reading::Asked { .. }) {
             return;
         }
+        self.outbox.cursor = cursor;
         let was_known = self.outbox.is_known();
         if self.outbox.take(entries) {
             self.ask_for_outbox();

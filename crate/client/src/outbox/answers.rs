@@ -70,7 +70,8 @@ impl Outbox {
             lane.narrowed = if lane.oldest() < number { MAX_ENTRIES - 1 } else { lane.narrowed.saturating_sub(1) };
             if let OutboxState::Durable(durable) = &state {
                 let at = StreamPoint::before(durable.record_id);
-                is_in_order = lane.placements.add(Placement { number, oldest_peer, at });
+                let is_exempt = number <= self.cursor.overtaken_through;
+                is_in_order = is_exempt || lane.placements.add(Placement { number, oldest_peer, at });
             }
         }
         match self.entries.edit(number) {

@@ -200,12 +200,15 @@ impl Reconciliation {
     }
 }
 
-pub(super) fn withdrawn() -> Failure {
-    Failure {
-        code: "outbox/withdrawn".into(),
-        remedy: Remedy::FixRequest,
-        rule: String::new(),
-        meaning: "The append was dismissed before it was sent. Append it again if needed.".into(),
+impl Failure {
+    /// The outcome of an append that was dismissed.
+    pub fn withdrawn_append() -> Self {
+        Self {
+            code: "outbox/withdrawn".into(),
+            remedy: Remedy::FixRequest,
+            rule: String::new(),
+            meaning: "The append was dismissed before it was sent. Append it again if needed.".into(),
+        }
     }
 }
 

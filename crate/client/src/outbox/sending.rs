@@ -145,7 +145,7 @@ impl Outbox {
                 }
             } else if entry.state == OutboxState::Sent && entry.is_settled() && !is_behind_write && taken < room {
                 if is_ordered && reconciled_ms.is_some() {
-                    if lane.placements.has_successor(number) {
+                    if number > self.cursor.overtaken_through && lane.placements.has_successor(number) {
                         missed = Some(number);
                         break;
                     }

@@ -11,6 +11,7 @@ mod faults;
 mod grants;
 mod group_faults;
 mod groups;
+mod holds;
 mod honest;
 mod lies;
 mod lifecycle;

@@ -493,8 +493,9 @@ impl World {
                 engine.handle_outbox_failed(&StoreError::Aborted, now_ms);
             }
             Input::ReadOutbox { key, after } => {
-                let page = now(self.store.outbox_after(key, after, 4_096)).expect("a store in memory");
-                engine.handle_outbox(page, now_ms);
+                let page = now(self.store.outbox_page(key, engine.outbox_cursor(), after, 4_096));
+                let (cursor, entries) = page.expect("a store in memory");
+                engine.handle_outbox_page(cursor, entries, now_ms);
             }
             Input::Settle(write) => {
                 self.settle(client, &write);

@@ -6,7 +6,6 @@ use std::rc::Rc;
 use js_sys::{Array, JsString, Uint8Array};
 use remuda::{AuthorVerifier, Command, Outcome};
 use remuda_client::{CommandId, Failure, GroupId, Start, SubscriptionSpec, TailKey};
-use remuda_position::outbox::AppendOrder;
 use remuda_position::{Boundary, Fence, PositionKey, Store};
 use remuda_web::clock::random_bytes;
 use remuda_wire::preimage::lane_id;
@@ -204,23 +203,6 @@ impl Client {
         Ok(stored.map_or(JsValue::NULL, |stored| to_js::boundary(&Boundary::stored(key, stored))))
     }
 
-    /// Puts a record into the outbox; resolves with `{ entry, messageId }` when the database holds it, sealed. The owner is to
-    /// be told by [`Client::enqueued`].
-    ///
-    /// # Errors
-    /// Throws `misuse/argument`; an `encryption/…`; a `store/…`, `store/outbox-full` among them.
-    pub async fn enqueue(&self, record: JsValue) -> Result<JsValue, JsValue> {
-        let append = options::append(&record)?;
-        let message_id = append.client_message_id;
-        let order = match options::optional(&record, "ordered").map_or(Some(true), |ordered| ordered.as_bool()) {
-            Some(true) => AppendOrder::Ordered,
-            Some(false) => AppendOrder::Unordered,
-            None => return Err(bad_argument("`ordered` must be true or false")),
-        };
-        let entry = self.0.enqueue(append, order).await.map_err(|failure| thrown(&failure))?;
-        Ok(Builder::new().with("entry", &entry).with("messageId", &message_id).build())
-    }
-
     /// Sends a record once, in the session that is open, and keeps nothing of it; resolves with `{ brokerEpoch, sequence }`, as what the
     /// provider took it.
     ///
@@ -256,18 +238,6 @@ impl Client {
     /// Tells the owner that the outbox has more.
     pub fn enqueued(&self) {
         self.0.commands.send(Command::Enqueued);
-    }
-
-    /// Entries of the outbox above `after`, ascending; about `max_bytes` of them, at least one where there is one.
-    ///
-    /// # Errors
-    /// Throws a `store/…`.
-    pub async fn outbox(&self, after: u64, max_bytes: u32) -> Result<Array, JsValue> {
-        let max_bytes = usize::try_from(max_bytes).unwrap_or(usize::MAX);
-        let entries = self.0.store.outbox_after(self.0.outbox_key(), after, max_bytes).await;
-        let keyring = self.0.keyring();
-        let entries = entries.map_err(|error| store_error(&error))?;
-        Ok(entries.iter().map(|entry| to_js::outbox_entry(entry, keyring.as_deref())).collect())
     }
 
     /// Sends a void entry again, as the same bytes. By the owner.

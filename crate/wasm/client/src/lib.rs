@@ -8,6 +8,7 @@ mod coverage;
 mod group;
 mod observer;
 mod options;
+mod outbox;
 mod page;
 mod secret;
 mod snapshots;

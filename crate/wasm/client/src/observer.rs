@@ -67,7 +67,8 @@ impl Observer {
             }
             Event::Void(entries) => {
                 let keyring = client.keyring();
-                let appends: Array = entries.iter().map(|it| to_js::outbox_entry(it, keyring.as_deref())).collect();
+                let appends: Array =
+                    entries.iter().map(|it| to_js::outbox_entry(it, keyring.as_deref()).build()).collect();
                 self.tell(&Builder::new().with("type", "void").with_value("appends", &appends).build());
             }
             _ => {}

@@ -2,7 +2,7 @@
 
 use js_sys::Array;
 use remuda_position::retention::Usage;
-use remuda_position::{history, PositionKey, Store, StoreError};
+use remuda_position::{history, PositionKey, StoreError};
 use remuda_wasm_js::storage::{retention, usage};
 use remuda_web::IdbStore;
 use remuda_wire::Canonical;
@@ -75,10 +75,10 @@ impl Client {
     async fn outbox_usage(&self) -> Result<Usage, StoreError> {
         let (mut used, mut after) = (Usage::default(), 0);
         loop {
-            let page = self.0.store.outbox_after(self.0.outbox_key(), after, 1 << 20).await?;
-            let Some(last) = page.last() else { return Ok(used) };
+            let page = self.0.outbox()?.list(&self.0.store.outboxes(false)?, after, 1 << 20).await?;
+            let Some((_, last)) = page.last() else { return Ok(used) };
             after = last.number;
-            page.iter().for_each(|entry| used.add(1, entry.to_bytes().len()));
+            page.iter().for_each(|(_, entry)| used.add(1, entry.to_bytes().len()));
         }
     }
 }

@@ -442,7 +442,7 @@ pub fn member_key(event: &MemberKeyEvent) -> JsValue {
 }
 
 /// An entry of the outbox. With a keyring its stream is encrypted, and the payload is opened.
-pub fn outbox_entry(entry: &OutboxEntry, keyring: Option<&Keyring>) -> JsValue {
+pub fn outbox_entry(entry: &OutboxEntry, keyring: Option<&Keyring>) -> Builder {
     let header = entry.request.header();
     let members = append_members(Builder::new(), entry.number, header.client_message_id, &entry.state)
         .with("lane", &header.lane_id)
@@ -450,13 +450,13 @@ pub fn outbox_entry(entry: &OutboxEntry, keyring: Option<&Keyring>) -> JsValue {
         .with("expiresAtMs", &header.expires_at_ms);
     if matches!(entry.state, OutboxState::Durable(_)) {
         // It is in the stream, and no longer here.
-        return members.with_value("payload", &JsValue::NULL).with_value("sealed", &JsValue::NULL).build();
+        return members.with_value("payload", &JsValue::NULL).with_value("sealed", &JsValue::NULL);
     }
-    payload_members(members, &header, &entry.request.payload, keyring).build()
+    payload_members(members, &header, &entry.request.payload, keyring)
 }
 
 /// Which entry, where it stands, and as what.
-fn append_members(object: Builder, number: u64, message_id: Bytes32, state: &OutboxState) -> Builder {
+pub fn append_members(object: Builder, number: u64, message_id: Bytes32, state: &OutboxState) -> Builder {
     let (name, record, failure) = match state {
         OutboxState::Queued => ("queued", None, None),
         OutboxState::Sent => ("sent", None, None),

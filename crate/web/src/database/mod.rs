@@ -4,10 +4,12 @@ mod deadline;
 mod history;
 mod object_store;
 mod ordered;
+mod outbox;
 mod ranges;
 mod schema;
 mod store;
 mod transaction;
 mod users;
 
+pub(crate) use outbox::IdbOutboxes;
 pub use store::IdbStore;

@@ -4,6 +4,7 @@ use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 
 use remuda_position::history::{share, Coverage, HistoryStore, HistoryTransaction};
+use remuda_position::outbox::cursor::Cursor;
 use remuda_position::outbox::{
     AppendOrder, Enqueued, OutboxChanges, OutboxEntry, OutboxHead, OutboxKey, OutboxWrite, RowChange, HEAD,
 };
@@ -147,31 +148,6 @@ impl IdbStore {
         history.complete().await
     }
 
-    async fn add_to_outbox(
-        &self,
-        key: OutboxKey,
-        requests: &[(AppendRequest, AppendOrder)],
-    ) -> Result<Enqueued, StoreError> {
-        let transaction = self.begin(&[OUTBOX], Mode::WriteStrict)?;
-        let outbox = transaction.store(OUTBOX)?;
-        let mut head = stored_head(&outbox, key).await?;
-        let entries: Vec<_> = requests.iter().map(|(request, order)| head.enqueue(request, *order)).collect();
-        for entry in entries.iter().flatten() {
-            outbox.put(&numbered_key(&key.0, entry.number), &entry.to_bytes())?;
-        }
-        outbox.put(&numbered_key(&key.0, HEAD), &head.to_bytes())?;
-        transaction.complete().await?;
-        Ok(entries.into_iter().map(|entry| Ok(entry?.number)).collect())
-    }
-
-    async fn read_outbox(&self, key: OutboxKey, after: u64, max_bytes: usize) -> Result<Vec<OutboxEntry>, StoreError> {
-        let transaction = self.begin(&[OUTBOX], Mode::Read)?;
-        let outbox = transaction.store(OUTBOX)?;
-        let (first, last) = (numbered_key(&key.0, after.saturating_add(1)), numbered_key(&key.0, u64::MAX));
-        let rows = outbox.page(&first, &last, usize::MAX, max_bytes).await?;
-        rows.iter().map(|(_, row)| OutboxEntry::from_bytes(row).map_err(|_| StoreError::Corrupt)).collect()
-    }
-
     async fn write_outbox(&self, write: &OutboxWrite) -> Result<(), StoreError> {
         let transaction = self.begin(&[META, OUTBOX], Mode::WriteStrict)?;
         let (meta, outbox) = (transaction.store(META)?, transaction.store(OUTBOX)?);
@@ -221,11 +197,21 @@ impl Store for IdbStore {
         key: OutboxKey,
         requests: &[(AppendRequest, AppendOrder)],
     ) -> Result<Enqueued, StoreError> {
-        self.add_to_outbox(key, requests).await.map_err(|fault| self.explain(fault))
+        self.outbox(key, Bytes32::ZERO)?.add_ordinary(self.outboxes(true)?, requests).await
     }
 
     async fn outbox_after(&self, key: OutboxKey, after: u64, max_bytes: usize) -> Result<Vec<OutboxEntry>, StoreError> {
-        self.read_outbox(key, after, max_bytes).await.map_err(|fault| self.explain(fault))
+        self.outbox(key, Bytes32::ZERO)?.entries(&self.outboxes(false)?, after, u64::MAX, max_bytes).await
+    }
+
+    async fn outbox_page(
+        &self,
+        key: OutboxKey,
+        cursor: Cursor,
+        after: u64,
+        max_bytes: usize,
+    ) -> Result<(Cursor, Vec<OutboxEntry>), StoreError> {
+        cursor.read(&self.outboxes(false)?, &self.outbox(key, Bytes32::ZERO)?, after, max_bytes).await
     }
 
     async fn settle(&self, write: &OutboxWrite) -> Result<(), StoreError> {

@@ -5,6 +5,7 @@
 
 use remuda_position::feed::prune::{cursor_keys, has_no_items};
 use remuda_position::history::{stream_of, HistoryTransaction};
+use remuda_position::outbox::rows::unsent_lane;
 use remuda_position::outbox::OutboxKey;
 use remuda_position::{PositionKey, StoreError};
 use remuda_wire::codec::VersionOne;
@@ -13,6 +14,7 @@ use remuda_wire::preimage::{keccak256, key_stream_id};
 use remuda_wire::{object, Bytes32, Canonical};
 
 use super::history::IdbHistory;
+use super::object_store::ObjectStore;
 use super::schema::{CATALOG, META, ORDERED, OUTBOX, POSITIONS, ROWS};
 use super::transaction::Mode;
 use super::IdbStore;
@@ -111,6 +113,25 @@ impl IdbStore {
         Ok(true)
     }
 
+    /// The lane of each append that a user has not sent, over all streams.
+    ///
+    /// # Errors
+    /// [`StoreError`].
+    pub async fn unsent_lanes(name: &str, user: &str) -> Result<Vec<Bytes32>, StoreError> {
+        let store = Self::open(name).await?;
+        let transaction = store.begin(&[META, OUTBOX], Mode::Read)?;
+        let own = prefix(user);
+        let adopted = adoptions(&transaction.store(META)?, user).await?;
+        let outboxes = transaction.store(OUTBOX)?;
+        let mut lanes = Vec::new();
+        for start in adopted.iter().map(|(_, it)| it.stream.0.as_slice()).chain([own.as_slice()]) {
+            for (key, row) in outboxes.page(start, &[start, &END].concat(), usize::MAX, usize::MAX).await? {
+                lanes.extend(unsent_lane(key.strip_prefix(own.as_slice()).unwrap_or(&key), &row)?);
+            }
+        }
+        Ok(lanes)
+    }
+
     /// Deletes all data of a user in one transaction. Returns the streams whose unprefixed data was among it.
     ///
     /// # Errors
@@ -125,18 +146,27 @@ impl IdbStore {
         }
         let meta = history.transaction.store(META)?;
         let mut adopted = Vec::new();
-        for (key, value) in meta.page(ADOPTION, &[ADOPTION, &END].concat(), usize::MAX, usize::MAX).await? {
-            let adoption = Adoption::from_bytes(&value).map_err(|_| StoreError::Corrupt)?;
-            if adoption.user == user_hash(user) {
-                history.stream = adoption.stream;
-                history.delete_unprefixed_stream(adoption.stream_id).await?;
-                adopted.push(adoption.stream_id);
-                meta.put(&key, &Adoption { user: Bytes32::ZERO, ..adoption }.to_bytes())?;
-            }
+        for (key, adoption) in adoptions(&meta, user).await? {
+            history.stream = adoption.stream;
+            history.delete_unprefixed_stream(adoption.stream_id).await?;
+            adopted.push(adoption.stream_id);
+            meta.put(&key, &Adoption { user: Bytes32::ZERO, ..adoption }.to_bytes())?;
         }
         history.complete().await?;
         Ok(adopted)
     }
+}
+
+/// The streams whose unprefixed data is this user's, with their keys in `meta`.
+async fn adoptions(meta: &ObjectStore, user: &str) -> Result<Vec<(Vec<u8>, Adoption)>, StoreError> {
+    let mut own = Vec::new();
+    for (key, value) in meta.page(ADOPTION, &[ADOPTION, &END].concat(), usize::MAX, usize::MAX).await? {
+        let adoption = Adoption::from_bytes(&value).map_err(|_| StoreError::Corrupt)?;
+        if adoption.user == user_hash(user) {
+            own.push((key, adoption));
+        }
+    }
+    Ok(own)
 }
 
 impl IdbHistory {

@@ -1,4 +1,6 @@
 /** The server side of `connect(url)`. */
+
+import type { AccessAnswer } from "../../access/types.js";
 import { invalid } from "../../common/arguments.js";
 import { RemudaError } from "../../common/error.js";
 import { jsonObject, readBounded } from "../../common/http.js";
@@ -12,6 +14,10 @@ import type { StreamAdmin } from "../streams/stream.js";
 import { cookieDigests } from "./cookies.js";
 import { originMatcher } from "./origins.js";
 
+const NON_MEMBERS: Record<string, { code: string; message: string }> = {
+  "admin/member-removed": { code: "member-removed", message: "You were removed from this stream." },
+  "admin/member-unlisted": { code: "member-unlisted", message: "Ask the owner to add you." },
+};
 const MAX_BODY_BYTES = 4_096;
 const MAX_SERVED = 100_000;
 /** A request ends after this many runs of `authorize` that each overlapped a revocation. */
@@ -84,8 +90,7 @@ export function jsonEndpoint(
       const error = RemudaError.from(thrown);
       const { code, remedy } = error;
       if (isDeletion(error)) return refusal(410, "stream-deleted", "The stream was deleted.");
-      if (code === "admin/member-removed") return refusal(403, "member-removed", "You were removed from this stream.");
-      if (code === "admin/member-unlisted") return refusal(403, "member-unlisted", "Ask the owner to add you.");
+      if (NON_MEMBERS[code]) return [403, NON_MEMBERS[code]];
       if (code === "admin/migrating") return refusal(503, "migrating", "The stream is moving. Try again shortly.");
       onError(thrown);
       return refusal(remedy === "retry" ? 503 : 500, "failed", `The access endpoint failed with ${code}. See its log.`);
@@ -177,7 +182,15 @@ async function admit(
     signal: request.signal,
     checkAge: (revokedAtMs) => checkAge(revokedAtMs, decidedAtMs),
   };
-  const answer = await admin.access(asked);
+  let answer: AccessAnswer;
+  try {
+    answer = await admin.access(asked);
+  } catch (thrown) {
+    const reason = NON_MEMBERS[RemudaError.from(thrown).code];
+    // The page's `signOut()` must know whose data to delete.
+    if (reason) return [403, { ...reason, user: admission.user }];
+    throw thrown;
+  }
   served.set(answer.streamId, new WeakRef(admin));
   // A page reaches a `node` of its own origin whatever its `connect-src` is, which need not hold for the provider's `--url`.
   const { node } = admin.owner.chain;

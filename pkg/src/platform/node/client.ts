@@ -1,6 +1,6 @@
 /** The functions of `remuda` in Node. They add the `storage` option to those of a browser. */
 
-import { removeInWorker } from "../../access/sign-out.js";
+import { callInWorker, countUnsent } from "../../access/sign-out.js";
 import type { AccessOptions } from "../../access/types.js";
 import type { Remuda } from "../../cbqs/remuda.js";
 import type { ConnectOptions } from "../../cbqs/types.js";
@@ -17,7 +17,8 @@ import { readWasm } from "../../node/files.js";
 import { openClient, withFolder } from "../../node/open.js";
 import { spawn } from "../../node/spawn.js";
 
-const base = clientApi(() => readWasm("client"), spawn, true);
+const wasm = (): Promise<WebAssembly.Module> => readWasm("client");
+const base = clientApi(wasm, spawn, true);
 
 function connect(target: ConnectOptions | string | URL, access: AccessOptions = {}): Promise<Remuda> {
   const isUrl = typeof target === "string" || target instanceof URL;
@@ -58,10 +59,26 @@ export const client: ClientApi = {
     restartable(() => connect(target, options)),
   memberKey: inFolder(base.memberKey),
   signOut: (user = "default", options = {}) =>
-    abortable(options, async () => {
-      if (typeof user !== "string") throw invalid("user", "a string", user);
-      const { database = "remuda", storage } = options;
-      if (typeof storage !== "object") throw invalid("storage", "the `{ path }` that `connect` was given", storage);
-      await withFolder(storage, ({ spawn }) => removeInWorker(spawn, () => readWasm("client"), database, user));
+    withUser(user, options, async ({ spawn }, database) => {
+      await callInWorker(spawn, wasm, "removeUser", database, user);
     }),
+  countUnsent: (user = "default", options = {}) =>
+    withUser(user, options, ({ spawn, durable }, database) =>
+      countUnsent(user, database, (name) => callInWorker(spawn, wasm, "unsentLanes", database, name), durable?.profile),
+    ),
 };
+
+type Folder = Parameters<Parameters<typeof withFolder>[1]>[0];
+
+function withUser<T>(
+  user: string,
+  options: { database?: string } & KeyOptions,
+  task: (folder: Folder, database: string) => Promise<T>,
+): Promise<T> {
+  return abortable(options, () => {
+    if (typeof user !== "string") throw invalid("user", "a string", user);
+    const { database = "remuda", storage } = options;
+    if (typeof storage !== "object") throw invalid("storage", "the `{ path }` that `connect` was given", storage);
+    return withFolder(storage, (folder) => task(folder, database));
+  });
+}

@@ -1,0 +1,229 @@
+//! The exports of the outbox. `pkg/src/cbqs/held.ts` has the types of their objects.
+
+use js_sys::{Array, Uint8Array};
+use remuda_client::Failure;
+use remuda_position::outbox::hold::{Action, Decision, HeldEntry, Hold, PageId};
+use remuda_position::outbox::rows::Address;
+use remuda_position::outbox::writes::NewEntry;
+use remuda_position::outbox::{AppendFailure, AppendOrder, DurableAppend, OutboxEntry, OutboxState};
+use remuda_position::StoreError;
+use remuda_web::store::AnyOutboxes;
+use remuda_web::IdbStore;
+use remuda_wire::record::{FastRecordId, RecordId};
+use remuda_wire::{Canonical, ProviderEpoch, Remedy, Text};
+use wasm_bindgen::prelude::wasm_bindgen;
+use wasm_bindgen::JsValue;
+
+use crate::client::Client;
+use crate::object::{Builder, ToJs};
+use crate::options::{self, digest, optional, optional_text, text, unsigned};
+use crate::thrown::{bad_argument, store_error, thrown};
+use crate::{group, to_js};
+
+#[wasm_bindgen]
+impl Client {
+    /// Stores a record in the outbox, and resolves to `{ entry, messageId, isHeld }`. Then call [`Client::enqueued`] in the leader.
+    /// `settles_holds` says that this client releases held entries, so its appends wait behind them.
+    ///
+    /// # Errors
+    /// Throws `misuse/argument`, an `encryption/…` or a `store/…`, such as `store/outbox-full`.
+    pub async fn enqueue(&self, record: JsValue, settles_holds: bool) -> Result<JsValue, JsValue> {
+        let append = options::append(&record)?;
+        let message_id = append.client_message_id;
+        let order = match optional(&record, "ordered").map_or(Some(true), |ordered| ordered.as_bool()) {
+            Some(true) => AppendOrder::Ordered,
+            Some(false) => AppendOrder::Unordered,
+            None => return Err(bad_argument("`ordered` must be true or false")),
+        };
+        let page = optional_text(&record, "heldBy")?.map(page_id).transpose()?;
+        let request = self.0.seal_for_outbox(append, page.is_some()).map_err(|failure| thrown(&failure))?;
+        let mut entry = NewEntry::new(request, order);
+        entry.failure = if page.is_some() { failure(&record)? } else { None };
+        entry.hold = page.map(Hold::Unconfirmed).or(settles_holds.then_some(Hold::Behind));
+        let added = stored(self.0.add_to_outbox(entry).await)?;
+        let result = Builder::new().with("entry", &added.number).with("messageId", &message_id);
+        Ok(result.with("isHeld", &added.is_held).build())
+    }
+
+    /// The entries after the number `after`, ascending. It gives about `max_bytes` of them, and at least one if there is one.
+    ///
+    /// # Errors
+    /// Throws a `store/…`.
+    pub async fn outbox(&self, after: u64, max_bytes: u32) -> Result<Array, JsValue> {
+        let (outbox, rows) = self.open_outbox(false)?;
+        let listed = stored(outbox.list(&rows, after, usize::try_from(max_bytes).unwrap_or(usize::MAX)).await)?;
+        Ok(listed.iter().map(|(hold, entry)| self.listed(hold.as_ref(), entry)).collect())
+    }
+
+    /// All held entries of the tenant. Only those of this client's stream are sure to be readable.
+    ///
+    /// # Errors
+    /// Throws a `store/…`.
+    #[wasm_bindgen(js_name = heldEntries)]
+    pub async fn held_entries(&self) -> Result<Array, JsValue> {
+        let (outbox, rows) = self.open_outbox(false)?;
+        let held = stored(outbox.list_held(&rows).await)?;
+        Ok(held.iter().map(|HeldEntry { hold, entry }| self.listed(Some(hold), entry)).collect())
+    }
+
+    /// Applies decisions about held entries in one transaction. Resolves to `{ hasChanged, isPassed, events }`.
+    ///
+    /// # Errors
+    /// Throws `misuse/argument`, `encryption/no-key` or a `store/…`.
+    #[wasm_bindgen(js_name = decideHeld)]
+    pub async fn decide_held(&self, decisions: Array) -> Result<JsValue, JsValue> {
+        let decisions = decisions.iter().map(|it| self.decision(&it)).collect::<Result<_, _>>()?;
+        let (outbox, rows) = self.open_outbox(true)?;
+        let decided = stored(outbox.decide(rows, decisions).await)?;
+        let withdrawn = failed(&Failure::withdrawn_append());
+        let ended = decided.released.iter().filter(|entry| entry.state.is_ended()).map(|entry| (entry, &entry.state));
+        let events = Array::new();
+        for (entry, state) in ended.chain(decided.discarded.iter().map(|entry| (entry, &withdrawn))) {
+            let event = Builder::new().with("type", "append");
+            events.push(&to_js::append_members(event, entry.number, entry.request.client_message_id, state).build());
+        }
+        let result = Builder::new().with("hasChanged", &decided.has_changed).with("isPassed", &decided.is_passed);
+        Ok(result.with_value("events", &events).build())
+    }
+
+    /// The argument with which a successor's client takes this outbox over.
+    ///
+    /// # Errors
+    /// Throws a `store/…`.
+    #[wasm_bindgen(js_name = outboxAddress)]
+    pub fn outbox_address(&self) -> Result<Uint8Array, JsValue> {
+        Ok(stored(self.0.outbox())?.to_bytes()[..].into())
+    }
+
+    /// See [`Address::take_over`].
+    ///
+    /// # Errors
+    /// Throws a `decode/…` or a `store/…`.
+    #[wasm_bindgen(js_name = takeOverOutbox)]
+    pub async fn take_over_outbox(&self, earlier: Uint8Array, kept: Array, repeated: Array) -> Result<usize, JsValue> {
+        let earlier = options::object(&earlier.to_vec())?;
+        let (outbox, rows) = self.open_outbox(true)?;
+        stored(outbox.take_over(rows, &earlier, &numbers(&kept)?, &numbers(&repeated)?).await)
+    }
+
+    /// See [`Address::reopen`].
+    ///
+    /// # Errors
+    /// Throws a `store/…`.
+    #[wasm_bindgen(js_name = reopenOutbox)]
+    pub async fn reopen_outbox(&self) -> Result<(), JsValue> {
+        let (outbox, rows) = self.open_outbox(true)?;
+        stored(outbox.reopen(rows).await)
+    }
+
+    /// See [`Address::has_successor`].
+    ///
+    /// # Errors
+    /// Throws a `store/…`.
+    #[wasm_bindgen(js_name = hasSuccessor)]
+    pub async fn has_successor(&self) -> Result<bool, JsValue> {
+        let (outbox, rows) = self.open_outbox(false)?;
+        stored(outbox.has_successor(&rows).await)
+    }
+
+    /// See [`Address::set_aside_after`].
+    ///
+    /// # Errors
+    /// Throws `misuse/argument` or a `store/…`.
+    #[wasm_bindgen(js_name = setAsideAfter)]
+    pub async fn set_aside_after(&self, after: u64, page: String) -> Result<(), JsValue> {
+        let (outbox, rows) = self.open_outbox(true)?;
+        stored(outbox.set_aside_after(rows, after, page_id(page)?).await)
+    }
+
+    /// The lane of each append that a user has not sent, over all streams.
+    ///
+    /// # Errors
+    /// Throws a `store/…`.
+    #[wasm_bindgen(js_name = unsentLanes, unchecked_return_type = "string[]")]
+    pub async fn unsent_lanes(database: String, user: String) -> Result<Array, JsValue> {
+        Ok(stored(IdbStore::unsent_lanes(&database, &user).await)?.iter().map(ToJs::to_js).collect())
+    }
+}
+
+impl Client {
+    fn open_outbox(&self, is_writable: bool) -> Result<(Address, AnyOutboxes<'_>), JsValue> {
+        Ok((stored(self.0.outbox())?, stored(self.0.store.outboxes(is_writable))?))
+    }
+
+    fn listed(&self, hold: Option<&Hold>, entry: &OutboxEntry) -> JsValue {
+        let members = to_js::outbox_entry(entry, self.0.keyring().as_deref());
+        let (reason, page) = match hold {
+            None => return members.build(),
+            Some(Hold::Unconfirmed(page)) => ("unconfirmed", Some(&**page)),
+            Some(Hold::SetAside(page)) => ("set-aside", Some(&**page)),
+            Some(Hold::Moved) => ("moved", None),
+            Some(Hold::Uncertain) => ("uncertain", None),
+            Some(_) => ("behind", None),
+        };
+        let hold = Builder::new().with("reason", reason).with("page", &page).with("streamId", &entry.request.stream_id);
+        members.with_value("hold", &hold.build()).build()
+    }
+
+    fn decision(&self, given: &JsValue) -> Result<Decision, JsValue> {
+        let action = match text(given, "action")?.as_str() {
+            "keep" => Action::Keep,
+            "release" => Action::Release,
+            "set-aside" => Action::SetAside,
+            "discard" => Action::Discard,
+            _ => return Err(bad_argument("`action` must be keep, release, set-aside or discard")),
+        };
+        let message_id = digest(&text(given, "messageId")?, "messageId")?;
+        let mut decision = Decision::new(unsigned(given, "entry")?, message_id, action);
+        decision.outcome = match optional(given, "copy") {
+            Some(copy) => Some(OutboxState::Durable(durable(&copy)?)),
+            None => failure(given)?.map(OutboxState::Failed),
+        };
+        let Some(record) = optional(given, "record") else { return Ok(decision) };
+        // A successor may add a signature or encryption. A record that then no longer fits must not block the others.
+        match options::append(&record).map(|append| self.0.seal_for_outbox(append, true)) {
+            Ok(Ok(request)) => decision.request = Some(request),
+            Ok(Err(failure)) if failure.remedy == Remedy::FixRequest => decision.outcome = Some(failed(&failure)),
+            Ok(Err(failure)) => return Err(thrown(&failure)),
+            Err(refusal) => decision.outcome = Some(OutboxState::Failed(append_failure(&refusal)?)),
+        }
+        Ok(decision)
+    }
+}
+
+fn stored<T>(result: Result<T, StoreError>) -> Result<T, JsValue> {
+    result.map_err(|error| store_error(&error))
+}
+
+fn page_id(page: String) -> Result<PageId, JsValue> {
+    Text::new(page).map_err(|_| bad_argument("the id of a page has at most 64 bytes"))
+}
+
+fn numbers(list: &Array) -> Result<Vec<u64>, JsValue> {
+    list.iter().map(u64::try_from).collect()
+}
+
+fn failed(Failure { code, remedy, rule, meaning }: &Failure) -> OutboxState {
+    OutboxState::Failed(AppendFailure::new(code, *remedy, rule, meaning))
+}
+
+/// The member `failure` of a record or a decision.
+fn failure(parent: &JsValue) -> Result<Option<AppendFailure>, JsValue> {
+    optional(parent, "failure").as_ref().map(append_failure).transpose()
+}
+
+fn append_failure(given: &JsValue) -> Result<AppendFailure, JsValue> {
+    Ok(AppendFailure::new(&text(given, "code")?, Remedy::FixRequest, "", &text(given, "meaning")?))
+}
+
+fn durable(copy: &JsValue) -> Result<DurableAppend, JsValue> {
+    let sequence = unsigned(copy, "sequence")?;
+    let record_id = match optional(copy, "brokerEpoch") {
+        Some(_) => {
+            let broker_epoch = unsigned(copy, "brokerEpoch")?;
+            RecordId::Fast(FastRecordId { provider_epoch: ProviderEpoch, broker_epoch, sequence })
+        }
+        None => RecordId::Standard(group::record_id(sequence)),
+    };
+    Ok(DurableAppend { record_id, evidence: digest(&text(copy, "evidence")?, "evidence")? })
+}

@@ -1,0 +1,54 @@
+//! Transactions on the outboxes of a database.
+
+use remuda_position::outbox::rows::{self, Address};
+use remuda_position::outbox::OutboxKey;
+use remuda_position::StoreError;
+use remuda_wire::{Bytes, Bytes32};
+
+use super::object_store::ObjectStore;
+use super::schema::OUTBOX;
+use super::transaction::{Mode, Transaction};
+use super::IdbStore;
+
+/// Its keys include the user's prefix, because a stream that was adopted from version 2 has another prefix than its successor.
+pub struct IdbOutboxes<'a> {
+    store: &'a IdbStore,
+    transaction: Transaction,
+    rows: ObjectStore,
+}
+
+impl IdbStore {
+    pub(crate) fn outboxes(&self, is_writable: bool) -> Result<IdbOutboxes<'_>, StoreError> {
+        let transaction = self.begin(&[OUTBOX], if is_writable { Mode::WriteStrict } else { Mode::Read })?;
+        let rows = ObjectStore { prefix: [].into(), ..transaction.store(OUTBOX)? };
+        Ok(IdbOutboxes { store: self, transaction, rows })
+    }
+
+    pub(crate) fn outbox(&self, key: OutboxKey, stream_id: Bytes32) -> Result<Address, StoreError> {
+        let user_prefix = Bytes::new(self.prefix.to_vec()).map_err(|_| StoreError::Corrupt)?;
+        Ok(Address { user_prefix, ..Address::new(key, stream_id) })
+    }
+}
+
+impl rows::Transaction for IdbOutboxes<'_> {
+    async fn get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, StoreError> {
+        self.rows.get(key).await.map_err(|fault| self.store.explain(fault))
+    }
+
+    async fn range(&self, first: &[u8], last: &[u8], max_bytes: usize) -> Result<Vec<Vec<u8>>, StoreError> {
+        let page = self.rows.page(first, last, usize::MAX, max_bytes).await;
+        Ok(page.map_err(|fault| self.store.explain(fault))?.into_iter().map(|(_, row)| row).collect())
+    }
+
+    fn put(&self, key: &[u8], row: &[u8]) -> Result<(), StoreError> {
+        self.rows.put(key, row).map_err(|fault| self.store.explain(fault))
+    }
+
+    fn delete(&self, key: &[u8]) -> Result<(), StoreError> {
+        self.rows.delete(key).map_err(|fault| self.store.explain(fault))
+    }
+
+    async fn commit(self) -> Result<(), StoreError> {
+        self.transaction.complete().await.map_err(|fault| self.store.explain(fault))
+    }
+}

@@ -1,0 +1,68 @@
+/** An earlier stream may have stored an append whose answer was lost. Its copy is then a verified record of the successor. */
+
+import type { Remuda } from "../cbqs/remuda.js";
+import type { DurableAppend, Status } from "../cbqs/types.js";
+import { RemudaError } from "../common/error.js";
+import { hasCode } from "../common/failure.js";
+
+/** How far back a lane is searched, and the pause after a failed search. */
+const SEARCH = { pages: 40, records: 250, pauseMs: 3_000 };
+const BAD_ANSWERS = ["client/range-read", "decode/*", "verify/*", "protocol/*", "evidence/*"];
+
+/** Opens a client of the successor in memory, so that a search leaves the application's subscriptions alone. */
+export type OpenReader = () => Promise<Remuda>;
+
+type Copy = [messageId: string, DurableAppend];
+
+/** Repeats a search until it has a result. Throws if `remuda` ends first, or after a failure that cannot pass. */
+export async function lookUp(remuda: Remuda, openReader: OpenReader, lane: string, ids: string[]): Promise<Copy[]> {
+  for (; ; await remuda.wait(SEARCH.pauseMs)) {
+    // An unconfirmed client opens no session, so its grant is not used before then.
+    await untilStatus(remuda, ({ connection }) => connection === "open");
+    const reader = await openReader();
+    let isDone = false;
+    try {
+      const ended = untilStatus(remuda, () => isDone).then((): Copy[] => []);
+      return await Promise.race([findCopies(reader, lane, new Set(ids)), ended]);
+    } catch (thrown) {
+      const error = RemudaError.from(thrown);
+      if (remuda.ended) throw thrown;
+      // Giving up after a refusal or a false answer would repeat these appends, or let later ones overtake them.
+      if (hasCode(error, BAD_ANSWERS)) remuda.report(error);
+      // The lane does not exist, or this client cannot read it. A repeat is then better than a loss.
+      else if (hasCode(error, ["provider/lane-*", "provider/verb-*", "client/no-range-reads"])) return [];
+      else if (error.remedy !== "retry") throw thrown;
+    } finally {
+      isDone = true;
+      await reader.close();
+    }
+  }
+}
+
+/** Throws once the client has closed or halted. */
+async function untilStatus(remuda: Remuda, holds: (status: Status) => boolean): Promise<void> {
+  while (!holds(remuda.status)) {
+    if (remuda.ended) throw remuda.ended;
+    await new Promise((resolve) => remuda.addEventListener("status", resolve, { once: true }));
+  }
+}
+
+async function findCopies(reader: Remuda, lane: string, ids: Set<string>): Promise<Copy[]> {
+  const subscription = reader.subscribe({ lanes: [lane], from: { last: 1 }, onGap: "accept" });
+  const found: Copy[] = [];
+  await subscription.caughtUp();
+  let before = ((await subscription.boundary())?.lastItem ?? 0n) + 1n;
+  for (let pages = 0; pages < SEARCH.pages && ids.size > 0; pages++) {
+    const page = await subscription.loadEarlier(SEARCH.records, { before });
+    for (const item of page) {
+      if (!("record" in item) || !ids.delete(item.messageId)) continue;
+      const [brokerEpoch, evidence] =
+        item.kind === "record" ? [item.brokerEpoch, item.checkpoint] : [null, item.receipt];
+      const record = { brokerEpoch, sequence: item.sequence, durable: true as const, evidence };
+      found.push([item.messageId, record]);
+    }
+    if (!page[0]) break;
+    before = page[0].item;
+  }
+  return found;
+}

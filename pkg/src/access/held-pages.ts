@@ -1,0 +1,77 @@
+/** The pages that started before the endpoint had confirmed their user. Each has a row, and holds a lock while it is open. */
+
+import type { Table, UserStore } from "../keys/user-store.js";
+import type { StartCredentials } from "./sign-in.js";
+
+/** The row of one page. */
+export interface HeldPage {
+  streamId: string;
+  /** The user of the cached answer. */
+  user: string | undefined;
+  sinceMs: number;
+  /** Whether the application or a confirmation has established that the changes are that user's. */
+  isKnown: boolean;
+  credentials: StartCredentials;
+  /** The page had a cookie and a network, so another user may have signed in just before it started. */
+  mayBeForeign?: boolean | undefined;
+  /** The endpoint has named another user since the page started. */
+  isContested?: boolean;
+  /** It is stored first, so any tab can finish the work. */
+  verdict?: "release" | "discard";
+}
+
+export interface ListedPage {
+  page: string;
+  /** The page's access endpoint. Several of them can name one stream, and so share an outbox. */
+  url: string;
+  isOpen: boolean;
+  row: HeldPage;
+}
+
+/** Starts the name that stands for all unconfirmed pages of release 0.4.0 on one stream. */
+export const RELEASE_4 = "0.4.0 ";
+
+export const pageLock = (page: string): string => `remuda/held/${page}`;
+
+/** The changes of such a page are probably another user's. They are neither shown nor sent until the user claims them. */
+export function isSetAside({ isKnown, mayBeForeign, isContested }: HeldPage): boolean {
+  return Boolean(!isKnown && mayBeForeign && isContested);
+}
+
+/** The rows of one user. */
+export class HeldPages {
+  readonly #rows: Table;
+
+  constructor(
+    private readonly store: UserStore,
+    readonly url: string,
+  ) {
+    this.#rows = store.table("held:");
+  }
+
+  /** Those of all endpoints. */
+  async list(): Promise<ListedPage[]> {
+    const { locks } = this.store.profile.navigator;
+    const all: ListedPage[] = [];
+    for (const name of await this.#rows.names()) {
+      const [url = "", page = ""] = name.split("\n");
+      const isOpen = await locks.request(pageLock(page), { mode: "shared", ifAvailable: true }, (lock) => !lock);
+      const row = await this.#rows.get<HeldPage>(name);
+      if (row) all.push({ page, url, isOpen, row });
+    }
+    return all;
+  }
+
+  put(page: string, row: HeldPage, url: string = this.url): Promise<void> {
+    return this.#rows.put(`${url}\n${page}`, { version: 1, ...row });
+  }
+
+  delete(page: string): Promise<void> {
+    return this.#rows.delete(`${this.url}\n${page}`);
+  }
+
+  /** The endpoint has named another user than the cached one. */
+  async contest(): Promise<void> {
+    for (const { page, url, row } of await this.list()) await this.put(page, { ...row, isContested: true }, url);
+  }
+}

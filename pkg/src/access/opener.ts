@@ -1,0 +1,111 @@
+/** Turns the answers of one access endpoint into clients. */
+
+import type { Remuda } from "../cbqs/remuda.js";
+import type { ConnectOptions } from "../cbqs/types.js";
+import { digest } from "../common/digest.js";
+import { hexToBytes } from "../common/hex.js";
+import { isLoopback } from "../common/http.js";
+import { isDurable, UserStore } from "../keys/user-store.js";
+import { checkAuthors, type Endpoint } from "./authors.js";
+import { partitionsOf } from "./cache.js";
+import type { DeviceKeys } from "./device-keys.js";
+import { termsOf } from "./own-grant.js";
+import { dataKeysOf } from "./renewal.js";
+import type { AccessAnswer, AccessOptions } from "./types.js";
+
+/** The `readChain` of a client without a network. */
+export const readNoChain = (): Promise<never> => Promise.reject(new Error("This client was opened with `offline`."));
+
+/** The name under which an answer's data is stored. */
+export function userOf(options: AccessOptions, answer?: Pick<AccessAnswer, "user">): string {
+  return options.user ?? answer?.user ?? "default";
+}
+
+export function storeOf({ database = "remuda", storage, profile }: AccessOptions, user: string): UserStore {
+  return new UserStore({ database, user, storage }, profile);
+}
+
+export class Opener {
+  constructor(
+    private readonly connect: (options: ConnectOptions) => Promise<Remuda>,
+    readonly url: URL,
+    readonly options: AccessOptions,
+    readonly keys: DeviceKeys,
+  ) {}
+
+  async open(answer: AccessAnswer, more: Partial<ConnectOptions>, endpoint?: Endpoint): Promise<Remuda> {
+    const { options, keys } = this;
+    // The first reader needs neither of these, so the client is created before them and opens after them.
+    const delay = async (): Promise<void> => {
+      await Promise.all([(options as Partial<ConnectOptions>).delay?.(), keys.stored]);
+      await more.delay?.();
+    };
+    const all = { ...this.#optionsOf(answer), ...more, delay };
+    const remuda = await this.#openPartition(answer, all, Boolean(endpoint) && isDurable(options));
+    if (answer.authors) checkAuthors(remuda, answer, keys.holder.privateKey, endpoint);
+    return remuda;
+  }
+
+  /** Opens the stored data of an earlier stream. */
+  readonly openOffline = (answer: AccessAnswer): Promise<Remuda> =>
+    this.open(answer, { ...background(), readChain: readNoChain });
+
+  /** Opens a second client of an open one's stream, in memory. */
+  openReader(remuda: Remuda, answer: AccessAnswer): Promise<Remuda> {
+    return this.connect({
+      ...this.#optionsOf(answer),
+      ...background(),
+      // In Node, the worker belongs to the storage folder.
+      ...(this.options.profile && { worker: undefined }),
+      storage: "memory",
+      grant: remuda.session.grant,
+      renewGrant: () => remuda.renew().then(() => remuda.session.grant),
+    } as ConnectOptions);
+  }
+
+  /** Tabs share one grant. An endpoint that gives other rights than an open tab has stores its records apart from then on. */
+  async #openPartition(answer: AccessAnswer, options: ConnectOptions, sharesGrant: boolean): Promise<Remuda> {
+    const [urlId, terms] = await Promise.all([digest(this.url.href), digest(termsOf(answer.grant))]);
+    const partition = `\n${urlId}`;
+    const partitions = partitionsOf(storeOf(this.options, userOf(this.options, answer)));
+    if (await partitions.get(partition)) return this.connect({ ...options, partition });
+    if (!sharesGrant) return this.connect(options);
+    return this.connect({ ...options, route: [answer.streamId, urlId, terms] }).catch(async (thrown) => {
+      if (thrown?.code !== "client/route-conflict") throw thrown;
+      await partitions.put(partition, { version: 1 });
+      return this.connect({ ...options, partition });
+    });
+  }
+
+  #optionsOf(answer: AccessAnswer): ConnectOptions {
+    const { url, options, keys } = this;
+    return { ...streamOptions(url, answer, options), signer: keys.holder.privateKey, keyName: userOf(options) };
+  }
+}
+
+/** Such a client may open after `connect` has resolved, so the caller's signal does not apply. */
+function background(): Partial<ConnectOptions> {
+  return { signal: new AbortController().signal };
+}
+
+function streamOptions(url: URL, answer: AccessAnswer, options: AccessOptions): Omit<ConnectOptions, "signer"> {
+  const allowLoopback = isLoopback(url.hostname);
+  const endpoint = allowLoopback && answer.endpoint && new URL(answer.endpoint, url).href;
+  return {
+    ...options,
+    context: answer.context,
+    streamId: answer.streamId,
+    class: answer.class,
+    node: new URL(answer.node, url).href.replace(/\/$/, ""),
+    grant: hexToBytes(answer.grant),
+    providerKey: options.providerKey ?? answer.providerKey,
+    user: userOf(options, answer),
+    staleAppends: options.staleAppends ?? "reseal",
+    laneNames: true,
+    readsEarly: true,
+    facts: answer.facts,
+    allowLoopback,
+    ...(endpoint && { endpoint: [endpoint.replace("http", "ws"), endpoint] }),
+    ...(answer.dataKeys && { dataKeys: dataKeysOf(answer) }),
+  };
+}

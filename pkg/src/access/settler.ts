@@ -1,0 +1,214 @@
+/**
+ * Settles the appends, edits and files of a user's unconfirmed pages, whether those are open, frozen or closed.
+ * A fresh answer gives a page its verdict. Every later step can be repeated, so tabs need no lock that a frozen one could keep.
+ */
+
+import type { HeldAction, HeldEntry } from "../cbqs/held.js";
+import type { Remuda } from "../cbqs/remuda.js";
+import type { Changes } from "../cbqs/session.js";
+import { limited } from "../common/scheduling.js";
+import { disputedError } from "../documents/error.js";
+import type { AccessCache } from "./cache.js";
+import { isAuthor } from "./disputes.js";
+import { decideAppends, heldEntries, type MovedEntries } from "./held-appends.js";
+import { type HeldPage, isSetAside, type ListedPage } from "./held-pages.js";
+import { HeldRows } from "./held-rows.js";
+import { importRows } from "./import-appends.js";
+import type { AccessAnswer, AccessOptions } from "./types.js";
+
+export interface Settling {
+  remuda: Remuda;
+  /** The answer with which the client has started. */
+  answer: AccessAnswer;
+  cache: AccessCache;
+  options: AccessOptions;
+  openOffline(answer: AccessAnswer): Promise<Remuda>;
+  report(thrown: unknown): void;
+}
+
+/** The part of a client on a successor stream. */
+export interface Succession extends MovedEntries {
+  /** Moves the edits and files of earlier streams. */
+  carryRows(): Promise<void>;
+  /** Starts to look for the copies of uncertain entries. */
+  search(entries: HeldEntry[]): void;
+}
+
+interface Question {
+  /** The pages that have changes. */
+  pages: ListedPage[];
+  documents: Set<string>;
+  changes: Changes | undefined;
+}
+
+export class Settler {
+  succession: Succession | undefined;
+  /** The answers for the endpoint's earlier streams. */
+  formers: AccessAnswer[] = [];
+  /** The pages whose author a fresh answer has left unknown. */
+  readonly #disputed = new Set<string>();
+  readonly #inTurn = limited(1);
+
+  constructor(readonly settling: Settling) {}
+
+  isOfTenant(streamId: string): boolean {
+    return [this.settling.answer, ...this.formers].some((answer) => answer.streamId === streamId);
+  }
+
+  async pages(): Promise<ListedPage[]> {
+    return (await this.settling.cache.pages.list()).filter(({ row }) => this.isOfTenant(row.streamId));
+  }
+
+  needsAnswer({ page, row }: ListedPage): boolean {
+    return !row.verdict && !isSetAside(row) && !this.#disputed.has(page);
+  }
+
+  /**
+   * Gives verdicts to pages that started before `answer` was requested. Call {@link apply} next.
+   * The user is asked about the others for which `mayAsk` holds. Returns those of them that the user has not claimed.
+   */
+  async judge(answer: AccessAnswer, pages: ListedPage[], mayAsk: (page: ListedPage) => boolean): Promise<string[]> {
+    const { remuda, options, report } = this.settling;
+    const doubted: ListedPage[] = [];
+    for (const listed of pages.filter(({ row }) => !row.verdict)) {
+      if (await isAuthor(listed.row, answer, options)) await this.setVerdict(listed, "release");
+      else doubted.push(listed);
+    }
+    const question = await this.question(doubted.filter(mayAsk));
+    const isOwn = question.changes && (await remuda.session.askUser?.(question.changes));
+    const isDecided = typeof isOwn === "boolean";
+    for (const listed of doubted) {
+      const isAsked = question.pages.includes(listed);
+      const isEmpty = !isAsked && mayAsk(listed) && !listed.isOpen && this.#isOfEndpoint(listed);
+      if (isAsked && isDecided) await this.setVerdict(listed, isOwn ? "release" : "discard");
+      else if (isEmpty) await this.setVerdict(listed, "discard");
+      else this.#disputed.add(listed.page);
+    }
+    if (question.changes && !isDecided) {
+      for (const lane of question.documents) remuda.session.disputedLanes.add(lane);
+      report(disputedError());
+    }
+    return isOwn === true ? [] : question.pages.map(({ page }) => page);
+  }
+
+  setVerdict({ page, url, row }: ListedPage, verdict: "release" | "discard"): Promise<void> {
+    return this.#put(page, { ...row, user: this.settling.answer.user, isKnown: verdict === "release", verdict }, url);
+  }
+
+  /** What the user would be asked about these pages. */
+  async question(all: ListedPage[]): Promise<Question> {
+    const pages: ListedPage[] = [];
+    const documents = new Set<string>();
+    let appends = 0;
+    await this.#forEachStream(all, async (client, ofStream) => {
+      const entries = await heldEntries(client);
+      for (const listed of ofStream) {
+        const rows = new HeldRows(client, listed.page);
+        const edits = await rows.edits();
+        // A document copies its offline edits to the outbox. A queued file counts as an append.
+        const own = entries.filter(({ hold, lane }) => hold.page === listed.page && !edits.has(lane));
+        const count = own.length + (await rows.files()).length;
+        if (count + edits.size > 0) pages.push(listed);
+        for (const lane of edits.keys()) documents.add(lane);
+        appends += count;
+      }
+    });
+    const sinceMs = Math.min(...pages.map(({ row }) => row.sinceMs));
+    const changes = pages.length > 0 ? { sinceMs, appends, documents: documents.size } : undefined;
+    return { pages, documents, changes };
+  }
+
+  /** Carries out the stored verdicts, and releases the entries that need none. `hasAllKeys` follows a fresh answer. */
+  apply(hasAllKeys = false): Promise<void> {
+    return this.#inTurn(() => this.#apply(hasAllKeys));
+  }
+
+  async #apply(hasAllKeys: boolean): Promise<void> {
+    const { remuda } = this.settling;
+    const { succession } = this;
+    const pages = await this.pages();
+    const actionOf = (page: string): HeldAction => {
+      const row = pages.find((it) => it.page === page)?.row;
+      return row?.verdict ?? (this.#disputed.has(page) || (row && isSetAside(row)) ? "set-aside" : "keep");
+    };
+    let hasSettledRows = false;
+    await this.#forEachStream(pages, async (client, ofStream) => {
+      for (const { page, row } of ofStream)
+        if (row.verdict && (await new HeldRows(client, page).settle(row.verdict === "release"))) hasSettledRows = true;
+      // Without the owner's signature, an earlier stream keeps its outbox.
+      if (client !== remuda) await decideAppends(client, { actionOf });
+    });
+    if (hasSettledRows) {
+      await succession?.carryRows();
+      remuda.dispatchEvent(new Event("settled"));
+    }
+    const held = await decideAppends(remuda, { actionOf, hasAllKeys, moved: succession });
+    succession?.search(held);
+    await this.#deleteSettled(pages, held);
+    await this.#restoreRows(held.filter(({ hold }) => hold.page && pages.every(({ page }) => page !== hold.page)));
+  }
+
+  async #deleteSettled(pages: ListedPage[], held: HeldEntry[]): Promise<void> {
+    // An open page may still show discarded edits. Their row tells it that they are not the user's.
+    const keepsDiscarded = pages.some(({ isOpen }) => isOpen);
+    for (const listed of pages) {
+      const { page, row, isOpen } = listed;
+      const isDone = row.verdict === "release" ? !isOpen : row.verdict && !keepsDiscarded;
+      if (isDone && this.#isOfEndpoint(listed) && held.every(({ hold }) => hold.page !== page))
+        await this.settling.cache.pages.delete(page);
+    }
+  }
+
+  /** A tab of 0.6.0 cannot see held entries, so it deletes the rows of their pages. */
+  async #restoreRows(entries: HeldEntry[]): Promise<void> {
+    if (entries.length === 0) return;
+    const { answer, cache } = this.settling;
+    const { streamId, user } = answer;
+    const stored = await cache.pages.list();
+    for (const [page, { hold, createdAtMs }] of new Map(entries.map((it) => [`${it.hold.page}`, it]))) {
+      const isAside = hold.reason === "set-aside";
+      const row = stored.find((it) => it.page === page)?.row ?? {
+        streamId: "",
+        user,
+        sinceMs: Number(createdAtMs),
+        isKnown: false,
+        credentials: { readable: [], confirmed: [] },
+        mayBeForeign: isAside,
+        isContested: isAside,
+      };
+      // A page of another endpoint may have started on a stream that this one never named.
+      const isUnknown = !this.isOfTenant(row.streamId) && hold.streamId === streamId;
+      if (isUnknown) await this.#put(page, { ...row, streamId });
+    }
+  }
+
+  /** Another endpoint may store its appends in a partition, where this client cannot see them. */
+  #isOfEndpoint({ url }: ListedPage): boolean {
+    return url === this.settling.cache.pages.url;
+  }
+
+  async #put(page: string, row: HeldPage, url?: string): Promise<void> {
+    const { remuda, cache } = this.settling;
+    // The user may have signed out meanwhile.
+    if (remuda.hasLostUser || remuda.port.isClosed) throw remuda.ended;
+    await cache.pages.put(page, row, url);
+  }
+
+  /** Runs `task` with a client of each stream, oldest first, once all changes of its pages are in today's form. */
+  async #forEachStream(all: ListedPage[], task: (client: Remuda, pages: ListedPage[]) => Promise<void>): Promise<void> {
+    const { remuda, answer, cache, openOffline } = this.settling;
+    for (const stream of [...this.formers, answer]) {
+      const pages = all.filter(({ row }) => row.streamId === stream.streamId);
+      if (pages.length === 0) continue;
+      const client = stream === answer ? remuda : await openOffline(stream);
+      try {
+        for (const { page } of pages) await new HeldRows(client, page).recoverUnloaded();
+        const closed = pages.filter((it) => !it.isOpen && this.#isOfEndpoint(it)).map(({ page }) => page);
+        await importRows(client, cache, closed);
+        await task(client, pages);
+      } finally {
+        if (client !== remuda) await client.close();
+      }
+    }
+  }
+}

@@ -1,0 +1,250 @@
+/** Performs a start: opens the client, stores the answer, and takes over what earlier pages and streams have left. */
+
+import type { Remuda } from "../cbqs/remuda.js";
+import { newHold } from "../cbqs/session.js";
+import type { ConnectOptions } from "../cbqs/types.js";
+import { abortable } from "../common/abort.js";
+import { RemudaError } from "../common/error.js";
+import { hexToBytes } from "../common/hex.js";
+import { isDurable } from "../keys/user-store.js";
+import { AccessCache, setLastUser } from "./cache.js";
+import { requestAccess, TIMEOUT_MS } from "./endpoint.js";
+import type { FirstAnswer } from "./first-answer.js";
+import { isSetAside, type ListedPage } from "./held-pages.js";
+import { type Opener, readNoChain, storeOf, userOf } from "./opener.js";
+import { renewalTagOf } from "./own-grant.js";
+import { Renewal, storeAnswer } from "./renewal.js";
+import { Settler } from "./settler.js";
+import type { StartGuard } from "./start-guard.js";
+import { knowsUser } from "./start-plan.js";
+import type { AccessAnswer, AccessOptions, FirstRead, FormerAnswer, PageStart } from "./types.js";
+import { UnconfirmedPage } from "./unconfirmed-page.js";
+import { watchHeld } from "./watch-held.js";
+
+/** What the device had stored for its last user, before the endpoint was asked. */
+export interface LastVisit {
+  user: string;
+  /** Whether the device has a row that names this user, and the endpoint has refused nobody else since. */
+  isCertain: boolean;
+  cache: AccessCache;
+  answer: AccessAnswer | null;
+  pages: ListedPage[];
+}
+
+interface Given extends FirstAnswer {
+  last: LastVisit | undefined;
+  pageStart: PageStart;
+  firstRead: FirstRead | undefined;
+  guard: StartGuard | undefined;
+}
+
+/**
+ * Only `connect` itself runs this large module, so it downloads with the client and not before the first text.
+ * A start waits for it only if it must, because Rollup 4.30 deadlocks when a top-level `await connect()` does.
+ */
+function loadFollow(): Promise<typeof import("./follow.js")> {
+  return import("./follow.js").catch((thrown: unknown) => {
+    throw RemudaError.client("client/no-worker", String(thrown), thrown);
+  });
+}
+
+export class Start {
+  readonly #options: AccessOptions;
+  readonly #user: string;
+  readonly #cache: AccessCache | null;
+  readonly #renewal: Renewal;
+  readonly #opening: Promise<Remuda>;
+  /** Resolves once the endpoint has answered a client that started from the cache. */
+  #confirmed: Promise<void> | undefined;
+  /** The failures so far, while the caller cannot listen yet. */
+  #early: unknown[] | undefined = [];
+
+  constructor(
+    private readonly opener: Opener,
+    private readonly given: Given,
+  ) {
+    const { options, url } = opener;
+    this.#options = options;
+    this.#user = userOf(options, given.answer);
+    this.#cache = isDurable(options) ? new AccessCache(storeOf(options, this.#user), url) : null;
+    this.#renewal = new Renewal(given.answer, this.#request, this.#cache);
+    this.#offerFirstRead();
+    this.#opening = this.#open();
+  }
+
+  async run(): Promise<Remuda> {
+    const events: Event[] = [];
+    const keep = (event: Event): number => events.push(event);
+    const switching = this.#switchUser().catch(this.#report);
+    const starting = this.#opening.then(async (remuda) => {
+      remuda.addEventListener("failure", keep);
+      if (!this.#options.offline) this.#renewal.attach(remuda);
+      await switching;
+      return this.#takeOver(remuda).catch((thrown: unknown) => Promise.reject(RemudaError.from(thrown)));
+    });
+    this.given.guard?.writesUntil(Promise.allSettled([switching, starting]));
+    if (this.given.plan === "stored-unconfirmed") this.#renewal.held = starting;
+    if (this.given.plan !== "endpoint" && !this.#options.offline) this.#confirmed = this.#confirm();
+    // The renewal reports its own failure, and `starting` throws that of the start.
+    void Promise.allSettled([this.#confirmed]);
+    await abortable(this.#options, () => starting).catch((thrown) => {
+      void Promise.allSettled([starting, this.#opening.then((remuda) => remuda.close())]);
+      throw thrown;
+    });
+    const remuda = await this.#opening;
+    remuda.removeEventListener("failure", keep);
+    for (const event of events) setTimeout(() => remuda.dispatchEvent(event));
+    const failures = this.#early ?? [];
+    this.#early = undefined;
+    failures.forEach(this.#report);
+    return remuda;
+  }
+
+  /** A failure is emitted only after `connect` has resolved, so that the caller has added its listeners. */
+  readonly #report = (thrown: unknown): void => {
+    if (this.#early) this.#early.push(thrown);
+    else void this.#opening.then((remuda) => setTimeout(() => remuda.ended || remuda.report(thrown)));
+  };
+
+  readonly #request = async (timeoutMs = TIMEOUT_MS, more?: object): Promise<AccessAnswer> => {
+    const { url, keys, options } = this.opener;
+    const { answer, last, plan, guard } = this.given;
+    const isUnconfirmed = plan === "stored-unconfirmed" && (await this.#opening).session.hold?.isActive;
+    // The stream's id and the member's tag let the endpoint tell a removed member from one who is not signed in.
+    const body = { ...keys.publicKeys, renews: renewalTagOf(answer.grant), ...more };
+    const fresh = await requestAccess(url, body, options, timeoutMs, this.#renewal.answer).catch(async (error) => {
+      await this.#cache?.noteRefusal(error).catch(this.#report);
+      if (isUnconfirmed) await guard?.refused(error, last, true);
+      throw error;
+    });
+    if (isUnconfirmed && fresh.user !== answer.user) guard?.setPageUser(userOf(options, fresh));
+    return fresh;
+  };
+
+  #offerFirstRead(): void {
+    const { answer, plan, firstRead } = this.given;
+    const { readChain, providerKey = answer.providerKey } = this.#options;
+    const { facts } = answer;
+    // A real chain or the application's own reader names the keys otherwise. A successor stream has other lanes.
+    const isPlain = facts?.class === "fast" && !answer.redirection && !readChain;
+    if (firstRead && isPlain && plan === "endpoint" && facts.providerKey === providerKey)
+      firstRead.access = { answer, facts, lookUp: (authorIds) => this.#request(TIMEOUT_MS, { authorIds }) };
+  }
+
+  #open(): Promise<Remuda> {
+    const { answer, plan, last } = this.given;
+    const { offline, onDisputed } = this.#options;
+    const hidden = last?.pages.filter(({ row }) => isSetAside(row) || row.verdict === "discard");
+    const hold = plan === "stored-unconfirmed" ? newHold(hidden?.map(({ page }) => page)) : undefined;
+    if (offline) return this.opener.open(answer, { hold, readChain: readNoChain, isRefused: Boolean(answer.refusal) });
+    const { holder, memberKey } = this.opener.keys;
+    const renewed = (name: "grant" | "keyGrant") => async (): Promise<Uint8Array> =>
+      hexToBytes((await this.#renewal.renew(await this.#opening))[name] ?? "");
+    const more: Partial<ConnectOptions> = { hold, renewGrant: renewed("grant"), answeredAtMs: Date.now() };
+    if (onDisputed || answer.cookies?.[0]?.isSession) more.askUser = (changes) => onDisputed?.(changes);
+    if (answer.keyGrant && !answer.hasAllKeys)
+      more.keyStream = { memberKey, grant: hexToBytes(answer.keyGrant), renewGrant: renewed("keyGrant") };
+    if (hold) {
+      more.signer = async (message: Uint8Array) => {
+        await this.#confirmed;
+        return new Uint8Array(await crypto.subtle.sign("Ed25519", holder.privateKey, new Uint8Array(message)));
+      };
+    } else {
+      // A later start may need it offline, or after a deploy. That start reports a failure.
+      more.delay = () => void Promise.allSettled([loadFollow()]);
+    }
+    return this.opener.open(answer, more, { renewal: this.#renewal, request: this.#request });
+  }
+
+  async #confirm(): Promise<void> {
+    const remuda = await this.#opening;
+    const { grant } = await this.#renewal.renew(remuda);
+    remuda.shareAccess(hexToBytes(grant)).catch(this.#report);
+  }
+
+  /** It does not wait for the client, because a sign-out in another tab must find the new user. */
+  async #switchUser(): Promise<void> {
+    const { last, plan, answer } = this.given;
+    const options = this.#options;
+    if (!last || plan !== "endpoint") return;
+    if (last.user !== this.#user || (last.answer && last.answer.user !== answer.user)) {
+      if (last.pages.length > 0 || last.answer) await last.cache.pages.contest().catch(this.#report);
+      if (last.answer?.unconfirmed) await this.#setAside(last.answer, last.cache).catch(this.#report);
+    }
+    options.signal?.throwIfAborted();
+    if (!last.isCertain || last.user !== this.#user) await setLastUser(storeOf(options, userOf(options)), this.#user);
+  }
+
+  async #setAside(cached: AccessAnswer, cache: AccessCache): Promise<void> {
+    await this.#opening;
+    await (await loadFollow()).setAside(cached, cache, this.opener.openOffline);
+  }
+
+  async #takeOver(remuda: Remuda): Promise<UnconfirmedPage | undefined> {
+    const { answer, plan, pageStart } = this.given;
+    const { openOffline, options } = this.opener;
+    const cache = this.#cache;
+    const settler = cache
+      ? new Settler({ remuda, answer, cache, options, openOffline, report: this.#report })
+      : undefined;
+    if (cache && plan === "endpoint") await this.#storeAnswer(remuda, cache);
+    const hasFollowed = await this.#follow(remuda, options.offline ? undefined : settler);
+    if (!settler) return undefined;
+    await this.#settle(settler, hasFollowed).catch(this.#report);
+    options.signal?.throwIfAborted();
+    const { hold } = remuda.session;
+    const credentials = knowsUser(options, answer.user) ? undefined : pageStart;
+    const page = hold && (await UnconfirmedPage.open(settler, hold, credentials));
+    if (!options.offline) watchHeld(settler, this.#renewal);
+    return page;
+  }
+
+  async #storeAnswer(remuda: Remuda, cache: AccessCache): Promise<void> {
+    const { answer, last } = this.given;
+    // The next start cannot use such an answer without the module.
+    const isMove = answer.redirection || (last?.answer && last.answer.streamId !== answer.streamId);
+    if (isMove) await loadFollow().catch(this.#report);
+    this.#options.signal?.throwIfAborted();
+    await remember(cache, answer).catch(this.#report);
+    if (remuda.role === "follower") remuda.shareAccess().catch(this.#report);
+  }
+
+  /** Returns whether the endpoint has had another stream. */
+  async #follow(remuda: Remuda, settler: Settler | undefined): Promise<boolean> {
+    const { answer } = this.given;
+    const read = (slot: "previous" | "disputed"): Promise<unknown> | undefined =>
+      settler?.settling.cache.get(slot).catch(this.#report);
+    const [previous, disputed] = await Promise.all([read("previous"), read("disputed")]);
+    const hasMoved = Boolean(answer.redirection || previous);
+    const openReader = (): Promise<Remuda> => this.opener.openReader(remuda, answer);
+    if (hasMoved) await (await loadFollow()).follow(remuda, answer, settler, openReader);
+    if (settler && disputed)
+      await loadFollow()
+        .then((it) => it.importDisputes(settler.settling))
+        .catch(this.#report);
+    return hasMoved;
+  }
+
+  async #settle(settler: Settler, hasFollowed: boolean): Promise<void> {
+    const { answer, plan, last } = this.given;
+    const pages = await settler.pages();
+    if (pages.length === 0 && !hasFollowed) return;
+    // An answer says nothing about a page that has started after its request.
+    const isEarlier = ({ page }: ListedPage): boolean =>
+      last?.user !== this.#user || last.pages.some((it) => it.page === page);
+    const earlier = pages.filter((it) => !it.isOpen || (plan === "endpoint" && isEarlier(it)));
+    if (plan !== "stored-unconfirmed" && !this.#options.offline)
+      await settler.judge(answer, earlier, () => true).catch(this.#report);
+    await settler.apply(plan === "endpoint");
+  }
+}
+
+/** Caches an answer, and keeps the last answer for each earlier stream. */
+async function remember(cache: AccessCache, answer: AccessAnswer): Promise<void> {
+  const current = await cache.get("current");
+  if (current && current.streamId !== answer.streamId) {
+    const former: FormerAnswer = { ...current, leftAtMs: Date.now(), before: await cache.get("previous") };
+    await cache.put("previous", former);
+  }
+  await storeAnswer(cache, answer);
+}

@@ -1,0 +1,92 @@
+/** A client that has started from a cached answer. Its changes are held until the endpoint confirms who is signed in. */
+
+import type { Hold } from "../cbqs/session.js";
+import { disputedError } from "../documents/error.js";
+import { hold as holdLock, type Locks, untilAborted } from "../runtime/locks.js";
+import { isAuthor, requireClaim } from "./disputes.js";
+import { type HeldPage, type ListedPage, pageLock } from "./held-pages.js";
+import type { Settler } from "./settler.js";
+import { startCredentials } from "./sign-in.js";
+import type { AccessAnswer, PageStart } from "./types.js";
+import { announceHeld } from "./watch-held.js";
+
+export class UnconfirmedPage {
+  /** Releases the page's lock, once it can hold no further change. */
+  readonly #end = new AbortController();
+
+  private constructor(
+    private readonly settler: Settler,
+    private readonly hold: Hold,
+    private readonly row: HeldPage,
+  ) {}
+
+  /** `start` is absent if the user is known without the credentials. */
+  static async open(settler: Settler, hold: Hold, start?: PageStart): Promise<UnconfirmedPage> {
+    const { remuda, cache, answer } = settler.settling;
+    const page = new UnconfirmedPage(settler, hold, {
+      streamId: answer.streamId,
+      user: answer.user,
+      sinceMs: Date.now(),
+      isKnown: !start,
+      mayBeForeign: start?.mayBeForeign,
+      credentials: start ? await startCredentials(start) : { readable: [], confirmed: [] },
+    });
+    remuda.addEventListener("status", () => (remuda.port.isClosed || remuda.hasLostUser) && page.#end.abort());
+    const locks = remuda.session.store.profile.navigator.locks as unknown as Locks;
+    await holdLock(locks, pageLock(hold.page), {}, untilAborted(page.#end.signal));
+    await cache.pages.put(hold.page, page.row);
+    announceHeld(remuda);
+    return page;
+  }
+
+  /** Throws `client/changes-disputed` if this page has or shows changes that stay set aside, and `client/user-changed` if they are disowned. */
+  async confirm(answer: AccessAnswer): Promise<void> {
+    const { hold, settler } = this;
+    const { remuda, cache } = settler.settling;
+    if (this.#end.signal.aborted) return;
+    if (hold.isActive) {
+      // An open page may have started after this request. It gets its verdict from a later one.
+      const closed = (await settler.pages()).filter(({ isOpen }) => !isOpen);
+      const unclaimed = await settler.judge(answer, closed, () => true);
+      if (unclaimed.some((page) => hold.shown.has(page))) throw disputedError();
+      requireClaim(await this.#isOwn(answer));
+      await settler.setVerdict({ page: hold.page, url: cache.pages.url, isOpen: true, row: this.row }, "release");
+      hold.isActive = false;
+      remuda.dispatchEvent(new Event("confirmed"));
+    }
+    await Promise.allSettled(hold.writes);
+    await settler.apply(answer.streamId === this.row.streamId);
+    this.#end.abort();
+    announceHeld(remuda);
+  }
+
+  /** The changes are probably another user's. */
+  async takeBack(): Promise<void> {
+    const { hold, settler } = this;
+    if (!hold.isActive) return;
+    const { pages } = settler.settling.cache;
+    await pages.put(hold.page, { ...this.row, mayBeForeign: true, verdict: "discard" });
+    await pages.contest();
+    await Promise.allSettled(hold.writes);
+    await settler.apply();
+  }
+
+  /** Whether the confirmed user has made the changes that this page holds or shows. If the credentials do not say, the user must. */
+  async #isOwn(answer: AccessAnswer): Promise<unknown> {
+    const { hold, settler } = this;
+    const { remuda, options } = settler.settling;
+    await Promise.allSettled(hold.writes);
+    const doubted: ListedPage[] = [];
+    for (const listed of await settler.pages()) {
+      const isThis = listed.page === hold.page;
+      if (isThis && listed.row.verdict === "discard") return false;
+      if ((isThis || hold.shown.has(listed.page)) && !(await isAuthor(listed.row, answer, options)))
+        doubted.push(listed);
+    }
+    const { changes } = await settler.question(doubted);
+    // Another page may have deleted the edits that this one still shows.
+    const shown = doubted.find(({ page }) => page !== hold.page);
+    const question = changes ?? (shown && { sinceMs: shown.row.sinceMs, appends: 0, documents: 1 });
+    return question ? remuda.session.askUser?.(question) : true;
+  }
+}

@@ -1,0 +1,57 @@
+/** Counts the work that a user would lose by signing out. */
+
+import { earlyEdits } from "../documents/database.js";
+import { rescuedKeys } from "../documents/rescued-edits.js";
+import type { Row } from "../documents/row-store.js";
+import { documentTableOf } from "../documents/table.js";
+import type { UserStore } from "../keys/user-store.js";
+import { partitionsOf } from "./cache.js";
+
+/** What a user has stored on this device, and no provider has confirmed. */
+export interface UnsentCounts {
+  /** Appends that wait, or have failed and were not dismissed. */
+  appends: number;
+  /** Documents with such edits. */
+  documents: number;
+  /** Files that wait in a `fileQueue`. */
+  files: number;
+}
+
+/** Gives the lane of each unsent entry in a user's outboxes. */
+export type UnsentLanes = (user: string) => Promise<string[]>;
+
+export interface Account {
+  user: string;
+  /** The ids under which the user's edits are filed before a client is open. */
+  typists: string[];
+  store: UserStore;
+}
+
+export async function countWork({ user, typists, store }: Account, unsentLanes: UnsentLanes): Promise<UnsentCounts> {
+  const table = documentTableOf(store.profile);
+  const keys = await table.keys([]);
+  const documentLanes = new Set<string>();
+  const edited = new Set<string>(earlyEdits(keys, typists).names);
+  let appends = 0;
+  let files = 0;
+  for (const key of keys.filter(([owner]) => owner?.startsWith(store.id))) {
+    const [owner, kind, lane = ""] = key;
+    // Release 0.6.0 stored held appends here.
+    if (kind === "append") appends += 1;
+    if (kind === "state") documentLanes.add(lane);
+    if (kind !== "edit" && kind !== "disputed") continue;
+    if (owner === `${store.id}files`) files += 1;
+    else if (!edited.has(lane) && (await table.values<Row>(key)).some(isOwnEdit)) edited.add(lane);
+  }
+  for (const key of rescuedKeys(store.id)) edited.add(/(\w{64})[\w-]{36}(@\d+)?$/.exec(key)?.[1] ?? key);
+  for (const partition of ["", ...(await partitionsOf(store).names())]) {
+    const lanes = await unsentLanes(user + partition);
+    // A document copies its offline edits to the outbox.
+    appends += lanes.filter((lane) => !edited.has(lane) && !documentLanes.has(lane)).length;
+  }
+  return { appends, documents: edited.size, files };
+}
+
+function isOwnEdit({ isPainted, isCarried }: Row): boolean {
+  return !isPainted && !isCarried;
+}

@@ -1,0 +1,96 @@
+/** Lets a running client settle the changes that other pages hold after its own start. */
+
+import type { Remuda } from "../cbqs/remuda.js";
+import { Backoff } from "../common/backoff.js";
+import { RemudaError } from "../common/error.js";
+import { Alarm, serialized } from "../common/scheduling.js";
+import { retryAfterMs } from "./endpoint.js";
+import { pageLock } from "./held-pages.js";
+import type { Renewal } from "./renewal.js";
+import type { Settler } from "./settler.js";
+
+const RETRIES = { firstMs: 1_000, longestMs: 15_000 };
+
+function openChannel({ session }: Remuda): BroadcastChannel {
+  return new BroadcastChannel(`remuda/held/${session.store.id}`);
+}
+
+/** Tells the user's tabs that the held changes of a stream need a look. */
+export function announceHeld(remuda: Remuda, streamId: string = remuda.session.streamId): void {
+  const tabs = openChannel(remuda);
+  tabs.postMessage(streamId);
+  tabs.close();
+}
+
+export function watchHeld(settler: Settler, renewal: Renewal): void {
+  const { remuda, cache, report } = settler.settling;
+  const { hold, store, streamId } = remuda.session;
+  const end = new AbortController();
+  const { signal } = end;
+  const backoff = new Backoff(RETRIES);
+  const watched = new Set<string>();
+  /** Whether an append of this page waits behind held ones. */
+  let isBlocked = false;
+  let askAtMs = 0;
+
+  const settle = async (): Promise<void> => {
+    if (remuda.ended || hold?.isActive) return;
+    await settler.apply();
+    const pages = await settler.pages();
+    for (const { page, isOpen } of pages) if (isOpen && !watched.has(page)) checkWhenClosed(page);
+    const waiting = pages.filter((page) => settler.needsAnswer(page));
+    if (waiting.length === 0 || remuda.status.connection === "waiting") return;
+    if (performance.now() < askAtMs) return retry.within(askAtMs - performance.now());
+    // The user is asked only at a start.
+    await settler.judge(await renewal.checkUser(remuda), waiting, () => false);
+    await settler.apply(true);
+    isBlocked = false;
+    backoff.reset();
+  };
+  const failed = (thrown: unknown): void => {
+    const error = RemudaError.from(thrown);
+    // The other page reports a failing endpoint. It concerns this one only if its appends wait.
+    if (isBlocked || !error.code.startsWith("client/access-")) report(error);
+    const delayMs = retryAfterMs(error) + backoff.nextMs();
+    askAtMs = performance.now() + delayMs;
+    retry.within(delayMs);
+  };
+  const check = serialized(() => settle().catch(failed));
+  const retry = new Alarm(signal, check);
+  const checkNow = (): void => {
+    askAtMs = 0;
+    check();
+  };
+  const checkWhenClosed = (page: string): void => {
+    watched.add(page);
+    store.profile.navigator.locks
+      .request(pageLock(page), { mode: "shared", signal }, async () => check())
+      .catch(report);
+  };
+  const haltIfMoved = serialized(async () => {
+    const hasMoved = !remuda.ended && (await cache.hasLeft(streamId).catch(report));
+    if (hasMoved) await remuda.haltAsMoved().catch(report);
+  });
+
+  remuda.addEventListener("held", () => {
+    isBlocked = !hold?.isActive;
+    announceHeld(remuda);
+  });
+  if (remuda.ended) return;
+  const tabs = openChannel(remuda);
+  tabs.onmessage = ({ data }: MessageEvent<string>) => {
+    if (!settler.isOfTenant(data)) return;
+    haltIfMoved();
+    check();
+  };
+  let wasCut = false;
+  remuda.addEventListener("status", ({ detail: { connection } }) => {
+    if (connection === "open" && wasCut) checkNow();
+    wasCut = connection === "waiting" || (wasCut && connection !== "open");
+    if (!remuda.ended) return;
+    end.abort();
+    tabs.close();
+  });
+  for (const type of ["grant", "key"]) remuda.addEventListener(type, checkNow);
+  check();
+}

@@ -1,0 +1,62 @@
+/** One browser in which a user has signed in by cookie, and a teammate who reads what arrives. */
+import type { AccessOptions, OutboxEntry, Remuda } from "remuda";
+import type { Device, Tab } from "./device.js";
+import { follow, openDocument, type Page, put, startTeam, type Team } from "./team.js";
+import { expect } from "./test.js";
+import type { World } from "./world.js";
+
+export interface Visit {
+  tab: Tab;
+  remuda: Remuda;
+  page: Page;
+}
+
+export class BrowserUser {
+  private constructor(
+    private readonly world: World,
+    readonly team: Team,
+    readonly device: Device,
+  ) {}
+
+  /** Alice has visited once, and has sent the message "first". */
+  static async start(world: World, kind: object = {}): Promise<BrowserUser> {
+    const team = await startTeam(world, kind);
+    const user = new BrowserUser(world, team, team.device("alice"));
+    const { tab, remuda, page } = await user.open();
+    await put(remuda, "first");
+    await page.type("Online.").whenDurable();
+    await world.sleep(1_000);
+    await tab.close();
+    return user;
+  }
+
+  async open(options: AccessOptions = {}, url = "/access", tab: Tab = this.device.open()): Promise<Visit> {
+    const connecting = tab.imports.remuda.connect(url, options);
+    const page = openDocument(tab.imports, connecting);
+    await page.whenLoaded;
+    return { tab, page, remuda: await connecting };
+  }
+
+  async recover(): Promise<void> {
+    const { team } = this;
+    team.admin = (await team.server.imports.admin.recoverStream({ ...team.owner, confirm: () => true })).stream;
+  }
+
+  /** The document's text, and then the messages after "first". */
+  async read(): Promise<string[]> {
+    await using carol = await this.team.join("carol");
+    const end = `end ${this.world.now}`;
+    await put(carol, end);
+    const { texts } = follow(carol, "chat", { from: "start" });
+    const page = this.team.open(carol);
+    await page.whenSynced;
+    await this.world.eventually(() => expect(texts).toContain(end));
+    return [page.text, ...texts.slice(1).filter((text) => !text.startsWith("end "))];
+  }
+}
+
+export async function outboxOf(remuda: Remuda): Promise<OutboxEntry[]> {
+  const entries: OutboxEntry[] = [];
+  for await (const entry of remuda.outbox()) entries.push(entry);
+  return entries;
+}
