@@ -32,6 +32,14 @@ export class Journal {
     for (const row of [...states, ...edits]) this.#stored.add(row);
   }
 
+  /** Deletes the edits of other tabs that the owner's rows include. */
+  async replaceEdits(isIncluded: (row: Row) => boolean): Promise<void> {
+    const found = await this.store.read(this.lane, "edit");
+    const own = new Set([...this.owner.rows(), ...this.#stored].map(({ id }) => id));
+    for (const row of found) if (!own.has(row.id) && isIncluded(row)) this.#stored.add(row);
+    this.save();
+  }
+
   has(row: Row): boolean {
     return this.#stored.has(row) && this.#generation === this.store.table.generation;
   }

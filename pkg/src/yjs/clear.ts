@@ -1,4 +1,4 @@
-/** Empties a document of a user who has been signed out. */
+/** Empties a document, after a sign-out or before it is filled again. */
 import * as Y from "yjs";
 
 /**

@@ -304,6 +304,17 @@ export class Document {
     else this.link?.stream.report(thrown);
   }
 
+  /** Gives up the user's unsaved edits. Yjs cannot take content back, so the view is emptied and filled again. */
+  dropEdits(): void {
+    this.flush();
+    const { edits, view } = this;
+    if (!edits.dropUnsaved()) return;
+    if (view) this.#observed(() => clear(view, this.observer?.origin));
+    this.#show([encodeState(this.replica.doc), ...this.unaccepted.updates, ...edits.all.map(({ row }) => row.bytes)]);
+    this.link?.journal.save();
+    this.changed();
+  }
+
   /** The user was signed out. */
   erase(): void {
     const docs = this.view ? [this.view, this.replica.doc] : [];

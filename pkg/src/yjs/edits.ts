@@ -109,6 +109,13 @@ export class Edits {
     for (const { row } of lost) this.add(row.bytes, "painted", { needsStoring: true }).row.signers = row.signers;
   }
 
+  /** Removes the user's own edits. Returns whether there were any. */
+  dropUnsaved(): boolean {
+    const { length } = this.all;
+    this.all = this.all.filter(isRelayed);
+    return this.all.length < length;
+  }
+
   /** Replaces the update of an unsent edit. Returns whether it differs. */
   rewrite(edit: Edit, bytes: Uint8Array): boolean {
     if (bytes === edit.row.bytes) return false;

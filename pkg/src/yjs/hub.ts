@@ -6,6 +6,7 @@ import { mayPass } from "../common/restart.js";
 import { Alarm, inParallel, REPORTED_ATTEMPT, share } from "../common/scheduling.js";
 import { WRONG_CLASS, wrongClassError } from "../documents/error.js";
 import { RowStore } from "../documents/row-store.js";
+import { followDiscards } from "./discard.js";
 import { Document } from "./document.js";
 import { Follower } from "./follower.js";
 import { Link, type Links } from "./link.js";
@@ -51,6 +52,9 @@ export class Hub extends Stream implements Links {
     hubs.set(remuda, this);
     share(remuda);
     remuda.addEventListener("status", () => this.#onStatus());
+    // Another page's held edits have become the user's own.
+    remuda.addEventListener("settled", () => this.#connection && this.#sendStoredEdits(this.#connection.end.signal));
+    followDiscards(remuda, () => [...this.provided, ...this.attached]);
     remuda.addEventListener("key", () => {
       for (const link of new Set([...this.attached, ...this.provided])) {
         if (link.outbox.awaitsKey) link.outbox.import().catch((thrown: unknown) => link.document.report(thrown));

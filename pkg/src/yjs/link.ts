@@ -9,6 +9,7 @@ import type { Replica } from "./replica.js";
 import { Sender } from "./sender.js";
 import { isAttached } from "./state.js";
 import type { Stream } from "./stream.js";
+import { TabRows } from "./tab-rows.js";
 
 /** A stream with its attached documents. `Hub` implements it. */
 export interface Links extends Stream {
@@ -29,6 +30,7 @@ export class Link<Owner extends Links = Links> {
   readonly history: History;
   readonly sender: Sender;
   readonly outbox: OutboxCopy;
+  readonly #tabRows: TabRows;
 
   constructor(
     readonly document: Document,
@@ -43,6 +45,7 @@ export class Link<Owner extends Links = Links> {
     this.history = new History(document, stream, lane, this.publisher, () => stream.prover?.wake());
     this.sender = new Sender(document, stream, lane, this.history);
     this.outbox = new OutboxCopy(document, stream, lane);
+    this.#tabRows = new TabRows(document, this.journal);
   }
 
   /** The last edits of a provider that was just destroyed may not be stored yet, so they are taken from `others`. */
@@ -58,6 +61,7 @@ export class Link<Owner extends Links = Links> {
     this.journal.check();
     this.publisher.schedule();
     this.outbox.schedule();
+    this.#tabRows.schedule();
   }
 
   /** Ends the back-off of receiving and sending. */

@@ -148,9 +148,9 @@ export class Preview {
     document.showFirst(updates);
   }
 
-  /** The client is open. Throws if a later attempt has opened another user's or stream's, which must not get the shown content. */
-  end({ owner }: RowStore): void {
-    if (this.#shownOwner && this.#shownOwner !== owner) throw RemudaError.client("client/user-changed");
+  /** The client is open. Throws if a later attempt has opened another user's or tenant's, which must not get the shown content. */
+  end(store: RowStore): void {
+    if (this.#shownOwner && !store.continues(this.#shownOwner)) throw RemudaError.client("client/user-changed");
   }
 
   /** Only the WebAssembly derives a lane from a name, so the next preview needs it stored. */

@@ -13,6 +13,7 @@ import { completenessOf } from "../documents/coverage.js";
 import { mayUseDisk } from "../documents/database.js";
 import { disputedError, documentError, unacceptedError } from "../documents/error.js";
 import { Diagnosis } from "./diagnosis.js";
+import { discardEdits } from "./discard.js";
 import { Document } from "./document.js";
 import { Emitter } from "./emitter.js";
 import { Hub } from "./hub.js";
@@ -361,6 +362,17 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
     this.#document.apply("dismiss-error", hasGap);
     this.connect();
     this.#link?.stream.wake();
+  }
+
+  /**
+   * Deletes this user's unsaved edits from `doc`, its loaded subdocuments, the other tabs and the device. Use it after a refusal.
+   * `doc` is emptied and filled again, so get its nested types anew and clear any `Y.UndoManager`. An edit that is on its way may still arrive.
+   * Rejects with the storage error, or with the error that ended the client.
+   */
+  async discardEdits(options: Abortable = {}): Promise<void> {
+    await this.#until(options, () => isOpened(this.#state), this.#ended);
+    await Promise.all(this.#children.map((child) => child.discardEdits(options)));
+    await abortable(options, () => discardEdits(this.#link as Link));
   }
 
   /** Calls `listener` at each event of this name. Returns the listener, to pass to `off`. */

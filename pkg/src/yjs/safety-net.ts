@@ -96,14 +96,16 @@ export class SafetyNet {
   }
 
   async #find(link: DocumentLink): Promise<Found[]> {
-    const { owner, table } = link.journal.store;
+    const { store } = link.journal;
+    const { owner, table } = store;
+    const neutral = [UNCLAIMED, RowStore.confirmed(link.stream.remuda, "files").owner];
     const found: Found[] = rescued(owner + link.lane);
     for (const { name, mayHaveRows } of await this.#sources) {
       const early: Found[] = rescued(UNCLAIMED + name);
       if (early.length === 0 && !mayHaveRows) continue;
-      // An edit may be of any stream on this device, and without a typist also of any user.
+      // An edit may be of any tenant on this device, and without a typist also of any user.
       const isRival = ([other = ""]: string[]): boolean =>
-        other !== owner && other !== UNCLAIMED && (name === this.#anonymous || isSameUser(other, owner));
+        !store.continues(other) && !neutral.includes(other) && (name === this.#anonymous || isSameUser(other, owner));
       if ((await table.keys([])).some(isRival)) continue;
       const rows = await new RowStore(table, UNCLAIMED, true, link.stream.remuda).read(name, "edit");
       const { held = [] } = await navigator.locks.query();

@@ -1,0 +1,111 @@
+/** The appends of unconfirmed pages and of replaced streams wait in the one outbox. */
+import { BrowserUser, outboxOf } from "../support/browser-user.js";
+import { outcome } from "../support/demo-user.js";
+import { openDocument, put } from "../support/team.js";
+import { expect, test } from "../support/test.js";
+
+const SIGNED = { encrypted: true, authors: true };
+const say = ({ remuda }, payload, more = {}) => remuda.append({ lane: "chat", payload, ...more });
+
+for (const settler of ["a new tab", "a tab of another URL", "a running tab"])
+  test(`${settler} sends the appends, edits and files of a frozen one`, async (world) => {
+    const user = await BrowserUser.start(world, SIGNED);
+    const running = settler === "a running tab" ? await user.open() : null;
+    await running?.tab.imports.files.fileQueue(running.remuda);
+    user.team.portal = 503;
+    const frozen = await user.open();
+    const ticket = await say(frozen, "question");
+    const { entry } = ticket;
+    await frozen.page.type(" Offline.").whenStored();
+    await (await frozen.tab.imports.files.fileQueue(frozen.remuda)).add("photo", { lane: "chat" });
+    await frozen.tab.freeze(true);
+    user.team.portal = 0;
+    const { tab, remuda } = running ?? (await user.open({}, settler.includes("URL") ? "/access?other" : "/access"));
+    await tab.imports.files.fileQueue(remuda);
+    await put(remuda, "follow-up");
+    await world.sleep(10_000);
+    expect(await tab.imports.remuda.countUnsent()).toEqual({ appends: 0, documents: 0, files: 0 });
+    expect(await user.read()).toEqual(["Online. Offline.", "question", "follow-up"]);
+    frozen.tab.back();
+    await ticket.durable;
+    expect(ticket.entry).toBe(entry);
+  });
+
+test("a held append has the outbox's checks and counter, but not its limit", async (world) => {
+  const user = await BrowserUser.start(world);
+  user.device.setOnline(false);
+  const first = await user.open();
+  expect(await outcome(say(first, "x".repeat(1_200_000)))).toBe("misuse/argument");
+  await say(first, "before");
+  await first.tab.close();
+  user.device.skewMs = -60_000;
+  const second = await user.open();
+  await say(second, "after the clock was set back");
+  // They expire before they are sent, which spares the test a thousand records.
+  await Promise.all(Array.from({ length: 1_100 }, () => say(second, "", { expiresAtMs: 1n })));
+  await second.tab.close();
+  user.device.setOnline(true);
+  await put((await user.open()).remuda, "online");
+  expect(await user.read()).toEqual(["Online.", "before", "after the clock was set back", "online"]);
+});
+
+test("entries keep their numbers, order and failures through a recovery, also those of a tab on the old stream", async (world) => {
+  const user = await BrowserUser.start(world, SIGNED);
+  const old = await user.open();
+  const failed = await say(old, "expired", { expiresAtMs: 1n });
+  expect(await outcome(failed.durable)).toBe("outbox/expired");
+  user.device.setOnline(false);
+  const unconfirmed = await user.open();
+  const tickets = [await say(unconfirmed, "1"), await say(old, "2")];
+  await unconfirmed.tab.close();
+  await user.recover();
+  user.device.setOnline(true);
+  const fresh = await user.open();
+  await world.eventually(() => expect(old.remuda.status.halted?.code).toBe("client/stream-changed"));
+  tickets.push(await say(old, "3"), await say(fresh, "4"));
+  await tickets[3].durable;
+  expect(await user.read()).toEqual(["Online.", ..."1234"]);
+  const entries = await outboxOf(fresh.remuda);
+  const idOf = ({ entry, messageId }) => [entry, messageId];
+  expect(entries.map(idOf)).toEqual([failed, ...tickets].map(idOf));
+  expect([entries[0].lane, `${Buffer.from(entries[0].payload)}`]).toEqual([await fresh.remuda.lane("chat"), "expired"]);
+});
+
+test("the held rows of release 0.6.0 are imported in order, and one that is too large fails with its content", async (world) => {
+  const user = await BrowserUser.start(world);
+  user.device.setOnline(false);
+  const { tab, remuda } = await user.open();
+  const { store, context, streamId, hold } = remuda.session;
+  const opening = tab.realm.scope.indexedDB.open("remuda-documents");
+  await new Promise((resolve) => opening.addEventListener("success", resolve));
+  const transaction = opening.result.transaction("rows", "readwrite");
+  for (const [at, text] of ["before", "x".repeat(1_100_000), "after"].entries()) {
+    const id = `${Math.floor(world.now) + at}abc`;
+    const payload = Buffer.from(text).toString("hex");
+    const append = { lane: "chat", messageId: `${at}`.repeat(64), payload, expiresAtMs: "0" };
+    const row = { version: 1, id, kind: "append", bytes: new TextEncoder().encode(JSON.stringify(append)) };
+    transaction.objectStore("rows").put(row, [`${store.id}${context}:${streamId}`, "append", hold.page, id]);
+  }
+  await new Promise((resolve) => transaction.addEventListener("complete", resolve));
+  await tab.close();
+  const next = await user.open();
+  const ticket = await say(next, "new");
+  user.device.setOnline(true);
+  await ticket.durable;
+  expect(await user.read()).toEqual(["Online.", "before", "after", "new"]);
+  const failed = (await outboxOf(next.remuda)).filter(({ state }) => state === "failed");
+  expect(failed.map(({ payload }) => payload.length)).toEqual([1_000_000, 100_000]);
+});
+
+test("text that is typed before the client has loaded arrives after a recovery", async (world) => {
+  const user = await BrowserUser.start(world, SIGNED);
+  user.team.delay = new Promise(() => null);
+  const tab = user.device.open();
+  openDocument(tab.imports, tab.imports.remuda.connect("/access")).type("Early.");
+  await world.sleep(1_000);
+  await tab.close();
+  user.team.delay = null;
+  await user.recover();
+  await (await user.open()).page.whenDurable();
+  expect((await user.read())[0]).toContain("Early.");
+});

@@ -1,0 +1,129 @@
+/** Counting and discarding unsent work, and whose work a sign-out deletes. */
+import { join } from "node:path";
+import { BrowserUser } from "../support/browser-user.js";
+import { outcome } from "../support/demo-user.js";
+import { storedText } from "../support/stored-text.js";
+import { openDocument, startTeam } from "../support/team.js";
+import { expect, test } from "../support/test.js";
+
+const NOTHING = { appends: 0, documents: 0, files: 0 };
+const WORK = { appends: 1, documents: 1, files: 1 };
+
+/** Alice leaves work in a tab, whose next page is returned. */
+async function leaveWork(world, user) {
+  user.device.setOnline(false);
+  const { tab, remuda, page } = await user.open();
+  await remuda.append({ lane: "chat", payload: "unsent" });
+  await page.type(" Unsent.").whenStored();
+  await (await tab.imports.files.fileQueue(remuda)).add("photo", { lane: "chat" });
+  await world.sleep(1_000);
+  const { sessionStorage } = tab.realm.scope;
+  await tab.close();
+  user.device.setOnline(true);
+  const next = user.device.open();
+  next.realm.scope.sessionStorage = sessionStorage;
+  return next;
+}
+
+test("one call counts a user's work in all tenants, without a client", async (world) => {
+  const user = await BrowserUser.start(world, { encrypted: true });
+  const { countUnsent } = user.device.open().imports.remuda;
+  expect(await countUnsent()).toEqual(NOTHING);
+  await leaveWork(world, user);
+  user.team.admin = await user.team.server.imports.admin.createStream({ ...user.team.owner, name: "other" });
+  user.device.link.cut(user.team.provider.url);
+  await (await user.open({}, "/access?other")).remuda.append({ lane: "chat", payload: "elsewhere" });
+  expect([await countUnsent(), await countUnsent("bob")]).toEqual([{ ...WORK, appends: 2 }, NOTHING]);
+});
+
+test("it counts the work in a folder of Node", async (world) => {
+  const team = await startTeam(world);
+  const storage = { path: join(world.folder, "bot") };
+  team.node.link.cut(team.provider.url);
+  const bot = await team.join("bot", { storage });
+  await bot.append({ lane: "chat", payload: "unsent" });
+  await bot.close();
+  expect(await team.node.imports.remuda.countUnsent("default", { storage })).toEqual({ ...NOTHING, appends: 1 });
+});
+
+test("a demoted member's discarded edits leave every tab, and no promotion publishes them", async (world) => {
+  const user = await BrowserUser.start(world, { encrypted: true, authors: true });
+  const visits = [await user.open(), await user.open()];
+  const [{ page, remuda, tab }] = visits;
+  user.device.setOnline(false);
+  await world.sleep(1_000);
+  page.doc.getText().delete(0, 2);
+  await page.type(" Refused.").whenStored();
+  await world.sleep(1_000);
+  user.team.rights.alice = { role: "viewer" };
+  await user.team.admin.revokeGrants();
+  user.device.setOnline(true);
+  expect(await outcome(page.whenDurable())).toBe("provider/verb-denied");
+  await page.discardEdits();
+  await world.sleep(1_000);
+  for (const { page } of visits) expect([page.text, page.pendingDurable, page.error]).toEqual(["Online.", 0, null]);
+  expect(await tab.imports.remuda.countUnsent()).toEqual(NOTHING);
+  user.team.rights.alice = {};
+  await remuda.renew();
+  await page.type(" Later.").whenDurable();
+  await (await user.open()).page.whenDurable();
+  expect(await user.read()).toEqual(["Online. Later."]);
+});
+
+for (const moment of [
+  "forbidden",
+  "forbidden in the same tab",
+  "forbidden in another tab",
+  "not signed in",
+  "connecting",
+])
+  test(`the sign-out of a visitor who is ${moment} leaves the last user's work`, async (world) => {
+    const user = await BrowserUser.start(world);
+    const same = await leaveWork(world, user);
+    user.device.cookie = moment === "not signed in" ? "" : user.team.signIn("guest");
+    if (moment.startsWith("forbidden")) user.team.decisions.guest = "forbidden";
+    const { remuda } = (moment.endsWith("same tab") ? same : user.device.open()).imports;
+    const connecting = outcome(remuda.connect("/access"));
+    if (moment !== "connecting") await connecting;
+    await (moment.endsWith("another tab") ? user.device.open().imports.remuda : remuda).signOut();
+    await world.sleep(5_000);
+    expect(await remuda.countUnsent("alice")).toEqual(WORK);
+    expect(await storedText(same)).not.toContain("guest");
+  });
+
+test("a removed member's sign-out deletes their own work", async (world) => {
+  const user = await BrowserUser.start(world);
+  await leaveWork(world, user);
+  await user.team.admin.removeMember("alice");
+  const tab = user.device.open();
+  expect(await outcome(tab.imports.remuda.connect("/access"))).toBe("client/access-denied");
+  await tab.imports.remuda.signOut();
+  expect(await storedText(tab)).not.toContain("alice");
+});
+
+for (const name of [undefined, "alice"])
+  test(`signOut(${name ?? ""}) leaves nothing of the user, at any moment of a first start`, async (world) => {
+    const team = await startTeam(world);
+    for (const delayMs of [0, 2, 5, 10, 20, 30, 45, 60, 80, 110, 150, 250]) {
+      const tab = team.device("alice").open();
+      openDocument(tab.imports, tab.imports.remuda.connect("/access")).type("alice's words");
+      await world.sleep(delayMs);
+      await tab.imports.remuda.signOut(name);
+      await world.sleep(5_000);
+      expect(await storedText(tab), `after ${delayMs} ms`).not.toMatch(/alice|remuda\/yjs\//);
+      await tab.close();
+    }
+  });
+
+test("a sign-out leaves the text that another user has typed before connecting", async (world) => {
+  const user = await BrowserUser.start(world);
+  user.team.delay = new Promise(() => null);
+  const tab = user.device.open();
+  openDocument(tab.imports, tab.imports.remuda.connect("/access", { token: "bob" })).type("Bob.");
+  await world.sleep(1_000);
+  await tab.close();
+  user.team.delay = null;
+  await (await user.open()).tab.imports.remuda.signOut();
+  await (await user.open({ token: "bob" })).page.whenDurable();
+  expect((await user.read())[0]).toContain("Bob.");
+});
