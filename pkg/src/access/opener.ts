@@ -65,10 +65,15 @@ export class Opener {
 
   /** Tabs share one grant. An endpoint that gives other rights than an open tab has stores its records apart from then on. */
   async #openPartition(answer: AccessAnswer, options: ConnectOptions, sharesGrant: boolean): Promise<Remuda> {
-    const [urlId, terms] = await Promise.all([digest(this.url.href), digest(termsOf(answer.grant))]);
-    const partition = `\n${urlId}`;
     const partitions = partitionsOf(storeOf(this.options, userOf(this.options, answer)));
-    if (await partitions.get(partition)) return this.connect({ ...options, partition });
+    // The read starts at once. The first text would otherwise wait for the start's writes to the same database.
+    const [apart, urlId, terms] = await Promise.all([
+      partitions.names(),
+      digest(this.url.href),
+      digest(termsOf(answer.grant)),
+    ]);
+    const partition = `\n${urlId}`;
+    if (apart.includes(partition)) return this.connect({ ...options, partition });
     if (!sharesGrant) return this.connect(options);
     return this.connect({ ...options, route: [answer.streamId, urlId, terms] }).catch(async (thrown) => {
       if (thrown?.code !== "client/route-conflict") throw thrown;

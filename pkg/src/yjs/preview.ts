@@ -81,7 +81,10 @@ export class Preview {
     // Starting the worker and compiling its module would compete for the processor.
     const [drawn, limit] = [answered.then(() => sleep(0)), sleep(DELAY_MS)];
     const ready = likely.then((store) => (store ? Promise.race([drawn, limit]) : reader && answered));
-    this.connection.delay ??= Promise.race([Promise.allSettled([ready]), reader ? sleep(FIRST_DELAY_MS) : limit]);
+    // A slow device takes long to make its keys, so the time counts from the access request.
+    const asked = (): Promise<unknown> => Promise.race([this.connection.token, sleep(FIRST_DELAY_MS)]);
+    const longest = reader ? asked().then(() => sleep(FIRST_DELAY_MS)) : limit;
+    this.connection.delay ??= Promise.race([Promise.allSettled([ready]), longest]);
   }
 
   /** The load is as quick as a preview then. */
