@@ -1,5 +1,5 @@
 /** This browser's membership of a wiki. */
-import { connect, holderKey, memberKey, type Remuda, RemudaError, signOut } from "remuda";
+import { connect, countUnsent, holderKey, memberKey, type Remuda, RemudaError, signOut } from "remuda";
 import { hex, randomHex, unhex } from "./bytes.js";
 import { CommentDrafts } from "./comments/drafts.js";
 import { Directory } from "./directory.js";
@@ -161,6 +161,12 @@ export class Membership extends EventTarget {
     } finally {
       await Promise.allSettled([this.info.kind === "team" ? this.#checkIn() : this.directory.load()]);
     }
+  }
+
+  /** The edits and files that signing out would delete. */
+  async countUnsent(): Promise<{ hasEdits: boolean; files: number }> {
+    const { appends, documents, files } = await countUnsent("default", { database: this.parameters.database });
+    return { hasEdits: appends + documents > 0, files: files + (await this.outbox.list()).length };
   }
 
   /** Revokes this device if it still has access, and deletes the wiki from it. */

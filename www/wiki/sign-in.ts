@@ -61,16 +61,33 @@ export function signInChoices(parameters: Parameters, signIn: SignInInfo | undef
 export function signOutButton(membership: Membership): HTMLElement {
   const { account, hasRecoveryCode, devices = [] } = membership.me;
   const hasWayBack = account || hasRecoveryCode || devices.length > 1 || membership.isRemoved;
-  const consequence = `The wiki is deleted from this browser, with any edits that are not saved yet and any unsent comments.${
+  const consequence = `The wiki is deleted from this browser, with any unsent comments.${
     hasWayBack ? "" : " You have no other device and no recovery code, so you will need a new link to return."
   }`;
   const signOut = async (): Promise<void> => {
     await membership.signOut();
     leave();
   };
-  return action("Sign out", { class: "plain", "data-testid": "sign-out" }, async () =>
-    confirmAction("Sign out on this device?", consequence, "Sign out", signOut),
-  );
+  return action("Sign out", { class: "plain", "data-testid": "sign-out" }, async () => {
+    const warning = await unsentWarning(membership);
+    confirmAction(
+      "Sign out on this device?",
+      warning + consequence,
+      warning ? "Delete and sign out" : "Sign out",
+      signOut,
+    );
+  });
+}
+
+/** Empty if everything is saved. A failing storage must not prevent a sign-out, which is the way out of that error. */
+async function unsentWarning(membership: Membership): Promise<string> {
+  try {
+    const { hasEdits, files } = await membership.countUnsent();
+    const lost = [hasEdits && "your unsaved edits", files > 0 && `${files} unsent ${files === 1 ? "file" : "files"}`];
+    return hasEdits || files > 0 ? `You will lose ${lost.filter(Boolean).join(" and ")}. ` : "";
+  } catch (error) {
+    return `You may lose unsaved edits. They could not be counted (${error}). `;
+  }
 }
 
 export function openSignIn(membership: Membership): void {

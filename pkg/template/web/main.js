@@ -1,4 +1,4 @@
-import { connect, RemudaError, signOut } from "remuda";
+import { connect, countUnsent, RemudaError, signOut } from "remuda";
 import { showMessages } from "./messages.js";
 import { showNotes } from "./notes.js";
 
@@ -42,6 +42,15 @@ function forgetSession() {
   location.reload();
 }
 
+/** @param {string} user */
+async function leave(user) {
+  const { appends, documents, files } = await countUnsent(user);
+  const hasUnsent = appends + documents + files > 0;
+  if (hasUnsent && !confirm("Some of your changes have not been sent. Sign out and delete them?")) return;
+  await signOut(user);
+  forgetSession();
+}
+
 /** @param {{ user: string, token: string }} session */
 async function showSpace({ user, token }) {
   // With `user`, each tab can have its own user.
@@ -76,7 +85,7 @@ async function showSpace({ user, token }) {
   });
   onSubmit("#roles", ({ user, role }) => api("PUT", `roles/${user}/${role}`, token));
   $("#earlier").onclick = () => lists.loadEarlier(50);
-  $("#sign-out").onclick = () => signOut(user).then(forgetSession);
+  $("#sign-out").onclick = () => leave(user);
   $("main").ariaBusy = null;
   await showMessages(remuda, lists, $("[role=log]"));
 }
