@@ -60,7 +60,7 @@ function setFailing(remuda: Remuda, isFailing: boolean): void {
 /** What a client does with its held changes once the endpoint has named a user. */
 export interface Confirmation {
   confirm(answer: AccessAnswer): Promise<void>;
-  takeBack(): Promise<void>;
+  takeBack(halt: () => Promise<void>): Promise<void>;
 }
 
 export class Renewal {
@@ -190,9 +190,10 @@ export class Renewal {
 
   async #halt(remuda: Remuda, error: RemudaError): Promise<RemudaError> {
     remuda.report(error);
-    if (error.code === "client/user-changed")
-      await (await this.held)?.takeBack().catch((thrown) => remuda.report(thrown));
-    await remuda.halt(error);
+    const halt = (): Promise<void> => remuda.halt(error);
+    const held = error.code === "client/user-changed" ? await this.held : undefined;
+    await held?.takeBack(halt).catch((thrown) => remuda.port.isClosed || remuda.report(thrown));
+    if (!remuda.ended) await halt();
     return error;
   }
 }

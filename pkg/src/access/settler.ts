@@ -133,8 +133,11 @@ export class Settler {
     };
     let hasSettledRows = false;
     await this.#forEachStream(pages, async (client, ofStream) => {
-      for (const { page, row } of ofStream)
-        if (row.verdict && (await new HeldRows(client, page).settle(row.verdict === "release"))) hasSettledRows = true;
+      for (const { page, row } of ofStream.filter((it) => it.row.verdict)) {
+        const isOwn = row.verdict === "release";
+        const hasRows = await new HeldRows(client, page).settle(isOwn);
+        hasSettledRows ||= hasRows && isOwn;
+      }
       // Without the owner's signature, an earlier stream keeps its outbox.
       if (client !== remuda) await decideAppends(client, { actionOf });
     });

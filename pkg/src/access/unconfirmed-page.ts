@@ -60,13 +60,14 @@ export class UnconfirmedPage {
     announceHeld(remuda);
   }
 
-  /** The changes are probably another user's. */
-  async takeBack(): Promise<void> {
+  /** The changes are probably another user's. The client halts before they are deleted, so that its waits end with that cause. */
+  async takeBack(halt: () => Promise<void>): Promise<void> {
     const { hold, settler } = this;
     if (!hold.isActive) return;
     const { pages } = settler.settling.cache;
     await pages.put(hold.page, { ...this.row, mayBeForeign: true, verdict: "discard" });
     await pages.contest();
+    await halt();
     await Promise.allSettled(hold.writes);
     await settler.apply();
   }

@@ -31,6 +31,18 @@ for (const settler of ["a new tab", "a tab of another URL", "a running tab"])
     expect(ticket.entry).toBe(entry);
   });
 
+test("the ticket of a page whose user turns out to be another names that cause", async (world) => {
+  const user = await BrowserUser.start(world);
+  user.device.setOnline(false);
+  const visit = await user.open();
+  const ticket = await say(visit, "by Bob");
+  user.device.cookie = user.team.signIn("bob");
+  user.device.setOnline(true);
+  expect(await outcome(ticket.durable)).toBe("client/user-changed");
+  await world.sleep(1_000);
+  expect((await visit.tab.imports.remuda.countUnsent("alice")).appends).toBe(0);
+});
+
 test("a held append has the outbox's checks and counter, but not its limit", async (world) => {
   const user = await BrowserUser.start(world);
   user.device.setOnline(false);
