@@ -39,6 +39,8 @@ export async function deploy(tarball, platformTarball) {
     assert.ok(existsSync(join(root, "state/data/provider.redb")));
 
     assert.ok(existsSync(join(root, /^COPY (\S+)/m.exec(container)[1])));
+    const [, backups] = /^ENV REMUDA_PROVIDER_BACKUPS=(.*)/m.exec(container);
+    assert.ok(/install --directory --owner remuda .*/.exec(container)[0].endsWith(backups));
     const entry = JSON.parse(/^ENTRYPOINT (.*)/m.exec(container)[1].replace("0.0.0.0:8339", "127.0.0.1:0"));
     await serves([...entry, .../^ {2}remuda-provider (--.*)/m.exec(manual)[1].split(" ")]);
   } finally {

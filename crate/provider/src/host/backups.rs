@@ -21,6 +21,8 @@ const CHECKSUMS: &str = "SHA256SUMS";
 
 /// The owner has encrypted this file.
 const OWNER_STATE: &str = "owner-state";
+/// One line for each part that a backup lacks. A complete backup has no such file.
+const INCOMPLETE: &str = "INCOMPLETE";
 const ROOT: &str = "provider.redb";
 
 pub(super) struct BackupFolder(pub PathBuf);
@@ -31,12 +33,25 @@ impl Backups for BackupFolder {
     }
 
     fn write_with_state(&self, state: &[u8], fill: &mut dyn FnMut(&dyn Catalog) -> Result<()>) -> Result<String> {
+        self.write_with_problems(state, &mut |target| fill(target).map(|()| Vec::new()))
+    }
+
+    fn write_with_problems(
+        &self,
+        state: &[u8],
+        fill: &mut dyn FnMut(&dyn Catalog) -> Result<Vec<String>>,
+    ) -> Result<String> {
         let (volume, name) = (Directory::new(&self.0), format!("backup-{}", Clock::System.now_ms()));
         volume.remove(PARTIAL)?;
         let partial = self.0.join(PARTIAL);
-        let filled = fill(&DataFolder::new(Directory::new(&partial))).and_then(|()| match state {
-            [] => Ok(()),
-            _ => write_file(&partial.join(OWNER_STATE), state).context(OWNER_STATE),
+        let filled = fill(&DataFolder::new(Directory::new(&partial))).and_then(|problems| {
+            if !state.is_empty() {
+                write_file(&partial.join(OWNER_STATE), state).context(OWNER_STATE)?;
+            }
+            if !problems.is_empty() {
+                write_file(&partial.join(INCOMPLETE), (problems.join("\n") + "\n").as_bytes()).context(INCOMPLETE)?;
+            }
+            Ok(())
         });
         if let Err(error) = filled.and_then(|()| write_checksums(&partial).context(CHECKSUMS)) {
             volume.remove(PARTIAL).context(format!("{error:#}"))?;

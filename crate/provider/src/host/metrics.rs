@@ -196,11 +196,13 @@ fn render(text: &mut Chunks, registry: &Registry, guard: &Guard, sources: &Sourc
 }
 
 fn register_backup(metrics: &mut Metrics, registry: &Registry) {
-    match registry.last_backup() {
-        Ok((at_ms, skipped)) => {
+    match registry.last_backup().and_then(|last| Ok((last, registry.last_backup_without_state()?))) {
+        Ok(((at_ms, skipped), without_state)) => {
             let time = ConstGauge::new(at_ms / 1_000);
             metrics.register("last_backup_timestamp_seconds", "When the last backup ended, or 0", time);
             metrics.register("last_backup_skipped_streams", "Streams that it lacks", ConstGauge::new(skipped));
+            let help = "Streams for which it lacks the owner's current state";
+            metrics.register("last_backup_streams_without_state", help, ConstGauge::new(without_state));
         }
         Err(error) => tracing::warn!("the last backup is missing from the metrics: {error:#}"),
     }

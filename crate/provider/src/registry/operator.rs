@@ -4,7 +4,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use axum::body::Bytes;
-use axum::extract::{DefaultBodyLimit, Path, State};
+use axum::extract::{DefaultBodyLimit, Path, Query, State};
 use axum::http::{header, HeaderMap, StatusCode};
 use axum::routing::{get, post};
 use axum::{Json, Router};
@@ -266,8 +266,24 @@ async fn last_start(State(registry): State<Arc<Registry>>) -> Result<Json<Value>
     Ok(Json(json!({ "id": clock.write(move || LAST_START.get(&*registry.root)).await? })))
 }
 
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct BackupQuery {
+    without_state: u64,
+}
+
+fn backup_failed(error: anyhow::Error) -> Problem {
+    if matches!(error.downcast_ref(), Some(remuda_store::Error::InUse)) {
+        return error.into();
+    }
+    tracing::error!("a backup failed: {error:#}");
+    let advice = "Check that the --backups folder has room, and that the provider's user can write it.";
+    Problem::new(StatusCode::INTERNAL_SERVER_ERROR, "backup-failed", format!("The backup failed: {error:#}. {advice}"))
+}
+
 async fn back_up(
     State(registry): State<Arc<Registry>>,
+    Query(query): Query<BackupQuery>,
     headers: HeaderMap,
     body: Bytes,
 ) -> Result<Json<Value>, Problem> {
@@ -276,10 +292,15 @@ async fn back_up(
     let state = if has_state { body } else { Bytes::new() };
     let clock = registry.options.clock.clone();
     let written = clock.write(move || {
-        registry.options.backups.as_deref().map(|backups| registry.back_up(backups, &state)).transpose()
+        registry
+            .options
+            .backups
+            .as_deref()
+            .map(|backups| registry.back_up(backups, &state, query.without_state))
+            .transpose()
     });
     let unset = || Problem::new(StatusCode::CONFLICT, "no-backup-folder", "Start the provider with --backups FOLDER.");
-    let (folder, skipped) = written.await?.ok_or_else(unset)?;
+    let (folder, skipped) = written.await.map_err(backup_failed)?.ok_or_else(unset)?;
     let mut answer =
         json!({ "folder": folder, "skipped": skipped.iter().map(ToString::to_string).collect::<Vec<_>>() });
     if has_state {
