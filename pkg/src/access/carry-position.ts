@@ -189,6 +189,6 @@ export class Search {
   }
 }
 
-function placeFields(record: { brokerEpoch?: bigint; sequence: bigint }): Place {
+export function placeFields(record: { brokerEpoch?: bigint; sequence: bigint }): Place {
   return { brokerEpoch: record.brokerEpoch ?? null, sequence: record.sequence };
 }

@@ -5,7 +5,7 @@ import { replay } from "../cbqs/store/replay.js";
 import type { Item } from "../cbqs/types.js";
 import { RemudaError } from "../common/error.js";
 import type { PlaceKey } from "../common/place.js";
-import { countEarlier, type Position, readPosition, Search, type Start } from "./carry-position.js";
+import { countEarlier, type Position, placeFields, readPosition, Search, type Start } from "./carry-position.js";
 import type { Moves } from "./place-map.js";
 import { type Spec, StoredItems } from "./stored-items.js";
 
@@ -25,9 +25,15 @@ interface Row {
   earlier?: { count: bigint; isWhole: boolean };
   /** Where an iterator without `after` starts. */
   start?: Start;
+  /** The gap of a `from: { last }` reader. Like a stored item, it comes until the reader starts at `until` or later. */
+  loss?: { gap: Start["gap"]; until: bigint };
 }
 
-const ANEW: Required<Row> = { earlier: { count: 0n, isWhole: true }, start: { after: 0n, gap: null } };
+const ANEW: Required<Row> = {
+  earlier: { count: 0n, isWhole: true },
+  start: { after: 0n, gap: null },
+  loss: { gap: null, until: 0n },
+};
 
 /** The item numbers of one stream share these bits. */
 export const generationOf = (item: bigint): bigint => item >> 40n;
@@ -58,6 +64,33 @@ export class CarriedSubscription {
       const page = await this.items.after(start.after, maxBytes);
       return start.gap ? [{ ...start.gap, item: start.after }, ...page] : page;
     });
+  }
+
+  /** The gap for the records that a recovery has lost, for a reader of the `last` records after `start`. */
+  gapBefore(start: bigint, last: number): Promise<Start["gap"]> {
+    return this.#inTurn(async () => {
+      let { loss } = await this.#load();
+      if (!loss && this.formers) {
+        loss = { gap: await this.#findLoss(start), until: start + BigInt(last) };
+        await this.#save({ loss });
+      }
+      return loss && start < loss.until ? loss.gap : null;
+    });
+  }
+
+  async #findLoss(start: bigint): Promise<Start["gap"]> {
+    for (const former of this.formers ?? []) {
+      const found = await this.#readFrom(former, null);
+      if (!found) continue;
+      const { lost, next } = found.position;
+      // Without the owner's map, any stored record may be lost.
+      if (former.moves.isKnown ? lost.length === 0 : !next) return null;
+      const [first] = await this.items.after(start, 1);
+      const before = placeFields(first && "record" in first ? first : { sequence: 1n });
+      const named = lost.length > 0 && { lost: lost.map(({ item, messageId }) => ({ item, messageId })) };
+      return { kind: "gap", after: null, before, assurance: "none", ...named };
+    }
+    return null;
   }
 
   /** After a pruning, an iterator without `after` starts later. */

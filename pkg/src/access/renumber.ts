@@ -71,6 +71,13 @@ export class Renumbering implements Layer {
     const port: LayerPort = remuda.port;
     const link = port.use(this);
     [this.#call, this.#deliver] = [link.call as Call, link.deliver];
+    remuda.session.extend({
+      gapBefore: async (key, start, last) => {
+        const gap = await this.#subscriptions.get(key)?.gapBefore(this.#lowered(start), last);
+        // A subscription without a position starts at zero, which is no item's number.
+        return gap ? { ...gap, item: start || base } : null;
+      },
+    });
   }
 
   send(name: string, args: unknown[]): Promise<unknown> {

@@ -37,6 +37,8 @@ export class Pager implements ItemSource {
   #isNew: boolean | undefined;
   /** The oldest item that was given. */
   #oldest: bigint | undefined;
+  /** A gap of a recovery has the number of the item before it. The first page before that gap includes that item. */
+  #gapItem: bigint | undefined;
   #turn: Promise<unknown> = Promise.resolve();
 
   constructor(
@@ -82,7 +84,13 @@ export class Pager implements ItemSource {
 
   async read(key: string, after: bigint, maxBytes: number): Promise<Item[]> {
     const start = await this.#findStart(key);
-    return start === undefined ? [] : this.items.read(key, after || start, maxBytes);
+    if (start === undefined) return [];
+    const { from } = this.spec;
+    const isFirstPage = typeof from === "object" && after === 0n;
+    const gap = isFirstPage ? await this.client.session.gapBefore?.(key, start, from.last) : null;
+    if (!gap) return this.items.read(key, after || start, maxBytes);
+    this.#gapItem = gap.item;
+    return [gap];
   }
 
   async caughtUp(key: string, signal?: AbortSignal): Promise<boolean> {
@@ -95,11 +103,13 @@ export class Pager implements ItemSource {
     // Calls take turns, so that two of them never give the same items.
     const loaded = this.#turn.then(async () => {
       if ((await this.#findStart(key)) === undefined) await this.caughtUp(key, signal);
-      const from = before ?? this.#oldest ?? ((await this.#findStart(key)) ?? 0n) + 1n;
+      const given = before !== undefined && before === this.#gapItem ? before + 1n : before;
+      const from = given ?? this.#oldest ?? ((await this.#findStart(key)) ?? 0n) + 1n;
       const found = await this.#storedBefore(key, from, count);
       await this.#addEarlier(key, found, from, count, signal);
       // A caller who has given up gets no items, so the next call must.
       signal?.throwIfAborted();
+      this.#gapItem = undefined;
       if (before === undefined) this.#oldest = found[0]?.item ?? from;
       return found;
     });

@@ -4,7 +4,7 @@ import { type Table, UserStore } from "../keys/user-store.js";
 import type { ChainReader } from "./chain-reader.js";
 import type { WorkerOptions } from "./options.js";
 import type { Lineage } from "./position.js";
-import type { ConnectOptions, DataKey, OwnerFacts } from "./types.js";
+import type { ConnectOptions, DataKey, GapItem, OwnerFacts } from "./types.js";
 
 /** The changes of a page that started before the endpoint had confirmed its user. No tab sends them before then. */
 export interface Hold {
@@ -57,6 +57,8 @@ interface Extensions {
   originOf?: Lineage["originOf"];
   /** The ids of the streams that this one has replaced. */
   predecessors?: readonly string[];
+  /** On a successor stream: the gap of a reader of the `last` records, which starts after the item `start`. */
+  gapBefore?: (key: string, start: bigint, last: number) => Promise<GapItem | null>;
 }
 
 export class Session {
@@ -124,6 +126,10 @@ export class Session {
 
   get laneNonce(): Extensions["laneNonce"] {
     return this.#extensions.laneNonce;
+  }
+
+  get gapBefore(): Extensions["gapBefore"] {
+    return this.#extensions.gapBefore;
   }
 
   get originOf(): Extensions["originOf"] {

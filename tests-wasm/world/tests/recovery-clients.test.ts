@@ -141,6 +141,33 @@ for (const streamClass of ["standard", "fast"]) {
     expect(await ahead.read(client, "z")).toEqual([lost, ..."xycz"]);
     expect(await behind.read(client, "z")).toEqual([lost, ..."bxycz"]);
   });
+
+  test(`a reader of the last records of a ${streamClass} stream is told what each restore has lost`, async (world) => {
+    const team = await start(world, { class: streamClass });
+    const options = { lanes: ["chat"], from: { last: 2 } };
+    const readLast = (client, last: string) => new Reader(options).read(client, last);
+    let client = await team.stored("reader");
+    for (const text of "abc") await send(client, text);
+    for (const lost of "de") {
+      const backup = team.provider.folder.copy();
+      await send(client, lost);
+      await readLast(client, lost);
+      await client.close();
+      team.provider.restart(backup);
+      await team.recover();
+      client = await team.stored("reader");
+      expect(await readLast(client, "c")).toEqual([[idOf(lost)], "b", "c"]);
+    }
+    const subscription = client.subscribe(options);
+    const { value: gap } = await subscription[Symbol.asyncIterator]().next();
+    expect(await subscription.loadEarlier(1, { before: gap.item })).toMatchObject([{ messageId: idOf("a") }]);
+    for (const text of "fg") await send(client, text);
+    await readLast(client, "g");
+    expect(await readLast(client, "g")).toEqual(["f", "g"]);
+    await client.close();
+    await team.recover();
+    expect(await readLast(await team.stored("reader"), "g"), "nothing was lost").toEqual(["f", "g"]);
+  });
 }
 
 test("a reader continues in a second successor of one backup, and is told of a lost provider", async (world) => {
