@@ -25,6 +25,7 @@ export function createApp(owner) {
 
   return new Hono()
     .basePath("/api")
+    .get("/health", (c) => c.body(null, 204))
     .all("/access", (c) => access(c.req.raw))
     .post("/sign-in/:user", (c) => {
       // Replace this with your own sign-in. It asks for no password.

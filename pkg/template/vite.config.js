@@ -29,7 +29,8 @@ const offline = VitePWA({
   workbox: {
     globPatterns: ["**/*.{html,js,css,wasm}"],
     maximumFileSizeToCacheInBytes: 16 << 20,
-    navigateFallbackDenylist: [/^\/(api|remuda)\//],
+    // Add the page's own routes here. Every other address, such as /auth/callback, reaches the server.
+    navigateFallbackAllowlist: [/^\/(index\.html)?(\?|$)/],
     clientsClaim: true,
   },
 });

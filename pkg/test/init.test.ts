@@ -2,7 +2,7 @@
 import { spawnSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join, resolve } from "node:path";
+import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 
 const PACKAGE = realpathSync(join(import.meta.dirname, ".."));
@@ -14,22 +14,35 @@ function project() {
   return {
     cwd,
     init: (...args: string[]) => spawnSync(process.execPath, [...command, ...args], { cwd, encoding: "utf8" }),
-    dependencies: (folder: string) => JSON.parse(readFileSync(join(cwd, folder, "package.json"), "utf8")).dependencies,
+    manifest: (folder: string) => JSON.parse(readFileSync(join(cwd, folder, "package.json"), "utf8")),
   };
 }
 
-test("the application gets Remuda from the same source as the surrounding project", () => {
-  const { cwd, init, dependencies } = project();
-  const installed = { remuda: "file:remuda-1.tgz", "remuda-provider-linux-x64": "file:../native.tgz", other: "1" };
+test("the application has its own tarballs, and needs no platform package of another system", () => {
+  const { cwd, init, manifest } = project();
+  const tarballs = ["remuda-1.tgz", "remuda-provider-darwin-arm64-1.tgz", "remuda-provider-linux-x64-1.tgz"];
+  for (const name of [...tarballs, "remuda-provider-linux-x64-0.tgz"]) writeFileSync(join(cwd, name), name);
+  const installed = { remuda: "file:remuda-1.tgz", "remuda-provider-darwin-arm64": `file:${tarballs[1]}`, other: "1" };
   writeFileSync(join(cwd, "package.json"), JSON.stringify({ dependencies: installed }));
   expect(init()).toMatchObject({ status: 0, stdout: expect.stringContaining("cd remuda-app") });
-  const found = dependencies("remuda-app");
-  expect(found).toMatchObject({ remuda: "file:../remuda-1.tgz", "remuda-provider-linux-x64": "file:../../native.tgz" });
-  expect(found).not.toHaveProperty("other");
+  const { dependencies, optionalDependencies } = manifest("remuda-app");
+  expect([dependencies.remuda, ...Object.values(optionalDependencies)]).toEqual(
+    tarballs.map((name) => `file:vendor/${name}`),
+  );
+  expect(Object.keys(dependencies).join()).not.toMatch(/other|provider/);
+  expect(readdirSync(join(cwd, "remuda-app/vendor")).sort()).toEqual(tarballs);
+});
 
-  writeFileSync(join(cwd, "package.json"), JSON.stringify({ dependencies: { remuda: `file:${PACKAGE}` } }));
-  expect(init("apps/linked").status).toBe(0);
-  expect(resolve(cwd, "apps/linked", dependencies("apps/linked").remuda.slice("file:".length))).toBe(PACKAGE);
+test.each([
+  ["file:linked", "file:vendor/remuda-1.0.0.tgz"],
+  ["git+https://example.com/remuda", "git+https://example.com/remuda"],
+])("the source %s becomes %s", (remuda, expected) => {
+  const { cwd, init, manifest } = project();
+  mkdirSync(join(cwd, "linked"));
+  writeFileSync(join(cwd, "linked/package.json"), JSON.stringify({ name: "remuda", version: "1.0.0" }));
+  writeFileSync(join(cwd, "package.json"), JSON.stringify({ dependencies: { remuda } }));
+  expect(init("apps/one").status).toBe(0);
+  expect(manifest("apps/one").dependencies.remuda).toBe(expected);
 });
 
 test.each(["server.js", "web"])("it writes nothing if the file %s exists", (name) => {

@@ -34,7 +34,11 @@ export async function init(...tarballs) {
     await visit(browser, url);
     const keys = await fetch(`${url}@fs${cwd}/remuda-app/.remuda-keys.json`);
     assert.doesNotMatch(await keys.text(), /adminSeed/);
-    await production(browser, join(cwd, "remuda-app"));
+    // The server has only the repository.
+    await shell.type(`rm ../*.tgz
+      git init -q && git add . && git checkout-index --all --prefix=../server/app/
+      cd ../server/app && npm ci && npm run build`);
+    await production(browser, join(cwd, "server/app"));
   } finally {
     await Promise.all([browser.close(), shell.close()]);
     rmSync(cwd, { recursive: true, maxRetries: 3 });
@@ -68,9 +72,18 @@ async function production(browser, cwd) {
     await expect(page.getByRole("log")).toContainText("Thank you");
     await expect(page.locator("#saved")).toHaveText("Saved");
     await goOffline(page);
+    await page.context().setOffline(false);
+    const callback = await page.context().newPage();
+    assert.equal((await callback.goto(`${url}auth/callback?code=1`)).status(), 404);
+    await callback.close();
     await type("npm run backup");
     return page;
   });
+  const tab = await away.context().newPage();
+  await tab.goto(away.url());
+  await expect(tab.getByLabel("Notes"), "a new tab needs no server").toContainText("Agenda: launch");
+  await tab.close();
+  await goOffline(away);
   await away.reload();
   await say(away, "From the field");
   await expect(away.getByRole("log")).toContainText("Not sent yet");
@@ -80,7 +93,9 @@ async function production(browser, cwd) {
   await screenshots(away, "init-offline");
   await expect(away.getByRole("alert")).toBeEmpty();
   await away.context().close();
-  await type("node stream.js restore .remuda-production/backups/* --yes");
+  await type(`mv .remuda-production/backups/* saved && mv .remuda-production/keys.json .
+    rm -r .remuda-production members && mkdir .remuda-production && mv keys.json .remuda-production
+    node stream.js restore saved --yes`);
   // After a restore, a new device gets everything. It also uses the machine's other name.
   await whileStarted(async (url) => {
     const context = await browser.newContext({ serviceWorkers: "block" });

@@ -1,9 +1,9 @@
 /// <reference types="node" />
 import { existsSync, lstatSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
-import { dirname, join, relative, resolve } from "node:path";
+import { dirname, join } from "node:path";
 import { parseArgs } from "node:util";
-import { jsonObject } from "../common/http.js";
 import { packagePath } from "../node/files.js";
+import { ownPackages } from "./init-packages.js";
 
 const DEFAULT_FOLDER = "remuda-app";
 
@@ -16,17 +16,23 @@ export async function run(args: string[]): Promise<number> {
   const { positionals } = parseArgs({ args, allowPositionals: true });
   if (positionals.length > 1) throw new TypeError(`usage: ${USAGE}`);
   const folder = positionals[0] || DEFAULT_FOLDER;
-  const files = filesFor(folder);
-  const taken = [...files.keys()].filter((name) => isTaken(folder, name));
-  if (taken.length > 0)
-    throw new Error(`Nothing was written, because ${folder} has no room for ${taken.join(", ")}. Name a new folder.`);
-  for (const [name, text] of files) {
+  // Packing takes a moment, so this check comes first.
+  requireRoom(folder, [...filesFor({}).keys()]);
+  const { sources, tarballs } = ownPackages();
+  requireRoom(folder, [...tarballs.keys()]);
+  for (const [name, content] of [...filesFor(sources), ...tarballs]) {
     mkdirSync(dirname(join(folder, name)), { recursive: true });
-    writeFileSync(join(folder, name), text, { flag: "wx" });
+    writeFileSync(join(folder, name), content, { flag: "wx" });
   }
   const quoted = /^[\w./-]+$/.test(folder) ? folder : JSON.stringify(folder);
   console.log(`Wrote ${folder}. Start it with:\n\n  cd ${quoted}\n  npm install\n  npm run dev`);
   return 0;
+}
+
+function requireRoom(folder: string, names: string[]): void {
+  const taken = names.filter((name) => isTaken(folder, name));
+  if (taken.length > 0)
+    throw new Error(`Nothing was written, because ${folder} has no room for ${taken.join(", ")}. Name a new folder.`);
 }
 
 const isFile = (path: string): boolean => existsSync(path) && statSync(path).isFile();
@@ -37,7 +43,7 @@ function isTaken(folder: string, name: string): boolean {
   return isFile(folder) || isFile(dirname(path)) || lstatSync(path, { throwIfNoEntry: false }) !== undefined;
 }
 
-function filesFor(folder: string): Map<string, string> {
+function filesFor({ remuda, ...platforms }: Record<string, string>): Map<string, string> {
   const template = packagePath("template");
   const names = readdirSync(template, { recursive: true, encoding: "utf8" }).filter((name) =>
     isFile(join(template, name)),
@@ -58,8 +64,10 @@ function filesFor(folder: string): Map<string, string> {
       hono: "^4.13.0",
       "y-protocols": "^1.0.5",
       yjs: "^13.6.0",
-      ...ownPackages(folder),
+      remuda,
     },
+    // npm skips an optional package of another system.
+    optionalDependencies: platforms,
     devDependencies: {
       "@codemirror/state": "^6.7.0",
       "@codemirror/view": "^6.44.0",
@@ -72,23 +80,4 @@ function filesFor(folder: string): Map<string, string> {
   // npm leaves a .gitignore out of a tarball.
   files.set(".gitignore", "node_modules\ndist\n.remuda*\n");
   return files;
-}
-
-/**
- * Remuda and its platform package, from the source that the surrounding project has them from. Otherwise the
- * application links to this installation. It never names a registry version by itself, because a stranger could own that.
- */
-function ownPackages(folder: string): Record<string, string> {
-  const toFile = (path: string): string => `file:${relative(folder, path).replaceAll("\\", "/")}`;
-  for (let project = process.cwd(); project !== dirname(project); project = dirname(project)) {
-    const path = join(project, "package.json");
-    const manifest = isFile(path) ? jsonObject(readFileSync(path)) : null;
-    const all = { ...(manifest?.devDependencies as object), ...(manifest?.dependencies as object) };
-    const own = Object.entries<string>(all).filter(([name]) => /^remuda(-provider-.+)?$/.test(name));
-    if (!own.some(([name]) => name === "remuda")) continue;
-    const rebase = (source: string): string =>
-      source.startsWith("file:") ? toFile(resolve(project, source.slice("file:".length))) : source;
-    return Object.fromEntries(own.map(([name, source]) => [name, rebase(source)]));
-  }
-  return { remuda: toFile(packagePath(".")) };
 }

@@ -95,7 +95,23 @@ onSubmit("#sign-in", async ({ user }) => {
   for (const storage of [sessionStorage, localStorage]) storage.setItem("session", session);
   location.reload();
 });
-// Nobody can sign in offline, so a new tab then continues the last session.
-const session = sessionStorage.getItem("session") ?? (navigator.onLine ? null : localStorage.getItem("session"));
-if (session) showSpace(JSON.parse(session));
-else $("#sign-in").hidden = false;
+
+/** A proxy answers for a server that is down with a status of 500 or more. */
+function isServerReachable() {
+  return fetch("/api/health", { cache: "no-store", signal: AbortSignal.timeout(5_000) }).then(
+    ({ status }) => status < 500,
+    () => false,
+  );
+}
+
+/** Nobody can sign in without the server, so a new tab then continues the last session. */
+async function findSession() {
+  const own = sessionStorage.getItem("session");
+  if (own || !localStorage.getItem("session")) return own;
+  return (await isServerReachable()) ? null : localStorage.getItem("session");
+}
+
+findSession().then(async (session) => {
+  $("#sign-in").hidden = session !== null;
+  if (session) await showSpace(JSON.parse(session));
+});
