@@ -7,6 +7,7 @@ import type { ChainOptions } from "./provider/chain.js";
 import { Chain } from "./provider/chain.js";
 import type { GrantRequest, Issuer } from "./provider/grants.js";
 import { issueGrant } from "./provider/grants.js";
+import { addGenerations } from "./provider/heads.js";
 import type { Backup, StreamUsage, Target } from "./provider/operator.js";
 import { backUp, deleteStream, listStreams, readUsage } from "./provider/operator.js";
 import type { Platform } from "./provider/platform.js";
@@ -84,7 +85,7 @@ export interface AdminApi {
   /**
    * Makes Remuda's provider copy its data into its `--backups` folder while it runs, which can take minutes.
    * It lacks the owner's state, which `remuda stream backup` adds.
-   * Check `skipped`. Throws `admin/refused` if the provider has no such folder.
+   * Check `skipped`. Throws `admin/refused` if the provider has no such folder, or cannot write it.
    */
   backUpProvider(options: ChainOptions & Abortable): Promise<Backup>;
   /** Signs a grant without the network. */
@@ -193,9 +194,14 @@ export function adminApi(platform: Platform): AdminApi {
           ? deleteSelected(owner, "id")
           : deleteSelected(owner, "name", options.name.normalize());
       }),
-    listStreams: (options) => abortable({ ...options }, () => listStreams(new Chain(platform, options))),
-    backUpProvider: (options) =>
-      abortable({ ...options }, () => backUp(new Chain(platform, options), options.sealedState)),
+    listStreams: (options) =>
+      abortable({ ...options }, async () => {
+        const chain = new Chain(platform, options);
+        const streams = await listStreams(chain);
+        if (options.generationsOf) await addGenerations(chain, options.generationsOf, streams);
+        return streams;
+      }),
+    backUpProvider: (options) => abortable({ ...options }, () => backUp(new Chain(platform, options), options)),
     issueGrant: (issuer, request, options = {}) => abortable(options, () => issueGrant(platform, issuer, request)),
     decodeGrant: (grant, options) => use((wasm) => wasm.decodeGrant(grant), options),
     verifyGrant: (grant, at, options) => use((wasm) => wasm.verifyGrant(grant, { nowMs: Date.now(), ...at }), options),

@@ -1,79 +1,123 @@
 /// <reference types="node" />
-/** `remuda stream backup-owner` and `verify-backup`. A backup lists its files in the format of `sha256sum`. */
-import { createHash } from "node:crypto";
-import { createReadStream } from "node:fs";
-import { mkdir, readdir, readFile, writeFile } from "node:fs/promises";
-import { dirname, join, relative, sep } from "node:path";
-import { invalid } from "../common/arguments.js";
-import { isDatabase, stateEntries } from "../platform/node/state.js";
-import { KEYS_FILE, STATE_FOLDER } from "./owner.js";
+/** `remuda stream backup` and `verify-backup`. Both report a backup that `restore` could not use by itself. */
+import { existsSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { checkOwnerKeys } from "../admin/base/keys.js";
+import { coverageOf, type OpenStream } from "../admin/restore/coverage.js";
+import { backUpProvider, listTenants } from "../admin.js";
+import { stateEntries } from "../platform/node/state.js";
+import { ROOT_FILE, readProblems, verifyBackup } from "./backup-files.js";
+import {
+  hasKeyFile,
+  KEYS_FILE,
+  type OwnerValues,
+  providerOf,
+  readOwner,
+  report,
+  STATE_FOLDER,
+  tenantsById,
+} from "./owner.js";
+import { readStreams } from "./provider-streams.js";
+import { readBackupState, STATE_FILE, sealState } from "./sealed-state.js";
 
-export const CHECKSUMS = "SHA256SUMS";
+type Flags = OwnerValues & { json?: boolean | undefined; entry?: string | undefined };
 
-export interface Verification {
-  files: number;
-  damaged: string[];
-  missing: string[];
-  unlisted: string[];
+interface OwnerPart {
+  sealedState?: Uint8Array;
+  withoutState?: number;
+  /** Why the backup cannot be restored by itself. */
+  failure?: string;
 }
 
-/** Copies the key file and the state into a new folder below `parent`, which only this user can read. */
-export async function backUpOwner(
-  parent: string,
-  keys: string,
-  state: string,
-): Promise<{ folder: string; states: number }> {
-  const key = await readFile(keys).catch(({ code }: NodeJS.ErrnoException) => {
-    throw invalid("--keys", "a readable file from `remuda keygen`", `${keys} (${code})`);
-  });
-  const files = new Map([[KEYS_FILE, key]]);
-  const entries = await stateEntries(state).catch((thrown: Error) => {
-    if (!isDatabase(state)) throw thrown;
-    console.error(`The state in PostgreSQL cannot be read, so only the keys are copied: ${thrown.message}`);
-    return [];
-  });
-  for (const [name, value] of entries) files.set(`${STATE_FOLDER}/${name}.json`, Buffer.from(value));
-  const states = files.size - 1;
-  if (states === 0 && !isDatabase(state))
-    throw invalid("--state", "the folder that your servers use as `state`", state);
-  // The list is written last, so an interrupted backup does not verify.
-  const lines = [...files].map(([name, bytes]) => `${createHash("sha256").update(bytes).digest("hex")}  ${name}\n`);
-  files.set(CHECKSUMS, Buffer.from(lines.join("")));
-  const folder = join(parent, `owner-${Date.now()}`);
-  for (const [name, bytes] of files) {
-    await mkdir(dirname(join(folder, name)), { recursive: true, mode: 0o700 });
-    await writeFile(join(folder, name), bytes, { flag: "wx", mode: 0o600, flush: true });
-  }
-  return { folder, states };
-}
+const PASS_STATE = "Pass your servers' --keys and --state, or set REMUDA_KEYS_FILE and REMUDA_STATE.";
 
-/** Compares a backup of the provider or of the owner with its list. It changes nothing. */
-export async function verifyBackup(folder: string): Promise<Verification> {
-  const list = await readFile(join(folder, CHECKSUMS), "utf8").catch(({ code }: NodeJS.ErrnoException) => {
-    throw invalid(
-      "FOLDER",
-      `a finished backup of release 0.4.0 or later, which has ${CHECKSUMS}`,
-      `${folder} (${code})`,
+/** Resolves to whether the backup is complete. A state that cannot be read or sent does not prevent the backup of the streams. */
+export async function backUp(flags: Flags): Promise<boolean> {
+  const provider = providerOf(flags);
+  const part = await readOwnerPart(flags).catch(({ message }: Error): OwnerPart => ({ failure: message }));
+  const { sealedState, withoutState } = part;
+  const backup = await backUpProvider({ ...provider, sealedState, withoutState }).catch((thrown: Error) => {
+    if (!thrown.message.includes("HTTP 413")) throw thrown;
+    part.failure = thrown.message;
+    return backUpProvider(provider);
+  });
+  report(flags, backup, `The provider wrote a backup to ${JSON.stringify(backup.folder)}.`);
+  if (part.failure)
+    console.error(
+      `The backup ${backup.hasState ? "may lack part of" : "lacks"} the owner's state, which a restore needs. ${part.failure}`,
     );
-  });
-  const listed = new Map(
-    Array.from(list.matchAll(/^([\da-f]{64}) {2}(.+?)\r?$/gm), ([, sum, name = ""]) => [name, sum]),
+  else if (backup.hasState) console.error("The backup has the owner's state.");
+  else
+    console.error(
+      `The backup lacks the owner's state, without which no tenant can be restored. ${sealedState ? "Upgrade the provider." : PASS_STATE}`,
+    );
+  console.error(
+    `The key file ${JSON.stringify(flags.keys)} is not in it. Keep a copy apart, because a restore needs it.`,
   );
-  const result: Verification = { files: 0, damaged: listed.size > 0 ? [] : [CHECKSUMS], missing: [], unlisted: [] };
-  for (const entry of await readdir(folder, { recursive: true, withFileTypes: true })) {
-    const path = join(entry.parentPath, entry.name);
-    const name = relative(folder, path).replaceAll(sep, "/");
-    if (!entry.isFile() || name === CHECKSUMS) continue;
-    result.files += 1;
-    if (!listed.has(name)) result.unlisted.push(name);
-    else if (listed.get(name) !== (await sha256(path))) result.damaged.push(name);
-    listed.delete(name);
+  if (backup.skipped.length === 0) return !part.failure;
+  const tenants = await tenantsById(flags);
+  for (const streamId of backup.skipped) {
+    const tenant = tenants.get(streamId);
+    console.error(`Skipped: ${streamId}${tenant ? ` of ${JSON.stringify(tenant.name)}` : ""}`);
   }
-  return { ...result, missing: [...listed.keys()] };
+  console.error("The backup lacks the skipped streams. `remuda stream usage` shows their problems.");
+  return false;
 }
 
-async function sha256(path: string): Promise<string> {
-  const hash = createHash("sha256");
-  for await (const chunk of createReadStream(path)) hash.update(chunk);
-  return hash.digest("hex");
+async function readOwnerPart(flags: Flags): Promise<OwnerPart> {
+  // A provider's operator need not be an owner, and then neither names nor has an owner's files.
+  const namesNothing = flags.keys === KEYS_FILE && flags.state === STATE_FOLDER;
+  if (namesNothing && !existsSync(flags.state) && !(await hasKeyFile(flags))) return {};
+  const keys = checkOwnerKeys((await readOwner(flags)).keys);
+  // The state is read after the streams, so it has every creation and revocation that they show.
+  const [streams] = await Promise.allSettled([readStreams({ ...providerOf(flags), generationsOf: keys.owner })]);
+  const open = streams.status === "fulfilled" ? streams.value.open : undefined;
+  const entries = await stateEntries(flags.state);
+  // The key file may be in the state's folder.
+  for (const key of entries.keys())
+    if (resolve(flags.state, `${key}.json`) === resolve(flags.keys)) entries.delete(key);
+  if ((await listTenants({ keys, state: entries })).length === 0)
+    return open?.length !== 0 ? { failure: `--state has no tenant of these keys. ${PASS_STATE}` } : {};
+  const sealedState = await sealState(entries, keys);
+  if (streams.status === "rejected")
+    return { sealedState, failure: `Its state could not be compared with the streams: ${streams.reason.message}` };
+  const lacking = await findLacking(entries, keys.owner, streams.value.open);
+  if (lacking.length === 0) return { sealedState };
+  const failure = `--state is missing or outdated for ${lacking.length} of the streams, such as ${lacking[0]}. ${PASS_STATE}`;
+  return { sealedState, withoutState: lacking.length, failure };
+}
+
+async function findLacking(entries: Map<string, string>, owner: string, open: OpenStream[]): Promise<string[]> {
+  const { isForeign, unknown, outdated } = await coverageOf(entries, owner, open);
+  return isForeign ? open.map(({ streamId }) => streamId) : [...unknown, ...outdated];
+}
+
+/** Resolves to whether the backup is unchanged and complete. With a named key file, its state must also decrypt. */
+export async function verify(flags: Flags, folder: string): Promise<boolean> {
+  const result = await verifyBackup(folder);
+  const faults = (["damaged", "missing", "unlisted"] as const).flatMap((fault) =>
+    result[fault].map((file) => `\n${JSON.stringify(file)} is ${fault}.`),
+  );
+  const problems = await readProblems(folder);
+  const hasState = existsSync(join(folder, STATE_FILE));
+  let entry: string | undefined;
+  if (hasState && faults.length === 0 && (flags.entry || flags.keys !== KEYS_FILE || (await hasKeyFile(flags)))) {
+    try {
+      const entries = await readBackupState(folder, (await readOwner(flags)).keys);
+      entry = flags.entry && entries.get(flags.entry);
+    } catch (thrown) {
+      // The key file that happens to be in this folder may be another system's.
+      if (flags.keys === KEYS_FILE && !flags.entry) console.error((thrown as Error).message);
+      else problems.push((thrown as Error).message);
+    }
+  }
+  const text = `Files checked: ${result.files}.${faults.join("")}${entry ? `\n${entry}` : ""}`;
+  report(flags, { ...result, ...(problems.length > 0 && { problems }), entry }, text);
+  console.error(
+    faults.length === 0 ? "Every file is as it was written." : "The backup has changed. Restore another one.",
+  );
+  if (problems.length > 0) console.error(`It cannot be restored whole:\n  ${problems.join("\n  ")}`);
+  else if (!hasState && existsSync(join(folder, ROOT_FILE)))
+    console.error("It has no owner's state. If it has tenants, a restore needs that state from another copy.");
+  return faults.length + problems.length === 0;
 }

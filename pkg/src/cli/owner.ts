@@ -1,7 +1,7 @@
 /// <reference types="node" />
 /** The options that `remuda stream` and `remuda grant` share. */
 import { readFile, stat } from "node:fs/promises";
-import type { OpenStreamOptions, OwnerKeys, OwnerOptions, Tenant } from "../admin.js";
+import type { ChainOptions, OpenStreamOptions, OwnerKeys, OwnerOptions, Tenant } from "../admin.js";
 import { listTenants } from "../admin.js";
 import { invalid, isName } from "../common/arguments.js";
 import { jsonObject } from "../common/http.js";
@@ -36,6 +36,10 @@ export async function readText(path: string): Promise<string> {
 /** `stream` is a name or an id. */
 export async function ownerOptions(values: OwnerValues, stream: string): Promise<OpenStreamOptions> {
   return { ...(await readOwner(values)), ...(isName(stream) ? { name: stream } : { streamId: stream }) };
+}
+
+export function providerOf(values: OwnerValues): ChainOptions {
+  return { node: values.node, providerKey: values["provider-key"], token: process.env.REMUDA_OPERATOR_TOKEN };
 }
 
 export function hasKeyFile({ keys }: OwnerValues): Promise<boolean> {

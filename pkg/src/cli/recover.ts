@@ -9,6 +9,7 @@ import { RemudaError } from "../common/error.js";
 import { type OwnerValues, readOwner, report, tenantsById } from "./owner.js";
 
 const PROGRESS_MS = 5_000;
+const LOSSES = ["admin/no-stream", "admin/stream-lost", "admin/stream-quarantined"];
 const STEPS = {
   copy: "Records copied",
   verify: "Records verified",
@@ -35,7 +36,7 @@ export async function recover(flags: RecoverFlags, stream: string): Promise<numb
   if (name === undefined) throw invalid("NAME", "a name, or an id that `remuda stream list` shows", stream);
   const recovery = { ...owner, ...switchesOf(flags), name, lost, add, remove, onProgress: progressPrinter() };
   if (isDryRun) {
-    const { lanes: _, ...forecast } = await recoverStream({ ...recovery, dryRun: true });
+    const { lanes: _, ...forecast } = await recoverStream({ ...recovery, dryRun: true }).catch(nameFlag);
     console.error(describePlan(forecast));
     report({ json }, forecast, `A recovery would copy ${describeCounts(forecast)}.`);
     console.error(`${describeLosses(forecast)}This was a dry run. Nothing has changed.`);
@@ -45,7 +46,7 @@ export async function recover(flags: RecoverFlags, stream: string): Promise<numb
     console.error(describePlan(plan));
     return yes || (await ask());
   };
-  const { stream: successor, lanes: _, ...result } = await recoverStream({ ...recovery, confirm });
+  const { stream: successor, lanes: _, ...result } = await recoverStream({ ...recovery, confirm }).catch(nameFlag);
   const { streamId } = successor;
   report({ json }, { streamId, ...result }, `The new stream ${streamId} has ${describeCounts(result)}.`);
   console.error(
@@ -72,8 +73,18 @@ export async function recoverAll(flags: RecoverFlags, provider: Partial<RecoverT
       console.error("Refused users need `add-member`. If --remove names every removed user, pass --admit-new instead.");
     return !isDryRun && (yes || (await ask()));
   };
-  const onTenant = (tenant: TenantRecovery): void =>
+  const isRestored = (name: string): boolean => provider.planned?.get(name) === "copy";
+  const causeOf = ({ name, error }: TenantRecovery): string | undefined =>
+    // The library's advice for these errors would give the restored data up.
+    error && isRestored(name) && LOSSES.includes(error.code)
+      ? `${error.code}: its restored stream cannot be opened`
+      : error?.message;
+  const describeTenant = (tenant: TenantRecovery): string =>
+    `${tenant.action.padEnd(7)}${JSON.stringify(tenant.name)}${tenant.error ? ` (${causeOf(tenant)})` : ""}`;
+  const onTenant = (tenant: TenantRecovery): void => {
     console.error(`${describeTenant(tenant)}: ${tenant.error ? "failed" : "done"}`);
+    provider.onTenant?.(tenant);
+  };
   tenants = await recoverTenants({ ...owner, lost, remove, confirm, onTenant }).catch((thrown: unknown) => {
     if (isDryRun && RemudaError.from(thrown).code === "admin/not-confirmed") return tenants;
     throw thrown;
@@ -85,25 +96,36 @@ export async function recoverAll(flags: RecoverFlags, provider: Partial<RecoverT
     const record = await readStream({ ...owner, streamId }).catch(nullIfLost);
     if (!record || record.stream.owner === owner.keys.owner) unnamed.push(streamId);
   }
-  const results = tenants.map(({ error, result, ...tenant }) => ({
+  const results = tenants.map(({ result, ...tenant }) => ({
     ...tenant,
     ...result,
     lanes: undefined,
-    error: error?.message,
+    error: causeOf(tenant),
   }));
   const failed = tenants.filter(({ error }) => error).length;
   const count = (action: string): number => tenants.filter((it) => it.action === action && !it.error).length;
   const summary = `Copied: ${count("copy")}. Lost: ${count("lost")}. Deleted or closed: ${count("delete") + count("close")}. Skipped: ${count("skip")}. Failed: ${failed}.`;
   report(flags, { tenants: results, unnamed }, summary);
-  for (const { name, error } of tenants)
-    if (error)
-      console.error(`${JSON.stringify(name)} is not recovered: ${error.message}\n  ${nextCommand(name, error, flags)}`);
+  for (const tenant of tenants) {
+    const { name, error } = tenant;
+    if (!error) continue;
+    const next = nextCommand(name, error, flags, isRestored(name));
+    console.error(`${JSON.stringify(name)} is not recovered: ${causeOf(tenant)}\n  ${next}`);
+  }
   for (const streamId of unnamed)
     console.error(
-      `The state has no name for ${streamId}. Your server logs that id when the tenant is visited. With its name and members, and --authors if it has them, run:\n  remuda stream recover NAME --add USER --yes\nIf it is an unfinished copy, run:\n  remuda stream delete ${streamId} --yes`,
+      `The state has no name for ${streamId}. Your server logs that id when the tenant is visited. With its name and members, and --authors if it has them, run:\n  remuda stream recover NAME --add USER --yes\nIf it belongs to no tenant, see docs/backup.md.`,
     );
   console.error(isDryRun ? "This was a dry run. Nothing has changed." : "Make a new backup next.");
   return failed + unnamed.length === 0;
+}
+
+/** The library's error names its own option. */
+function nameFlag(cause: unknown): never {
+  if (RemudaError.from(cause).code !== "client/authors-off") throw cause;
+  throw new Error("client/authors-off: The stream has signed records. Run this command again with --authors.", {
+    cause,
+  });
 }
 
 function switchesOf({ force = false, authors = false, "admit-new": admitNew = false }: RecoverFlags) {
@@ -114,16 +136,22 @@ function nextCommand(
   name: string,
   { code }: RemudaError,
   { remove = [], lost, "admit-new": admitNew }: RecoverFlags,
+  isRestored: boolean,
 ): string {
   const command = (action: string, ...flags: string[]): string =>
     ["remuda", "stream", action, name, ...flags, "--yes"].map(shellWord).join(" ");
   const flags = [...remove.flatMap((user) => ["--remove", user]), ...(admitNew ? ["--admit-new"] : [])];
   const [again, asLost] = [command("recover", ...flags), command("recover", ...flags, "--lost")];
+  if (isRestored && code === "admin/stream-closed")
+    return `If you had closed it: ${command("close")}\n  Otherwise restore an earlier backup.`;
+  if (isRestored && LOSSES.includes(code))
+    return `Restore another backup, or fix the cause in the provider's log and run: ${again}`;
   const commands: Record<string, string> = {
     "client/unexplained-gap": `If you accept the loss of those records: ${command("accept-gap")} && ${again}`,
     "admin/no-stream": `If you had deleted it: ${command("delete")}\n  Otherwise: ${asLost}`,
     "admin/stream-closed": `If you had closed it: ${command("close")}\n  Otherwise: ${asLost}`,
     "admin/stream-lost": `If no backup has it: ${asLost}`,
+    "client/authors-off": `It has signed records: ${command("recover", ...flags, "--authors")}`,
     "admin/state-stale": `With each of its members: ${command("recover", ...flags, "--add", "USER")}`,
   };
   return commands[code] ?? `Fix the cause, and run: ${lost ? asLost : again}`;
@@ -134,10 +162,6 @@ function shellWord(word: string): string {
   if (/^[\w@./:-]+$/.test(word)) return word;
   if (!/['\p{Cc}]/u.test(word)) return `'${word}'`;
   return `$'${word.replace(/['\\\p{Cc}]/gu, (it) => `\\u${it.charCodeAt(0).toString(16).padStart(4, "0")}`)}'`;
-}
-
-function describeTenant({ name, action, error }: TenantRecovery): string {
-  return `${action.padEnd(7)}${JSON.stringify(name)}${error ? ` (${error.message})` : ""}`;
 }
 
 function describeMembers({ members, removed, admitsNew }: TenantRecovery): string {

@@ -1,121 +1,170 @@
 /// <reference types="node" />
-/** The provider's part of `remuda stream restore`: its data, and a private process that serves it for the recovery. */
-import { type ChildProcess, spawn } from "node:child_process";
-import { once } from "node:events";
+/** The provider's part of `remuda stream restore`: the places to which a backup's data can go. */
 import { existsSync } from "node:fs";
-import { chmod, cp, lchown, mkdir, readdir, readFile, realpath, rename, rm, stat } from "node:fs/promises";
-import { dirname, join, resolve, sep } from "node:path";
+import { chmod, cp, lchown, mkdir, readdir, readFile, realpath, rename, rm, stat, statfs } from "node:fs/promises";
+import { basename, dirname, join, resolve, sep } from "node:path";
 import { sha256Hex } from "../admin/base/keys.js";
-import { findProgram, installAdvice } from "../node/platform-package.js";
-import { CHECKSUMS } from "./backup.js";
+import type { ChainOptions } from "../admin.js";
+import { shownUrl } from "./address.js";
+import { CHECKSUMS, folderBytes, isStray, PROBLEMS_FILE, ROOT_FILE, streamIdsIn } from "./backup-files.js";
+import { importFolder, providerProgram, withProvider } from "./private-provider.js";
+import { type ProviderStreams, readHealth, readStreams } from "./provider-streams.js";
 import { STATE_FILE } from "./sealed-state.js";
 
-type Variables = Record<string, string | undefined>;
+/** A place for the provider's data that has passed its checks. Nothing in it changes before `place`. */
+export interface Target {
+  description: string;
+  /** Whether the provider at this address is the one to restore. */
+  isAt(node: string): Promise<boolean>;
+  /** Reads the backup's streams. A provider changes the folder that it opens, so this makes a draft. */
+  inspect(): Promise<ProviderStreams>;
+  place(): Promise<void>;
+  serve<T>(task: (provider: ChainOptions) => Promise<T>): Promise<T>;
+  /** Runs after `serve`, or after a failure. */
+  finish(isUsable: boolean): Promise<void>;
+  /** Removes the draft, unless `place` has used it. */
+  discard(): Promise<void>;
+}
 
-/** A place for the provider's data that has passed its checks. */
-export interface Storage {
-  /** The provider's flags, as variables. A database's URL may have a password. */
-  variables: Variables;
-  fill(): Promise<void>;
-  /** Runs after the provider has stopped. */
-  finish(hasRecovered: boolean): Promise<void>;
+interface Source {
+  backup: string;
+  provider: ChainOptions;
 }
 
 /** `others` are the paths that the restore still needs after it has moved the folder aside. */
-export async function folderStorage(backup: string, given: string, others: string[]): Promise<Storage> {
+export async function folderTarget(
+  source: Source,
+  given: string,
+  others: string[],
+  acceptsLittleSpace: boolean,
+): Promise<Target> {
+  const { backup, provider } = source;
   const data = await real(given);
-  const names = existsSync(data) ? await readdir(data) : [];
-  if (names.length > 0 && !names.some((name) => ["provider.redb", "provider.wal", "streams"].includes(name)))
+  const names = existsSync(data) ? (await readdir(data)).filter((name) => !isStray(name)) : [];
+  if (names.length > 0 && !names.some((name) => [ROOT_FILE, "provider.wal", "streams"].includes(name)))
     throw new Error(`${given} has other files than a provider's. Pass the provider's own --data.`);
   for (const path of [backup, ...others])
     if (`${await real(path)}${sep}`.startsWith(data + sep))
       throw new Error(`${path} is within --data, which the restore replaces. Move it out first.`);
-  if (await isLocked(join(data, "provider.redb"))) throw new Error(`A provider is running on ${given}. Stop it first.`);
-  await mkdir(dirname(data), { recursive: true });
-  const user = await stat(existsSync(data) ? data : dirname(data));
+  if (await isLocked(join(data, ROOT_FILE))) throw new Error(`A provider is running on ${given}. Stop it first.`);
+  const user = await stat(nearestExisting(data));
+  const draft = join(nearestExisting(dirname(data)), `${basename(data)}.restoring`);
+  let successorBytes = 0;
+  for (const id of acceptsLittleSpace ? [] : await streamIdsIn(backup))
+    successorBytes += await folderBytes(join(backup, "streams", id));
   return {
-    variables: { REMUDA_PROVIDER_DATA: data },
-    async fill() {
-      const [draft, aside] = [`${data}.restoring`, `${data}.before-${Date.now()}`];
-      await copyBackup(backup, draft);
+    ...drafting(source, draft, successorBytes),
+    description: `the backup's, into ${data}${existsSync(data) ? ", whose present content moves aside" : ""}`,
+    async place() {
+      const aside = `${data}.before-${Date.now()}`;
       await giveTo(user, draft);
+      await mkdir(dirname(data), { recursive: true });
       if (existsSync(data)) {
         await rename(data, aside).catch((cause: Error) => {
           throw new Error(
             `${given} cannot be moved aside (${cause.message}). If it is a mount point, use a folder in it.`,
           );
         });
-        console.error(`The earlier data is now in ${aside}. Delete it once the tenants work.`);
+        console.error(`The earlier data is now in ${aside}. Keep it until the tenants work.`);
       }
       await rename(draft, data);
     },
+    serve: (task) => withProvider({ REMUDA_PROVIDER_DATA: data }, provider, task),
     finish: () => giveTo(user, data),
   };
 }
 
-/** An import changes its folder, so it gets a copy. That copy lets an interrupted command continue. */
-export async function databaseStorage(backup: string, url: string, keyFile: string | undefined): Promise<Storage> {
-  const copy = resolve(
-    `.remuda-restore-${(await sha256Hex(url + (await readFile(join(backup, CHECKSUMS))))).slice(0, 16)}`,
-  );
+/** The imported copy stays until every tenant is usable. With it, a repeated command recognises its own import. */
+export async function databaseTarget(source: Source, url: string, keyFile: string | undefined): Promise<Target> {
+  const digest = await sha256Hex(url + (await readFile(join(source.backup, CHECKSUMS))));
+  const copy = resolve(`.remuda-restore-${digest.slice(0, 16)}`);
+  const draft = `${copy}.partial`;
   const variables = { REMUDA_PROVIDER_DATABASE: url, REMUDA_PROVIDER_KEY_FILE: keyFile };
-  const remove = (): Promise<void> => rm(copy, { recursive: true });
   return {
-    variables,
-    async fill() {
+    ...drafting(source, draft, 0),
+    description: "the backup's, into --database",
+    async place() {
       const isFirst = !existsSync(copy);
-      if (isFirst) await copyBackup(backup, `${copy}.partial`).then(() => rename(`${copy}.partial`, copy));
-      const child = start(["--import", copy], variables);
-      child.stdout?.resume();
-      if ((await once(child, "close"))[0] === 0) return;
-      if (isFirst) await remove();
+      if (isFirst) await rename(draft, copy);
+      if (await importFolder(copy, variables)) return;
+      if (isFirst) await remove(copy);
       throw new Error("The backup was not imported. Fix the cause above, and run this command again.");
     },
-    finish: async (hasRecovered) => (hasRecovered ? remove() : undefined),
+    serve: (task) => withProvider(variables, source.provider, task),
+    finish: async (isUsable) => (isUsable ? remove(copy) : undefined),
   };
 }
 
-/** Runs `task` with the URL of a provider that no client knows. The provider stops even if this process is killed. */
-export async function withProvider<T>(
-  { variables }: Storage,
-  token: string,
-  task: (url: string) => Promise<T>,
-): Promise<T> {
-  const limits = ["--max-streams", "1000000000", "--requests-per-second", "1000000"];
-  const child = start(["--listen", "127.0.0.1:0", "--stop-on-stdin-close", ...limits], {
-    ...variables,
-    REMUDA_OPERATOR_TOKEN: token,
-  });
-  const closed = once(child, "close");
-  try {
-    const greeting = await Promise.race([new Promise((resolve) => child.stdout?.on("data", resolve)), closed]);
-    const [url] = /http\S+/.exec(String(greeting)) ?? [];
-    if (!url) throw new Error("The provider did not start. Fix the cause above, and run this command again.");
-    return await task(url);
-  } finally {
-    child.stdin?.destroy();
-    await closed;
-  }
+/** The operator has started the provider on a copy of the backup, so its data needs no step. */
+export function runningTarget(backup: string, provider: ChainOptions): Target {
+  const address = shownUrl(String(provider.node));
+  const nothing = async (): Promise<void> => undefined;
+  return {
+    description: `already at ${address}`,
+    // The servers may know it under other addresses.
+    isAt: async (node) => Boolean((await readHealth(node))?.restored),
+    async inspect() {
+      const streams = await readStreams(provider);
+      const saved = new Set(await streamIdsIn(backup));
+      if (streams.usage.some(({ streamId }) => saved.has(streamId))) return streams;
+      throw new Error(
+        `The provider at ${address} has no stream of this backup. Correct --node or the backup's folder.`,
+      );
+    },
+    place: nothing,
+    serve: (task) => task(provider),
+    finish: nothing,
+    discard: nothing,
+  };
 }
 
-export function providerProgram(): string {
-  const program = process.env.REMUDA_PROVIDER || findProgram("remuda-provider");
-  if (!program) throw new Error(`A restore needs the platform package, which holds the provider. ${installAdvice()}`);
-  return program;
+function drafting(
+  { backup, provider }: Source,
+  draft: string,
+  successorBytes: number,
+): Pick<Target, "isAt" | "inspect" | "discard"> {
+  providerProgram();
+  return {
+    isAt: async () => false,
+    async inspect() {
+      await remove(draft);
+      const bytes = await folderBytes(backup);
+      const { bavail, bsize } = await statfs(dirname(draft));
+      requireSpace(dirname(draft), bavail * bsize, bytes, successorBytes);
+      console.error(`Copying the backup (${megabytes(bytes)}) to ${draft}.`);
+      await copyBackup(backup, draft);
+      return withProvider({ REMUDA_PROVIDER_DATA: draft }, provider, readStreams);
+    },
+    discard: () => remove(draft),
+  };
 }
 
-/** The service's own variables would conflict with these flags. */
-function start(flags: string[], variables: Variables): ChildProcess {
-  const inherited = Object.entries(process.env).filter(([name]) => !/^REMUDA_(?!PROVIDER_SECRET_KEY$)/.test(name));
-  const env = { RUST_LOG: "error", ...Object.fromEntries(inherited), ...variables };
-  return spawn(providerProgram(), flags, { env, stdio: ["pipe", "pipe", "inherit"] });
+/** A successor may turn out smaller than its stream, so the operator can waive that part. */
+export function requireSpace(folder: string, freeBytes: number, backupBytes: number, successorBytes: number): void {
+  if (freeBytes >= backupBytes + successorBytes) return;
+  const other = freeBytes >= backupBytes ? ", or add --force to try with less" : "";
+  throw new Error(
+    `Nothing was changed. The restore needs about ${megabytes(backupBytes + successorBytes)} of disk space in ${folder}, which has ${megabytes(freeBytes)} free. Make room${other}.`,
+  );
+}
+
+function megabytes(bytes: number): string {
+  return `${(bytes / 1e6).toFixed(1)} MB`;
+}
+
+function remove(folder: string): Promise<void> {
+  return rm(folder, { recursive: true, force: true });
+}
+
+function nearestExisting(path: string): string {
+  return existsSync(path) || dirname(path) === path ? path : nearestExisting(dirname(path));
 }
 
 /** A backup may be read-only. Its copy is writable and private. */
 async function copyBackup(backup: string, to: string): Promise<void> {
-  await rm(to, { recursive: true, force: true });
+  const isData = (name: string): boolean => name !== STATE_FILE && name !== PROBLEMS_FILE && !isStray(name);
   await mkdir(to, { mode: 0o700 });
-  await cp(backup, to, { recursive: true, dereference: true, filter: (path) => !path.endsWith(sep + STATE_FILE) });
+  await cp(backup, to, { recursive: true, dereference: true, filter: (path) => isData(basename(path)) });
   for (const entry of await readdir(to, { recursive: true, withFileTypes: true }))
     await chmod(join(entry.parentPath, entry.name), entry.isDirectory() ? 0o700 : 0o600);
 }

@@ -1,89 +1,166 @@
 /// <reference types="node" />
-/** `remuda stream restore`. Every check comes before the first change, and the command can be repeated. */
+/** `remuda stream restore`: gathers the facts, plans, and then carries the plan out. It can be repeated. */
 import { existsSync } from "node:fs";
-import { readFile, stat } from "node:fs/promises";
+import { mkdir, stat } from "node:fs/promises";
 import { join } from "node:path";
-import { randomHex } from "../admin/base/keys.js";
-import { listTenants } from "../admin.js";
-import { secureUrl } from "../common/http.js";
-import { isDatabase, stateStore } from "../platform/node/state.js";
+import { checkOwnerKeys, randomHex } from "../admin/base/keys.js";
+import { planRestore, type RestorePlan } from "../admin/restore/plan.js";
+import { checkUsers } from "../admin/state/members.js";
+import type { ChainOptions, StreamUsage } from "../admin.js";
+import { isDatabase } from "../platform/node/state.js";
 import { shownUrl } from "./address.js";
-import { verifyBackup } from "./backup.js";
-import { readOwner } from "./owner.js";
+import { ROOT_FILE, readProblems, verifyBackup } from "./backup-files.js";
+import { providerOf, readOwner, report } from "./owner.js";
+import { baseUrl, findServing, readHealth } from "./provider-streams.js";
 import { type RecoverFlags, recoverAll } from "./recover.js";
-import { databaseStorage, folderStorage, giveTo, providerProgram, type Storage, withProvider } from "./restore-data.js";
-import { openState, STATE_FILE } from "./sealed-state.js";
+import { databaseTarget, folderTarget, giveTo, runningTarget, type Target } from "./restore-data.js";
+import { RestoreProgress } from "./restore-progress.js";
+import { JOURNAL, keepAside, readSurviving, type SurvivingState, writeState } from "./restore-state.js";
+import { DRILL, describeRefusal, describeStep } from "./restore-text.js";
+import { readBackupState } from "./sealed-state.js";
 
-/** This entry of the state is "true" while the others are written. */
-const IS_RESTORING = "restoring";
-const PROBE_MS = 3_000;
+const PROGRESS_MS = 5_000;
 
-type Flags = RecoverFlags & Partial<Record<"data" | "database" | "key-file", string | undefined>>;
+interface Flags extends RecoverFlags, Partial<Record<"data" | "database" | "key-file", string | undefined>> {
+  "prefer-backup"?: boolean | undefined;
+}
 
 /** Resolves to whether every tenant is usable. */
-export async function restoreBackup(flags: Flags, backup: string): Promise<boolean> {
-  const owner = await readOwner(flags);
-  const { damaged, missing, unlisted } = await verifyBackup(backup);
-  const [changed] = [...damaged, ...missing, ...unlisted];
-  if (changed) throw new Error(`The backup's file ${JSON.stringify(changed)} has changed. Restore another backup.`);
-  if (!existsSync(join(backup, "provider.redb"))) throw new Error(`${backup} is not from \`remuda stream backup\`.`);
-  const file = join(backup, STATE_FILE);
-  const entries = existsSync(file) ? await openState(await readFile(file), owner.keys) : undefined;
-  const isStateLost =
-    (await stateStore(flags.state).get(IS_RESTORING)) === "true" || (await listTenants(owner)).length === 0;
-  if (isStateLost && !entries && existsSync(join(backup, "streams")))
-    throw new Error("This backup has no state, and --state has no tenant of these keys. Put the state back first.");
-  const storage = await storageOf(flags, backup);
-  const stateUser = await stat(existsSync(flags.state) ? flags.state : flags.keys);
-
-  let isUsable: boolean | undefined;
-  await storage?.fill();
+export async function restoreBackup(flags: Flags, folder: string): Promise<boolean> {
+  const keys = checkOwnerKeys((await readOwner(flags)).keys);
+  const remove = checkUsers(flags.remove ?? [], "--remove");
+  await requireUnchanged(folder);
+  const backup = await readBackupState(folder, keys);
+  backup.delete(JOURNAL);
+  const target = await targetOf(flags, folder);
+  const surviving = await readSurviving(flags.state);
+  requireReadable(flags, surviving, backup);
+  const serving = await findServing(surviving.entries, target.isAt);
+  for (const problem of await readProblems(folder)) console.error(problem);
   try {
-    if (isStateLost && entries) await writeState(flags.state, entries, stateUser);
-    else console.error("The current state is kept, with its later removals and deletions.");
-    // The provider has the backup's data, so a tenant that it lacks is younger than the backup.
-    const temporary = { token: owner.token || randomHex(32), usualNode: flags.node, hasBackup: true };
-    isUsable = await (storage
-      ? withProvider(storage, temporary.token, (node) => recoverAll(flags, { ...temporary, node }))
-      : recoverAll(flags));
+    const streams = await target.inspect();
+    const plan = await planRestore({
+      owner: keys.owner,
+      backup,
+      surviving: surviving.entries,
+      provider: { ...streams, node: baseUrl(flags.node) },
+      serving,
+      remove,
+      prefersBackup: flags["prefer-backup"],
+      acceptsOutdated: flags.force || flags["admit-new"],
+    });
+    if (plan.refusals.length > 0)
+      throw new Error(`Nothing was changed.\n${plan.refusals.map(describeRefusal).join("\n")}`);
+    return flags["dry-run"]
+      ? printPlan(flags, plan, target)
+      : await carryOut(flags, plan, target, surviving, streams.usage);
   } finally {
-    await storage?.finish(isUsable !== undefined);
-    if (!isDatabase(flags.state)) await giveTo(stateUser, flags.state);
+    await target.discard();
   }
-  if (storage) console.error(`Start the provider${isUsable ? " and your servers" : ", and run the commands above"}.`);
+}
+
+async function requireUnchanged(backup: string): Promise<void> {
+  const { damaged, missing, unlisted } = await verifyBackup(backup);
+  const [changed] = [...damaged, ...missing];
+  if (changed) throw new Error(`The backup's file ${JSON.stringify(changed)} has changed. Restore another backup.`);
+  if (unlisted[0]) throw new Error(`The file ${JSON.stringify(unlisted[0])} is not part of the backup. Move it out.`);
+  if (!existsSync(join(backup, ROOT_FILE))) throw new Error(`${backup} is not from \`remuda stream backup\`.`);
+}
+
+function requireReadable(flags: Flags, { damaged }: SurvivingState, backup: Map<string, string>): void {
+  const key = damaged.find((it) => !flags["prefer-backup"] || !backup.has(it));
+  if (!key) return;
+  const fix = backup.has(key) ? "add --prefer-backup" : "move that entry out";
+  throw new Error(
+    `The entry ${key} of --state is damaged, and may have had a removal. Pass --remove USER for each user who has left since the backup, and ${fix}.`,
+  );
+}
+
+async function targetOf(flags: Flags, backup: string): Promise<Target> {
+  const { data, database, node } = flags;
+  if (data && database) throw new Error("Pass --data or --database, not both.");
+  const health = await readHealth(node);
+  const provider = providerOf(flags);
+  const place = data || database;
+  if (!place && health?.restored) return runningTarget(backup, provider);
+  if (!place)
+    throw new Error(
+      `Pass the provider's --data FOLDER, or its --database URL and --key-file FILE. If it is on another machine, start it at ${shownUrl(node)} on a copy of the backup.`,
+    );
+  if (health?.status === "ok" || health?.status === "degraded" || health?.code === "storage-failed")
+    throw new Error(
+      `A provider is running at ${shownUrl(node)}. Stop it first, because two would fork every stream. ${DRILL}`,
+    );
+  const source = { backup, provider: { ...provider, token: provider.token || randomHex(32) } };
+  return data
+    ? folderTarget(source, data, [flags.keys, flags.state], flags.force === true)
+    : databaseTarget(source, place, flags["key-file"]);
+}
+
+function printPlan(flags: Flags, { steps, unnamed }: RestorePlan, target: Target): boolean {
+  report(flags, { steps, unnamed }, steps.map((step) => describeStep(step, target.description)).join("\n"));
+  for (const streamId of unnamed) console.error(`Neither state has a name for ${streamId}.`);
+  console.error("This was a dry run. Nothing has changed.");
+  return unnamed.length === 0;
+}
+
+async function carryOut(
+  flags: Flags,
+  plan: RestorePlan,
+  target: Target,
+  surviving: SurvivingState,
+  usage: StreamUsage[],
+): Promise<boolean> {
+  const { steps, changes } = plan;
+  for (const step of steps) if (step.step !== "recover") console.error(describeStep(step, target.description));
+  const isFolder = !isDatabase(flags.state);
+  const stateUser = await stat(existsSync(flags.state) ? flags.state : flags.keys);
+  let isUsable = false;
+  try {
+    if (isFolder) await mkdir(flags.state, { recursive: true }).then(() => giveTo(stateUser, flags.state));
+    if (surviving.damaged.length > 0 || steps.some(({ step }) => step === "keep-aside"))
+      console.error(`A copy of the earlier state is set aside in ${await keepAside(surviving)}.`);
+    await target.place();
+    await writeState(surviving, changes);
+    isUsable = await target.serve((provider) => recoverPlanned(flags, plan, usage, provider));
+  } finally {
+    await target.finish(isUsable);
+    if (isFolder) await giveTo(stateUser, flags.state);
+  }
+  if (steps.some((step) => step.step === "choose-state" && step.from === "backup"))
+    console.error("Repeat the removals, deletions and settings that were made after the backup.");
+  if (flags.data || flags.database)
+    console.error(`Start the provider${isUsable ? " and your servers" : ", and run the commands above"}.`);
   return isUsable;
 }
 
-/** Undefined if the operator has started the provider on the backup already. */
-async function storageOf(flags: Flags, backup: string): Promise<Storage | undefined> {
-  const { data, database, node } = flags;
-  if (data && database) throw new Error("Pass --data or --database, not both.");
-  const url = `${secureUrl(node, "--node").href.replace(/\/+$/, "")}/health`;
-  const [probe] = await Promise.allSettled([
-    fetch(url, { signal: AbortSignal.timeout(PROBE_MS) }).then((it) => it.json()),
-  ]);
-  const health = probe.status === "fulfilled" ? probe.value : undefined;
-  const target = data || database;
-  if (!target && health?.restored) return undefined;
-  if (!target) throw new Error("Pass the provider's --data FOLDER, or its --database URL and --key-file FILE.");
-  if (["ok", "degraded"].includes(health?.status) || health?.code === "storage-failed")
-    throw new Error(`A provider is running at ${shownUrl(node)}. Stop it first, because two would fork every stream.`);
-  providerProgram();
-  return data
-    ? folderStorage(backup, data, [flags.keys, flags.state])
-    : databaseStorage(backup, target, flags["key-file"]);
-}
-
-/** An entry that exists stays, because other keys may share the state. */
-async function writeState(
-  location: string,
-  entries: Map<string, string>,
-  user: { uid: number; gid: number },
-): Promise<void> {
-  const store = stateStore(location);
-  await store.compareAndSet(IS_RESTORING, (await store.get(IS_RESTORING)) ?? null, "true");
-  if (!isDatabase(location)) await giveTo(user, location);
-  for (const [key, value] of entries) await store.compareAndSet(key, null, value);
-  await store.compareAndSet(IS_RESTORING, "true", "false");
-  console.error("The state is restored from the backup. Repeat the removals, deletions and settings made since.");
+async function recoverPlanned(
+  flags: Flags,
+  { steps }: RestorePlan,
+  usage: StreamUsage[],
+  provider: ChainOptions,
+): Promise<boolean> {
+  const recoveries = steps.filter((step) => step.step === "recover");
+  const usageById = new Map(usage.map((it) => [it.streamId, it]));
+  const progress = new RestoreProgress();
+  for (const { name, action, source = "" } of recoveries)
+    progress.add(name, action === "copy" ? usageById.get(source) : undefined);
+  const startedAtMs = performance.now();
+  const print = (): void => console.error(progress.describe(performance.now() - startedAtMs));
+  const timer = setInterval(print, PROGRESS_MS);
+  try {
+    return await recoverAll(flags, {
+      ...provider,
+      usualNode: flags.node,
+      force: false,
+      planned: new Map(recoveries.map(({ name, action }) => [name, action])),
+      onTenantProgress: (name, copied) => progress.advance(name, copied),
+      onTenant({ name }) {
+        progress.finish(name);
+        print();
+      },
+    });
+  } finally {
+    clearInterval(timer);
+  }
 }

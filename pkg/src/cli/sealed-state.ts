@@ -3,6 +3,9 @@
  * The owner's state as one file of a backup. The provider must neither learn nor change the members, so it is encrypted.
  * It has a version byte, a nonce, and gzipped JSON under AES-256-GCM.
  */
+import { existsSync } from "node:fs";
+import { readFile } from "node:fs/promises";
+import { join } from "node:path";
 import { gunzipSync, gzipSync } from "node:zlib";
 import { checkOwnerKeys, deriveSecret, type OwnerKeys } from "../admin/base/keys.js";
 import { concatenate } from "../common/concatenate.js";
@@ -20,7 +23,11 @@ export async function sealState(entries: Map<string, string>, keys: OwnerKeys): 
   return concatenate([Uint8Array.of(VERSION), iv, new Uint8Array(sealed)]);
 }
 
-export async function openState(file: Uint8Array<ArrayBuffer>, keys: OwnerKeys): Promise<Map<string, string>> {
+/** The result is empty if the backup has no state. */
+export async function readBackupState(backup: string, keys: OwnerKeys): Promise<Map<string, string>> {
+  const path = join(backup, STATE_FILE);
+  if (!existsSync(path)) return new Map();
+  const file = await readFile(path);
   if (file[0] !== VERSION) throw new Error("The backup's state needs a newer release of Remuda.");
   const [iv, sealed] = [file.subarray(1, 1 + NONCE_BYTES), file.subarray(1 + NONCE_BYTES)];
   const packed = await crypto.subtle.decrypt({ name: "AES-GCM", iv }, await keyOf(keys), sealed).catch((cause) => {

@@ -7,17 +7,8 @@ import { readGap } from "../admin/owner/expiry.js";
 import { isClosed, requireCurrent } from "../admin/state/generation.js";
 import { unknownStream } from "../admin/state/standing.js";
 import { isBlank, StateFile } from "../admin/state/state.js";
-import type {
-  ChainOptions,
-  ConfigChanges,
-  DocumentName,
-  LocateOptions,
-  StreamAdmin,
-  StreamClass,
-  StreamUsage,
-} from "../admin.js";
+import type { ConfigChanges, DocumentName, LocateOptions, StreamAdmin, StreamClass, StreamUsage } from "../admin.js";
 import {
-  backUpProvider,
   createStream,
   deleteStream,
   listStreams,
@@ -28,8 +19,9 @@ import {
   withNewAdminKey,
 } from "../admin.js";
 import { invalid, isName, toU64 } from "../common/arguments.js";
-import { stateEntries, stateStore } from "../platform/node/state.js";
-import { backUpOwner, verifyBackup } from "./backup.js";
+import { stateStore } from "../platform/node/state.js";
+import { backUp, verify } from "./backup.js";
+import { backUpOwner } from "./backup-files.js";
 import { copyState } from "./copy-state.js";
 import { changeKeyFile } from "./key-file.js";
 import {
@@ -38,12 +30,12 @@ import {
   OWNER_USAGE,
   ownerOptions,
   printJson,
+  providerOf,
   readOwner,
   report,
   tenantsById,
 } from "./owner.js";
 import { recover, recoverAll } from "./recover.js";
-import { sealState } from "./sealed-state.js";
 
 export const USAGE = `remuda stream ACTION ... [OPTIONS]
   Manages a stream. At a terminal, each action confirms in a sentence. In a pipe or with --json, it prints JSON.
@@ -62,14 +54,18 @@ export const USAGE = `remuda stream ACTION ... [OPTIONS]
   close NAME --yes      cannot be undone
   usage [NAME]          the stored bytes of one stream, or of all
   backup                copies all streams and the state into the provider's --backups folder, without the key file;
-                        exits 1 if it skipped a stream or could not read the state
-  restore BACKUP (--data FOLDER | --database URL --key-file FILE) --yes [--remove USER]... [--admit-new]
-                        with the provider stopped, puts its data back, and the state if that is lost; then recovers
+                        exits 1 if it skipped a stream, or if the state is missing or outdated
+  restore BACKUP (--data FOLDER | --database URL --key-file FILE) (--yes | --dry-run) [--remove USER]... [--admit-new]
+                        with the provider stopped, puts its data back, chooses each tenant's state, and recovers
                         every tenant; exits 1 and names the next command if one is not usable
+                        --dry-run: prints the steps, and changes nothing
+                        --prefer-backup: takes the backup's state where the facts do not decide
+                        --force: accepts little disk space, or an outdated state for a backup that has none
   accept-gap NAME [FLOOR] [--yes]
                         shows the records that the provider has removed; --yes accepts their loss for all readers
   backup-owner FOLDER   copies the key file and the state into a new, private folder there
-  verify-backup FOLDER  checks every file of either kind of backup; exits 1 if one is damaged, missing or not listed
+  verify-backup FOLDER  checks every file of either kind of backup; exits 1 if one is damaged, missing or not listed,
+                        or if the backup is incomplete; --entry KEY prints an application's own entry of its state
   recover NAME [--remove USER]... [--add USER]... [--admit-new] [--authors] [--lost [--force]] [--yes | --dry-run]
                         after a restore, moves the team to a new stream with new keys; it first shows the members
                         --lost: the stream is gone, and --node may be a new provider; after a failure, run it again
@@ -107,6 +103,8 @@ const OPTIONS = {
   "admit-new": { type: "boolean" },
   lost: { type: "boolean" },
   force: { type: "boolean" },
+  "prefer-backup": { type: "boolean" },
+  entry: { type: "string" },
   data: { type: "string" },
   database: { type: "string" },
   "key-file": { type: "string" },
@@ -198,10 +196,10 @@ const ACTIONS: Record<string, Action> = {
       return report(values, one ? all[0] : all, all.map(describeUsage).join("\n") || "The provider has no streams.");
     },
   },
-  backup: { counts: [0], run: backUp },
+  backup: { counts: [0], run: async (values) => ((await backUp(values)) ? 0 : INCOMPLETE) },
   restore: {
     counts: [1],
-    options: ["yes", "data", "database", "key-file", "remove", "admit-new"],
+    options: ["yes", "dry-run", "prefer-backup", "force", "data", "database", "key-file", "remove", "admit-new"],
     warning: "This takes every tenant back to the time of the backup.",
     run: async (values, backup) =>
       (await (await import("./restore.js")).restoreBackup(values, backup)) ? 0 : INCOMPLETE,
@@ -214,7 +212,11 @@ const ACTIONS: Record<string, Action> = {
       return report(values, backup, `The keys and the state are copied to ${quoted(backup.folder)}.`);
     },
   },
-  "verify-backup": { counts: [1], run: verify },
+  "verify-backup": {
+    counts: [1],
+    options: ["entry"],
+    run: async (values, folder) => ((await verify(values, folder)) ? 0 : INCOMPLETE),
+  },
   recover: {
     counts: [1],
     options: ["yes", "lost", "force", "dry-run", "add", "remove", "admit-new", "authors"],
@@ -291,7 +293,7 @@ export async function run(args: string[]): Promise<number> {
     (option) => !(option in OWNER_OPTIONS) && !["json", runAll && "all", ...(action.options ?? [])].includes(option),
   );
   if (stray) throw new Error(`--${stray} does not apply to \`${name}\`.`);
-  if (action.warning && !values.yes) throw new Error(`${action.warning} Add --yes.`);
+  if (action.warning && !values.yes && !values["dry-run"]) throw new Error(`${action.warning} Add --yes.`);
   return runAll ? runAll(values) : action.run(values, ...rest);
 }
 
@@ -370,49 +372,6 @@ async function acceptGap(values: Values, name: string, named?: string): Promise<
   return report(values, { floor }, `Readers of ${quoted(name)} now get an ordinary gap before ${floor}.`);
 }
 
-/** Undefined for an operator who has no key file or no state. */
-async function readSealedState(values: Values): Promise<Uint8Array | undefined> {
-  if (!(await hasKeyFile(values))) return undefined;
-  const [{ keys }, entries] = [await readOwner(values), await stateEntries(values.state)];
-  const hasTenants = (await listTenants({ keys, state: entries })).length > 0;
-  return hasTenants ? sealState(entries, keys) : undefined;
-}
-
-/** A state that cannot be read or sent must not prevent the backup of the streams. */
-async function backUp(values: Values): Promise<number> {
-  let failure: string | undefined;
-  const sealedState = await readSealedState(values).catch(({ message }: Error) => {
-    failure = message;
-    return undefined;
-  });
-  const backup = await backUpProvider({ ...providerOf(values), sealedState }).catch((thrown: Error) => {
-    if (!thrown.message.includes("HTTP 413")) throw thrown;
-    failure = thrown.message;
-    return backUpProvider(providerOf(values));
-  });
-  report(values, backup, `The provider wrote a backup to ${quoted(backup.folder)}.`);
-  const cause = failure ?? (sealedState ? "Upgrade the provider." : "Pass your servers' --keys and --state.");
-  console.error(backup.hasState ? "The backup has the owner's state." : `The backup lacks the owner's state. ${cause}`);
-  console.error(`The key file ${quoted(values.keys)} is not in it. Keep a copy apart, because a restore needs it.`);
-  if (backup.skipped.length === 0) return failure ? INCOMPLETE : 0;
-  const tenants = await tenantsById(values);
-  for (const streamId of backup.skipped)
-    console.error(`Skipped: ${label({ streamId, name: tenants.get(streamId)?.name })}`);
-  console.error("The backup lacks the skipped streams. `remuda stream usage` shows their problems.");
-  return INCOMPLETE;
-}
-
-async function verify(values: Values, folder: string): Promise<number> {
-  const result = await verifyBackup(folder);
-  const faults = (["damaged", "missing", "unlisted"] as const).flatMap((fault) =>
-    result[fault].map((file) => `\n${quoted(file)} is ${fault}.`),
-  );
-  report(values, result, `Files checked: ${result.files}.${faults.join("")}`);
-  const isWhole = faults.length === 0;
-  console.error(isWhole ? "Every file is as it was written." : "The backup has changed. Restore another one.");
-  return isWhole ? 0 : INCOMPLETE;
-}
-
 async function restore(values: Values, name: string, document: string): Promise<number> {
   await import("yjs").catch((cause) => {
     throw new Error("restoring a document needs Yjs: run `npm install yjs`", { cause });
@@ -444,10 +403,6 @@ async function locate(values: Values, name: string): Promise<LocateOptions> {
   return isName(name) || (await hasKeyFile(values))
     ? ownerOptions(values, name)
     : { ...providerOf(values), streamId: name };
-}
-
-function providerOf(values: Values): ChainOptions {
-  return { node: values.node, providerKey: values["provider-key"], token: process.env.REMUDA_OPERATOR_TOKEN };
 }
 
 function documentOf({ lane }: Values, document: string): DocumentName {

@@ -1,5 +1,5 @@
 /** The steps of `backup.md` as written, with the provider and the state in folders or in PostgreSQL. */
-import { readFileSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { generateOwnerKeys, listTenants, streamSet } from "remuda/admin";
 import { put, refusal } from "../support/hosted.js";
@@ -9,7 +9,10 @@ import { expect, PRODUCTION, type Programs, REMUDA, TOKEN, test } from "../suppo
 import { ROOT } from "../support/root.js";
 
 const MANUAL = readFileSync(join(ROOT, "pkg/docs/backup.md"), "utf8");
-const [BACK_UP, TO_FOLDER, TO_DATABASE] = Array.from(MANUAL.matchAll(/```console\n(.*?)```/gs), ([, block]) => block);
+const [BACK_UP, TO_FOLDER, TO_DATABASE, DRILL] = Array.from(
+  MANUAL.matchAll(/```console\n(.*?)```/gs),
+  ([, block]) => block,
+);
 
 async function startSite(programs: Programs, database?: Postgres) {
   const [address, keys] = [`127.0.0.1:${await freePort()}`, generateOwnerKeys()];
@@ -48,7 +51,7 @@ async function startSite(programs: Programs, database?: Postgres) {
   env.BACKUP = path(JSON.parse(stdout).folder);
   const get = async (route: string) =>
     (await fetch(host.url + route, { headers: { authorization: `Bearer ${TOKEN}`, connection: "close" } })).text();
-  return { host, owner, path, type, visit, get };
+  return { backup: env.BACKUP, host, owner, path, type, visit, get };
 }
 
 const refused = (reason: string) => ({ code: 3, stderr: expect.stringContaining(reason) });
@@ -82,6 +85,60 @@ for (const place of ["a folder", "PostgreSQL"]) {
     expect(await get("/health")).toBe('{"status":"ok"}');
   });
 }
+
+test("the manual's drill leaves a live system alone", async ({ programs }) => {
+  test.setTimeout(300_000);
+  const { owner, path, type, visit } = await startSite(programs);
+  const readState = () => readdirSync(owner.state).map((name) => readFileSync(join(owner.state, name), "utf8"));
+  const before = readState();
+  const address = `127.0.0.1:${await freePort()}`;
+  const drill = DRILL.replace("127.0.0.1:8439", address);
+  expect(await type(drill.replace("--state drill/state", ""))).toMatchObject(refused("--state is in use"));
+  const { steps } = JSON.parse((await type(drill.replace("--yes", "--dry-run"))).stdout);
+  expect(steps.map(({ step }) => step)).toEqual(["choose-state", "place-data", "write-state", "recover"]);
+  expect(readdirSync(programs.folder).filter((name) => /drill|restoring/.test(name))).toEqual([]);
+  for (const _ of [1, 2])
+    expect(await type(drill)).toMatchObject({ code: 0, stderr: expect.stringContaining("s left") });
+  expect(readState()).toEqual(before);
+  expect(await visit("acme", "live")).toEqual(["saved", "live"]);
+  const spare = await programs.start([PRODUCTION, "--data", "drill/data", "--listen", address]);
+  Object.assign(owner, { node: spare.url, state: path("drill/state") });
+  expect(await visit("acme", "drill")).toEqual(["saved", "drill"]);
+});
+
+test("after a lost disk, the right backup can follow an older one", async ({ programs }) => {
+  test.setTimeout(300_000);
+  const { backup, host, path, type, visit } = await startSite(programs);
+  await type("npx remuda stream remove-member acme bob");
+  await visit("acme", "newer");
+  cpSync(backup, path("old"), { recursive: true });
+  cpSync(path(JSON.parse((await type(BACK_UP)).stdout).folder), path("new"), { recursive: true });
+  await host.end("SIGTERM");
+  await type("rm -r data backups .remuda-state provider.key; touch new/.DS_Store new/streams/.DS_Store");
+  expect(await type(TO_FOLDER.replace("--yes", "--yes --remove eve"), { BACKUP: "old" })).toMatchObject({ code: 0 });
+  const { code, stdout, stderr } = await type(TO_FOLDER, { BACKUP: "new" });
+  expect(code, stderr).toBe(0);
+  expect(JSON.parse(stdout).tenants).toMatchObject([{ members: ["alice"], removed: ["bob", "eve"], admitsNew: true }]);
+  const [, aside] = /set aside in (.*)\./.exec(stderr);
+  expect((await type("npx remuda stream list", { REMUDA_STATE: aside })).stdout).toContain("acme");
+  await host.start();
+  expect(await visit("acme", "later")).toEqual(["saved", "newer", "later"]);
+});
+
+test("the command, verify-backup and the metrics report a backup that cannot be restored", async ({ programs }) => {
+  test.setTimeout(300_000);
+  const { type, get } = await startSite(programs);
+  await type("cp -R .remuda-state outdated; npx remuda stream remove-member acme bob");
+  for (const [REMUDA_STATE, expected] of Object.entries({ missing: 1, outdated: 1, ".remuda-state": 0 })) {
+    const { code, stdout } = await type(BACK_UP, { REMUDA_STATE });
+    const check = await type(`npx remuda stream verify-backup ${JSON.parse(stdout).folder}`);
+    expect([code, check.code], REMUDA_STATE).toEqual([expected, expected]);
+    expect(await get("/metrics")).toContain(`remuda_last_backup_streams_without_state ${expected}`);
+  }
+  const failed = await type(`rm -r backups; touch backups; ${BACK_UP}`);
+  expect(failed).toMatchObject(refused("--backups folder has room"));
+  expect(failed.stderr).not.toContain("Start the provider");
+});
 
 test("a provider on an unmarked backup of an earlier release says so until the restore", async ({ programs }) => {
   test.setTimeout(300_000);

@@ -271,4 +271,30 @@ test("a migration replaces the stream that a server without the state has create
   expect(await refusal(site.join("acme"))).toMatch(/state-stale/);
   site.deploy({ node });
   expect(await site.read("acme")).toEqual(["kept"]);
+  const stateless = await site.admin.openStream({ ...site.owner, node, state: new MemoryState(), name: "acme" });
+  expect(stateless.streamId).toBe((await site.streams.get("acme")).streamId);
+});
+
+test("a migrated tenant keeps its documents after a loss of the state, also if it was recovered since", async (world) => {
+  const site = startSite(world, { encrypted: true, authors: true });
+  const { url: node } = world.provider();
+  await site.type("acme", "plan", "text");
+  await site.migrate("acme", { node });
+  site.owner.node = node;
+  for (const isRecovered of [false, true]) {
+    if (isRecovered) await site.recover("acme");
+    site.goBack({ rows: new Map() });
+    await (await site.streams.get("acme")).confirmMembers(["alice"], { admitNew: true });
+    expect(await site.text("acme", "plan")).toBe("text");
+  }
+});
+
+test("a recovery that lacked `authors` can be repeated with it", async (world) => {
+  const site = startSite(world, { authors: true });
+  await site.say("acme", "kept");
+  site.goBack({ rows: new Map() });
+  const members = { add: ["alice"], admitNew: true };
+  expect(await refusal(site.recover("acme", { ...members, authors: false }))).toMatch(/^client\/authors-off/);
+  await site.recover("acme", members);
+  expect(await site.read("acme")).toEqual(["kept"]);
 });

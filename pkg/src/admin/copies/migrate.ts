@@ -4,23 +4,21 @@ import type { Remuda } from "../../cbqs/remuda.js";
 import type { Abortable } from "../../common/abort.js";
 import { abortable } from "../../common/abort.js";
 import { invalid } from "../../common/arguments.js";
-import { defaultConfig, keepsHistory } from "../base/config.js";
 import { inheritAdminKey } from "../members/admin-key.js";
 import { revoke } from "../members/revocation.js";
 import { inheritAuthors } from "../owner/authors.js";
 import { deleteBeforeCopy } from "../owner/deleted-documents.js";
-import { configure, inheritConfigured } from "../owner/settings.js";
 import { announceSuccessor } from "../provider/heads.js";
 import { UNKNOWN_PLACES } from "../records/copy-places.js";
 import type { CopyOptions } from "../records/copy-progress.js";
-import { retentionOf } from "../state/facts.js";
 import { isClosed, requireCurrent } from "../state/generation.js";
+import type { Migration } from "../state/life-cycle.js";
 import { requireInCharge, requireNotDeleted } from "../state/standing.js";
-import type { MigrationResult, StreamState } from "../state/state.js";
+import type { MigrationResult } from "../state/state.js";
 import { withCopyLease } from "../streams/copy-lease.js";
 import { manage } from "../streams/open.js";
 import type { StreamAdmin } from "../streams/stream.js";
-import { succeed } from "../streams/succession.js";
+import { migrateSettings, succeed } from "../streams/succession.js";
 import { type Copied, copyStream, countStream, withFiles } from "./copy-stream.js";
 import { replaceUnusable } from "./migration-target.js";
 
@@ -39,8 +37,6 @@ export interface MigrateOptions extends CopyOptions {
   /** Counts what the default copy would do now, and changes nothing. It needs Remuda's provider. */
   dryRun?: boolean;
 }
-
-type Migration = NonNullable<StreamState["migration"]>;
 
 /**
  * Locks clients out of `from`, copies and verifies its data, moves the members, redirects, and only then closes it.
@@ -69,7 +65,10 @@ async function streamOf(handle: StreamAdmin): Promise<StreamAdmin> {
 async function runSteps(options: MigrateOptions): Promise<MigrationResult> {
   const { from, to, redirect } = options;
   await to.owner.directory.inherit(from.owner.directory);
-  await inheritSettings(options);
+  const before = await from.state.load();
+  const hasBegun = before.migration && (before.migration.target === to.streamId || before.migration.step !== "copy");
+  // The copy must fit the target.
+  if (!hasBegun) await migrateSettings(from.owner, before, to.owner, false);
   const progress = await from.state.exclusive(async (change): Promise<Migration> => {
     const { migration } = await from.state.load();
     // Until clients are redirected, the target can still be exchanged.
@@ -98,11 +97,9 @@ async function runSteps(options: MigrateOptions): Promise<MigrationResult> {
     await advance("redirect");
   }
   if (progress.step === "redirect") {
-    // `configure` may have run during the copy.
-    await inheritSettings(options, "again");
-    await inheritAdminKey(from.owner, to.owner);
     // Only the default copy maps lanes.
-    await succeed(from.owner, await from.state.load(), to, Object.keys(progress.result.lanes).length > 0);
+    const isCopiedById = Object.keys(progress.result.lanes).length > 0;
+    await succeed(from.owner, await from.state.load(), to, { purpose: "migration", isCopiedById, isSourceOpen: true });
     await abortable(options, () => redirect(to));
     await announceSuccessor(to.owner);
     await advance("close");
@@ -137,18 +134,6 @@ async function checkOptions({ from, to, redirect, copy, dryRun = false, signal }
   const [source, target] = await Promise.all([from.read(), to.read()]);
   if (!copy && source.stream.deliveryClass !== target.stream.deliveryClass)
     throw invalid("copy", "a function for streams of different classes", copy);
-}
-
-/** The target gets the fields that `configure` has set. With the default retention, it would also drop a kept history. */
-async function inheritSettings({ from, to }: MigrateOptions, again?: "again"): Promise<void> {
-  const state = await from.state.load();
-  if (!again && state.migration && (state.migration.target === to.streamId || state.migration.step !== "copy")) return;
-  const [{ stream: source }, { stream: target }] = await Promise.all([from.read(), to.read()]);
-  if (source.deliveryClass === target.deliveryClass) await inheritConfigured(state, to.owner, target, Boolean(again));
-  const [retentionMs, targetMs] = [retentionOf(state, source), retentionOf(await to.state.load(), target)];
-  const isDefault = targetMs === Number(defaultConfig(target.deliveryClass).retentionMs);
-  if (isDefault && retentionMs > targetMs && keepsHistory(source.deliveryClass, retentionMs))
-    await configure(to.owner, { retentionMs });
 }
 
 async function copyData(options: MigrateOptions): Promise<Copied> {

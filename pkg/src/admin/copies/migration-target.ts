@@ -2,9 +2,10 @@
 import { defaultConfig, toNumbers } from "../base/config.js";
 import type { Owner } from "../owner/owner.js";
 import { pick } from "../owner/settings.js";
+import { storeLinks } from "../owner/stored-links.js";
 import { readUsage } from "../provider/operator.js";
 import { isClosed } from "../state/generation.js";
-import { movedTo } from "../state/standing.js";
+import { lifeOf } from "../state/life-cycle.js";
 import { isBlank } from "../state/state.js";
 import { ownerNonce } from "../streams/open.js";
 import { createLinked } from "../streams/successor-link.js";
@@ -18,7 +19,8 @@ const SALT = 0;
  */
 export async function replaceUnusable(from: Owner, target: Owner): Promise<void> {
   const [source, own, { chain, opening, streamId }] = [await from.state.load(), await target.state.load(), target];
-  if (!opening?.isByName || chain.isIndependent || source.name === undefined || movedTo(source)) return;
+  if (!opening?.isByName || chain.isIndependent || source.name === undefined || lifeOf(source).phase === "moved")
+    return;
   const hasOtherCopy = own.awaits && own.name === source.name && (own.copiedFrom ?? from.streamId) !== from.streamId;
   if (!hasOtherCopy && !isBlank(own)) return;
   const { stream } = await target.read();
@@ -32,6 +34,7 @@ export async function replaceUnusable(from: Owner, target: Owner): Promise<void>
   const kind = { class: stream.deliveryClass, encrypted: stream.encrypted, config, authors: Boolean(source.authors) };
   const successor = await createLinked(target, SALT, kind, { awaits: from.streamId });
   await target.submit({ type: "UpdateStream", streamId, bumpAuthorizationGeneration: true });
+  await storeLinks(target, { successor: successor.streamId });
   await (await target.directory.record(source.name)).addCopy(streamId);
   await target.state.change((state) => {
     state.successor = successor.streamId;

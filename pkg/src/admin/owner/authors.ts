@@ -18,9 +18,9 @@ import type { PlaceKey } from "../../common/place.js";
 import { HourlyLimit } from "../base/hourly-limit.js";
 import type { StreamRecord } from "../base/types.js";
 import type { AuthorsState, StateFile } from "../state/state.js";
-import { CertificateCopies, type StoredCertificate } from "./certificate-copies.js";
 import type { Owner } from "./owner.js";
 import { headPlace } from "./removal-place.js";
+import { SealedCopies } from "./sealed-copies.js";
 import {
   covers,
   encodeRights,
@@ -31,8 +31,14 @@ import {
   lostRightAtMs,
   spansAfterRemoval,
   UNRECORDED,
+  type WriteRights,
   withGrant,
 } from "./write-rights.js";
+
+/** An earlier release stored no `rights`. */
+interface StoredCertificate extends Statement {
+  rights?: WriteRights;
+}
 
 /** The key that signs a stream's certificates, and the owner's own records. */
 export interface Authority {
@@ -73,14 +79,14 @@ export async function inheritAuthors(source: AuthorsState | undefined, target: S
 const NEW_VIEWERS_PER_HOUR = 256;
 
 export class Certificates {
-  readonly #copies: CertificateCopies;
+  readonly #copies: SealedCopies<StoredCertificate>;
   readonly #newViewers = new HourlyLimit(NEW_VIEWERS_PER_HOUR);
 
   constructor(
     private readonly owner: Owner,
     private readonly authority: Authority,
   ) {
-    this.#copies = new CertificateCopies(owner);
+    this.#copies = new SealedCopies(owner);
   }
 
   /** Certifies a member's key and records its grant. It adds the certificates of `ids`, or the stamp that they ask for. */

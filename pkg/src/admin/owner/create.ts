@@ -5,7 +5,8 @@ import { type ConfigChanges, changeConfig, defaultConfig, toNumbers } from "../b
 import { adminError } from "../base/error.js";
 import type { StreamClass, StreamRecord, Whole } from "../base/types.js";
 import { isDeletedAtProvider } from "../provider/operator.js";
-import { movedTo, wasDeleted } from "../state/standing.js";
+import { nextStream } from "../state/life-cycle.js";
+import { wasDeleted } from "../state/standing.js";
 import type { Owner } from "./owner.js";
 import { settingsOf } from "./settings.js";
 
@@ -43,7 +44,7 @@ export async function create(
     const stored = await owner.state.load();
     if (background.isKnown || stored.redirection || stored.members.length > 0)
       throw (await isDeletedAtProvider(owner))
-        ? wasDeleted(owner.streamId, stored.successor ?? movedTo(stored) ?? stored.awaits)
+        ? wasDeleted(owner.streamId, nextStream(stored))
         : adminError("admin/stream-lost", owner.streamId);
     const { adminKey, rotationKey } = await owner.publicKeys();
     // A chain that names several providers has no registry.

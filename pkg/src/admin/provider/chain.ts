@@ -38,6 +38,10 @@ export interface ChainOptions {
   readChain?: ChainReader;
   /** @internal The owner's encrypted state, which `backUpProvider` adds to the backup. */
   sealedState?: Uint8Array | undefined;
+  /** @internal How many streams `sealedState` does not cover. */
+  withoutState?: number | undefined;
+  /** @internal The owner whose streams get their `generation` in `listStreams`. */
+  generationsOf?: string | undefined;
   /** @internal The provider's usual URL, while `node` is a temporary one. */
   usualNode?: string | undefined;
 }
@@ -229,6 +233,7 @@ export class Chain {
   #refusal(status: number, body: Uint8Array): RemudaError {
     const { code, message } = jsonObject(body) ?? {};
     if (code === "stream-quarantined") return adminError("admin/stream-quarantined", String(message));
+    if (code === "backup-failed") return adminError("admin/refused", String(message));
     if (status === 413) return adminError("admin/refused", `${this.node} answers HTTP 413: the request is too large`);
     if (typeof message !== "string" || status === 429 || status >= 500)
       return this.#unreachable(message ?? `HTTP ${status}`);

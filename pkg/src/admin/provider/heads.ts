@@ -5,10 +5,11 @@ import { isName, toId } from "../../common/arguments.js";
 import { adminError, nullFor } from "../base/error.js";
 import type { StoredStream } from "../state/standing.js";
 import type { Chain } from "./chain.js";
-import type { Target } from "./operator.js";
+import type { StreamUsage, Target } from "./operator.js";
 import type { Platform } from "./platform.js";
 
 export const CURSOR = /^[0-9a-f]{80}$/;
+const HEADS_PER_REQUEST = 1_000;
 const ID = /^[0-9a-f]{64}$/;
 const PLACE = /^[0-9a-f]{32}$/;
 
@@ -53,6 +54,16 @@ export async function readHeads(
   if (Array.isArray(heads) && heads.length === lanes.length && heads.every((it) => it === null || isHead(it)))
     return heads;
   throw adminError("admin/unreachable", `${chain.node} answered with a malformed list of heads`);
+}
+
+/** Adds the authorization generations of one owner's streams, without opening them. An older provider adds none. */
+export async function addGenerations(chain: Chain, owner: string, streams: StreamUsage[]): Promise<void> {
+  for (let from = 0; from < streams.length; from += HEADS_PER_REQUEST) {
+    const part = streams.slice(from, from + HEADS_PER_REQUEST);
+    const lanes = part.map(({ streamId }): [string, string] => [streamId, "0".repeat(64)]);
+    const heads = await readHeads(chain, owner, lanes).catch(nullFor("admin/refused"));
+    for (const [index, stream] of part.entries()) if (heads?.[index]) stream.generation = heads[index].generation ?? 1;
+  }
 }
 
 /** Opens a stream, and makes the log name it and all its lanes again. */

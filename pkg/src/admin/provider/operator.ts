@@ -2,7 +2,7 @@
 import { RemudaError } from "../../common/error.js";
 import { adminError, nullFor } from "../base/error.js";
 import type { StreamClass } from "../base/types.js";
-import type { Chain } from "./chain.js";
+import type { Chain, ChainOptions } from "./chain.js";
 
 /** These requests copy or rewrite whole files. */
 const SLOW_TIMEOUT_MS = 3_600_000;
@@ -32,6 +32,8 @@ export interface StreamUsage {
   lanes: number;
   /** @internal Absent on a provider of release 0.4.0. */
   deletedLanes?: number;
+  /** @internal See `generationsOf`. */
+  generation?: number;
   sessions: number;
 }
 
@@ -92,9 +94,10 @@ export async function announceDeletion({ chain, streamId }: Target, owner: strin
   await chain.operate("POST", "/announce-deletion", { owner, stream: streamId }).catch(nullFor("admin/refused"));
 }
 
-export async function backUp(chain: Chain, sealedState?: Uint8Array): Promise<Backup> {
+export async function backUp(chain: Chain, { sealedState, withoutState }: ChainOptions): Promise<Backup> {
   await chain.registry();
-  return expectField<Backup>(await chain.operate("POST", "/backups", sealedState, SLOW_TIMEOUT_MS), "folder");
+  const path = withoutState ? `/backups?withoutState=${withoutState}` : "/backups";
+  return expectField<Backup>(await chain.operate("POST", path, sealedState, SLOW_TIMEOUT_MS), "folder");
 }
 
 function expectField<T>(answer: Record<string, unknown> | null, field: keyof T & string): T {

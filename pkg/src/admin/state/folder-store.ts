@@ -60,7 +60,10 @@ export function folderStore(folder: string): Required<Omit<StateStore, "set">> {
 /** The keys that a folder has values for. */
 export async function folderKeys(folder: string): Promise<string[]> {
   const names = await readdir(folder).catch(ifMissing([]));
-  return names.filter((name) => name.endsWith(".json")).map((name) => name.slice(0, -".json".length));
+  // On some disks, macOS adds a file `._NAME` beside each file.
+  return names
+    .filter((name) => name.endsWith(".json") && !name.startsWith("._"))
+    .map((name) => name.slice(0, -".json".length));
 }
 
 /** Every key and its value. It reads again until two passes agree, so that entries which refer to each other fit. */

@@ -28,6 +28,18 @@ export function requireAdmitted(state: StreamState, user: string): void {
   if (!member && state.isListOnly) throw adminError("admin/member-unlisted");
 }
 
+export type Standing = Pick<StoredMember, "isRemoved" | "readmissions">;
+
+/** How many times the user was removed or readmitted. Of two states, the one with more has the later decision. */
+export function decisionCount({ isRemoved, readmissions = 0 }: Standing): number {
+  return 2 * readmissions + Number(isRemoved);
+}
+
+export function markAdmitted(standing: Standing): void {
+  if (standing.isRemoved) standing.readmissions = (standing.readmissions ?? 0) + 1;
+  standing.isRemoved = false;
+}
+
 export function markRemoved(state: StreamState, user: string): void {
   if (state.members.some((it) => it.user === user && !it.isRemoved))
     state.authors?.removals.push({ user, until: null });
@@ -41,7 +53,7 @@ export function markRemoved(state: StreamState, user: string): void {
 export function confirmList(state: StreamState, users: string[], admitsNew: boolean): void {
   const listed = new Set(users);
   for (const { user } of state.members) if (!listed.has(user)) markRemoved(state, user);
-  for (const user of listed) memberOf(state, user).isRemoved = false;
+  for (const user of listed) markAdmitted(memberOf(state, user));
   delete state.isStale;
   delete state.isDoubted;
   if (admitsNew) delete state.isListOnly;

@@ -2,7 +2,7 @@
 import { toNumbers } from "../base/config.js";
 import { adminError } from "../base/error.js";
 import type { StreamClass, StreamRecord } from "../base/types.js";
-import type { StateFile } from "./state.js";
+import type { StreamState } from "./state.js";
 import type { StateList } from "./state-list.js";
 
 /** The provider at which a stream was opened. */
@@ -51,13 +51,21 @@ export interface NameState {
   recoveredIn?: string;
 }
 
+/** Every entry of the state has the few required fields of a stream's entry. */
+export type NameEntry = StreamState & NameState;
+
+interface NameFile {
+  load(): Promise<NameEntry>;
+  change<T>(mutate: (entry: NameEntry) => T): Promise<T>;
+}
+
 const MAX_NODES = 8;
 
 const countSuccessors = (streams: NamedStream[] = []): number => streams.filter((it) => it.isSuccessor).length;
 
 export class NameRecord {
   constructor(
-    readonly file: StateFile,
+    readonly file: NameFile,
     readonly name: string,
     private readonly allNames: StateList,
   ) {}

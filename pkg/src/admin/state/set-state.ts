@@ -5,12 +5,11 @@
  * that entry and then reads the list. One of the two therefore sees the other, in any process.
  */
 import type { Directory, Summary } from "./directory.js";
-import { markRemoved } from "./members.js";
-import { movedTo } from "./standing.js";
+import { lifeOf } from "./life-cycle.js";
+import { markAdmitted, markRemoved, type Standing } from "./members.js";
 import type { StateFile, StreamState } from "./state.js";
 
-interface Removal {
-  isRemoved: boolean;
+export interface Removal extends Standing {
   /** The streams from which the set has removed the user. */
   removedFrom: string[];
   /** The streams whose provider may not have applied the removal. */
@@ -52,7 +51,8 @@ export class SetState {
 
   setRemoved(user: string, isRemoved: boolean): Promise<void> {
     return this.#changeRemoval(user, (removal) => {
-      removal.isRemoved = isRemoved;
+      if (isRemoved) removal.isRemoved = true;
+      else markAdmitted(removal);
     });
   }
 
@@ -101,8 +101,8 @@ export class SetState {
     for (const id of ids) {
       const file = this.directory.stream(id);
       const state = await file.load();
-      const next = state.successor ?? (state.migration?.step === "done" ? movedTo(state) : undefined);
-      if (next) ids.add(next);
+      const life = lifeOf(state);
+      if (life.phase === "recovered" || (life.phase === "moved" && life.isDone)) ids.add(life.next);
       else if ((state.name ?? name) === name) streams.push({ file, state });
     }
     return streams;
@@ -128,7 +128,7 @@ function isLeaving({ members, revoked }: StreamState, user: string): boolean {
 }
 
 /** The generations are the highest that the state can explain. One that is too high costs a further rotation. */
-function storeRemoval(state: StreamState, user: string): void {
+export function storeRemoval(state: StreamState, user: string): void {
   const { revoked, published, facts, generation = 0, submitted = 0 } = state;
   markRemoved(state, user);
   state.revoked = {

@@ -2,6 +2,7 @@
 import type { RemudaError } from "../../common/error.js";
 import { adminError } from "../base/error.js";
 import type { Directory } from "./directory.js";
+import { lifeOf, nextStream } from "./life-cycle.js";
 import type { NamedStream } from "./names.js";
 import type { StreamState } from "./state.js";
 
@@ -10,18 +11,12 @@ export interface StoredStream {
   state: StreamState;
 }
 
-/** The stream to which a migration has moved this one. Only a migration stores a node, or passes the step `redirect`. */
-export function movedTo({ migration }: StreamState): string | undefined {
-  if (!migration || migration.step === "copy") return undefined;
-  return migration.node !== undefined || migration.step !== "redirect" ? migration.target : undefined;
-}
-
 /** Follows recoveries and migrations to the stream that has the tenant's members and decisions now. */
 export async function findCurrent(directory: Directory, first: string): Promise<StoredStream> {
   const visited = new Set<string>();
   for (let streamId = first; ; ) {
     const state = await directory.stream(streamId).load();
-    const next = state.successor ?? movedTo(state) ?? state.awaits;
+    const next = nextStream(state);
     visited.add(streamId);
     // A migration's target and its source name each other for a moment.
     if (!next || visited.has(next)) return { streamId, state };
@@ -60,19 +55,21 @@ export function requireNotDeleted({ isDeleted }: { isDeleted?: boolean }): void 
 /** Throws unless the stream has the tenant's data. */
 export function requireArrived(state: StreamState): void {
   requireNotDeleted(state);
-  if (state.awaits)
+  const life = lifeOf(state);
+  const awaited = life.phase === "awaiting" ? life.next : life.phase === "recovered" && life.awaited;
+  if (awaited)
     throw adminError(
       "admin/migrating",
-      `the name still stands for ${state.awaits}, at another provider or under other keys; migrate that stream, or run \`remuda stream recover\` with --lost if it is gone`,
+      `the name still stands for ${awaited}, at another provider or under other keys; migrate that stream, or run \`remuda stream recover\` with --lost if it is gone`,
     );
 }
 
 /** Throws unless a decision that is stored in this state holds for the tenant. */
 export function requireInCharge(state: StreamState): void {
   requireArrived(state);
-  const target = movedTo(state);
-  if (target && !state.successor)
-    throw adminError("admin/migrating", `it has moved to ${target} at ${state.migration?.node ?? "its new provider"}`);
+  const life = lifeOf(state);
+  if (life.phase === "moved")
+    throw adminError("admin/migrating", `it has moved to ${life.next} at ${life.node ?? "its new provider"}`);
 }
 
 export function unknownStream(streamId: string): RemudaError {

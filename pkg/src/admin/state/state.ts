@@ -6,7 +6,7 @@ import { ceilingMs } from "../../common/backoff.js";
 import { describe } from "../../common/common-error.js";
 import { adminError } from "../base/error.js";
 import type { PinnedFacts } from "./facts.js";
-import type { NameState } from "./names.js";
+import type { StoredLife } from "./life-cycle.js";
 
 /** Where a copy has put the records of its source. */
 export type Places = Omit<PlaceMap, "streamId">;
@@ -48,21 +48,17 @@ export interface Device {
 export interface StoredMember extends Member {
   /** By member key, unless there is nothing to record. Release 0.4.0 had no such field, and enrolled every device. */
   devices?: Record<string, Device>;
+  /** How many removals the owner has undone. It orders the decisions of two states. Release 0.6.0 did not count. */
+  readmissions?: number;
 }
 
-export interface StreamState extends NameState {
+export interface StreamState extends StoredLife {
   version: 1;
   members: StoredMember[];
   /** The tenant's name, in its normal form. Release 0.4.0 did not store it. */
   name?: string;
   /** How many instructions to create the stream were submitted and not refused. It goes when the stream is opened. */
   creations?: number;
-  /** The stream that has the name. This one admits nobody before a migration or recovery has replaced that one. */
-  awaits?: string;
-  /** The owner has deleted the tenant, with every earlier stream. */
-  isDeleted?: true;
-  /** The owner has closed the stream. */
-  isClosed?: true;
   /** In a stream set: how many of `members` have this tenant in their list of names. */
   indexedMembers?: number;
   /** Absent on a real chain, and until a release after 0.3.0 has opened the stream. */
@@ -85,22 +81,14 @@ export interface StreamState extends NameState {
   isListOnly?: true;
   /** By member key: the `firstKey` of a device that an earlier release has admitted. */
   firstKeys?: Record<string, number>;
-  migration?: {
-    target: string;
-    /** The URL of the target. A recovery stores none. */
-    node?: string;
-    step: "copy" | "redirect" | "close" | "done";
-    result?: MigrationResult;
-    places?: Places;
-  };
   /** The stream whose records are copied into this one. It is set once this one is known to hold no others. */
   copiedFrom?: string;
   /** Held by the call that is migrating or recovering the stream. */
   copyLease?: { holder: string; renewals: number };
-  /** The stream that a recovery has put in this one's place. */
-  successor?: string;
   /** Present if this stream has replaced another. */
   redirection?: Redirection;
+  /** The provider has an encrypted copy of `redirection`. */
+  hasStoredLinks?: true;
   /** The configuration that the owner has last set. A copy takes its retention, and a recovery without the provider all of it. */
   config?: Record<string, number>;
   /** The `config` in the application's code when it was last applied, and the start of the server that applied it. */

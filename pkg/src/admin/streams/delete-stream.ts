@@ -4,8 +4,9 @@ import { nullFor, nullIfLost } from "../base/error.js";
 import type { Owner } from "../owner/owner.js";
 import { announceDeletion, deleteStream } from "../provider/operator.js";
 import { isClosed, requireCurrent } from "../state/generation.js";
+import { lifeOf } from "../state/life-cycle.js";
 import type { NamedStream } from "../state/names.js";
-import { movedTo, requireInCharge } from "../state/standing.js";
+import { requireInCharge } from "../state/standing.js";
 import { isBlank, type StreamState } from "../state/state.js";
 import { withCopyLease } from "./copy-lease.js";
 import { rediscover } from "./successor-link.js";
@@ -26,12 +27,12 @@ export async function deleteSelected(found: Owner, selection: Selection, name?: 
   // A wrong token or provider must not leave a decision behind.
   await owner.chain.registry();
   const state = await owner.state.load();
-  if (selection === "id" && (isBlank(state) || state.successor || state.awaits || movedTo(state)))
-    return deleteStream(owner);
-  if (state.successor) return deleteSelected(owner.of(state.successor), selection);
-  if (selection === "name" && state.migration?.step === "done")
+  const life = lifeOf(state);
+  if (selection === "id" && (isBlank(state) || "next" in life)) return deleteStream(owner);
+  if (life.phase === "recovered") return deleteSelected(owner.of(life.next), selection);
+  if (selection === "name" && life.phase === "moved" && life.isDone)
     return eraseAll(owner, [owner.streamId, ...predecessorsOf(state)]);
-  if (!state.isDeleted) {
+  if (life.phase !== "deleted") {
     const stream = (await owner.read().catch(nullIfLost))?.stream;
     const successor = stream && (await rediscover(owner, stream));
     if (successor) return deleteSelected(successor, selection, name);
@@ -52,7 +53,7 @@ export async function deleteSelected(found: Owner, selection: Selection, name?: 
 }
 
 /** Carries out a stored deletion. The lease ends a copy that is still running, so that it leaves no stream behind. */
-export function eraseTenant(owner: Owner): Promise<void> {
+export function eraseTenant(owner: Owner, reach: "every provider" | "this provider" = "every provider"): Promise<void> {
   return withCopyLease(owner.state, {}, async () => {
     const state = await owner.state.load();
     const record = state.name === undefined ? undefined : await owner.directory.record(state.name);
@@ -62,6 +63,7 @@ export function eraseTenant(owner: Owner): Promise<void> {
     if (target && (await owner.of(target).state.load()).copiedFrom === owner.streamId) ids.push(target);
     await eraseAll(owner, ids);
     await announceDeletion(owner, owner.directory.address);
+    if (reach === "this provider") return;
     const context = await owner.chain.context();
     for (const stream of streams) if (stream.context !== context) await eraseElsewhere(owner, stream);
   });

@@ -10,6 +10,7 @@ import { create } from "../owner/create.js";
 import { pinExpiry } from "../owner/expiry.js";
 import { type Opening, Owner } from "../owner/owner.js";
 import { applyDeclared } from "../owner/settings.js";
+import { mayHaveLinks, recallLinks } from "../owner/stored-links.js";
 import type { ChainOptions } from "../provider/chain.js";
 import { Chain } from "../provider/chain.js";
 import { isDeletedAtProvider } from "../provider/operator.js";
@@ -184,7 +185,9 @@ export async function reserveFirst(platform: Platform, options: CreateStreamOpti
 /** A state that has no record of the stream stays unchanged, until it admits or confirms a member. */
 async function open(found: Owner, stream: StreamRecord, how: Opening, isKnown: boolean): Promise<StreamAdmin> {
   const owner = found.with(how);
-  const successor = how.isByName ? await rediscover(owner, stream) : null;
+  const links = mayHaveLinks(stream) ? await recallLinks(owner) : undefined;
+  const replacement = links?.successor && isBlank(links) ? owner.of(links.successor) : null;
+  const successor = how.isByName ? ((await rediscover(owner, stream)) ?? replacement) : null;
   if (successor) return open(successor, (await successor.read()).stream, how, false);
   await owner.requireKeys(stream);
   if (isKnown || !owner.state.isDurable || !isBlank(await owner.state.load())) await owner.register(stream);

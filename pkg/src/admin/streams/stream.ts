@@ -32,7 +32,7 @@ import type { StreamUsage } from "../provider/operator.js";
 import { isDeletedAtProvider, readUsage } from "../provider/operator.js";
 import { allowExpiry, storeConfig } from "../state/facts.js";
 import { account, isClosed, requireCurrent } from "../state/generation.js";
-import { checkUser, checkUsers, confirmList, markRemoved, memberOf } from "../state/members.js";
+import { checkUser, checkUsers, confirmList, markAdmitted, markRemoved, memberOf } from "../state/members.js";
 import { findCurrent, requireArrived, requireInCharge, requireNotDeleted } from "../state/standing.js";
 import { type Change, isBlank, type Member, type StateFile } from "../state/state.js";
 import { deleteSelected, replacedHere } from "./delete-stream.js";
@@ -118,7 +118,7 @@ export class StreamAdmin {
   /** Every user who was ever admitted or removed. */
   members(options: Abortable = {}): Promise<Member[]> {
     return abortable(options, async () =>
-      (await (await this.latest()).state.load()).members.map(({ devices, ...member }) => member),
+      (await (await this.latest()).state.load()).members.map(({ devices, readmissions, ...member }) => member),
     );
   }
 
@@ -143,7 +143,8 @@ export class StreamAdmin {
         requireCurrent(state, stream);
         account(state, stream);
         const member = memberOf(state, user);
-        [wasRemoved, member.isRemoved] = [member.isRemoved, false];
+        wasRemoved = member.isRemoved;
+        markAdmitted(member);
         if (device) enrolDevice(member, device);
         return state;
       });

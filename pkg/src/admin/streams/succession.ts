@@ -1,11 +1,16 @@
-/** Handing a tenant to its next stream: the members, the owner's decisions and the signed redirection. */
+/** Handing a tenant to its next stream: the settings, the members, the owner's decisions and the signed redirection. */
 import { placeMapsMessage } from "../../access/place-map.js";
 import { redirectionMessage } from "../../access/redirection.js";
 import type { Redirection } from "../../access/types.js";
+import { defaultConfig, keepsHistory } from "../base/config.js";
+import { inheritAdminKey } from "../members/admin-key.js";
 import { revoke } from "../members/revocation.js";
 import { inheritDeletions } from "../owner/deleted-documents.js";
 import type { Owner } from "../owner/owner.js";
+import { configure, inheritConfigured, pick } from "../owner/settings.js";
+import { storeRedirection } from "../owner/stored-links.js";
 import { withMap } from "../records/copy-places.js";
+import { retentionOf } from "../state/facts.js";
 import { markRemoved, memberOf } from "../state/members.js";
 import type { StreamState } from "../state/state.js";
 import type { StreamAdmin } from "./stream.js";
@@ -28,13 +33,28 @@ export async function signRedirection(
   return { ...redirection, places: { maps, signatures } };
 }
 
-/** `signer` has the keys of the old stream, which may no longer exist. Calling it again does no harm. */
-export async function succeed(signer: Owner, old: StreamState, to: StreamAdmin, isCopiedById: boolean): Promise<void> {
+export interface Handover {
+  purpose: "migration" | "recovery";
+  isCopiedById: boolean;
+  /** False if the old stream is lost or closed. */
+  isSourceOpen: boolean;
+}
+
+/**
+ * Passes the settings, the admin key, the members and the deletions of `old` to the tenant's next stream.
+ * `signer` has the keys of the old stream. Calling it again does no harm.
+ */
+export async function succeed(signer: Owner, old: StreamState, to: StreamAdmin, handover: Handover): Promise<void> {
+  const { purpose, isCopiedById, isSourceOpen } = handover;
+  if (purpose === "migration") await migrateSettings(signer, old, to.owner, true);
+  else await copySettings(old, to.owner);
+  if (isSourceOpen) await inheritAdminKey(signer, to.owner);
   const redirection = await signRedirection(signer, old, to, isCopiedById);
   const inherit = (state: StreamState): void => {
-    for (const { user, isRemoved } of old.members) {
+    for (const { user, isRemoved, readmissions } of old.members) {
       if (isRemoved) markRemoved(state, user);
-      else memberOf(state, user);
+      const member = memberOf(state, user);
+      if (readmissions) member.readmissions ??= readmissions;
     }
     if (old.isListOnly) state.isListOnly = true;
     if (old.indexedMembers !== undefined && old.name === state.name) state.indexedMembers ??= 0;
@@ -42,10 +62,32 @@ export async function succeed(signer: Owner, old: StreamState, to: StreamAdmin, 
   };
   // The new generation shows on the chain that the stream has state, so a loss of that state is noticed.
   await to.state.exclusive((change) => revoke(to.owner, change, inherit, { keepsKey: true }));
+  await storeRedirection(to.owner);
   await inheritDeletions(old, to.owner, isCopiedById);
   const state = await to.state.change((stored) => {
     delete stored.awaits;
     return stored;
   });
   await to.owner.directory.indexMembers(to.state, state);
+}
+
+/** A recovery's successor has no settings of its own. */
+async function copySettings({ name, config = {}, declared, overridden }: StreamState, to: Owner): Promise<void> {
+  const { config: own } = await to.state.load();
+  const changes = pick(config, (field, value) => value !== own?.[field]);
+  if (Object.keys(changes).length > 0) await configure(to, changes);
+  await to.state.change((state) => {
+    Object.assign(state, { name, declared, overridden, creations: undefined });
+  });
+}
+
+/** A migration's target gets the fields that `configure` has set. With the default retention, it would also drop a kept history. */
+export async function migrateSettings(from: Owner, old: StreamState, to: Owner, isFinal: boolean): Promise<void> {
+  const [{ stream: source }, { stream: target }] = await Promise.all([from.read(), to.read()]);
+  if (source.deliveryClass === target.deliveryClass) await inheritConfigured(old, to, target, isFinal);
+  const retentionMs = retentionOf(old, source);
+  const targetMs = retentionOf(await to.state.load(), target);
+  const isDefault = targetMs === Number(defaultConfig(target.deliveryClass).retentionMs);
+  if (isDefault && retentionMs > targetMs && keepsHistory(source.deliveryClass, retentionMs))
+    await configure(to, { retentionMs });
 }

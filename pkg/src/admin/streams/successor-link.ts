@@ -3,11 +3,13 @@
  * find the successor. `spec/REDIRECTIONS.md` describes the format.
  */
 
+import { nullIfLost } from "../base/error.js";
 import { randomHex } from "../base/keys.js";
 import type { StreamRecord } from "../base/types.js";
 import { type Background, type Creation, create } from "../owner/create.js";
 import type { Owner } from "../owner/owner.js";
 import { submitConfig } from "../owner/settings.js";
+import { recallLinks } from "../owner/stored-links.js";
 import { isClosed } from "../state/generation.js";
 import { signRedirection } from "./succession.js";
 
@@ -64,7 +66,9 @@ export async function rediscover(owner: Owner, stream: StreamRecord): Promise<Ow
   if (tag !== maxAppendBytesPerSec) return null;
   const successor = await owner.ofNonce(BigInt(`0x${successorNonce}`));
   const to = { context: await owner.chain.context(), streamId: successor.streamId };
-  const redirection = await signRedirection(owner, await owner.state.load(), to, true);
+  // The closed stream may have had predecessors itself. Only the successor's own copy also has the places.
+  await recallLinks(successor).catch(nullIfLost);
+  const redirection = await signRedirection(owner, await recallLinks(owner), to, true);
   await successor.state.change((state) => {
     state.redirection ??= redirection;
   });

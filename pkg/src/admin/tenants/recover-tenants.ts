@@ -8,6 +8,7 @@ import { checkOwnerKeys, randomHex } from "../base/keys.js";
 import { Chain } from "../provider/chain.js";
 import { isDeletedAtProvider, lastStart, listStreams } from "../provider/operator.js";
 import type { Platform } from "../provider/platform.js";
+import type { CopyProgress } from "../records/copy-progress.js";
 import { Directory, type Summary } from "../state/directory.js";
 import { findRollback, isClosed, isStale } from "../state/generation.js";
 import { checkUsers } from "../state/members.js";
@@ -31,8 +32,10 @@ export interface RecoverTenantsOptions extends OwnerOptions, Abortable {
   force?: boolean;
   /** Keeps admitting new users to tenants whose state is outdated. Pass it only if `remove` or your `authorize` covers every removed user. */
   admitNew?: boolean;
-  /** @internal The caller has put the backup in place itself. */
-  hasBackup?: boolean;
+  /** @internal A restore's action for each tenant. That restore has put the backup in place itself. */
+  planned?: ReadonlyMap<string, TenantRecovery["action"]>;
+  /** @internal */
+  onTenantProgress?(name: string, progress: CopyProgress): void;
   /** Users to remove from every tenant, because the state may predate their removal. */
   remove?: readonly string[];
   /** Shows the plan to the owner. Nothing changes unless it returns true. */
@@ -55,6 +58,13 @@ export interface TenantRecovery extends Partial<RecoveryPlan> {
   result?: MigrationResult & { streamId: string };
   error?: RemudaError;
 }
+
+/** The actions that the owner's decision alone determines. */
+export const ENDED_ACTIONS: Partial<Record<Tenant["status"], TenantRecovery["action"]>> = {
+  deleted: "delete",
+  closed: "close",
+  moved: "skip",
+};
 
 const PARALLEL_READS = 8;
 /** Each recovery runs two clients in threads of their own. */
@@ -88,8 +98,8 @@ export async function recoverTenants(platform: Platform, options: RecoverTenants
   await each(work, PARALLEL_READS, ({ tenant, outcome }) =>
     attempt(outcome, () => plan(platform, options, tenant, recoveryRun)),
   );
-  if (!lost) await requireData(chain, directory, work, options.hasBackup);
-  else if (!options.force) await requireAllGone(chain, directory, work);
+  if (!lost && !options.planned) await requireData(chain, directory, work);
+  if (lost && !options.force) await requireAllGone(chain, directory, work);
   const outcomes = work.map(({ outcome }) => outcome);
   if ((await confirm(outcomes.map((outcome) => ({ ...outcome })))) !== true) throw adminError("admin/not-confirmed");
   await summary.change((stored: Summary) => {
@@ -118,7 +128,7 @@ type Work = { tenant: Tenant; outcome: TenantRecovery }[];
  * A backup lacks only the youngest tenants. A provider that lacks the oldest one has not got its data yet, although a
  * running server may have created new tenants there.
  */
-async function requireData(chain: Chain, directory: Directory, work: Work, hasBackup = false): Promise<void> {
+async function requireData(chain: Chain, directory: Directory, work: Work): Promise<void> {
   const context = await chain.context();
   const own: { isLost: boolean; streamId: string; createdAtMs: number }[] = [];
   for (const { tenant, outcome } of work) {
@@ -131,7 +141,7 @@ async function requireData(chain: Chain, directory: Directory, work: Work, hasBa
   if (own.length === 0 && work.some(isElsewhere) && work.every(({ outcome }) => outcome.action !== "copy"))
     throw adminError("admin/stream-lost", `no tenant belongs to the provider at ${chain.usualNode}`);
   const lostAtMs = own.reduce((least, it) => (it.isLost ? Math.min(least, it.createdAtMs) : least), Infinity);
-  if (lostAtMs === Infinity || hasBackup || chain.isIndependent) return;
+  if (lostAtMs === Infinity || chain.isIndependent) return;
   const present = new Set((await listStreams(chain)).map(({ streamId }) => streamId));
   for (const { streamId, createdAtMs } of own)
     if (createdAtMs <= lostAtMs && (present.has(streamId) || (await isDeletedAtProvider({ chain, streamId })))) return;
@@ -159,8 +169,8 @@ async function plan(
   { name, status, streamId }: Tenant,
   run: string,
 ): Promise<Partial<TenantRecovery>> {
-  if (status === "deleted" || status === "closed") return { action: status === "deleted" ? "delete" : "close" };
-  if (status === "moved") return {};
+  const ended = ENDED_ACTIONS[status];
+  if (ended) return { action: ended };
   const owner = await findOwner(platform, { ...options, streamId });
   const { streams = [], recoveredIn } = await (await owner.directory.record(name)).file.load();
   const context = await owner.chain.context();
@@ -181,6 +191,7 @@ async function plan(
       "admin/no-stream",
       "it is deleted there, but not in the state; if you deleted it, delete it again",
     );
+  if (options.planned?.get(name) === "copy") throw adminError("admin/stream-lost", "none of its streams is open");
   return { action: "lost", ...(await prepare(platform, { ...named, lost: true, force: false }, true)).plan };
 }
 
@@ -191,13 +202,15 @@ async function carryOut(
   action: TenantRecovery["action"],
 ): Promise<Partial<TenantRecovery>> {
   const owner = await findOwner(platform, { ...options, streamId });
-  if (action === "delete") await eraseTenant(owner);
+  // A restore may be a drill, so it changes no other provider.
+  if (action === "delete") await eraseTenant(owner, options.planned ? "this provider" : "every provider");
   for (const id of action === "close" ? [streamId, ...otherStreamIds] : []) {
     const stream = await recordOf(owner.of(id));
     if (stream && !isClosed(stream)) await owner.submit({ type: "CloseStream", streamId: id });
   }
   if (action !== "copy" && action !== "lost") return {};
-  const recovery = { ...options, name, lost: action === "lost", force: false, confirm: () => true };
+  const onProgress = (progress: CopyProgress): void => options.onTenantProgress?.(name, progress);
+  const recovery = { onProgress, ...options, name, lost: action === "lost", force: false, confirm: () => true };
   const { stream, members, removed, admitsNew, ...result } = await recoverStream(platform, recovery, true);
   return { members, removed, admitsNew, result: { ...result, streamId: stream.streamId } };
 }

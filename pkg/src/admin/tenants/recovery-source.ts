@@ -86,7 +86,12 @@ export async function earlierDecisions(owner: Owner): Promise<Partial<StreamStat
     const { name, config, declared, overridden, isListOnly, deletedDocuments, authors, expiry } = old;
     const decisions = {
       ...{ name, config, declared, overridden, isListOnly, deletedDocuments, configBlock: null },
-      members: old.members.map(({ user, isRemoved }) => ({ user, isRemoved, memberKeys: [] })),
+      members: old.members.map(({ user, isRemoved, readmissions }) => ({
+        user,
+        isRemoved,
+        readmissions,
+        memberKeys: [],
+      })),
       indexedMembers: old.indexedMembers && 0,
       deletedLanes: old.deletedLanes?.map((lane) => later.reduce((nonce, id) => laneId(id, nonce), lane)),
       authors: authors && {

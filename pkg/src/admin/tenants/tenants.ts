@@ -4,6 +4,7 @@ import { invalid, toId } from "../../common/arguments.js";
 import { checkOwnerKeys, type OwnerKeys } from "../base/keys.js";
 import type { Platform } from "../provider/platform.js";
 import { Directory } from "../state/directory.js";
+import { type Life, lifeOf } from "../state/life-cycle.js";
 import { findCurrentOf } from "../state/standing.js";
 import { isBlank, type StateStore, toStore } from "../state/state.js";
 
@@ -30,9 +31,26 @@ export interface Tenant {
   otherStreamIds: string[];
 }
 
+/** A tenant's current stream is `awaiting`, `recovered` or `moved` only while two streams name each other. */
+const STATUSES: Record<Life["phase"], Tenant["status"]> = {
+  active: "active",
+  awaiting: "active",
+  copying: "migrating",
+  recovered: "migrating",
+  moved: "migrating",
+  closed: "closed",
+  deleted: "deleted",
+};
+
 export async function listTenants(platform: Platform, options: ListTenantsOptions): Promise<Tenant[]> {
   if (options.state === undefined) throw invalid("state", "set, because only it has the names", undefined);
-  const directory = new Directory(toStore(platform, options.state), checkOwnerKeys(options.keys).owner);
+  return tenantsOf(new Directory(toStore(platform, options.state), checkOwnerKeys(options.keys).owner), options);
+}
+
+export async function tenantsOf(
+  directory: Directory,
+  options: Omit<ListTenantsOptions, "keys" | "state"> = {},
+): Promise<Tenant[]> {
   const wanted = options.streamId === undefined ? undefined : toId(options.streamId, "streamId");
   const known = options.only ?? (wanted && (await directory.stream(wanted).load()).name);
   const names = known ? [known] : new Set([...(await directory.names.all()), ...(await directory.releasedNames())]);
@@ -52,10 +70,10 @@ async function describe(directory: Directory, name: string): Promise<Tenant | un
   const { streamId, state } = current;
   const ids = new Set([...streams.map((it) => it.streamId), ...copies]);
   const node = streams.find((it) => it.streamId === streamId)?.nodes?.at(-1);
-  const whileOwn = state.isClosed ? "closed" : state.migration ? "migrating" : "active";
+  const { phase } = lifeOf(state);
   // A server may have found the successor of a recovery that the state lacks.
   const isOwn = ids.has(streamId) || (isBlank(state) && state.redirection !== undefined);
-  const status = state.isDeleted ? "deleted" : isOwn ? whileOwn : "moved";
+  const status = isOwn || phase === "deleted" ? STATUSES[phase] : "moved";
   ids.delete(streamId);
   return { name: spelling, status, streamId, ...(node && { node }), otherStreamIds: [...ids] };
 }

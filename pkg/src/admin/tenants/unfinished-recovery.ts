@@ -23,6 +23,7 @@ export async function canResume(
   owner: Owner,
   started: StartedRecovery,
   providerStart: number | undefined,
+  needsAuthors = false,
 ): Promise<boolean> {
   if ((started.providerStart ?? providerStart) !== providerStart) return false;
   const successor = await owner.ofNonce(BigInt(`0x${started.successorNonce}`));
@@ -33,6 +34,8 @@ export async function canResume(
   ];
   if (target ? isClosed(target) || isStale(copy, target) : copy.facts) return false;
   if (old.successor || started.isLost) return true;
+  // The earlier attempt lacked the option, so its copies have no signatures.
+  if (needsAuthors && target && !copy.authors) return false;
   if (!source || isClosed(source)) return false;
   // A member's first request after `unlock` settles its revocation.
   return (

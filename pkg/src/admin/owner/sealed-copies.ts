@@ -1,40 +1,36 @@
 /**
- * Encrypted copies of a stream's certificates at Remuda's provider. With them, a server verifies the authors whom a
- * copy of its state has admitted, and those that it has lost. The provider can withhold a copy, but not read or forge one.
+ * Encrypted copies of a stream's certificates and links at Remuda's provider. With them, a server verifies the authors
+ * whom a copy of its state has admitted, and those that it has lost.
+ * The provider can withhold a copy, but not read or forge one.
  */
-import type { Statement } from "../../authors/format.js";
 import { concatenate } from "../../common/concatenate.js";
 import { bytesToHex, hexToBytes } from "../../common/hex.js";
 import { nullFor } from "../base/error.js";
 import type { Owner } from "./owner.js";
-import type { WriteRights } from "./write-rights.js";
-
-/** An earlier release stored no `rights`. */
-export interface StoredCertificate extends Statement {
-  rights?: WriteRights;
-}
 
 const IV_BYTES = 12;
 /** Hides the length of the user's id. */
 const PADDING = 128;
-/** A provider may lack the route or refuse a large copy, and a server may lack the token. The state alone has the certificate then. */
+/** A provider may lack the route or refuse a large copy, and a server may lack the token. The state alone has the value then. */
 const nullIfUnavailable = nullFor("admin/refused", "admin/operator-token");
 
-export class CertificateCopies {
+export class SealedCopies<T> {
   constructor(private readonly owner: Owner) {}
 
-  async store(id: string, certificate: StoredCertificate): Promise<void> {
-    const [text, iv] = [JSON.stringify(certificate), crypto.getRandomValues(new Uint8Array(IV_BYTES))];
+  /** Resolves to whether the provider has taken the copy. */
+  async store(id: string, value: T): Promise<boolean> {
+    const [text, iv] = [JSON.stringify(value), crypto.getRandomValues(new Uint8Array(IV_BYTES))];
     const padded = new TextEncoder().encode(text.padEnd(Math.ceil(text.length / PADDING) * PADDING));
     const sealed = await crypto.subtle.encrypt(algorithm(id, iv), await this.#key(), padded);
-    await this.#exchange({ put: { [id]: bytesToHex(concatenate([iv, new Uint8Array(sealed)])) } });
+    const answer = await this.#exchange({ put: { [id]: bytesToHex(concatenate([iv, new Uint8Array(sealed)])) } });
+    return answer !== null;
   }
 
   /** One result for each id. It is null if the copy is missing or does not decrypt. */
-  async find(ids: readonly string[]): Promise<(StoredCertificate | null)[]> {
+  async find(ids: readonly string[]): Promise<(T | null)[]> {
     if (ids.length === 0) return [];
     const [copies, key] = await Promise.all([this.#exchange({ get: ids }), this.#key()]);
-    const open = async (id: string): Promise<StoredCertificate | null> => {
+    const open = async (id: string): Promise<T | null> => {
       if (!copies?.[id]) return null;
       const bytes = hexToBytes(String(copies[id]));
       const text = await crypto.subtle.decrypt(algorithm(id, bytes.slice(0, IV_BYTES)), key, bytes.slice(IV_BYTES));

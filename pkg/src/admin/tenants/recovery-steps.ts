@@ -1,0 +1,276 @@
+import { RemudaError } from "../../common/error.js";
+import { adminError, nullFor } from "../base/error.js";
+import type { StreamRecord } from "../base/types.js";
+import { type Copied, copyStream } from "../copies/copy-stream.js";
+import { inheritAdminKey } from "../members/admin-key.js";
+import { revoke, submitAccounted } from "../members/revocation.js";
+import { enableAuthors, inheritAuthors } from "../owner/authors.js";
+import { type Creation, create } from "../owner/create.js";
+import { deleteBeforeCopy } from "../owner/deleted-documents.js";
+import type { Owner } from "../owner/owner.js";
+import { configure, laterSettings, pick, submitConfig } from "../owner/settings.js";
+import { announceSuccessor } from "../provider/heads.js";
+import { isDeletedAtProvider } from "../provider/operator.js";
+import { ALL_LOST } from "../records/copy-places.js";
+import { storeConfig } from "../state/facts.js";
+import { isClosed } from "../state/generation.js";
+import { confirmList, markAdmitted, markRemoved, memberOf } from "../state/members.js";
+import type { StartedRecovery } from "../state/names.js";
+import { requireNotDeleted } from "../state/standing.js";
+import type { MigrationResult, StreamState } from "../state/state.js";
+import { manage, ownerNonce, reserveFirst } from "../streams/open.js";
+import type { StreamAdmin } from "../streams/stream.js";
+import { succeed } from "../streams/succession.js";
+import { writeLink } from "../streams/successor-link.js";
+import type { Prepared, RecoverOptions, Recovery } from "./recover.js";
+import { earlierDecisions, needsCurrentKey } from "./recovery-source.js";
+import { cancelUnlock, recordOf } from "./unfinished-recovery.js";
+
+/** A stream that has nothing to copy. */
+export const NOTHING: MigrationResult = {
+  records: 0,
+  proven: 0,
+  unreadable: 0,
+  hasGap: true,
+  lanes: {},
+  documents: 0,
+  incomplete: [],
+};
+
+/** The limits that the copied records must fit. */
+const CAPACITIES = ["retainedBytesLimit", "maxLanes", "maxMessageBytes"];
+
+interface Run extends Prepared {
+  recovery: StartedRecovery;
+  options: RecoverOptions;
+  /** The source's record, unless the source is lost or closed. */
+  open: StreamRecord | null;
+}
+
+type Kind = RecoverOptions & Creation & { config: Record<string, number> };
+
+export async function runSteps(
+  prepared: Prepared,
+  recovery: StartedRecovery,
+  options: RecoverOptions,
+): Promise<Recovery> {
+  const { owner, current, names, isLost, plan } = prepared;
+  requireNotDeleted(await current.state.load());
+  // An earlier call may have closed the stream meanwhile.
+  const record = isLost ? null : (await owner.read()).stream;
+  const run: Run = { ...prepared, recovery, options, record, open: record && !isClosed(record) ? record : null };
+
+  await completeSource(run);
+  const kind = successorKind(run);
+  const to = await createSuccessor(run, kind);
+  await lockMembers(run, to);
+  const result = (await current.state.load()).migration?.result ?? (await copyData(run, to, kind));
+  await redirect(run, to);
+  await takeName(run, to, kind);
+  await closeSource(run, to);
+  await names.finish();
+  return { ...result, ...plan, stream: to };
+}
+
+/** Stores the decisions, options and settings that the source's state has lost. */
+async function completeSource({ owner, current, names, draft, earlier, open, options }: Run): Promise<void> {
+  if (earlier && (await earlierDecisions(owner))) {
+    await names.addCopy(owner.streamId);
+    await owner.state.change((state) => Object.assign(state, earlier));
+  }
+  if (options.authors) await enableAuthors(owner.state);
+  if (open && !draft.successor) await reconcileSettings(owner, current, draft, open);
+}
+
+function successorKind({ source, draft, options }: Run): Kind {
+  // The backup may predate a `configure`. Its records must still fit until they are copied.
+  const config = { ...source.config, ...draft.config, ...largerCapacities(source.config, draft.config) };
+  const authors = Boolean(draft.authors ?? options.authors);
+  return { ...options, class: source.class, encrypted: source.encrypted, config, authors };
+}
+
+function largerCapacities(config: Record<string, number>, than: Record<string, number> = {}): Record<string, number> {
+  return pick(config, (field, value) => CAPACITIES.includes(field) && value > (than[field] ?? 0));
+}
+
+async function createSuccessor({ first, names, draft, recovery }: Run, kind: Kind): Promise<StreamAdmin> {
+  const nonce = BigInt(`0x${recovery.successorNonce}`);
+  const successor = await first.ofNonce(nonce);
+  await names.addCopy(successor.streamId);
+  const to = await manage(successor, await create(successor, nonce, kind));
+  await inheritAuthors(draft.authors, to.state);
+  return to;
+}
+
+/** Stores the confirmed members, and admits nobody from here on. */
+async function lockMembers({ owner, current, open, plan, add, remove, options }: Run, to: StreamAdmin): Promise<void> {
+  const lock = (state: StreamState): void => {
+    requireNotDeleted(state);
+    // A member who has joined since the list was shown stays, unless the list replaces stale state.
+    if (state.isStale || state.isDoubted || !plan.admitsNew)
+      confirmList(state, plan.members, options.admitNew === true);
+    else if (options.admitNew) delete state.isListOnly;
+    cancelUnlock(state);
+    for (const user of add) markAdmitted(memberOf(state, user));
+    for (const user of remove) markRemoved(state, user);
+    if (state.migration?.target !== to.streamId) state.migration = { target: to.streamId, step: "copy" };
+  };
+  if (open && current === owner) return lockOut(owner, current, open, lock);
+  if (open) await lockOut(owner, current, open, undefined);
+  await current.state.change(lock);
+}
+
+async function copyData(run: Run, to: StreamAdmin, { config }: Kind): Promise<MigrationResult> {
+  // Only the owner can say that there is nothing to copy.
+  if (!run.open && !run.isLost) {
+    await abandon(run, to);
+    throw adminError("admin/stream-lost", "it is closed; first try again, which looks for a later stream");
+  }
+  // An earlier call may have created the successor before a `configure`.
+  const room = largerCapacities(config, (await to.state.load()).config);
+  if (Object.keys(room).length > 0) await configure(to.owner, room);
+  const copied = run.open ? await copySource(run, to) : { result: NOTHING, places: ALL_LOST };
+  await run.current.state.change((state) => {
+    state.migration = { target: to.streamId, step: "redirect", ...copied };
+  });
+  return copied.result;
+}
+
+async function copySource(run: Run, to: StreamAdmin): Promise<Copied> {
+  const { owner, current, options } = run;
+  await deleteBeforeCopy(owner, current);
+  try {
+    return await copyStream(await manage(owner, (await owner.read()).stream), to, "recovery", options);
+  } catch (thrown) {
+    if (RemudaError.from(thrown).code === "admin/migration-mismatch") await abandon(run, to);
+    throw thrown;
+  }
+}
+
+/** No copy into this successor can succeed any more, so the next call chooses its source and successor again. */
+async function abandon({ names }: Run, to: StreamAdmin): Promise<void> {
+  await names.finish();
+  await to.closeStream();
+}
+
+/** From here on, every server that shares the state serves the successor. */
+async function redirect(run: Run, to: StreamAdmin): Promise<void> {
+  const { owner, current, open, options } = run;
+  const decisions = ({ members, deletedLanes, config }: StreamState): string =>
+    JSON.stringify([members, deletedLanes, config]);
+  for (let isDone = false; !isDone; ) {
+    const old = await current.state.load();
+    if (old.successor) return correctMembers(run, to);
+    // Lane ids and places continue those of the stream that was copied.
+    const { redirection, deletedLanes } = await owner.state.load();
+    const inherited = Object.assign({}, old, { name: options.name.normalize(), redirection, deletedLanes });
+    await succeed(owner, inherited, to, { purpose: "recovery", isCopiedById: true, isSourceOpen: open !== null });
+    isDone = await current.state.change((state) => {
+      requireNotDeleted(state);
+      // A decision that was stored meanwhile must reach the successor too.
+      if (decisions(state) !== decisions(old)) return false;
+      state.successor = to.streamId;
+      return true;
+    });
+  }
+}
+
+/** Another call has handed over, perhaps with other options. Members may hold the successor's key already. */
+async function correctMembers({ add, remove, options }: Run, to: StreamAdmin): Promise<void> {
+  for (const user of remove) await to.removeMember(user);
+  const { members } = await to.state.load();
+  // A removal in the successor may be later than this call, so it stands.
+  for (const user of add) if (!members.some((it) => it.user === user)) await to.addMember({ user });
+  if (options.admitNew) await to.state.change((state) => delete state.isListOnly);
+}
+
+/** Makes the name lead to the successor, also for a server without the state. */
+async function takeName(
+  { first, owner, names, source, isLost, recovery, options }: Run,
+  to: StreamAdmin,
+  kind: Kind,
+): Promise<void> {
+  if (source.context !== to.context || (await first.state.load()).awaits) await reserveName(first, to, kind);
+  else if (isLost && recovery.salt !== undefined && owner.streamId === first.streamId && (await isMissing(first)))
+    await reserveFirst(first.chain.platform, kind, recovery.salt);
+  // The clients of a stream that was given up must ask the endpoint again.
+  if (isLost && options.force && (await recordOf(owner))?.status === "active")
+    await owner.submit({ type: "UpdateStream", streamId: owner.streamId, bumpAuthorizationGeneration: true });
+  await names.add(first.chain, (await to.read()).stream, true);
+  await announceSuccessor(to.owner);
+}
+
+async function closeSource({ owner, record, open, recovery: { salt } }: Run, to: StreamAdmin): Promise<void> {
+  if (open) {
+    if (salt !== undefined && !owner.chain.isIndependent) await writeLink(owner, open, salt);
+    await owner.submit({ type: "CloseStream", streamId: owner.streamId });
+  }
+  if (record) await inheritAdminKey(owner, to.owner);
+}
+
+async function isMissing(owner: Owner): Promise<boolean> {
+  const isAbsent = await owner.chain.find(owner.streamId).then((it) => !it, nullFor("admin/stream-quarantined"));
+  return Boolean(isAbsent) && !owner.chain.isIndependent && !(await isDeletedAtProvider(owner));
+}
+
+/**
+ * Either side may lack a change of the settings. The provider's word counts only where it keeps more data.
+ * Changes `draft`.
+ */
+async function reconcileSettings(
+  owner: Owner,
+  current: Owner,
+  draft: StreamState,
+  record: StreamRecord,
+): Promise<void> {
+  const later = current === owner ? await laterSettings(owner, draft, record) : {};
+  const raised = pick(
+    later,
+    (field, value) => [...CAPACITIES, "retentionMs"].includes(field) && value > (draft.config?.[field] ?? 0),
+  );
+  for (const [field, value] of Object.entries(pick(later, (field) => !(field in raised))))
+    console.warn(
+      `remuda: The provider has \`${field}\` ${value} for ${owner.streamId}, but the recovery keeps the state's ${draft.config?.[field]}. Call \`configure\` if you had changed it.`,
+    );
+  if (Object.keys(raised).length > 0) {
+    draft.config = { ...draft.config, ...raised };
+    await owner.state.change((state) => storeConfig(state, { ...state.config, ...raised }));
+  }
+  const { retentionMs = 0 } = { ...draft.config };
+  if (retentionMs > record.config.retentionMs) await submitConfig(owner, { ...record.config, retentionMs });
+}
+
+/** Voids the grants of the stream that is copied. Its key is never used again, so it is not rotated. */
+async function lockOut(
+  owner: Owner,
+  current: Owner,
+  record: StreamRecord,
+  edit: ((state: StreamState) => void) | undefined,
+): Promise<void> {
+  const adminKey = await needsCurrentKey(owner, current, record);
+  const { streamId } = owner;
+  await owner.state.exclusive(async (change) => {
+    if (adminKey)
+      await submitAccounted(owner, change, {
+        type: "UpdateStream",
+        streamId,
+        adminKey,
+        bumpAuthorizationGeneration: true,
+      });
+    await revoke(owner, change, edit, { keepsKey: true });
+  });
+}
+
+/**
+ * Leaves a closed stream under the name on a new provider. A server that loses its state would otherwise create an empty
+ * stream there, and admit removed members to it. A server that started on the empty provider has created that stream already.
+ */
+async function reserveName(first: Owner, to: StreamAdmin, options: Creation & { name: string }): Promise<void> {
+  const stream = await create(first, await ownerNonce(first.chain.platform, options.name), options);
+  await first.state.change((state) => {
+    state.successor = to.streamId;
+    delete state.awaits;
+  });
+  await (await first.directory.record(options.name)).addCopy(first.streamId);
+  if (!isClosed(stream)) await first.submit({ type: "CloseStream", streamId: first.streamId });
+}
