@@ -13,6 +13,7 @@ import { Oidc, oidcSettings } from "./oidc.mjs";
 import { startProvider } from "./provider.mjs";
 import { Receipts } from "./receipts.mjs";
 import { findOne, recover } from "./recover.mjs";
+import { backUp, restore } from "./restore.mjs";
 import { logError } from "./service.mjs";
 import { openState } from "./state.mjs";
 import { Team } from "./team.mjs";
@@ -44,11 +45,15 @@ const USAGE = `Usage: remuda-wiki --data FOLDER [options]
 
   --export FILE   Save every page in a zip of Markdown, and exit. The provider must be running.
 
-  --recover       After a restore, list the members and exit. Stop the server first. It takes:
+  --backup        Write a backup while the wiki runs, and exit. Keep a copy of owner-keys.json apart.
+  --restore BACKUP  List the members and the steps of a restore, and exit. Stop the server first.
+                  It takes --dry-run, --prefer-backup and --force as \`remuda stream restore\` does.
+  --recover       After you have put folders back yourself, list the members and exit. Stop the server first.
+                  Both take:
   --remove NAME   A member to remove, by name or key. May be repeated.
   --revoke KEY    A device to revoke. May be repeated.
   --role NAME=ROLE  Make a member an owner, editor or reader. May be repeated.
-  --lost          The provider's data is gone. Pages return from members' browsers.
+  --lost          With --recover: the provider's data is gone. Pages return from members' browsers.
   --yes           Move the wiki to a new stream with the listed members.`;
 
 /** @returns {Promise<void>} */
@@ -73,6 +78,11 @@ async function main() {
       "oidc-admit": { type: "string", multiple: true },
       "oidc-role": { type: "string" },
       "oidc-session-days": { type: "string" },
+      backup: { type: "boolean" },
+      restore: { type: "string" },
+      "dry-run": { type: "boolean" },
+      "prefer-backup": { type: "boolean" },
+      force: { type: "boolean" },
       recover: { type: "boolean" },
       remove: { type: "string", multiple: true },
       revoke: { type: "string", multiple: true },
@@ -89,8 +99,14 @@ async function main() {
     throw new Error("--provider names a running provider, so it cannot be combined with the other --provider options.");
   if (values.export !== undefined && (!values.export || values.recover))
     throw new Error("--export needs a file name, and cannot be combined with --recover.");
-  if (!values.recover && (values.remove || values.revoke || values.role || values.lost || values.yes))
-    throw new Error("--remove, --revoke, --role, --lost and --yes need --recover.");
+  if (values.restore === "") throw new Error("--restore needs a backup's folder.");
+  if ([values.export, values.backup, values.restore, values.recover].filter(Boolean).length > 1)
+    throw new Error("Pass only one of --export, --backup, --restore and --recover.");
+  if (!values.recover && !values.restore && (values.remove || values.revoke || values.role || values.yes))
+    throw new Error("--remove, --revoke, --role and --yes need --recover or --restore.");
+  if (!values.recover && values.lost) throw new Error("--lost needs --recover.");
+  if (!values.restore && (values["dry-run"] || values["prefer-backup"] || values.force))
+    throw new Error("--dry-run, --prefer-backup and --force need --restore.");
   if (!existsSync(PAGES)) throw new Error(`${PAGES} is missing. Run \`npm run build -w www\` to build the pages.`);
 
   const signIn = oidcSettings(values);
@@ -99,27 +115,41 @@ async function main() {
   const { people } = team.roster;
   const returning = values["sign-in"] === undefined ? null : findOne(people, "--sign-in", values["sign-in"]);
   const isNew = !state.get("owner-keys");
-  if (isNew && values.export) throw new Error(`${data} holds no wiki. Give the server's --data folder.`);
-  if (isNew && (people.length > 0 || values.recover))
-    throw new Error(`owner-keys.json is missing from ${data}. Restore it from a backup.`);
-  if (isNew && !values.provider) state.set("operator-token", JSON.stringify(randomBytes(32).toString("hex")));
+  if (isNew && (values.export || values.backup))
+    throw new Error(`${data} holds no wiki. Give the server's --data folder.`);
+  if (isNew && (people.length > 0 || values.recover || values.restore))
+    throw new Error(`owner-keys.json is missing from ${data}. Put your copy of it there.`);
+  const storeNewToken = () => state.set("operator-token", JSON.stringify(randomBytes(32).toString("hex")));
+  if (isNew && !values.provider) storeNewToken();
   const token = values.provider ? process.env.REMUDA_OPERATOR_TOKEN : JSON.parse(state.get("operator-token") ?? "null");
   if (!token && values.provider) throw new Error("Set REMUDA_OPERATOR_TOKEN to the provider's operator token.");
-  if (!token) throw new Error(`The wiki in ${data} uses a separate provider. Give its URL with --provider.`);
+  // After a lost disk, the token returns with the backup.
+  if (!token && !(values.restore && (people.length === 0 || existsSync(join(data, "provider")))))
+    throw new Error(
+      `The wiki in ${data} uses a separate provider. Give its URL with --provider. After a lost disk, pass --restore.`,
+    );
+  const providerPort = values["provider-port"] ?? "8339";
+  const provider = values.provider ?? values["provider-url"] ?? `http://127.0.0.1:${providerPort}`;
+  const program = values["provider-program"];
+  const site = { data, node: provider, token: token ?? undefined, program, hasOwnProvider: !values.provider };
+  if (values.backup || values.restore) {
+    process.exitCode = values.restore ? restore(site, team, values.restore, values) : backUp(site);
+    // The backup of a separate provider has no token.
+    if (site.hasOwnProvider && existsSync(join(data, "provider")) && !state.get("operator-token")) storeNewToken();
+    return;
+  }
   // Pages of an earlier release cannot read signed edits, so an existing wiki gets them only on request.
   if (isNew || (values["verify-authors"] && !values.export)) state.set("authors", "true");
   if (isNew) state.set("owner-keys", JSON.stringify(generateOwnerKeys()));
 
-  const providerPort = values["provider-port"] ?? "8339";
-  const provider = values.provider ?? values["provider-url"] ?? `http://127.0.0.1:${providerPort}`;
   const keys = JSON.parse(state.get("owner-keys") ?? "");
   const options = { node: provider, token, keys, state, name: "wiki", authors: state.get("authors") !== null };
   if (values.export) return exportTo(values.export, options, title);
   if (!values.provider) {
     if (!values.url && !(Number(port) > 0)) throw new Error("The provider must know the wiki's port. Set --port.");
     const { origin } = new URL(values.url ?? `http://${host}:${port}`);
-    const [program, folder] = [values["provider-program"], join(data, "provider")];
-    await startProvider({ program, folder, port: providerPort, url: provider, origin, token });
+    const folders = { folder: join(data, "provider"), backups: join(data, "backups") };
+    await startProvider({ program, ...folders, port: providerPort, url: provider, origin, token });
   }
   if (values.recover) {
     await recover(team, options, values);
@@ -152,7 +182,7 @@ async function exportTo(file, options, title) {
   const bundle = new URL("./dist/backup.js", import.meta.url);
   if (!existsSync(bundle)) throw new Error("The export is not built. Run `npm run build -w www`.");
   /** @type {typeof import("./backup.js")} */
-  const { backUp } = await import(bundle.href);
+  const { backUp: saveZip } = await import(bundle.href);
   // The server may be running, and only one process may write its folder.
   const changes = new Map();
   /** @type {import("./state.mjs").State} */
@@ -160,7 +190,7 @@ async function exportTo(file, options, title) {
     get: (key) => changes.get(key) ?? options.state.get(key),
     set: (key, value) => changes.set(key, value),
   };
-  const { pages, waiting } = await backUp(await openStream({ ...options, state }), title, file);
+  const { pages, waiting } = await saveZip(await openStream({ ...options, state }), title, file);
   for (const name of waiting) console.error(`Not in the zip, because its author has not uploaded it yet: ${name}`);
   console.log(`Saved ${file}. Pages: ${pages}.`);
 }

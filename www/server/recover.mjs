@@ -17,20 +17,16 @@ export async function recover(team, owner, flags) {
   const { roster } = team;
   correct(roster, flags);
   const add = roster.devices.filter((device) => hasAccess(roster, device)).map(({ id }) => id);
-  const remove = roster.devices.map(({ id }) => id).filter((id) => !add.includes(id));
+  const remove = refusedDevices(roster);
   const confirm = () => {
     print(roster);
     if (!flags.yes)
       throw new Error(
         "Nothing was changed. Repeat the changes since the backup with --remove, --revoke and --role. Then add --yes.",
       );
-    // The backup may hold links and recovery codes that were used, cancelled or replaced since.
-    for (const person of roster.people) delete person.recovery;
-    team.update((stored) => {
-      Object.assign(stored, roster, { links: {} });
-      // The new stream starts with these members and new grants.
-      delete stored.pending;
-    });
+    // The new stream starts with these members and new grants.
+    delete roster.pending;
+    storeRecovered(team, roster);
     return true;
   };
   const { documents = 0 } = await recoverStream({ ...owner, add, remove, lost: flags.lost ?? false, confirm });
@@ -39,8 +35,23 @@ export async function recover(team, owner, flags) {
   console.log("People and devices that joined after the backup need a new link.");
 }
 
+/** @type {(roster: Roster) => string[]} */
+export function refusedDevices(roster) {
+  return roster.devices.filter((device) => !hasAccess(roster, device)).map(({ id }) => id);
+}
+
+/** @type {(team: import("./team.mjs").Team, roster: Roster) => void} */
+export function storeRecovered(team, roster) {
+  // The backup may hold links and recovery codes that were used, cancelled or replaced since.
+  for (const person of roster.people) delete person.recovery;
+  team.update((stored) => {
+    delete stored.pending;
+    Object.assign(stored, roster, { links: {} });
+  });
+}
+
 /** @type {(roster: Roster, flags: Flags) => void} */
-function correct(roster, { remove = [], revoke = [], role = [] }) {
+export function correct(roster, { remove = [], revoke = [], role = [] }) {
   for (const text of remove)
     changeRights(roster, findOne(roster.people, "--remove", text), { removedAtMs: Date.now() });
   for (const text of revoke) revokeDevice(roster, findOne(roster.devices, "--revoke", text), true);
@@ -53,7 +64,7 @@ function correct(roster, { remove = [], revoke = [], role = [] }) {
 }
 
 /** @type {(roster: Roster) => void} */
-function print({ people, devices }) {
+export function print({ people, devices }) {
   for (const { id, name, role, removedAtMs } of people) {
     const standing = removedAtMs !== null ? "removed" : role === "editor" ? "member" : role;
     console.log(`${standing.padEnd(8)}${id.slice(0, KEY_DIGITS)}  ${JSON.stringify(name)}`);

@@ -53,14 +53,14 @@ import { createHash } from "node:crypto";
  * @property {{ streamId: string, generation: number }} [key] The stream's data key after the last enforced change.
  */
 
-const KEY = "team";
+export const ROSTER_KEY = "team";
 
 /** @type {(secret: string) => string} */
 export const hash = (secret) => createHash("sha256").update(secret).digest("hex");
 
-/** @type {(state: import("./state.mjs").State) => Roster} */
+/** @type {(state: Pick<import("./state.mjs").State, "get">) => Roster} */
 export function readRoster(state) {
-  const stored = JSON.parse(state.get(KEY) ?? "null") ?? { version: 2, people: [], devices: [], links: {} };
+  const stored = JSON.parse(state.get(ROSTER_KEY) ?? "null") ?? { version: 2, people: [], devices: [], links: {} };
   if (stored.version === 1) return fromVersion1(stored);
   if (stored.version === 2) return stored;
   throw new Error(`team.json has version ${stored.version}. Run the release of the wiki that wrote it.`);
@@ -74,7 +74,7 @@ export function updateRoster(state, change) {
   const roster = readRoster(state);
   const before = JSON.stringify(roster);
   const result = change(roster);
-  if (JSON.stringify(roster) !== before) state.set(KEY, JSON.stringify(roster));
+  if (JSON.stringify(roster) !== before) state.set(ROSTER_KEY, JSON.stringify(roster));
   return result;
 }
 
@@ -91,6 +91,30 @@ export const personOf = ({ people }, device) => /** @type {Person} */ (people.fi
 /** @type {(roster: Roster, device: Device) => boolean} */
 export const hasAccess = (roster, device) =>
   device.revokedAtMs === null && personOf(roster, device).removedAtMs === null;
+
+/**
+ * The later decision about each person and device. A roster without a person of the backup is another wiki's, and adds nobody.
+ * @type {(surviving: Roster, backup: Roster) => Roster}
+ */
+export function joinRosters(surviving, backup) {
+  if (backup.people.length === 0) return surviving;
+  if (!surviving.people.some(({ id }) => backup.people.some((it) => it.id === id))) return backup;
+  // Names and accounts have no time of their own.
+  const usedAtMs = (/** @type {Roster} */ { devices }) => Math.max(0, ...devices.map(({ seenAtMs }) => seenAtMs));
+  const [earlier, later] = usedAtMs(surviving) >= usedAtMs(backup) ? [backup, surviving] : [surviving, backup];
+  return {
+    ...later,
+    people: latestOf([...earlier.people, ...later.people], ({ changedAtMs }) => changedAtMs),
+    devices: latestOf([...earlier.devices, ...later.devices], ({ addedAtMs, revokedAtMs }) => revokedAtMs ?? addedAtMs),
+  };
+}
+
+/** @type {<T extends { id: string }>(items: T[], timeOf: (item: T) => number) => T[]} */
+function latestOf(items, timeOf) {
+  const latest = new Map();
+  for (const item of items) if (timeOf(item) >= timeOf(latest.get(item.id) ?? item)) latest.set(item.id, item);
+  return [...latest.values()];
+}
 
 /**
  * In release 0.2.0 a member was one browser. Each becomes a person with that device.

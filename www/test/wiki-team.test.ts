@@ -3,7 +3,7 @@ import { afterEach, describe, expect, it, vi } from "vitest";
 import { Enforcer } from "../server/enforcer.mjs";
 import { oidcSettings } from "../server/oidc.mjs";
 import { Receipts } from "../server/receipts.mjs";
-import { hash } from "../server/roster.mjs";
+import { hash, joinRosters } from "../server/roster.mjs";
 import { Team } from "../server/team.mjs";
 
 const DAY_MS = 86_400_000;
@@ -23,6 +23,18 @@ function sample() {
   team.join(browser("phone"), "", team.deviceLink("ben", as("ben").device));
   return { state, team, as };
 }
+
+it("a restore applies the removals and roles of both rosters", () => {
+  const { state, team, as } = sample();
+  const other = new Team(new Map(state), SESSIONS);
+  team.revokeDevice("phone", as("ben"));
+  team.changeRights("ada", { role: "reader" });
+  other.changeRights("ben", { removedAtMs: 1 });
+  for (const joined of [joinRosters(team.roster, other.roster), joinRosters(other.roster, team.roster)]) {
+    expect(joined.people).toMatchObject([{ role: "reader" }, { removedAtMs: 1 }]);
+    expect(joined.devices.filter(({ revokedAtMs }) => revokedAtMs)).toMatchObject([{ id: "phone" }]);
+  }
+});
 
 describe("an invite", () => {
   it("can be retried by its user, but not after a removal", () => {
