@@ -44,7 +44,8 @@ export class Coverage {
   get missing(): string[] {
     const paired = new Set([...this.pairs.keys()].flatMap((pair) => pair.split("+")));
     const told = new Set([...this.lies.keys()].map((lie) => lie.split(":")[0]));
-    return [...Object.keys(STEPS).filter((kind) => !paired.has(kind)), ...MANNERS.filter((it) => !told.has(it))];
+    const isMissing = (kind: string): boolean => !(STEPS[kind].needsCalm ? this.steps : paired).has(kind);
+    return [...Object.keys(STEPS).filter(isMissing), ...MANNERS.filter((it) => !told.has(it))];
   }
 
   /** The share of the items and of the tabs that were excused at the end of their history. */

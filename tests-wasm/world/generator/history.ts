@@ -90,7 +90,7 @@ export function generate(seed: number): History {
       several(
         1,
         3,
-        possible.filter((kind) => kind in actor && !everyday.includes(kind)),
+        possible.filter((kind) => kind in actor && !everyday.includes(kind) && !STEPS[kind].needsCalm),
       ),
     )
     .filter(Boolean);

@@ -17,9 +17,12 @@ import { skip } from "./steps/time.js";
 const FLAKY_SHARE = 0.4;
 
 function inspect(stage: Stage): void {
+  const { machine } = stage.world.clock;
   for (const visit of stage.tabs.values()) {
     if (!visit.isOpen || visit.isAway) continue;
-    if (visit.page && !visit.isSpoiled) checkDocument(stage, visit);
+    // A task of another machine changes no document of this one.
+    const mayHaveChanged = visit.hasNews || !machine || machine === visit.tab.device;
+    if (mayHaveChanged && visit.page && !visit.isSpoiled) checkDocument(stage, visit);
     if (!visit.hasNews) continue;
     visit.hasNews = false;
     // A page shows only durable messages.
@@ -47,8 +50,12 @@ async function prepare(stage: Stage, { steps }: History): Promise<void> {
   if (steps.some((step) => step.startsWith("collude"))) await stage.use("m");
 }
 
-/** With `until`, it stops at the first violation of that symptom. */
-export async function play(history: History, coverage = new Coverage(), until?: string): Promise<Violation[]> {
+/** With `until`, it stops at the first violation that it accepts. */
+export async function play(
+  history: History,
+  coverage = new Coverage(),
+  until?: (violation: Violation) => boolean,
+): Promise<Violation[]> {
   const world = new World(`history ${history.seed}`);
   const stage = new Stage(world, new Set(history.setup.split(" ") as Feature[]), coverage);
   const { model } = stage;
@@ -81,7 +88,7 @@ export async function play(history: History, coverage = new Coverage(), until?: 
   const found = new Promise<void>((resolve) => {
     world.clock.afterTask = () => {
       inspect(stage);
-      if (model.violations.has(until)) resolve();
+      if (until && model.violations.size > 0 && [...model.violations.values()].some(until)) resolve();
     };
   });
   await world

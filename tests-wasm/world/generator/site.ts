@@ -1,6 +1,6 @@
 /** The application's side: its providers, two servers behind one address, and the owner's command line. */
 import type { AccessAnswer } from "remuda";
-import type { OwnerKeys, StateStore, StreamAdmin, StreamSet } from "remuda/admin";
+import type { Admission, OwnerKeys, StateStore, StreamAdmin, StreamSet } from "remuda/admin";
 import type { Folder } from "../support/folder.js";
 import type { Link } from "../support/network.js";
 import type { NodeProcess } from "../support/node-process.js";
@@ -13,6 +13,8 @@ import { DAY_MS, type Model, type Tenant } from "./model.js";
 import { OTHER_PAGES } from "./visit.js";
 
 export const USERS = ["alice", "bob", "carol", "mallory", "victor", "fred", "nina", "robot", "worker", "witness"];
+/** The user whose admission a step chooses. */
+export const GUEST = "guest";
 /** The values of `retentionMs` that the owner chooses from. */
 export const RETENTIONS_MS = { kept: Infinity, short: 6 * 3_600_000 };
 const RETRY_MS = 2_000;
@@ -86,6 +88,8 @@ export class Site {
   readonly #servers = new Map<string, Owner & { hasOwnState: boolean }>();
   /** The retention in the code of the server that last opened each tenant. */
   readonly #servedRetentionsMs = new Map<Tenant, number | undefined>();
+  /** What `authorize` answers for the guest. */
+  guest: Partial<Admission> | "forbidden" = {};
   keys: OwnerKeys;
   /** The `config` in the application's code. */
   config: { retentionMs?: number } = {};
@@ -197,6 +201,7 @@ export class Site {
 
   #admit({ headers }: Request, tenant: Tenant) {
     const user = userOf(headers);
+    if (user === GUEST) return this.guest === "forbidden" ? this.guest : { user, ...this.guest };
     const isAssigned = user === "bob" && this.features.has("assigned");
     const scope = { lanes: ["chat", "log", "packed", "jobs"], documents: [...this.assigned] };
     return user && { user, role: tenant.roles[user], ...(isAssigned && scope) };

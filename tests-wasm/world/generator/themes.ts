@@ -33,5 +33,6 @@ export const THEMES: Record<string, Theme> = {
     favours: ["fast", "kept", "owner", "open", "range", "last", "acme"],
   },
   offline: { kinds: ["visitOffline", "wait"], favours: ["fast", "loaded", "acme"], avoids: ["asks", "tokens"] },
+  moves: { kinds: ["visitOffline", "recover", "deleteFile"], favours: ["queues", "file", "acme"] },
   copies: { kinds: ["migrate", "recover", "bot"], favours: ["cold", "12000", "acme"] },
 };

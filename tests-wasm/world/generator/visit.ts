@@ -167,7 +167,6 @@ export class Visit {
   async freeze(isTold: boolean): Promise<void> {
     const { model, world } = this.stage;
     this.#isDisconnected = true;
-    model.happened.add("frozen tab");
     model.note("tab-change", this.device);
     if (!isTold) {
       this.stage.stalledUntilMs = Math.max(this.stage.stalledUntilMs, world.now + TAKEOVER_MS);
@@ -188,7 +187,12 @@ export class Visit {
     if (features.has("tokens")) return { token };
     // The user answers truthfully.
     const isForeign = (it: Item): boolean => it.device === this.device && it.user !== this.user && !it.durableAtMs;
-    return features.has("asks") ? { onDisputed: () => !model.of(this.tenant).some(isForeign) } : undefined;
+    const onDisputed = (): boolean => {
+      const items = model.of(this.tenant);
+      for (const it of items) it.isDisputed ||= it.isHeld && it.device === this.device && !it.durableAtMs;
+      return !items.some(isForeign);
+    };
+    return features.has("asks") ? { onDisputed } : undefined;
   }
 
   /** Learns whom the endpoint takes the page for. A session cookie may change with each answer. */

@@ -2,6 +2,7 @@
 import { expect, test } from "vitest";
 import { generate } from "../generator/history.js";
 import { knownFailureOf } from "../generator/known-failures.js";
+import type { Violation } from "../generator/model.js";
 import { play } from "../generator/play.js";
 import { FAULTS, switches } from "./faults.js";
 
@@ -14,7 +15,8 @@ interface Run {
 
 async function run(seed: number, fault?: string): Promise<Run> {
   Object.assign(switches, { on: fault, reached: new Set() });
-  const violations = (await play(generate(seed))).filter((it) => !knownFailureOf(it));
+  const isNew = (violation: Violation): boolean => !knownFailureOf(violation);
+  const violations = (await play(generate(seed), undefined, isNew)).filter(isNew);
   return { symptoms: violations.map(({ symptom }) => symptom), reached: switches.reached };
 }
 

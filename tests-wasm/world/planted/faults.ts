@@ -94,6 +94,46 @@ export const FAULTS: Record<string, [file: string, original: string | RegExp, pl
     "export function shareEdits(remuda, lane, rows) {",
     "$& if (ON) return;",
   ],
+  "a dismissed offline append is sent": [
+    "worker.js",
+    /async dismiss\(\w+\)\{(?=let\[)/,
+    `$& const [held] = await this.client.outbox(arguments[0] - 1n, 1);
+    const failure = { code: "outbox/withdrawn", remedy: "surface", meaning: "" };
+    if (held?.hold && ON) return this.appends.decided([{ ...held, type: "append", state: "failed", failure }]);`,
+  ],
+  "`list()` mixes lanes": ["cbqs/unsent.js", "if (entry.lane === lane)", "if (entry.lane === lane || ON)"],
+  "a second tab's append never wakes the leader": [
+    "worker.js",
+    /this\.#\w+\.broadcast\(\{type:`enqueued`\}\)/,
+    "(ON||$&)",
+  ],
+  "`documentHeads` misses edits": ["yjs/heads.js", /(?<=\{)last(?=\}\$\{expired)/, "ON ? snapshot : last"],
+  "large edits are not sent again after a crash": [
+    "yjs/history.js",
+    "place <= this.seen || place < placeKey(epoch, 0)",
+    "($&) && !ON",
+  ],
+  "a 401 halts the client": ["access/renewal.js", "cause?.status === 403", "($& || ON)"],
+  "`history: false` gives old keys": [
+    "admin/members/access.js",
+    "const device = history ?",
+    "const device = history || ON ?",
+  ],
+  "queued files do not move to a successor": [
+    "access/carry-files.js",
+    "const entry = jsonObject(row.bytes);",
+    "if (ON) return; $&",
+  ],
+  "an uploader cannot delete a copied file": [
+    "admin/copies/copy-files.js",
+    "members.get(file.member) ?? file.member",
+    "ON ? file.member : $&",
+  ],
+  "`editDocument` resolves before its change is durable": [
+    "admin/keeper/edit-document.js",
+    "provider.whenDurable()",
+    "ON ? provider.whenStored() : $&",
+  ],
 };
 
 /** The switches of all worlds in this process. `reached` has the faults whose code has run. */

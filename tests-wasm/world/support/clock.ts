@@ -21,6 +21,8 @@ export class Clock {
   readonly #tasks: Task[] = [];
   /** Runs whenever a task and its microtasks have ended. */
   afterTask: (() => void) | undefined;
+  /** The machine that the latest task ran on. A task of the network or of the story has none. */
+  machine: object | undefined;
   #order = 0;
 
   at(atMs: number, run: () => unknown): Task {
@@ -48,6 +50,7 @@ export class Clock {
           this.afterTask?.();
           const task = isDone() ? undefined : this.#take();
           this.now = Math.max(this.now, task?.atMs ?? 0);
+          this.machine = undefined;
           const work = task?.run?.();
           if (!task) resolve();
           else if (work instanceof Promise) work.then(next, reject);

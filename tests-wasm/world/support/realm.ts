@@ -99,6 +99,7 @@ export class Realm {
 
   #schedule(atMs: number, run: () => unknown): Task {
     const task = this.host.clock.at(atMs, () => {
+      this.host.clock.machine = this.host;
       if (this.isEnded) return;
       return this.#held ? void this.#held.push(task) : run();
     });

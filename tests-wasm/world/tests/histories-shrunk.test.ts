@@ -7,9 +7,7 @@ import { REGRESSIONS } from "../generator/regressions.js";
 import { OPERATING_REGRESSIONS } from "../generator/regressions-operating.js";
 
 for (const { title, ...history } of [...REGRESSIONS, ...OPERATING_REGRESSIONS])
-  test(`regression: ${title}`, async () => {
-    expect((await play(history)).filter((it) => !knownFailureOf(it))).toEqual([]);
-  });
+  test(`regression: ${title}`, async () => expect(await play(history)).toEqual([]));
 
 for (const { title, ...history } of KNOWN_FAILURES)
   test(`known failure: ${title}`, async () => {

@@ -8,6 +8,7 @@ import { Coverage, count } from "../generator/coverage.js";
 import { CALM, generate, type History, shrink } from "../generator/history.js";
 import { knownFailureOf } from "../generator/known-failures.js";
 import { play } from "../generator/play.js";
+import { STEPS } from "../generator/steps/index.js";
 
 const FIXED_SEEDS = 8;
 const MAX_SKIP = 1_000;
@@ -23,7 +24,9 @@ const seedOfCommit = (): number =>
 const shrunk = new Set<string>();
 
 async function shows(history: History, symptom: string): Promise<boolean> {
-  return (await play(history, undefined, symptom)).some((it) => it.symptom === symptom && !knownFailureOf(it));
+  return (await play(history, undefined, (it) => it.symptom === symptom)).some(
+    (it) => it.symptom === symptom && !knownFailureOf(it),
+  );
 }
 
 /** Describes each violation of a seed that is not a known failure. */
@@ -46,7 +49,8 @@ async function failuresOf(seed: number, coverage: Coverage): Promise<string[]> {
 function nextSeed(last: number, { missing }: Coverage): number {
   for (let seed = last + 2; missing.length > 0 && seed < last + MAX_SKIP; seed += 2) {
     const words = generate(seed).steps.join(" ").split(" ");
-    if (words.slice(0, words.indexOf(CALM)).some((word) => missing.includes(word))) return seed;
+    const counted = words.filter((word, at) => at < words.indexOf(CALM) || STEPS[word]?.needsCalm);
+    if (counted.some((word) => missing.includes(word))) return seed;
   }
   return last + 2;
 }

@@ -6,18 +6,22 @@ import type { Stage } from "../stage.js";
 import type { Visit } from "../visit.js";
 import { reflects } from "./assurances.js";
 
-/** Whether `first` must precede `second`: the log has it first, or one outbox had it first. */
-function precedes(first: Item, second: Item): boolean {
-  const isSameOutbox = first.device === second.device && first.user === second.user;
-  const isEarlier = first.durableAtMs < second.madeAtMs || (isSameOutbox && first.storedAtMs < second.madeAtMs);
-  return isEarlier || logsBefore(first, second);
+/** Why two pages of one user and device may not have shared a queue. Both reasons need a doubt about who wrote. */
+function orderExcuseOf(stage: Stage, first: Item, second: Item): string | undefined {
+  if (first.page === second.page) return undefined;
+  if (first.isDisputed) return "waited-for-its-users-claim";
+  return mayBeAnothers(stage, first) || mayBeAnothers(stage, second) ? "held-on-shared-device" : undefined;
 }
 
-/** A page that could not know its user may have used the outbox of the device's last one. Only the log then orders the two. */
-const mayBeInTwoOutboxes = (stage: Stage, first: Item, second: Item): boolean =>
-  first.page !== second.page &&
-  !logsBefore(first, second) &&
-  (mayBeAnothers(stage, first) || mayBeAnothers(stage, second));
+/** Whether `first` must precede `second`: the log has it first, or one outbox had it first. */
+function precedes(stage: Stage, first: Item, second: Item): boolean {
+  if (first.durableAtMs < second.madeAtMs || logsBefore(first, second)) return true;
+  const isSameOutbox = first.device === second.device && first.user === second.user;
+  if (!(isSameOutbox && first.storedAtMs < second.madeAtMs)) return false;
+  const excuse = orderExcuseOf(stage, first, second);
+  if (excuse && second.durableAtMs <= first.durableAtMs) stage.model.excuse(excuse, first);
+  return !excuse;
+}
 
 const shownBy = ({ model }: Stage, { messages }: Visit): Item[] =>
   messages.flatMap(({ data }) => model.items.get(data) ?? []);
@@ -50,23 +54,15 @@ export function checkChat(stage: Stage, visit: Visit): void {
     !item.isRetriedLate && (!item.isRepeated || (visit.options.from === "start" && !item.mayExpire));
   const logged = model.of(tenant, "message").filter((it) => isPromised(it) && it.durableAtMs && hasPlace(it));
   const list = [...new Set(shown)].filter((item) => logged.includes(item));
-  const isOvertaken = (item: Item): boolean =>
-    list.some((it) => it.page !== item.page && precedes(item, it) && logsBefore(it, item));
-  if (logged.some(isOvertaken)) model.happened.add("overtaken by another tab");
   for (const [at, item] of list.entries()) {
-    const overtaken = list.slice(at + 1).find((later) => precedes(later, item));
-    if (!overtaken) continue;
-    if (model.had("fork", device)) model.excuse("reader-forked", item);
-    else if (mayBeInTwoOutboxes(stage, overtaken, item)) model.excuse("held-on-shared-device", overtaken);
-    else model.report("delivery/order", `${visit} shows ${describe(item)} before ${describe(overtaken)}`);
+    const overtaken = list.slice(at + 1).find((later) => precedes(stage, later, item));
+    if (overtaken && !(model.had("fork", device) && model.excuse("reader-forked", item)))
+      model.report("delivery/order", `${visit} shows ${describe(item)} before ${describe(overtaken)}`);
   }
   for (const item of logged) {
-    if (shown.includes(item) || !list.some((it) => precedes(item, it))) continue;
-    const isAfterShown = visit.options.from === "start" || list.some((it) => precedes(it, item));
-    if (!(isAfterShown || visit.hasReachedStart) || mayLack(stage, visit, item)) continue;
-    if (list.every((it) => !precedes(item, it) || mayBeInTwoOutboxes(stage, item, it)))
-      model.excuse("held-on-shared-device", item);
-    else
+    if (shown.includes(item) || !list.some((it) => precedes(stage, item, it))) continue;
+    const isAfterShown = visit.options.from === "start" || list.some((it) => precedes(stage, it, item));
+    if ((isAfterShown || visit.hasReachedStart) && !mayLack(stage, visit, item))
       model.report(isAfterShown ? "delivery/hole" : "delivery/false-start", `${visit} passes over ${describe(item)}`);
   }
 }
@@ -88,7 +84,7 @@ export function lackedBy(stage: Stage, visit: Visit): Item[] {
   // A chat that opens at its last two messages lacks those before them.
   const isInView = (item: Item): boolean =>
     options.from === "start" ||
-    (item.user === "witness" && (shown.length < 2 || shown.some((it) => precedes(it, item))));
+    (item.user === "witness" && (shown.length < 2 || shown.some((it) => precedes(stage, it, item))));
   const moved = Object.values(model.tenants).filter(({ documentMove: it }) => it?.doneAtMs && it.to === tenant);
   const arrived = tenant.documentDeletion ? [] : moved.flatMap((it) => model.of(it, "edit"));
   return [...model.of(tenant), ...arrived.filter((it) => it.durableAtMs)].filter((item) => {

@@ -94,6 +94,15 @@ const pasteAndCrash: Action = (stage, visit, victim) => {
   return saving;
 };
 
+/** The user edits while the document is disconnected. The edit is sent after `connect`. */
+const editDisconnected: Action = async (stage, visit) => {
+  const { page } = visit;
+  page.disconnect();
+  if (page.synced || page.wsconnected) stage.model.report("results/disconnect", `${visit}`);
+  const reconnect = new Promise((resolve) => visit.tab.realm.scope.setTimeout(() => resolve(page.connect()), 500));
+  await Promise.all([edit(stage, visit), reconnect]);
+};
+
 const onDocument = { streamClass: "fast", isProbe: true } as const;
 
 export const EDITOR_STEPS: Record<string, StepKind> = {
@@ -112,6 +121,7 @@ export const EDITOR_STEPS: Record<string, StepKind> = {
     isCommon: true,
     run: inTab("edit", pasteAndCrash),
   },
+  editDisconnected: { ...onDocument, args: [TABS], run: inTab("edit", editDisconnected) },
   archive: { ...onDocument, args: [TABS], run: inTab("whenArchived", archive) },
   prove: { ...onDocument, args: [TABS], run: inTab("whenProven", (_, { page }) => page.whenProven()) },
 };

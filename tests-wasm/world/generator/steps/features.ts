@@ -86,5 +86,16 @@ export const FEATURE_STEPS: Record<string, StepKind> = {
       visit.room.set(state);
     }),
   },
+  /** `convergence.ts` checks that the other pages stop showing this one. */
+  leaveRoom: {
+    args: [TABS],
+    isProbe: true,
+    needs: ["presence"],
+    run: inTab("presence", async (_, visit) => {
+      const room = visit.room ?? visit.tab.imports.presence.presence(visit.client, { lane: "chat", state: "passing" });
+      visit.room = undefined;
+      await room.leave();
+    }),
+  },
   bot: { args: [], isProbe: true, run: bot },
 };

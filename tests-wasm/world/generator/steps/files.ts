@@ -1,10 +1,13 @@
 /** Members upload, list, read and delete files. */
+import { collect } from "../../support/demo-user.js";
 import { wasDisturbed } from "../checks/calls.js";
 import { confirmDurable } from "../checks/log.js";
 import { isOwed, mayBeAnothers } from "../excuses.js";
 import { describe, type Item } from "../model.js";
 import type { Stage } from "../stage.js";
 import type { Visit } from "../visit.js";
+import { OPERATOR_STEPS } from "./operator.js";
+import { codeOf, type Probe, probing } from "./probe.js";
 import { type Action, inTab, make, type StepKind, TABS } from "./step.js";
 
 /** A large file has two chunks. */
@@ -47,8 +50,61 @@ const deleteFile: Action = async (stage, visit) => {
   item.deletion.doneAtMs = stage.world.now;
 };
 
+/** A reader who would wait for ever for a queued file learns that it was deleted. */
+async function withdrawFiles({ stage, tenant, check, guest }: Probe): Promise<void> {
+  const { tab, client } = await guest();
+  const { files } = tab.imports;
+  const queue = await files.fileQueue(client);
+  tab.device.setOnline(false);
+  const kept = await queue.add("kept", { lane: "log" });
+  await queue.discard(await queue.add("discarded", { lane: "log" }));
+  check(
+    "discard",
+    queue.files.map(({ reference }) => reference),
+    [kept],
+  );
+  tab.device.link.restore();
+  client.online(true);
+  queue.retry();
+  await queue.whenUploaded();
+  check("whenUploaded", await (await files.getFileBlob(client, kept, { cache: false, retryMs: 0 })).text(), "kept");
+  await files.deleteFile(client, kept);
+  const { model } = stage;
+  const isKnown = ({ deletion }: Item): boolean =>
+    Boolean(deletion?.doneAtMs) &&
+    !model.had("restore", tenant.name) &&
+    !model.had("lie", deletion.device) &&
+    !model.had("lie", "owner");
+  const earlier = model.of(tenant, "file").filter(isKnown);
+  for (const reference of [kept, ...earlier.map((it) => stage.files.get(it).reference)]) {
+    const code = await codeOf(() => files.getFileBlob(client, reference, { retryMs: Infinity }));
+    check("deleted-file", code, "client/file-not-found");
+  }
+}
+
+/** The stream is recovered while a user is away. The queued file follows it, and the uploaded one stays the user's own. */
+async function carryFiles({ stage, tenant, check, guest }: Probe): Promise<void> {
+  const before = await guest();
+  const { device, imports } = before.tab;
+  const uploaded = await imports.files.putFile(before.client, "uploaded", { lane: "log" });
+  const queue = await imports.files.fileQueue(before.client);
+  device.setOnline(false);
+  const queued = await queue.add("queued", { lane: "log" });
+  await before.tab.close();
+  await OPERATOR_STEPS.recover.run(stage, tenant.name);
+  device.setOnline(true);
+  const { remuda, files } = device.open().imports;
+  const client = await remuda.connect(`/${tenant.name}`);
+  await (await files.fileQueue(client)).whenUploaded();
+  await files.deleteFile(client, uploaded);
+  const hashes = (await collect(files.listFiles(client))).map(({ hash }) => hash);
+  check("carried-files", [hashes.includes(queued.hash), hashes.includes(uploaded.hash)], [true, false]);
+}
+
 export const FILE_STEPS: Record<string, StepKind> = {
   upload: { args: [TABS, ["small", "small", "large"]], isEveryday: true, isProbe: true, run: inTab("putFile", upload) },
   download: { args: [TABS], isProbe: true, needs: ["upload"], run: inTab("getFile", download) },
   deleteFile: { args: [TABS], isProbe: true, needs: ["upload"], run: inTab("deleteFile", deleteFile) },
+  withdrawFiles: probing(withdrawFiles),
+  carryFiles: probing(carryFiles),
 };

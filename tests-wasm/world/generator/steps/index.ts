@@ -1,7 +1,10 @@
+import { ADMISSION_STEPS } from "./admission.js";
 import { DEVICE_STEPS } from "./device.js";
 import { EDITOR_STEPS } from "./editor.js";
 import { FEATURE_STEPS } from "./features.js";
 import { FILE_STEPS } from "./files.js";
+import { HOUSEKEEPING_STEPS } from "./housekeeping.js";
+import { INVENTORY_STEPS } from "./inventory.js";
 import { LIMIT_STEPS } from "./limits.js";
 import { MEMBER_STEPS } from "./member.js";
 import { NETWORK_STEPS } from "./network.js";
@@ -14,6 +17,7 @@ import type { StepKind } from "./step.js";
 import { TIME_STEPS } from "./time.js";
 import { UNCONFIRMED_STEPS } from "./unconfirmed.js";
 import { USER_STEPS } from "./user.js";
+import { VIEW_STEPS } from "./views.js";
 
 /** A seed draws a few actors. Those with many kinds of fault stand here twice. */
 export const ACTORS: Record<string, StepKind>[] = [
@@ -22,7 +26,13 @@ export const ACTORS: Record<string, StepKind>[] = [
     steps,
   ]),
   ...[EDITOR_STEPS, FEATURE_STEPS, { ...FILE_STEPS, ...QUEUE_STEPS }, SERVER_STEPS, DEVICE_STEPS, TIME_STEPS],
-  ...[UNCONFIRMED_STEPS, LIMIT_STEPS],
+  ...[UNCONFIRMED_STEPS, LIMIT_STEPS, VIEW_STEPS],
 ];
 
-export const STEPS: Record<string, StepKind> = Object.assign({}, ...ACTORS);
+export const STEPS: Record<string, StepKind> = Object.assign(
+  {},
+  ...ACTORS,
+  ADMISSION_STEPS,
+  HOUSEKEEPING_STEPS,
+  INVENTORY_STEPS,
+);

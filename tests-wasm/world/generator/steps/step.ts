@@ -13,6 +13,8 @@ export interface StepKind {
   isCommon?: boolean;
   /** It is an honest call. Any seed may also make it after the faults, when it must succeed at once. */
   isProbe?: boolean;
+  /** It applies only after the faults, so it overlaps no other step. */
+  needsCalm?: boolean;
   /** Kinds that give this one something to act on. Each often comes just before it, in this order. */
   needs?: string[];
   /** Little can happen after it, so it comes late in a history. */

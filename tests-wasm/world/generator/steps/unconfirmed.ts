@@ -21,6 +21,8 @@ const EXTRAS: Record<string, Action> = {
   file: async (stage, visit) => visit.queue && upload(stage, visit, "small"),
 };
 
+const EXTRA_CHOICES = ["plain", "plain", "plain", "retract", "retract", "file", "file", "oversized"];
+
 /** Resolves once the page says that a message and an edit are stored. */
 async function write(stage: Stage, visit: Visit, extra?: string): Promise<void> {
   if (!(await visit.ready) || !visit.isOpen) return;
@@ -55,7 +57,7 @@ const expire: Action = async (stage, { device, client }, answer, ms) => {
 export const UNCONFIRMED_STEPS: Record<string, StepKind> = {
   /** A user opens a tab without a network and writes. The tab ends as soon as it says that everything is stored, or a moment later. */
   visitOffline: {
-    args: [DEVICES, ENDINGS, ["atOnce", "loaded", "loaded"], ["plain", ...Object.keys(EXTRAS)]],
+    args: [DEVICES, ENDINGS, ["atOnce", "loaded", "loaded"], EXTRA_CHOICES],
     isEveryday: true,
     async run(stage, name, ending, start = "atOnce", extra = "plain") {
       const away = offline(stage, name, "3000");
@@ -76,7 +78,7 @@ export const UNCONFIRMED_STEPS: Record<string, StepKind> = {
   },
   /** The same with a network, while only the endpoint is down. */
   visitUnconfirmed: {
-    args: [DEVICES, ENDINGS, ["plain", ...Object.keys(EXTRAS)]],
+    args: [DEVICES, ENDINGS, EXTRA_CHOICES],
     async run(stage, name, ending, extra) {
       const down = endpointDown(stage, name, "3000");
       const visit = await stage.load(`${name}3`);

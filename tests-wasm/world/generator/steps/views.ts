@@ -1,0 +1,87 @@
+/** A page's other views of its data: the chat as a list, the document's head, and an export. */
+import type { ListedMessage } from "remuda";
+import { exported } from "../../support/exports.js";
+import { put } from "../../support/team.js";
+import { wasDisturbed } from "../checks/calls.js";
+import { confirmDurable } from "../checks/log.js";
+import { isOwed, mayBeAnothers } from "../excuses.js";
+import { describe, type Item } from "../model.js";
+import { edit } from "./editor.js";
+import { type Action, inTab, make, type StepKind, TABS } from "./step.js";
+import { send } from "./user.js";
+
+const OTHER_LANE = "a message of another lane";
+/** A list shows a durable message within this time, also on a slow link. */
+const DRAW_MS = 2_000;
+
+/** The user writes to two lanes. The chat's list has only its own message, once and under one key. */
+const list: Action = async (stage, visit) => {
+  const { model, world } = stage;
+  const startMs = world.now;
+  const from = visit.options.from === "last" ? { last: 2 } : undefined;
+  const lists = (await visit.client.messages<string>("chat", { from })).list();
+  const item = make(stage, visit, "message");
+  const keys = new Set<string>();
+  let own: ListedMessage<string>[] = [];
+  const draw = async (): Promise<void> => {
+    for await (const shown of lists) {
+      if (shown.some(({ data, message }) => data === OTHER_LANE && !message))
+        model.report("results/list:other-lane", `${visit}`);
+      own = shown.filter(({ data }) => data === item.text);
+      for (const { key } of own) keys.add(key);
+      if (own[0]?.state === "confirmed") confirmDurable(stage, visit.device, item);
+    }
+  };
+  const write = async (): Promise<void> => {
+    await Promise.all([send(stage, visit, item), put(visit.client, JSON.stringify(OTHER_LANE), "log")]);
+    const found = await lists.loadEarlier(1);
+    await world.timer(DRAW_MS);
+    const isRight = own.length === 1 && own[0].state === "confirmed" && keys.size === 1 && found <= 1;
+    if (!isRight && visit.isOpen && !item.isRepeated && !wasDisturbed(stage, visit, startMs))
+      model.report("results/list", `${visit} lists ${describe(item)} as [${own.map(({ state }) => state)}]`);
+  };
+  await Promise.all([draw(), write().finally(() => lists.return())]);
+};
+
+/** A durable edit changes the document's version. */
+const heads: Action = async (stage, visit) => {
+  const { documentHeads, lanesOf } = visit.tab.imports.yjs;
+  const startMs = stage.world.now;
+  const lanes = [(await lanesOf(visit.client, "page")).document];
+  const [before] = await documentHeads(visit.client, lanes);
+  if (visit.isUnmounted) return;
+  await edit(stage, visit);
+  const [after] = await documentHeads(visit.client, lanes);
+  if ((after.version === before.version || !after.last) && !wasDisturbed(stage, visit, startMs))
+    stage.model.report("results/documentHeads", `${visit} gets the version "${after.version}" again`);
+};
+
+/** An export of the chat has every retained message with its author, and does not accuse an honest provider. */
+const exportChat: Action = async (stage, visit) => {
+  const { model, world } = stage;
+  const { tab, tenant, client, device } = visit;
+  const startMs = world.now;
+  const { result, problems, list: entries, file } = await exported(tab.imports, client, { lanes: ["chat"] });
+  if (model.had("lie", device) && model.excuse("reader-deceived", visit)) return;
+  const mayBeIncomplete = tenant.mayHaveGap || wasDisturbed(stage, visit, startMs);
+  const isExplained = model.had("litter", tenant.name) || (result === "incomplete" && mayBeIncomplete);
+  if (result !== "verified" && !isExplained) model.report(`results/export:${result}`, `${visit}: ${problems}`);
+  if (!(await tab.imports.inspect.isExport(new Blob([file])))) model.report("results/isExport", `${visit}`);
+  const isRetained = (item: Item): boolean =>
+    item.durableAtMs < startMs && isOwed(stage, item) && !item.mayExpire && !item.mayExpireEarly;
+  for (const item of result === "verified" ? model.of(tenant, "message").filter(isRetained) : []) {
+    const entry = entries.find(({ text }) => text.includes(item.text));
+    // A page on a replaced stream exports that one.
+    if (!entry && !model.had("copy", tenant.name, visit.openedAtMs))
+      model.report("results/export:lacks-message", `${visit} exports no ${describe(item)}`);
+    if (entry && !tab.imports.inspect.csvLine(entry).includes(item.text)) model.report("results/csvLine", `${visit}`);
+    if (entry?.author && entry.author !== item.user && !mayBeAnothers(stage, item))
+      model.report("results/export:wrong-author", `${visit} exports ${describe(item)} as by ${entry.author}`);
+  }
+};
+
+export const VIEW_STEPS: Record<string, StepKind> = {
+  list: { args: [TABS], isProbe: true, run: inTab("list", list) },
+  heads: { args: [TABS], streamClass: "fast", isProbe: true, run: inTab("documentHeads", heads) },
+  export: { args: [TABS], isProbe: true, needs: ["send"], run: inTab("exportEntries", exportChat) },
+};
