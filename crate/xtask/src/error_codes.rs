@@ -113,7 +113,8 @@ fn is_sentence(literal: &str) -> bool {
 fn is_code(literal: &str) -> bool {
     literal.split_once('/').is_some_and(|(plane, reason)| {
         let is_reason = reason.bytes().all(|byte| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'-');
-        PLANES.contains(&plane) && !reason.is_empty() && is_reason
+        let is_prefix = reason.is_empty() || reason.ends_with('-');
+        PLANES.contains(&plane) && is_reason && !is_prefix
     })
 }
 

@@ -42,7 +42,7 @@ export class UnconfirmedPage {
   /** Throws `client/changes-disputed` if this page has or shows changes that stay set aside, and `client/user-changed` if they are disowned. */
   async confirm(answer: AccessAnswer): Promise<void> {
     const { hold, settler } = this;
-    const { remuda, cache } = settler.settling;
+    const { remuda, cache, report } = settler.settling;
     if (this.#end.signal.aborted) return;
     if (hold.isActive) {
       // An open page may have started after this request. It gets its verdict from a later one.
@@ -55,7 +55,8 @@ export class UnconfirmedPage {
       remuda.dispatchEvent(new Event("confirmed"));
     }
     await Promise.allSettled(hold.writes);
-    await settler.apply(answer.streamId === this.row.streamId);
+    // The verdict is stored, so a failure does not undo the confirmation. The announcement starts another attempt.
+    await settler.apply(answer.streamId === this.row.streamId).catch(report);
     this.#end.abort();
     announceHeld(remuda);
   }
