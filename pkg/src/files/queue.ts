@@ -14,6 +14,7 @@ import { encrypt, toLabels, toSource } from "./prepare.js";
 import { type Entry, QueueStore } from "./queue-store.js";
 import { Transfer } from "./transfer.js";
 import { type PutFileOptions, send } from "./upload.js";
+import { UploadTurns } from "./upload-turns.js";
 
 /** A large file then does not hold up the others. */
 const PARALLEL_UPLOADS = 2;
@@ -65,6 +66,7 @@ export class FileQueue extends EventTarget {
   readonly #remuda: Remuda;
   readonly #options: FileQueueOptions;
   readonly #store: QueueStore;
+  readonly #turns: UploadTurns;
   /** Both maps are by hash. */
   readonly #uploads = new Map<string, Transfer>();
   readonly #pauses = new Map<string, { untilMs: number; error: RemudaError | null }>();
@@ -81,6 +83,7 @@ export class FileQueue extends EventTarget {
     this.#remuda = remuda;
     this.#options = options;
     this.#store = new QueueStore(remuda);
+    this.#turns = new UploadTurns(remuda, this.#store);
   }
 
   /** @internal Use `fileQueue`. */
@@ -173,6 +176,7 @@ export class FileQueue extends EventTarget {
     remuda.addEventListener("settled", () => void this.#refresh(), { signal });
     const stopListening = onOnline(() => this.retry());
     signal.addEventListener("abort", stopListening);
+    this.#turns.listen(signal);
     this.#store.watch(() => void this.#refresh(), signal);
   }
 
@@ -232,9 +236,7 @@ export class FileQueue extends EventTarget {
   async #attempt(entry: Entry): Promise<void> {
     const [{ hash }, transfer] = [entry.reference, new Transfer(this.#remuda, {})];
     this.#uploads.set(hash, transfer);
-    const error = await this.#store
-      .locked(hash, { ifAvailable: true }, () => this.#upload(entry, transfer))
-      .then(() => null, RemudaError.from);
+    const error = await this.#turns.take(hash, () => this.#upload(entry, transfer)).then(() => null, RemudaError.from);
     const pauseMs = error && error.remedy !== "retry" ? REFUSED_MS : RETRY_MS;
     this.#pauses.set(hash, { untilMs: performance.now() + pauseMs, error: this.#isConnected ? error : null });
     this.#uploads.delete(hash);

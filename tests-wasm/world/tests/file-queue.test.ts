@@ -68,6 +68,20 @@ test("two tabs show one queue, and send each chunk once", async (world) => {
   expect(requests.count(/files\/put/)).toBe(2 + 4);
 });
 
+test("another tab finishes the upload of a tab that has frozen", async (world) => {
+  const team = await startTeam(world);
+  const device = team.device("ada");
+  const first = await visit(device.open());
+  await world.sleep(1_000);
+  const note = await first.queue.add("note", LANE);
+  await world.sleep(3);
+  await first.tab.freeze(false);
+  const second = await visit(device.open());
+  expect(second.queue.files).toHaveLength(1);
+  await second.queue.whenUploaded();
+  expect(await second.read(note, { cache: false })).toBe("note");
+});
+
 test("a file is never uploaded as another user", async (world) => {
   const { team, device, page, photo, uploaded } = await queueOffline(world);
   device.cookie = team.signIn("ben");
