@@ -46,7 +46,7 @@ export class Recorder {
     };
     const construct = (target: Callable, args: unknown[]): object => {
       this.played.add(name);
-      return this.#watch(Reflect.construct(target, args));
+      return this.#watch(Reflect.construct(target, args), name.split(".")[1]);
     };
     return new Proxy(original, { apply, construct });
   }
@@ -64,14 +64,14 @@ export class Recorder {
   }
 
   /** Follows a result. It returns the same object, because the package recognises its own promises and clients. */
-  #watch<T>(value: T): T {
+  #watch<T>(value: T, exportedAs?: string): T {
     if (typeof value !== "object" || value === null || this.#watched.has(value)) return value;
     this.#watched.add(value);
     // The caller gets the rejection.
     if (value instanceof Promise) void Promise.allSettled([value.then((result) => this.#watch(result))]);
     else if ("done" in value && "value" in value) this.#watch(value.value);
     else {
-      const type = this.#typeOf(value);
+      const type = exportedAs ?? this.#typeOf(value);
       for (const method of this.surface.methods.get(type) ?? ["next"])
         if (typeof value[method] === "function") {
           const spy = this.#spy(`${type}.${method}`, value[method]);
@@ -84,7 +84,7 @@ export class Recorder {
   /** An instance has the name of its class. Any other object has the largest interface that it fits. */
   #typeOf(value: object): string | undefined {
     const name = value.constructor?.name;
-    if (name && name !== "Object") return name;
+    if (name && name !== "Object" && name !== "EventTarget") return name;
     const fitting = [...this.surface.methods].filter(([, methods]) => [...methods].every((it) => it in value));
     return fitting.sort(([, one], [, other]) => other.size - one.size)[0]?.[0];
   }
