@@ -9,7 +9,7 @@ const textsOf = (items: Item[]): string[] =>
   items.flatMap((it) => ("record" in it && it.record === "application" ? Buffer.from(it.payload).toString() : []));
 
 async function manageLane({ stage: { world }, check, guest }: Probe): Promise<void> {
-  const { client } = await guest();
+  const { tab, client } = await guest();
   const laneNonce = String(world.now).padStart(64, "0");
   const { lane } = await client.createLane({ laneNonce });
   check("laneId", await client.laneId(laneNonce), lane);
@@ -35,6 +35,12 @@ async function manageLane({ stage: { world }, check, guest }: Probe): Promise<vo
   await client.closeLane(lane);
   check("lanes", (await collect(client.lanes({ pageSize: 4 }))).find((it) => it.lane === lane)?.status, "closed");
   check("closeLane", await codeOf(() => put(client, "late", lane)), "provider/lane-closed");
+  // Nothing else wakes the leader of a quiet device.
+  const follower = await tab.device.open().imports.remuda.connect("/acme");
+  await put(client, "from the leader", "log");
+  await world.timer(2_000);
+  const isSent = put(follower, "from another tab", "log").then(() => true);
+  check("append:follower", await Promise.race([isSent, world.timer(3_000)]), true);
   const startMs = world.now;
   await client.wait(500);
   check("wait", world.now - startMs >= 500, true);
