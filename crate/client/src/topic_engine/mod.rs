@@ -27,6 +27,7 @@ use remuda_position::topic::limits::{ReceiptLimits, ACTIVE_DATABASE_POLL_INTERVA
 use remuda_position::topic::processing::Progress;
 use remuda_position::topic::processor::Processor;
 use remuda_position::topic::receipt::{receive_marking, received, ReceiptRefused};
+use remuda_position::topic::recent::Recent;
 use remuda_position::topic::store::{RecallingStore, TopicStore};
 use remuda_position::StoreError;
 use remuda_streaming::method::Method;
@@ -337,10 +338,11 @@ impl<S: TopicStore, P: Processor> TopicEngine<S, P> {
     /// Commits what the receiver has ready.
     async fn receive(&mut self, now_ms: u64) -> Result<(), StoreError> {
         let Some(batch) = self.batch.take() else { return Ok(()) };
-        let receipts = match receive_marking(&self.store, &self.limits, batch, self.processor.is_strict()).await {
-            Err(StoreError::Conflict) => Ok(None),
-            receipts => receipts.map(Some),
-        };
+        let receipts =
+            match receive_marking(&Recent(&self.store), &self.limits, batch, self.processor.is_strict()).await {
+                Err(StoreError::Conflict) => Ok(None),
+                receipts => receipts.map(Some),
+            };
         let failed = receipts.as_ref().err().cloned();
         self.receiver.handle_receipts(receipts.unwrap_or_default(), now_ms);
         self.drain();
@@ -403,7 +405,7 @@ impl<S: TopicStore, P: Processor> TopicEngine<S, P> {
         }
         // A group that was just joined or created may have sends that waited for it.
         if before.map(|before| (before.sends, before.interests)) != Some((now.sends, now.interests)) {
-            self.sends.learn(remuda_position::topic::sending::open_sends(&self.store).await?, now_ms);
+            self.sends.learn(remuda_position::topic::sending::open_sends(&Recent(&self.store)).await?, now_ms);
         }
         self.look_at_syncs(now_ms).await
     }

@@ -8,6 +8,7 @@ use remuda_position::topic::limits::MAX_ATTEMPTS;
 use remuda_position::topic::place::Received;
 use remuda_position::topic::processing::{process_all, progress, Step};
 use remuda_position::topic::processor::{Block, Processor};
+use remuda_position::topic::recent::Recent;
 use remuda_position::topic::store::TopicStore;
 use remuda_position::topic::turns::ProcessingTurns;
 use remuda_position::topic::welcome::{process_welcomes, unresolved};
@@ -86,7 +87,7 @@ impl<S: TopicStore, P: Processor> TopicEngine<S, P> {
             }
         }
         if !topics.is_empty() {
-            let steps = process_all(&self.store, &self.processor, &topics, &self.work.waits.invalid()).await;
+            let steps = process_all(&Recent(&self.store), &self.processor, &topics, &self.work.waits.invalid()).await;
             self.handle_steps(&topics, steps, now_ms).await?;
         }
         if let Some(topic) = welcomes {

@@ -6,6 +6,7 @@ use alloc::vec::Vec;
 use remuda_position::topic::limits::{ACTIVE_DATABASE_POLL_INTERVAL_MS, RECEIVER_FALLBACK_INTERVAL_MS};
 use remuda_position::topic::processing::progress;
 use remuda_position::topic::processor::Processor;
+use remuda_position::topic::recent::Recent;
 use remuda_position::topic::sending::{
     handle_published, handle_refused, next_send_at, withdraw_receipt, NextSend, SampledHead, ToPublish,
 };
@@ -156,7 +157,7 @@ impl<S: TopicStore, P: Processor> TopicEngine<S, P> {
         let sampled = sample.and_then(|Sample { ticket, covers, .. }| {
             Some(SampledHead { head: self.checks.head(&group, ticket)?, covers })
         });
-        let next = match next_send_at(&self.store, &self.processor, &group, sampled).await {
+        let next = match next_send_at(&Recent(&self.store), &self.processor, &group, sampled).await {
             Err(StoreError::Conflict) => return Ok(()),
             next => next?,
         };
@@ -256,7 +257,7 @@ impl<S: TopicStore, P: Processor> TopicEngine<S, P> {
             Next::Continue => {}
             Next::Done(Ok(published)) => {
                 self.sends.failures = 0;
-                handle_published(&self.store, &group, &publication.sent, &published).await?;
+                handle_published(&Recent(&self.store), &group, &publication.sent, &published).await?;
             }
             Next::Done(Err(failure)) => {
                 let is_too_large = matches!(&failure, CallFailure::Status(status) if status.http_status == Some(413));

@@ -8,7 +8,7 @@ use remuda_wire::{Bytes32, Canonical};
 
 use super::key::Key;
 use super::limits::DEFAULT_CONSUMER_LEASE_DURATION_MS;
-use super::message::{look_further, read_messages, Message, FIRST_LOOK};
+use super::message::{load_messages, look_further, Message, FIRST_LOOK};
 use super::place::{Delivered, DeliveryNumber};
 use super::row::{LeaseRow, NumberRow};
 use super::store::TopicStore;
@@ -214,8 +214,9 @@ impl Consumer {
         }
         let mut limit = FIRST_LOOK;
         loop {
-            let (messages, database) = read_messages(store, scanned, limit).await?;
-            let is_last = messages.is_empty();
+            let mut transaction = Transaction::default();
+            let (messages, database) = load_messages(&mut transaction, store, &[Key::lease()], scanned, limit).await?;
+            let is_last = messages.last().is_none_or(|(number, _)| number.0 >= database.last_number);
             let mut found = None;
             for (number, message) in messages {
                 if self.scope.contains(&message.group)
@@ -234,7 +235,8 @@ impl Consumer {
                 limit = look_further(limit);
                 continue;
             }
-            self.commit(store, advanced, now_ms).await?;
+            self.check_owner(&transaction, now_ms)?;
+            self.commit(transaction, store, advanced).await?;
             (self.scanned, self.handed) = (scanned, None);
             let Some((number, message)) = found else { return Ok(None) };
             let token = HandoffToken { generation: self.lease.generation, group: message.group, number };
@@ -259,14 +261,13 @@ impl Consumer {
         Ok(number)
     }
 
-    /// Moves D, as the owner that we still have to be; with nothing to move, only checks that.
+    /// Moves D. The transaction has loaded the lease, so it commits only while that is unchanged.
     async fn commit(
         &mut self,
+        mut transaction: Transaction,
         store: &impl TopicStore,
         advanced: BTreeMap<Topic, DeliveryNumber>,
-        now_ms: u64,
     ) -> Result<(), DeliveryError> {
-        let mut transaction = self.owned(store, now_ms).await?;
         for (group, number) in &advanced {
             transaction.put(Key::delivered(group), NumberRow { version: VersionOne, number: number.0 }.to_bytes());
         }
@@ -281,15 +282,13 @@ impl Consumer {
         Ok(())
     }
 
-    /// A transaction that commits only while the lease is ours and not expired.
-    async fn owned(&mut self, store: &impl TopicStore, now_ms: u64) -> Result<Transaction, DeliveryError> {
-        let mut transaction = Transaction::default();
-        transaction.load(store, &[Key::lease()], &[]).await?;
+    /// Checks that the lease which a transaction has loaded is ours and not expired.
+    fn check_owner(&mut self, transaction: &Transaction, now_ms: u64) -> Result<(), DeliveryError> {
         let held: Option<LeaseRow> = transaction.decoded(&Key::lease())?;
         let ours = held.filter(|held| held.generation == self.lease.generation && held.owner == self.lease.owner);
         // What is stored counts: a renewal may have completed that we never heard of.
         self.lease = ours.filter(|held| held.expires_at_ms > now_ms).ok_or(DeliveryRefused::NotOwner)?;
-        Ok(transaction)
+        Ok(())
     }
 
     async fn rewrite_lease(
@@ -298,7 +297,9 @@ impl Consumer {
         now_ms: u64,
         expires_at_ms: u64,
     ) -> Result<(), DeliveryError> {
-        let mut transaction = self.owned(store, now_ms).await?;
+        let mut transaction = Transaction::default();
+        transaction.load(store, &[Key::lease()], &[]).await?;
+        self.check_owner(&transaction, now_ms)?;
         let lease = LeaseRow { expires_at_ms, ..self.lease };
         transaction.put(Key::lease(), lease.to_bytes());
         match transaction.commit(store).await {

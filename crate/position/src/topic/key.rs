@@ -42,6 +42,7 @@ tables! {
     SEND = 17;
     MARK = 18;
     SEAL = 19;
+    REVISION = 20;
 }
 
 /// The tables that hold keys, plaintext or envelopes.
@@ -137,6 +138,10 @@ impl Key {
 
     pub(crate) fn seal() -> Self {
         Self::of(&[&[SEAL]])
+    }
+
+    pub(crate) fn revision() -> Self {
+        Self::of(&[&[REVISION]])
     }
 
     /// Whether its row is encrypted at rest.

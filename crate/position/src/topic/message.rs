@@ -168,10 +168,21 @@ pub(crate) async fn read_messages(
     after: DeliveryNumber,
     limit: Limit,
 ) -> Result<(Vec<(DeliveryNumber, Message)>, DatabaseRow), StoreError> {
-    let range = KeyRange::messages(after, DeliveryNumber(u64::MAX), limit);
-    let mut transaction = Transaction::default();
-    let rows = transaction.load(store, &[Key::database()], &[range]).await?;
-    let database = transaction.database()?;
+    load_messages(&mut Transaction::default(), store, &[], after, limit).await
+}
+
+/// As [`read_messages`]. It also loads `keys` into the transaction, from the same snapshot.
+pub(crate) async fn load_messages(
+    transaction: &mut Transaction,
+    store: &impl TopicStore,
+    keys: &[Key],
+    after: DeliveryNumber,
+    limit: Limit,
+) -> Result<(Vec<(DeliveryNumber, Message)>, DatabaseRow), StoreError> {
+    let ranges = [KeyRange::messages(after, DeliveryNumber(u64::MAX), limit), KeyRange::one(Key::database())];
+    let mut rows = transaction.load(store, keys, &ranges).await?;
+    let (_, database) = rows.pop().and_then(|mut row| row.pop()).ok_or(StoreError::Unavailable)?;
+    let database = decode(&database)?;
     let decoded = rows.into_iter().flatten().map(|(key, value)| {
         let number = key.last_number().ok_or(StoreError::Corrupt)?;
         Ok((DeliveryNumber(number), decode(&value)?))

@@ -15,6 +15,7 @@
 //! | [`sending`] | STR-110 to STR-114: one prepared attempt at a time |
 //! | [`outbox`] | listing and cancelling sends |
 //! | [`rewind`] | reading a topic again after the backend lost rows |
+//! | [`recent`] | planning from rows in memory |
 //! | [`sealed`] | STR-064: encryption at rest |
 //! | [`interest`] | STR-022, STR-085: what the database follows |
 //! | [`obligation`] | STR-013, STR-043: when a fixed target is reached |
@@ -40,6 +41,7 @@ pub mod processor;
 pub mod prune;
 pub mod reader;
 pub mod receipt;
+pub mod recent;
 pub mod rewind;
 pub(crate) mod row;
 pub mod sealed;

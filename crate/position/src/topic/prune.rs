@@ -28,7 +28,7 @@ async fn sizes(store: &impl TopicStore) -> Result<Vec<ItemSize>, StoreError> {
     }
 }
 
-/// Deletes the oldest messages and returns their count. Their ids stay, so that no duplicate returns (STR-102).
+/// Deletes the oldest messages and returns their count. Their ids stay, because a duplicate must get no second number (STR-090).
 ///
 /// # Errors
 /// [`StoreError`].

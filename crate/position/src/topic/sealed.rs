@@ -91,15 +91,22 @@ impl<S: TopicStore, C: Cipher> SealedStore<S, C> {
         let Some(sealed) = value.strip_prefix(HEADER) else { return Ok(value) };
         self.cipher.as_ref().and_then(|cipher| cipher.open(key.as_bytes(), sealed)).ok_or(StoreError::Corrupt)
     }
-}
 
-impl<S: TopicStore, C: Cipher> TopicStore for SealedStore<S, C> {
-    async fn read(&self, ranges: &[KeyRange]) -> Result<Vec<Vec<Entry>>, StoreError> {
-        let mut answers = self.inner.read(ranges).await?;
+    fn unseal_all(&self, mut answers: Vec<Vec<Entry>>) -> Result<Vec<Vec<Entry>>, StoreError> {
         for (key, value) in answers.iter_mut().flatten().filter(|(key, _)| key.is_secret()) {
             *value = self.unseal(key, core::mem::take(value))?;
         }
         Ok(answers)
+    }
+}
+
+impl<S: TopicStore, C: Cipher> TopicStore for SealedStore<S, C> {
+    async fn read(&self, ranges: &[KeyRange]) -> Result<Vec<Vec<Entry>>, StoreError> {
+        self.unseal_all(self.inner.read(ranges).await?)
+    }
+
+    async fn read_recent(&self, ranges: &[KeyRange]) -> Result<Vec<Vec<Entry>>, StoreError> {
+        self.unseal_all(self.inner.read_recent(ranges).await?)
     }
 
     async fn commit(&self, change: &Change) -> Result<(), StoreError> {
@@ -111,7 +118,7 @@ impl<S: TopicStore, C: Cipher> TopicStore for SealedStore<S, C> {
             change.expected.iter().cloned().partition(|(key, value)| key.is_secret() && value.is_some());
         if !secrets.is_empty() {
             let ranges: Vec<_> = secrets.iter().map(|(key, _)| KeyRange::one(key.clone())).collect();
-            for ((key, plaintext), mut rows) in secrets.into_iter().zip(self.inner.read(&ranges).await?) {
+            for ((key, plaintext), mut rows) in secrets.into_iter().zip(self.inner.read_recent(&ranges).await?) {
                 let (_, stored) = rows.pop().ok_or(StoreError::Conflict)?;
                 if Some(self.unseal(&key, stored.clone())?) != plaintext {
                     return Err(StoreError::Conflict);

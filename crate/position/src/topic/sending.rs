@@ -441,7 +441,11 @@ async fn settle(
 ) -> Result<(), StoreError> {
     for _ in 0..ATTEMPTS {
         let mut transaction = Transaction::default();
-        let Some((sending, row)) = first(&mut transaction, store, group).await? else { return Ok(()) };
+        let open = match first(&mut transaction, store, group).await {
+            Err(StoreError::Conflict) => continue,
+            open => open?,
+        };
+        let Some((sending, row)) = open else { return Ok(()) };
         let is_current = sending.first == sent.number
             && match &row.state {
                 SendState::Prepared(attempt) => Some(attempt.payload_id) == sent.payload_id,
@@ -583,6 +587,12 @@ async fn first(
     }
     let key = Key::send(group, sending.first);
     transaction.load(store, core::slice::from_ref(&key), &[]).await?;
-    let row = transaction.decoded(&key)?.ok_or(StoreError::Corrupt)?;
-    Ok(Some((sending, row)))
+    match transaction.decoded(&key)? {
+        Some(row) => Ok(Some((sending, row))),
+        // Another tab may have finished the send between the two reads.
+        None if load(&mut Transaction::default(), store, group).await?.first != sending.first => {
+            Err(StoreError::Conflict)
+        }
+        None => Err(StoreError::Corrupt),
+    }
 }

@@ -28,6 +28,15 @@ pub trait TopicStore {
     /// [`StoreError`].
     async fn read(&self, ranges: &[KeyRange]) -> Result<Vec<Vec<Entry>>, StoreError>;
 
+    /// As [`Self::read`], from a snapshot that may lack other tabs' writes since the last read or commit of this store.
+    /// It suits a plan that its commit compares, and a check that a fresh read repeats (STR-078).
+    ///
+    /// # Errors
+    /// [`StoreError`].
+    async fn read_recent(&self, ranges: &[KeyRange]) -> Result<Vec<Vec<Entry>>, StoreError> {
+        self.read(ranges).await
+    }
+
     /// Compares and writes everything or nothing, strictly durable. Returns only after the transaction's `complete` event.
     ///
     /// # Errors
@@ -60,6 +69,10 @@ impl<S: TopicStore> TopicStore for RecallingStore<S> {
         self.inner.read(ranges).await
     }
 
+    async fn read_recent(&self, ranges: &[KeyRange]) -> Result<Vec<Vec<Entry>>, StoreError> {
+        self.inner.read_recent(ranges).await
+    }
+
     async fn commit(&self, change: &Change) -> Result<(), StoreError> {
         // Whatever becomes of it, what was before is no longer sure.
         self.last.take();
@@ -77,6 +90,10 @@ impl<S: TopicStore> TopicStore for RecallingStore<S> {
 impl<S: TopicStore> TopicStore for alloc::rc::Rc<S> {
     async fn read(&self, ranges: &[KeyRange]) -> Result<Vec<Vec<Entry>>, StoreError> {
         S::read(self, ranges).await
+    }
+
+    async fn read_recent(&self, ranges: &[KeyRange]) -> Result<Vec<Vec<Entry>>, StoreError> {
+        S::read_recent(self, ranges).await
     }
 
     async fn commit(&self, change: &Change) -> Result<(), StoreError> {

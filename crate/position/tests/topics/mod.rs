@@ -4,6 +4,7 @@ mod delivery;
 mod model;
 mod processing;
 mod receipt;
+mod recent;
 mod redb;
 mod review;
 mod sealed;

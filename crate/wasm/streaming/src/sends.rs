@@ -2,6 +2,7 @@
 
 use remuda_client::Failure;
 use remuda_position::topic::outbox::{cancel, outbox, Stage, Unsent};
+use remuda_position::topic::recent::Recent;
 use remuda_position::topic::sending::{dismiss, enqueue, outcome, SendOutcome, SendRefused};
 use remuda_wasm_js::object::Builder;
 use remuda_wasm_js::thrown::{bad_argument, failure_object, store_error, thrown};
@@ -19,7 +20,8 @@ impl Topics {
     /// # Errors
     /// Throws `streaming/topic`; a `store/…`.
     pub async fn send(&self, group: &str, content: &[u8]) -> Result<u64, JsValue> {
-        let number = enqueue(&self.store, &topic(group)?, content).await.map_err(|error| store_error(&error))?;
+        let number =
+            enqueue(&Recent(&self.store), &topic(group)?, content).await.map_err(|error| store_error(&error))?;
         self.written(Ok(()))?;
         Ok(number)
     }
@@ -68,7 +70,16 @@ impl Topics {
     /// gave; a `store/…`. With `is_final`, an open send throws `send/published-unconfirmed` or `send/unconfirmed`.
     #[wasm_bindgen(js_name = isConfirmed)]
     pub async fn is_confirmed(&self, group: &str, number: u64, is_final: bool) -> Result<bool, JsValue> {
-        match outcome(&self.store, &topic(group)?, number).await.map_err(|error| store_error(&error))? {
+        let group = topic(group)?;
+        // A running engine reads the disk at each poll, so the recent rows show other tabs' writes too (STR-078).
+        if self.is_running.get() && !is_final {
+            match outcome(&Recent(&self.store), &group, number).await.map_err(|error| store_error(&error))? {
+                SendOutcome::Confirmed => return Ok(true),
+                SendOutcome::Open(_) => return Ok(false),
+                SendOutcome::Unknown | SendOutcome::Refused(_) => {}
+            }
+        }
+        match outcome(&self.store, &group, number).await.map_err(|error| store_error(&error))? {
             SendOutcome::Confirmed => Ok(true),
             SendOutcome::Unknown => Err(bad_argument(&format!(
                 "This group has no send with `number` {number}. Pass the result of its `send`."

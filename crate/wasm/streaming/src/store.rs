@@ -6,19 +6,20 @@ use chacha20poly1305::aead::{Aead, KeyInit, Payload};
 use chacha20poly1305::XChaCha20Poly1305;
 use js_sys::{Promise, Uint8Array};
 use remuda_client::Failure;
+use remuda_position::topic::recent::CachingStore;
 use remuda_position::topic::sealed::{Cipher, SealedStore};
 use remuda_wasm_js::options::{fixed, function, optional};
 use remuda_wasm_js::source::store;
-use remuda_wasm_js::thrown::{store_error, thrown};
+use remuda_wasm_js::thrown::{bad_argument, store_error, thrown};
 use remuda_web::clock::random_bytes;
 use remuda_web::OrderedStore;
-use remuda_wire::Remedy;
+use remuda_wire::{Bytes32, Remedy};
 use wasm_bindgen::JsValue;
 use wasm_bindgen_futures::JsFuture;
 
 const NONCE_BYTES: usize = 24;
 
-pub type Store = Rc<SealedStore<Rc<OrderedStore>, RowCipher>>;
+pub type Store = Rc<SealedStore<CachingStore<Rc<OrderedStore>>, RowCipher>>;
 
 /// A row is its random nonce, then its ciphertext.
 pub struct RowCipher(XChaCha20Poly1305);
@@ -37,7 +38,8 @@ impl Cipher for RowCipher {
 
 /// Opens the database. The option `storageKey` is a function that resolves to 32 bytes, or to null for no encryption.
 pub async fn open(options: &JsValue) -> Result<Store, JsValue> {
-    let inner = store(options).await?;
+    let writer = Bytes32(random_bytes().map_err(|error| bad_argument(&error.to_string()))?);
+    let inner = CachingStore::new(store(options).await?, writer);
     let mut cipher = None;
     if optional(options, "storageKey").is_some() {
         let key =

@@ -49,7 +49,7 @@ pub struct Topics {
     /// Why the backend blames what is followed.
     blamed: RefCell<Option<Failure>>,
     driver: RefCell<Option<TopicsDriver<Store, JsProcessor>>>,
-    is_running: Cell<bool>,
+    pub(crate) is_running: Cell<bool>,
 }
 
 #[wasm_bindgen]
@@ -113,7 +113,7 @@ impl Topics {
 
     /// The scope in numbers.
     pub fn status(&self) -> JsValue {
-        to_js::status(&self.status.borrow(), self.store.inner().health(), self.blamed.borrow().as_ref())
+        to_js::status(&self.status.borrow(), self.store.inner().inner().health(), self.blamed.borrow().as_ref())
     }
 
     /// Every topic that is followed: `{ generation, state, topics }`.

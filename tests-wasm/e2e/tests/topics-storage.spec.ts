@@ -1,0 +1,58 @@
+/** What one topic message costs in IndexedDB. */
+import { group, openTopics, type TopicsWindow } from "../support/backend.js";
+import { expect, test } from "../support/topic-test.js";
+
+declare const window: Window & TopicsWindow;
+
+const MESSAGES = 50;
+/** The engine and the consumer each check the database this often, whatever the traffic (STR-078). */
+const POLL_MS = 250;
+
+/** Runs in the worker. */
+function countTransactions(): void {
+  const { transaction } = IDBDatabase.prototype;
+  const counts = { all: 0, strict: 0 };
+  Object.assign(globalThis, { counts });
+  IDBDatabase.prototype.transaction = function (...args) {
+    counts.all += 1;
+    if (args[2]?.durability === "strict") counts.strict += 1;
+    return transaction.apply(this, args);
+  };
+}
+
+/** Sends, confirms and consumes one message at a time. */
+async function exchange({ topic, count }: { topic: string; count: number }): Promise<void> {
+  const messages = window.topics.messages();
+  let next = messages.next();
+  for (let sent = 0; sent < count; sent++) {
+    const { number } = await window.topics.send(topic, new TextEncoder().encode(crypto.randomUUID()));
+    await Promise.all([window.topics.confirmed(topic, number), next]);
+    next = messages.next();
+  }
+  await messages.return();
+}
+
+async function rowsAfterPruning(): Promise<number> {
+  await window.topics.prune({ maxBytes: 0 });
+  const result = <T>(request: IDBRequest<T>): Promise<T> =>
+    new Promise((resolve) => request.addEventListener("success", () => resolve(request.result)));
+  const database = await result(indexedDB.open("remuda"));
+  return result(database.transaction("ordered").objectStore("ordered").count()).finally(() => database.close());
+}
+
+test("a message takes at most 12 transactions, and leaves only its id", async ({ page, site, startBackend }) => {
+  await openTopics(page, site, (await startBackend("our backend")).endpoint, [1]);
+  await page.evaluate(exchange, { topic: group(1), count: 3 });
+  const rows = await page.evaluate(rowsAfterPruning);
+  const [worker] = page.workers();
+  const startMs = performance.now();
+  await worker.evaluate(countTransactions);
+  await page.evaluate(exchange, { topic: group(1), count: MESSAGES });
+  const { all, strict } = await worker.evaluate(() => globalThis.counts);
+  const polls = (2 * (performance.now() - startMs)) / POLL_MS;
+  console.log(`Transactions for each message, with polls: ${all / MESSAGES}, of which ${strict / MESSAGES} are strict`);
+  expect((all - polls) / MESSAGES).toBeLessThanOrEqual(12);
+  // The send, its attempt, and the positions of receipt, processing and delivery.
+  expect(strict / MESSAGES).toBeGreaterThanOrEqual(5);
+  expect((await page.evaluate(rowsAfterPruning)) - rows).toBe(MESSAGES);
+});
