@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 
 use remuda_verify::archive::ArchivedLane;
 use remuda_verify::authentic::{Authority, KeySource, Verified};
-use remuda_verify::coverage::{verify_outline, Link, Point};
+use remuda_verify::coverage::{verify_outline, Link, Point, VerifiedRun};
 use remuda_verify::fast::FastState;
 use remuda_verify::payload::{open_payload, seal_payload};
 use remuda_verify::signature::PublicKey;
@@ -129,6 +129,15 @@ impl Archive {
     pub fn verify_outline(&self, run: &OutlineRun, passed: Point) -> Result<Vec<Link>, Refusal> {
         let StreamGrant { context, stream_id, .. } = &self.grant;
         Ok(verify_outline(&Authority { context, stream_id, keys: &self.keys() }, run, passed)?)
+    }
+
+    /// Checks a run of an outline, and returns it in the form that a reader stores.
+    ///
+    /// # Errors
+    /// Those of [`VerifiedRun::verify`].
+    pub fn verify_run(&self, run: &OutlineRun) -> Result<VerifiedRun, Refusal> {
+        let StreamGrant { context, stream_id, .. } = &self.grant;
+        VerifiedRun::verify(&Authority { context, stream_id, keys: &self.keys() }, run)
     }
 
     /// An unsigned manifest that binds `part` to a checkpoint.

@@ -1,6 +1,7 @@
 //! The state of one subscription's range reads.
 
 use remuda_position::StreamPoint;
+use remuda_verify::coverage::EmptySpan;
 use remuda_verify::standard::StandardState;
 use remuda_wire::audit::HeldObject;
 use remuda_wire::claim::HeadClaim;
@@ -9,6 +10,8 @@ use remuda_wire::Bytes32;
 
 /// The first page is small, so that a slow link stores progress early.
 const FIRST_PAGE_BYTES: u32 = 256 << 10;
+/// The first page of a reader that may want only one batch.
+const SMALLEST_PAGE_BYTES: u32 = 512;
 /// Pages grow while they arrive within this time, and shrink when they take four times as long.
 const QUICK_PAGE_MS: u64 = 1_000;
 /// How often one position may start a catch-up in one session. More would be a provider that contradicts itself.
@@ -59,6 +62,10 @@ pub(crate) enum RangeStep {
     Head(HeldObject, Option<StandardState>),
     /// Continue after the batches that this claim stands for.
     Skip(HeadClaim),
+    /// Mark the next records as claimed, because their page has skips that the application accepts.
+    ExpectSkips,
+    /// Continue after batches that the outline proves empty.
+    Pass(EmptySpan),
     /// The range has reached this head. Join the live stream.
     Join(StreamPoint),
 }
@@ -115,16 +122,21 @@ impl CatchUp {
     /// Notes a request, and returns its `max_bytes`.
     pub fn ask(&mut self, from: Option<StreamPoint>, now_ms: u64) -> u32 {
         (self.asked_from, self.asked_at_ms) = (from, now_ms);
-        self.page_bytes = self.page_bytes.clamp(FIRST_PAGE_BYTES, MAX_PAGE_BYTES);
+        self.page_bytes = if self.page_bytes == 0 { FIRST_PAGE_BYTES } else { self.page_bytes.min(MAX_PAGE_BYTES) };
         self.page_bytes
+    }
+
+    /// Lets the pages grow again from a single batch.
+    pub const fn start_small(&mut self) {
+        self.page_bytes = SMALLEST_PAGE_BYTES;
     }
 
     /// Notes that the page has arrived.
     pub const fn arrived(&mut self, now_ms: u64) {
         let took_ms = now_ms.saturating_sub(self.asked_at_ms);
-        if took_ms < QUICK_PAGE_MS {
+        if took_ms < QUICK_PAGE_MS || self.page_bytes < FIRST_PAGE_BYTES {
             self.page_bytes = self.page_bytes.saturating_mul(4);
-        } else if took_ms > 4 * QUICK_PAGE_MS {
+        } else if took_ms > 4 * QUICK_PAGE_MS && self.page_bytes >= 4 * FIRST_PAGE_BYTES {
             self.page_bytes /= 4;
         }
     }

@@ -21,6 +21,7 @@ mod read_ahead;
 mod recording;
 mod rights;
 mod rollback;
+mod skip;
 mod snapshot_draft;
 mod stall;
 mod tail;
@@ -61,6 +62,7 @@ use crate::key_book::KeyBook;
 use crate::outbox::{Outbox, OutboxCounts, StalePolicy, VoidPolicy};
 use crate::range_read::{RangeAsker, RangeRequest};
 use crate::recorder::Recorder;
+use crate::skips::OutlineRequest;
 use crate::subscription::{Load, Subscription};
 use crate::watermarks::Watermarks;
 use crate::work::{Waiting, Work};
@@ -244,6 +246,11 @@ pub struct Engine {
     /// The last version byte other than 1 that a peer sent.
     peer_version: Option<u8>,
     ranges: RangeSupport,
+    /// Whether the driver serves `outline_requests`.
+    has_outline: bool,
+    outline_requests: Vec<OutlineRequest>,
+    /// The last subscription that was closed at the head, and when.
+    closed_at_head: Option<(PositionKey, u64)>,
     outputs: VecDeque<Output>,
     seed: Bytes32,
     ids: u64,
@@ -299,6 +306,9 @@ impl Engine {
             pinned_key: None,
             peer_version: None,
             ranges: RangeSupport::default(),
+            has_outline: false,
+            closed_at_head: None,
+            outline_requests: Vec::new(),
             outputs: VecDeque::new(),
             seed: Bytes32::ZERO,
             ids: 0,

@@ -41,7 +41,7 @@ pub fn load_position<S: Store + HistoryStore>(
             PositionKey::derive(&context, &stream_id, mode, &other.scope),
             PositionKey::derive_standard(&context, &stream_id, &other.scope),
         ];
-        keys.contains(&other.key())
+        other.key() == key || keys.contains(&other.key())
     };
     async move {
         let opened = match own {

@@ -20,6 +20,7 @@ use crate::engine::Doubt;
 use crate::failure::{Failure, Finding};
 use crate::group::{Consumer, GroupId};
 use crate::seen::Seen;
+use crate::skips::Skips;
 use crate::start::Start;
 use crate::trail::Trail;
 use crate::verifier::{StreamFacts, Verifier};
@@ -224,6 +225,7 @@ pub struct Subscription {
     /// Whether it starts at the oldest retained record and is not live yet. It then accepts a floor by itself.
     pub(crate) is_newcomer: bool,
     pub(crate) catch_up: CatchUp,
+    pub(crate) skips: Skips,
 }
 
 impl Subscription {
@@ -232,6 +234,7 @@ impl Subscription {
             start: Start::default_of(&spec),
             is_newcomer: false,
             catch_up: CatchUp::default(),
+            skips: Skips::default(),
             spec,
             boundary,
             passed: None,
@@ -327,6 +330,7 @@ impl Subscription {
     /// Leaves the session: what waits is dropped, the boundary stays. Gives its id there, if it had one.
     pub(crate) fn detach(&mut self) -> Option<Bytes32> {
         self.catch_up.detach();
+        self.skips.detach();
         if self.state == SubscriptionState::Live && matches!(self.verifier, Some(Verifier::Fast(_))) {
             // Without a checkpoint there is no cursor, so the next session starts at the live head and may skip records.
             self.boundary.expect_from(Some(StreamPoint::START));

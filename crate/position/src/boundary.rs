@@ -77,6 +77,12 @@ impl PositionKey {
         self.variant(b"earlier")
     }
 
+    /// The key of the same subscription when it accepts claims at every start. A reader that needs proofs never shares it.
+    #[must_use]
+    pub fn claimed(self) -> Self {
+        self.variant(b"claimed")
+    }
+
     /// The key of the one row with the receipts that this position ends with.
     #[must_use]
     pub fn receipts(self) -> Self {

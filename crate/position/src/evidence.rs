@@ -2,6 +2,7 @@
 
 use alloc::vec::Vec;
 
+use remuda_verify::coverage::EmptySpan;
 use remuda_verify::fast::{AdoptedTransition, VerifiedBatch};
 use remuda_verify::standard::{NewLanes, ReceiptChainSegment, StandardState};
 use remuda_wire::codec::List;
@@ -19,6 +20,7 @@ mod sealed {
     pub trait Sealed {}
     impl Sealed for remuda_verify::fast::VerifiedBatch<DeliveredRecord> {}
     impl Sealed for remuda_verify::fast::AdoptedTransition {}
+    impl Sealed for remuda_verify::coverage::EmptySpan {}
     impl Sealed for crate::dead_letter::DeadLetters {}
     impl Sealed for crate::dead_letter::FollowedGroup {}
     impl Sealed for remuda_verify::standard::ReceiptChainSegment<DeliveredRecord> {}
@@ -102,6 +104,11 @@ impl Evidence for VerifiedBatch<DeliveredRecord> {
         Ok(None)
     }
 
+    fn anchor(&self, boundary: &Boundary) -> Anchor {
+        let is_from_genesis = boundary.is_from_genesis && self.skipped_from().is_none();
+        boundary.anchor().unwrap_or(if is_from_genesis { Anchor::Genesis } else { Anchor::Provider })
+    }
+
     fn into_items(self, boundary: &Boundary) -> Vec<StoredItem> {
         let assurance = if self.is_claimed() { ItemAssurance::Claimed } else { self.assurance().into() };
         let checkpoint = self.receipt().digest();
@@ -117,6 +124,22 @@ impl Evidence for VerifiedBatch<DeliveredRecord> {
             Some(StoredItem { assurance, body })
         };
         hole.into_iter().chain(self.into_records().into_iter().filter_map(item)).collect()
+    }
+}
+
+impl Evidence for EmptySpan {
+    fn place(&self, boundary: &Boundary) -> Result<Option<Place>, Refusal> {
+        if !boundary.tail().map_or(boundary.is_from_genesis, |tail| tail == self.predecessor()) {
+            return Err(VerifyError::CheckpointPredecessor.into());
+        }
+        let StreamPoint { broker_epoch, next_sequence } = self.range().end;
+        let last_sequence = next_sequence.saturating_sub(1);
+        let checkpoint = CheckpointEnd { broker_epoch, last_sequence, digest: self.digest() };
+        Ok(Some(Place::Fast { checkpoint: Some(checkpoint), adopted: None }))
+    }
+
+    fn into_items(self, _: &Boundary) -> Vec<StoredItem> {
+        Vec::new()
     }
 }
 

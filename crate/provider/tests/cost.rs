@@ -15,14 +15,14 @@ use remuda_wire::chain::DeliveryClass::{self, Fast, Standard};
 use remuda_wire::frame::ServerMessage;
 use remuda_wire::grant::Verb;
 use remuda_wire::group::{DeliveryLeaseRef, DeliveryStateAction, GroupConfig, GroupMode, GroupStart};
-use remuda_wire::range::{RangeQuery, RangeStart};
+use remuda_wire::range::{RangeQuery, RangeStart, ResumePoint, StreamPoint};
 use remuda_wire::request::{
     AckRequest, CreateGroupRequest, DeadLettersSource, FastSource, ListLanesRequest, NackRequest, RejectRequest,
     RequestBody, StandardGroupSource, StandardReplaySource, SubscriptionSource,
 };
 use remuda_wire::retention::GroupRetentionAnchor;
 use remuda_wire::scope::{LaneScope, LaneSet};
-use remuda_wire::{Bytes32, Canonical, VersionOne};
+use remuda_wire::{Bytes32, Canonical, List, VersionOne};
 use tokio::time::{sleep, Duration};
 
 use crate::author::Author;
@@ -347,6 +347,37 @@ async fn the_reads_for_records_follow_the_answer() {
             assert_flat(&base, &records(class, scale).await, scale, allowed);
         }
     }
+}
+
+/// The reads of a lane that has one record before `history` batches of another.
+async fn skips(history: u32) -> BTreeMap<&'static str, Cost> {
+    let mut meter = Meter::new();
+    let id = meter.world.create(0, Fast).await;
+    let exchange = meter.world.exchange(id);
+    let mut writer = Peer::connect(&meter.world, &exchange, LaneScope::Any).await;
+    let (quiet, busy) = (writer.create_lane().await, writer.create_lane().await);
+    publish(&mut writer, quiet, &mut []).await;
+    for _ in 0..history {
+        publish(&mut writer, busy, &mut []).await;
+    }
+    let grant = writer.grant.clone();
+    drop(writer);
+    let resume = RangeStart::Resume(ResumePoint { point: StreamPoint::START, tails: List::new(Vec::new()).unwrap() });
+    for (work, start) in [("from the start", RangeStart::First), ("resuming", resume)] {
+        meter.restart().await;
+        let exchange = meter.world.exchange(id);
+        let scope = LaneScope::Exact(quiet);
+        let query = RangeQuery { version: VersionOne, scope, start, until: None, max_bytes: 1 << 20 };
+        meter.catalog.take();
+        assert!(range::read(&exchange, &grant, &query, true).unwrap().entries.len() < 16);
+        meter.charge(work);
+    }
+    meter.costs
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_reads_for_a_skip_do_not_grow_with_its_stretch() {
+    assert_flat(&skips(100).await, &skips(400).await, Scale { history: 400, ..BASE }, |_| 0);
 }
 
 #[tokio::test(start_paused = true)]

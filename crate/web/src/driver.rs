@@ -14,11 +14,11 @@ use std::rc::Rc;
 use futures_channel::mpsc::{unbounded, UnboundedReceiver, UnboundedSender};
 use futures_util::future::{select, try_join, AbortHandle, Either, LocalBoxFuture};
 use futures_util::StreamExt;
-use remuda_client::OwnerFacts;
 use remuda_client::{
     ChainAnswer, CommandId, Decision, Engine, EngineConfig, Event, Failure, Output, RangeAsker, RangeFault,
     SnapshotGeneration, SnapshotPart, Start, SubscriptionSpec, TailKey, TimeReading,
 };
+use remuda_client::{OutlineRequest, OwnerFacts, ProofScope};
 use remuda_position::history::{HistoryStore, Opened};
 use remuda_position::outbox::cursor::Cursor;
 use remuda_position::outbox::OutboxEntry;
@@ -228,6 +228,15 @@ pub enum Command {
     Close,
 }
 
+/// Reads the outline for subscriptions.
+struct OutlineServer(Box<dyn Fn(OutlineRequest)>);
+
+impl std::fmt::Debug for OutlineServer {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("OutlineServer")
+    }
+}
+
 #[derive(Debug)]
 enum Input {
     Body { slot: Slot, post: PostId, answer: Result<Vec<u8>, HttpFault> },
@@ -244,6 +253,9 @@ enum Input {
     Outbox(Result<(Cursor, Vec<OutboxEntry>), StoreError>),
     Settled(Result<(), StoreError>),
     FloorBounds { accepted: Option<StreamPoint>, retained_from: Option<StreamPoint> },
+    SubscribeClaimed(ProofScope, Start),
+    OutlineServer(OutlineServer),
+    Outline(Box<OutlineRequest>),
     Command(Command),
 }
 
@@ -260,6 +272,21 @@ impl Commands {
     /// Queues a call of [`Engine::bound_floors`].
     pub fn bound_floors(&self, accepted: Option<StreamPoint>, retained_from: Option<StreamPoint>) {
         self.input(Input::FloorBounds { accepted, retained_from });
+    }
+
+    /// Queues a call of [`Engine::subscribe_claimed`].
+    pub fn subscribe_claimed(&self, scope: ProofScope, start: Start) {
+        self.input(Input::SubscribeClaimed(scope, start));
+    }
+
+    /// Lets subscriptions use the outline. `serve` must pass each request to [`Self::return_outline`] in the end.
+    pub fn serve_outline(&self, serve: impl Fn(OutlineRequest) + 'static) {
+        self.input(Input::OutlineServer(OutlineServer(Box::new(serve))));
+    }
+
+    /// Queues a call of [`Engine::handle_outline`].
+    pub fn return_outline(&self, request: OutlineRequest) {
+        self.input(Input::Outline(Box::new(request)));
     }
 
     fn input(&self, input: Input) {
@@ -289,6 +316,7 @@ pub struct Driver<S, H> {
     /// The connections that are open or being opened: one, nearly always.
     sockets: VecMap<SocketId, Socket>,
     presence: Option<js_sys::Function>,
+    outline: Option<OutlineServer>,
     poll_failovers: Failovers,
     socket_failovers: Failovers,
     is_catalogued: bool,
@@ -317,6 +345,7 @@ impl<S: Store + HistoryStore + 'static, H: Holder + 'static> Driver<S, H> {
             exchanges: Rc::default(),
             sockets: VecMap::new(),
             presence: None,
+            outline: None,
             poll_failovers: Failovers::default(),
             socket_failovers: Failovers::default(),
             is_catalogued: true,
@@ -451,6 +480,14 @@ impl<S: Store + HistoryStore + 'static, H: Holder + 'static> Driver<S, H> {
             Input::Command(Command::SubscribeFrom(spec, start)) => {
                 engine.subscribe_from(spec, start);
             }
+            Input::SubscribeClaimed(scope, start) => {
+                engine.subscribe_claimed(scope, start);
+            }
+            Input::OutlineServer(server) => {
+                self.outline = Some(server);
+                engine.enable_outline();
+            }
+            Input::Outline(request) => engine.handle_outline(*request, now),
             Input::Command(Command::ReadRange(id, query)) => engine.read_range(id, *query, now),
             Input::Command(Command::RecordClaim(claim)) => engine.handle_claim(*claim),
             Input::Range { asker, answer, claim } => {
@@ -570,6 +607,9 @@ impl<S: Store + HistoryStore + 'static, H: Holder + 'static> Driver<S, H> {
                 }
                 Output::Event(event) => observe(engine, &event),
             }
+        }
+        if let Some(OutlineServer(serve)) = &self.outline {
+            std::iter::from_fn(|| engine.poll_outline()).for_each(serve);
         }
     }
 

@@ -54,6 +54,14 @@ impl AnyStore {
         matches!(&self.kind, Kind::Idb(store) if store.is_unprefixed())
     }
 
+    /// Its database, unless it is in memory.
+    pub const fn database(&self) -> Option<&IdbStore> {
+        match &self.kind {
+            Kind::Idb(store) => Some(store),
+            Kind::Memory(_) => None,
+        }
+    }
+
     /// Closes a database, as [`IdbStore::close`] does.
     pub fn close(&self) {
         if let Kind::Idb(store) = &self.kind {

@@ -12,7 +12,7 @@ import type { PackedPage } from "./page.js";
 import type { StreamService } from "./service.js";
 import type { ExpectedGeneration, Hydrated, Place } from "./snapshots.js";
 import { snapshotMethods } from "./store/methods.js";
-import type { Judgement, LaneCoverage } from "./store/types.js";
+import type { Judgement, LaneCoverage, OutlinePart, OutlineQuery } from "./store/types.js";
 import type { AppendRecord, DataKey, KeyBatch, LaneMutation } from "./types.js";
 
 const wait = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
@@ -96,6 +96,7 @@ export function streamMethods(service: StreamService) {
     },
     leader: {
       ...snapshots,
+      outline: (query: OutlineQuery): Promise<OutlinePart> => service.outline.read(query),
       ...bind(service, "useGrant"),
       ...bind(client, "createLane", "listLanes", "resend"),
       ...bind(client, "startRecording", "stopRecording", "draftSnapshots", "acceptGap"),

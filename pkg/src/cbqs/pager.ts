@@ -20,6 +20,12 @@ export interface HistoryOptions {
    */
   from?: "start" | "now" | { last: number };
   /**
+   * False lets named lanes of a fast stream skip the batches of other lanes at every start, on the provider's signed word.
+   * Each record is still verified. Those around a skip have the assurance `"claimed"`, because a record may be withheld between them.
+   * Such a subscription has its own position and item numbers. Default true.
+   */
+  prove?: boolean;
+  /**
    * What happens when unread records have expired. `"fail"`, the default, throws `provider/cursor-too-old`. `"accept"` gives a `gap` item and continues.
    * Both throw `client/unexplained-gap` if the stream's retention still covers the records.
    */

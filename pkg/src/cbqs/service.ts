@@ -23,6 +23,8 @@ import { removalService } from "./removal.js";
 import { SharedKeys } from "./shared-keys.js";
 import { SharedSubscriptions } from "./shared-subscriptions.js";
 import type { StoreAccess } from "./store/http.js";
+import { OutlineReader } from "./store/outline-reader.js";
+import { memoryTable, storedTable } from "./store/outline-table.js";
 import { pacedRenewal } from "./store/paced-renewal.js";
 import type { AppendRecord, Status } from "./types.js";
 
@@ -89,6 +91,7 @@ export class StreamService implements Service {
   readonly dataKeys: SharedKeys;
   readonly keyWait: KeyWait = new KeyWait();
   readonly storeAccess: Omit<StoreAccess, "grant">;
+  readonly outline: OutlineReader;
   /** Until then, a read waits for a missing data key. The owner publishes it only when it admits this device again. */
   keyDueMs = 0;
   readonly #environment: Environment;
@@ -131,6 +134,8 @@ export class StreamService implements Service {
       renew: options.renewsGrant ? pacedRenewal(renew) : undefined,
       isConnected: () => this.#status.connection === "open",
     };
+    const table = isDurable(options) ? storedTable(client) : memoryTable(`${this.key}:${options.providerKey}`);
+    this.outline = new OutlineReader(client, this.storeAccess, table);
     this.methods = streamMethods(this);
   }
 

@@ -40,7 +40,7 @@ export function useItems(remuda: Remuda | null, options: ItemsOptions): Items {
   // A list has no way to call `acceptGap`, so it shows a gap item and continues.
   const { limit = DEFAULT_LIMIT, after = 0n, onGap = "accept", ...rest } = options;
   // Options that are written anew in each render are the same options.
-  const name = JSON.stringify([rest.lanes, rest.verification, rest.from, onGap]);
+  const name = JSON.stringify([rest.lanes, rest.verification, rest.from, rest.prove, onGap]);
   // biome-ignore lint/correctness/useExhaustiveDependencies: `name` stands for `rest`, and a new limit keeps the list.
   const list = useMemo(() => new ItemList(remuda, { ...rest, onGap, after }, limit), [remuda, name, after]);
   useEffect(() => list.setLimit(limit), [list, limit]);

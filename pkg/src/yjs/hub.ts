@@ -33,6 +33,8 @@ export class Hub extends Stream implements Links {
   readonly attached = new Set<Link>();
   /** The documents that have a provider, attached or not. */
   readonly provided = new Set<Link>();
+  /** Such a client stores no document, so each call would replay the same batches. */
+  isForOneCall = false;
   /** The application's store, for documents that are opened in the background. */
   #snapshots: SnapshotStore | undefined;
   /** The first lanes that were opened. */
@@ -69,9 +71,9 @@ export class Hub extends Stream implements Links {
     return this.#connection?.prover;
   }
 
-  /** Whether the documents are proven by the stream's outline. It costs the same for any number of them. */
+  /** Whether even recent batches are proven by the stream's outline. It costs the same for any number of documents. */
   get usesOutline(): boolean {
-    return this.#lanes.size > MANY_DOCUMENTS && this.permissions?.lanes === null;
+    return (this.isForOneCall || this.#lanes.size > MANY_DOCUMENTS) && this.permissions?.lanes === null;
   }
 
   /** Loads the document of a provider. */

@@ -41,7 +41,12 @@ export class Link<Owner extends Links = Links> {
   ) {
     this.replica = document.replica;
     this.journal = new Journal(store, lane, document);
-    this.publisher = new Publisher(document, stream, lane, () => stream.prover?.wantsOutline(this));
+    this.publisher = new Publisher(
+      document,
+      stream,
+      lane,
+      () => stream.usesOutline && stream.prover?.wantsOutline(this),
+    );
     this.history = new History(document, stream, lane, this.publisher, () => stream.prover?.wake());
     this.sender = new Sender(document, stream, lane, this.history);
     this.outbox = new OutboxCopy(document, stream, lane);

@@ -1,87 +1,101 @@
-/** The stream's outline says which lanes have records in each batch, so one download proves any number of documents. */
+/** The stream's outline says which lanes have records in each batch, so one pass proves any number of documents. */
 import type { StoreClient } from "../cbqs/store/client.js";
-import type { OutlinedBatch, PlaceKey, Point } from "../cbqs/store/types.js";
+import type { OutlineSpan, Point } from "../cbqs/store/types.js";
 import { earlier, later, NEVER } from "../common/place.js";
 import type { Proof } from "../documents/coverage.js";
-import { placeOf, readPoint } from "../documents/proof-mark.js";
+import { Joiner, PART } from "../documents/message.js";
+import { placeOf, pointOf, readPoint } from "../documents/proof-mark.js";
 import type { Link } from "./link.js";
+import { readableEntries } from "./records.js";
+import { contains, isUpdate } from "./updates.js";
 
-/** Holds one stretch of the outline, so that documents which open later do not download it again. */
-export class Outline {
-  /** The batches were asked for from this point on. The first ones may have expired. */
-  #start: Point = "";
-  #batches: OutlinedBatch[] = [];
-  /** The signed floors that were seen, as steps for the lane reader. */
-  readonly #floors: Uint8Array[] = [];
+/** A batch with its records and its proof costs about as much as this many batches of the outline. */
+const BATCH_COST = 16;
 
-  constructor(
-    private readonly archive: StoreClient,
-    private readonly signal: AbortSignal,
-  ) {}
-
-  /** Returns the proofs that need a replay. `mayContinue` gets the number of batches of each downloaded page. */
-  async prove(links: Link[], mayContinue: (batches: number) => boolean): Promise<Map<Link, Proof>> {
-    const open = new Map(links.map((link) => [link, link.replica.coverage.beginProof()]));
-    const evidence = () => [...open.values()].map((proof) => proof.evidence);
-    const after = evidence().reduce((first, { proven }) => earlier(first, proven), NEVER);
-    const through = evidence().reduce((last, { goal }) => later(last, placeOf(goal)), "");
-    const wasStopped = !(await this.#read(after, through, mayContinue));
-    const batches = this.#batches.filter(({ end }) => end > after);
-    noteSkipped(open, batches);
-    const judge = async (): Promise<void> => {
-      const steps = [...this.#floors, ...batches.map(({ step }) => step)];
-      const { verdicts } = await this.archive.judge(evidence(), { steps });
-      for (const [index, [link, proof]] of [...open].entries()) {
-        if (!proof.accept(verdicts[index], wasStopped && proof.evidence.skipped.length === 0)) continue;
-        open.delete(link);
-        link.replica.storeEnd();
-        link.journal.save();
-      }
-    };
-    await judge();
-    const [unexplained] = [...open].find(([, proof]) => proof.isCurrent() && proof.evidence.skipped.length === 0) ?? [];
-    if (unexplained && !wasStopped && (await this.#findFloors(unexplained.lane, after))) await judge();
-    return open;
-  }
-
-  /** An outline starts at the first retained batch. Only a replay brings the signed floor before it. */
-  async #findFloors(lane: string, after: Point): Promise<boolean> {
-    const replay = { lanes: [lane], after: readPoint(after), through: "", signal: this.signal };
-    const { floors } = await this.archive.replay(replay);
-    this.#floors.push(...floors);
-    return floors.length > 0;
-  }
-
-  /** Downloads the retained batches between two points. Returns false if `mayContinue` did. Calls must not overlap. */
-  async #read(after: Point, through: PlaceKey, mayContinue: (batches: number) => boolean): Promise<boolean> {
-    const held = { start: this.#start, batches: this.#batches };
-    if (after < this.#start || after > this.#end) [this.#start, this.#batches] = [after, []];
-    while (this.#end < through) {
-      const end = this.#end;
-      const isBeforeHeld = end < held.start && held.start < through;
-      const page = await this.archive.outline(end, isBeforeHeld ? placeOf(held.start) : through, this.signal);
-      // A page without batches before the held stretch means that they have expired.
-      const reachesHeld = isBeforeHeld && (page.at(-1)?.end ?? held.start) === held.start;
-      this.#batches = this.#batches.concat(page, reachesHeld ? held.batches : []);
-      if (!mayContinue(page.length)) return false;
-      if (this.#end <= end) break;
+/** Returns the proofs that need a replay. `mayContinue` gets the cost of each download, in batches of the outline. */
+export async function proveByOutline(
+  archive: StoreClient,
+  links: Link[],
+  signal: AbortSignal,
+  mayContinue: (batches: number) => boolean,
+): Promise<Map<Link, Proof>> {
+  const open = new Map(links.map((link) => [link, link.replica.coverage.beginProof()]));
+  const evidence = () => [...open.values()].map((proof) => proof.evidence);
+  const start = evidence().reduce((first, { proven }) => earlier(first, proven), NEVER);
+  const through = evidence().reduce((last, { goal }) => later(last, placeOf(goal)), "");
+  const points = evidence().flatMap(({ proven, goal, claimed }) => [proven, goal, ...claimed]);
+  const listed = new Map(links.map(({ lane }) => [lane, [] as Point[]]));
+  const steps: OutlineSpan["step"][] = [];
+  let wasStopped = false;
+  for (let after = start; after < through && !wasStopped; ) {
+    const { spans, downloaded } = await archive.outline({ lanes: [...listed.keys()], points, after, through }, signal);
+    for (const { end, lanes, step } of spans) {
+      steps.push(step);
+      for (const lane of lanes) listed.get(lane)?.push(end);
     }
-    return true;
+    after = spans.at(-1)?.end ?? NEVER;
+    wasStopped = !mayContinue(downloaded);
   }
-
-  get #end(): Point {
-    return this.#batches.at(-1)?.end ?? this.#start;
+  for (const [link, { evidence }] of open) {
+    const isUnknown = (end: Point): boolean =>
+      placeOf(end) > placeOf(evidence.proven) && !link.replica.coverage.hasTaken(end);
+    const unknown = listed.get(link.lane)?.filter(isUnknown) ?? [];
+    const lacking = await firstLacking(link, evidence.proven, unknown, signal, (batches) => {
+      wasStopped ||= !mayContinue(batches * BATCH_COST);
+      return !wasStopped;
+    });
+    if (lacking) evidence.skipped.push(lacking);
   }
+  const judge = async (): Promise<void> => {
+    const { verdicts } = await archive.judge(evidence(), { steps });
+    for (const [index, [link, proof]] of [...open].entries()) {
+      if (!proof.accept(verdicts[index], wasStopped)) continue;
+      open.delete(link);
+      link.replica.storeEnd();
+      link.journal.save();
+    }
+  };
+  await judge();
+  const [unexplained] = [...open].find(([, proof]) => proof.isCurrent() && proof.evidence.skipped.length === 0) ?? [];
+  if (unexplained && !wasStopped) {
+    // An outline starts at the first retained batch. Only a replay brings the signed floor before it.
+    const replay = { lanes: [unexplained.lane], after: readPoint(start), through: "", signal };
+    steps.push(...(await archive.replay(replay)).floors);
+    await judge();
+  }
+  return open;
 }
 
-/** The outline has no records, so the lane reader must know the first listed batch that each document has not taken. */
-function noteSkipped(proofs: Map<Link, Proof>, batches: OutlinedBatch[]): void {
-  const listed = new Map([...proofs.keys()].map(({ lane }) => [lane, [] as Point[]]));
-  for (const { end, lanes } of batches) for (const lane of lanes) listed.get(lane)?.push(end);
-  for (const [{ lane, replica }, { evidence }] of proofs) {
-    const isSkipped = (end: Point): boolean =>
-      placeOf(end) > placeOf(evidence.proven) && !replica.coverage.hasTaken(end);
-    const first = listed.get(lane)?.find(isSkipped);
-    if (first) evidence.skipped.push(first);
+/**
+ * A snapshot or a stored copy does not say which batches it has taken. This compares the listed ones with its content.
+ * Returns the first that the document may lack. A replay then adds its edits, and finds the cause.
+ */
+async function firstLacking(
+  { stream, lane, replica }: Link,
+  proven: Point,
+  listed: Point[],
+  signal: AbortSignal,
+  mayContinue: (batches: number) => boolean,
+): Promise<Point | undefined> {
+  const joiner = new Joiner();
+  let compared = 0;
+  let found = 0;
+  for (let after = placeOf(proven); compared < listed.length && mayContinue(0); ) {
+    const { batches } = await stream.archive.history(lane, after, undefined, signal);
+    const before = compared;
+    mayContinue(batches.length);
+    for (const batch of batches) {
+      if (pointOf(batch.end) !== listed[compared]) continue;
+      const contained = readableEntries(batch).filter((entry) => {
+        const update = joiner.take(...entry);
+        return update ? isUpdate(update) && contains(replica.doc, update) : entry[0][0] === PART;
+      });
+      if (contained.length < batch.records.length) return listed[found];
+      compared += 1;
+      after = batch.end.place;
+      if (joiner.unfinished().length === 0) found = compared;
+    }
+    if (compared === before) break;
   }
+  return listed[found];
 }

@@ -2,7 +2,7 @@
  * Decides when to prove that the provider's index left out no batch of a document.
  *
  * A document that is far behind takes its batches from the index, which is quick and unsigned. The stream's outline then
- * confirms many documents in one pass. A replay proves the others, and finds the cause of any difference.
+ * confirms all documents in one pass. A replay proves the others, and finds the cause of any difference.
  */
 import { ceilingMs } from "../common/backoff.js";
 import { RemudaError } from "../common/error.js";
@@ -11,12 +11,14 @@ import { Alarm, serialized } from "../common/scheduling.js";
 import type { Proof } from "../documents/coverage.js";
 import { noProgressError } from "../documents/error.js";
 import type { Link, Links } from "./link.js";
-import { Outline } from "./outline.js";
+import { proveByOutline } from "./outline.js";
 import { ReplayProof } from "./replay-proof.js";
 import { isOrphaned } from "./state.js";
 
-/** A client that has opened more documents than this proves them by the outline, and asks for compact answers. */
+/** A client that has opened more documents than this never replays recent records, and asks for compact answers. */
 export const MANY_DOCUMENTS = 8;
+/** Any other client replays a stretch of fewer records, which also compares their content. */
+const SHORT_RECORDS = 512;
 /** Each lane adds a proof to every checkpoint of a replay. */
 const MAX_LANES = 32;
 /** Documents that open within these times share a replay, or a pass over the outline. */
@@ -32,6 +34,8 @@ interface Method {
   budget: number;
   /** The failed attempts in a row. */
   failures: number;
+  /** The seconds without progress. Those of a pass continue after a request has timed out. */
+  seconds: number;
 }
 
 type Prove = (stalled: AbortSignal, spend: (batches: number) => void) => Promise<void>;
@@ -42,21 +46,20 @@ export class Prover {
   readonly #passes: Method;
   /** The proofs that the outline has left to a replay. */
   readonly #left = new WeakMap<Link, Proof>();
-  #outline: Outline | undefined;
 
   constructor(
     private readonly hub: Links,
     private readonly signal: AbortSignal,
   ) {
-    this.#replays = { alarm: new Alarm(signal, this.#replay), budget: 5_000, failures: 0 };
-    this.#passes = { alarm: new Alarm(signal, this.#pass), budget: 40_000, failures: 0 };
+    this.#replays = { alarm: new Alarm(signal, this.#replay), budget: 5_000, failures: 0, seconds: 0 };
+    this.#passes = { alarm: new Alarm(signal, this.#pass), budget: 40_000, failures: 0, seconds: 0 };
     for (const { history } of hub.attached) history.noteProof();
   }
 
   /** Starts a proof soon, if a document needs one. */
   wake(delayMs = REPLAY_DELAY_MS): void {
     this.#replays.alarm.within(delayMs);
-    if (this.hub.usesOutline) this.#passes.alarm.within(Math.min(delayMs, OUTLINE_DELAY_MS));
+    this.#passes.alarm.within(this.hub.usesOutline ? Math.min(delayMs, OUTLINE_DELAY_MS) : delayMs);
   }
 
   readonly wantsOutline = (link: Link): boolean => this.#methodOf(link) === this.#passes;
@@ -69,7 +72,10 @@ export class Prover {
     const replay = document.observer && !history.proofError ? this.#replays : null;
     // Only a replay finds the update that an orphan waits for.
     if (isOrphaned(document.state)) return replay;
-    const hasOutline = this.hub.usesOutline && this.#passes.failures < MAX_FAILURES;
+    const { usesOutline, permissions } = this.hub;
+    const hasOutline =
+      (usesOutline || (replay && permissions?.lanes === null && !isShort(link))) &&
+      this.#passes.failures < MAX_FAILURES;
     const method = hasOutline && replica.end && !this.#left.get(link)?.isCurrent() ? this.#passes : replay;
     return method && (history.proofWaiters > 0 || (method.budget > 0 && replica.end)) ? method : null;
   }
@@ -79,8 +85,7 @@ export class Prover {
     if (links.length === 0) return;
     // A replay meets the same fault, and reports it with its evidence.
     await this.#attempt(this.#passes, links, async (_, spend) => {
-      this.#outline ??= new Outline(this.hub.archive, this.signal);
-      const left = await this.#outline.prove(links, (batches) => {
+      const left = await proveByOutline(this.hub.archive, links, this.signal, (batches) => {
         spend(batches);
         return links.some(this.wantsOutline);
       });
@@ -118,10 +123,12 @@ export class Prover {
    */
   async #attempt(method: Method, links: Link[], prove: Prove): Promise<RemudaError | undefined> {
     const stalled = new AbortController();
-    let [seconds, budget] = [0, method.budget];
+    // A pass is never aborted, so it needs no more time after a failure.
+    const patience = method === this.#passes ? PATIENCE : patienceOf(method);
+    let { budget } = method;
     const timer = setInterval(() => {
-      if (method.budget <= budget - PATIENCE) [seconds, budget] = [0, method.budget];
-      if (++seconds !== patienceOf(method)) return;
+      if (method.budget <= budget - PATIENCE) [method.seconds, budget] = [0, method.budget];
+      if (++method.seconds !== patience) return;
       const error = noProgressError("the provider's proof that it has left out no edit");
       for (const link of links) if (this.#methodOf(link)) link.document.report(error);
       stalled.abort(error);
@@ -129,6 +136,7 @@ export class Prover {
     const spend = (batches: number): unknown => (method.budget -= batches);
     const error = await prove(stalled.signal, spend).then(() => undefined, RemudaError.from);
     clearInterval(timer);
+    if (!error || method === this.#replays) method.seconds = 0;
     method.failures = error ? method.failures + 1 : 0;
     return error;
   }
@@ -144,6 +152,11 @@ export class Prover {
       this.wake(0);
     }).within(1_000 * patienceOf(this.#replays));
   }
+}
+
+function isShort({ replica: { coverage, end } }: Link): boolean {
+  const { brokerEpoch = 0n, sequence = 0n } = coverage.mark.unproven?.after ?? {};
+  return end?.brokerEpoch === brokerEpoch && end.sequence - sequence < SHORT_RECORDS;
 }
 
 /** In seconds. It doubles with each failure, so that a large page gets through a slow link. */

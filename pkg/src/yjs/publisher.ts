@@ -52,6 +52,11 @@ export class Publisher {
     return this.#failures.error;
   }
 
+  /** Whether the records after the snapshot cost a reader enough to publish another. */
+  get hasBacklog(): boolean {
+    return this.#backlogBytes > Math.max(8_000, this.document.replica.storedBytes / 2);
+  }
+
   /** Publishes without delay until `wait` has ended. */
   hurryFor(wait: Promise<void>): Promise<void> {
     this.#waiters += 1;
@@ -97,8 +102,8 @@ export class Publisher {
   noteRecords(entries: Entry[]): void {
     for (const [payload] of entries) this.#backlogBytes += RECORD_BYTES + payload.length;
     // The provider archives records only for its own store, so any other store gets a snapshot at each pause.
-    const isWorthIt = this.#backlogBytes > Math.max(8_000, this.document.replica.storedBytes / 2);
-    if (isWorthIt || !this.covered || this.document.options.snapshots) this.#quiet.postpone(this.#delay(QUIET_MS));
+    if (this.hasBacklog || !this.covered || this.document.options.snapshots)
+      this.#quiet.postpone(this.#delay(QUIET_MS));
   }
 
   /** The stored snapshot is unusable or outdated, whatever its place. */

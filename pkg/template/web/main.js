@@ -75,6 +75,8 @@ async function showSpace({ user, token }) {
 
   const chat = await remuda.messages("chat", {
     from: { last: 50 },
+    // The provider's signed word stands for the typing between two messages, so the chat opens quickly at any age.
+    prove: false,
     parse: String,
     onSkip: ({ reason }) => warn(`A message is missing or was refused (${reason}).`),
   });

@@ -48,7 +48,14 @@ const FEATURES = {
   wiki: 0.25,
 };
 
-export type Feature = "fast" | "standard" | keyof typeof FEATURES;
+/**
+ * With `typed`, the first tenant starts with so many batches of another lane that a chat skips them.
+ * The chat proves its skips by the outline, or takes the provider's word with `claims`.
+ */
+const AGES = [["typed"], ["typed", "claims"]] as const;
+const AGED_SHARE = 0.25;
+
+export type Feature = "fast" | "standard" | keyof typeof FEATURES | (typeof AGES)[number][number];
 
 /** The step at which the faults end. A history without it has it after its last step. */
 export const CALM = "calm";
@@ -82,6 +89,8 @@ export function generate(seed: number): History {
   const features = Object.keys(FEATURES)
     .filter((it) => !theme?.avoids?.includes(it) && (it !== "wiki" || streamClass === "fast"))
     .filter((it) => isFavoured(it) || random.chance(FEATURES[it]));
+  const age = new Random(`age ${seed}`);
+  if (streamClass === "fast" && age.chance(AGED_SHARE)) features.push(...age.pick(AGES));
   const possible = Object.keys(STEPS).filter((kind) => (STEPS[kind].streamClass ?? streamClass) === streamClass);
   const everyday = possible.filter((kind) => STEPS[kind].isEveryday);
   // With few kinds, each happens several times and in every order.

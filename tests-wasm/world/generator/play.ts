@@ -15,6 +15,8 @@ import { skip } from "./steps/time.js";
 
 /** The share of the reads that a flaky provider refuses. */
 const FLAKY_SHARE = 0.4;
+/** The provider skips more than 32. */
+const TYPED_BATCHES = 36;
 
 function inspect(stage: Stage): void {
   const { machine } = stage.world.clock;
@@ -33,6 +35,14 @@ function inspect(stage: Stage): void {
   }
 }
 
+async function typeAhead({ site, model }: Stage): Promise<void> {
+  const owner = site.command();
+  const client = await (await owner.stream(model.tenants.acme)).connect();
+  for (let left = TYPED_BATCHES; left > 0; left--)
+    await (await client.append({ lane: "log", payload: "filler" })).durable;
+  owner.process.kill();
+}
+
 async function prepare(stage: Stage, { steps }: History): Promise<void> {
   await stage.site.start();
   if (stage.features.has("standard")) {
@@ -42,6 +52,7 @@ async function prepare(stage: Stage, { steps }: History): Promise<void> {
     stage.site.backUp();
   }
   if (stage.features.has("old")) await skip(stage, "retention");
+  if (stage.features.has("typed")) await typeAhead(stage);
   for (const victim of stage.features.has("flaky") ? ["a", "b"] : []) {
     const random = stage.world.random.fork(`flaky ${victim}`);
     stage.liar.lies.add({ victim, about: "reads", manner: "refuse", share: FLAKY_SHARE, random });

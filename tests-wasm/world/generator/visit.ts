@@ -241,7 +241,11 @@ export class Visit {
         if (reference.hash === hash) confirmDurable(this.stage, this.device, item);
     };
     if (this.stage.features.has("queues")) this.queue = await this.tab.imports.files.fileQueue(client, { onUploaded });
-    this.chat = await client.messages("chat", { from, onSkip });
+    this.chat = await client.messages("chat", {
+      from,
+      onSkip,
+      ...(this.stage.features.has("claims") && { prove: false }),
+    });
     this.#read().catch((thrown) => this.#end(thrown));
     return true;
   }

@@ -105,7 +105,8 @@ export function fieldsOf(rootType: string, bytes: Buffer): Field[] {
     }
     if (!fields) throw new Error(`${path} has the type ${type}, whose layout is unknown`);
     for (const field of fields) read(field.type, `${type}.${field.name}`);
-    if (fields.at(-1).type !== "Signature") return 0;
+    // The signature of a run is that of a checkpoint, which the reader rebuilds from the other fields.
+    if (fields.at(-1).type !== "Signature" || type === "OutlineRun") return 0;
     const [inside, domain] = [found.splice(before).slice(0, -1), DOMAINS.get(type)];
     for (const field of domain ? inside : []) {
       const path = field.path.startsWith(`${type}.`) ? field.path : `${type}:${field.path}`;

@@ -1,15 +1,15 @@
-//! The lanes of each retained batch (`spec/OUTLINE.md`), by which a reader proves many documents in one pass.
+//! The lanes of each retained batch (`spec/OUTLINE.md`), by which a reader proves any number of lanes in one pass.
 
 use remuda_wire::checkpoint::CheckpointReceipt;
 use remuda_wire::grant::StreamGrant;
 use remuda_wire::outline::{OutlineBatch, OutlineLane, OutlinePage, OutlineRun, MAX_OUTLINE_BATCHES};
 use remuda_wire::preimage::lane_payload_digest;
-use remuda_wire::{List, VersionOne};
+use remuda_wire::{Bytes32, List, Signature, VersionOne};
 use serde::Deserialize;
 
 use super::{parse_place, Denied, Place};
 use crate::batch::lane_payloads;
-use crate::batches::{self, CHECKPOINTS};
+use crate::batches::{self, CHECKPOINTS, FLOORS};
 use crate::broker::Broker;
 use crate::record::StoredRecord;
 
@@ -22,6 +22,9 @@ const HASHED_BYTES: usize = 16 << 20;
 struct Query {
     after: String,
     through: String,
+    /// Asks for every transition, also of an epoch that has no batch in the page.
+    #[serde(default)]
+    transitions: bool,
 }
 
 /// The first retained batches that end after one place, and at or before another.
@@ -32,15 +35,47 @@ pub fn read(broker: &Broker, grant: &StreamGrant, body: &[u8]) -> Result<Outline
     if grant.lane_scope.lanes().is_some() {
         return Err(Denied::Forbidden("an outline names every lane, so it needs a grant of all lanes".into()));
     }
-    let Query { after, through } = serde_json::from_slice(body).map_err(Denied::malformed)?;
+    let Query { after, through, transitions } = serde_json::from_slice(body).map_err(Denied::malformed)?;
     let (after, through) = (parse_place(after.as_bytes())?, parse_place(through.as_bytes())?);
     let batches = through.filter(|_| after < through).map(|through| outlines(broker, after, through));
     let batches = batches.transpose()?.unwrap_or_default();
     let runs = batches.chunk_by(|(one, _), (next, _)| {
         next.first_sequence == one.last_sequence + 1 && next.broker_epoch == one.broker_epoch
     });
-    let runs = runs.map(|batches| run(broker, batches)).collect::<anyhow::Result<_>>()?;
+    let mut runs = runs.map(|batches| run(broker, batches)).collect::<anyhow::Result<_>>()?;
+    if transitions {
+        runs = with_transitions(broker, runs, epoch_after(after), epoch_after(through))?;
+    }
     Ok(OutlinePage { version: VersionOne, runs: List::new(runs).map_err(anyhow::Error::from)? })
+}
+
+/// The epoch of the position after a place. The last place of an epoch stands for the start of the next.
+fn epoch_after(place: Option<Place>) -> u64 {
+    place.map_or(0, |place| place.epoch.saturating_add(u64::from(place.sequence == u64::MAX)))
+}
+
+/// Adds a run without batches for each retained epoch that `runs` pass over. Without any, those are all through `last`.
+fn with_transitions(broker: &Broker, runs: Vec<OutlineRun>, first: u64, last: u64) -> anyhow::Result<Vec<OutlineRun>> {
+    let expired = FLOORS.last(&*broker.env.store, 0..=u64::MAX)?.map_or(0, |(epoch, _)| epoch);
+    let last = runs.last().map_or(last.min(broker.head().borrow().epoch), |run| run.broker_epoch);
+    let mut runs = runs.into_iter().peekable();
+    let mut all = Vec::new();
+    for broker_epoch in (first.max(expired).saturating_add(1)..=last).take(MAX_OUTLINE_BATCHES) {
+        all.extend(std::iter::from_fn(|| runs.next_if(|run| run.broker_epoch <= broker_epoch)));
+        if all.last().is_none_or(|run: &OutlineRun| run.broker_epoch < broker_epoch) {
+            all.push(OutlineRun {
+                transition: Some(broker.transition(broker_epoch)?),
+                broker_epoch,
+                first_sequence: 0,
+                previous_checkpoint: Bytes32::ZERO,
+                batches: List::new(Vec::new())?,
+                signature: Signature::ZERO,
+            });
+        }
+    }
+    all.extend(runs);
+    all.truncate(MAX_OUTLINE_BATCHES);
+    Ok(all)
 }
 
 type Outlined = (CheckpointReceipt, OutlineBatch);

@@ -51,8 +51,8 @@ pub(super) fn read(broker: &Broker, query: &RangeQuery, may_skip: bool) -> Resul
     }
     page.backlog = backlog(broker, start, head)?;
     let is_first = matches!(query.start, RangeStart::Last(_));
-    let may_skip = may_skip && !page.is_full() && (is_first || matches!(query.start, RangeStart::Continue(_)));
-    let skips = if may_skip { Skips::plan(broker, &query.scope, start, end)? } else { None };
+    let may_skip = may_skip && !page.is_full();
+    let skips = if may_skip { Skips::plan(broker, query, start, end)? } else { None };
     if let Some(skips) = skips.as_ref().filter(|_| is_first) {
         page.push(RangeEntry::Skip(skips.sign(start, start)?));
     }

@@ -3,48 +3,61 @@
 use std::collections::BTreeSet;
 
 use anyhow::Result;
+use remuda_wire::checkpoint::CheckpointReceipt;
 use remuda_wire::claim::{HeadClaim, LaneHead};
-use remuda_wire::range::{StreamPoint, MAX_LAST_RECORDS};
-use remuda_wire::scope::LaneScope;
-use remuda_wire::{Bytes32, List, Signature};
+use remuda_wire::range::{RangeQuery, RangeStart, StreamPoint, MAX_LAST_RECORDS, MAX_PAGE_ENTRIES};
+use remuda_wire::{Bytes32, Canonical, List, Signature};
 
 use crate::batches::{CHECKPOINTS, FLOORS};
 use crate::broker::Broker;
 use crate::documents::versions::DELETED;
 use crate::lane_index::{Place, BATCHES};
 
-/// A range with at most this many transitions and batches of other lanes is proven whole. They cost about 64 kB.
+/// The latest or earlier records are proven whole among this many transitions and batches of other lanes. They cost about 64 kB.
 const PROVEN_BATCHES: usize = 128;
+/// The same for a subscription's first page from the start or from its position. They cost about 16 kB.
+const PROVEN_FIRST_BATCHES: usize = 32;
 
-/// The batches that a range serves: those with a record of the scope, and the last one.
+/// The batches that a page serves: those with a record of the scope, and the last one of the range.
 pub(super) struct Skips<'a> {
     broker: &'a Broker,
     lanes: &'a [Bytes32],
     served: BTreeSet<Place>,
+    /// No skip starts at or before this batch.
+    linked: Option<Place>,
 }
 
 impl<'a> Skips<'a> {
     /// `None` if the range is cheap to prove, or if the provider cannot vouch for its index.
+    /// The rows that it reads depend on the size of a page, and not on the length of the range.
     pub fn plan(
         broker: &'a Broker,
-        scope: &'a LaneScope,
+        query: &'a RangeQuery,
         start: StreamPoint,
         end: StreamPoint,
     ) -> Result<Option<Self>> {
         let store = &*broker.env.store;
-        let Some(lanes) = scope.lanes().filter(|_| store.loss().is_none() && start < end) else { return Ok(None) };
+        let Some(lanes) = query.scope.lanes().filter(|_| store.loss().is_none() && start < end) else {
+            return Ok(None);
+        };
         let first = Place { epoch: start.broker_epoch, sequence: start.next_sequence };
-        let last = match end.next_sequence.checked_sub(1) {
+        let mut last = match end.next_sequence.checked_sub(1) {
             Some(sequence) => Place { epoch: end.broker_epoch, sequence },
             None => Place { epoch: end.broker_epoch - 1, sequence: u64::MAX },
         };
-        // The index is read whole, so a range that no `Last` could have selected is served as it is.
-        let (mut served, mut rows) = (BTreeSet::new(), 2 * usize::try_from(MAX_LAST_RECORDS)?);
+        let limit = match query.start {
+            // Its first page decides for the whole range.
+            RangeStart::Last(_) => usize::try_from(MAX_LAST_RECORDS)?,
+            _ => MAX_PAGE_ENTRIES.min(1 + usize::try_from(query.max_bytes)? / CheckpointReceipt::MIN_BYTES),
+        };
+        let mut served = BTreeSet::new();
         for lane in lanes {
-            for row in BATCHES.range(store, (*lane, first)..=(*lane, last)) {
-                let Some(left) = rows.checked_sub(1) else { return Ok(None) };
-                rows = left;
+            for row in BATCHES.range(store, (*lane, first)..=(*lane, last)).take(limit + 1) {
                 served.insert(row?.0 .1);
+                if served.len() > limit {
+                    // The plan ends with the first batch that no longer fits.
+                    last = served.pop_last().map_or(last, |beyond| beyond.min(last));
+                }
             }
             if DELETED.get(store, *lane)?.is_some() {
                 return Ok(None);
@@ -52,12 +65,23 @@ impl<'a> Skips<'a> {
         }
         let keys = (first.epoch, first.sequence)..=(last.epoch, last.sequence);
         let transitions = usize::try_from(end.broker_epoch - start.broker_epoch)?;
-        let affordable = (served.len() + PROVEN_BATCHES).saturating_sub(transitions);
+        // The outline has the reader's own batches too, so it saves nothing where they are nearly all.
+        let others = match query.start {
+            RangeStart::Last(_) => PROVEN_BATCHES,
+            RangeStart::Continue(_) => PROVEN_BATCHES.max(served.len() / 4),
+            RangeStart::First | RangeStart::Resume(_) => PROVEN_FIRST_BATCHES.max(served.len() / 4),
+        };
+        let affordable = (served.len() + others).saturating_sub(transitions);
         if CHECKPOINTS.range(store, keys.clone()).nth(affordable).transpose()?.is_none() {
             return Ok(None);
         }
+        // The batch after a stored position names it by digest, which shows the reader a rollback.
+        let linked = match query.start {
+            RangeStart::Resume(_) => CHECKPOINTS.first(store, keys.clone())?.map(|(_, receipt)| Place::of(&receipt)),
+            _ => None,
+        };
         served.extend(CHECKPOINTS.last(store, keys)?.map(|(_, receipt)| Place::of(&receipt)));
-        Ok(Some(Self { broker, lanes, served }))
+        Ok(Some(Self { broker, lanes, served, linked }))
     }
 
     /// The claim that leads from `at` to the next served batch, unless that starts at `at` or there is none.
@@ -67,7 +91,7 @@ impl<'a> Skips<'a> {
         let Some(next) = self.served.range(here..).next() else { return Ok(None) };
         let Some(receipt) = CHECKPOINTS.get(store, (next.epoch, next.sequence))? else { return Ok(None) };
         let to = StreamPoint::before_batch(&receipt);
-        if to <= at {
+        if to <= at || Some(here) <= self.linked {
             return Ok(None);
         }
         // A pruned batch leaves the index. The floors are read after the index, so no claim covers such a batch.

@@ -52,7 +52,11 @@ impl Engine {
                     }
                 },
             };
-            let subscription = route.and_then(|(_, key)| self.subscriptions.get_mut(&key));
+            let mut subscription = route.and_then(|(_, key)| self.subscriptions.get_mut(&key));
+            if let Some(parked) = subscription.as_mut().and_then(|it| it.skips.parked.as_mut()) {
+                parked.work.extend(self.work.pop_front());
+                continue;
+            }
             let overdue = work.lineage().zip(subscription).and_then(|(lineage, it)| it.take_overdue(lineage));
             if let Some(((subscription_id, _), held)) = route.zip(overdue) {
                 self.work.push_front(Work::Adopt(subscription_id, held));
@@ -156,6 +160,8 @@ impl Engine {
                 let batch = verifier.handle_checkpoint(*frame, &self.keys)?;
                 let is_replay = subscription.is_transient && subscription.start == Start::First;
                 let proof = is_replay.then(|| subscription.trail.proof());
+                let dispute = subscription.skips.disputed.is_some().then(|| subscription.trail.proof());
+                subscription.skips.is_linked = true;
                 subscription.trail.accept();
                 // A session without a cursor starts anywhere. Only range reads can fill the hole, and they were refused.
                 let (boundary, passed) = (&subscription.boundary, &subscription.passed);
@@ -193,6 +199,9 @@ impl Engine {
                 };
                 let receipt = Box::new((**receipt).clone());
                 self.emit_signed([*receipt]);
+                if let Some(proof) = dispute {
+                    self.judge_dispute(key, &batch, &proof);
+                }
                 self.recognise_appends(key, &batch, now_ms);
                 self.admit_batch(key, batch, summary, receipt, now_ms)?;
                 if let Some(batch) = followed {
@@ -334,7 +343,7 @@ impl Engine {
     }
 
     /// What `evidence` allows from where the subscription is, written or not.
-    fn plan(&self, key: PositionKey, evidence: impl Evidence) -> Result<Option<Admission>, Refusal> {
+    pub(super) fn plan(&self, key: PositionKey, evidence: impl Evidence) -> Result<Option<Admission>, Refusal> {
         let Some(subscription) = self.subscriptions.get(&key) else { return Ok(None) };
         let EngineConfig { fence, budget, .. } = &self.config;
         match &subscription.passed {
@@ -447,6 +456,8 @@ impl Engine {
             Told::Started => Event::Gap { key, last_item },
             Told::Begun(begun) => {
                 if let (Begun::Gap(Some(floor)), true) = (&begun, subscription.is_transient) {
+                    // A proof by the outline replays only for this floor.
+                    subscription.catch_up.start_small();
                     self.tell(Event::Floor { key, floor: *floor });
                 }
                 self.begun(key, now_ms);

@@ -18,7 +18,7 @@ use super::{Engine, Output, Reread};
 use crate::command::{Asker, CommandId, CommandOutcome, PendingRequest};
 use crate::event::Event;
 use crate::failure::Failure;
-use crate::subscription::{Load, Subscription, SubscriptionSpec, SubscriptionState};
+use crate::subscription::{Load, ProofScope, Subscription, SubscriptionSpec, SubscriptionState};
 use crate::verifier::StreamFacts;
 use crate::work::Waiting;
 use crate::Start;
@@ -40,10 +40,28 @@ impl Engine {
     /// As [`Engine::subscribe`], for a subscription to lanes that starts at `start` unless it has a position.
     pub fn subscribe_from(&mut self, spec: SubscriptionSpec, start: Start) -> PositionKey {
         let key = start.key(&spec, self.key_of(&spec));
+        self.begin_from(key, spec, start, false)
+    }
+
+    /// As [`Engine::subscribe_from`]. The provider's signed claims stand for the batches of other lanes at every start.
+    pub fn subscribe_claimed(&mut self, scope: ProofScope, start: Start) -> PositionKey {
+        let spec = SubscriptionSpec::ScopedProofs(scope);
+        let key = start.key(&spec, self.key_of(&spec)).claimed();
+        self.begin_from(key, spec, start, true)
+    }
+
+    fn begin_from(
+        &mut self,
+        key: PositionKey,
+        spec: SubscriptionSpec,
+        start: Start,
+        accepts_claims: bool,
+    ) -> PositionKey {
         if self.subscriptions.get(&key).is_none_or(|known| known.state == SubscriptionState::Failed) {
             self.begin_anew(key, spec, false);
             if let Some(subscription) = self.subscriptions.get_mut(&key) {
                 subscription.start = start;
+                subscription.skips.accepts_claims = accepts_claims;
             }
         }
         key
@@ -150,6 +168,7 @@ impl Engine {
 
     /// Ends a subscription. What is durable stays.
     pub fn unsubscribe(&mut self, key: PositionKey, now_ms: u64) {
+        self.note_closing(key, now_ms);
         self.leave(key, now_ms);
         self.abandon_hydration(&key, &Failure::not_subscribed());
         self.abandon_decisions(key, &Failure::outcome_unknown());
@@ -255,7 +274,7 @@ impl Engine {
 
     fn open(&mut self, key: PositionKey, now_ms: u64) -> Result<(), Failure> {
         self.rewind_internal(key);
-        let range = self.range_start(key)?;
+        let range = self.range_start(key, now_ms)?;
         let (session, fresh_id) = (self.sessions, self.fresh_id());
         let is_recorded = self.recorder_of(&key).is_some();
         let stream = StreamFacts {

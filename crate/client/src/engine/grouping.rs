@@ -7,6 +7,7 @@ use remuda_verify::authentic::KeySource;
 use remuda_verify::receipt_batch::ReceiptBatch;
 
 use super::Engine;
+use crate::catch_up::RangeStep;
 use crate::work::Work;
 
 /// Above this size a larger transaction saves little.
@@ -21,9 +22,13 @@ impl Engine {
         let Some(subscription) = self.subscriptions.get(&key).filter(|it| it.groups_commits()) else { return false };
         let rows = &admission.write_set().rows;
         let mut own = self.work.iter().take_while(|work| work.subscription_id() == subscription.subscription_id);
+        let precedes_checkpoint = |work: &Work| match work {
+            Work::Range(_, step) => matches!(**step, RangeStep::Skip(_)),
+            _ => matches!(work, Work::Delivery(_)),
+        };
         (1..GROUP_ROWS).contains(&rows.len())
             && rows.iter().map(|row| row.bytes.len()).sum::<usize>() < GROUP_BYTES
-            && matches!(own.find(|work| !matches!(work, Work::Delivery(_))),
+            && matches!(own.find(|work| !precedes_checkpoint(work)),
                 Some(Work::Checkpoint(frame)) if self.keys.knows(&frame.receipt.served_at))
     }
 

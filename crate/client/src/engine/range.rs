@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! far behind, refused cursor, or a start that CIP-39 lacks ─▶ pages ─▶ head ─▶ OpenSubscription at the position
-//! the first session is still opening, or a standard subscription is new ─▶ pages ─▶ the same
+//! the first session is still opening, a standard subscription is new, or one that can skip resumes ─▶ pages ─▶ the same
 //! live without a range ─▶ one probe for the head: caught up, far behind, or rolled back
 //! ```
 //! The frames of a page go through the same queue, verifier and commits as those of a session.
@@ -27,7 +27,7 @@ use crate::catch_up::{Early, RangeStep, Reason, Target};
 use crate::event::Connection;
 use crate::range_read::{RangeAsker, RangeFault, RangeRequest};
 use crate::subscription::{Subscription, SubscriptionSpec, SubscriptionState};
-use crate::trail::{Frame, Trail};
+use crate::trail::Frame;
 use crate::verifier::Verifier;
 use crate::work::{Told, TooOld, Work};
 use crate::{CommandId, Event, Failure, Start};
@@ -168,7 +168,7 @@ impl Engine {
     }
 
     /// Where a subscription that opens now starts its range. `None` means that it opens in the session.
-    pub(super) fn range_start(&mut self, key: PositionKey) -> Result<Option<RangeStart>, Failure> {
+    pub(super) fn range_start(&mut self, key: PositionKey, now_ms: u64) -> Result<Option<RangeStart>, Failure> {
         let is_recorded = self.recorder_of(&key).is_some();
         let Some(subscription) = self.subscriptions.get(&key).filter(|it| it.spec.has_ranges()) else {
             return Ok(None);
@@ -200,6 +200,12 @@ impl Engine {
             _ if is_new && subscription.is_internal() => self.outbox.search_start(&spec.scope()),
             // A position at the head lets a reader resume even if it leaves before the next batch.
             _ if is_new && spec.is_fast() && !subscription.is_transient && !is_recorded => Some(RangeStart::Last(0)),
+            _ if !is_new && self.resumes_with_skips(&key, subscription, now_ms) => {
+                let start = resume(subscription);
+                // With this reason, the session takes over if the request fails.
+                self.subscriptions.entry(key).and_modify(|it| it.catch_up.reason = Reason::Speed);
+                Some(start)
+            }
             _ => None,
         })
     }
@@ -208,6 +214,7 @@ impl Engine {
     pub(super) fn request_page(&mut self, key: PositionKey, id: Bytes32, start: RangeStart, now_ms: u64) {
         let is_recorded = self.recorder_of(&key).is_some();
         let dates_floors = self.subscriptions.get(&key).is_some_and(|it| self.dates_floors(it));
+        let can_skip = self.subscriptions.get(&key).is_some_and(|it| self.can_skip(&key, it));
         let Some(subscription) = self.subscriptions.get_mut(&key) else { return };
         let scope = subscription.spec.scope();
         // An audit links every frame, and an unconfirmed append needs every transition.
@@ -223,12 +230,13 @@ impl Engine {
         }
         (catch_up.is_reading, catch_up.expects_genesis) =
             (true, start == RangeStart::First && subscription.spec.is_fast());
-        catch_up.may_skip = match start {
-            RangeStart::Last(count) => count > 0 && !needs_all,
-            RangeStart::Continue(_) => catch_up.may_skip,
-            RangeStart::First | RangeStart::Resume(_) => false,
-        };
+        let skips = &mut subscription.skips;
+        if !matches!(start, RangeStart::Continue(_)) {
+            skips.is_announced = matches!(start, RangeStart::Last(1..)) && !needs_all;
+            skips.is_linked = start == RangeStart::First;
+        }
         let is_last = matches!(start, RangeStart::Last(_));
+        catch_up.may_skip = skips.is_announced || can_skip && !is_last && skips.ask();
         let has_lane_chains = !subscription.spec.is_fast() && scope.lanes().is_some_and(|lanes| lanes.len() > 1);
         catch_up.wants_tails = self.keys.floors.has_predecessors && is_last && has_lane_chains;
         catch_up.wants_predecessors = if is_last { catch_up.wants_tails } else { dates_floors };
@@ -246,8 +254,11 @@ impl Engine {
         let Some(subscription) = self.subscriptions.get_mut(&key) else { return Ok(()) };
         let (catch_up, is_fast) = (&mut subscription.catch_up, subscription.spec.is_fast());
         catch_up.arrived(now_ms);
-        if catch_up.asked_from.is_none() {
-            catch_up.may_skip &= matches!(page.entries.first(), Some(RangeEntry::Skip(_)));
+        let is_last = catch_up.asked_from.is_none() && !catch_up.expects_genesis;
+        let is_skip = |entry: &RangeEntry| matches!(entry, RangeEntry::Skip(_));
+        if is_last {
+            catch_up.may_skip &= page.entries.first().is_some_and(is_skip);
+            subscription.skips.is_announced = catch_up.may_skip;
         }
         let (may_skip, wants_predecessors) = (catch_up.may_skip, catch_up.wants_predecessors);
         let mut tails = None;
@@ -257,7 +268,6 @@ impl Engine {
             tails = Some(verifier.state().clone());
         }
         // A fast stream always has a signed object to start after. Without one, the session could start anywhere.
-        let is_last = catch_up.asked_from.is_none() && !catch_up.expects_genesis;
         let has_checkpoint = page.entries.iter().any(|entry| matches!(entry, RangeEntry::Checkpoint(_)));
         if is_fast && is_last && page.end == RangeEnd::Done && !has_checkpoint {
             return Err(Refusal::from(ProtocolViolation::UnexpectedFrame).into());
@@ -276,6 +286,9 @@ impl Engine {
                 return Err(Refusal::from(ProtocolViolation::RecordOrder).into());
             }
             self.work.push_back(step(RangeStep::Next(next)));
+        }
+        if subscription.skips.accepts_claims && !is_last && page.entries.iter().any(is_skip) {
+            self.work.push_back(step(RangeStep::ExpectSkips));
         }
         for entry in page.entries.into_vec() {
             self.work.push_back(match entry {
@@ -322,16 +335,13 @@ impl Engine {
         let Some(subscription) = self.subscriptions.get_mut(&key) else { return Ok(()) };
         match step {
             RangeStep::Next(point) => self.request_page(key, id, RangeStart::Continue(point), now_ms),
-            RangeStep::Skip(claim) => match &mut subscription.verifier {
-                Some(Verifier::Fast(verifier)) => {
-                    if let Err(refusal) = verifier.handle_skip(claim.clone(), &self.keys) {
-                        subscription.trail.push(Frame::Skip(claim));
-                        return Err(self.prove(&key, refusal.into()));
-                    }
-                    subscription.trail = Trail::default();
+            RangeStep::Skip(claim) => self.apply_skip(key, id, claim, now_ms)?,
+            RangeStep::Pass(span) => self.pass_span(key, span)?,
+            RangeStep::ExpectSkips => {
+                if let Some(Verifier::Fast(verifier)) = &mut subscription.verifier {
+                    verifier.expect_skips();
                 }
-                _ => return Err(Refusal::from(ProtocolViolation::UnexpectedFrame).into()),
-            },
+            }
             RangeStep::Head(latest, tails) => {
                 let authority =
                     Authority { context: &self.config.context, stream_id: &self.config.stream_id, keys: &self.keys };
@@ -392,7 +402,7 @@ impl Engine {
     }
 
     /// Ends the current range or session subscription, and opens the next at once.
-    fn switch_source(&mut self, key: PositionKey, now_ms: u64) {
+    pub(super) fn switch_source(&mut self, key: PositionKey, now_ms: u64) {
         if let Some(recorder) = self.recorder_of(&key) {
             recorder.switch();
         }
@@ -411,6 +421,7 @@ impl Engine {
         self.ask_for_claims(&key, now_ms);
         let Some(it) = self.subscriptions.get_mut(&key) else { return };
         it.is_newcomer = false;
+        it.skips.reset();
         it.catch_up.reason = Reason::None;
         let wants_head = it.catch_up.target == Target::Pending && !it.is_internal() && !it.is_transient;
         if it.spec.has_ranges() && (wants_head || it.catch_up.lacks_cursor) {

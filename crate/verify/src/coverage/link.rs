@@ -27,6 +27,21 @@ object! {
 impl Point {
     /// The start of every history. No checkpoint has the digest zero.
     pub const START: Self = Self { position: StreamPoint::START, digest: Bytes32::ZERO };
+
+    /// The end of a checkpoint, whether it is authentic or not.
+    pub fn after(receipt: &CheckpointReceipt) -> Self {
+        let last = StreamPoint { broker_epoch: receipt.broker_epoch, next_sequence: receipt.last_sequence };
+        Self { position: last.next(), digest: remuda_wire::Signed::digest(receipt) }
+    }
+
+    /// The digest by which a point names a checkpoint. A transition names `genesis` where a point has zero.
+    pub fn digest_of(checkpoint: Bytes32, genesis: Bytes32) -> Bytes32 {
+        if checkpoint == genesis {
+            Self::START.digest
+        } else {
+            checkpoint
+        }
+    }
 }
 
 /// Proof that a reader has its lanes' records of one batch. In an audit it stands for any unbroken part of a chain.

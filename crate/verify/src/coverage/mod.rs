@@ -11,8 +11,10 @@ mod import;
 mod link;
 mod outline;
 mod reader;
+mod run;
 #[cfg(test)]
 mod tests;
+mod walk;
 
 use alloc::vec::Vec;
 use core::ops::Range;
@@ -25,6 +27,8 @@ pub use import::{is_whole_import, ImportedItem};
 pub use link::{Floor, Link, Point, Step};
 pub use outline::verify_outline;
 pub use reader::{LaneReader, Request};
+pub use run::VerifiedRun;
+pub use walk::{EmptySpan, OutlineWalk, Part, Span, Unproven};
 
 /// What the evidence shows about a lane from the start of its stream through a goal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -16,6 +16,7 @@ use remuda_wire::Bytes32;
 use super::batch::OpenBatch;
 use super::{AdoptedTransition, Assurance, FastState, VerifiedBatch};
 use crate::authentic::{Authority, KeySource, Verified};
+use crate::coverage::EmptySpan;
 use crate::record_shape::{check_record, StreamShape};
 
 /// What the provider owes a fast subscription, with the scope that each mode can carry (§13.1).
@@ -61,7 +62,7 @@ pub struct FastSubscription<R> {
     checkpoint_genesis: Bytes32,
     state: FastState,
     batch: OpenBatch<R>,
-    /// Whether it began with a [`HeadClaim`]. Only then may it skip.
+    /// Whether it began with a [`HeadClaim`], or was told to expect some. Only then may it skip.
     is_claimed: bool,
     /// Where the skipped batches before the open one start.
     skipped_from: Option<StreamPoint>,
@@ -213,8 +214,8 @@ impl<R> FastSubscription<R> {
         Ok(VerifiedBatch { receipt, lane_map_root, assurance, records, state, is_claimed, skipped_from })
     }
 
-    /// Continues at the batch that a claim names. A verifier may skip only if its first frame was a claim, so every
-    /// batch of such a range says that it rests on claims.
+    /// Continues at the batch that a claim names. A verifier may skip only if its first frame was a claim, or after
+    /// [`Self::expect_skips`]. Every batch of such a range thus says that it rests on claims.
     ///
     /// # Errors
     /// [`ProtocolViolation::UnexpectedFrame`], authenticity, [`ProtocolViolation::CoverageMissing`] for another scope,
@@ -231,8 +232,7 @@ impl<R> FastSubscription<R> {
             return Err(ProtocolViolation::CoverageMissing.into());
         }
         let (from, to) = (claim.lanes.iter().fold(claim.floor, |from, lane| from.max(lane.head)), claim.head);
-        let is_here =
-            (self.state.broker_epoch, self.state.next_sequence) == (Some(from.broker_epoch), Some(from.next_sequence));
+        let is_here = self.state.position() == Some(from);
         if to < from || self.is_claimed && !is_here {
             return Err(VerifyError::CheckpointGap.into());
         }
@@ -243,6 +243,33 @@ impl<R> FastSubscription<R> {
         };
         self.is_claimed = true;
         self.skipped_from.get_or_insert(from);
+        Ok(())
+    }
+
+    /// Allows [`Self::handle_skip`] from here on. Every later batch says that it rests on claims.
+    pub const fn expect_skips(&mut self) {
+        self.is_claimed = true;
+    }
+
+    /// Continues after batches that the outline proves empty. The span must be of a walk for this verifier's lanes.
+    ///
+    /// # Errors
+    /// [`ProtocolViolation::UnexpectedFrame`] while records wait, and [`VerifyError::CheckpointPredecessor`].
+    pub fn handle_span(&mut self, span: &EmptySpan) -> Result<(), Refusal> {
+        if !matches!(self.config.verification, Verification::ScopedProofs(_)) || !self.batch.is_empty() {
+            return Err(ProtocolViolation::UnexpectedFrame.into());
+        }
+        if self.state.tail != Some(span.predecessor()) {
+            return Err(VerifyError::CheckpointPredecessor.into());
+        }
+        let end = span.range().end;
+        self.state = FastState {
+            broker_epoch: Some(end.broker_epoch),
+            next_sequence: Some(end.next_sequence),
+            tail: Some(span.digest()),
+            last_checkpoint: Some(span.digest()),
+            last_durable_sequence: end.next_sequence.checked_sub(1),
+        };
         Ok(())
     }
 

@@ -92,7 +92,7 @@ impl Client {
     /// As [`Client::subscribe`].
     pub fn key(&self, spec: &JsValue) -> Result<JsString, JsValue> {
         Ok(id_text(match asked_for(spec)? {
-            AskedFor::Subscription(lanes) => self.position_key(&lanes, options::start(spec)?).0,
+            AskedFor::Subscription(lanes) => self.position_key(&lanes, spec)?.0,
             AskedFor::Tail(scope) => TailKey::derive(&self.0.context, &self.0.stream_id, &scope).0,
         }))
     }
@@ -113,7 +113,7 @@ impl Client {
     #[wasm_bindgen(js_name = loadEarlier)]
     pub async fn load_earlier(&self, spec: JsValue, count: u32) -> Result<bool, JsValue> {
         let AskedFor::Subscription(lanes) = asked_for(&spec)? else { return Err(bad_argument("a tail has no proofs")) };
-        let key = self.position_key(&lanes, options::start(&spec)?);
+        let key = self.position_key(&lanes, &spec)?;
         self.0.load_earlier_with_evidence(key, &lanes, count).await.map_err(|finding| thrown_finding(&finding))
     }
 
@@ -123,19 +123,23 @@ impl Client {
     /// Throws `misuse/argument`, `admission/verification-mode`, `admission/proof-scope-too-wide`.
     pub fn subscribe(&self, spec: &JsValue) -> Result<JsString, JsValue> {
         let (context, stream_id) = (&self.0.context, &self.0.stream_id);
-        let (key, command) = match asked_for(spec)? {
-            AskedFor::Subscription(lanes) => match options::start(spec)? {
-                None => (self.position_key(&lanes, None).0, Command::Subscribe(lanes)),
-                Some(start) => (self.position_key(&lanes, Some(start)).0, Command::SubscribeFrom(lanes, start)),
-            },
+        match asked_for(spec)? {
+            AskedFor::Subscription(lanes) => {
+                let key = self.position_key(&lanes, spec)?;
+                match (options::claimed_scope(spec, &lanes)?, options::start(spec)?) {
+                    (Some(scope), start) => self.0.commands.subscribe_claimed(scope, start.unwrap_or(Start::Now)),
+                    (None, Some(start)) => self.send(Command::SubscribeFrom(lanes, start)),
+                    (None, None) => self.send(Command::Subscribe(lanes)),
+                }
+                Ok(id_text(key.0))
+            }
             AskedFor::Tail(scope) => {
                 let key = TailKey::derive(context, stream_id, &scope);
                 self.1.tails.borrow_mut().insert(key);
-                (key.0, Command::Tail(scope))
+                self.send(Command::Tail(scope));
+                Ok(id_text(key.0))
             }
-        };
-        self.0.commands.send(command);
-        Ok(id_text(key))
+        }
     }
 
     /// Ends a subscription or a tail. What is durable stays.
@@ -402,9 +406,10 @@ impl Client {
 }
 
 impl Client {
-    fn position_key(&self, spec: &SubscriptionSpec, start: Option<Start>) -> PositionKey {
-        let key = spec.key(&self.0.context, &self.0.stream_id);
-        start.map_or(key, |start| start.key(spec, key))
+    fn position_key(&self, lanes: &SubscriptionSpec, spec: &JsValue) -> Result<PositionKey, JsValue> {
+        let key = lanes.key(&self.0.context, &self.0.stream_id);
+        let key = options::start(spec)?.map_or(key, |start| start.key(lanes, key));
+        Ok(if options::claimed_scope(spec, lanes)?.is_some() { key.claimed() } else { key })
     }
 
     pub(crate) fn send(&self, command: Command) {

@@ -6,46 +6,20 @@ use remuda_verify::coverage::{
 };
 use remuda_web::driver::decode_claim;
 use remuda_wire::lane::LaneEvent;
-use remuda_wire::outline::OutlinePage;
 use remuda_wire::range::StreamPoint;
 use wasm_bindgen::prelude::wasm_bindgen;
 use wasm_bindgen::JsValue;
 
 use crate::archive::place_before;
 use crate::client::Client;
-use crate::object::{Builder, ToJs};
+use crate::object::Builder;
 use crate::options::{flag, object, text, texts};
-use crate::thrown::{bad_argument, thrown};
+use crate::thrown::bad_argument;
 
 type AddPoint = fn(&mut Coverage, Point);
 
 #[wasm_bindgen]
 impl Client {
-    /// Verifies a page of the outline after the point `after`. Returns `{ end, step, lanes }` for each batch.
-    ///
-    /// # Errors
-    /// Throws a `decode/…` or `verify/…`, or `client/no-session`.
-    #[wasm_bindgen(js_name = verifyOutline)]
-    pub async fn verify_outline(&self, after: String, bytes: Uint8Array) -> Result<JsValue, JsValue> {
-        let archive = self.archive(None).await?;
-        let page: OutlinePage = object(&bytes.to_vec())?;
-        let (batches, mut passed) = (Array::new(), point(&after)?);
-        for run in page.runs.iter() {
-            let links = archive.verify_outline(run, passed).map_err(|refusal| thrown(&refusal.into()))?;
-            for (link, batch) in links.iter().zip(run.batches.iter()) {
-                let lanes = Array::new();
-                for lane in batch.lanes.iter() {
-                    lanes.push(&lane.lane_id.to_js());
-                }
-                passed = link.end();
-                let entry =
-                    Builder::new().with("end", &point_text(link.end())).with("step", &Step::Batch(*link).export()[..]);
-                batches.push(&entry.with_value("lanes", &lanes).build());
-            }
-        }
-        Ok(batches.into())
-    }
-
     /// The `{ lane, metadataHash }` of a lane event.
     ///
     /// # Errors
@@ -140,7 +114,7 @@ fn verdict((verdict, goal): (Verdict, Point)) -> JsValue {
 }
 
 /// A place names the last record, and a position the next one.
-fn point(text: &str) -> Result<Point, JsValue> {
+pub fn point(text: &str) -> Result<Point, JsValue> {
     if text.is_empty() {
         return Ok(Point::START);
     }
@@ -156,13 +130,13 @@ pub fn position_after(place: &str) -> Result<StreamPoint, JsValue> {
     object(&hex::decode(place).map_err(|_| malformed())?).map(StreamPoint::next)
 }
 
-fn point_text(point: Point) -> String {
+pub fn point_text(point: Point) -> String {
     if point == Point::START {
         return String::new();
     }
     place_before(point.position) + &hex::encode(point.digest.0)
 }
 
-fn malformed() -> JsValue {
+pub fn malformed() -> JsValue {
     bad_argument("a step or a point is malformed")
 }

@@ -9,6 +9,7 @@ mod group;
 mod observer;
 mod options;
 mod outbox;
+mod outline;
 mod page;
 mod secret;
 mod snapshots;

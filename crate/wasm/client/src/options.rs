@@ -1,7 +1,7 @@
 //! Reading what is particular to a client of streams.
 
 use js_sys::{Array, Function, Uint8Array};
-use remuda_client::{Append, Decision, GroupId, Keyring, Start, SubscriptionSpec};
+use remuda_client::{Append, Decision, GroupId, Keyring, ProofScope, Start, SubscriptionSpec};
 use remuda_verify::secret::SecretBytes;
 use remuda_web::clock::random_bytes;
 use remuda_wire::range::MAX_LAST_RECORDS;
@@ -90,6 +90,15 @@ pub fn start(spec: &JsValue) -> Result<Option<Start>, JsValue> {
         _ => last().map(Start::Last),
     };
     start.map(Some).ok_or_else(|| bad_argument("`from` must be \"start\", \"now\" or { last: 1 to 10,000 }"))
+}
+
+/// The lanes of a subscription with `prove: false`. Only named lanes of a fast stream have anything to skip.
+pub fn claimed_scope(spec: &JsValue, lanes: &SubscriptionSpec) -> Result<Option<ProofScope>, JsValue> {
+    match (optional(spec, "prove").map_or(Some(true), |prove| prove.as_bool()), lanes) {
+        (None, _) => Err(bad_argument("`prove` must be true or false")),
+        (Some(false), SubscriptionSpec::ScopedProofs(scope)) => Ok(Some(scope.clone())),
+        _ => Ok(None),
+    }
 }
 
 /// `{ lane, payload, createdAtMs, messageId?, expiresAtMs? }`: what is appended. It is dated by the provider's clock.

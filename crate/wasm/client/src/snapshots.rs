@@ -27,11 +27,14 @@ impl Client {
     /// Throws `misuse/argument`; a `decode/…` of receipt or manifest; an `admission/…` or `verify/…` of the snapshots;
     /// `client/snapshot-rollback`, `client/hydrating`; what a chain read failed with; a `store/…`. Then nothing has changed.
     pub async fn hydrate(&self, spec: JsValue, generation: JsValue) -> Result<JsValue, JsValue> {
-        let AskedFor::Subscription(spec) = asked_for(&spec)? else {
+        let AskedFor::Subscription(lanes) = asked_for(&spec)? else {
             return Err(bad_argument("a tail stores nothing, so hydrate a subscription instead"));
         };
+        if crate::options::claimed_scope(&spec, &lanes)?.is_some() {
+            return Err(bad_argument("leave out `prove: false` to hydrate a subscription"));
+        }
         let generation = snapshot_generation(&generation)?;
-        self.settled(|id| Command::Hydrate(id, spec, Box::new(generation))).await
+        self.settled(|id| Command::Hydrate(id, lanes, Box::new(generation))).await
     }
 
     /// Composes manifests of a replica that holds the items of a position through `last_item`, bound to the receipt there:

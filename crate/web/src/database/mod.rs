@@ -5,6 +5,7 @@ mod history;
 mod object_store;
 mod ordered;
 mod outbox;
+mod outline;
 mod ranges;
 mod schema;
 mod store;

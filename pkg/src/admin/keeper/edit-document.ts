@@ -4,6 +4,7 @@ import * as Y from "yjs";
 import { inheritLanes, laneId } from "../../access/lineage.js";
 import { type Abortable, abortable } from "../../common/abort.js";
 import { invalid, toId, toOptions } from "../../common/arguments.js";
+import { Hub } from "../../yjs/hub.js";
 import { RemudaProvider } from "../../yjs/provider.js";
 import { encodeState, merge } from "../../yjs/updates.js";
 import { adminError } from "../base/error.js";
@@ -19,7 +20,7 @@ const CHECK_MS = 250;
 const PATIENCE_MS = 10_000;
 
 interface DocumentOptions extends Abortable {
-  /** Whether to prove that the provider has left out no edit, as `RemudaProvider.whenProven` does. That replays the stream since the last proof. Default true. */
+  /** Whether to prove that the provider has left out no edit, as `RemudaProvider.whenProven` does. A process proves each stretch of the stream once. Default true. */
   prove?: boolean;
 }
 
@@ -124,17 +125,32 @@ async function withDocument<T>(
       signal?.throwIfAborted();
       const room = typeof document === "string" ? document : { document: lane, awareness: lane };
       const client = inheritLanes(remuda, state.redirection?.predecessors ?? []);
+      const hub = Hub.of(client);
+      hub.isForOneCall = prove;
       const provider = new RemudaProvider(client, room, doc, { presence: false, subdocuments: false, hasView: false });
       doc.on("destroy", provider.document.replica.heap.share());
       const wait: Await = (promise) => unlessStuck(provider, promise, options);
       await wait(provider.whenSynced);
       if (provider.document.leftOutError) throw provider.document.leftOutError;
       if (prove) await wait(proofOf(provider));
-      return await task(provider, wait);
+      const result = await task(provider, wait);
+      if (provider.document.hasEdited) await archiveBacklog(hub, signal);
+      return result;
     } finally {
       await remuda.close().finally(() => doc.destroy());
     }
   });
+}
+
+/**
+ * Without a snapshot, each call would download the edits of all earlier ones.
+ * The edit is already durable, so the call succeeds without the snapshot. The next edit then tries again.
+ */
+async function archiveBacklog({ provided }: Hub, signal: AbortSignal | undefined): Promise<void> {
+  const [link] = provided;
+  if (!link?.publisher.hasBacklog) return;
+  const limit = AbortSignal.any([AbortSignal.timeout(PATIENCE_MS), ...(signal ? [signal] : [])]);
+  await Promise.allSettled([abortable({ signal: limit }, () => link.finish(true))]);
 }
 
 /** A page asks again for a proof that does not arrive. A call gives up. */

@@ -14,10 +14,10 @@ import type {
   LaneCoverage,
   LaneHead,
   OpenedSnapshot,
-  OutlinedBatch,
+  OutlinePart,
+  OutlineQuery,
   Permissions,
   PlaceKey,
-  Point,
 } from "./types.js";
 
 export interface StoreClient {
@@ -29,8 +29,8 @@ export interface StoreClient {
   /** Verifies `answer` if it is given, and asks the provider otherwise. `history` does the same with `page`. */
   heads(query: HeadsQuery, answer?: Uint8Array, signal?: AbortSignal): Promise<Heads>;
   history(lane: string, after: PlaceKey, page?: Uint8Array, signal?: AbortSignal): Promise<HistoryPage>;
-  /** One page of the retained batches after a point, with the lanes of each. It needs a grant of all lanes. */
-  outline(after: Point, through: PlaceKey, signal: AbortSignal): Promise<OutlinedBatch[]>;
+  /** Reads the stored outline, and at most one page of the rest. It needs a grant of all lanes. */
+  outline(query: OutlineQuery, signal: AbortSignal): Promise<OutlinePart>;
   /** The documents that have records after their snapshot, or a snapshot under an earlier key. */
   dueLanes(): Promise<{ generation: number; lanes: LaneHead[] }>;
   getSnapshot(lane: string): Promise<Uint8Array | null>;
@@ -77,7 +77,7 @@ export function storeClient(remuda: Remuda): StoreClient {
     bundle: (query, signal) => port.call("getBundle", [query], signal),
     heads: (query, answer, signal) => port.call("heads", [query, answer], signal),
     history: (lane, after, page, signal) => port.call("history", [lane, after, page], signal),
-    outline: (after, through, signal) => port.call("outline", [after, through], signal),
+    outline: (query, signal) => port.call("outline", [query], signal),
     dueLanes: () => port.call("dueLanes", []),
     getSnapshot: (lane) => port.call("getSnapshot", [lane]),
     putSnapshot: (lane, file) => port.call("putSnapshot", [lane, file]),

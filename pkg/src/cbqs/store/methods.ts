@@ -8,17 +8,7 @@ import { bind } from "../../runtime/rpc.js";
 import { pageItem, u32 } from "./audit-items.js";
 import { compress, decompress } from "./compression.js";
 import { MAX_SNAPSHOT_BYTES, request, type StoreAccess } from "./http.js";
-import type {
-  AuditItem,
-  Heads,
-  HeadsQuery,
-  HistoryPage,
-  OpenedSnapshot,
-  OutlinedBatch,
-  Permissions,
-  PlaceKey,
-  Point,
-} from "./types.js";
+import type { AuditItem, Heads, HeadsQuery, HistoryPage, OpenedSnapshot, Permissions, PlaceKey } from "./types.js";
 
 type Index = Pick<Heads, "generation" | "lanes">;
 type EncodedHeads = Omit<Heads, "checkpoint" | "transitions" | "claim"> & {
@@ -79,11 +69,6 @@ export function snapshotMethods(client: Client, given: Omit<StoreAccess, "grant"
       return evidence;
     },
     dueLanes: (): Promise<Index> => query("due", { lanes: [] }),
-    outline: async (after: Point, through: PlaceKey): Promise<OutlinedBatch[]> =>
-      client.verifyOutline(
-        after,
-        await ask("outline", JSON.stringify({ after: after.slice(0, 32), through, compact: true })),
-      ),
     history: async (lane: string, after: PlaceKey, page?: Uint8Array): Promise<HistoryPage> =>
       client.verifyHistory(lane, page ?? (await request(access, `${lane}/history`, after)), after).catch(refuse),
     async getSnapshot(lane: string): Promise<Uint8Array | null> {

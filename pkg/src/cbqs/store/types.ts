@@ -78,12 +78,27 @@ export interface HistoryPage {
 /** A checkpoint's place followed by its digest. The empty string is the start of the stream. */
 export type Point = string;
 
-/** A batch of the stream's outline, verified. */
-export interface OutlinedBatch {
+export interface OutlineQuery {
+  lanes: string[];
+  after: Point;
+  through: PlaceKey;
+  /** The checkpoints at which a span must end. */
+  points: Point[];
+}
+
+/** The first spans of a query. Without any, the provider has no such batch. */
+export interface OutlinePart {
+  spans: OutlineSpan[];
+  /** How many of their batches were not stored yet. */
+  downloaded: number;
+}
+
+/** Verified batches of the stream's outline. One with a record of the query's lanes is a span of its own. */
+export interface OutlineSpan {
   end: Point;
   /** Evidence for the lane reader. It holds for one of `lanes` only if the reader has taken that lane's records. */
   step: Uint8Array;
-  /** Every lane that has a record in the batch. */
+  /** The query's lanes that have a record in it. */
   lanes: string[];
 }
 
