@@ -21,6 +21,8 @@ export class Line {
   bytesDown = 0;
   /** The bytes that it has sent. */
   bytesUp = 0;
+  /** The HTTP/1.1 requests among them. */
+  requests = 0;
   /** The round-trip time of the connections that are opened from now on. */
   latencyMs = 0;
   /** Limits the rate of those connections, if they have a latency. */
@@ -75,7 +77,10 @@ export class Line {
       });
     }
     far.on("data", (bytes) => (this.bytesDown += bytes.length));
-    near.on("data", (bytes) => (this.bytesUp += bytes.length));
+    near.on("data", (bytes) => {
+      this.bytesUp += bytes.length;
+      if (/^(GET|POST) \//.test(bytes.toString("latin1", 0, 6))) this.requests += 1;
+    });
     if (this.#isCut) near.destroy();
     else if (this.latencyMs === 0) near.pipe(far).pipe(near);
     else {
