@@ -87,6 +87,9 @@ async function production(browser, cwd) {
   await away.reload();
   await say(away, "From the field");
   await expect(away.getByRole("log")).toContainText("Not sent yet");
+  const question = away.waitForEvent("dialog").then((dialog) => dialog.dismiss().then(() => dialog.message()));
+  await away.getByRole("button", { name: "Sign out" }).click();
+  assert.match(await question, /have not been sent/);
   await away.reload();
   await expect(away.getByRole("log")).toHaveText(/Thank you.*From the field Not sent yet$/);
   await expect(away.getByLabel("Notes")).toContainText("Agenda: launch");

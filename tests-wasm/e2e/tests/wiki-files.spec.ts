@@ -103,6 +103,11 @@ test("a file outlasts being offline, a failed upload, a reload and a restore", a
     await expect(ada.part("badge-text")).toHaveText("Not saved");
     await expect(ben.editor.getByAltText("photo")).toHaveAttribute("data-state", "missing", { timeout: 30_000 });
     await look(ben.page, "file-missing");
+    await ada.manage();
+    await ada.part("sign-out").click();
+    await expect(ada.page.locator("dialog").last()).toContainText("You will lose 2 unsent files.");
+    await look(ada.page, "sign-out-unsent");
+    await ada.closeDialogs();
     expect(await team.run("--export", "early.zip")).toMatchObject({
       code: 0,
       stderr: expect.stringContaining("photo.svg"),
