@@ -47,6 +47,8 @@ export class Settler {
   formers: AccessAnswer[] = [];
   /** The pages whose author a fresh answer has left unknown. */
   readonly #disputed = new Set<string>();
+  /** Open pages whose changes so far are the user's. That is not stored, because another user may make the next ones. */
+  #cleared = new Set<string>();
   readonly #inTurn = limited(1);
 
   constructor(readonly settling: Settling) {}
@@ -59,8 +61,11 @@ export class Settler {
     return (await this.settling.cache.pages.list()).filter(({ row }) => this.isOfTenant(row.streamId));
   }
 
-  needsAnswer({ page, row }: ListedPage): boolean {
-    return !row.verdict && !isSetAside(row) && !this.#disputed.has(page);
+  /** Those of `pages` that a fresh answer could settle. */
+  async needingAnswer(pages: ListedPage[]): Promise<ListedPage[]> {
+    const undecided = pages.filter(({ page, row }) => !row.verdict && !isSetAside(row) && !this.#disputed.has(page));
+    const withChanges = (await this.question(undecided.filter(({ isOpen }) => isOpen))).pages;
+    return undecided.filter((listed) => !listed.isOpen || withChanges.includes(listed));
   }
 
   /**
@@ -71,7 +76,7 @@ export class Settler {
     const { remuda, options, report } = this.settling;
     const doubted: ListedPage[] = [];
     for (const listed of pages.filter(({ row }) => !row.verdict)) {
-      if (await isAuthor(listed.row, answer, options)) await this.setVerdict(listed, "release");
+      if (await isAuthor(listed.row, answer, options)) await this.#release(listed);
       else doubted.push(listed);
     }
     const question = await this.question(doubted.filter(mayAsk));
@@ -80,8 +85,8 @@ export class Settler {
     for (const listed of doubted) {
       const isAsked = question.pages.includes(listed);
       const isEmpty = !isAsked && mayAsk(listed) && !listed.isOpen && this.#isOfEndpoint(listed);
-      if (isAsked && isDecided) await this.setVerdict(listed, isOwn ? "release" : "discard");
-      else if (isEmpty) await this.setVerdict(listed, "discard");
+      if (isAsked && isOwn === true) await this.#release(listed);
+      else if ((isAsked && isDecided) || isEmpty) await this.setVerdict(listed, "discard");
       else this.#disputed.add(listed.page);
     }
     if (question.changes && !isDecided) {
@@ -123,10 +128,18 @@ export class Settler {
     return this.#inTurn(() => this.#apply(hasAllKeys));
   }
 
+  async #release(listed: ListedPage): Promise<void> {
+    if (listed.isOpen) this.#cleared.add(listed.page);
+    else await this.setVerdict(listed, "release");
+  }
+
   async #apply(hasAllKeys: boolean): Promise<void> {
     const { remuda } = this.settling;
     const { succession } = this;
+    const cleared = this.#cleared;
+    this.#cleared = new Set();
     const pages = await this.pages();
+    for (const { page, row } of pages) if (cleared.has(page)) row.verdict ??= "release";
     const actionOf = (page: string): HeldAction => {
       const row = pages.find((it) => it.page === page)?.row;
       return row?.verdict ?? (this.#disputed.has(page) || (row && isSetAside(row)) ? "set-aside" : "keep");

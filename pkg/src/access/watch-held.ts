@@ -38,8 +38,9 @@ export function watchHeld(settler: Settler, renewal: Renewal): void {
     await settler.apply();
     const pages = await settler.pages();
     for (const { page, isOpen } of pages) if (isOpen && !watched.has(page)) checkWhenClosed(page);
-    const waiting = pages.filter((page) => settler.needsAnswer(page));
-    if (waiting.length === 0 || remuda.status.connection === "waiting") return;
+    if (remuda.status.connection === "waiting") return;
+    const waiting = await settler.needingAnswer(pages);
+    if (waiting.length === 0) return;
     if (performance.now() < askAtMs) return retry.within(askAtMs - performance.now());
     // The user is asked only at a start.
     await settler.judge(await renewal.checkUser(remuda), waiting, () => false);

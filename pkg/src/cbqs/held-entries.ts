@@ -59,6 +59,8 @@ export class HeldEntries {
   async #decide(decisions: HeldDecision[]): Promise<Decided> {
     const decided: Decided = await this.client.decideHeld(decisions);
     this.hasPassedEntries ||= decided.isPassed;
+    // That leader would send the entries behind its position, and skip the ones before it.
+    if (decided.isPassed) await this.context.replaceOldLeader();
     if (decided.hasChanged) {
       this.context.broadcast({ type: "decided", events: decided.events } satisfies TabMessage);
       this.appends.decided(decided.events);

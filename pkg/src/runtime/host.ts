@@ -99,6 +99,10 @@ export class Host implements ServiceContext {
     return this.#page.call(name, args);
   }
 
+  async replaceOldLeader(): Promise<void> {
+    await this.#election?.replaceOldLeader();
+  }
+
   async callLeader<T>(name: string, ...args: unknown[]): Promise<T> {
     const permission = this.isLeader ? undefined : this.#service?.beforeForwarding?.(name);
     if (permission) await permission;

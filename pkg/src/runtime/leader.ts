@@ -146,6 +146,10 @@ export class Election {
     if (this.#leader && !this.#isLeader) this.#post({ type: "online", isChanged }, this.#leader);
   }
 
+  async replaceOldLeader(): Promise<void> {
+    if (!this.#isLeader && this.#takeover.hasFollowedOldTab) await this.#takeLock();
+  }
+
   /** Throws `client/owner-unreachable` if no leader took the call, and `client/owner-lost` if one ended before it replied. */
   callLeader<T>(name: string, args: unknown[]): Promise<T> {
     return this.#calls.call(name, args);

@@ -121,3 +121,22 @@ test("text that is typed before the client has loaded arrives after a recovery",
   await (await user.open()).page.whenDurable();
   expect((await user.read())[0]).toContain("Early.");
 });
+
+test("a tab that settles a frozen page does not vouch for what that page writes later", async (world) => {
+  const user = await BrowserUser.start(world, SIGNED);
+  await user.open();
+  user.team.portal = 503;
+  const frozen = await user.open();
+  await say(frozen, "by Alice");
+  await frozen.tab.freeze(true);
+  user.team.portal = 0;
+  await world.sleep(40_000);
+  user.device.cookie = user.team.signIn("bob");
+  user.team.portal = 503;
+  frozen.tab.back();
+  await say(frozen, "by Bob");
+  await world.sleep(5_000);
+  user.team.portal = 0;
+  await world.sleep(30_000);
+  expect(await user.read()).toEqual(["Online.", "by Alice"]);
+});
