@@ -3,7 +3,8 @@
 import type { RemovalMethods } from "../cbqs/removal.js";
 import { invalid } from "../common/arguments.js";
 import type { Profile } from "../common/profile.js";
-import { deleteDocuments, earlyEdits, UNCLAIMED } from "../documents/database.js";
+import { endsWithin } from "../common/scheduling.js";
+import { deleteDocuments, earlyEdits, type Typists, UNCLAIMED } from "../documents/database.js";
 import { documentTable } from "../documents/table.js";
 import { deleteHolderKey } from "../keys/holder-key.js";
 import { deleteMemberKey } from "../keys/member-key.js";
@@ -18,6 +19,8 @@ import { type Account, countWork, type UnsentCounts, type UnsentLanes } from "./
 
 /** How long open clients get to end. A frozen tab never answers, and its fence is deleted with the data. */
 const GRACE_MS = 3_000;
+/** How long a user without unsent work waits for the endpoint to name them. */
+const ANSWER_MS = 3_000;
 
 /** Deletes a user's records, and returns the streams that the user had adopted from database version 2. */
 type RemoveRows = (user: string) => Promise<string[]>;
@@ -26,6 +29,8 @@ interface Target extends Account {
   keyName: string;
   /** The user whom the endpoint last named for those keys. */
   last: string | undefined;
+  /** The endpoint has refused this page's visitor without naming them. */
+  isDoubted: boolean;
 }
 
 /** Signs out the user called `name`, or the user of the keys called so. Without a name, it is the user of this page. */
@@ -69,23 +74,44 @@ async function findTarget(
 ): Promise<Target | null> {
   const keyName = name === undefined ? (pageUser(database)?.[0] ?? "default") : name;
   if (typeof keyName !== "string") throw invalid("user", "a string", keyName);
+  if (typeof database !== "string") throw invalid("database", "a string", database);
   const keys = new UserStore({ database, user: keyName }, profile);
+  const read = (): Promise<Target | null> => readTarget(name, keyName, database, keys);
+  // If the visitor may be a colleague, only a copy that the provider has too is deleted.
+  const isOnlyCopy = async (target: Target): Promise<boolean> =>
+    Object.values(await countWork(target, unsentLanes)).every((count) => count === 0);
   const starting = [...starts].filter((it) => it.database === database && (name ?? it.keyName) === it.keyName);
   // The endpoint may be about to name another user than the stored one.
-  if (starting.length > 0 && (await lastUser(keys))) await Promise.all(starting.map((start) => start.identified()));
+  if (starting.length > 0 && (await lastUser(keys))) {
+    const identified = Promise.all(starting.map((start) => start.identified()));
+    const stored = (await endsWithin(identified, ANSWER_MS)) ? null : await read();
+    if (stored && (await isOnlyCopy(stored))) return stored;
+    await identified;
+  }
+  const target = await read();
+  return target && (!target.isDoubted || (await isOnlyCopy(target))) ? target : null;
+}
+
+async function readTarget(
+  name: string | undefined,
+  keyName: string,
+  database: string,
+  keys: UserStore,
+): Promise<Target | null> {
   const last = await lastUser(keys);
-  const [ownKeys, own, isDoubted] = pageUser(database) ?? [];
+  const [ownKeys, own, hasOtherSignIn = false] = pageUser(database) ?? [];
   const isOfPage = name === undefined ? ownKeys !== undefined : name === ownKeys;
-  if (isOfPage ? own === null : last?.isDoubted) return null;
-  const user = (isOfPage ? own : last?.user) ?? keyName;
-  const store = new UserStore({ database, user }, profile);
-  const typists = [`user ${user}`, ...(await cachedSubjects(store))];
+  const named = isOfPage ? own : undefined;
+  if (!named && (last?.isDoubted || (isOfPage && hasOtherSignIn))) return null;
+  const user = named ?? last?.user ?? keyName;
+  const store = new UserStore({ database, user }, keys.profile);
+  const typists: Typists = [`user ${user}`, ...(await cachedSubjects(store))];
   const subject = (own ?? user) === user && (await subjects.get(database));
   if (subject) typists.push(subject);
-  const target = { user, keyName, last: last?.user, store, typists };
-  // The refused visitor may be this tab's earlier user, or a colleague. Only a copy that the provider has too is deleted.
-  const isKept = isOfPage && isDoubted && Object.values(await countWork(target, unsentLanes)).some(Boolean);
-  return isKept ? null : target;
+  const shared = new UserStore({ database, user: "default" }, keys.profile);
+  if (keyName === "default" || ((await lastUser(shared))?.user ?? user) === user) typists.push(undefined);
+  const isDoubted = isOfPage && (own === null || hasOtherSignIn);
+  return { user, keyName, last: last?.user, store, typists, isDoubted };
 }
 
 /** An answer that cannot be read must not prevent a sign-out, which is the way out of that error. */
@@ -94,7 +120,7 @@ async function cachedSubjects(store: UserStore): Promise<string[]> {
   return answers.flatMap((it) => (it.status === "fulfilled" && it.value?.credential?.[1]) || []);
 }
 
-async function removeUser(user: string, database: string, removeRows: RemoveRows, typists: string[]): Promise<void> {
+async function removeUser(user: string, database: string, removeRows: RemoveRows, typists: Typists): Promise<void> {
   const store = new UserStore({ database, user });
   for (const partition of await partitionsOf(store).names())
     await removeUser(user + partition, database, removeRows, typists);

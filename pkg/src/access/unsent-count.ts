@@ -1,6 +1,6 @@
 /** Counts the work that a user would lose by signing out. */
 
-import { earlyEdits } from "../documents/database.js";
+import { earlyEdits, type Typists } from "../documents/database.js";
 import { rescuedKeys } from "../documents/rescued-edits.js";
 import type { Row } from "../documents/row-store.js";
 import { documentTableOf } from "../documents/table.js";
@@ -23,7 +23,7 @@ export type UnsentLanes = (user: string) => Promise<string[]>;
 export interface Account {
   user: string;
   /** The ids under which the user's edits are filed before a client is open. */
-  typists: string[];
+  typists: Typists;
   store: UserStore;
 }
 

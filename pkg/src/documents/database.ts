@@ -37,11 +37,11 @@ export function deleteDocuments({ id }: UserStore): Promise<void> {
  * The unclaimed edits of these typists and those of an unknown one, in localStorage and among the rows with `keys`.
  * `yjs/safety-net.ts` names them by a JSON list of the page's path, the room and the typist.
  */
-export function earlyEdits(keys: string[][], typists: string[]): { names: string[]; remove(): Promise<void> } {
+export function earlyEdits(keys: string[][], typists: Typists): { names: string[]; remove(): Promise<void> } {
   const nameIn = (text = ""): string => text.slice(text.indexOf("["), text.lastIndexOf("]") + 1);
   const isOwn = (text: string | undefined): boolean => {
     const [, , typist] = JSON.parse(nameIn(text) || "[]");
-    return typist === undefined || typists.includes(typist);
+    return typists.includes(typist);
   };
   const rows = keys.filter(([owner, , name]) => owner === UNCLAIMED && isOwn(name));
   const unloaded = rescuedKeys(UNCLAIMED).filter(isOwn);
@@ -69,3 +69,6 @@ export async function transact<T>(
     throw new RemudaError({ code: "store/quota", remedy: "surface", meaning }, { cause: thrown });
   }
 }
+
+/** Undefined stands for the pages with a cookie. */
+export type Typists = (string | undefined)[];

@@ -1,6 +1,8 @@
 /** Deletes the unsaved edits of one document from every place that could send them later. */
 
+import type { Awareness } from "y-protocols/awareness";
 import type { Remuda } from "../cbqs/remuda.js";
+import { type Row, RowStore } from "../documents/row-store.js";
 import type { Link } from "./link.js";
 
 const DISCARD = "discard-edits";
@@ -29,10 +31,14 @@ export async function discardEdits({ document, journal, lane, stream: { remuda }
   remuda.dispatchEvent(new CustomEvent(DISCARD, { detail: lane }));
   const copies = await dismissible(remuda, lane);
   // A closed tab may have left rows that this one has not read.
-  const stored = await journal.store.read(lane, "edit");
+  const { hold } = remuda.session;
+  const store = hold?.isActive ? RowStore.confirmed(remuda) : journal.store;
+  const isShown = ({ kind, page }: Row): boolean =>
+    kind === "edit" || Boolean(page && hold?.isActive && !hold.hidden.includes(page));
+  const stored = (await store.read(lane, "edit", "disputed")).filter(isShown);
   const kept = new Set(document.rows().map(({ id }) => id));
   const own = stored.filter((row) => !kept.has(row.id) && !row.isPainted && !row.isCarried && !row.isLost);
-  await journal.store.write(lane, [], own);
+  await store.write(lane, [], own);
   // A dismissal is stored after it has resolved, and the next page would take the edits from their copy.
   for (;;) {
     const changed = new Promise((resolve) => remuda.addEventListener("status", resolve, { once: true }));
@@ -41,6 +47,16 @@ export async function discardEdits({ document, journal, lane, stream: { remuda }
     await Promise.all(left.map((entry) => remuda.dismiss(entry)));
     await changed;
   }
+}
+
+/** An emptied document has a new client id. Editors would show the cursor of the old one as a collaborator's. */
+export function followClientId(awareness: Awareness): void {
+  const state = awareness.getLocalState();
+  awareness.setLocalState(null);
+  awareness.clientID = awareness.doc.clientID;
+  // Others ignore a state whose clock is zero.
+  awareness.meta.set(awareness.clientID, awareness.meta.get(awareness.clientID) ?? { clock: 0, lastUpdated: 0 });
+  awareness.setLocalState(state);
 }
 
 async function dismissible(remuda: Remuda, lane: string): Promise<bigint[]> {

@@ -42,6 +42,8 @@ export interface DocumentObserver {
   changed(): void;
   wantsEveryBatch(): boolean;
   edited(row: Row): void;
+  /** The view was emptied and filled again. */
+  refilled(): void;
   /** A record of the awareness lane arrived. */
   heard(payload: Uint8Array): void;
   transition(item: TransitionItem): void;
@@ -311,6 +313,7 @@ export class Document {
     if (!edits.dropUnsaved()) return;
     if (view) this.#observed(() => clear(view, this.observer?.origin));
     this.#show([encodeState(this.replica.doc), ...this.unaccepted.updates, ...edits.all.map(({ row }) => row.bytes)]);
+    this.#observed(() => this.observer?.refilled());
     this.link?.journal.save();
     this.changed();
   }

@@ -13,7 +13,7 @@ import { completenessOf } from "../documents/coverage.js";
 import { mayUseDisk } from "../documents/database.js";
 import { disputedError, documentError, unacceptedError } from "../documents/error.js";
 import { Diagnosis } from "./diagnosis.js";
-import { discardEdits } from "./discard.js";
+import { discardEdits, followClientId } from "./discard.js";
 import { Document } from "./document.js";
 import { Emitter } from "./emitter.js";
 import { Hub } from "./hub.js";
@@ -118,6 +118,7 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
         this.#safetyNet?.add(row);
         this.#preview.storeEdit?.(row);
       },
+      refilled: () => followClientId(this.awareness),
       heard: (payload) => this.#members?.hear(payload),
       transition: (item) => {
         this.#emit("epoch", item);

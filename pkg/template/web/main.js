@@ -44,9 +44,11 @@ function forgetSession() {
 
 /** @param {string} user */
 async function leave(user) {
-  const { appends, documents, files } = await countUnsent(user);
-  const hasUnsent = appends + documents + files > 0;
-  if (hasUnsent && !confirm("Some of your changes have not been sent. Sign out and delete them?")) return;
+  const warning = await countUnsent(user).then(
+    ({ appends, documents, files }) => appends + documents + files > 0 && "Some of your changes have not been sent.",
+    (error) => `You may have unsent changes (${error.message}).`,
+  );
+  if (warning && !confirm(`${warning} Sign out and delete them?`)) return;
   await signOut(user);
   forgetSession();
 }

@@ -59,8 +59,11 @@ test("a demoted member's discarded edits leave every tab, and no promotion publi
   await user.team.admin.revokeGrants();
   user.device.setOnline(true);
   expect(await outcome(page.whenDurable())).toBe("provider/verb-denied");
+  page.awareness.setLocalState({ name: "Alice" });
   await page.discardEdits();
-  await world.sleep(1_000);
+  await world.sleep(3_000);
+  for (const { page: other } of visits)
+    expect([...other.awareness.getStates()].filter(([, { name }]) => name)).toMatchObject([[page.doc.clientID, {}]]);
   for (const { page } of visits) expect([page.text, page.pendingDurable, page.error]).toEqual(["Online.", 0, null]);
   expect(await tab.imports.remuda.countUnsent()).toEqual(NOTHING);
   user.team.rights.alice = {};
@@ -126,4 +129,50 @@ test("a sign-out leaves the text that another user has typed before connecting",
   await (await user.open()).tab.imports.remuda.signOut();
   await (await user.open({ token: "bob" })).page.whenDurable();
   expect((await user.read())[0]).toContain("Bob.");
+});
+
+test("an unconfirmed page discards the edits of earlier pages too", async (world) => {
+  const user = await BrowserUser.start(world);
+  let visit = await user.open();
+  user.device.setOnline(false);
+  for (const text of [" Confirmed.", " Held."]) {
+    await world.sleep(1_000);
+    await visit.page.type(text).whenStored();
+    await world.sleep(1_000);
+    await visit.tab.close();
+    visit = await user.open();
+  }
+  await visit.page.discardEdits();
+  expect(await visit.tab.imports.remuda.countUnsent()).toEqual(NOTHING);
+  await visit.tab.close();
+  user.device.setOnline(true);
+  await (await user.open()).page.whenDurable();
+  expect(await user.read()).toEqual(["Online."]);
+});
+
+for (const trouble of ["an ended sign-in", "a silent endpoint"])
+  test(`despite ${trouble}, a new tab signs out a user without unsent work`, async (world) => {
+    const user = await BrowserUser.start(world);
+    if (trouble === "an ended sign-in") user.device.cookie = "";
+    else user.team.delay = new Promise(() => null);
+    const tab = user.device.open();
+    void outcome(tab.imports.remuda.connect("/access"));
+    await world.sleep(500);
+    const signedOut = tab.imports.remuda.signOut();
+    await world.sleep(8_000);
+    expect(await storedText(tab)).not.toContain("alice");
+    await signedOut;
+  });
+
+test("a named user's sign-out leaves the early text of the user with the cookie", async (world) => {
+  const user = await BrowserUser.start(world);
+  user.team.delay = new Promise(() => null);
+  const tab = user.device.open();
+  openDocument(tab.imports, tab.imports.remuda.connect("/access")).type("Early.");
+  await world.sleep(1_000);
+  await tab.close();
+  user.team.delay = null;
+  await user.device.open().imports.remuda.signOut("bob");
+  await (await user.open()).page.whenDurable();
+  expect((await user.read())[0]).toContain("Early.");
 });
