@@ -4,13 +4,20 @@ import { laneNonce } from "../../yjs/lanes.js";
 import { nullFor } from "../base/error.js";
 import { deleteLanes, readUsage } from "../provider/operator.js";
 import type { StreamState } from "../state/state.js";
+import { requireLocated } from "./lost-lineage.js";
 import type { Owner } from "./owner.js";
 
 /** The provider's limit. */
 const LANES_PER_REQUEST = 64;
 
-/** The nonces of a named document's lane and of its presence lane. */
+/** The nonces of a named document's lane and of its presence lane. Throws as {@link requireLocated}. */
 export async function noncesOf(owner: Owner, name: string): Promise<[string, string]> {
+  const nonces = await deriveNonces(owner, name);
+  await requireLocated(owner, laneId(owner.streamId, nonces[0]));
+  return nonces;
+}
+
+async function deriveNonces(owner: Owner, name: string): Promise<[string, string]> {
   const predecessors = await owner.predecessors();
   const nonceOf = async (which: "document" | "awareness"): Promise<string> =>
     derivedNonce(predecessors, (await laneNonce(name, which)) as string);
@@ -79,7 +86,7 @@ export async function deleteBeforeCopy(source: Owner, current: Owner): Promise<v
 }
 
 async function documentNonces(owner: Owner, { deletedDocuments = [] }: StreamState): Promise<string[]> {
-  return (await Promise.all(deletedDocuments.map((name) => noncesOf(owner, name)))).map(([nonce]) => nonce);
+  return (await Promise.all(deletedDocuments.map((name) => deriveNonces(owner, name)))).map(([nonce]) => nonce);
 }
 
 /** The provider deletes only lanes that exist. */

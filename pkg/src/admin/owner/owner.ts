@@ -21,7 +21,7 @@ import { unknownStream } from "../state/standing.js";
 import { isBlank, type StateFile, type StateStore, type StreamState, scratchStore, toStore } from "../state/state.js";
 import { Certificates } from "./authors.js";
 import { DatedHeads, youngHeads } from "./dated-heads.js";
-import { mayHaveLinks, recallLinks, storeMissingLinks } from "./stored-links.js";
+import { mayHaveLinks, recallLinks, recallMissedLinks, storeMissingLinks } from "./stored-links.js";
 
 const ALL_VERBS: Verb[] = ["APPEND", "CONSUME", "ACKNOWLEDGE", "REPLAY", "GROUP_ADMIN", "REDRIVE", "LANE_ADMIN"];
 /** An answer with this many data keys is larger than a client accepts. */
@@ -82,7 +82,7 @@ export class Owner {
   /** Stores the stream's facts, name and options. Later calls return false, unless the state `isGone`. */
   async register(stream: StreamRecord, isGone = false): Promise<boolean> {
     if (this.#isRegistered && !isGone) return false;
-    if (mayHaveLinks(stream)) await recallLinks(this);
+    if (mayHaveLinks(stream)) await recallMissedLinks(this, stream);
     await this.pin(stream);
     await this.opening?.record(this, stream);
     if (!isClosed(stream)) await storeMissingLinks(this);

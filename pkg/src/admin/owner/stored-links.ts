@@ -4,6 +4,7 @@
  */
 import { describe } from "../../common/common-error.js";
 import type { StreamRecord } from "../base/types.js";
+import { isClosed, isStale } from "../state/generation.js";
 import { isBlank, type StreamState } from "../state/state.js";
 import type { Owner } from "./owner.js";
 import { SealedCopies } from "./sealed-copies.js";
@@ -49,5 +50,20 @@ export async function recallLinks(owner: Owner): Promise<StreamState> {
     if (links.redirection) state.redirection ??= links.redirection;
     if (links.successor) state.successor ??= links.successor;
     return state;
+  });
+}
+
+/** Also serves a record that is older than the succession, or that was made while the copy could not be read. */
+export async function recallMissedLinks(owner: Owner, stream: StreamRecord): Promise<void> {
+  const stored = await recallLinks(owner);
+  // A copy that the state knows to be unfinished gets its redirection when it is finished.
+  if (isBlank(stored) || stored.redirection || stored.awaits || stored.copiedFrom || isClosed(stream)) return;
+  const hasSeenAllGenerations = stored.facts?.hasAllAdminKeys && !isStale(stored, stream);
+  if (hasSeenAllGenerations) return;
+  const [links] = await new SealedCopies<Links>(owner).find([LINKS_ID]);
+  const redirection = links?.redirection;
+  if (!redirection) return;
+  await owner.state.change((state) => {
+    state.redirection ??= redirection;
   });
 }

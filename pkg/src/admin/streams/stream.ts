@@ -25,6 +25,7 @@ import type { DeletedDocument, DocumentName } from "../owner/documents.js";
 import { deleteDocument } from "../owner/documents.js";
 import { acceptGap } from "../owner/expiry.js";
 import { publishKeys } from "../owner/key-batches.js";
+import { warnOfLostPredecessors } from "../owner/lost-lineage.js";
 import type { Owner } from "../owner/owner.js";
 import { override, ownerToConfigure } from "../owner/settings.js";
 import type { GrantRequest } from "../provider/grants.js";
@@ -191,6 +192,7 @@ export class StreamAdmin {
       this.#requireDurable();
       const { owner } = await this.latest();
       await owner.register((await owner.read()).stream, isBlank(await owner.state.load()));
+      await warnOfLostPredecessors(owner);
       await this.#changeMembers(options, (owner, change) =>
         revoke(
           owner,
