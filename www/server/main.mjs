@@ -13,7 +13,7 @@ import { Oidc, oidcSettings } from "./oidc.mjs";
 import { startProvider } from "./provider.mjs";
 import { Receipts } from "./receipts.mjs";
 import { findOne, recover } from "./recover.mjs";
-import { backUp, restore } from "./restore.mjs";
+import { backUp, restore, returnFiles } from "./restore.mjs";
 import { logError } from "./service.mjs";
 import { openState } from "./state.mjs";
 import { Team } from "./team.mjs";
@@ -136,6 +136,7 @@ async function main() {
     process.exitCode = values.restore ? restore(site, team, values.restore, values) : backUp(site);
     // The backup of a separate provider has no token.
     if (site.hasOwnProvider && existsSync(join(data, "provider")) && !state.get("operator-token")) storeNewToken();
+    if (values.restore) returnFiles(data);
     return;
   }
   // Pages of an earlier release cannot read signed edits, so an existing wiki gets them only on request.

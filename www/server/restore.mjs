@@ -1,5 +1,6 @@
 /** `--backup` and `--restore`. They run `remuda stream` on the wiki's folder, and add only the roster. */
 import { spawnSync } from "node:child_process";
+import { existsSync, lchownSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { REMUDA } from "./provider.mjs";
 import { correct, print, refusedDevices, storeRecovered } from "./recover.mjs";
@@ -50,6 +51,14 @@ export function restore(site, team, backup, flags) {
   storeRecovered(team, roster);
   if (code === 0) console.log("Restored. Start the wiki, and make a backup. Members need new recovery codes.");
   return code;
+}
+
+/** @type {(data: string) => void} The server's user could not read the files that root has written in a restore. */
+export function returnFiles(data) {
+  if (process.getuid?.() !== 0) return;
+  const { uid, gid } = statSync(data);
+  const paths = [ROSTER_KEY, "operator-token"].map((key) => join(data, `${key}.json`));
+  for (const path of paths.filter(existsSync)) lchownSync(path, uid, gid);
 }
 
 /** @type {(site: Site, args: string[], stdout?: "pipe" | "inherit") => { code: number, output: string | null }} */

@@ -58,9 +58,21 @@ export const ROSTER_KEY = "team";
 /** @type {(secret: string) => string} */
 export const hash = (secret) => createHash("sha256").update(secret).digest("hex");
 
+/** @param {string | null} text */
+function parseRoster(text) {
+  try {
+    return JSON.parse(text ?? "null");
+  } catch (cause) {
+    throw new Error(
+      "team.json is damaged. Move it out of --data. Then run --restore, with --remove for each member who has left since the backup.",
+      { cause },
+    );
+  }
+}
+
 /** @type {(state: Pick<import("./state.mjs").State, "get">) => Roster} */
 export function readRoster(state) {
-  const stored = JSON.parse(state.get(ROSTER_KEY) ?? "null") ?? { version: 2, people: [], devices: [], links: {} };
+  const stored = parseRoster(state.get(ROSTER_KEY)) ?? { version: 2, people: [], devices: [], links: {} };
   if (stored.version === 1) return fromVersion1(stored);
   if (stored.version === 2) return stored;
   throw new Error(`team.json has version ${stored.version}. Run the release of the wiki that wrote it.`);

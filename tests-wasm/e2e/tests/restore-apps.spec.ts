@@ -1,5 +1,5 @@
 /** The starter and the wiki after a lost disk. Only a backup and the key file are left. */
-import { cpSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { chownSync, cpSync, mkdirSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { connect } from "remuda";
 import { freePort } from "../support/ports.js";
@@ -92,11 +92,19 @@ test("the wiki backs up while it runs, and restores its pages and members", asyn
   await server.end();
   await expect.poll(() => isDown(`http://127.0.0.1:${port}/health`)).toBe(true);
   loseDisk(programs, backup.stdout, "owner-keys.json");
+  const disk = join(programs.folder, "disk");
+  const roster = join(disk, "team.json");
+  // Root restores the folder of the server's user.
+  if (process.getuid?.() === 0) chownSync(disk, 10_001, 10_001);
 
+  writeFileSync(roster, "");
+  expect((await run("--restore saved")).stderr).toContain("team.json is damaged. Move it out");
+  rmSync(roster);
   expect(await run("--restore saved")).toMatchObject({ code: 1, stdout: expect.stringMatching(/member .*"Eve"/) });
   expect(await run("--restore saved --remove Eva --yes")).toMatchObject({ code: 1 });
   for (const line of ["--restore saved --remove Eve --yes", "--restore saved --yes"])
     expect(await run(line)).toMatchObject({ code: 0, stdout: expect.stringMatching(/removed .*"Eve"/) });
+  expect(statSync(roster).uid).toBe(statSync(disk).uid);
   const restored = await programs.start([...command, "--sign-in", "Ada"], /The wiki is at/);
   const device = await visit(/\S+#device=\S+/.exec(restored.output)[0]);
   await device.connected();
