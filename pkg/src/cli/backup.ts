@@ -25,6 +25,8 @@ type Flags = OwnerValues & { json?: boolean | undefined; entry?: string | undefi
 interface OwnerPart {
   sealedState?: Uint8Array;
   withoutState?: number;
+  /** The provider has no open stream, and the state has no tenant. */
+  isEmpty?: boolean;
   /** Why the backup cannot be restored by itself. */
   failure?: string;
 }
@@ -47,6 +49,7 @@ export async function backUp(flags: Flags): Promise<boolean> {
       `The backup ${backup.hasState ? "may lack part of" : "lacks"} the owner's state, which a restore needs. ${part.failure}`,
     );
   else if (backup.hasState) console.error("The backup has the owner's state.");
+  else if (part.isEmpty) console.error("The backup lacks the owner's state, because there is no tenant yet.");
   else
     console.error(
       `The backup lacks the owner's state, without which no tenant can be restored. ${sealedState ? "Upgrade the provider." : PASS_STATE}`,
@@ -77,7 +80,7 @@ async function readOwnerPart(flags: Flags): Promise<OwnerPart> {
   for (const key of entries.keys())
     if (resolve(flags.state, `${key}.json`) === resolve(flags.keys)) entries.delete(key);
   if ((await listTenants({ keys, state: entries })).length === 0)
-    return open?.length !== 0 ? { failure: `--state has no tenant of these keys. ${PASS_STATE}` } : {};
+    return open?.length !== 0 ? { failure: `--state has no tenant of these keys. ${PASS_STATE}` } : { isEmpty: true };
   const sealedState = await sealState(entries, keys);
   if (streams.status === "rejected")
     return { sealedState, failure: `Its state could not be compared with the streams: ${streams.reason.message}` };
@@ -92,7 +95,7 @@ async function findLacking(entries: Map<string, string>, owner: string, open: Op
   return isForeign ? open.map(({ streamId }) => streamId) : [...unknown, ...outdated];
 }
 
-/** Resolves to whether the backup is unchanged and complete. With a named key file, its state must also decrypt. */
+/** Resolves to whether the backup is unchanged and complete. With a named, readable key file, its state must also decrypt. */
 export async function verify(flags: Flags, folder: string): Promise<boolean> {
   const result = await verifyBackup(folder);
   const faults = (["damaged", "missing", "unlisted"] as const).flatMap((fault) =>
@@ -107,8 +110,11 @@ export async function verify(flags: Flags, folder: string): Promise<boolean> {
       entry = flags.entry && entries.get(flags.entry);
     } catch (thrown) {
       // The key file that happens to be in this folder may be another system's.
-      if (flags.keys === KEYS_FILE && !flags.entry) console.error((thrown as Error).message);
-      else problems.push((thrown as Error).message);
+      const isNamed = flags.keys !== KEYS_FILE;
+      // The machine that keeps the backups should not have the keys.
+      const [owner] = await Promise.allSettled([readOwner(flags)]);
+      if (flags.entry || (isNamed && owner.status === "fulfilled")) problems.push((thrown as Error).message);
+      else console.error(`The backup's state was not decrypted. ${(thrown as Error).message}`);
     }
   }
   const text = `Files checked: ${result.files}.${faults.join("")}${entry ? `\n${entry}` : ""}`;

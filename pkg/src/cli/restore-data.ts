@@ -22,7 +22,7 @@ export interface Target {
   serve<T>(task: (provider: ChainOptions) => Promise<T>): Promise<T>;
   /** Runs after `serve`, or after a failure. */
   finish(isUsable: boolean): Promise<void>;
-  /** Removes the draft, unless `place` has used it. */
+  /** Removes the draft and the folders made for it, unless `place` has used them. */
   discard(): Promise<void>;
 }
 
@@ -48,7 +48,7 @@ export async function folderTarget(
       throw new Error(`${path} is within --data, which the restore replaces. Move it out first.`);
   if (await isLocked(join(data, ROOT_FILE))) throw new Error(`A provider is running on ${given}. Stop it first.`);
   const user = await stat(nearestExisting(data));
-  const draft = join(nearestExisting(dirname(data)), `${basename(data)}.restoring`);
+  const draft = `${data}.restoring`;
   let successorBytes = 0;
   for (const id of acceptsLittleSpace ? [] : await streamIdsIn(backup))
     successorBytes += await folderBytes(join(backup, "streams", id));
@@ -58,7 +58,6 @@ export async function folderTarget(
     async place() {
       const aside = `${data}.before-${Date.now()}`;
       await giveTo(user, draft);
-      await mkdir(dirname(data), { recursive: true });
       if (existsSync(data)) {
         await rename(data, aside).catch((cause: Error) => {
           throw new Error(
@@ -124,18 +123,24 @@ function drafting(
   successorBytes: number,
 ): Pick<Target, "isAt" | "inspect" | "discard"> {
   providerProgram();
+  const existing = nearestExisting(dirname(draft));
   return {
     isAt: async () => false,
     async inspect() {
       await remove(draft);
       const bytes = await folderBytes(backup);
-      const { bavail, bsize } = await statfs(dirname(draft));
-      requireSpace(dirname(draft), bavail * bsize, bytes, successorBytes);
+      const { bavail, bsize } = await statfs(existing);
+      requireSpace(existing, bavail * bsize, bytes, successorBytes);
       console.error(`Copying the backup (${megabytes(bytes)}) to ${draft}.`);
+      await mkdir(dirname(draft), { recursive: true });
       await copyBackup(backup, draft);
       return withProvider({ REMUDA_PROVIDER_DATA: draft }, provider, readStreams);
     },
-    discard: () => remove(draft),
+    async discard() {
+      await remove(draft);
+      for (let parent = dirname(draft); parent !== existing; parent = dirname(parent))
+        if (existsSync(parent) && (await readdir(parent)).length === 0) await remove(parent);
+    },
   };
 }
 

@@ -97,9 +97,12 @@ test("the manual's drill leaves a live system alone", async ({ programs }) => {
   const { steps } = JSON.parse((await type(drill.replace("--yes", "--dry-run"))).stdout);
   expect(steps.map(({ step }) => step)).toEqual(["choose-state", "place-data", "write-state", "recover"]);
   expect(readdirSync(programs.folder).filter((name) => /drill|restoring/.test(name))).toEqual([]);
+  // This stands for the draft of a restore into the live folder.
+  writeFileSync(path("data.restoring"), "live");
   for (const _ of [1, 2])
     expect(await type(drill)).toMatchObject({ code: 0, stderr: expect.stringContaining("s left") });
   expect(readState()).toEqual(before);
+  expect(readFileSync(path("data.restoring"), "utf8")).toBe("live");
   expect(await visit("acme", "live")).toEqual(["saved", "live"]);
   const spare = await programs.start([PRODUCTION, "--data", "drill/data", "--listen", address]);
   Object.assign(owner, { node: spare.url, state: path("drill/state") });
@@ -127,7 +130,7 @@ test("after a lost disk, the right backup can follow an older one", async ({ pro
 
 test("the command, verify-backup and the metrics report a backup that cannot be restored", async ({ programs }) => {
   test.setTimeout(300_000);
-  const { type, get } = await startSite(programs);
+  const { path, type, get } = await startSite(programs);
   await type("cp -R .remuda-state outdated; npx remuda stream remove-member acme bob");
   for (const [REMUDA_STATE, expected] of Object.entries({ missing: 1, outdated: 1, ".remuda-state": 0 })) {
     const { code, stdout } = await type(BACK_UP, { REMUDA_STATE });
@@ -135,6 +138,9 @@ test("the command, verify-backup and the metrics report a backup that cannot be 
     expect([code, check.code], REMUDA_STATE).toEqual([expected, expected]);
     expect(await get("/metrics")).toContain(`remuda_last_backup_streams_without_state ${expected}`);
   }
+  writeFileSync(path("other.json"), JSON.stringify(generateOwnerKeys()));
+  for (const [REMUDA_KEYS_FILE, code] of Object.entries({ "absent.json": 0, "other.json": 1 }))
+    expect(await type('npx remuda stream verify-backup "$BACKUP"', { REMUDA_KEYS_FILE })).toMatchObject({ code });
   const failed = await type(`rm -r backups; touch backups; ${BACK_UP}`);
   expect(failed).toMatchObject(refused("--backups folder has room"));
   expect(failed.stderr).not.toContain("Start the provider");
