@@ -21,6 +21,7 @@ export class Alarm {
     private readonly signal: AbortSignal,
     private readonly task: () => unknown,
   ) {
+    share(signal);
     signal.addEventListener("abort", () => this.cancel());
   }
 
