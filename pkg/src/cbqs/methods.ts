@@ -56,6 +56,7 @@ export function streamMethods(service: StreamService) {
       ...bind(appends, "watch"),
       subscribe(spec: AnySpec): string {
         const key = subscriptions.subscribe(names.resolve(spec));
+        service.requireLeaderFor(spec);
         // A late subscriber learns what has already failed.
         setTimeout(() => service.emitStatus());
         return key;

@@ -15,7 +15,7 @@ import { HeldEntries } from "./held-entries.js";
 import { KeyWait } from "./key-wait.js";
 import { streamMethods } from "./methods.js";
 import { Names } from "./names.js";
-import type { WorkerOptions } from "./options.js";
+import type { AnySpec, WorkerOptions } from "./options.js";
 import { UNKNOWN } from "./options.js";
 import { OwnAppends } from "./own-appends.js";
 import { askOwner } from "./owner-answer.js";
@@ -102,6 +102,8 @@ export class StreamService implements Service {
   /** The latest grant, once it has replaced the one that this worker opened with. */
   #grant: Uint8Array | undefined;
   #hasMissedAccess: boolean | undefined;
+  /** A leader of release 0.6.0 or earlier ignores `prove: false`, so it would store the items under another key. */
+  #needsNewLeader = false;
 
   constructor(
     readonly client: Client,
@@ -216,6 +218,13 @@ export class StreamService implements Service {
     this.subscriptions.announce();
   }
 
+  /** Replaces a leader that cannot serve this subscription. `alternative` covers one that is heard later. */
+  requireLeaderFor(spec: AnySpec): void {
+    if (!("prove" in spec) || spec.prove !== false) return;
+    this.#needsNewLeader = true;
+    this.context.replaceOldLeader().catch((thrown: unknown) => this.context.report(thrown));
+  }
+
   /** A leader without a connection fails the call, or lets it wait, by itself. */
   beforeForwarding(method: string): Promise<void> | undefined {
     return this.#isUnconfirmed && this.#status.connection !== "waiting"
@@ -224,7 +233,7 @@ export class StreamService implements Service {
   }
 
   async alternative(name: string, request: unknown): Promise<Alternative | null> {
-    if (name === UNSTATED) return this.held.hasPassedEntries ? {} : null;
+    if (name === UNSTATED) return this.held.hasPassedEntries || this.#needsNewLeader ? {} : null;
     if (name === "readChain") return tryPage(this.context, name, request);
     return name === "access" && (await this.context.callPage("canRenew")) ? {} : null;
   }
@@ -236,10 +245,12 @@ export class StreamService implements Service {
 
   close(): void {
     this.client.close();
+    this.outline.close();
   }
 
   end(): void {
     this.client.end();
+    this.outline.close();
   }
 
   /** Takes an event of this tab's own engine. */

@@ -4,8 +4,9 @@ import { readThrough, startAged, textsOf } from "../support/aged.js";
 import type { Device } from "../support/device.js";
 import { exported } from "../support/exports.js";
 import type { Link } from "../support/network.js";
-import { follow, openDocument, refusal } from "../support/team.js";
+import { follow, openDocument, refusal, type Team } from "../support/team.js";
 import { expect, test } from "../support/test.js";
+import type { World } from "../support/world.js";
 
 const BATCHES = 300;
 /** A visit without any batch of another lane. The outline of `BATCHES` exceeds it. */
@@ -163,6 +164,65 @@ test("a server proves a stretch once, for all its reads and edits", async (world
   }
   await type(100);
   expect(await bytesOf(team.server, read)).toBeLessThan(30_000 + OUTLINE_BYTES * 100);
+});
+
+/** Returns a signal that aborts a second after the next request of a route. That request gets no answer. */
+function abortDuring(world: World, team: Team, route: string): AbortSignal {
+  const controller = new AbortController();
+  const unwrap = world.network.wrap(team.provider.url, (server) => ({
+    async fetch(request, from) {
+      if (!request.url.endsWith(`/${route}`)) return server.fetch(request, from);
+      unwrap();
+      await world.sleep(1_000);
+      controller.abort(new Error("the caller gave up"));
+      return new Promise<never>(() => undefined);
+    },
+  }));
+  return controller.signal;
+}
+
+test("a durable edit succeeds although its signal aborts during the snapshot", async (world) => {
+  const { team } = await startAged(world);
+  const { readDocument, editDocument } = team.server.imports.keeper;
+  const signal = abortDuring(world, team, "put");
+  const text = "a".repeat(9_000);
+  const result = await editDocument(team.admin, "notes", (doc) => doc.getMap("a").set("b", text), { signal });
+  expect([result, signal.aborted]).toEqual([text, true]);
+  expect((await readDocument(team.admin, "notes")).getMap("a").get("b")).toBe(text);
+});
+
+test("a server's read does not wait for the outline of an aborted one", async (world) => {
+  const { team, type } = await startAged(world);
+  const { readDocument } = team.server.imports.keeper;
+  await type(2);
+  const signal = abortDuring(world, team, "outline");
+  expect(await refusal(readDocument(team.admin, "notes", { signal }))).toBe("the caller gave up");
+  const startMs = world.clock.now;
+  await readDocument(team.admin, "notes");
+  expect(world.clock.now - startMs).toBeLessThan(2_000);
+});
+
+test("a tab with `prove: false` replaces each leader of an earlier release", async (world) => {
+  const { team, say } = await startAged(world);
+  const device = team.device("ada");
+  const connect = (): Promise<Remuda> => device.open().imports.remuda.connect("/access");
+  let isOld = false;
+  device.channels.loses = (message) => {
+    // The heartbeats of an earlier release name no obstacles.
+    if (isOld) Reflect.deleteProperty(message, "obstacles");
+    return false;
+  };
+  const first = await connect();
+  const second = await connect();
+  await say("log", "entry");
+  await readThrough(second, "log", "entry", { prove: false });
+  expect(second.role).toBe("follower");
+  isOld = true;
+  await world.sleep(10_000);
+  expect([first.role, second.role]).toEqual(["follower", "owner"]);
+  await readThrough(first, "log", "entry", { prove: false });
+  await world.sleep(500);
+  expect(first.role).toBe("owner");
 });
 
 test("heads and unread marks do not grow with the typing, and an export proves each batch", async (world) => {

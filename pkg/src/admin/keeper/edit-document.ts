@@ -75,6 +75,7 @@ async function editInTurn<T>(
   check(stream, document, options);
   // Finding the lanes in turn keeps the order of the calls.
   const { lane } = await inTurn(stream, caller, options, () => locate(stream, document));
+  let durable: { result: T } | undefined;
   return inTurn(lane, caller, options, (runCallback) =>
     withDocument(stream, document, "edit", options, async (provider, wait) => {
       const draft = copyOf(provider);
@@ -85,9 +86,14 @@ async function editInTurn<T>(
         provider.document.type(merge(updates));
         await wait(provider.whenDurable());
       }
+      durable = { result };
       return result;
     }),
-  );
+  ).catch((thrown: unknown) => {
+    // The signal has only ended the wait for the snapshot. A caller would repeat an edit that failed.
+    if (durable && options.signal?.aborted) return durable.result;
+    throw thrown;
+  });
 }
 
 function check(stream: StreamAdmin, document: DocumentName, options: DocumentOptions): void {

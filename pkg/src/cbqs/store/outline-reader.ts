@@ -1,5 +1,6 @@
 /** The I/O of walks over the stream's outline, for subscriptions and documents. `spec/OUTLINE.md` of the repository has the rules. */
 import type { Client, Walk } from "../../../generated/client/remuda_client.js";
+import { abortable } from "../../common/abort.js";
 import { WorkerError } from "../../common/worker-error.js";
 import { decompress } from "./compression.js";
 import { request, type StoreAccess } from "./http.js";
@@ -27,6 +28,7 @@ interface VerifiedPage {
 
 export class OutlineReader {
   readonly #access: StoreAccess;
+  readonly #closed = new AbortController();
 
   constructor(
     private readonly client: Client,
@@ -35,6 +37,11 @@ export class OutlineReader {
   ) {
     this.#access = { ...access, grant: async () => (await client.permissions()).grant };
     client.serveOutline((walk: Walk) => this.#serve(walk));
+  }
+
+  /** Gives up its turn, so that other clients do not wait for a download that nobody will verify. */
+  close(): void {
+    this.#closed.abort(WorkerError.client("client/closed"));
   }
 
   /** Serves a subscription. After a failure it reads the batches themselves, and reports any fault of those. */
@@ -79,7 +86,8 @@ export class OutlineReader {
     const missing = await this.#takeStored(walk);
     if (!missing) return null;
     const query = { after: missing.after, through: missing.through, compact: true, transitions: true };
-    const page = await decompress(await request(this.#access, "outline", JSON.stringify(query)));
+    const answer = await abortable(this.#closed, () => request(this.#access, "outline", JSON.stringify(query)));
+    const page = await decompress(answer);
     const oldest = await this.table.runsAfter(FIRST_KEY);
     const { runs, batches, expired }: VerifiedPage = await this.client.verifyOutline(
       page,
