@@ -68,6 +68,6 @@ async function lastCandidate(
 
 function notCopiedError(): RemudaError {
   const meaning =
-    "The record at `through` was lost in a restore, or expired before its stream was copied. Take a new position from `changes()`.";
+    "The record at `through` was lost in a restore, or has expired. Take a new position from `changes()`.";
   return new RemudaError({ code: "client/stream-rolled-back", remedy: "surface", meaning });
 }

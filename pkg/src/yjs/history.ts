@@ -167,6 +167,8 @@ export class History {
     replica.note({ last: head.last });
     this.publisher.noteIndex(head);
     const acceptsGap = state.setback?.acceptsGap;
+    // A recovery or migration leaves a deleted document's lane empty, so no record is missing there.
+    if (this.deletion && !head.last && !replica.place && !acceptsGap) throw this.deletion;
     const isRetry = (): unknown => this.document.state.setback?.problem;
     // A replay proves that no batch was left out. It is preferred while it is short.
     const canReplay = (): boolean => !isRetry() && !acceptsGap && replica.place >= heads.replayFrom;

@@ -11,7 +11,7 @@ import { hasCode } from "../common/failure.js";
 import { allowProxy } from "../common/proxy.js";
 import { completenessOf } from "../documents/coverage.js";
 import { mayUseDisk } from "../documents/database.js";
-import { disputedError, documentError, unacceptedError } from "../documents/error.js";
+import { disputedError, documentError, unacceptedError, WRONG_CLASS } from "../documents/error.js";
 import { Diagnosis } from "./diagnosis.js";
 import { discardEdits, followClientId } from "./discard.js";
 import { Document } from "./document.js";
@@ -95,6 +95,8 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
   /** The values that the last events carried. */
   readonly #emitted: Record<string, unknown> = { synced: false, assurance: "lane-set", status: "disconnected" };
   #hasSynced = false;
+  /** Whether the last `closed` event had a listener, which may call `connect`. */
+  #wasClosedHeard = false;
   /** The provider that made this one for a subdocument. */
   #parent: RemudaProvider | null = null;
 
@@ -168,8 +170,9 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
 
   /**
    * Resolves when `synced` first becomes true, or when only content above the limits is missing. `historyError` says so.
-   * Rejects with the error of a `closed` event, with the error that ended the client, or with `client/history-missing` for a deleted document.
-   * After `destroy()` it stays pending.
+   * Rejects with a startup error that retrying cannot fix, on a standard stream, with the error that halted the client, or with `client/history-missing` for a deleted document.
+   * It also rejects with the error of a `closed` event that has no listener. With a listener, it waits for `connect()`.
+   * Once the document has loaded, `destroy()` and the client's `close()` leave it pending.
    */
   get whenSynced(): Promise<void> {
     this.#whenSynced ??= this.#when(
@@ -450,10 +453,13 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
     return this.historyError && (this.#link?.history.deletion ?? null);
   }
 
-  /** Applications destroy a provider that is still loading, and expect no rejection from that. */
+  /** Applications end a provider or client that is still loading, and expect no rejection from that. */
   get #syncObstacle(): RemudaError | null {
-    if (this.isDestroyed && !this.remuda?.status.halted) return null;
-    return this.#link?.stream.remuda.ended ?? this.#state.failure ?? this.#deletion;
+    const { failure } = this.#state;
+    if (failure?.code === WRONG_CLASS) return failure;
+    if (this.#link && this.remuda?.status.halted) return this.remuda.ended;
+    if (this.isDestroyed || failure?.code === "client/closed") return null;
+    return failure && !this.#wasClosedHeard ? failure : this.#deletion;
   }
 
   get #unacceptedError(): RemudaError | null {
@@ -567,6 +573,7 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
     if (this.remuda?.hasLostUser || this.#startFailure?.code === "client/signed-out") this.#erase();
     if (failure && this.shouldConnect) {
       this.#emitted.closed = failure;
+      this.#wasClosedHeard = this.hasListener("closed");
       this.#leave();
       if (failure.code === "client/closed") return;
       this.#emit("connection-error", failure, this);

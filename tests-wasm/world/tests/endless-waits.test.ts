@@ -34,7 +34,24 @@ test("every wait for a deleted document ends", async (world) => {
   await page.whenSynced;
 });
 
-test("`whenSynced` ends outside the grant and with its client, and starts again with `connect`", async (world) => {
+test("a deleted document does not open as an empty one after a recovery", async (world) => {
+  const team = await startTeam(world);
+  await team
+    .open(await team.join("ada"))
+    .type("text")
+    .whenArchived();
+  await team.admin.deleteDocument("page");
+  await recover(team);
+  const page = team.open(await team.join("ben"));
+  for (const message of await Promise.all([page.whenSynced, page.whenProven(), page.whenArchived()].map(refusal)))
+    expect(message).toMatch(/^client\/history-missing.*deleted/);
+  await world.sleep(60_000);
+  expect([page.synced, page.error?.code]).toEqual([false, "client/history-missing"]);
+  page.acceptGap();
+  await page.whenSynced;
+});
+
+test("`whenSynced` ends outside the grant, and starts again with `connect`", async (world) => {
   const team = await startTeam(world);
   team.rights.ada = { documents: ["other"] };
   const ada = await team.join("ada");
@@ -43,11 +60,29 @@ test("`whenSynced` ends outside the grant and with its client, and starts again 
   team.rights.ada = {};
   page.connect();
   await page.whenSynced;
+});
+
+test("`whenSynced` waits for a listener of `closed` to connect again", async (world) => {
+  const team = await startTeam(world);
+  team.rights.ada = { documents: ["other"] };
+  const page = team.open(await team.join("ada"));
+  const outcome = refusal(page.whenSynced);
+  await new Promise((resolve) => page.once("closed", resolve));
+  await world.sleep(1_000);
+  team.rights.ada = {};
+  page.connect();
+  expect(await outcome).toBe("accepted");
+});
+
+test("closing the client does not reject `whenSynced`, which may have no handler", async (world) => {
+  const team = await startTeam(world);
+  const ada = await team.join("ada");
   team.provider.kill();
-  const waiting = refusal(team.open(ada, "other").whenSynced);
+  const outcome = refusal(team.open(ada).whenSynced);
   await world.sleep(1_000);
   await ada.close();
-  expect(await waiting).toMatch(/^client\/closed/);
+  await world.sleep(10_000);
+  expect(await Promise.race([outcome, "pending"])).toBe("pending");
 });
 
 test("a read of a deleted file of the queue ends, also after a recovery", async (world) => {
