@@ -16,6 +16,7 @@ import { findOne, recover } from "./recover.mjs";
 import { backUp, restore, returnFiles } from "./restore.mjs";
 import { logError } from "./service.mjs";
 import { openState } from "./state.mjs";
+import { applyStorage, storageSettings } from "./storage.mjs";
 import { Team } from "./team.mjs";
 
 const USAGE = `Usage: remuda-wiki --data FOLDER [options]
@@ -29,6 +30,10 @@ const USAGE = `Usage: remuda-wiki --data FOLDER [options]
   --new-owner     Print an owner link even though the wiki has an owner.
   --sign-in NAME  Print a link that signs one browser in as this member, by name or key.
   --verify-authors  Sign edits from now on, in a wiki of release 0.2.0. It cannot be undone.
+
+  --retention-days DAYS  How long each edit is kept for audits, or "forever". Pages never expire. At first: 1
+  --budget-gib GIB       The room for each of edits, archived edits, snapshots and files. At first: 1
+                         Both stay in force until you give another value.
 
   --oidc-issuer URL         Let members sign in through this OpenID Connect provider. It takes:
   --oidc-client ID          The client's id. Set its secret, if it has one, in WIKI_OIDC_SECRET.
@@ -73,6 +78,8 @@ async function main() {
       "new-owner": { type: "boolean" },
       "sign-in": { type: "string" },
       "verify-authors": { type: "boolean" },
+      "retention-days": { type: "string" },
+      "budget-gib": { type: "string" },
       "oidc-issuer": { type: "string" },
       "oidc-client": { type: "string" },
       "oidc-admit": { type: "string", multiple: true },
@@ -110,6 +117,7 @@ async function main() {
   if (!existsSync(PAGES)) throw new Error(`${PAGES} is missing. Run \`npm run build -w www\` to build the pages.`);
 
   const signIn = oidcSettings(values);
+  const storage = storageSettings(values);
   const state = openState(data);
   const team = new Team(state, signIn);
   const { people } = team.roster;
@@ -159,6 +167,7 @@ async function main() {
   }
   // A wiki that has members must not silently start again on an empty provider.
   const stream = await (people.length > 0 ? openStream(options) : createStream({ ...options, encrypted: true }));
+  await applyStorage(stream, storage);
 
   const enforcer = new Enforcer(team, stream);
   await enforcer.settle().catch(logError);
