@@ -1,0 +1,60 @@
+/** The shrunk histories of fixed faults in the signatures and rights of authors. */
+import type { Regression } from "./regression.js";
+
+export const AUTHORS_REGRESSIONS: Regression[] = [
+  {
+    title: "an editor repeats another member's message under a new date",
+    symptom: "access/wrong-date",
+    seed: 31,
+    setup: "fast authors",
+    steps: ["send a2 +7297", "send b2 +2", "repeat m chat +307", "open b1 acme last +1234"],
+  },
+  {
+    title: "an editor writes under another member's Yjs id",
+    symptom: "delivery/durable-edit-lost",
+    seed: 1,
+    setup: "fast authors",
+    steps: ["edit a1 +1500", "offline a 3000 +10", "takeId m +1500", "edit a1 +3000"],
+  },
+  {
+    title: "readers show the message of a viewer",
+    symptom: "access/unauthorized-write",
+    seed: 1,
+    setup: "standard authors",
+    steps: ["send a1 +1500", "smuggle viewer chat +3000"],
+  },
+  {
+    title: "readers apply the edit of a former editor",
+    symptom: "access/unauthorized-write",
+    seed: 1,
+    setup: "fast authors encrypted",
+    steps: ["edit a1 +1500", "smuggle former other +6000"],
+  },
+  {
+    title: "readers apply the snapshot of a former editor",
+    symptom: "access/unauthorized-write",
+    seed: 1,
+    setup: "fast authors",
+    steps: ["edit a1 +1500", "burst a1 +5000", "smuggleSnapshot former +3000", "open b1 acme start +3000"],
+  },
+  {
+    title: "a viewer's leases use up the attempts of a job",
+    symptom: "delivery/durable-job-lost",
+    seed: 33,
+    setup: "standard",
+    steps: ["post a1 +106", "lease v +7301", "waitLong +20"],
+  },
+  {
+    title: "readers refuse the appends that a readmitted member had queued",
+    symptom: "convergence/lacks-message:author",
+    seed: 1,
+    setup: "standard authors",
+    steps: [
+      "send b1 +1500",
+      "remove acme command bob +3000",
+      "send b1 +100",
+      "readmit acme command bob +3000",
+      "open b1 acme start +3000",
+    ],
+  },
+];

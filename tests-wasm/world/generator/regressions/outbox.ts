@@ -1,0 +1,26 @@
+/** The shrunk histories of fixed faults in the outbox. */
+import type { Regression } from "./regression.js";
+
+export const OUTBOX_REGRESSIONS: Regression[] = [
+  {
+    title: "a frozen tab strands the work that it stored offline",
+    symptom: "delivery/stored-message-lost",
+    seed: 1,
+    setup: "fast",
+    steps: ["send a1 +1500", "visitOffline a freeze loaded plain +4000", "send a1 +1500"],
+  },
+  {
+    title: "a message that is too large blocks the later ones of an offline page",
+    symptom: "delivery/stored-message-lost",
+    seed: 1,
+    setup: "standard",
+    steps: ["send a1 +1500", "close a1 +1500", "visitOffline a close loaded oversized +4000", "send a1 +1500"],
+  },
+  {
+    title: "the late bytes of a stalled connection store a message twice",
+    symptom: "delivery/twice",
+    seed: 1,
+    setup: "fast",
+    steps: ["send a1 +1500", "stall a up 12000 +10", "send a1 +1000", "open a1 acme start +13000"],
+  },
+];
