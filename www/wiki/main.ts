@@ -81,7 +81,7 @@ class Wiki {
     this.#search.addEventListener("change", () => (dataset["searchable"] = String(this.#search.size)));
     this.workspace.acceptLegacyGaps(() => showNote("upgrade", UPGRADED));
     this.#drawMembers();
-    showInterruptedImport();
+    showInterruptedImport(this.workspace.membership.parameters.database).catch(showError);
     this.#go();
     const loader = new Loader(this.workspace, this.#search, this.#imported);
     dataset["state"] = "readable";

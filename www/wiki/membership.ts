@@ -9,6 +9,7 @@ import { deletePageIndex } from "./page-index.js";
 import { guestName } from "./people.js";
 import type { Parameters } from "./route.js";
 import { hasStatus, type Info, type Keys, type Member, Service, ServiceError, type Session } from "./service.js";
+import { forgetInterruptedImports } from "./transfer/interruption.js";
 
 export interface Visitor {
   name: string | null;
@@ -177,6 +178,7 @@ export class Membership extends EventTarget {
     await signOut("default", { database: this.parameters.database });
     await this.outbox.clear();
     await deletePageIndex(this.parameters.database);
+    await forgetInterruptedImports(this.parameters.database);
     this.drafts.clear();
     this.remembered.delete("joined", "token", "members", "receipt", "images", "unsent", "conflict");
   }

@@ -12,5 +12,9 @@ export const NODES = "nodes";
 export const COPIES = "copies";
 /** The characters that members have deleted without moving them. */
 export const ERASED = "erased";
+/** The characters that members have cut or dragged away. */
+export const CUT = "cut";
+/** How much of their teammates' work the members had received when they edited. */
+export const SEEN = "seen";
 /** Maps each Yjs client that has typed in a document to its member. */
 export const TYPISTS = "typists";

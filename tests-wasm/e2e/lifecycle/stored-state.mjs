@@ -32,7 +32,9 @@ export function declaredState() {
       ...fields("names.ts", "NameState"),
     ],
     client: matches(read("crate/web/src/database/schema.rs"), /const \w+: &str = "(.*)"/g),
-    wiki: JSON.parse(/const STORES = (.*);/.exec(read("www/wiki/page-index.ts"))[1]),
+    wiki: ["page-index.ts", "transfer/interruption.ts"].flatMap((file) =>
+      JSON.parse(/const STORES = (.*);/.exec(read(`www/wiki/${file}`))[1]),
+    ),
   };
   return new Set(Object.entries(places).flatMap(([place, names]) => names.map((name) => `${place} ${name}`)));
 }

@@ -52,26 +52,23 @@ export async function importFiles(
 ): Promise<void> {
   const report = new Report();
   const sentences: string[] = [];
-  const running = new AbortController();
-  let added = 0;
-  const target: ImportTarget = {
+  const target = (onAdding: (pages: number) => Promise<unknown>): ImportTarget => ({
     files: workspace.files,
     newLane: () => workspace.newLane(),
     async addPages(pages) {
+      await onAdding(pages.length);
       await imported.add(pages);
-      added += pages.length;
     },
-  };
-  guardImport(() => added, running.signal);
+  });
   showNote("import", "Opening the files…");
   try {
     const options = { report, askEncoding: encodingQuestion(), onProgress: progress("import") };
-    const count = await importWiki(target, files, { ...options, onFirstPage: open });
+    const count = await guardImport(workspace.membership.parameters.database, (onAdding) =>
+      importWiki(target(onAdding), files, { ...options, onFirstPage: open }),
+    );
     sentences.push(count > 0 ? `Imported ${counted(count, "page")}.` : "No page was imported.");
   } catch (error) {
     sentences.push(`The import stopped. ${messageOf(error)}`);
-  } finally {
-    running.abort();
   }
   const failed = [...report.failed];
   const names = failed.length > NAMED_FAILURES ? counted(failed.length, "file") : failed.join(", ");
