@@ -4,6 +4,7 @@ import { laneId } from "../src/access/lineage.js";
 import { planRestore, type RestoreFacts } from "../src/admin/restore/plan.js";
 import type { Entries } from "../src/admin/restore/tenant-record.js";
 import { Directory } from "../src/admin/state/directory.js";
+import { ACTIVE, markTenantDeleted, replaceBy } from "../src/admin/state/life-cycle.js";
 import { markAdmitted, markRemoved, memberOf } from "../src/admin/state/members.js";
 import { SetState } from "../src/admin/state/set-state.js";
 import type { StreamState } from "../src/admin/state/state.js";
@@ -63,7 +64,7 @@ async function stateOf(
 
 /** A state whose tenant was recovered between the two lists of edits. */
 async function recovered(before: Edit[], after: Edit[], place = {}): Promise<Entries> {
-  const entries = await stateOf([...before, set({ successor: NEXT, generation: 9 })]);
+  const entries = await stateOf([...before, set({ life: replaceBy(ACTIVE, NEXT), generation: 9 })]);
   const redirection = { predecessors: [{ streamId: FIRST, isCopiedById: true }], issuedAtMs: 0, signatures: [] };
   return stateOf([...before, set({ redirection }), ...after], { entries, streamId: NEXT, ...place });
 }
@@ -106,7 +107,7 @@ test.each<[string, Entries | Promise<Entries>, Partial<RestoreFacts>, string]>([
   ],
   [
     "older, and then deleted",
-    stateOf([...EARLY, set({ isDeleted: true })]),
+    stateOf([...EARLY, set({ life: markTenantDeleted(ACTIVE) })]),
     {},
     "diverged: backup, aside, delete alice carol",
   ],

@@ -27,8 +27,8 @@ export function declaredState() {
     broker: tables("broker"),
     provider: tables("provider"),
     owner: [
-      ...fields("state.ts", "StreamState"),
-      ...fields("life-cycle.ts", "StoredLife"),
+      ...fields("state.ts", "StreamState").filter((name) => name !== "life"),
+      ...fields("stored-format.ts", "StoredLife"),
       ...fields("names.ts", "NameState"),
     ],
     client: matches(read("crate/web/src/database/schema.rs"), /const \w+: &str = "(.*)"/g),

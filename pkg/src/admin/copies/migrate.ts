@@ -12,7 +12,7 @@ import { announceSuccessor } from "../provider/heads.js";
 import { UNKNOWN_PLACES } from "../records/copy-places.js";
 import type { CopyOptions } from "../records/copy-progress.js";
 import { isClosed, requireCurrent } from "../state/generation.js";
-import type { Migration } from "../state/life-cycle.js";
+import { cancelCopy, type Migration, migrationOf, recordCopy } from "../state/life-cycle.js";
 import { requireInCharge, requireNotDeleted } from "../state/standing.js";
 import type { MigrationResult } from "../state/state.js";
 import { withCopyLease } from "../streams/copy-lease.js";
@@ -66,11 +66,12 @@ async function runSteps(options: MigrateOptions): Promise<MigrationResult> {
   const { from, to, redirect } = options;
   await to.owner.directory.inherit(from.owner.directory);
   const before = await from.state.load();
-  const hasBegun = before.migration && (before.migration.target === to.streamId || before.migration.step !== "copy");
+  const earlier = migrationOf(before.life);
+  const hasBegun = earlier && (earlier.target === to.streamId || earlier.step !== "copy");
   // The copy must fit the target.
   if (!hasBegun) await migrateSettings(from.owner, before, to.owner, false);
   const progress = await from.state.exclusive(async (change): Promise<Migration> => {
-    const { migration } = await from.state.load();
+    const migration = migrationOf((await from.state.load()).life);
     // Until clients are redirected, the target can still be exchanged.
     if (migration && migration.step !== "copy") {
       if (migration.target !== to.streamId) throw invalid("to", `the stream ${migration.target}`, to.streamId);
@@ -81,14 +82,14 @@ async function runSteps(options: MigrateOptions): Promise<MigrationResult> {
     await revoke(from.owner, change, (state) => {
       requireInCharge(state);
       requireCurrent(state, stream);
-      state.migration = started;
+      state.life = recordCopy(state.life, started);
     });
     return started;
   });
   const advance = (step: Migration["step"]): Promise<void> =>
     from.state.change((state) => {
       requireNotDeleted(state);
-      state.migration = Object.assign(progress, { step });
+      state.life = recordCopy(state.life, Object.assign(progress, { step }));
     });
   if (!progress.result) {
     await inheritAuthors((await from.state.load()).authors, to.state);
@@ -116,9 +117,9 @@ async function runSteps(options: MigrateOptions): Promise<MigrationResult> {
 export function cancelMigration(from: StreamAdmin, options: Abortable = {}): Promise<void> {
   return abortable(options, async () =>
     (await from.selected()).state.change((state) => {
-      if (state.migration && state.migration.step !== "copy")
-        throw invalid("from", "still copying", `at the step ${state.migration.step}`);
-      delete state.migration;
+      const step = migrationOf(state.life)?.step;
+      if (step && step !== "copy") throw invalid("from", "still copying", `at the step ${step}`);
+      state.life = cancelCopy(state.life);
     }),
   );
 }

@@ -5,7 +5,7 @@ import { pick } from "../owner/settings.js";
 import { storeLinks } from "../owner/stored-links.js";
 import { readUsage } from "../provider/operator.js";
 import { isClosed } from "../state/generation.js";
-import { lifeOf } from "../state/life-cycle.js";
+import { awaitedBy, replaceBy, withoutClosing } from "../state/life-cycle.js";
 import { isBlank } from "../state/state.js";
 import { ownerNonce } from "../streams/open.js";
 import { createLinked } from "../streams/successor-link.js";
@@ -19,9 +19,15 @@ const SALT = 0;
  */
 export async function replaceUnusable(from: Owner, target: Owner): Promise<void> {
   const [source, own, { chain, opening, streamId }] = [await from.state.load(), await target.state.load(), target];
-  if (!opening?.isByName || chain.isIndependent || source.name === undefined || lifeOf(source).phase === "moved")
+  if (
+    !opening?.isByName ||
+    chain.isIndependent ||
+    source.name === undefined ||
+    withoutClosing(source.life).phase === "moved"
+  )
     return;
-  const hasOtherCopy = own.awaits && own.name === source.name && (own.copiedFrom ?? from.streamId) !== from.streamId;
+  const hasOtherCopy =
+    awaitedBy(own.life) && own.name === source.name && (own.copiedFrom ?? from.streamId) !== from.streamId;
   if (!hasOtherCopy && !isBlank(own)) return;
   const { stream } = await target.read();
   if (isClosed(stream) || isClosed((await from.read()).stream)) return;
@@ -37,7 +43,7 @@ export async function replaceUnusable(from: Owner, target: Owner): Promise<void>
   await storeLinks(target, { successor: successor.streamId });
   await (await target.directory.record(source.name)).addCopy(streamId);
   await target.state.change((state) => {
-    state.successor = successor.streamId;
+    state.life = replaceBy(state.life, successor.streamId);
   });
   await successor.register((await successor.read()).stream);
   if (!hasOtherCopy)

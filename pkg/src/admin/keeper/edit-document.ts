@@ -11,6 +11,7 @@ import { adminError } from "../base/error.js";
 import { noncesOf } from "../owner/deleted-documents.js";
 import { type DocumentName, requireFast } from "../owner/documents.js";
 import type { Owner } from "../owner/owner.js";
+import { migrationOf } from "../state/life-cycle.js";
 import { requireArrived } from "../state/standing.js";
 import type { StreamAdmin } from "../streams/stream.js";
 import { asCaller, type Caller, inTurn } from "./turns.js";
@@ -123,7 +124,7 @@ async function withDocument<T>(
     const state = await owner.state.load();
     requireArrived(state);
     if (state.deletedLanes?.includes(lane)) throw adminError("admin/no-document", "it was deleted");
-    if (state.migration && purpose === "edit") throw adminError("admin/migrating");
+    if (migrationOf(state.life) && purpose === "edit") throw adminError("admin/migrating");
     if (state.facts?.class !== "fast") requireFast((await owner.read()).stream);
     const remuda = await owner.connect(undefined, false, purpose === "read");
     const doc = new Y.Doc();

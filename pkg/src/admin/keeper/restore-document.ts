@@ -18,6 +18,7 @@ import { TIMEOUT_MS } from "../provider/chain.js";
 import { reopenLanes } from "../provider/operator.js";
 import { LaneArchive, type SnapshotVersion } from "../records/archive.js";
 import { readLane, recordsOf } from "../records/read-lane.js";
+import { migrationOf } from "../state/life-cycle.js";
 import type { StreamAdmin } from "../streams/stream.js";
 import { addBatches, covers, isContent, MergedHistory } from "./merged-history.js";
 
@@ -66,7 +67,7 @@ export function restoreDocument(
     const { owner, state } = await checkStream(stream).selected();
     const { stream: record } = await owner.read();
     requireFast(record);
-    if ((await state.load()).migration) throw adminError("admin/migrating");
+    if (migrationOf((await state.load()).life)) throw adminError("admin/migrating");
     return owner.withClient(async (remuda) => {
       const { lane, existing } = await findDocument(owner, remuda, document);
       if ((await state.load()).deletedLanes?.includes(lane))

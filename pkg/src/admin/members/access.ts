@@ -15,6 +15,7 @@ import type { Owner } from "../owner/owner.js";
 import { lacksRemovalPlace, placeRemovals } from "../owner/removal-place.js";
 import { DEFAULT_VERBS, type GrantRequest, type Permissions } from "../provider/grants.js";
 import { account, findRollback, isClosed, isStale, requireCurrent } from "../state/generation.js";
+import { awaitedBy, migrationOf } from "../state/life-cycle.js";
 import { checkUser, memberOf } from "../state/members.js";
 import { requireNotDeleted, unknownStream } from "../state/standing.js";
 import { isBlank, type StateFile, type StreamState } from "../state/state.js";
@@ -178,7 +179,8 @@ export class Access {
         throw thrown;
       });
       const state = await this.#load(current.stream);
-      if (state.migration || state.awaits || isStale(state, current.stream)) return { current, keyStream, state };
+      if (migrationOf(state.life) || awaitedBy(state.life) || isStale(state, current.stream))
+        return { current, keyStream, state };
       const isPlaceOpen = lacksRemovalPlace(state) && state.authors?.isPlaceOpen;
       if (state.revoked || (lacksRemovalPlace(state) && !isPlaceOpen))
         await file.exclusive((change) => settle(owner, change));
@@ -212,5 +214,5 @@ export class Access {
 function check(state: StreamState, stream: StreamRecord, user: string): void {
   requireAdmission(state, stream, user);
   // A record that is appended during a copy could miss it.
-  if (state.migration) throw adminError("admin/migrating");
+  if (migrationOf(state.life)) throw adminError("admin/migrating");
 }

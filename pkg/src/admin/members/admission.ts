@@ -1,6 +1,7 @@
 /** The one check by which every route of the owner admits a user to a stream. */
 import { adminError } from "../base/error.js";
 import { type Generations, isStale, requireCurrent } from "../state/generation.js";
+import { migrationOf } from "../state/life-cycle.js";
 import { requireAdmitted } from "../state/members.js";
 import { requireInCharge, requireNotDeleted } from "../state/standing.js";
 import type { StreamState } from "../state/state.js";
@@ -9,9 +10,9 @@ import type { StreamState } from "../state/state.js";
 export function requireAdmission(state: StreamState, stream: Generations, user: string): void {
   requireNotDeleted(state);
   // Stale state may also lack a readmission, so it must not tell a client that access has ended.
-  if (!state.migration) requireCurrent(state, stream);
+  if (!migrationOf(state.life)) requireCurrent(state, stream);
   requireAdmitted(state, user);
   requireInCharge(state);
-  if (state.isClosed) throw adminError("admin/stream-closed", stream.streamId);
-  if (state.migration && isStale(state, stream)) throw adminError("admin/migrating");
+  if (state.life.phase === "closed") throw adminError("admin/stream-closed", stream.streamId);
+  if (migrationOf(state.life) && isStale(state, stream)) throw adminError("admin/migrating");
 }

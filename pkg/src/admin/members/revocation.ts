@@ -12,6 +12,7 @@ import type { Owner } from "../owner/owner.js";
 import { placeRemovals } from "../owner/removal-place.js";
 import { noteAdminKey } from "../state/facts.js";
 import { account, adoptUnexplained, countOwn, type Effects, isStale, possiblyPublished } from "../state/generation.js";
+import { migrationOf } from "../state/life-cycle.js";
 import type { Change, StreamState } from "../state/state.js";
 import { enrolledKeys } from "./devices.js";
 import { freeShares } from "./shares.js";
@@ -56,7 +57,7 @@ export async function revoke(
     // The endpoint waits for the first attempt to place this revocation.
     delete state.authors?.isPlaceOpen;
     // A stream that is being copied takes no more records.
-    if (state.authors && !keepsKey && !state.migration) state.authors.lacksRevocationPlace = true;
+    if (state.authors && !keepsKey && !migrationOf(state.life)) state.authors.lacksRevocationPlace = true;
     if (wasDoubted && !state.isDoubted) adoptUnexplained(state, stream);
     // An interrupted rotation may have published the next key already.
     const key = keepsKey ? NONE : Math.max(ownKey(state, stream), state.published);

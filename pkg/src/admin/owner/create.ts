@@ -5,7 +5,7 @@ import { type ConfigChanges, changeConfig, defaultConfig, toNumbers } from "../b
 import { adminError } from "../base/error.js";
 import type { StreamClass, StreamRecord, Whole } from "../base/types.js";
 import { isDeletedAtProvider } from "../provider/operator.js";
-import { nextStream } from "../state/life-cycle.js";
+import { awaitTenant, nextStream, stopAwaiting } from "../state/life-cycle.js";
 import { wasDeleted } from "../state/standing.js";
 import type { Owner } from "./owner.js";
 import { settingsOf } from "./settings.js";
@@ -44,7 +44,7 @@ export async function create(
     const stored = await owner.state.load();
     if (background.isKnown || stored.redirection || stored.members.length > 0)
       throw (await isDeletedAtProvider(owner))
-        ? wasDeleted(owner.streamId, nextStream(stored))
+        ? wasDeleted(owner.streamId, nextStream(stored.life))
         : adminError("admin/stream-lost", owner.streamId);
     const { adminKey, rotationKey } = await owner.publicKeys();
     // A chain that names several providers has no registry.
@@ -73,7 +73,7 @@ export async function create(
         atMs: background.startedAtMs ?? Date.now(),
       };
       if (options.authors) state.authors ??= { isStrict: true, removals: [], format2After: 0 };
-      if (background.awaits) state.awaits = background.awaits;
+      if (background.awaits) state.life = awaitTenant(state.life, background.awaits);
     });
     await owner
       .submit({
@@ -108,7 +108,8 @@ export async function create(
 function withdraw(owner: Owner): Promise<void> {
   return owner.state.change((state) => {
     if (!state.creations || --state.creations > 0) return;
-    for (const field of ["creations", "config", "configBlock", "expiry", "declared", "authors", "awaits"] as const)
+    for (const field of ["creations", "config", "configBlock", "expiry", "declared", "authors"] as const)
       delete state[field];
+    state.life = stopAwaiting(state.life);
   });
 }

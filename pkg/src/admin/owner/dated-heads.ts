@@ -9,6 +9,7 @@ import { later, placeKey } from "../../common/place.js";
 import { adminError } from "../base/error.js";
 import { sharedRead } from "../base/shared-read.js";
 import { expiredBeforeMs } from "../state/facts.js";
+import { migrationOf } from "../state/life-cycle.js";
 import type { StreamState } from "../state/state.js";
 import { BackgroundTask } from "./background-task.js";
 import type { Owner } from "./owner.js";
@@ -53,8 +54,8 @@ export class DatedHeads {
 }
 
 function isDue(state: StreamState): boolean {
-  const [{ config, expiry, migration }, beforeMs = Infinity] = [state, expiredBeforeMs(state)];
-  if (!expiry?.hasPredecessors || migration || Date.now() - SKEW_MS < beforeMs) return false;
+  const [{ config, expiry, life }, beforeMs = Infinity] = [state, expiredBeforeMs(state)];
+  if (!expiry?.hasPredecessors || migrationOf(life) || Date.now() - SKEW_MS < beforeMs) return false;
   const ageMs = Date.now() - (expiry.heads?.at(-1)?.atMs ?? expiry.createdAtMs);
   const intervalMs = (config?.retentionMs ?? expiry.retentionMs ?? 0) / HEADS_PER_RETENTION;
   return ageMs > SKEW_MS && (ageMs > intervalMs || (beforeMs > 0 && youngHeads(state).length === 0));

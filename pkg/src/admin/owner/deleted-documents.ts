@@ -3,6 +3,7 @@ import { derivedNonce, laneId } from "../../access/lineage.js";
 import { laneNonce } from "../../yjs/lanes.js";
 import { nullFor } from "../base/error.js";
 import { deleteLanes, readUsage } from "../provider/operator.js";
+import { migrationOf } from "../state/life-cycle.js";
 import type { StreamState } from "../state/state.js";
 import { requireLocated } from "./lost-lineage.js";
 import type { Owner } from "./owner.js";
@@ -51,7 +52,7 @@ export async function settleDeletions(owner: Owner, state: StreamState): Promise
 
 /** A browser that still has a deleted document would bring it to the successor, so its lanes are deleted there too. */
 export async function inheritDeletions(old: StreamState, to: Owner, isCopiedById: boolean): Promise<void> {
-  const [{ deletedLanes = [], deletedDocuments = [] }, copies] = [old, old.migration?.result?.lanes ?? {}];
+  const [{ deletedLanes = [], deletedDocuments = [] }, copies] = [old, migrationOf(old.life)?.result?.lanes ?? {}];
   if (deletedLanes.length + deletedDocuments.length === 0 || to.chain.isIndependent) return;
   if ((await to.read()).stream.deliveryClass !== "fast") return;
   const copied = isCopiedById ? deletedLanes.flatMap((lane) => copies[lane] ?? []) : [];

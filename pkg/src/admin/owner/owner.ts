@@ -17,6 +17,7 @@ import { whenOpen } from "../provider/session.js";
 import { Directory } from "../state/directory.js";
 import { expiredBeforeMs, type PinnedFacts, pin, requireFacts } from "../state/facts.js";
 import { isClosed } from "../state/generation.js";
+import { migrationOf } from "../state/life-cycle.js";
 import { unknownStream } from "../state/standing.js";
 import { isBlank, type StateFile, type StateStore, type StreamState, scratchStore, toStore } from "../state/state.js";
 import { Certificates } from "./authors.js";
@@ -293,7 +294,7 @@ export class Owner {
     const grantFor = async (stream: StreamRecord): Promise<Uint8Array> => {
       const stored = onlyReads || isOwner || follower ? null : await this.state.load();
       if (stored) await this.heads.update(stored);
-      const isLocked = onlyReads || stored?.migration;
+      const isLocked = onlyReads || (stored && migrationOf(stored.life));
       return this.grant(stream, isLocked ? { ...request, verbs: ["CONSUME", "REPLAY"] } : request, kind);
     };
     const endpoint = chain.ownEndpoint(state);
@@ -301,10 +302,10 @@ export class Owner {
     const { authors } = own;
     // A client waits while the provider lacks its newest key. A rotation or a recovery must work on a restored provider.
     const keysFor = async ({ encryptionGeneration }: StreamRecord): Promise<DataKey[]> => {
-      const { facts, migration } = await this.state.load();
+      const { facts, life } = await this.state.load();
       // A publisher of keys reads no record.
       if (follower) return this.dataKeys({ encryptionGeneration }, encryptionGeneration);
-      const activated = BigInt(migration ? 0 : (facts?.keyGeneration ?? 0));
+      const activated = BigInt(migrationOf(life) ? 0 : (facts?.keyGeneration ?? 0));
       return this.dataKeys({
         encryptionGeneration: activated > encryptionGeneration ? activated : encryptionGeneration,
       });

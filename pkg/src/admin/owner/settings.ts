@@ -4,6 +4,7 @@ import { adminError } from "../base/error.js";
 import type { Loose, StreamConfig, StreamRecord } from "../base/types.js";
 import { pendingValues } from "../state/deployments.js";
 import { allowExpiry, requireRetention, storeConfig } from "../state/facts.js";
+import { awaitedBy, migrationOf } from "../state/life-cycle.js";
 import type { StreamState } from "../state/state.js";
 import type { Owner } from "./owner.js";
 
@@ -97,9 +98,9 @@ export async function applyDeclared(
   config: ConfigChanges | undefined,
   startedAtMs: number,
 ): Promise<void> {
-  const { declared, config: stored, overridden, migration, awaits } = await owner.state.load();
+  const { declared, config: stored, overridden, life } = await owner.state.load();
   const isOutdated = declared !== undefined && startedAtMs < declared.atMs && declared.atMs <= Date.now();
-  if (isOutdated || migration || stream.status !== "active") return;
+  if (isOutdated || migrationOf(life) || stream.status !== "active") return;
   const wanted = settingsOf(stream, config);
   const changed = differing(wanted, declared?.config ?? {});
   const unchanged = Object.keys(wanted).filter((field) => !(field in changed) && overridden?.[field]?.length);
@@ -112,7 +113,7 @@ export async function applyDeclared(
   // A state in memory never has one. There, a field that has its default is known not to come from `configure`.
   const defaults = toNumbers(defaultConfig(stream.deliveryClass));
   const isFromCode = (field: string): boolean =>
-    Boolean(declared ?? awaits) || (!owner.state.isDurable && actual[field] === defaults[field]);
+    Boolean(declared ?? awaitedBy(life)) || (!owner.state.isDurable && actual[field] === defaults[field]);
   const applied = pick(differences, isFromCode);
   for (const field of Object.keys(differing(differences, applied)))
     console.warn(

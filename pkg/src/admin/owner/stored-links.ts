@@ -5,11 +5,12 @@
 import { describe } from "../../common/common-error.js";
 import type { StreamRecord } from "../base/types.js";
 import { isClosed, isStale } from "../state/generation.js";
+import { awaitedBy, replaceBy, successorOf } from "../state/life-cycle.js";
 import { isBlank, type StreamState } from "../state/state.js";
 import type { Owner } from "./owner.js";
 import { SealedCopies } from "./sealed-copies.js";
 
-type Links = Pick<StreamState, "redirection" | "successor">;
+type Links = Pick<StreamState, "redirection"> & { successor?: string };
 
 /** No certificate has this id. */
 const LINKS_ID = "e".repeat(32);
@@ -48,7 +49,7 @@ export async function recallLinks(owner: Owner): Promise<StreamState> {
   if (!links) return stored;
   return owner.state.change((state) => {
     if (links.redirection) state.redirection ??= links.redirection;
-    if (links.successor) state.successor ??= links.successor;
+    if (links.successor && !successorOf(state.life)) state.life = replaceBy(state.life, links.successor);
     return state;
   });
 }
@@ -57,7 +58,7 @@ export async function recallLinks(owner: Owner): Promise<StreamState> {
 export async function recallMissedLinks(owner: Owner, stream: StreamRecord): Promise<void> {
   const stored = await recallLinks(owner);
   // A copy that the state knows to be unfinished gets its redirection when it is finished.
-  if (isBlank(stored) || stored.redirection || stored.awaits || stored.copiedFrom || isClosed(stream)) return;
+  if (isBlank(stored) || stored.redirection || awaitedBy(stored.life) || stored.copiedFrom || isClosed(stream)) return;
   const hasSeenAllGenerations = stored.facts?.hasAllAdminKeys && !isStale(stored, stream);
   if (hasSeenAllGenerations) return;
   const [links] = await new SealedCopies<Links>(owner).find([LINKS_ID]);

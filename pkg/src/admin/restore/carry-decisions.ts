@@ -2,6 +2,7 @@
 import { derivedNonce, laneId } from "../../access/lineage.js";
 import { laneNonce } from "../../yjs/lanes.js";
 import { markDeleted } from "../owner/deleted-documents.js";
+import { markClosed, markTenantDeleted, wasClosed } from "../state/life-cycle.js";
 import { decisionCount, markRemoved, memberOf } from "../state/members.js";
 import { storeRemoval } from "../state/set-state.js";
 import type { TenantRecord } from "./tenant-record.js";
@@ -33,8 +34,8 @@ export function carryRemovals(chosen: TenantRecord, other: TenantRecord): string
  */
 export async function carryDeletions(chosen: TenantRecord, other: TenantRecord): Promise<string[]> {
   const { state } = chosen;
-  if (other.state.isDeleted) state.isDeleted = true;
-  if (other.state.isClosed) state.isClosed = true;
+  if (other.state.life.phase === "deleted") state.life = markTenantDeleted(state.life);
+  if (wasClosed(other.state.life)) state.life = markClosed(state.life);
   const names = other.state.deletedDocuments ?? [];
   const newNames = names.filter((name) => !state.deletedDocuments?.includes(name));
   const lanes = await lanesOfNames(chosen, newNames);
@@ -46,7 +47,7 @@ export async function carryDeletions(chosen: TenantRecord, other: TenantRecord):
   }
   const known = new Set(state.deletedLanes);
   if (lanes.some((lane) => !known.has(lane))) markDeleted(state, lanes, newNames);
-  return state.isDeleted ? [] : (other.state.deletedLanes ?? []).filter((lane) => !found.has(lane));
+  return state.life.phase === "deleted" ? [] : (other.state.deletedLanes ?? []).filter((lane) => !found.has(lane));
 }
 
 async function lanesOfNames({ streamId, state }: TenantRecord, names: string[]): Promise<string[]> {

@@ -2,6 +2,7 @@
 import type { StreamRecord } from "../base/types.js";
 import { Directory } from "../state/directory.js";
 import { isStale } from "../state/generation.js";
+import { successorOf } from "../state/life-cycle.js";
 import { isBlank } from "../state/state.js";
 import type { Entries } from "./tenant-record.js";
 
@@ -23,7 +24,7 @@ export async function coverageOf(entries: Entries, owner: string, streams: OpenS
   for (const stream of streams) {
     const state = await directory.stream(stream.streamId).load();
     if (stream.owner === owner || !isBlank(state)) coverage.isForeign = false;
-    if (stream.owner !== owner || state.successor) continue;
+    if (stream.owner !== owner || successorOf(state.life)) continue;
     if (isBlank(state)) coverage.unknown.push(stream.streamId);
     else if (isStale(state, stream)) coverage.outdated.push(stream.streamId);
   }

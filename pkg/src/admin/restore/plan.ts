@@ -1,6 +1,7 @@
 /** Decides a restore. The planner reads only its arguments and changes none of them. It is asynchronous only to hash. */
 import { Directory } from "../state/directory.js";
-import type { NameEntry } from "../state/names.js";
+import type { NameState } from "../state/names.js";
+import { encodeState } from "../state/stored-format.js";
 import { ENDED_ACTIONS, type TenantRecovery } from "../tenants/recover-tenants.js";
 import { type Tenant, tenantsOf } from "../tenants/tenants.js";
 import { carryDeletions, carryRemovals } from "./carry-decisions.js";
@@ -138,7 +139,8 @@ async function hasStranded(
   relation: Relation,
 ): Promise<boolean> {
   if (relation !== "newer" && relation !== "diverged") return false;
-  if (own.streamId === saved.streamId || saved.context !== provider.context || own.state.isDeleted) return false;
+  if (own.streamId === saved.streamId || saved.context !== provider.context || own.state.life.phase === "deleted")
+    return false;
   if (own.context === undefined) return false;
   if (own.context !== provider.context) {
     const isGivenUp = prefersBackup === true && !serving.has(own.context);
@@ -160,7 +162,7 @@ async function reconcile(
   const doubts: Refusal[] = [];
   const lanes = await carryDeletions(saved, own);
   if (lanes.length > 0) doubts.push({ reason: "unknown-lanes", name, items: lanes });
-  if (!own.state.isListOnly || saved.state.isDeleted) return doubts;
+  if (!own.state.isListOnly || saved.state.life.phase === "deleted") return doubts;
   // A confirmed list lacks both the users who had left and those who joined later.
   saved.state.isListOnly = true;
   const listed = new Set([...own.state.members.map(({ user }) => user), ...remove]);
@@ -177,9 +179,9 @@ function adopt(
   saved: TenantRecord,
   own: TenantRecord | undefined,
 ): void {
-  for (const [id, state] of saved.streams) if (entries.has(id)) entries.set(id, JSON.stringify(state));
-  entries.set(saved.streamId, JSON.stringify(saved.state));
-  const entry: NameEntry = JSON.parse(backup.get(key) as string);
+  for (const [id, state] of saved.streams) if (entries.has(id)) entries.set(id, encodeState(state));
+  entries.set(saved.streamId, encodeState(saved.state));
+  const entry: NameState = JSON.parse(backup.get(key) as string);
   if (!entry.streams) return;
   // A drill's state must not name the live provider.
   for (const stream of entry.streams) if (stream.context === provider.context) stream.nodes = [provider.node];

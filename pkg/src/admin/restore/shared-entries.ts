@@ -6,7 +6,7 @@ import type { Removal } from "../state/set-state.js";
 import type { StateList } from "../state/state-list.js";
 import { type Entries, isOwnKey } from "./tenant-record.js";
 
-type Shared = Summary & {
+type Shared = Omit<Summary, "life"> & {
   removal?: Removal;
   names?: string[];
   items?: string[];

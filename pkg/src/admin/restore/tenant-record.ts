@@ -1,9 +1,11 @@
 /** One tenant's entries in a copy of the owner's state, and the order of two such records. */
 import { Directory } from "../state/directory.js";
+import { successorOf, wasClosed } from "../state/life-cycle.js";
 import { decisionCount } from "../state/members.js";
-import type { NameEntry } from "../state/names.js";
+import type { NameEntry, NameState } from "../state/names.js";
 import { findCurrent, type StoredStream } from "../state/standing.js";
 import { isBlank, type StreamState } from "../state/state.js";
+import type { StoredState } from "../state/stored-format.js";
 
 /** A whole state in memory. */
 export type Entries = Map<string, string>;
@@ -51,7 +53,7 @@ export async function readRecord(entries: Entries, key: string, otherwise = key)
 export async function readRecords(entries: Entries): Promise<Map<string, TenantRecord>> {
   const parsed = [...entries]
     .filter(([key]) => isOwnKey(key))
-    .map(([key, text]): [string, NameEntry] => [key, JSON.parse(text)]);
+    .map(([key, text]): [string, StoredState & NameState] => [key, JSON.parse(text)]);
   const names = parsed.filter(([, entry]) => entry.streams);
   const unnamed = parsed.filter(([, entry]) => entry.facts && entry.name === undefined && !entry.creations);
   const records = new Map<string, TenantRecord>();
@@ -77,7 +79,7 @@ export function relate(surviving: TenantRecord | undefined, backup: TenantRecord
 function continues(later: TenantRecord, earlier: TenantRecord): boolean {
   const then = later.streams.get(earlier.streamId);
   // A second restore of one backup replaces a stream without having it as a predecessor.
-  if (!then || !(later.lineage.includes(earlier.streamId) || then.successor)) return false;
+  if (!then || !(later.lineage.includes(earlier.streamId) || successorOf(then.life))) return false;
   return hasHistory(then, earlier.state) && hasDecisions(later.state, earlier.state);
 }
 
@@ -111,9 +113,9 @@ function hasSettings(later: StreamState, earlier: StreamState): boolean {
 /** Compares the decisions that pass from a stream to its successor. */
 function hasDecisions(later: StreamState, earlier: StreamState): boolean {
   const counts = new Map(later.members.map((member) => [member.user, decisionCount(member)]));
-  const marks = ({ isDeleted, isClosed, authors, isStale }: StreamState): unknown[] => [
-    isDeleted,
-    isClosed,
+  const marks = ({ life, authors, isStale }: StreamState): unknown[] => [
+    life.phase === "deleted",
+    wasClosed(life),
     authors,
     authors?.isUpgraded,
     !isStale,

@@ -5,7 +5,7 @@
  * that entry and then reads the list. One of the two therefore sees the other, in any process.
  */
 import type { Directory, Summary } from "./directory.js";
-import { lifeOf } from "./life-cycle.js";
+import { withoutClosing } from "./life-cycle.js";
 import { markAdmitted, markRemoved, type Standing } from "./members.js";
 import type { StateFile, StreamState } from "./state.js";
 
@@ -101,8 +101,9 @@ export class SetState {
     for (const id of ids) {
       const file = this.directory.stream(id);
       const state = await file.load();
-      const life = lifeOf(state);
-      if (life.phase === "recovered" || (life.phase === "moved" && life.isDone)) ids.add(life.next);
+      const life = withoutClosing(state.life);
+      if (life.phase === "recovered") ids.add(life.successor);
+      else if (life.phase === "moved" && life.migration.step === "done") ids.add(life.migration.target);
       else if ((state.name ?? name) === name) streams.push({ file, state });
     }
     return streams;

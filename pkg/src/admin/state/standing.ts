@@ -2,7 +2,7 @@
 import type { RemudaError } from "../../common/error.js";
 import { adminError } from "../base/error.js";
 import type { Directory } from "./directory.js";
-import { lifeOf, nextStream } from "./life-cycle.js";
+import { awaitedBy, nextStream, withoutClosing } from "./life-cycle.js";
 import type { NamedStream } from "./names.js";
 import type { StreamState } from "./state.js";
 
@@ -16,7 +16,7 @@ export async function findCurrent(directory: Directory, first: string): Promise<
   const visited = new Set<string>();
   for (let streamId = first; ; ) {
     const state = await directory.stream(streamId).load();
-    const next = nextStream(state);
+    const next = nextStream(state.life);
     visited.add(streamId);
     // A migration's target and its source name each other for a moment.
     if (!next || visited.has(next)) return { streamId, state };
@@ -48,15 +48,18 @@ export function isDeletion({ code, details }: RemudaError): boolean {
   return code === "admin/no-stream" && details === DELETED;
 }
 
-export function requireNotDeleted({ isDeleted }: { isDeleted?: boolean }): void {
-  if (isDeleted) throw adminError("admin/no-stream", DELETED);
+export function deletedStream(): RemudaError {
+  return adminError("admin/no-stream", DELETED);
+}
+
+export function requireNotDeleted({ life }: StreamState): void {
+  if (life.phase === "deleted") throw deletedStream();
 }
 
 /** Throws unless the stream has the tenant's data. */
 export function requireArrived(state: StreamState): void {
   requireNotDeleted(state);
-  const life = lifeOf(state);
-  const awaited = life.phase === "awaiting" ? life.next : life.phase === "recovered" && life.awaited;
+  const awaited = awaitedBy(state.life);
   if (awaited)
     throw adminError(
       "admin/migrating",
@@ -67,9 +70,10 @@ export function requireArrived(state: StreamState): void {
 /** Throws unless a decision that is stored in this state holds for the tenant. */
 export function requireInCharge(state: StreamState): void {
   requireArrived(state);
-  const life = lifeOf(state);
-  if (life.phase === "moved")
-    throw adminError("admin/migrating", `it has moved to ${life.next} at ${life.node ?? "its new provider"}`);
+  const life = withoutClosing(state.life);
+  if (life.phase !== "moved") return;
+  const { target, node = "its new provider" } = life.migration;
+  throw adminError("admin/migrating", `it has moved to ${target} at ${node}`);
 }
 
 export function unknownStream(streamId: string): RemudaError {

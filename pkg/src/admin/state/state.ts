@@ -6,7 +6,8 @@ import { ceilingMs } from "../../common/backoff.js";
 import { describe } from "../../common/common-error.js";
 import { adminError } from "../base/error.js";
 import type { PinnedFacts } from "./facts.js";
-import type { StoredLife } from "./life-cycle.js";
+import { ACTIVE, type Life } from "./life-cycle.js";
+import { decodeState, encodeState, isUnchanged } from "./stored-format.js";
 
 /** Where a copy has put the records of its source. */
 export type Places = Omit<PlaceMap, "streamId">;
@@ -52,8 +53,9 @@ export interface StoredMember extends Member {
   readmissions?: number;
 }
 
-export interface StreamState extends StoredLife {
+export interface StreamState {
   version: 1;
+  life: Life;
   members: StoredMember[];
   /** The tenant's name, in its normal form. Release 0.4.0 did not store it. */
   name?: string;
@@ -205,15 +207,9 @@ export function toStore(platform: StoreFactory, store: StateStore | string | und
 }
 
 /** Whether the state has no record of its own of the stream. The links of a rediscovered recovery do not count. */
-export function isBlank({
-  version,
-  members,
-  published,
-  generation,
-  redirection,
-  successor,
-  ...rest
-}: StreamState): boolean {
+export function isBlank({ version, members, published, generation, redirection, life, ...rest }: StreamState): boolean {
+  const isOnlyLinked = life.phase === "recovered" && !life.migration && !life.awaited;
+  if (life.phase !== "active" && !isOnlyLinked) return false;
   return members.length + published + Object.keys(rest).length === 0 && generation === FIRST_GENERATION;
 }
 
@@ -280,8 +276,8 @@ export class StateFile {
         const expected = await this.#get();
         const state = parse(expected);
         result = mutate(state);
-        const value = JSON.stringify(state);
-        return value === expected || this.#swap(this.key, expected, value);
+        const value = encodeState(state);
+        return isUnchanged(expected, value) || this.#swap(this.key, expected, value);
       });
       return result as T;
     });
@@ -326,18 +322,8 @@ class Queue {
 }
 
 function parse(text: string | null): StreamState {
-  if (text === null) return { version: 1, members: [], published: 0, generation: FIRST_GENERATION };
-  let state: StreamState | null;
-  try {
-    state = JSON.parse(text);
-  } catch (thrown) {
-    throw adminError("admin/state", `it is damaged (${describe(thrown)}); restore or delete it`, thrown);
-  }
-  if (state && state.version > 1)
-    throw adminError("admin/state", `version ${state.version} needs a newer release of Remuda`);
-  if (state?.version !== 1 || !Array.isArray(state.members))
-    throw adminError("admin/state", "it has no member list; restore or delete it");
-  return state;
+  if (text !== null) return decodeState(text);
+  return { version: 1, life: ACTIVE, members: [], published: 0, generation: FIRST_GENERATION };
 }
 
 function guarded<T>(task: () => Promise<T>): Promise<T> {

@@ -3,6 +3,7 @@
 import { adminError } from "../base/error.js";
 import { randomHex } from "../base/keys.js";
 import type { CopyOptions } from "../records/copy-progress.js";
+import { deletedStream } from "../state/standing.js";
 import type { StateFile, StreamState } from "../state/state.js";
 
 const RENEW_MS = 1_000;
@@ -26,7 +27,7 @@ export async function withCopyLease<T>(
   const stop = new AbortController();
   const abort = (): void => stop.abort(options.signal?.reason);
   const renew = (state: StreamState): void => {
-    if (state.isDeleted) stop.abort(adminError("admin/no-stream", "it was deleted"));
+    if (state.life.phase === "deleted") stop.abort(deletedStream());
     if (state.copyLease?.holder === holder) state.copyLease.renewals += 1;
     else stop.abort(adminError("admin/migrating", "this call paused for too long, and another has taken over"));
   };

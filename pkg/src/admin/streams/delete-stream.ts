@@ -4,7 +4,7 @@ import { nullFor, nullIfLost } from "../base/error.js";
 import type { Owner } from "../owner/owner.js";
 import { announceDeletion, deleteStream } from "../provider/operator.js";
 import { isClosed, requireCurrent } from "../state/generation.js";
-import { lifeOf } from "../state/life-cycle.js";
+import { markTenantDeleted, migrationOf, nextStream, successorOf, withoutClosing } from "../state/life-cycle.js";
 import type { NamedStream } from "../state/names.js";
 import { requireInCharge } from "../state/standing.js";
 import { isBlank, type StreamState } from "../state/state.js";
@@ -27,10 +27,10 @@ export async function deleteSelected(found: Owner, selection: Selection, name?: 
   // A wrong token or provider must not leave a decision behind.
   await owner.chain.registry();
   const state = await owner.state.load();
-  const life = lifeOf(state);
-  if (selection === "id" && (isBlank(state) || "next" in life)) return deleteStream(owner);
-  if (life.phase === "recovered") return deleteSelected(owner.of(life.next), selection);
-  if (selection === "name" && life.phase === "moved" && life.isDone)
+  const life = withoutClosing(state.life);
+  if (selection === "id" && (isBlank(state) || nextStream(life))) return deleteStream(owner);
+  if (life.phase === "recovered") return deleteSelected(owner.of(life.successor), selection);
+  if (selection === "name" && life.phase === "moved" && life.migration.step === "done")
     return eraseAll(owner, [owner.streamId, ...predecessorsOf(state)]);
   if (life.phase !== "deleted") {
     const stream = (await owner.read().catch(nullIfLost))?.stream;
@@ -41,10 +41,11 @@ export async function deleteSelected(found: Owner, selection: Selection, name?: 
     owner = await owner.withAnyState();
     if (name !== undefined && state.name === undefined) await owner.directory.names.add(name);
     const isStored = await owner.state.change((stored) => {
-      if (stored.successor) return false;
-      if (!stored.isDeleted) requireInCharge(stored);
+      if (successorOf(stored.life)) return false;
+      if (stored.life.phase !== "deleted") requireInCharge(stored);
       if (stream && !isClosed(stream) && selection !== "id" && owner.state.isDurable) requireCurrent(stored, stream);
-      Object.assign(stored, { isDeleted: true, name: stored.name ?? name });
+      stored.life = markTenantDeleted(stored.life);
+      if (name !== undefined) stored.name ??= name;
       return true;
     });
     if (!isStored) return deleteSelected(owner, "name");
@@ -59,7 +60,7 @@ export function eraseTenant(owner: Owner, reach: "every provider" | "this provid
     const record = state.name === undefined ? undefined : await owner.directory.record(state.name);
     const { streams = [], copies = [] } = { ...(await record?.file.load()) };
     const ids = [owner.streamId, ...predecessorsOf(state), ...copies, ...streams.map(({ streamId }) => streamId)];
-    const { target } = { ...state.migration };
+    const target = migrationOf(state.life)?.target;
     if (target && (await owner.of(target).state.load()).copiedFrom === owner.streamId) ids.push(target);
     await eraseAll(owner, ids);
     await announceDeletion(owner, owner.directory.address);

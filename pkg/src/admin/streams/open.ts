@@ -19,6 +19,7 @@ import { ALL_LOST } from "../records/copy-places.js";
 import type { Summary } from "../state/directory.js";
 import { requireKind } from "../state/facts.js";
 import { isClosed } from "../state/generation.js";
+import { recordCopy, replaceBy, successorOf } from "../state/life-cycle.js";
 import { markRemoved } from "../state/members.js";
 import { type NamedStream, requireSameName } from "../state/names.js";
 import { findCurrentOf, requireNotDeleted, type StoredStream, wasDeleted } from "../state/standing.js";
@@ -95,9 +96,10 @@ export async function findOwner(platform: Platform, options: OpenStreamOptions):
   const latest = (await record.streams()).filter((it) => it.context === context && it.isSuccessor).at(-1);
   if (latest) owner = owner.of(latest.streamId);
   for (;;) {
-    const { successor, name = options.name.normalize() } = await owner.state.load();
+    const { life, name = options.name.normalize() } = await owner.state.load();
     // An owner nonce has only 64 bits of the name's digest.
     requireSameName(name, options.name.normalize());
+    const successor = successorOf(life);
     if (!successor) return owner;
     owner = owner.of(successor);
   }
@@ -130,7 +132,8 @@ export async function createStream(
   const how = opening(platform, options, { config: options?.config, startedAtMs, set });
   let owner = await findOwner(platform, options);
   const latest = await findElsewhere(owner, options.name);
-  if (latest?.state.isDeleted || (await owner.state.load()).isDeleted) throw wasDeleted(owner.streamId);
+  if (latest?.state.life.phase === "deleted" || (await owner.state.load()).life.phase === "deleted")
+    throw wasDeleted(owner.streamId);
   if (!latest && (await succeedForgotten(owner, options, startedAtMs))) owner = await findOwner(platform, options);
   // Another process may have given a new name its successor since the first look.
   else if (latest && latest.streamId !== owner.streamId) owner = await findOwner(platform, options);
@@ -158,11 +161,11 @@ async function succeedForgotten(
   if (!restore || chain.isIndependent) return false;
   const first = await findFirst(chain.platform, options);
   const [found, old] = [await chain.find(first.streamId), await first.state.load()];
-  if (found ? isClosed(found.stream) || !old.successor : await isDeletedAtProvider(first)) return true;
+  if (found ? isClosed(found.stream) || !successorOf(old.life) : await isDeletedAtProvider(first)) return true;
   const successor = await createLinked(first, restore.salt, options, { startedAtMs });
   const to = { context: await chain.context(), streamId: successor.streamId };
-  const migration = { target: to.streamId, step: "redirect", places: ALL_LOST } as const;
-  const redirection = await signRedirection(first, { ...old, migration }, to, true);
+  const life = recordCopy(old.life, { target: to.streamId, step: "redirect", places: ALL_LOST });
+  const redirection = await signRedirection(first, { ...old, life }, to, true);
   await successor.state.change((state) => {
     if (state.redirection) return;
     state.redirection = redirection;
@@ -170,7 +173,7 @@ async function succeedForgotten(
   });
   await (await directory.record(options.name)).addCopy(first.streamId);
   await first.state.change((state) => {
-    state.successor = to.streamId;
+    state.life = replaceBy(state.life, to.streamId);
   });
   await reserveFirst(chain.platform, options, restore.salt);
   return true;
@@ -186,7 +189,7 @@ export async function reserveFirst(platform: Platform, options: CreateStreamOpti
 async function open(found: Owner, stream: StreamRecord, how: Opening, isKnown: boolean): Promise<StreamAdmin> {
   const owner = found.with(how);
   const links = mayHaveLinks(stream) ? await recallLinks(owner) : undefined;
-  const replacement = links?.successor && isBlank(links) ? owner.of(links.successor) : null;
+  const replacement = links?.life.phase === "recovered" && isBlank(links) ? owner.of(links.life.successor) : null;
   const successor = how.isByName ? ((await rediscover(owner, stream)) ?? replacement) : null;
   if (successor) return open(successor, (await successor.read()).stream, how, false);
   await owner.requireKeys(stream);

@@ -33,8 +33,9 @@ import type { StreamUsage } from "../provider/operator.js";
 import { isDeletedAtProvider, readUsage } from "../provider/operator.js";
 import { allowExpiry, storeConfig } from "../state/facts.js";
 import { account, isClosed, requireCurrent } from "../state/generation.js";
+import { awaitedBy, markClosed, migrationOf, successorOf, withoutClosing } from "../state/life-cycle.js";
 import { checkUser, checkUsers, confirmList, markAdmitted, markRemoved, memberOf } from "../state/members.js";
-import { findCurrent, requireArrived, requireInCharge, requireNotDeleted } from "../state/standing.js";
+import { deletedStream, findCurrent, requireArrived, requireInCharge, requireNotDeleted } from "../state/standing.js";
 import { type Change, isBlank, type Member, type StateFile } from "../state/state.js";
 import { deleteSelected, replacedHere } from "./delete-stream.js";
 
@@ -52,7 +53,7 @@ export class StreamAdmin {
   isMigrationSource = false;
   readonly #access: Access;
   #successor: StreamAdmin | undefined;
-  readonly #successorId = sharedRead(async () => (await this.state.load()).successor);
+  readonly #successorId = sharedRead(async () => successorOf((await this.state.load()).life));
 
   /** @internal */
   constructor(
@@ -80,7 +81,7 @@ export class StreamAdmin {
       const { owner } = latest;
       const state = await owner.state.load();
       requireInCharge(state);
-      if (state.migration) throw adminError("admin/migrating");
+      if (migrationOf(state.life)) throw adminError("admin/migrating");
       const { stream } = await owner.read();
       await owner.heads.update(state);
       const grant = await owner.grant(stream, request);
@@ -111,8 +112,8 @@ export class StreamAdmin {
     if (code !== "admin/no-stream" && code !== "admin/migrating") throw thrown;
     const { streamId, state } = await findCurrent(this.owner.directory, this.streamId);
     requireNotDeleted(state);
-    if (code === "admin/no-stream" && streamId === this.streamId)
-      requireNotDeleted({ isDeleted: await isDeletedAtProvider(this.owner) });
+    if (code === "admin/no-stream" && streamId === this.streamId && (await isDeletedAtProvider(this.owner)))
+      throw deletedStream();
     throw thrown;
   }
 
@@ -254,7 +255,7 @@ export class StreamAdmin {
       await override(owner, changes);
       // A migration that has finished meanwhile has taken the earlier configuration.
       const state = await owner.state.load();
-      if (!state.awaits) requireInCharge(state);
+      if (!awaitedBy(state.life)) requireInCharge(state);
     });
   }
 
@@ -273,12 +274,14 @@ export class StreamAdmin {
       const owner = await found.withAnyState();
       const { stream } = await owner.read();
       await owner.state.change((state) => {
-        state.isClosed = true;
+        state.life = markClosed(state.life);
       });
       if (isClosed(stream)) return;
       await owner.submit({ type: "CloseStream", streamId: owner.streamId }).catch(async (thrown: unknown) => {
         if (RemudaError.from(thrown).code === "admin/operator-token")
-          await owner.state.change((state) => delete state.isClosed);
+          await owner.state.change((state) => {
+            state.life = withoutClosing(state.life);
+          });
         throw thrown;
       });
     });

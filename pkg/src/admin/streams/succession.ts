@@ -11,6 +11,7 @@ import { configure, inheritConfigured, pick } from "../owner/settings.js";
 import { storeRedirection } from "../owner/stored-links.js";
 import { withMap } from "../records/copy-places.js";
 import { retentionOf } from "../state/facts.js";
+import { migrationOf, stopAwaiting } from "../state/life-cycle.js";
 import { markRemoved, memberOf } from "../state/members.js";
 import type { StreamState } from "../state/state.js";
 import type { StreamAdmin } from "./stream.js";
@@ -26,7 +27,7 @@ export async function signRedirection(
     issuedAtMs: Date.now(),
   };
   const redirection = { ...statement, signatures: await signer.signAsAdmin(redirectionMessage(to, statement)) };
-  const { target, places } = old.migration ?? {};
+  const { target, places } = migrationOf(old.life) ?? {};
   if (!places || target !== to.streamId) return redirection;
   const maps = withMap(old.redirection?.places?.maps, { streamId: signer.streamId, ...places });
   const signatures = await signer.signAsAdmin(placeMapsMessage(to, statement.issuedAtMs, maps));
@@ -65,7 +66,7 @@ export async function succeed(signer: Owner, old: StreamState, to: StreamAdmin, 
   await storeRedirection(to.owner);
   await inheritDeletions(old, to.owner, isCopiedById);
   const state = await to.state.change((stored) => {
-    delete stored.awaits;
+    stored.life = stopAwaiting(stored.life);
     return stored;
   });
   await to.owner.directory.indexMembers(to.state, state);

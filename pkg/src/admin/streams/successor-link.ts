@@ -11,6 +11,7 @@ import type { Owner } from "../owner/owner.js";
 import { submitConfig } from "../owner/settings.js";
 import { recallLinks } from "../owner/stored-links.js";
 import { isClosed } from "../state/generation.js";
+import { replaceBy, successorOf } from "../state/life-cycle.js";
 import { signRedirection } from "./succession.js";
 
 const DIGITS = 10;
@@ -73,7 +74,7 @@ export async function rediscover(owner: Owner, stream: StreamRecord): Promise<Ow
     state.redirection ??= redirection;
   });
   await owner.state.change((state) => {
-    state.successor ??= successor.streamId;
+    if (!successorOf(state.life)) state.life = replaceBy(state.life, successor.streamId);
   });
   return successor;
 }

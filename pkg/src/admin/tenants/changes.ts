@@ -7,6 +7,7 @@ import { laneNonce } from "../../yjs/lanes.js";
 import type { Chain } from "../provider/chain.js";
 import { CURSOR, type LogEntry, type LogPage, positionsIn, readLog, resolveLane } from "../provider/heads.js";
 import type { Directory } from "../state/directory.js";
+import { awaitedBy } from "../state/life-cycle.js";
 import { findCurrentOf, type StoredStream } from "../state/standing.js";
 import { isBlank, type StreamState } from "../state/state.js";
 
@@ -126,11 +127,12 @@ class ChangeReader {
     const current = await findCurrentOf(this.directory, streams);
     if (!current) return [];
     const hasWhole = entries.some(({ lane }) => lane === undefined);
+    const { life } = current.state;
     // A migration can give the tenant another name.
-    if (current.state.isDeleted || (current.state.name ?? name) !== name)
-      return hasWhole || current.state.isDeleted ? [{ type: "tenant-deleted", tenant, streamId }] : [];
+    if (life.phase === "deleted" || (current.state.name ?? name) !== name)
+      return hasWhole || life.phase === "deleted" ? [{ type: "tenant-deleted", tenant, streamId }] : [];
     // A copy is announced again once it has replaced its source.
-    if (current.streamId !== streamId || current.state.awaits || current.state.isClosed) return [];
+    if (current.streamId !== streamId || awaitedBy(life) || life.phase === "closed") return [];
     const isReset = current.state.redirection && entries.some(({ lane, isDeleted }) => !lane && !isDeleted);
     const changes: TenantChange[] = isReset ? [{ type: "tenant-reset", tenant, streamId }] : [];
     if (entries.every(({ lane }) => lane === undefined)) return changes;

@@ -1,5 +1,6 @@
 /** A state from before the end of a migration to this provider. It still takes the old stream for the tenant's. */
 import type { Platform } from "../provider/platform.js";
+import { awaitedBy, awaitTenant, migrationOf, recordCopy, stopAwaiting, successorOf } from "../state/life-cycle.js";
 import { findCurrentOf } from "../state/standing.js";
 import { isBlank } from "../state/state.js";
 import { findFirst, type OwnerOptions } from "../streams/open.js";
@@ -15,11 +16,11 @@ export async function adoptMigration(platform: Platform, options: OwnerOptions &
     await first.directory.record(options.name),
     await first.chain.context(),
   ];
-  if (!own.awaits && (!isBlank(own) || own.successor)) return false;
+  if (!awaitedBy(own.life) && (!isBlank(own) || successorOf(own.life))) return false;
   const known = await names.streams();
   const old = await findCurrentOf(first.directory, known);
   const source = known.find(({ streamId }) => streamId === old?.streamId);
-  if (!old || !source || source.context === context || old.state.isDeleted) return false;
+  if (!old || !source || source.context === context || old.state.life.phase === "deleted") return false;
   const stream = await recordOf(first);
   // A migration raises its target's generation, and then closes its source.
   if (!stream || stream.authorizationGeneration === 1n || (await isServed(first.chain, source))) return false;
@@ -27,16 +28,16 @@ export async function adoptMigration(platform: Platform, options: OwnerOptions &
   const redirection = await signRedirection(first.of(old.streamId), old.state, { context, streamId }, true);
   // With `awaits`, the next call repeats these steps after an interruption.
   await first.state.change((state) => {
-    state.awaits = old.streamId;
+    state.life = awaitTenant(state.life, old.streamId);
   });
   await names.add(first.chain, stream, false);
   await first.of(old.streamId).state.change((state) => {
-    const result = state.migration?.result ?? { records: 0, hasGap: false, lanes: {} };
-    state.migration = { target: streamId, node: first.chain.usualNode, step: "done", result };
+    const result = migrationOf(state.life)?.result ?? { records: 0, hasGap: false, lanes: {} };
+    state.life = recordCopy(state.life, { target: streamId, node: first.chain.usualNode, step: "done", result });
   });
   await first.state.change((state) => {
     state.redirection ??= redirection;
-    delete state.awaits;
+    state.life = stopAwaiting(state.life);
   });
   return true;
 }

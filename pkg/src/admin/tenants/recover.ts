@@ -9,6 +9,7 @@ import type { Platform } from "../provider/platform.js";
 import type { CopyOptions } from "../records/copy-progress.js";
 import type { Summary } from "../state/directory.js";
 import { isClosed, isStale } from "../state/generation.js";
+import { migrationOf, recordCopy, successorOf } from "../state/life-cycle.js";
 import { checkUsers, markRemoved, memberOf } from "../state/members.js";
 import type { StartedRecovery } from "../state/names.js";
 import { requireNotDeleted } from "../state/standing.js";
@@ -125,10 +126,10 @@ export async function forecastRecovery(platform: Platform, options: DryRunOption
   // With this mark, the owner's client accepts a provider that is back at an earlier key.
   await owner.state.change((state) => {
     Object.assign(state, earlier);
-    state.migration ??= { target: "", step: "copy" };
+    if (!migrationOf(state.life)) state.life = recordCopy(state.life, { target: "", step: "copy" });
   });
   if (options.authors) await enableAuthors(owner.state);
-  const copied = outdated ? undefined : (await current.state.load()).migration?.result;
+  const copied = outdated ? undefined : migrationOf((await current.state.load()).life)?.result;
   const isOpen = record !== null && !isClosed(record);
   const result = copied ?? (isOpen ? await countStream(await manage(owner, record), "recovery", options) : NOTHING);
   return { ...result, ...plan, lanes: {} };
@@ -161,8 +162,9 @@ export async function recoverStream(
     const { streamId: target } = await owner.ofNonce(BigInt(`0x${recovery.successorNonce}`));
     if (outdated)
       await current.state.change((state) => {
-        if (state.migration && !state.successor && state.migration.target !== target)
-          state.migration = { target, step: "copy" };
+        const migration = migrationOf(state.life);
+        if (migration && !successorOf(state.life) && migration.target !== target)
+          state.life = recordCopy(state.life, { target, step: "copy" });
       });
     try {
       if (outdated) await retire(outdated, owner);

@@ -14,6 +14,7 @@ import { isDeletedAtProvider } from "../provider/operator.js";
 import { ALL_LOST } from "../records/copy-places.js";
 import { storeConfig } from "../state/facts.js";
 import { isClosed } from "../state/generation.js";
+import { awaitedBy, migrationOf, recordCopy, replaceBy, stopAwaiting, successorOf } from "../state/life-cycle.js";
 import { confirmList, markAdmitted, markRemoved, memberOf } from "../state/members.js";
 import type { StartedRecovery } from "../state/names.js";
 import { requireNotDeleted } from "../state/standing.js";
@@ -64,7 +65,8 @@ export async function runSteps(
   const kind = successorKind(run);
   const to = await createSuccessor(run, kind);
   await lockMembers(run, to);
-  const result = (await current.state.load()).migration?.result ?? (await copyData(run, to, kind));
+  const { life } = await current.state.load();
+  const result = migrationOf(life)?.result ?? (await copyData(run, to, kind));
   await redirect(run, to);
   await takeName(run, to, kind);
   await closeSource(run, to);
@@ -79,7 +81,7 @@ async function completeSource({ owner, current, names, draft, earlier, open, opt
     await owner.state.change((state) => Object.assign(state, earlier));
   }
   if (options.authors) await enableAuthors(owner.state);
-  if (open && !draft.successor) await reconcileSettings(owner, current, draft, open);
+  if (open && !successorOf(draft.life)) await reconcileSettings(owner, current, draft, open);
 }
 
 function successorKind({ source, draft, options }: Run): Kind {
@@ -113,7 +115,8 @@ async function lockMembers({ owner, current, open, plan, add, remove, options }:
     cancelUnlock(state);
     for (const user of add) markAdmitted(memberOf(state, user));
     for (const user of remove) markRemoved(state, user);
-    if (state.migration?.target !== to.streamId) state.migration = { target: to.streamId, step: "copy" };
+    if (migrationOf(state.life)?.target !== to.streamId)
+      state.life = recordCopy(state.life, { target: to.streamId, step: "copy" });
   };
   if (open && current === owner) return lockOut(owner, current, open, lock);
   if (open) await lockOut(owner, current, open, undefined);
@@ -131,7 +134,7 @@ async function copyData(run: Run, to: StreamAdmin, { config }: Kind): Promise<Mi
   if (Object.keys(room).length > 0) await configure(to.owner, room);
   const copied = run.open ? await copySource(run, to) : { result: NOTHING, places: ALL_LOST };
   await run.current.state.change((state) => {
-    state.migration = { target: to.streamId, step: "redirect", ...copied };
+    state.life = recordCopy(state.life, { target: to.streamId, step: "redirect", ...copied });
   });
   return copied.result;
 }
@@ -160,7 +163,7 @@ async function redirect(run: Run, to: StreamAdmin): Promise<void> {
     JSON.stringify([members, deletedLanes, config]);
   for (let isDone = false; !isDone; ) {
     const old = await current.state.load();
-    if (old.successor) return correctMembers(run, to);
+    if (successorOf(old.life)) return correctMembers(run, to);
     // Lane ids and places continue those of the stream that was copied.
     const { redirection, deletedLanes } = await owner.state.load();
     const inherited = Object.assign({}, old, { name: options.name.normalize(), redirection, deletedLanes });
@@ -169,7 +172,7 @@ async function redirect(run: Run, to: StreamAdmin): Promise<void> {
       requireNotDeleted(state);
       // A decision that was stored meanwhile must reach the successor too.
       if (decisions(state) !== decisions(old)) return false;
-      state.successor = to.streamId;
+      state.life = replaceBy(state.life, to.streamId);
       return true;
     });
   }
@@ -190,7 +193,7 @@ async function takeName(
   to: StreamAdmin,
   kind: Kind,
 ): Promise<void> {
-  if (source.context !== to.context || (await first.state.load()).awaits) await reserveName(first, to, kind);
+  if (source.context !== to.context || awaitedBy((await first.state.load()).life)) await reserveName(first, to, kind);
   else if (isLost && recovery.salt !== undefined && owner.streamId === first.streamId && (await isMissing(first)))
     await reserveFirst(first.chain.platform, kind, recovery.salt);
   // The clients of a stream that was given up must ask the endpoint again.
@@ -268,8 +271,7 @@ async function lockOut(
 async function reserveName(first: Owner, to: StreamAdmin, options: Creation & { name: string }): Promise<void> {
   const stream = await create(first, await ownerNonce(first.chain.platform, options.name), options);
   await first.state.change((state) => {
-    state.successor = to.streamId;
-    delete state.awaits;
+    state.life = replaceBy(stopAwaiting(state.life), to.streamId);
   });
   await (await first.directory.record(options.name)).addCopy(first.streamId);
   if (!isClosed(stream)) await first.submit({ type: "CloseStream", streamId: first.streamId });

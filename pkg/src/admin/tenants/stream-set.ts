@@ -108,7 +108,7 @@ export function streamSet(platform: Platform, given: StreamSetOptions): StreamSe
     const named = { ...options, name: await (await state.directory.record(name)).spelling(), authors: false };
     const owner = await findOwner(platform, named);
     const { state: current } = await findCurrent(state.directory, owner.streamId);
-    if (current.isDeleted || (current.name ?? name) !== name) return;
+    if (current.life.phase === "deleted" || (current.name ?? name) !== name) return;
     requireInCharge(await owner.state.load());
     const stream = await openStream(platform, named).catch(nullFor("admin/no-stream"));
     if (!stream && !(await isDeletedAtProvider(owner))) throw adminError("admin/no-stream", owner.streamId);

@@ -4,7 +4,7 @@ import { invalid, toId } from "../../common/arguments.js";
 import { checkOwnerKeys, type OwnerKeys } from "../base/keys.js";
 import type { Platform } from "../provider/platform.js";
 import { Directory } from "../state/directory.js";
-import { type Life, lifeOf } from "../state/life-cycle.js";
+import type { Life } from "../state/life-cycle.js";
 import { findCurrentOf } from "../state/standing.js";
 import { isBlank, type StateStore, toStore } from "../state/state.js";
 
@@ -70,7 +70,7 @@ async function describe(directory: Directory, name: string): Promise<Tenant | un
   const { streamId, state } = current;
   const ids = new Set([...streams.map((it) => it.streamId), ...copies]);
   const node = streams.find((it) => it.streamId === streamId)?.nodes?.at(-1);
-  const { phase } = lifeOf(state);
+  const { phase } = state.life;
   // A server may have found the successor of a recovery that the state lacks.
   const isOwn = ids.has(streamId) || (isBlank(state) && state.redirection !== undefined);
   const status = isOwn || phase === "deleted" ? STATUSES[phase] : "moved";

@@ -4,6 +4,7 @@ import type { StreamRecord } from "../base/types.js";
 import type { Owner } from "../owner/owner.js";
 import { deleteStream } from "../provider/operator.js";
 import { isClosed, isStale } from "../state/generation.js";
+import { cancelCopy, migrationOf, successorOf } from "../state/life-cycle.js";
 import type { StartedRecovery } from "../state/names.js";
 import type { StreamState } from "../state/state.js";
 import { writeLink } from "../streams/successor-link.js";
@@ -33,20 +34,22 @@ export async function canResume(
     await successor.state.load(),
   ];
   if (target ? isClosed(target) || isStale(copy, target) : copy.facts) return false;
-  if (old.successor || started.isLost) return true;
+  if (successorOf(old.life) || started.isLost) return true;
   // The earlier attempt lacked the option, so its copies have no signatures.
   if (needsAuthors && target && !copy.authors) return false;
   if (!source || isClosed(source)) return false;
   // A member's first request after `unlock` settles its revocation.
   return (
-    old.migration?.target === successor.streamId || !copy.copiedFrom || (old.revoked !== undefined && !copy.redirection)
+    migrationOf(old.life)?.target === successor.streamId ||
+    !copy.copiedFrom ||
+    (old.revoked !== undefined && !copy.redirection)
   );
 }
 
 /** Lets members back into the stream. The recovery may have removed some, so their first request replaces the data key. */
 export function unlock(state: StreamState, target: string): void {
-  if (state.successor || state.migration?.target !== target) return;
-  delete state.migration;
+  if (successorOf(state.life) || migrationOf(state.life)?.target !== target) return;
+  state.life = cancelCopy(state.life);
   const key = Math.max(state.published, state.facts?.keyGeneration ?? 0);
   state.revoked = { authorization: VOID_ALREADY, ...state.revoked, key };
 }
