@@ -22,6 +22,7 @@ export interface MessagesOptions<T> extends HistoryOptions, Omit<SubscribeOption
   /**
    * Ends the iteration with the record at this `position`, or with the gap in its place. With null, which `changes()` gives for an expired record, it ends at once.
    * It throws `client/stream-rolled-back` if a recovered or migrated stream has neither that record nor a later one.
+   * It throws `client/invalid-argument` for a position of another stream, or if the lane of a standard stream ends before it.
    */
   through?: string | null | undefined;
   /** Checks each JSON value and gives it its type, as a schema's `parse` does. Without it, `T` is only the writers' word. */

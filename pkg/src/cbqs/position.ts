@@ -58,6 +58,12 @@ export function isInherited({ originOf }: Lineage, position: string): boolean {
   return Number.parseInt(position.slice(0, GENERATION_END), 16) < (originOf?.(NEVER).generation ?? 0);
 }
 
+/** Whether `position` names a record of a stream that is not the client's own, and neither precedes nor follows it. */
+export function isForeign(lineage: Lineage, position: string): boolean {
+  const generation = Number.parseInt(position.slice(0, GENERATION_END), 16);
+  return generation === (lineage.originOf?.(NEVER).generation ?? 0) && !liesBefore(lineage, position, NEVER);
+}
+
 function streamPart(generation: number, streamId: string): string {
   return generation.toString(16).padStart(4, "0") + streamId.slice(0, 8);
 }

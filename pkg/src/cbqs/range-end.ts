@@ -1,7 +1,10 @@
-/** Ends a read through a position whose record is gone. The lane may never get a later record that would end it. */
+/** Ends a read through a position whose record the lane lacks. The lane may never get a later record that would end it. */
+import { Backoff } from "../common/backoff.js";
 import { RemudaError } from "../common/error.js";
-import { placeKey } from "../common/place.js";
-import { isInherited, liesBefore } from "./position.js";
+import { isInterruption } from "../common/failure.js";
+import { NEVER, placeKey } from "../common/place.js";
+import type { Port } from "./port.js";
+import { isForeign, isInherited, liesBefore } from "./position.js";
 import type { Remuda } from "./remuda.js";
 import type { Subscription } from "./subscription.js";
 import type { Item } from "./types.js";
@@ -11,6 +14,13 @@ interface Bounds {
   through: string;
   /** Whether a reader from the start takes over if this one finds nothing. */
   isNearEnd: boolean;
+}
+
+/** The end of a read that has not met the record at `through`. */
+interface Ending {
+  lastItem: bigint;
+  /** Set if only the provider's word says that the lane ends there. The read must then not count as complete. */
+  error?: RemudaError;
 }
 
 /** Yields the items of `read` for as long as the record at `through` can be among them. The caller stops at that record. */
@@ -24,14 +34,14 @@ export async function* untilPassed(
   const end = new AbortController();
   const signal = AbortSignal.any([callerSignal, end.signal]);
   let seen = BigInt(bounds.afterItem);
-  let last: bigint | null = null;
+  let ending: Ending | undefined;
   const endIfPassed = (): void => {
-    if (seen === last || (last !== null && seen > last && !bounds.isNearEnd)) end.abort();
+    if (ending && (seen === ending.lastItem || (seen > ending.lastItem && !bounds.isNearEnd))) end.abort();
   };
   const look = async (): Promise<void> => {
     // `read` throws the same failure, after the stored items.
-    const [found] = await Promise.allSettled([lastCandidate(remuda, subscription, bounds, signal)]);
-    if (found.status === "fulfilled") last ??= found.value;
+    const [found] = await Promise.allSettled([findEnding(remuda, subscription, bounds, signal)]);
+    if (found.status === "fulfilled") ending ??= found.value;
     endIfPassed();
   };
   try {
@@ -44,26 +54,65 @@ export async function* untilPassed(
     }
   } catch (thrown) {
     if (!end.signal.aborted || thrown !== end.signal.reason) throw thrown;
-    // The end of a copied lane is only the provider's word, so the read must not count as complete.
-    if (isInherited(remuda.session, bounds.through)) throw notCopiedError();
+    if (ending?.error) throw ending.error;
   } finally {
     end.abort();
   }
 }
 
-/** The number of the last item that can be the record at `through`. Null if that record may still arrive. */
-async function lastCandidate(
-  { session }: Remuda,
+/** Undefined if the record at `through` may still arrive. `isDenied` says that the provider has ended the lane before it. */
+async function findEnding(
+  remuda: Remuda,
   subscription: Subscription,
-  { through, isNearEnd }: Bounds,
+  bounds: Bounds,
   signal: AbortSignal,
-): Promise<bigint | null> {
+  isDenied = false,
+): Promise<Ending | undefined> {
+  const { session } = remuda;
+  const { through, isNearEnd } = bounds;
   const isCaughtUp = await subscription.caughtUp({ signal });
   const { brokerEpoch = null, sequence = null, lastItem = 0n } = (await subscription.boundary({ signal })) ?? {};
-  if (isCaughtUp && (isInherited(session, through) || (isNearEnd && lastItem === 0n))) return lastItem;
   // Before its first checkpoint, an epoch's boundary lies after all earlier epochs.
   const next = placeKey(brokerEpoch, sequence === null ? 0n : sequence + 1n);
-  return liesBefore(session, through, next) ? lastItem : null;
+  if (liesBefore(session, through, next)) return { lastItem };
+  if (!isCaughtUp) return undefined;
+  if (isInherited(session, through)) return { lastItem, error: notCopiedError() };
+  if (isNearEnd && lastItem === 0n) return { lastItem };
+  if (isDenied || isForeign(session, through)) return { lastItem, error: notInLaneError() };
+  if (!(await endsBefore(remuda, subscription, through, signal))) return undefined;
+  // The record may have expired meanwhile. The boundary has then passed it.
+  return findEnding(remuda, subscription, bounds, signal, true);
+}
+
+/**
+ * Asks the provider whether a lane of a standard stream ends before `through`. Its boundary moves only with its own records.
+ * `caughtUp` cannot tell, because the subscription may have opened before that record was written.
+ */
+async function endsBefore(
+  remuda: Remuda,
+  subscription: Subscription,
+  through: string,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const { session } = remuda;
+  const port: Port<"laneEnd"> = remuda.port;
+  const key = await subscription.key({ signal });
+  const status = remuda.status.subscriptions.find((it) => it.key === key);
+  const lane = status?.verification === "receipts" && status.lanes[0];
+  if (!lane || !liesBefore(session, through, NEVER)) return false;
+  for (const backoff = new Backoff({ firstMs: 1_000 }, remuda); ; await backoff.wait({ signal })) {
+    try {
+      return !liesBefore(session, through, await port.call("laneEnd", [lane], signal));
+    } catch (thrown) {
+      if (signal.aborted || remuda.ended) throw thrown;
+      if (!isInterruption(RemudaError.from(thrown))) remuda.report(thrown);
+    }
+  }
+}
+
+function notInLaneError(): RemudaError {
+  const details = "the provider has no record of this lane at `through`; pass no position of another lane or stream";
+  return RemudaError.client("client/invalid-argument", details);
 }
 
 function notCopiedError(): RemudaError {

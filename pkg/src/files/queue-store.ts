@@ -1,11 +1,12 @@
 /**
  * The stored form of queued files. An entry is an `edit` row under its stream's id, and holds the file's key.
  * An unconfirmed page writes a `disputed` row instead, which `access/held-rows.ts` settles with the page's other changes.
+ * A `discarded` row names a file whose deletion the provider has not heard of yet.
  */
 import type { Remuda } from "../cbqs/remuda.js";
 import { jsonObject } from "../common/http.js";
 import { type Row, type RowStore, rowId } from "../documents/row-store.js";
-import type { RowKey } from "../documents/table.js";
+import type { Change, RowKey } from "../documents/table.js";
 import { type Locks, lockName } from "../runtime/locks.js";
 import type { Part } from "./cache.js";
 import { chunkIndexes, type FileReference } from "./format.js";
@@ -13,6 +14,7 @@ import { rowsOf } from "./local.js";
 import type { Prepared } from "./prepare.js";
 
 const PARTS = "queued";
+const DISCARDED = "discarded";
 const CHANGE = "file-queue";
 
 export interface Entry {
@@ -22,8 +24,15 @@ export interface Entry {
   row: Row;
 }
 
+export interface Discarded {
+  hash: string;
+  /** Call it once the provider has answered the deletion. */
+  forget(): Promise<void>;
+}
+
 /** The id of an entry's row ends with the file's hash. */
 const hashIn = (id: string | undefined): string | undefined => id?.slice(-64);
+const deletion = (key: RowKey): Change => [key, undefined];
 
 export class QueueStore {
   readonly #rows: RowStore;
@@ -70,13 +79,25 @@ export class QueueStore {
     this.#announce();
   }
 
-  /** Returns whether the file was queued. */
-  async remove(hash: string): Promise<boolean> {
+  /** A file that is not queued is no error. With `isDiscarded`, the same transaction adds a queued file to `discarded`. */
+  async remove(hash: string, { isDiscarded = false } = {}): Promise<void> {
     const found = (await this.#entryKeys()).filter(([, , , id]) => hashIn(id) === hash);
-    if (found.length === 0) return false;
-    await this.#deleteParts(hash, found);
+    if (found.length === 0) return;
+    const changes = found.map(deletion);
+    for (const [, , streamId = ""] of isDiscarded ? found : [])
+      changes.push([[this.#rows.owner, DISCARDED, streamId, hash], { version: 1 }]);
+    await this.#deleteParts(hash, changes);
     this.#announce();
-    return true;
+  }
+
+  /** The discarded files of this stream, and of those that it has replaced. */
+  async discarded(): Promise<Discarded[]> {
+    const { table, owner } = this.#rows;
+    const { streamId, predecessors } = this.remuda.session;
+    const keys = await table.keys([owner, DISCARDED]);
+    return keys
+      .filter(([, , id = ""]) => id === streamId || predecessors.includes(id))
+      .map((key) => ({ hash: key.at(-1) as string, forget: () => table.write([deletion(key)]) }));
   }
 
   /** Deletes parts without an entry. Their page ended while it stored them, or their entry was another user's. */
@@ -84,7 +105,7 @@ export class QueueStore {
     return this.locked(PARTS, { ifAvailable: true }, async () => {
       const listed = new Set((await this.#entryKeys()).map(([, , , id]) => hashIn(id)));
       const orphans = (await this.#rows.table.keys(this.#key())).filter(([, , hash]) => !listed.has(hash));
-      if (orphans.length > 0) await this.#rows.table.write(orphans.map((key) => [key, undefined]));
+      if (orphans.length > 0) await this.#rows.table.write(orphans.map(deletion));
     });
   }
 
@@ -124,9 +145,10 @@ export class QueueStore {
     return [...(await table.keys([owner, "disputed"])), ...(await table.keys([owner, "edit"]))];
   }
 
-  async #deleteParts(hash: string, entries: RowKey[] = []): Promise<void> {
+  async #deleteParts(hash: string, changes: Change[] = []): Promise<void> {
     const { table } = this.#rows;
-    await table.write([...entries, ...(await table.keys(this.#key(hash)))].map((key) => [key, undefined]));
+    const parts = await table.keys(this.#key(hash));
+    await table.write([...changes, ...parts.map(deletion)]);
   }
 
   #key(...parts: string[]): RowKey {

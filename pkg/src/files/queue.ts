@@ -11,7 +11,7 @@ import { type FileReference, Manifest, toHash } from "./format.js";
 import { LocalStore } from "./local.js";
 import { deleteFile } from "./manage.js";
 import { encrypt, toLabels, toSource } from "./prepare.js";
-import { type Entry, QueueStore } from "./queue-store.js";
+import { type Discarded, type Entry, QueueStore } from "./queue-store.js";
 import { Transfer } from "./transfer.js";
 import { type PutFileOptions, send } from "./upload.js";
 import { UploadTurns } from "./upload-turns.js";
@@ -70,6 +70,7 @@ export class FileQueue extends EventTarget {
   /** Both maps are by hash. */
   readonly #uploads = new Map<string, Transfer>();
   readonly #pauses = new Map<string, { untilMs: number; error: RemudaError | null }>();
+  #isDeleting = false;
   #entries: Entry[] = [];
   #files: readonly QueuedFile[] = [];
   #turn: Promise<unknown> = Promise.resolve();
@@ -146,13 +147,14 @@ export class FileQueue extends EventTarget {
     void this.#refresh();
   }
 
-  /** Deletes a queued file, also offline. A file that is not queued stays. Throws `client/invalid-argument`, `client/document-store`, or the reason of `signal`. */
+  /**
+   * Deletes a queued file, also offline. A file that is not queued stays. Other members' reads of it end once a queue of this user's device is connected.
+   * Throws `client/invalid-argument`, `client/document-store`, or the reason of `signal`.
+   */
   async discard(reference: { hash: string }, options: Abortable = {}): Promise<void> {
     const hash = toHash(toOptions(reference, "reference").hash, "reference.hash");
-    const wasQueued = await abortable(options, () => this.#store.remove(hash));
+    await abortable(options, () => this.#store.remove(hash, { isDiscarded: true }));
     await abortable(options, () => this.#read());
-    // Chunks that the provider already has would otherwise use the quota for a day.
-    if (wasQueued && this.#isConnected) deleteFile(this.#remuda, { hash }).catch(this.#report);
   }
 
   get #isConnected(): boolean {
@@ -189,6 +191,7 @@ export class FileQueue extends EventTarget {
       for (const hash of this.#pauses.keys()) if (!hashes.has(hash)) this.#pauses.delete(hash);
       this.#show();
       this.#startUploads();
+      if (this.#isConnected) await this.#startDeletions();
     });
     this.#turn = Promise.allSettled([this.#nextRead]);
     return this.#nextRead;
@@ -229,6 +232,31 @@ export class FileQueue extends EventTarget {
       const { hash } = entry.reference;
       const isDue = entry.row.kind === "edit" && (this.#pauses.get(hash)?.untilMs ?? 0) <= performance.now();
       if (isDue && !this.#uploads.has(hash) && this.#uploads.size < PARALLEL_UPLOADS) void this.#attempt(entry);
+    }
+  }
+
+  /** Readers would otherwise wait for a discarded file, and its uploaded chunks would use the quota for a day. */
+  async #startDeletions(): Promise<void> {
+    if (this.#isDeleting) return;
+    const [file] = await this.#store.discarded();
+    if (file) void this.#delete(file);
+  }
+
+  async #delete({ hash, forget }: Discarded): Promise<void> {
+    this.#isDeleting = true;
+    try {
+      await deleteFile(this.#remuda, { hash }).catch((thrown: unknown) => {
+        if (this.#remuda.ended || RemudaError.from(thrown).remedy === "retry") throw thrown;
+        // The provider would refuse a repetition too.
+        this.#report(thrown);
+      });
+      await forget();
+      void this.#refresh();
+    } catch (thrown) {
+      if (this.#isConnected) this.#report(thrown);
+      this.#refreshLater();
+    } finally {
+      this.#isDeleting = false;
     }
   }
 

@@ -95,8 +95,6 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
   /** The values that the last events carried. */
   readonly #emitted: Record<string, unknown> = { synced: false, assurance: "lane-set", status: "disconnected" };
   #hasSynced = false;
-  /** Whether the last `closed` event had a listener, which may call `connect`. */
-  #wasClosedHeard = false;
   /** The provider that made this one for a subdocument. */
   #parent: RemudaProvider | null = null;
 
@@ -171,7 +169,7 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
   /**
    * Resolves when `synced` first becomes true, or when only content above the limits is missing. `historyError` says so.
    * Rejects with a startup error that retrying cannot fix, on a standard stream, with the error that halted the client, or with `client/history-missing` for a deleted document.
-   * It also rejects with the error of a `closed` event that has no listener. With a listener, it waits for `connect()`.
+   * After any other `closed` event, such as for a document outside the grant, it waits for `connect()`. `whenProven()` rejects then.
    * Once the document has loaded, `destroy()` and the client's `close()` leave it pending.
    */
   get whenSynced(): Promise<void> {
@@ -394,7 +392,7 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
     if (this.isDestroyed) return;
     this.shouldConnect = true;
     if (this.#startFailure) this.#whenLoaded = null;
-    if (this.#state.failure || this.#link?.history.deletion) this.#whenSynced = null;
+    if (this.#startFailure || this.#link?.history.deletion) this.#whenSynced = null;
     this.#document.apply("retry");
     this.#link?.sender.retry();
     this.#held.abort();
@@ -459,7 +457,7 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
     if (failure?.code === WRONG_CLASS) return failure;
     if (this.#link && this.remuda?.status.halted) return this.remuda.ended;
     if (this.isDestroyed || failure?.code === "client/closed") return null;
-    return failure && !this.#wasClosedHeard ? failure : this.#deletion;
+    return this.#deletion;
   }
 
   get #unacceptedError(): RemudaError | null {
@@ -573,7 +571,6 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
     if (this.remuda?.hasLostUser || this.#startFailure?.code === "client/signed-out") this.#erase();
     if (failure && this.shouldConnect) {
       this.#emitted.closed = failure;
-      this.#wasClosedHeard = this.hasListener("closed");
       this.#leave();
       if (failure.code === "client/closed") return;
       this.#emit("connection-error", failure, this);

@@ -1,7 +1,9 @@
 /** A wait for a document, a file or a position that cannot come ends, and names the cause. */
 import type { Remuda } from "remuda";
-import type { FileReference } from "remuda/files";
+import type { FileQueue, FileReference } from "remuda/files";
 import { collect } from "../support/demo-user.js";
+import type { Tab } from "../support/device.js";
+import { intercept } from "../support/interception.js";
 import { put, refusal, startTeam, type Team } from "../support/team.js";
 import { expect, test } from "../support/test.js";
 
@@ -51,23 +53,12 @@ test("a deleted document does not open as an empty one after a recovery", async 
   await page.whenSynced;
 });
 
-test("`whenSynced` ends outside the grant, and starts again with `connect`", async (world) => {
-  const team = await startTeam(world);
-  team.rights.ada = { documents: ["other"] };
-  const ada = await team.join("ada");
-  const page = team.open(ada);
-  expect(await refusal(page.whenSynced)).toMatch(/^provider\/lane-scope-denied/);
-  team.rights.ada = {};
-  page.connect();
-  await page.whenSynced;
-});
-
-test("`whenSynced` waits for a listener of `closed` to connect again", async (world) => {
+test("outside the grant, `whenProven` ends and `whenSynced` waits for `connect`", async (world) => {
   const team = await startTeam(world);
   team.rights.ada = { documents: ["other"] };
   const page = team.open(await team.join("ada"));
   const outcome = refusal(page.whenSynced);
-  await new Promise((resolve) => page.once("closed", resolve));
+  expect(await refusal(page.whenProven())).toMatch(/^provider\/lane-scope-denied/);
   await world.sleep(1_000);
   team.rights.ada = {};
   page.connect();
@@ -107,7 +98,71 @@ test("a read of a deleted file of the queue ends, also after a recovery", async 
   await expectDeleted(await team.join("carol"));
 });
 
+for (const isRecovered of [false, true])
+  test(`a read of a file that was discarded offline ends (recovered: ${isRecovered})`, async (world) => {
+    const team = await startTeam(world);
+    const device = team.device("ada");
+    const openQueue = async ({ imports }: Tab): Promise<FileQueue> =>
+      imports.files.fileQueue(await imports.remuda.connect("/access"));
+    const tab = device.open();
+    await openQueue(tab);
+    device.setOnline(false);
+    const offlineTab = await tab.reload();
+    const queue = await openQueue(offlineTab);
+    const photo = await queue.add("photo", { lane: "chat" });
+    await queue.discard(photo);
+    await offlineTab.close();
+    if (isRecovered) await recover(team);
+
+    const reading = refusal(team.node.imports.files.getFile(await team.join("ben"), photo, { retryMs: Infinity }));
+    const requests = intercept(team);
+    device.setOnline(true);
+    await openQueue(device.open());
+    expect(await reading).toMatch(/not-found.*the file was deleted/);
+    await openQueue(device.open());
+    await world.sleep(10_000);
+    expect(requests.count(/files\/delete/)).toBe(1);
+  });
+
+test("a read of a standard stream through a later position of another lane throws", async (world) => {
+  const team = await startTeam(world, { class: "standard" });
+  const ada = await team.join("ada");
+  await put(ada, "0", "quiet");
+  const { value: first } = await (await ada.messages("quiet"))[Symbol.asyncIterator]().next();
+  const [, through] = await positions(ada);
+  const server = await team.admin.connect();
+  for (const lane of ["quiet", "empty"])
+    for (const after of [null, first.position])
+      expect(await refusal(collect(await server.messages(lane, { after, through })))).toMatch(/another lane/);
+});
+
+test("a read through a record that is still on its way to an open subscription waits for it", async (world) => {
+  const team = await startTeam(world, { class: "standard" });
+  let delayMs = 0;
+  world.network.wrap(team.provider.url, (server) => ({
+    socket(request, client, from) {
+      const send = (frame: Uint8Array): void => void world.timer(delayMs).then(() => client.send(frame));
+      return server.socket(request, from === team.server.link ? { ...client, send } : client, from);
+    },
+  }));
+  const server = await team.admin.connect();
+  const chat = await server.messages("chat");
+  void collect(chat);
+  await chat.subscription.caughtUp();
+  delayMs = 3_000;
+  const [, through] = await positions(await team.join("ada"));
+  expect(await collect(await server.messages("chat", { through }))).toHaveLength(2);
+});
+
 for (const kind of ["fast", "standard"] as const) {
+  test(`a read of a ${kind} stream through a position of another stream throws`, async (world) => {
+    const team = await startTeam(world, { class: kind });
+    const [, through] = await positions(await team.join("ada"));
+    const other = await team.server.imports.admin.createStream({ ...team.owner, name: "other", class: kind });
+    const server = await other.connect();
+    expect(await refusal(collect(await server.messages("chat", { through })))).toMatch(/another lane or stream/);
+  });
+
   test(`a read of a ${kind} stream through an expired position ends with a gap`, async (world) => {
     const team = await startTeam(world, { class: kind, config: { retentionMs: 3_600_000 } });
     const [first, through] = await positions(await team.join("ada"));

@@ -8,6 +8,7 @@ import { bind } from "../../runtime/rpc.js";
 import { pageItem, u32 } from "./audit-items.js";
 import { compress, decompress } from "./compression.js";
 import { MAX_SNAPSHOT_BYTES, request, type StoreAccess } from "./http.js";
+import { headOf, headQuery } from "./range-head.js";
 import type { AuditItem, Heads, HeadsQuery, HistoryPage, OpenedSnapshot, Permissions, PlaceKey } from "./types.js";
 
 type Index = Pick<Heads, "generation" | "lanes">;
@@ -67,6 +68,12 @@ export function snapshotMethods(client: Client, given: Omit<StoreAccess, "grant"
       const evidence = concatenate([await client.auditHead(), body]);
       keep(new WorkerError({ ...error, evidence }));
       return evidence;
+    },
+    /** The place after the last record of a standard stream's lane, by the provider's word. */
+    async laneEnd(lane: string): Promise<PlaceKey> {
+      const head = headOf(await request(access, "range", headQuery(lane)));
+      if (!head) throw WorkerError.client("client/snapshot-store", "its answer names no head");
+      return head;
     },
     dueLanes: (): Promise<Index> => query("due", { lanes: [] }),
     history: async (lane: string, after: PlaceKey, page?: Uint8Array): Promise<HistoryPage> =>

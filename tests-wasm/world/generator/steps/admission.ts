@@ -24,8 +24,9 @@ async function narrowRights({ stage, owner, check, guest }: Probe): Promise<void
   check("lanes:read", reading.split("/")[1], "lane-scope-denied");
   check("closeLanes", await codeOf(() => client.closeLane(lane)), "provider/verb-denied");
   if (stage.features.has("fast")) {
-    const open = (name: string): Promise<string> => codeOf(() => openDocument(tab.imports, client, name).whenSynced);
-    check("documents", [await open("memo"), await open("page")], ["ok", "provider/lane-scope-denied"]);
+    await openDocument(tab.imports, client, "memo").whenSynced;
+    const foreign = openDocument(tab.imports, client, "page");
+    check("documents", [await codeOf(() => foreign.whenProven()), foreign.text], ["provider/lane-scope-denied", ""]);
   }
   const { grant } = stage.site.answers.get(`${tab.device.link.name}/acme`);
   const { expiresAtMs } = await owner.admin.decodeGrant(Buffer.from(grant, "hex"));

@@ -57,7 +57,8 @@ async function withdrawFiles({ stage, tenant, check, guest }: Probe): Promise<vo
   const queue = await files.fileQueue(client);
   tab.device.setOnline(false);
   const kept = await queue.add("kept", { lane: "log" });
-  await queue.discard(await queue.add("discarded", { lane: "log" }));
+  const discarded = await queue.add("discarded", { lane: "log" });
+  await queue.discard(discarded);
   check(
     "discard",
     queue.files.map(({ reference }) => reference),
@@ -76,7 +77,7 @@ async function withdrawFiles({ stage, tenant, check, guest }: Probe): Promise<vo
     !model.had("lie", deletion.device) &&
     !model.had("lie", "owner");
   const earlier = model.of(tenant, "file").filter(isKnown);
-  for (const reference of [kept, ...earlier.map((it) => stage.files.get(it).reference)]) {
+  for (const reference of [kept, discarded, ...earlier.map((it) => stage.files.get(it).reference)]) {
     const code = await codeOf(() => files.getFileBlob(client, reference, { retryMs: Infinity }));
     check("deleted-file", code, "client/file-not-found");
   }

@@ -64,7 +64,8 @@ async function readThrough({ stage, tenant, stream, check }: Probe): Promise<voi
   const last = pages.find(({ messages }) => messages.length > 0)?.messages.at(-1);
   const item = model.items.get(last?.data);
   if (!item) return;
-  const chat = await (await stream.connect()).messages("chat", { through: last.position });
+  const client = await stream.connect();
+  const chat = await client.messages("chat", { through: last.position });
   const mayBeGone = item.mayExpire || item.mayExpireEarly || item.loss || item.records.some(({ isLost }) => isLost);
   try {
     const read = await collect(chat);
@@ -72,6 +73,9 @@ async function readThrough({ stage, tenant, stream, check }: Probe): Promise<voi
   } catch (thrown) {
     if (!mayBeGone || thrown.code !== "client/stream-rolled-back") throw thrown;
   }
+  // No later record ends the read of an empty lane. It may end with a proof or a gap, or be refused.
+  const ending = await codeOf(async () => collect(await client.messages("unused", { through: last.position })));
+  check("through:other-lane", ["ok", "client/invalid-argument", "client/stream-rolled-back"].includes(ending), true);
 }
 
 /** The document of now has every edit, and the one from before its tenant has none. */
