@@ -8,8 +8,8 @@ const OPERATIONS = "verify importKey exportKey deriveBits deriveKey encrypt decr
 /** RFC 8410: the header of a private key's 32 bytes. */
 const PKCS8 = { Ed25519: "302e020100300506032b657004220420", X25519: "302e020100300506032b656e04220420" };
 
-/** All worlds of a process share compiled code. Each realm still has its own instance. */
-const modules: { source: Buffer; module: WebAssembly.Module }[] = [];
+/** All worlds of a process share compiled code. Each realm still has its own instance. The package never changes a source. */
+const modules: { source: Uint8Array; module: WebAssembly.Module }[] = [];
 
 const nameOf = (algorithm: string | { name: string }): string =>
   typeof algorithm === "string" ? algorithm : algorithm.name;
@@ -18,10 +18,14 @@ const view = (data: BufferSource): Uint8Array =>
 const toArrayBuffer = (bytes: Uint8Array): ArrayBuffer => new Uint8Array(bytes).buffer;
 
 function compile(bytes: BufferSource): WebAssembly.Module {
-  const known = modules.find(({ source }) => source.length === bytes.byteLength && source.equals(view(bytes)));
+  const given = view(bytes);
+  const isSame = (source: Uint8Array): boolean =>
+    source.length === given.length &&
+    ((source.buffer === given.buffer && source.byteOffset === given.byteOffset) || Buffer.compare(source, given) === 0);
+  const known = modules.find(({ source }) => isSame(source));
   if (known) return known.module;
   const module = new WebAssembly.Module(bytes);
-  modules.push({ source: Buffer.from(view(bytes)), module });
+  modules.push({ source: given, module });
   return module;
 }
 

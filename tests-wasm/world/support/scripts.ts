@@ -139,7 +139,8 @@ export function workerScript(location: string): Script {
 
 const files = new Map<string, Buffer>();
 
+/** All realms share the result, so nobody may change it. It fills its `ArrayBuffer`. */
 export function packageFile(path: string): Buffer {
-  if (!files.has(path)) files.set(path, readFileSync(join(PACKAGE, path)));
+  if (!files.has(path)) files.set(path, Buffer.from(new Uint8Array(readFileSync(join(PACKAGE, path))).buffer));
   return files.get(path);
 }

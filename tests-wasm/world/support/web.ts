@@ -188,5 +188,6 @@ function cachedFile(path: string): Response {
       controller.close();
     },
   });
-  return new Response(body, { headers: { "content-type": type } });
+  const response = new Response(body, { headers: { "content-type": type } });
+  return Object.assign(response, { arrayBuffer: async () => packageFile(path).buffer });
 }

@@ -19,6 +19,7 @@ export function checkDocument(stage: Stage, visit: Visit): void {
   if (visit.error || model.had("restore", tenant.name, Infinity)) return;
   const isSaved = page.synced && page.pendingDurable === 0;
   const lacking: Item[] = [];
+  const unplaced: Item[] = [];
   for (const item of model.of(tenant, "edit")) {
     if (mustBeAbsent(item)) continue;
     if (!reflects(edits, item)) {
@@ -27,17 +28,18 @@ export function checkDocument(stage: Stage, visit: Visit): void {
     }
     if (isSaved && !item.isConfirmed && item.device === device && item.user === visit.user)
       checkSaved(stage, visit, item);
-    const needsPlace = item.durableAtMs && !item.place && !item.reversal && page.durable;
-    // During a catch-up, `durableDoc` has records beyond `durable`.
-    if (
-      needsPlace &&
-      page.completeness !== "indexed" &&
-      page.durableDoc.getMap().has(item.text) &&
-      !model.had("lie", device)
-    )
-      item.place = visit.place;
+    if (item.durableAtMs && !item.place && !item.reversal) unplaced.push(item);
   }
+  if (unplaced.length > 0 && !model.had("lie", device)) notePlaces(visit, unplaced);
   if (lacking.length > 0) checkCompleteness(stage, visit, lacking);
+}
+
+function notePlaces(visit: Visit, items: Item[]): void {
+  const { page } = visit;
+  // During a catch-up, `durableDoc` has records beyond `durable`.
+  if (!page.durable || page.completeness === "indexed") return;
+  const verified = page.durableDoc.getMap();
+  for (const item of items) if (verified.has(item.text)) item.place = visit.place;
 }
 
 /** A page says "Saved", and shows an edit of its user and device that no page has called durable yet. */
