@@ -3,7 +3,7 @@
  * Before it issues grants, the owner sometimes stores where the stream ends. Every later record is younger than that.
  * The head is a claim, but it only ever makes readers refuse a floor.
  */
-import { bytesToHex, hexToBytes } from "../../common/hex.js";
+import { headOf, headQuery } from "../../cbqs/store/range-head.js";
 import { jsonObject } from "../../common/http.js";
 import { later, placeKey } from "../../common/place.js";
 import { adminError } from "../base/error.js";
@@ -18,10 +18,6 @@ import { storeRequest } from "./store-request.js";
 /** The clock skew that CIP-39 allows (§18). */
 const SKEW_MS = 300_000;
 const HEADS_PER_RETENTION = 16;
-/** A `RangeQuery` for no records of all lanes (`spec/RANGE-READS.md`). */
-const HEAD_QUERY = ["01", "01", "0400000000", "00", "00000000"].join("");
-/** The start of a `RangePage`. It captures the head. */
-const PAGE = /^01(.{32})/;
 
 /** The heads after which no record can have expired yet, oldest first. */
 export function youngHeads(state: StreamState): { atMs: number; point: string }[] {
@@ -62,8 +58,7 @@ function isDue(state: StreamState): boolean {
 }
 
 async function readHead(owner: Owner): Promise<string> {
-  const page = await storeRequest(owner, null, "range", hexToBytes(HEAD_QUERY));
-  const [, head] = PAGE.exec(bytesToHex(page.subarray(0, 17))) ?? [];
+  const head = headOf(await storeRequest(owner, null, "range", headQuery()));
   if (head && head !== placeKey(0, 0)) return head;
   // A standard stream without a retained record ends at its floor.
   const floor = head && jsonObject(await storeRequest(owner, null, "expiry", ""))?.undatedFloor;
