@@ -48,8 +48,10 @@ export const USAGE = `remuda stream ACTION ... [OPTIONS]
   configure NAME --set FIELD=NUMBER...
   add-member NAME USER
   remove-member NAME USER
-  confirm-members NAME USER... --yes [--admit-new]
+  confirm-members NAME USER... --yes [--admit-new] [--document DOCUMENT [--moved-from ID]... | --force]
                         replaces a lost or outdated member list; later users need add-member, unless --admit-new is given
+                        --document: any stored document, which shows that the documents will open; --force: no check
+                        --moved-from: each stream that the tenant had before its last migration, oldest first
   revoke NAME           voids every grant and rotates the data key
   close NAME --yes      cannot be undone
   usage [NAME]          the stored bytes of one stream, or of all
@@ -104,6 +106,8 @@ const OPTIONS = {
   lost: { type: "boolean" },
   force: { type: "boolean" },
   "prefer-backup": { type: "boolean" },
+  document: { type: "string" },
+  "moved-from": { type: "string", multiple: true },
   entry: { type: "string" },
   data: { type: "string" },
   database: { type: "string" },
@@ -166,11 +170,12 @@ const ACTIONS: Record<string, Action> = {
   },
   "confirm-members": {
     counts: "one or more",
-    options: ["yes", "admit-new"],
+    options: ["yes", "admit-new", "document", "moved-from", "force"],
     warning: "This admits exactly the listed users, and removes every other member.",
     async run(values, name, ...users) {
       const admin = await openStream(await ownerOptions(values, name));
-      await admin.confirmMembers(users, { admitNew: values["admit-new"] ?? false });
+      const { "admit-new": admitNew = false, "moved-from": movedFrom, document, force } = values;
+      await admin.confirmMembers(users, { admitNew, document, movedFrom, force });
       return confirm(values, name, admin, `has ${users.length} confirmed members`);
     },
   },

@@ -289,56 +289,6 @@ test("a migrated tenant keeps its documents after a loss of the state, also if i
   }
 });
 
-/** A migrated tenant with a document. While `copies.areRefused`, its provider neither stores nor gives its predecessors. */
-async function startMigrated(world: World, copies: { areRefused: boolean }) {
-  const site = startSite(world, { encrypted: true });
-  const { url: node } = world.provider();
-  world.network.wrap(node, (server) => ({
-    fetch: async (request, from) =>
-      copies.areRefused && request.url.endsWith("/certificates")
-        ? new Response(null, { status: 404 })
-        : server.fetch(request, from),
-  }));
-  await site.type("acme", "plan", "text");
-  await site.migrate("acme", { node });
-  site.owner.node = node;
-  return site;
-}
-
-test("a lost state refuses a migrated document until it can read the predecessors", async (world) => {
-  const copies = { areRefused: false };
-  const site = await startMigrated(world, copies);
-  site.goBack({ rows: new Map() });
-  copies.areRefused = true;
-  expect(await refusal(site.text("acme", "plan"))).toMatch(/^admin\/state-stale.*migration/);
-  await site.admin.createStream({ ...site.owner, name: "acme" }).then((stream) => stream.confirmMembers(["alice"]));
-  copies.areRefused = false;
-  site.deploy();
-  expect(await site.text("acme", "plan")).toBe("text");
-});
-
-test("an old copy of the state brings back predecessors that were never stored", async (world) => {
-  const copies = { areRefused: true };
-  const site = await startMigrated(world, copies);
-  const { rows } = site.backUp();
-  site.goBack({ rows: new Map() });
-  copies.areRefused = false;
-  expect(await refusal(site.type("acme", "plan", "more"))).toMatch(/^admin\/state-stale.*migration/);
-  const confirmation = await site.run(`confirm-members acme alice --yes --node ${site.owner.node}`, undefined, "new");
-  expect(confirmation).toMatchObject({ code: 0, stderr: expect.stringContaining("target of a migration") });
-  await site.admin.openStream({ ...site.owner, name: "acme", state: new MemoryState(rows) });
-  expect(await site.text("acme", "plan")).toBe("text");
-});
-
-test("another state still reads the documents of a tenant that never moved", async (world) => {
-  const site = startSite(world, { encrypted: true });
-  await site.type("acme", "plan", "text");
-  await site.say("acme", "hello");
-  await (await site.streams.get("acme")).removeMember("alice");
-  site.goBack({ rows: new Map() });
-  expect([await site.text("acme", "plan"), await site.text("acme", "new")]).toEqual(["text", ""]);
-});
-
 test("a recovery that lacked `authors` can be repeated with it", async (world) => {
   const site = startSite(world, { authors: true });
   await site.say("acme", "kept");

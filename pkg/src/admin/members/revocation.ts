@@ -10,6 +10,7 @@ import type { Instruction, StreamRecord } from "../base/types.js";
 import { publishKeys } from "../owner/key-batches.js";
 import type { Owner } from "../owner/owner.js";
 import { placeRemovals } from "../owner/removal-place.js";
+import { storeOriginal } from "../owner/stored-links.js";
 import { noteAdminKey } from "../state/facts.js";
 import { account, adoptUnexplained, countOwn, type Effects, isStale, possiblyPublished } from "../state/generation.js";
 import { migrationOf } from "../state/life-cycle.js";
@@ -141,6 +142,7 @@ export async function submitAccounted(owner: Owner, change: Change, instruction:
     if (state.isDoubted && hasEffect) countOwn(state, effects);
     if (adminKey === stream.adminKey) noteAdminKey(state, adminKey);
   });
+  await storeOriginal(owner, change, stream);
 }
 
 /** Returns null once nothing is left to do. `recipients` get the next data key. */

@@ -180,7 +180,8 @@ export class Certificates {
     const mayLack = (entry?: StoredCertificate | null): boolean =>
       !entry || (entry.tenure !== COPY_TENURE && !isUnlimited(entry.rights ?? UNRECORDED, state));
     const wanted = ids.filter((_, index) => mayLack(entries[index]));
-    const copies = await this.#copies.find(wanted);
+    // A member chooses the ids, and may name the copy of the stream's links.
+    const copies = (await this.#copies.find(wanted)).map((copy) => (copy?.key ? copy : null));
     return ids.flatMap((id, index) => joined(entries[index], copies[wanted.indexOf(id)]) ?? []);
   }
 

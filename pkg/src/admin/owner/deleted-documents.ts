@@ -13,9 +13,8 @@ const LANES_PER_REQUEST = 64;
 
 /** The nonces of a named document's lane and of its presence lane. Throws as {@link requireLocated}. */
 export async function noncesOf(owner: Owner, name: string): Promise<[string, string]> {
-  const nonces = await deriveNonces(owner, name);
-  await requireLocated(owner, laneId(owner.streamId, nonces[0]));
-  return nonces;
+  await requireLocated(owner, async () => laneId(owner.streamId, (await deriveNonces(owner, name))[0]));
+  return deriveNonces(owner, name);
 }
 
 async function deriveNonces(owner: Owner, name: string): Promise<[string, string]> {

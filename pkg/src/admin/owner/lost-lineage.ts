@@ -1,51 +1,69 @@
 /**
- * A stream whose predecessors neither the state nor the provider's copy gives. Releases up to 0.6.0 stored no copy,
- * and reading one needs the operator token.
+ * A document's lane derives from its stream's predecessors, and releases up to 0.6.0 stored those only in the state.
+ * After a loss of that state, they are unknown until a fact settles them.
  */
-import { adminError } from "../base/error.js";
+import { storeClient } from "../../cbqs/store/client.js";
+import type { RemudaError } from "../../common/error.js";
+import { adminError, nullIfLost } from "../base/error.js";
+import type { StreamRecord } from "../base/types.js";
 import { DEFAULT_LANE } from "../records/copy-lanes.js";
-import { isBlank } from "../state/state.js";
+import { isStale } from "../state/generation.js";
 import type { Owner } from "./owner.js";
+import { hasAdmitted, isLost, possibleSuccessions, recallLineage } from "./stored-links.js";
 
-const REMEDY = "run `remuda stream show NAME` with the operator token and any --state from after the migration";
+const LANES_PER_REQUEST = 64;
 
-/** Throws `admin/state-stale` if the stream lacks a document's `lane`, and may have that document in another one. */
-export async function requireLocated(owner: Owner, lane: string): Promise<void> {
-  if (!(await mayLackPredecessors(owner))) return;
-  const lanes = await unnamedLanes(owner);
-  if (lanes.length === 0 || lanes.includes(lane)) return;
-  throw adminError(
-    "admin/state-stale",
-    `${owner.streamId} may have this document from a migration that the state lacks; pass \`token\`, or ${REMEDY}`,
-  );
+/** Throws `admin/state-stale` if the stream may have a document in another lane than the one that `locate` gives. */
+export async function requireLocated(owner: Owner, locate: () => Promise<string>): Promise<void> {
+  if (!isLost(await owner.state.load())) return;
+  if (await knowsPredecessors(owner, (await owner.read()).stream)) return;
+  const lanes = await documentLanes(owner);
+  if (lanes.size > 0 && !lanes.has(await locate())) throw unknownPredecessors(owner);
 }
 
-/** A refusal would also lock out the members of a tenant that has no documents. */
-export async function warnOfLostPredecessors(owner: Owner): Promise<void> {
-  if (!(await mayLackPredecessors(owner))) return;
-  console.warn(
-    `remuda: If ${owner.streamId} is the target of a migration, its documents will open empty. Before you start your servers, ${REMEDY}.`,
-  );
+/** Throws `admin/state-stale` if members might find the stream's documents empty. Read `stream` before the call. */
+export async function requireLineage(owner: Owner, stream: StreamRecord): Promise<void> {
+  if (await knowsPredecessors(owner, stream)) return;
+  if ((await documentLanes(owner)).size > 0) throw unknownPredecessors(owner);
 }
 
-/**
- * A succession voids the grants and keeps the data key, whereas a removal replaces both.
- * Without encryption, or after a change of the admin key, the generations do not show a succession.
- */
-async function mayLackPredecessors(owner: Owner): Promise<boolean> {
-  const state = await owner.state.load();
-  const isLost = owner.state.isDurable && (isBlank(state) || state.isStale);
-  if (!isLost || state.redirection || owner.hasEarlierAdminSeeds) return false;
-  const { deliveryClass, encrypted, authorizationGeneration, encryptionGeneration } = (await owner.read()).stream;
-  return deliveryClass === "fast" && encrypted && authorizationGeneration > encryptionGeneration + 1n;
-}
-
-/** A named lane carries its nonce as its metadata hash, and is no document's. */
-function unnamedLanes(owner: Owner): Promise<string[]> {
+/** The unnamed lanes that have content. Only Remuda's provider says which lanes are empty. */
+export function documentLanes(owner: Owner): Promise<Set<string>> {
   return owner.withClient(async (remuda) => {
-    const lanes: string[] = [];
+    const unnamed: string[] = [];
+    // A named lane carries its nonce as its metadata hash.
     for await (const { lane, metadataHash } of remuda.lanes())
-      if (lane !== DEFAULT_LANE && (await remuda.laneId(metadataHash)) !== lane) lanes.push(lane);
-    return lanes;
+      if (lane !== DEFAULT_LANE && (await remuda.laneId(metadataHash)) !== lane) unnamed.push(lane);
+    if (owner.chain.isIndependent) return new Set(unnamed);
+    const written = new Set<string>();
+    for (let from = 0; from < unnamed.length; from += LANES_PER_REQUEST) {
+      const { lanes } = await storeClient(remuda).heads({ lanes: unnamed.slice(from, from + LANES_PER_REQUEST) });
+      for (const { lane, last, snapshot } of lanes) if (last || snapshot) written.add(lane);
+    }
+    return written;
   });
+}
+
+async function knowsPredecessors(owner: Owner, stream: StreamRecord): Promise<boolean> {
+  if (!owner.state.isDurable || stream.deliveryClass !== "fast" || stream.status !== "active") return true;
+  const state = await owner.state.load();
+  if (hasAdmitted(state) || !isStale(state, stream) || possibleSuccessions(stream) <= 0) return true;
+  if (await recallLineage(owner)) return true;
+  const [first] = state.redirection?.predecessors ?? [];
+  return first !== undefined && isFirstOfTenant(owner.of(first.streamId));
+}
+
+/** The links of closed streams give a tenant's recoveries at this provider, but not a migration before them. */
+async function isFirstOfTenant({ state, chain, streamId }: Owner): Promise<boolean> {
+  if (!isLost(await state.load())) return true;
+  const found = await chain.find(streamId).catch(nullIfLost);
+  // Only a complete list names a stream of another provider. A recovery voids the grants of its source once.
+  return !found || possibleSuccessions(found.stream) <= 1;
+}
+
+function unknownPredecessors({ streamId }: Owner): RemudaError {
+  return adminError(
+    "admin/state-stale",
+    `it does not say whether a migration brought the documents of ${streamId}, so they could open empty; pass the operator token, and confirm with --document NAME for any stored document, plus --moved-from ID if the tenant has moved (--force skips this check)`,
+  );
 }

@@ -86,7 +86,7 @@ export class Owner {
     if (mayHaveLinks(stream)) await recallMissedLinks(this, stream);
     await this.pin(stream);
     await this.opening?.record(this, stream);
-    if (!isClosed(stream)) await storeMissingLinks(this);
+    if (!isClosed(stream)) await storeMissingLinks(this, stream);
     this.#isRegistered = true;
     return true;
   }

@@ -89,7 +89,7 @@ export interface StreamState {
   copyLease?: { holder: string; renewals: number };
   /** Present if this stream has replaced another. */
   redirection?: Redirection;
-  /** The provider has an encrypted copy of `redirection`. */
+  /** The provider has an encrypted copy of `redirection`, or of the fact that there is none. */
   hasStoredLinks?: true;
   /** The configuration that the owner has last set. A copy takes its retention, and a recovery without the provider all of it. */
   config?: Record<string, number>;

@@ -25,7 +25,6 @@ import type { DeletedDocument, DocumentName } from "../owner/documents.js";
 import { deleteDocument } from "../owner/documents.js";
 import { acceptGap } from "../owner/expiry.js";
 import { publishKeys } from "../owner/key-batches.js";
-import { warnOfLostPredecessors } from "../owner/lost-lineage.js";
 import type { Owner } from "../owner/owner.js";
 import { override, ownerToConfigure } from "../owner/settings.js";
 import type { GrantRequest } from "../provider/grants.js";
@@ -37,6 +36,7 @@ import { awaitedBy, markClosed, migrationOf, successorOf, withoutClosing } from 
 import { checkUser, checkUsers, confirmList, markAdmitted, markRemoved, memberOf } from "../state/members.js";
 import { deletedStream, findCurrent, requireArrived, requireInCharge, requireNotDeleted } from "../state/standing.js";
 import { type Change, isBlank, type Member, type StateFile } from "../state/state.js";
+import { checkLineage, confirmLineage, type LineageOptions } from "./confirm-lineage.js";
 import { deleteSelected, replacedHere } from "./delete-stream.js";
 
 /**
@@ -186,14 +186,19 @@ export class StreamAdmin {
    * A forgotten removal would look like a new user, so later users need `addMember`.
    * Pass `admitNew` only if your `authorize` itself refuses everybody who was removed.
    */
-  confirmMembers(users: readonly string[], options: { admitNew?: boolean } & RevocationOptions = {}): Promise<void> {
+  confirmMembers(
+    users: readonly string[],
+    options: { admitNew?: boolean } & LineageOptions & RevocationOptions = {},
+  ): Promise<void> {
     return abortable(options, async () => {
       const [listed, { admitNew = false }] = [checkUsers(users, "users"), options];
       if (typeof admitNew !== "boolean") throw invalid("admitNew", "true or false", admitNew);
       this.#requireDurable();
+      const lineage = checkLineage(options);
       const { owner } = await this.latest();
-      await owner.register((await owner.read()).stream, isBlank(await owner.state.load()));
-      await warnOfLostPredecessors(owner);
+      const { stream } = await owner.read();
+      await owner.register(stream, isBlank(await owner.state.load()));
+      await confirmLineage(owner, stream, lineage);
       await this.#changeMembers(options, (owner, change) =>
         revoke(
           owner,

@@ -1,6 +1,5 @@
 /** Handing a tenant to its next stream: the settings, the members, the owner's decisions and the signed redirection. */
 import { placeMapsMessage } from "../../access/place-map.js";
-import { redirectionMessage } from "../../access/redirection.js";
 import type { Redirection } from "../../access/types.js";
 import { defaultConfig, keepsHistory } from "../base/config.js";
 import { inheritAdminKey } from "../members/admin-key.js";
@@ -8,7 +7,7 @@ import { revoke } from "../members/revocation.js";
 import { inheritDeletions } from "../owner/deleted-documents.js";
 import type { Owner } from "../owner/owner.js";
 import { configure, inheritConfigured, pick } from "../owner/settings.js";
-import { storeRedirection } from "../owner/stored-links.js";
+import { signPredecessors, storeRedirection } from "../owner/stored-links.js";
 import { withMap } from "../records/copy-places.js";
 import { retentionOf } from "../state/facts.js";
 import { migrationOf, stopAwaiting } from "../state/life-cycle.js";
@@ -22,15 +21,12 @@ export async function signRedirection(
   to: { context: string; streamId: string },
   isCopiedById: boolean,
 ): Promise<Redirection> {
-  const statement = {
-    predecessors: [...(old.redirection?.predecessors ?? []), { streamId: signer.streamId, isCopiedById }],
-    issuedAtMs: Date.now(),
-  };
-  const redirection = { ...statement, signatures: await signer.signAsAdmin(redirectionMessage(to, statement)) };
+  const predecessors = [...(old.redirection?.predecessors ?? []), { streamId: signer.streamId, isCopiedById }];
+  const redirection = await signPredecessors(signer, to, predecessors);
   const { target, places } = migrationOf(old.life) ?? {};
   if (!places || target !== to.streamId) return redirection;
   const maps = withMap(old.redirection?.places?.maps, { streamId: signer.streamId, ...places });
-  const signatures = await signer.signAsAdmin(placeMapsMessage(to, statement.issuedAtMs, maps));
+  const signatures = await signer.signAsAdmin(placeMapsMessage(to, redirection.issuedAtMs, maps));
   return { ...redirection, places: { maps, signatures } };
 }
 
@@ -60,6 +56,7 @@ export async function succeed(signer: Owner, old: StreamState, to: StreamAdmin, 
     if (old.isListOnly) state.isListOnly = true;
     if (old.indexedMembers !== undefined && old.name === state.name) state.indexedMembers ??= 0;
     state.redirection = redirection;
+    delete state.hasStoredLinks;
   };
   // The new generation shows on the chain that the stream has state, so a loss of that state is noticed.
   await to.state.exclusive((change) => revoke(to.owner, change, inherit, { keepsKey: true }));
