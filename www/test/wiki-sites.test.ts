@@ -1,5 +1,5 @@
 // @vitest-environment happy-dom
-/** The Markdown of VitePress and Docusaurus gives the same page as its plain equivalent. */
+/** The Markdown of VitePress, Docusaurus and MkDocs gives the same page as its plain equivalent. */
 import { expect, it } from "vitest";
 import { readMarkdown } from "../wiki/markdown/read.js";
 import { folder, Wiki } from "./memory-wiki.js";
@@ -43,6 +43,23 @@ it.each([
     "[\\_fee.md](./_fee.md)\n\n[b.md](./b.md)\n\n[c.js](/c.js)",
   ],
   ["| a |\n|-|\n| Or <ul><li>b</li><li>`c`</li></ul> |", "| a |\n|-|\n| Or <br>• b<br>• `c` |"],
+  ["a\n!!! note\n    See [b](c).\n\n    d\ne", "a\n\n> [!note]\n> See [b](c).\n>\n> d\n\ne"],
+  ['!!! Tip inline end "Say "hi""\n\n    a\n???+ bug ""\n    b', '> [!tip] Say "hi"\n> a\n\n> [!bug]\n> b'],
+  ['!!!warning Mind this\n  a\n\n!!! info "Only a title"', "> [!warning] Mind this\n> a\n\n> [!info] Only a title"],
+  ["??? note\n\n\t```make\n\ta:\n\t\tb\n\t```\n    c", "> [!note]\n> ```make\n> a:\n> \tb\n> ```\n> c"],
+  ["!!! note\n\n        code\n\n    - a\n        - b", "> [!note]\n>\n>     code\n>\n> - a\n>   - b"],
+  ["!!! note\n    ```\n    !!! tip\nb\n    ```\nc", "> [!note]\n> ```\n> !!! tip\n> b\n> ```\n\nc"],
+  ['a\n=== "C++"\n\n    b\n\n===+ ":material-apple: Mac"\n    c', "a\n\n**C++**\n\nb\n\n**Mac**\n\nc"],
+  [
+    '!!! example\n\n    === "A"\n\n        !!! tip\n            a\n\n    === "B"\n\n        | b |\n        |-|',
+    "> [!example]\n>\n> **A**\n> > [!tip]\n> > a\n>\n> **B**\n>\n> | b |\n> |-|",
+  ],
+  ["1. a\n\n    !!! tip\n\n        b\n\n    c\n2. d", "1. a\n   > [!tip]\n   > b\n\n   c\n2. d"],
+  ["- !!! tip\n\n      a\n- b", "- > [!tip]\n  > a\n- b"],
+  ["> a\n>\n> !!! tip\n>\n>     b\n\nc", "> a\n> > [!tip]\n> > b\n\nc"],
+  ["Term\n\n:   a\n\n    !!! tip\n        b", "Term\n\na\n> [!tip]\n> b"],
+  ["//// tab | A\n/// tip | Hi\n    open: true\n\na\n///\n////\nb", "**A**\n> [!tip] Hi\n> a\n\nb"],
+  ['--8<-- "parts/a.md"', "[a.md](parts/a.md)"],
 ])("%j is converted", (site, plain) => {
   expect(imported(site).blocks).toEqual(readMarkdown(plain).blocks);
 });
@@ -52,6 +69,9 @@ it.each([
   "    :::tip\n    a\n    :::",
   "::: module.name\n\n:::",
   'Write `<Badge text="a" />`, and\nimport duties from Spain.',
+  '```md\n!!! note\n\n    a\n=== "b"\n```',
+  "    !!! note\n        a",
+  "!!! do not touch !!!\n\n??? who knows\n\nTitle\n===",
   "<String> is a type",
   "export duties are due",
   '<Video id="7" />',

@@ -1,7 +1,12 @@
-/** Rewrites the containers and components of VitePress and Docusaurus as plain Markdown. */
+/** Rewrites the containers and components of VitePress, Docusaurus and MkDocs as plain Markdown. */
 import type * as Md from "mdast";
+import { BLOCK_OPTION, BODY_INDENT, expandIndent, mkdocsOpening } from "./mkdocs.js";
 
 const FENCE = /^(?:(?:[-*+]|\d+[.)])\s+)?(`{3,}(?=[^`]*$)|~{3,})\s*(.*)$/;
+const QUOTE = /^\s*> ?/;
+const BULLET = /^(?:[-*+]|\d+[.)]) {1,4}/;
+/** The text of a definition list, whose further blocks are indented. */
+const DEFINITION = /^: {3}(?=\S)/;
 const CONTAINER = /^(:{3,})\s*([a-z][\w-]{0,39})(?=$|[\s[{])\s*(.*)$/i;
 const CALLOUTS = /^(tip|note|info|warning|danger|caution|important|details)$/i;
 /** These containers only group their content. */
@@ -21,8 +26,8 @@ const BUILD_ONLY = [
   // A component that has no text, such as a table of contents.
   /^<[A-Z]\w*[a-z]\w*(\s[^<>"']*)?\/>(?=[ \t]*(\n|$))/,
 ];
-/** VitePress puts a Markdown file or a code file in the place of these lines. */
-const INCLUDE = /^(?:<!--\s*@include:\s*|<<<\s+)@?([^\s<>{#]+\.\w+)/;
+/** VitePress and MkDocs put a Markdown file or a code file in the place of these lines. */
+const INCLUDE = /^(?:<!--\s*@include:\s*|<<<\s+|-+8<-+\s+["'])@?([^\s<>{#]+\.\w+)/;
 /** Docusaurus imports a Markdown file as a component. */
 const PARTIAL = /^import (\w+) from ["'](?:@site)?([^"'<>]+\.mdx?)["']/gm;
 /** A label or a component around a few words. */
@@ -34,7 +39,7 @@ const MAX_LINES = 100;
 const MAX_DEPTH = 20;
 
 interface Frame {
-  /** The colons or the tag that end it. */
+  /** The colons, slashes or tag that end it. Empty if it ends with its indentation. */
   end: string;
   isQuote: boolean;
   /** The indentation of its first line, and of its content. MDX has no indented code, so authors indent content freely. */
@@ -77,7 +82,7 @@ class Rewriter {
   ) {
     this.#lines = source.split("\n");
     for (const [at, line] of this.#lines.entries())
-      for (const [end] of line.trimEnd().matchAll(/<\/\w+>|:::$/g)) this.#lastEnds.set(end, at);
+      for (const [end] of line.trimEnd().matchAll(/<\/\w+>|:::$|\/{3}$/g)) this.#lastEnds.set(end, at);
     for (const [, name, path] of source.matchAll(PARTIAL)) this.#partials.set(name, path);
     const pending: Md.Nodes[] = [tree];
     for (const node of pending) {
@@ -92,7 +97,7 @@ class Rewriter {
   }
 
   run(): string {
-    while (this.#at < this.#lines.length) this.#line(this.#lines[this.#at] as string);
+    while (this.#at < this.#lines.length) this.#line(this.#leaveIndented(this.#lines[this.#at] as string));
     return this.#output.join("\n");
   }
 
@@ -115,12 +120,61 @@ class Rewriter {
     } else if (
       this.#close(text, margin) ||
       this.#container(text, margin) ||
+      this.#mkdocs(text, line) ||
+      this.#definition(text, margin) ||
+      this.#quote(text, margin) ||
       this.#include(text, margin) ||
       this.#component(text, margin)
     )
       return;
     else this.#emit(inline(line));
     this.#at++;
+  }
+
+  /** Ends the frames whose indentation the line lacks. Returns the line, with spaces for the indentation of the others. */
+  #leaveIndented(line: string): string {
+    const width = line.trim() ? indentOf(expandIndent(line)) : Infinity;
+    const depth = this.#frames.findIndex(({ end, margin }) => !end && width <= margin);
+    // Authors often leave the lines of a code block unindented.
+    if (depth >= 0 && !this.#fence) {
+      this.#frames.length = depth;
+      this.#emit("");
+    }
+    const inner = this.#frames.filter(({ end }) => !end).at(-1);
+    return inner ? expandIndent(line, inner.margin + BODY_INDENT) : line;
+  }
+
+  #mkdocs(text: string, line: string): boolean {
+    const [bullet = ""] = BULLET.exec(text) ?? [];
+    const margin = indentOf(expandIndent(line)) + bullet.length;
+    const hasBody = (): boolean => {
+      const next = this.#lines.slice(this.#at + 1, this.#at + MAX_LINES).find((it) => it.trim());
+      return indentOf(expandIndent(next ?? "")) > margin;
+    };
+    const opening = mkdocsOpening(text.slice(bullet.length), hasBody);
+    if (!opening || (opening.end && !this.#endsLater("///")) || this.#frames.length > MAX_DEPTH) return false;
+    this.#open(opening.end, margin, opening.callout, opening.title, bullet);
+    this.#at++;
+    while (opening.end && BLOCK_OPTION.test(this.#lines[this.#at]?.slice(margin) ?? ""))
+      this.notes.add(`Code for the site's build was left out: ${this.#lines[this.#at++]?.trim()}`);
+    return true;
+  }
+
+  /** From a note or a tab on, a quote is read as an indented frame. */
+  #quote(text: string, margin: number): boolean {
+    const isOpening = text.startsWith(">") && mkdocsOpening(text.slice(1).trim(), () => false);
+    if (!isOpening || this.#frames.length > MAX_DEPTH) return false;
+    const indent = margin + BODY_INDENT;
+    for (let at = this.#at; QUOTE.test(this.#lines[at] ?? ""); at++)
+      this.#lines[at] = (this.#lines[at] as string).replace(QUOTE, " ".repeat(indent));
+    this.#frames.push({ end: "", margin, indent, isQuote: true });
+    return true;
+  }
+
+  #definition(text: string, margin: number): boolean {
+    if (!DEFINITION.test(text) || this.#frames.length > MAX_DEPTH) return false;
+    this.#open("", margin, "");
+    return this.#take(":", margin + BODY_INDENT);
   }
 
   /** A fence can name its file, or its tab in a code group. */
@@ -141,7 +195,11 @@ class Rewriter {
     const ends = this.#frames.map(({ end }) => end);
     const [colons] = /^:{3,}$/.exec(text) ?? [];
     const isEnd = (end: string): boolean =>
-      colons ? end === colons || (!ends.includes(colons) && end[0] === ":") : end[0] === "<" && text.startsWith(end);
+      colons
+        ? end === colons || (!ends.includes(colons) && end[0] === ":")
+        : end[0] === "<"
+          ? text.startsWith(end)
+          : end !== "" && text === end;
     const depth = ends.map(isEnd).lastIndexOf(true);
     if (depth >= 0) {
       this.#frames.length = depth;
@@ -212,10 +270,10 @@ class Rewriter {
   }
 
   /** Without a `callout`, the content joins the text around it. */
-  #open(end: string, margin: number, callout: string, title = ""): void {
+  #open(end: string, margin: number, callout: string, title = "", bullet = ""): void {
     this.#emit("");
-    this.#emit(" ".repeat(margin) + (callout ? `> [!${callout.toLowerCase()}] ${title}` : bold(title)));
-    this.#frames.push({ end, margin, isQuote: callout !== "" });
+    this.#emit(bullet.padStart(margin) + (callout ? `> [!${callout.toLowerCase()}] ${title}` : bold(title)));
+    this.#frames.push({ end, margin, isQuote: callout !== "", ...(!end && { indent: margin + BODY_INDENT }) });
     this.#emit("");
   }
 
