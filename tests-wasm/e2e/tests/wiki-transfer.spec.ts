@@ -96,6 +96,32 @@ test("an offline import is sent later, and a reload says that it has cut another
   await (await team.join("Ben", await ada.invite())).sees("High at noon.");
 });
 
+test("each visit after a crash says that the import was cut short, until that is dismissed", async ({ team }) => {
+  const ada = await team.join("Ada", team.ownerLink);
+  const buffer = Buffer.from([0xf0, 0xd2, 0xc9, 0xd7, 0xc5, 0xd4]);
+  await ada.part("more").click();
+  await ada.choose(ada.part("import"), { name: "Old.md", mimeType: "text/markdown", buffer });
+  await expect(ada.part("encoding")).toBeVisible();
+  const next = await ada.context.newPage();
+  const note = next.getByTestId("note");
+  const visit = async (): Promise<void> => {
+    await next.goto(team.url);
+    await expect(next.locator("body")).toHaveAttribute("data-state", "connected");
+  };
+  await visit();
+  await expect(note, "the import is still running").toBeHidden();
+  await next.goto("about:blank");
+  await expect(ada.page.goto("chrome://crash")).rejects.toThrow();
+  for (let count = 0; count < 2; count++) {
+    await visit();
+    await expect(note).toContainText("The import was interrupted");
+  }
+  await note.getByRole("button", { name: "Dismiss" }).click();
+  await expect(note).toBeHidden();
+  await visit();
+  await expect(note).toBeHidden();
+});
+
 test("1,000 pages import with progress, and the badge never says Not saved", async ({ team, programs }) => {
   test.skip(!FULL, "the provider creates 256 lanes a minute");
   test.setTimeout(900_000);
