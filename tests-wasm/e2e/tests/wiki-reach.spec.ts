@@ -37,7 +37,7 @@ test("the keyboard reaches everything, and nothing drops out of view", async ({ 
     await editor.focus();
     await ada.paste({ "text/plain": `| one | [up](${new URL(parent).hash}) |\n| --- | --- |\n| two | three |` });
     for (const [cell, ...keys] of [
-      ["three", "Tab"],
+      ["three", "Escape", "Tab"],
       ["one", "Escape", "Tab"],
     ]) {
       await expect(async () => {

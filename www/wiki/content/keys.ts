@@ -19,16 +19,14 @@ export const NavigationKeys = Extension.create<{ files: FileStore }>({
     };
   },
   addProseMirrorPlugins() {
-    const { editor } = this;
     let isEscaped = false;
     /** Returning true hides the key from the editor, so the browser moves the focus. */
-    const keydown = ({ dom }: EditorView, { key, shiftKey, target }: KeyboardEvent): boolean => {
+    const keydown = ({ dom }: EditorView, { key, target }: KeyboardEvent): boolean => {
       const wasEscaped = isEscaped;
       if (key !== "Shift") isEscaped = key === "Escape";
       // The checkbox of a task takes its own keys.
       if (target instanceof HTMLInputElement && dom.contains(target)) return true;
-      if (key !== "Tab") return false;
-      return wasEscaped || (!shiftKey && editor.isActive("table") && !editor.can().goToNextCell());
+      return key === "Tab" && wasEscaped;
     };
     const mousedown = (): void => {
       isEscaped = false;
