@@ -3,7 +3,10 @@
 import { expect, it, vi } from "vitest";
 import { type Mix, playHistory } from "./editing/history.js";
 
-const SEEDS = process.env.REMUDA_FULL === "1" ? { all: "1-2000", moves: "1-400" } : { all: "1-40", moves: "1-10" };
+const SEEDS =
+  process.env.REMUDA_FULL === "1"
+    ? { all: "1-2000", moves: "1-400", cuts: "1-300" }
+    : { all: "1-40", moves: "1-10", cuts: "1-5" };
 
 vi.useFakeTimers({ toFake: ["Date", "setTimeout", "clearTimeout"] });
 

@@ -8,13 +8,11 @@ import { layoutOf } from "../wiki/binding/layout.js";
 import { patch } from "../wiki/binding/patch.js";
 import { CONTENT } from "../wiki/content/schema.js";
 import { History } from "../wiki/history/versions.js";
-import { writeMarkdown } from "../wiki/markdown/write.js";
 import { discardStranded, showStranded } from "../wiki/merges/stranded.js";
 import { TEXT } from "../wiki/names.js";
-import { contentOf } from "../wiki/text.js";
 import { TitleField } from "../wiki/title-field.js";
 import { LANE, Member, sync } from "./editing/member.js";
-import { type Source, storedPage } from "./editing/pages.js";
+import { type Source, shown, storedPage } from "./editing/pages.js";
 
 const PROSE = "<p>First.</p><p>Rent. Fuel.</p><p>Last.</p>";
 const LIST = "<ul><li>Milk</li><li>Bread</li><li>Tea</li></ul>";
@@ -27,16 +25,6 @@ const editors: Editor[] = [];
 afterEach(() => {
   for (const editor of editors.splice(0)) editor.destroy();
 });
-
-/** Markdown on one line. */
-const shown = ({ doc }: { doc: Y.Doc }): string =>
-  writeMarkdown("T", contentOf(doc))
-    .slice(4)
-    .replace(/^[|\- ]+-[|\- ]+$/gm, "")
-    .replace(/ *\| */g, "|")
-    .replaceAll("&#x20;", "")
-    .trim()
-    .replace(/\n+/g, " / ");
 
 type Action = (member: Member) => unknown;
 const append: Action = (it) => it.at("Fuel.").type(" More.");

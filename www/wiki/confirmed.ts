@@ -7,6 +7,7 @@ import { Plugin, PluginKey } from "@tiptap/pm/state";
 import { Decoration, DecorationSet } from "@tiptap/pm/view";
 import type { EditorView } from "@tiptap/pm/view";
 import type * as Y from "yjs";
+import { readSelection } from "./binding/input.js";
 import { contentOf } from "./text.js";
 
 const KEY = new PluginKey<DecorationSet>("confirmations");
@@ -30,6 +31,7 @@ export function mark(view: EditorView, live: Y.Doc, confirmed: Y.Doc): { confirm
   const blocks = (page: Y.Doc): string[] => (contentOf(page).content ?? []).map((block) => JSON.stringify(block));
   const known = new Set(blocks(confirmed));
   const states = blocks(live).map((block) => known.has(block));
+  readSelection(view);
   const { doc } = view.state;
   const marks: Decoration[] = [];
   doc.forEach((node, offset, index) => {

@@ -25,11 +25,12 @@ const HTML = `<p>###</p><p>#<br>#</p><ul><li><p>##</p></li><li><p>#</p></li><li>
 const PAGES = (["imported", "pasted"] as const).map((source) => storedPage(HTML, source, "w90;w91;"));
 
 const FREQUENT: StepName[] = ["type", "type", "type", "typeOn", "typeOn", "newBlock", "undo"];
-const GENERAL = (Object.keys(STEPS) as StepName[]).filter((name) => name !== "moveTask");
+const GENERAL = (Object.keys(STEPS) as StepName[]).filter((name) => !/^move./.test(name));
 /** The steps to choose from. Among all steps, a move rarely meets an edit of the same block. */
 const MIXES = {
   all: [...GENERAL, ...FREQUENT, ...FREQUENT, ...FREQUENT],
   moves: ["moveTask", "moveTask", "move", "tick", "tick", "tasks", "delete", "type", "type", "undo"],
+  cuts: ["moveWords", "moveRange", "delete", "type", "type", "typeOn", "newBlock", "split", "undo"],
 } satisfies Record<string, StepName[]>;
 export type Mix = keyof typeof MIXES;
 const MOVES = /^(move|merge)/;

@@ -64,6 +64,21 @@ export class Member {
     return this;
   }
 
+  /** Selects from the start of one text to the end of another. */
+  select(first: string, last = first): this {
+    const { from } = this.at(first, "start").editor.state.selection;
+    const { to } = this.at(last).editor.state.selection;
+    return this.run((chain) => chain.setTextSelection({ from, to }));
+  }
+
+  /** Returns the clipboard's HTML. */
+  cutSelection(): string {
+    const { view, state } = this.editor;
+    const { dom } = view.serializeForClipboard(state.selection.content());
+    view.dispatch(state.tr.deleteSelection().setMeta("uiEvent", "cut"));
+    return dom.innerHTML;
+  }
+
   run(commands: (chain: ChainedCommands) => ChainedCommands): this {
     commands(this.editor.chain()).run();
     return this;

@@ -3,11 +3,23 @@ import { prosemirrorToYXmlFragment } from "@tiptap/y-tiptap";
 import * as Y from "yjs";
 import { Catalog } from "../../wiki/catalog.js";
 import { CONTENT, SCHEMA } from "../../wiki/content/schema.js";
+import { writeMarkdown } from "../../wiki/markdown/write.js";
 import { TEXT } from "../../wiki/names.js";
+import { contentOf } from "../../wiki/text.js";
 import { LANE, Member } from "./member.js";
 
 /** An `imported` page is stored as every earlier release stored its pages. */
 export type Source = "imported" | "pasted";
+
+/** Markdown on one line. */
+export const shown = ({ doc }: { doc: Y.Doc }): string =>
+  writeMarkdown("T", contentOf(doc))
+    .slice(4)
+    .replace(/^[|\- ]+-[|\- ]+$/gm, "")
+    .replace(/ *\| */g, "|")
+    .replaceAll("&#x20;", "")
+    .trim()
+    .replace(/\n+/g, " / ");
 
 export function storedPage(html: string, source: Source, title = "Plan"): Y.Doc {
   const doc = new Y.Doc();

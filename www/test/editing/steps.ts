@@ -80,6 +80,21 @@ export const STEPS = {
     const slice = click(member, dice).cut();
     atEnd(member, dice).press("Enter").paste(slice);
   },
+  moveWords(member, dice) {
+    const { $from, to } = select(member, dice).editor.state.selection;
+    const range = { from: $from.pos, to: Math.min(to, $from.end()) };
+    const slice = member.page.slice(range.from, range.to);
+    member.run((chain) => chain.setTextSelection(range)).cutSelection();
+    click(member, dice).paste(slice);
+  },
+  moveRange(member, dice) {
+    const slice = select(member, dice).editor.state.selection.content();
+    member.cutSelection();
+    member
+      .run((chain) => chain.setTextSelection(member.page.content.size))
+      .press("Enter")
+      .paste(slice);
+  },
   moveTask(member, dice) {
     const slice = click(member, dice, TASK).cut();
     if (dice.pick([true, false])) member.press("Backspace");

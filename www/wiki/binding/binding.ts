@@ -1,10 +1,13 @@
 /** Keeps an editor and a stored page equal, and gives the editor its undo. */
-import { type Command, Extension } from "@tiptap/core";
+import { type Command, type Editor, Extension } from "@tiptap/core";
 import { type EditorState, Plugin, TextSelection, type Transaction } from "@tiptap/pm/state";
 import type { EditorView } from "@tiptap/pm/view";
+import { uint32 } from "lib0/random";
 import type * as Y from "yjs";
 import { type Bookmarks, bookmarksAt, positionOf } from "./bookmarks.js";
-import { type Change, Edit } from "./edit.js";
+import { keepColumn } from "./column.js";
+import { type Change, type Edit, editPage } from "./edit.js";
+import { afterComposition, forkOf, readSelection } from "./input.js";
 import { jsonOf } from "./json.js";
 import { type Box, type Layout, layoutOf } from "./layout.js";
 import { Moves } from "./moves.js";
@@ -26,6 +29,11 @@ interface UndoStep {
   selection: Bookmarks | null;
 }
 
+const bindings = new WeakMap<Editor, Binding>();
+
+/** The layout that an editor with `pageBinding` shows. During a composition, it lacks the teammates' latest edits. */
+export const shownLayout = (editor: Editor): Layout => (bindings.get(editor) as Binding).layout;
+
 export function pageBinding(doc: Y.Doc): Extension {
   const binding = new Binding(doc);
   const command =
@@ -40,6 +48,7 @@ export function pageBinding(doc: Y.Doc): Extension {
     name: "pageBinding",
     priority: 1_000,
     onBeforeCreate() {
+      bindings.set(this.editor, binding);
       this.editor.options.content = jsonOf(layoutOf(doc).root);
     },
     addCommands: () => ({ undo: command("undo"), redo: command("redo") }),
@@ -48,7 +57,7 @@ export function pageBinding(doc: Y.Doc): Extension {
       "Mod-y": ({ editor }) => editor.commands.redo(),
       "Shift-Mod-z": ({ editor }) => editor.commands.redo(),
     }),
-    addProseMirrorPlugins: () => [binding.plugin],
+    addProseMirrorPlugins: () => [binding.plugin, keepColumn()],
   });
 }
 
@@ -63,6 +72,9 @@ class Binding {
   #selection: Bookmarks | null = null;
   #activity: "idle" | "writing" | "drawing" = "idle";
   #editedAtMs = -Infinity;
+  /** A redraw would end an input method's composition. The editor works on a fork of the page until the word is finished. */
+  #fork: { doc: Y.Doc; cancelWait(): void } | null = null;
+  readonly #forkClient = uint32();
 
   constructor(private readonly doc: Y.Doc) {
     this.#layout = layoutOf(doc);
@@ -87,23 +99,63 @@ class Binding {
       },
     },
     view: (view) => {
-      const follow = (): void => {
-        if (this.#activity !== "idle") return;
-        const layout = layoutOf(this.doc);
-        const behind = layout === this.#layout ? layout.revision.number - this.#revision : Infinity;
-        if (behind > 0) this.#draw(view, view.state.tr, behind === 1 ? layout.revision.blocks : undefined);
-      };
+      const prepare = (transaction: Y.Transaction): void => this.#prepare(view, transaction);
+      const follow = (): void => this.#follow(view);
       this.#noteSelection(view.state);
+      this.doc.on("beforeTransaction", prepare);
       this.doc.on("afterTransaction", follow);
       return {
         update: (_, before) => this.#update(view, before),
-        destroy: () => this.doc.off("afterTransaction", follow),
+        destroy: () => {
+          this.doc.off("beforeTransaction", prepare);
+          this.doc.off("afterTransaction", follow);
+          this.#fork?.cancelWait();
+        },
       };
     },
   });
 
+  get layout(): Layout {
+    return this.#layout;
+  }
+
+  /** The document that the editor shows and edits. */
+  get #shown(): Y.Doc {
+    return this.#fork?.doc ?? this.doc;
+  }
+
+  /** Runs while the layout still matches the editor. */
+  #prepare(view: EditorView, { local, origin }: Y.Transaction): void {
+    // Versions and comments have no origin. They change no text, and can be stored in the middle of an edit.
+    if (this.#activity !== "idle" || this.#fork || (local && origin === null)) return;
+    const { selection } = view.state;
+    this.#whileDrawing(() => readSelection(view));
+    if (!selection.eq(view.state.selection)) this.#noteSelection(view.state);
+    if (!view.composing) return;
+    const cancelWait = afterComposition(view, () => this.#rejoin(view));
+    this.#fork = { doc: forkOf(this.doc, this.#forkClient), cancelWait };
+    this.#readLayout();
+  }
+
+  #follow(view: EditorView): void {
+    if (this.#activity !== "idle") return;
+    const layout = layoutOf(this.#shown);
+    const behind = layout === this.#layout ? layout.revision.number - this.#revision : Infinity;
+    if (behind > 0) this.#draw(view, view.state.tr, behind === 1 ? layout.revision.blocks : undefined);
+  }
+
+  /** Shows the edits that arrived during a composition. */
+  #rejoin(view: EditorView): void {
+    if (!this.#fork) return;
+    readSelection(view);
+    this.#fork.cancelWait();
+    this.#fork = null;
+    this.#follow(view);
+  }
+
   /** Skips the steps of which teammates have left nothing. */
   takeBack(view: EditorView, direction: Direction): boolean {
+    this.#rejoin(view);
     const stack = view.editable ? this.stacks[direction] : [];
     this.#editedAtMs = -Infinity;
     this.#moves.forget();
@@ -170,11 +222,7 @@ class Binding {
   #edit(change: (edit: Edit) => void): Change[] {
     this.#activity = "writing";
     try {
-      return this.doc.transact((transaction) => {
-        const edit = new Edit(transaction, this.#layout.stored);
-        change(edit);
-        return edit.changes;
-      }, this);
+      return editPage(this.#shown, this.#layout.stored, this, change);
     } finally {
       this.#activity = "idle";
       this.#readLayout();
@@ -182,7 +230,7 @@ class Binding {
   }
 
   #readLayout(): void {
-    this.#layout = layoutOf(this.doc);
+    this.#layout = layoutOf(this.#shown);
     this.#revision = this.#layout.revision.number;
   }
 
@@ -203,9 +251,13 @@ class Binding {
       tr.setSelection(TextSelection.between($from, $from));
     }
     if (!tr.docChanged && !tr.selectionSet) return;
+    this.#whileDrawing(() => view.dispatch((storedMarks ? tr.setStoredMarks(storedMarks) : tr).setMeta(REDRAW, true)));
+  }
+
+  #whileDrawing(draw: () => void): void {
     this.#activity = "drawing";
     try {
-      view.dispatch((storedMarks ? tr.setStoredMarks(storedMarks) : tr).setMeta(REDRAW, true));
+      draw();
     } finally {
       this.#activity = "idle";
     }

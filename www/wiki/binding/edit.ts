@@ -1,6 +1,7 @@
 /** The changes that can be made to a stored page. Each is logged, so that it can be undone. */
 import * as Y from "yjs";
 import { COPIES, NODES, TEXT } from "../names.js";
+import { causalityOf } from "./causality.js";
 import {
   type Char,
   type Copy,
@@ -24,8 +25,8 @@ export type Change =
   | { kind: "format"; chars: Char[]; name: string; after: object | null }
   | { kind: "field"; id: string; name: keyof Fields; before: unknown; after: unknown };
 
-/** A character to insert. With an `origin`, it is a copy. */
-export type NewChar = Pick<Char, "text" | "marks" | "node"> & { origin?: Y.ID };
+/** A character to insert. With an `origin`, it is a copy. With a `source` too, it is moved. */
+export type NewChar = Pick<Char, "text" | "marks" | "node"> & { origin?: Y.ID; source?: Y.ID };
 export type Side = "before" | "after";
 
 export interface Point {
@@ -48,6 +49,16 @@ export function groups<T>(items: readonly T[], belong: (left: T, right: T) => bo
     else all.push([item]);
   }
   return all;
+}
+
+/** Makes changes in one transaction, and returns them. */
+export function editPage(doc: Y.Doc, stored: Stored, origin: unknown, change: (edit: Edit) => void): Change[] {
+  return doc.transact((transaction) => {
+    const edit = new Edit(transaction, stored);
+    change(edit);
+    causalityOf(doc).record(transaction, edit.changes);
+    return edit.changes;
+  }, origin);
 }
 
 /** Lasts for one transaction, and keeps `stored.nodes` current. */
@@ -177,7 +188,7 @@ export class Edit {
   }
 
   /** Records the origins of new characters, and for moved ones the characters that were cut. */
-  markCopies(chars: readonly (Char & { source?: Y.ID })[]): void {
+  markCopies(chars: readonly (Char & { source?: Y.ID | undefined })[]): void {
     const runs = groups(
       chars,
       (a, b) => follows(a.id, b.id) && follows(a.origin, b.origin) && follows(a.source ?? a.id, b.source ?? b.id),
@@ -199,7 +210,7 @@ export class Edit {
       if (node?.type) this.create(fieldsOf(node.type, node.attrs), keyOf(id));
       return { id, origin: origin ?? id, length: 1, text, marks, node };
     });
-    if (chars[0]?.origin) this.markCopies(added);
+    if (chars[0]?.origin) this.markCopies(added.map((char, at) => ({ ...char, source: chars[at]?.source })));
     return added;
   }
 

@@ -4,17 +4,8 @@
  */
 import * as Y from "yjs";
 import { COPIES, ERASED } from "../names.js";
-import { follows, groups } from "./edit.js";
 import { layoutOf } from "./layout.js";
-import { append, type Char, type Copy, charsOf, keyOf } from "./stored.js";
-
-type Range = [client: number, clock: number, length: number];
-
-export function recordErasure(doc: Y.Doc, chars: Char[]): void {
-  const runs = groups(chars, (left, right) => follows(left.id, right.id));
-  if (runs.length > 0)
-    doc.getArray<Range>(ERASED).push(runs.map(({ 0: { id }, length }) => [id.client, id.clock, length]));
-}
+import { append, type Char, type Copy, charsOf, keyOf, type Range } from "./stored.js";
 
 /** Each copy of an erased character, with the key of that character. A later copy comes after an earlier one. */
 export function erasedCopies(doc: Y.Doc): [erased: string, copy: Y.ID][] {

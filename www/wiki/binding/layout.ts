@@ -13,6 +13,7 @@ import {
   spanOf,
   TEXT_BLOCKS,
 } from "./stored.js";
+import { StrayNodes } from "./strays.js";
 
 /** One node of the editor's document. */
 export interface Box {
@@ -61,7 +62,13 @@ interface Path {
   wrappers: string[];
 }
 
+export interface Placed {
+  segment: Segment;
+  wrappers: string[];
+}
+
 export class Layout {
+  readonly strays: StrayNodes;
   readonly stored: Stored;
   readonly root: Box;
   size: number;
@@ -69,9 +76,10 @@ export class Layout {
   revision: { number: number; blocks: Box[] } = { number: 0, blocks: [] };
   /** The text blocks that show, in document order. */
   readonly textBlocks: Box[] = [];
-  /** The removed blocks, rows and columns that hold text which their remover had not received. */
+  /** The removed blocks, rows, columns and `stray` nodes that hold text which a deleting member had not received. */
   readonly stranded: { id: string; runs: Run[] }[] = [];
-  readonly #flows = new Map<string, { segment: Segment; wrappers: string[] }[]>();
+  /** The segments of the page and of each cell, also those that do not show. */
+  readonly flows = new Map<string, Placed[]>();
   /** The rows and columns of each table. */
   readonly #lines = new Map<string | undefined, string[]>();
 
@@ -80,12 +88,13 @@ export class Layout {
     private readonly showsStranded = false,
   ) {
     this.stored = readStored(doc);
+    this.strays = new StrayNodes(this.stored.nodes);
     for (const [id, { type, parent }] of this.stored.nodes)
       if (type === "tableRow" || type === "column") append(this.#lines, parent, id);
     const tables = new Set(this.stored.segments.flatMap((it) => (this.#typeOf(it) === "table" ? it.id : [])));
     for (const segment of this.stored.segments) {
       const { flow, wrappers } = this.#path(segment.id, tables);
-      append(this.#flows, flow, { segment, wrappers });
+      append(this.flows, flow, { segment, wrappers });
     }
     this.root = this.#flow(this.#box(ROOT, "doc"));
     this.size = this.#measure(this.root, 0) - 1;
@@ -151,10 +160,23 @@ export class Layout {
     return this.showsStranded;
   }
 
+  /** A hidden run counts as deleted. */
+  #withoutStrays(segment: Segment): Segment {
+    const before = this.stranded.length;
+    const runs = segment.runs.map((run) => {
+      const node = this.strays.of(run);
+      if (!node?.isHidden) return run;
+      this.stranded.push({ id: node.id, runs: [run] });
+      return { ...run, text: "", node: undefined };
+    });
+    return this.showsStranded || this.stranded.length === before ? segment : { ...segment, runs };
+  }
+
   /** Fills the page or a cell. */
   #flow(flow: Box): Box {
     const blocks: { block: Box; wrappers: string[] }[] = [];
-    for (const { segment, wrappers } of this.#flows.get(flow.id) ?? []) {
+    for (const { segment: whole, wrappers } of this.flows.get(flow.id) ?? []) {
+      const segment = this.#withoutStrays(whole);
       const [{ state }, previous] = [this.#fields(segment.id), blocks.at(-1)?.block];
       if (state && previous?.segments.some((other) => state === `joined ${this.sourceOf(other)}`)) {
         previous.segments.push(segment);

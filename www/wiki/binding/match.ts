@@ -14,6 +14,8 @@ export interface Target {
   children: Target[];
   /** The stored blocks that start in it. The first gives it its identity, unless it starts with the rest of another. */
   boxes: Box[];
+  /** The block whose cut has left this empty one in its place. */
+  vacatedBy?: Box;
   isUnchanged: boolean;
   /** The stored characters that it still has, by offset. */
   kept: Map<number, { char: Char; segment: Segment; box: Box }>;
@@ -88,6 +90,7 @@ export function match(blocks: Box[], targets: Target[], steps: Steps): { removed
     const isFree = target?.boxes.length === 0 && target.kept.size === 0;
     // A block leaves with its whole text, so that a teammate's new words in it follow the move.
     const hasLeft = steps.isMove && KINDS[box.type] === "text" && hasText(box) && target?.node.childCount === 0;
+    if (isFree && hasLeft) target.vacatedBy ??= box;
     if (isFree && !hasLeft && KINDS[target.node.type.name] === KINDS[box.type]) {
       target.boxes.push(box);
       target.isUnchanged = target.node === steps.before.get(box.start);

@@ -1,6 +1,8 @@
 /** Recognises a move: text that is inserted after the same text was deleted. The new characters keep their origins. */
+
+import { CUT, ERASED } from "../names.js";
+import { recordDeletion } from "./deletions.js";
 import { type Change, type Edit, isSame, textOf } from "./edit.js";
-import { recordErasure } from "./erasures.js";
 import { type Box, hasText, KINDS, Layout, runsIn } from "./layout.js";
 import { append, type Char, charsOf, type Fields, keyOf, ROOT } from "./stored.js";
 
@@ -42,15 +44,11 @@ export class Moves {
       moved.push({ from: source, to: chars, seen });
     }
     if (isCut) [this.#cut, this.#nodesAtCut] = [deleted, new Map(edit.stored.nodes)];
-    else {
-      const sources = new Set(moved.flatMap(({ from }) => from));
-      recordErasure(
-        edit.doc,
-        textsOf(edit.changes, "delete")
-          .flat()
-          .filter((char) => !sources.has(char)),
-      );
-    }
+    const sources = new Set(moved.flatMap(({ from }) => from));
+    const byKind = new Map<typeof CUT | typeof ERASED, Char[]>();
+    for (const char of textsOf(edit.changes, "delete").flat())
+      append(byKind, isCut || sources.has(char) ? CUT : ERASED, char);
+    for (const [kind, chars] of byKind) recordDeletion(edit.doc, kind, chars);
     const hasTask = moved.length > 0 && keepTasks(edit, moved);
     // An undo must take the copy away before it restores the original.
     edit.changes.sort((left, right) => Number(right.kind === "delete") - Number(left.kind === "delete"));

@@ -1,5 +1,7 @@
 /** Takes back a member's own changes, and leaves everything that others have done since. */
 import { SCHEMA } from "../content/schema.js";
+import { CUT } from "../names.js";
+import { recordDeletion } from "./deletions.js";
 import { type Change, type Edit, groups, isSame } from "./edit.js";
 import { erasedCopies } from "./erasures.js";
 import { Layout } from "./layout.js";
@@ -41,6 +43,10 @@ export function revert(edit: Edit, changes: readonly Change[]): void {
       }
     }
   }
+  // Undoing a move is a move too.
+  const deleted = edit.changes.flatMap((change) => (change.kind === "delete" ? change.chars : []));
+  const returned = deleted.filter(({ origin }) => live.has(keyOf(origin)));
+  recordDeletion(edit.doc, CUT, returned);
   if (restored.size > 0) reveal(edit, ({ id }) => restored.has(keyOf(id)));
 }
 

@@ -13,6 +13,8 @@ export const MAX_SPAN = 1_000;
 /** A `withdrawn` node shows only while it has text. A `removed` one does not show. */
 export type State = "withdrawn" | "removed" | `joined ${string}` | null;
 
+export type Range = [client: number, clock: number, length: number];
+
 export interface Fields {
   type?: string;
   parent?: string;
@@ -21,6 +23,8 @@ export interface Fields {
   order?: number;
   /** The block from which this one was split, directly or not. */
   source?: string;
+  /** The characters of a `stray` node. */
+  range?: Range;
   [attribute: `@${string}`]: unknown;
 }
 
@@ -94,7 +98,7 @@ export function attributesIn(fields: Fields): Record<string, unknown> {
   return Object.fromEntries(set.map(([name, value]) => [name.slice(1), value]));
 }
 
-const slice = ({ id, origin, text, marks, node }: Run, from: number, to: number): Run => ({
+export const slice = ({ id, origin, text, marks, node }: Run, from: number, to: number): Run => ({
   id: shifted(id, from),
   origin: shifted(origin, from),
   length: to - from,
@@ -102,6 +106,12 @@ const slice = ({ id, origin, text, marks, node }: Run, from: number, to: number)
   marks,
   node,
 });
+
+/** Whether two runs have a character with the same origin. */
+export const overlap = (left: Run, right: Run): boolean =>
+  left.origin.client === right.origin.client &&
+  left.origin.clock < right.origin.clock + right.length &&
+  right.origin.clock < left.origin.clock + left.length;
 
 /** The characters that are not deleted. */
 export function charsOf(runs: readonly Run[]): Char[] {
@@ -238,12 +248,15 @@ class Reader implements Stored {
 const elementsIn = (container: Y.XmlFragment): Y.XmlElement[] =>
   container.toArray().filter((child) => child instanceof Y.XmlElement);
 
-function firstEndingAfter(copies: Copy[], clock: number): number {
-  let [low, high] = [0, copies.length];
+const firstEndingAfter = (copies: Copy[], clock: number): number =>
+  firstIndex(copies, ([, start, length]) => start + length > clock);
+
+/** A binary search. The items that fit must come last. */
+export function firstIndex<T>(items: readonly T[], fits: (item: T) => boolean): number {
+  let [low, high] = [0, items.length];
   while (low < high) {
     const middle = (low + high) >> 1;
-    const [, start, length] = copies[middle] as Copy;
-    if (start + length <= clock) low = middle + 1;
+    if (!fits(items[middle] as T)) low = middle + 1;
     else high = middle;
   }
   return low;

@@ -97,6 +97,8 @@ class FlowWriter {
       return;
     }
     const [known, last] = this.#ends.get(target) ?? [];
+    // Otherwise it could part a teammate's new block from the block above.
+    if (target.vacatedBy) this.#next = ["after", target.vacatedBy.segments.at(-1)];
     const head = known ?? this.edit.addBlock({ ...changedFields(node), parent }, ...this.#next);
     const staysWithdrawn = target.isUnchanged && this.edit.get(head.id).state === "withdrawn";
     if (known) this.#update(head.id, node, staysWithdrawn ? { parent } : { parent, state: null });

@@ -117,7 +117,7 @@ function keepSlugs(): Plugin {
         return isGone || now.names.has(slug) || now.slugs.get(place.before()) === slug ? [] : { slug, pos: mapped.pos };
       });
       if (isEdit) [unfinished, editedAtMs] = [now.slugs.get($head.depth > 0 ? $head.before() : -1), Date.now()];
-      for (const { slug, pos } of view?.composing ? [] : due.splice(0)) {
+      for (const { slug, pos } of view?.composing || transactions.some(isRedraw) ? [] : due.splice(0)) {
         const place = tr.doc.resolve(pos);
         tr.setNodeAttribute(place.before(), "anchors", withNames(place.parent.attrs.anchors, [slug]));
       }

@@ -6,7 +6,7 @@
  */
 import * as Y from "yjs";
 import { layoutOf, runsIn } from "../binding/layout.js";
-import { charsOf, type Run } from "../binding/stored.js";
+import { charsOf, type Range, type Run } from "../binding/stored.js";
 import { TYPISTS } from "../names.js";
 
 /** Each entry lists the content of deleted blocks, as triples of client, clock and length. */
@@ -29,12 +29,11 @@ export interface Displaced {
   text: string;
   /** Where the text was before the merge. */
   spots?: Spot[];
-  /** Whether the page still stored the text, in a removed block. */
+  /** Whether the page still stored the text, but hid it. */
   isStranded?: boolean;
 }
 
 type IdSet = ReturnType<typeof Y.createDeleteSet>;
-type Range = [client: number, clock: number, length: number];
 
 const keyOf = ({ client, clock }: Y.ID): string => `${client}.${clock}`;
 export const typistOf = (doc: Y.Doc, client: number): string | undefined =>
@@ -76,13 +75,18 @@ function childrenOf(type: { _start: Y.Item | null }): Y.Item[] {
 const typeOf = ({ content }: Y.Item): Y.AbstractType<unknown> | null =>
   content instanceof Y.ContentType ? content.type : null;
 
+/** The Yjs clients that have added something. During a composition, the editor can write as a second client. */
+export const writersOf = ({ beforeState, afterState }: Y.Transaction): number[] =>
+  [...afterState.keys()].filter((client) => afterState.get(client) !== beforeState.get(client));
+
 /** Records who has typed in a local transaction, and what the blocks that it deleted held. Call it in `afterTransaction`. */
 export function recordEdit(transaction: Y.Transaction, member: string): void {
   const { doc, changed, origin } = transaction;
   const isField = (keys: Set<string | null>): boolean => Object.keys(FIELDS).some((key) => keys.has(key));
   // The editor gives its transactions an origin.
   const isTyped = changed.size > 0 && (origin !== null || [...changed.values()].some(isField));
-  if (isTyped && !typistOf(doc, doc.clientID)) doc.getMap(TYPISTS).set(String(doc.clientID), member);
+  for (const client of isTyped ? [doc.clientID, ...writersOf(transaction)] : [])
+    if (!typistOf(doc, client)) doc.getMap(TYPISTS).set(String(client), member);
   const held = deletedItems(transaction)
     .flatMap((item) => typeOf(item) ?? [])
     .flatMap((type) => [...childrenOf(type), ...type._map.values()])

@@ -7,8 +7,9 @@ import { Layout } from "../binding/layout.js";
 import { History } from "../history/versions.js";
 import { COPIES, ERASED } from "../names.js";
 import { contentOf } from "../text.js";
-import { type Displaced, displacedText, hasUnsavedRemovals, lossesIn, recordEdit } from "./displaced.js";
-import { followErasures, followMoves, strandedText } from "./stranded.js";
+import { type Displaced, displacedText, hasUnsavedRemovals, lossesIn, recordEdit, writersOf } from "./displaced.js";
+import { followErasures, followMoves } from "./follow.js";
+import { hideStrays, strandedText } from "./stranded.js";
 
 /** A typist who is online moves their own text within this time. Two members would each make a copy. */
 const TYPIST_MS = 1_200;
@@ -68,9 +69,12 @@ function keepStranded(provider: Page, keeper: Keeper): void {
   const { doc } = provider;
   let isDue = false;
   let mayHaveErasures = true;
+  let mayHaveStrays = true;
   let timer: ReturnType<typeof setTimeout> | undefined;
   const follow = (member?: string): void => {
     if (!keeper.mayWrite()) return;
+    if (mayHaveStrays) hideStrays(doc);
+    mayHaveStrays = false;
     if (followMoves(doc, member)) {
       timer ??= setTimeout(() => follow(), TYPIST_MS);
       return;
@@ -84,6 +88,9 @@ function keepStranded(provider: Page, keeper: Keeper): void {
     doc.getArray(name).observe(() => {
       mayHaveErasures = true;
     });
+  doc.on("afterTransaction", (transaction: Y.Transaction) => {
+    mayHaveStrays ||= writersOf(transaction).some((client) => client !== doc.clientID);
+  });
   doc.on("destroy", () => clearTimeout(timer));
   const check = (): void => {
     const member = keeper.member();
