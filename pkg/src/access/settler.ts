@@ -63,7 +63,7 @@ export class Settler {
 
   /** Those of `pages` that a fresh answer could settle. */
   async needingAnswer(pages: ListedPage[]): Promise<ListedPage[]> {
-    const undecided = pages.filter(({ page, row }) => !row.verdict && !isSetAside(row) && !this.#disputed.has(page));
+    const undecided = this.#judgeable(pages).filter(({ page, row }) => !isSetAside(row) && !this.#disputed.has(page));
     const withChanges = (await this.question(undecided.filter(({ isOpen }) => isOpen))).pages;
     return undecided.filter((listed) => !listed.isOpen || withChanges.includes(listed));
   }
@@ -75,7 +75,7 @@ export class Settler {
   async judge(answer: AccessAnswer, pages: ListedPage[], mayAsk: (page: ListedPage) => boolean): Promise<string[]> {
     const { remuda, options, report } = this.settling;
     const doubted: ListedPage[] = [];
-    for (const listed of pages.filter(({ row }) => !row.verdict)) {
+    for (const listed of this.#judgeable(pages)) {
       if (await isAuthor(listed.row, answer, options)) await this.#release(listed);
       else doubted.push(listed);
     }
@@ -126,6 +126,12 @@ export class Settler {
   /** Carries out the stored verdicts, and releases the entries that need none. `hasAllKeys` follows a fresh answer. */
   apply(hasAllKeys = false): Promise<void> {
     return this.#inTurn(() => this.#apply(hasAllKeys));
+  }
+
+  /** The answer to a token does not say whose the cookie is. An open page with a doubtful cookie finds that out itself. */
+  #judgeable(pages: ListedPage[]): ListedPage[] {
+    const needsCookie = ({ isOpen, row }: ListedPage): boolean => Boolean(isOpen && row.mayBeForeign);
+    return pages.filter((listed) => !listed.row.verdict && !(this.settling.options.token && needsCookie(listed)));
   }
 
   async #release(listed: ListedPage): Promise<void> {

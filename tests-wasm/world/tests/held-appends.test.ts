@@ -140,3 +140,29 @@ test("a tab that settles a frozen page does not vouch for what that page writes 
   await world.sleep(30_000);
   expect(await user.read()).toEqual(["Online.", "by Alice"]);
 });
+
+test("a tab with a token sends nothing of an open page whose cookie is another user's", async (world) => {
+  const user = await BrowserUser.start(world, SIGNED);
+  user.device.cookie = user.team.signIn("bob");
+  user.team.portal = 503;
+  const frozen = await user.open();
+  await say(frozen, "by Bob");
+  await frozen.tab.freeze(true);
+  user.team.portal = 0;
+  const ticket = await say(await user.open({ token: "alice" }), "by Alice");
+  await world.sleep(20_000);
+  frozen.tab.back();
+  await ticket.durable;
+  expect(await user.read()).toEqual(["Online.", "by Alice"]);
+});
+
+test("an unordered append does not wait for held ones", async (world) => {
+  const user = await BrowserUser.start(world);
+  const running = await user.open();
+  user.team.portal = 503;
+  const held = await say(await user.open(), "held");
+  await (await say(running, "unordered", { ordered: false })).durable;
+  user.team.portal = 0;
+  await held.durable;
+  expect(await user.read()).toEqual(["Online.", "unordered", "held"]);
+});

@@ -27,7 +27,7 @@ union! {
     /// Why an entry is held.
     #[non_exhaustive]
     pub enum Hold: u8 {
-        /// It waits only for the earlier held entries of its lane.
+        /// It waits only for the earlier held entries of its lane. An unordered entry does not.
         Behind = 1,
         /// Its page did not know who was signed in. It has no author's signature yet.
         Unconfirmed(page: PageId) = 2,
@@ -160,8 +160,9 @@ impl Barriers {
 
     /// Takes the entries of the outbox of `stream_id`, oldest first. Returns whether this one stays held.
     pub(super) fn holds(&mut self, held: &HeldEntry, stream_id: Bytes32) -> bool {
-        let OutboxEntry { state, request, .. } = &held.entry;
-        if held.hold == Hold::Behind && (state.is_ended() || !self.blocks(&request.lane_id)) {
+        let OutboxEntry { state, request, order, .. } = &held.entry;
+        let needs_order = *order == AppendOrder::Ordered && !state.is_ended();
+        if held.hold == Hold::Behind && !(needs_order && self.blocks(&request.lane_id)) {
             return false;
         }
         self.entries += 1;
