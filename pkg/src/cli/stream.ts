@@ -48,9 +48,9 @@ export const USAGE = `remuda stream ACTION ... [OPTIONS]
   configure NAME --set FIELD=NUMBER...
   add-member NAME USER
   remove-member NAME USER
-  confirm-members NAME USER... --yes [--admit-new] [--document DOCUMENT [--moved-from ID]... | --force]
+  confirm-members NAME USER... --yes [--admit-new] [--document DOCUMENT [--moved-from ID]...]
                         replaces a lost or outdated member list; later users need add-member, unless --admit-new is given
-                        --document: any stored document, which shows that the documents will open; --force: no check
+                        --document: any stored document, which shows that the documents will open
                         --moved-from: each stream that the tenant had before its last migration, oldest first
   revoke NAME           voids every grant and rotates the data key
   close NAME --yes      cannot be undone
@@ -170,12 +170,12 @@ const ACTIONS: Record<string, Action> = {
   },
   "confirm-members": {
     counts: "one or more",
-    options: ["yes", "admit-new", "document", "moved-from", "force"],
+    options: ["yes", "admit-new", "document", "moved-from"],
     warning: "This admits exactly the listed users, and removes every other member.",
     async run(values, name, ...users) {
       const admin = await openStream(await ownerOptions(values, name));
-      const { "admit-new": admitNew = false, "moved-from": movedFrom, document, force } = values;
-      await admin.confirmMembers(users, { admitNew, document, movedFrom, force });
+      const { "admit-new": admitNew = false, "moved-from": movedFrom, document } = values;
+      await admin.confirmMembers(users, { admitNew, document, movedFrom });
       return confirm(values, name, admin, `has ${users.length} confirmed members`);
     },
   },

@@ -1,13 +1,14 @@
 /** The documents of a tenant whose state is lost, with and without the provider's copy of its predecessors. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { vi } from "vitest";
 import { runCommand } from "../support/command.js";
 import { startPortal } from "../support/portal.js";
 import { MemoryState, openDocument, refusal } from "../support/team.js";
 import { expect, test } from "../support/test.js";
 import type { World } from "../support/world.js";
 
-const UNKNOWN = /admin\/state-stale.*--document NAME.*--moved-from ID.*--force/;
+const UNKNOWN = /admin\/state-stale.*--document NAME.*--moved-from ID/;
 const name = "acme";
 
 /** Release 0.6.0 stored no copy. A provider that refuses copies until the state is lost stands for it. */
@@ -62,15 +63,13 @@ for (const [encrypted, isRecovered] of [
   [false, false],
 ]) {
   const history = isRecovered ? "an encrypted tenant that moved and was recovered" : "a plain tenant that moved";
-  test(`${history} is refused until its old stream is named`, async (world) => {
+  test(`${history} opens whole once its old stream is named`, async (world) => {
     const site = startSite(world, { encrypted });
     await site.type(name, "plan", "text");
     const oldId = await site.migrate();
     if (isRecovered) await site.recover(name);
     site.loseState();
-    expect(await refusal(site.text(name, "plan"))).toMatch(UNKNOWN);
-    for (const _ of [1, 2]) expect(await refusal(site.confirm())).toMatch(UNKNOWN);
-    expect(await refusal(site.recover(name, { add: ["alice"] }))).toMatch(UNKNOWN);
+    if (encrypted) expect(await refusal(site.text(name, "plan"))).toMatch(UNKNOWN);
     for (const movedFrom of [[], ["1".repeat(64)]])
       expect(await refusal(site.confirm({ document: "plan", movedFrom }))).toMatch(/a stored document/);
     for (const _ of [1, 2])
@@ -90,22 +89,24 @@ test("an old copy of the state brings back the predecessors, once their copy can
   await site.admin.openStream({ ...site.owner, name, state: site.loseState() });
   site.copies.areRefused = true;
   expect(await refusal(site.type(name, "plan", "more"))).toMatch(UNKNOWN);
-  expect(await refusal(site.confirm())).toMatch(UNKNOWN);
   site.copies.areRefused = false;
   await site.confirm();
   expect(await site.text(name, "plan")).toBe("text");
 });
 
-test("a forced confirmation can be corrected", async (world) => {
-  const site = startSite(world, {});
-  await site.type(name, "plan", "text");
-  const oldId = await site.migrate();
-  site.loseState();
-  await site.confirm({ force: true });
-  expect(await refusal(site.confirm({ movedFrom: [oldId] }))).toMatch(/invalid-argument.*document/);
-  await site.confirm({ document: "plan", movedFrom: [oldId] });
-  expect(await site.memberText()).toBe("text");
-});
+for (const call of ["confirmation", "recovery"])
+  test(`a ${call} without the predecessors warns, and can be corrected`, async (world) => {
+    const site = startSite(world, {});
+    await site.type(name, "plan", "text");
+    const oldId = await site.migrate();
+    site.loseState();
+    using warn = vi.spyOn(console, "warn").mockImplementation(() => undefined);
+    await (call === "recovery" ? site.recover(name, { add: ["alice"] }) : site.confirm());
+    expect(warn.mock.calls.join()).toMatch(/could open empty.*--moved-from ID/);
+    expect(await refusal(site.confirm({ movedFrom: [oldId] }))).toMatch(/invalid-argument.*document/);
+    await site.confirm({ document: "plan", movedFrom: [oldId] });
+    expect(await site.memberText()).toBe("text");
+  });
 
 for (const { fact, encrypted, storesCopies, document } of [
   { fact: "its generations", encrypted: true },

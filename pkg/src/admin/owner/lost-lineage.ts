@@ -3,7 +3,6 @@
  * After a loss of that state, they are unknown until a fact settles them.
  */
 import { storeClient } from "../../cbqs/store/client.js";
-import type { RemudaError } from "../../common/error.js";
 import { adminError, nullIfLost } from "../base/error.js";
 import type { StreamRecord } from "../base/types.js";
 import { DEFAULT_LANE } from "../records/copy-lanes.js";
@@ -13,18 +12,24 @@ import { hasAdmitted, isLost, possibleSuccessions, recallLineage } from "./store
 
 const LANES_PER_REQUEST = 64;
 
-/** Throws `admin/state-stale` if the stream may have a document in another lane than the one that `locate` gives. */
+/**
+ * Throws `admin/state-stale` if the stream may have a document in another lane than the one that `locate` gives.
+ * It only warns where a removal or a new admin key can explain the generations too.
+ */
 export async function requireLocated(owner: Owner, locate: () => Promise<string>): Promise<void> {
   if (!isLost(await owner.state.load())) return;
-  if (await knowsPredecessors(owner, (await owner.read()).stream)) return;
+  const { stream } = await owner.read();
+  if (await knowsPredecessors(owner, stream)) return;
   const lanes = await documentLanes(owner);
-  if (lanes.size > 0 && !lanes.has(await locate())) throw unknownPredecessors(owner);
+  if (lanes.size === 0 || lanes.has(await locate())) return;
+  if (stream.encrypted && !owner.hasEarlierAdminSeeds) throw adminError("admin/state-stale", doubtOf(owner));
+  console.warn(`remuda: ${doubtOf(owner)}.`);
 }
 
-/** Throws `admin/state-stale` if members might find the stream's documents empty. Read `stream` before the call. */
-export async function requireLineage(owner: Owner, stream: StreamRecord): Promise<void> {
+/** A refusal would also stop the released procedure for a tenant that never moved. Read `stream` before the call. */
+export async function warnOfUnknownLineage(owner: Owner, stream: StreamRecord): Promise<void> {
   if (await knowsPredecessors(owner, stream)) return;
-  if ((await documentLanes(owner)).size > 0) throw unknownPredecessors(owner);
+  if ((await documentLanes(owner)).size > 0) console.warn(`remuda: ${doubtOf(owner)}.`);
 }
 
 /** The unnamed lanes that have content. Only Remuda's provider says which lanes are empty. */
@@ -61,9 +66,6 @@ async function isFirstOfTenant({ state, chain, streamId }: Owner): Promise<boole
   return !found || possibleSuccessions(found.stream) <= 1;
 }
 
-function unknownPredecessors({ streamId }: Owner): RemudaError {
-  return adminError(
-    "admin/state-stale",
-    `it does not say whether a migration brought the documents of ${streamId}, so they could open empty; pass the operator token, and confirm with --document NAME for any stored document, plus --moved-from ID if the tenant has moved (--force skips this check)`,
-  );
+function doubtOf({ streamId }: Owner): string {
+  return `the state does not say whether a migration brought the documents of ${streamId}, so they could open empty; pass the operator token, and run confirm-members with --document NAME for any stored document, plus --moved-from ID if the tenant has moved`;
 }

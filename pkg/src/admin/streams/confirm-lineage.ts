@@ -3,34 +3,30 @@ import { derivedNonce, laneId } from "../../access/lineage.js";
 import { invalid, toId } from "../../common/arguments.js";
 import { laneNonce } from "../../yjs/lanes.js";
 import type { StreamRecord } from "../base/types.js";
-import { documentLanes, requireLineage } from "../owner/lost-lineage.js";
+import { documentLanes, warnOfUnknownLineage } from "../owner/lost-lineage.js";
 import type { Owner } from "../owner/owner.js";
 import { recallLineage, signPredecessors, storeRedirection } from "../owner/stored-links.js";
 
-/** Needed only if `confirmMembers` throws `admin/state-stale`, because the tenant's documents could open empty. */
+/** Needed only if `confirmMembers` warns that the tenant's documents could open empty. */
 export interface LineageOptions {
   /** The name of any document that has content. The call throws unless it finds that document. */
   document?: string | undefined;
   /** The ids of the tenant's streams before its last migration, oldest first. It needs `document`. */
   movedFrom?: readonly string[] | undefined;
-  /** Confirms without `document`. If the tenant has moved, its documents then open empty. */
-  force?: boolean | undefined;
 }
 
-export function checkLineage({ document, movedFrom = [], force = false }: LineageOptions): LineageOptions {
-  if (typeof force !== "boolean") throw invalid("force", "true or false", force);
+export function checkLineage({ document, movedFrom = [] }: LineageOptions): LineageOptions {
   if (!Array.isArray(movedFrom)) throw invalid("movedFrom", "a list of stream ids", movedFrom);
   if (typeof document !== "string" && (document !== undefined || movedFrom.length > 0))
     throw invalid("document", "the name of a stored document", document);
-  return { document, movedFrom: movedFrom.map((id) => toId(id, "movedFrom")), force };
+  return { document, movedFrom: movedFrom.map((id) => toId(id, "movedFrom")) };
 }
 
 /** Stores no predecessors under which the stream lacks `document`, so a wrong answer can be corrected. */
 export async function confirmLineage(owner: Owner, stream: StreamRecord, options: LineageOptions): Promise<void> {
-  const { document, movedFrom = [], force } = options;
-  if (document === undefined && !force) return requireLineage(owner, stream);
+  const { document, movedFrom = [] } = options;
+  if (document === undefined) return warnOfUnknownLineage(owner, stream);
   await recallLineage(owner);
-  if (document === undefined) return;
   const known = await owner.predecessors();
   const added = movedFrom.filter((id) => !known.some(({ streamId }) => streamId === id));
   const predecessors = [...added.map((streamId) => ({ streamId, isCopiedById: true })), ...known];

@@ -4,7 +4,7 @@ import { adminError, nullFor } from "../base/error.js";
 import type { StreamRecord } from "../base/types.js";
 import { countStream } from "../copies/copy-stream.js";
 import { enableAuthors } from "../owner/authors.js";
-import { requireLineage } from "../owner/lost-lineage.js";
+import { warnOfUnknownLineage } from "../owner/lost-lineage.js";
 import { lastStart } from "../provider/operator.js";
 import type { Platform } from "../provider/platform.js";
 import type { CopyOptions } from "../records/copy-progress.js";
@@ -105,7 +105,7 @@ export async function prepare(platform: Platform, options: RecoverOptions | DryR
       `it has no record of ${current.streamId}, which was created with another state; to recover it all the same, name each member with --add`,
     );
   if (record) await needsCurrentKey(owner, current, record);
-  if (record) await requireLineage(owner, record);
+  if (record) await warnOfUnknownLineage(owner, record);
   if (earlier && current !== owner) draft.isStale = true;
   const plan = planFor(draft, current === owner ? record : null, add, remove);
   plan.admitsNew ||= options.admitNew === true;
