@@ -9,15 +9,8 @@ import { RemudaError } from "../common/error.js";
 import type { Renewal } from "./renewal.js";
 import type { AccessAnswer } from "./types.js";
 
-const LOOKUP_TIMEOUT_MS = 5_000;
-
-/** An open client's link to its endpoint. A client that was opened with `offline` has none. */
-export interface Endpoint {
-  renewal: Renewal;
-  request(timeoutMs: number, more: object): Promise<AccessAnswer>;
-}
-
-export function checkAuthors(remuda: Remuda, first: AccessAnswer, key: CryptoKey, endpoint?: Endpoint): void {
+/** A client that was opened with `offline` has no `renewal`. */
+export function checkAuthors(remuda: Remuda, first: AccessAnswer, key: CryptoKey, renewal?: Renewal): void {
   const { streamId } = first;
   let latest = first.authors as AuthorsAnswer;
   const own = (): AuthorCertificate => latest.certificates[0] as AuthorCertificate;
@@ -28,13 +21,13 @@ export function checkAuthors(remuda: Remuda, first: AccessAnswer, key: CryptoKey
   const certificates = remuda.session.table("author");
   const source: CertificateSource = {
     async current() {
-      await endpoint?.renewal.reading;
-      adopt(endpoint?.renewal.answer);
+      await renewal?.reading;
+      adopt(renewal?.answer);
       return latest;
     },
-    fetch: endpoint
+    fetch: renewal
       ? async (authorIds) => {
-          const { authors, streamId: named } = await endpoint.request(LOOKUP_TIMEOUT_MS, { authorIds });
+          const { authors, streamId: named } = await renewal.lookUp(remuda, authorIds);
           if (named !== streamId) throw RemudaError.client("client/stream-changed");
           if (authors) return authors;
           throw RemudaError.client("client/access-invalid", "the answer lacks `authors`; pass `authors: true`");

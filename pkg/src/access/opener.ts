@@ -6,10 +6,11 @@ import { digest } from "../common/digest.js";
 import { hexToBytes } from "../common/hex.js";
 import { isLoopback } from "../common/http.js";
 import { isDurable, UserStore } from "../keys/user-store.js";
-import { checkAuthors, type Endpoint } from "./authors.js";
+import { checkAuthors } from "./authors.js";
 import { partitionsOf } from "./cache.js";
 import type { DeviceKeys } from "./device-keys.js";
 import { termsOf } from "./own-grant.js";
+import type { Renewal } from "./renewal.js";
 import { dataKeysOf } from "./renewal.js";
 import type { AccessAnswer, AccessOptions } from "./types.js";
 
@@ -33,7 +34,7 @@ export class Opener {
     readonly keys: DeviceKeys,
   ) {}
 
-  async open(answer: AccessAnswer, more: Partial<ConnectOptions>, endpoint?: Endpoint): Promise<Remuda> {
+  async open(answer: AccessAnswer, more: Partial<ConnectOptions>, renewal?: Renewal): Promise<Remuda> {
     const { options, keys } = this;
     // The first reader needs neither of these, so the client is created before them and opens after them.
     const delay = async (): Promise<void> => {
@@ -41,8 +42,8 @@ export class Opener {
       await more.delay?.();
     };
     const all = { ...this.#optionsOf(answer), ...more, delay };
-    const remuda = await this.#openPartition(answer, all, Boolean(endpoint) && isDurable(options));
-    if (answer.authors) checkAuthors(remuda, answer, keys.holder.privateKey, endpoint);
+    const remuda = await this.#openPartition(answer, all, Boolean(renewal) && isDurable(options));
+    if (answer.authors) checkAuthors(remuda, answer, keys.holder.privateKey, renewal);
     return remuda;
   }
 

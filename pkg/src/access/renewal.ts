@@ -3,6 +3,7 @@
 import { haltIfDeleted, isDeleted, watchConnection } from "../cbqs/outages.js";
 import type { Port } from "../cbqs/port.js";
 import type { Remuda } from "../cbqs/remuda.js";
+import { askers, type SharedAnswer } from "../cbqs/shared-answer.js";
 import type { DataKey } from "../cbqs/types.js";
 import { Backoff } from "../common/backoff.js";
 import { RemudaError } from "../common/error.js";
@@ -15,6 +16,7 @@ import type { AccessAnswer } from "./types.js";
 const RETRIES = { firstMs: 250, longestMs: 15_000 };
 const CLOCK_STEP_MS = 30_000;
 const CHECK_TIMEOUT_MS = 15_000;
+const LOOKUP_TIMEOUT_MS = 5_000;
 /** Errors that halt the client. So does HTTP 403. */
 const FINAL = ["client/user-changed", "client/stream-changed", "client/stream-deleted", "client/changes-disputed"];
 
@@ -51,6 +53,12 @@ function isFinal({ code, cause }: RemudaError): boolean {
   return FINAL.includes(code) || (code === "client/access-denied" && (cause as Response | undefined)?.status === 403);
 }
 
+/** Whether another token may do better. A token function that fails has the code of a failed network. */
+function isTokenFault(error: RemudaError): boolean {
+  if (error.code === "client/access-unreachable") return !(error.cause instanceof Response);
+  return error.code === "client/access-denied" && !isFinal(error) && retryAfterMs(error) === 0;
+}
+
 /** While a leader's renewal fails, a tab whose token still works takes over. */
 function setFailing(remuda: Remuda, isFailing: boolean): void {
   const port: Port<"setRenewalFailing"> = remuda.port;
@@ -68,11 +76,14 @@ export class Renewal {
   reading: Promise<unknown> | undefined;
   held: Promise<Confirmation | undefined> | undefined;
   #pending: Promise<AccessAnswer> | undefined;
+  #hasRenewed = false;
 
   constructor(
     public answer: AccessAnswer,
-    private readonly request: (timeoutMs?: number) => Promise<AccessAnswer>,
+    private readonly request: (timeoutMs?: number, more?: object) => Promise<AccessAnswer>,
     private readonly cache: AccessCache | null,
+    /** A token belongs to one tab, while all tabs have the same cookies. */
+    private readonly hasToken: boolean,
   ) {}
 
   /** Follows the stored answer and the client's connection from now on. */
@@ -102,6 +113,7 @@ export class Renewal {
     };
     const canRenew = (): Promise<boolean> => this.#canRenew(remuda);
     session.extend({ refresh, canRenew });
+    askers.set(session, (authorIds) => this.#askForTab(remuda, authorIds));
     watchConnection(remuda, async (signal) => {
       if ((this.#pending || remuda.status.connection === "open") && !(await isDeleted(session))) return;
       // The endpoint may name a successor. Its other failures are not reported, because it usually fails with the provider.
@@ -129,6 +141,44 @@ export class Renewal {
     return answer;
   }
 
+  /** Asks once about authors. */
+  lookUp(remuda: Remuda, authorIds: string[]): Promise<SharedAnswer> {
+    return this.request(LOOKUP_TIMEOUT_MS, { authorIds }).catch(async (thrown: unknown) => {
+      const answer = await this.#askLeader(remuda, RemudaError.from(thrown), authorIds);
+      return answer ?? Promise.reject(thrown);
+    });
+  }
+
+  get #isConfirmed(): boolean {
+    return !this.held || this.#hasRenewed;
+  }
+
+  /** Has the leading tab, whose token may still work, repeat a request that failed with `error`. */
+  async #askLeader(remuda: Remuda, error: RemudaError, authorIds?: string[]): Promise<SharedAnswer | undefined> {
+    if (!this.hasToken || !this.#isConfirmed || remuda.role === "owner" || !isTokenFault(error)) return undefined;
+    const port: Port<"askForTab"> = remuda.port;
+    const signal = AbortSignal.timeout(authorIds ? LOOKUP_TIMEOUT_MS : CHECK_TIMEOUT_MS);
+    // The caller reports its own error. A leader of release 0.6.0 or earlier lacks the method.
+    return port.call("askForTab", [authorIds], signal).catch(() => undefined);
+  }
+
+  async #askForTab(remuda: Remuda, authorIds?: string[]): Promise<SharedAnswer | undefined> {
+    if (!this.#isConfirmed) return undefined;
+    const asking = authorIds ? this.request(LOOKUP_TIMEOUT_MS, { authorIds }) : this.checkUser(remuda);
+    const { user, streamId, grant, authors } = await asking;
+    return user === this.answer.user ? { streamId, grant, authors } : undefined;
+  }
+
+  /** Whether the leader has got a new answer for this tab. Its data keys come through the database. */
+  async #renewByLeader(remuda: Remuda, error: RemudaError): Promise<boolean> {
+    const shared = await this.#askLeader(remuda, error);
+    if (!shared) return false;
+    await this.#readStored();
+    if (this.answer.grant !== shared.grant) return false;
+    await this.#use(remuda, this.answer);
+    return true;
+  }
+
   async #readStored(): Promise<void> {
     const [stored, { answer }] = [await this.cache?.get("current"), this];
     if (!stored || stored.grant === answer.grant || !isSameSeat(stored, answer) || isOlder(stored, answer)) return;
@@ -153,6 +203,7 @@ export class Renewal {
         await this.#adopt(remuda, requireNoRollback(known, answer));
         if (hasFailed) setFailing(remuda, false);
         await (await this.held)?.confirm(answer);
+        this.#hasRenewed = true;
         return this.answer;
       } catch (thrown) {
         const error = RemudaError.from(thrown);
@@ -160,6 +211,10 @@ export class Renewal {
         // After a 401 the user can still sign in again, for instance in another tab.
         if (isFinal(error)) throw await this.#halt(remuda, error);
         remuda.report(error);
+        if (await this.#renewByLeader(remuda, error).catch((failure: unknown) => remuda.report(failure))) {
+          setFailing(remuda, false);
+          return this.answer;
+        }
         const askedMs = retryAfterMs(error);
         // No other tab may ask during a `Retry-After` either.
         setFailing(remuda, askedMs === 0);
@@ -183,6 +238,10 @@ export class Renewal {
   async #adopt(remuda: Remuda, answer: AccessAnswer): Promise<void> {
     // Stored first, so that a tab which starts now gets the keys.
     if (this.cache) await storeAnswer(this.cache, answer).catch((thrown: unknown) => remuda.report(thrown));
+    await this.#use(remuda, answer);
+  }
+
+  async #use(remuda: Remuda, answer: AccessAnswer): Promise<void> {
     for (const key of dataKeysOf(answer)) if (!remuda.session.hasDataKey(key.generation)) await remuda.addDataKey(key);
     this.answer = answer;
     remuda.session.facts = answer.facts;

@@ -67,7 +67,7 @@ export class Start {
     this.#options = options;
     this.#user = userOf(options, given.answer);
     this.#cache = isDurable(options) ? new AccessCache(storeOf(options, this.#user), url) : null;
-    this.#renewal = new Renewal(given.answer, this.#request, this.#cache);
+    this.#renewal = new Renewal(given.answer, this.#request, this.#cache, Boolean(options.token));
     this.#offerFirstRead();
     this.#opening = this.#open();
   }
@@ -153,7 +153,7 @@ export class Start {
       // A later start may need it offline, or after a deploy. That start reports a failure.
       more.delay = () => void Promise.allSettled([loadFollow()]);
     }
-    return this.opener.open(answer, more, { renewal: this.#renewal, request: this.#request });
+    return this.opener.open(answer, more, this.#renewal);
   }
 
   async #confirm(): Promise<void> {

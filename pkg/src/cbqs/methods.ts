@@ -10,6 +10,7 @@ import type { AnySpec } from "./options.js";
 import { askOwner } from "./owner-answer.js";
 import type { PackedPage } from "./page.js";
 import type { StreamService } from "./service.js";
+import type { SharedAnswer } from "./shared-answer.js";
 import type { ExpectedGeneration, Hydrated, Place } from "./snapshots.js";
 import { snapshotMethods } from "./store/methods.js";
 import type { Judgement, LaneCoverage, OutlinePart, OutlineQuery } from "./store/types.js";
@@ -99,6 +100,7 @@ export function streamMethods(service: StreamService) {
       ...snapshots,
       outline: (query: OutlineQuery): Promise<OutlinePart> => service.outline.read(query),
       ...bind(service, "useGrant"),
+      askForTab: (authorIds?: string[]): Promise<SharedAnswer | undefined> => context.callPage("askForTab", authorIds),
       ...bind(client, "createLane", "listLanes", "resend"),
       ...bind(client, "startRecording", "stopRecording", "draftSnapshots", "acceptGap"),
       ...bind(client, "decide"),

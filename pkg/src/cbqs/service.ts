@@ -7,7 +7,7 @@ import { FORGETFUL, vaultName } from "../keys/member-vault.js";
 import { isDurable } from "../keys/user-store.js";
 import { COUNTS } from "../runtime/batching.js";
 import type { MethodTable, OpenService, Service, ServiceContext } from "../runtime/service.js";
-import { EVICTED, pageReader, tryPage } from "../runtime/service.js";
+import { awaitCallback, EVICTED, pageReader, tryPage } from "../runtime/service.js";
 import { type Alternative, UNSTATED } from "../runtime/takeover.js";
 import type { Environment } from "./environment.js";
 import type { ClientEvent, TabMessage } from "./events.js";
@@ -48,8 +48,12 @@ export function streamService(environment: Environment): OpenService {
     let service: StreamService | undefined;
     const sign = (digest: Uint8Array): Promise<Uint8Array> =>
       key ? environment.sign(key, digest) : context.callPage("sign", digest);
+    // A client of an access endpoint has `keyName`, and its page says when a renewal fails. Memory is not shared.
+    const watchesRenewals = options.keyName === undefined && isDurable(options);
+    const renewal = (name: string, answer: Promise<Uint8Array>): Promise<Uint8Array> =>
+      watchesRenewals ? awaitCallback(context, name, answer) : answer;
     const renewGrant = async (): Promise<Uint8Array> => {
-      const grant = await askOwner(client, context);
+      const grant = await renewal("renewGrant", askOwner(client, context));
       if (service && keyStream) service.keyDueMs = performance.now() + KEY_LAG_MS;
       service?.announceGrant(grant);
       return grant;
@@ -63,7 +67,7 @@ export function streamService(environment: Environment): OpenService {
         publicKey: keyStream.memberKey.publicKey,
         grant: keyStream.grant,
         onlyPublishes: keyStream.onlyPublishes,
-        renewGrant: keyStream.renewsGrant ? () => context.callPage("renewKeyGrant") : null,
+        renewGrant: keyStream.renewsGrant ? () => renewal("renewKeyGrant", context.callPage("renewKeyGrant")) : null,
         agree: (publicKey: Uint8Array) => environment.agree(keyStream.memberKey, publicKey),
         load: () => vault.load(),
         keep: async (secret: Uint8Array) => {
@@ -234,7 +238,7 @@ export class StreamService implements Service {
 
   async alternative(name: string, request: unknown): Promise<Alternative | null> {
     if (name === UNSTATED) return this.held.hasPassedEntries || this.#needsNewLeader ? {} : null;
-    if (name === "readChain") return tryPage(this.context, name, request);
+    if (["readChain", "renewGrant", "renewKeyGrant"].includes(name)) return tryPage(this.context, name, request);
     return name === "access" && (await this.context.callPage("canRenew")) ? {} : null;
   }
 

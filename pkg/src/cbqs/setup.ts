@@ -7,6 +7,7 @@ import { readBrokerState } from "./chain-reader.js";
 import type { WorkerOptions } from "./options.js";
 import { rememberProvider } from "./outages.js";
 import { Session } from "./session.js";
+import { askers } from "./shared-answer.js";
 import type { AppendRecord, ConnectOptions, SubscriptionSpec, TextRecord } from "./types.js";
 
 /** What each worker of a client opens with, and what only the page can do for it. Renewed grants and added keys pass to the next worker. */
@@ -77,6 +78,7 @@ export class Setup {
       wasm,
       facts: () => options.facts,
       canRenew: () => this.session.canRenew?.(),
+      askForTab: (authorIds?: string[]) => askers.get(this.session)?.(authorIds),
       transferKey: () => transferKey(use),
       vault: (method: "get" | "put", name: string, value: unknown) =>
         use<unknown>((store) => store[method](name, value)),

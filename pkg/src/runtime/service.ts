@@ -136,6 +136,18 @@ export function pageReader(context: ServiceContext, name: string): (request: unk
   };
 }
 
+/** A callback that has not answered in this time is an obstacle. */
+const OVERDUE_MS = 30_000;
+
+/** Waits for a callback of the page without a limit, because it may be asking the user. Another tab may lead meanwhile. */
+export function awaitCallback<T>(context: ServiceContext, name: string, answer: Promise<T>): Promise<T> {
+  const timer = setTimeout(() => context.setObstacle(name, {}), OVERDUE_MS);
+  return answer.finally(() => {
+    clearTimeout(timer);
+    context.setObstacle(name, null);
+  });
+}
+
 /** In a follower: makes a call that fails in the leader's page. The leader reports its own failure. */
 export function tryPage(context: ServiceContext, name: string, request?: unknown): Promise<Alternative | null> {
   return context.callPage(name, request).then(
