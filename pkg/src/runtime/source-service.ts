@@ -38,6 +38,12 @@ interface Notice {
   event?: SourceEvent;
 }
 
+/** What followers show of the leader's status. `unreachable` is the only sign that a feed gets no answer. */
+function sharedStatus(status: CommonStatus & { unreachable?: string | null }): CommonStatus | null {
+  if (NEEDS_ACTION.includes(status.state)) return status;
+  return status.unreachable ? { ...status, state: "idle" } : null;
+}
+
 /** Whether the status shows a lost connection to the database. */
 function isLost({ storage, failure }: CommonStatus): boolean {
   return storage === "evicted" || hasCode(failure, ["store/evicted", "store/aborted"]);
@@ -66,8 +72,8 @@ export async function openSource<Source extends WasmSource>(
     const { status } = event;
     if (kind.isFailureFinal && status.state === "failed" && status.failure) {
       context.halt(status.failure);
-    } else if (shared || NEEDS_ACTION.includes(status.state)) {
-      shared = NEEDS_ACTION.includes(status.state) ? status : null;
+    } else if (shared || sharedStatus(status)) {
+      shared = sharedStatus(status);
       context.broadcast({ shared });
     }
   };

@@ -10,12 +10,18 @@ import type { StrictProcessor } from "./strict.js";
 import { warnWithoutGroupId } from "./group-id.js";
 import type { TopicProcessor } from "./processor.js";
 import { storageKey } from "./storage-key.js";
+import { StuckEnvelopes } from "./stuck-envelopes.js";
 import { Tabs } from "./tabs.js";
 
 export function topicsService({ process, prepare }: TopicProcessor): OpenService {
   const checked = typeof prepare === "function" ? warnWithoutGroupId(prepare) : prepare;
-  const processor = { process, ...(checked && { prepare: checked }) };
-  return async (options: ServiceOptions, context) => (await openService(processor, options, context)).service;
+  return async (options: ServiceOptions, context) => {
+    const stuck = new StuckEnvelopes(context);
+    const watched = typeof process === "function" ? stuck.watch(process) : process;
+    const processor = { process: watched, ...(checked && { prepare: checked }) };
+    const { service, topics } = await openService(processor, options, context);
+    return stuck.attach(service, topics);
+  };
 }
 
 /** Opens the database. The processor is not called before the service is returned to the runtime. */

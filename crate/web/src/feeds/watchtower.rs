@@ -32,6 +32,8 @@ use crate::{Callback, OrderedStore};
 const LIMITS: ExchangeLimits = ExchangeLimits { max_body_bytes: MAX_ANSWER_BYTES, timeout_ms: 60_000 };
 /// What bodies are.
 const MEDIA_TYPE: &str = "application/cbor";
+/// Describes an HTTP 401 that a new token has not ended.
+const TOKEN_REFUSED: &str = "the token is missing or was refused (status 401); check `authorization`";
 
 /// What an application asks of a feed.
 #[derive(Debug)]
@@ -116,6 +118,18 @@ pub enum FeedEvent {
     Failure(Failure),
 }
 
+/// The failure of a request that a server has refused. `None` for any other fault.
+fn refusal(fault: &HttpFault) -> Option<Failure> {
+    match fault {
+        HttpFault::Http { .. } | HttpFault::Page { .. } => Some(Failure::from(&transport_error(fault))),
+        HttpFault::Other(cause) if cause == TOKEN_REFUSED => {
+            let failure = Failure::from(&transport_error(&HttpFault::Http { status: 401 }));
+            Some(Failure { meaning: format!("The feed cannot be read: {cause}."), ..failure })
+        }
+        _ => None,
+    }
+}
+
 /// Answers one request of a feed with a status and a CBOR body.
 pub type FeedReader = Callback<Request, Result<Answer, HttpFault>>;
 
@@ -142,7 +156,7 @@ pub fn http_reader(
                     answer => return answer,
                 }
             }
-            Err(HttpFault::Other("the token is missing or was refused (status 401); check `authorization`".into()))
+            Err(HttpFault::Other(TOKEN_REFUSED.into()))
         }
     })
 }
@@ -249,8 +263,8 @@ impl FeedDriver {
                         status.unreachable = Some(fault.to_string());
                         drop(status);
                         feed.handle_transport_failure(at);
-                        if matches!(fault, HttpFault::Http { .. } | HttpFault::Page { .. }) {
-                            observe(&FeedEvent::Failure(Failure::from(&transport_error(&fault))));
+                        if let Some(failure) = refusal(&fault) {
+                            observe(&FeedEvent::Failure(failure));
                         }
                     }
                 }
