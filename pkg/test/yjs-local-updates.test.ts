@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import * as Y from "yjs";
+import { clear } from "../src/yjs/clear.js";
 import { onLocalUpdate } from "../src/yjs/local-updates.js";
 
 const REMOTE = Symbol("remote");
@@ -42,4 +43,14 @@ test("no listener remains after an abort during a transaction", () => {
   doc.getText("remote").observe(() => end.abort());
   receive();
   expect([...doc._observers.keys()].filter((name) => /update|after/.test(name))).toEqual([]);
+});
+
+test("an observer's reaction to the emptying of a document is no edit", () => {
+  const { doc, local, receive } = start();
+  receive();
+  doc.once("afterTransaction", () => doc.getMap("log").set("emptied", true));
+  clear(doc, REMOTE);
+  expect([local.length, doc.store.clients.size]).toEqual([0, 0]);
+  doc.getText().insert(0, "a");
+  expect(local.length).toBe(1);
 });

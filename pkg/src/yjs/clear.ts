@@ -1,6 +1,9 @@
 /** Empties a document, after a sign-out or before it is filled again. */
 import * as Y from "yjs";
 
+/** The documents that are being emptied. An edit with which an observer reacts is emptied too, and must not be sent. */
+export const clearing: WeakSet<Y.Doc> = new WeakSet();
+
 /**
  * Observers see a deletion, so that editors go blank. The document is then as new and holds no deletion either,
  * because another provider would pass one on to the other members.
@@ -10,6 +13,7 @@ export function clear(doc: Y.Doc, origin: unknown): void {
   const types = [...doc.share.values()];
   let transaction: Y.Transaction | undefined;
   doc._observers = new Map([...observers].filter(([name]) => !name.startsWith("update")));
+  clearing.add(doc);
   try {
     doc.transact((current) => {
       transaction = current;
@@ -19,6 +23,7 @@ export function clear(doc: Y.Doc, origin: unknown): void {
       }
     }, origin);
   } finally {
+    clearing.delete(doc);
     doc._observers = observers;
     doc.clientID = new Y.Doc().clientID;
     store.clients.clear();

@@ -1,4 +1,5 @@
 import type * as Y from "yjs";
+import { clearing } from "./clear.js";
 
 /**
  * Calls `callback` with each update of `doc` that has another origin, until `signal` is aborted.
@@ -13,7 +14,7 @@ export function onLocalUpdate(
   callback: (update: Uint8Array) => void,
 ): void {
   const listener = (update: Uint8Array, source: unknown): void => {
-    if (source !== origin) callback(update);
+    if (source !== origin && !clearing.has(doc)) callback(update);
   };
   // An earlier listener of the same event may have destroyed the provider.
   const listen = (): void => void (signal.aborted || doc.on("update", listener));
