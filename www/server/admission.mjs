@@ -1,6 +1,7 @@
 /** The ways in which a browser gets into the wiki. These functions change the roster that they are given. */
 import { refusal } from "./refusal.mjs";
 import { hasAccess, hash, markPending, personOf } from "./roster.mjs";
+import { leaveSpaces, spacesOf } from "./spaces.mjs";
 
 /**
  * @typedef {import("./roster.mjs").Roster} Roster
@@ -21,28 +22,34 @@ export function deviceOf({ devices }, token) {
   return devices.find((device) => device.tokenHash === tokenHash);
 }
 
+/** @type {(roster: Roster, person: Person) => import("./roster.mjs").Pending[]} */
+const markStreamsOf = (roster, { id }) => [roster, ...spacesOf(roster, id)].map(markPending);
+
 /** @type {(roster: Roster, person: Person, change: Partial<Pick<Person, "role" | "removedAtMs">>) => void} */
 export function changeRights(roster, person, change) {
   const wasReader = person.role === "reader";
   Object.assign(person, change, { changedAtMs: Math.max(Date.now(), person.changedAtMs + 1) });
-  const pending = markPending(roster);
-  pending.voidsGrants ||= person.removedAtMs !== null || wasReader !== (person.role === "reader");
   const devices = roster.devices.filter((device) => device.person === person.id).map(({ id }) => id);
-  if (change.removedAtMs === null) pending.admit.push(...devices);
+  for (const pending of markStreamsOf(roster, person)) {
+    pending.voidsGrants ||= person.removedAtMs !== null || wasReader !== (person.role === "reader");
+    if (change.removedAtMs === null) pending.admit.push(...devices);
+  }
+  if (person.removedAtMs !== null) leaveSpaces(roster, person);
   for (const [key, link] of Object.entries(roster.links))
     if (devices.includes(link.madeBy ?? "") || (person.removedAtMs !== null && link.person === person.id))
       delete roster.links[key];
 }
 
 /**
- * Also voids the links that the device made. If it may be in other hands, so is a recovery code that it made.
+ * Also voids the links that the device made. If it may be in other hands, so are its recovery code and guest links.
  * @type {(roster: Roster, device: Device, isLost: boolean) => void}
  */
 export function revokeDevice(roster, device, isLost) {
   const person = personOf(roster, device);
   device.revokedAtMs ??= Math.max(Date.now(), device.addedAtMs + 1);
-  markPending(roster).voidsGrants = true;
+  for (const pending of markStreamsOf(roster, person)) pending.voidsGrants = true;
   for (const [key, { madeBy }] of Object.entries(roster.links)) if (madeBy === device.id) delete roster.links[key];
+  for (const share of roster.shares ?? []) if (isLost && share.madeBy === device.id) share.isEnded = true;
   if (isLost && person.recovery?.madeBy === device.id) delete person.recovery;
 }
 
@@ -141,6 +148,6 @@ function attach(roster, { token, holderKey, hpkeKey, label }, person, origin, si
   }
   if (device.revokedAtMs !== null)
     Object.assign(device, { origin, addedAtMs: Math.max(Date.now(), device.revokedAtMs + 1) });
-  markPending(roster).admit.push(device.id);
+  for (const pending of markStreamsOf(roster, person)) pending.admit.push(device.id);
   return Object.assign(device, session);
 }

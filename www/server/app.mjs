@@ -4,7 +4,8 @@ import { serveStatic } from "@hono/node-server/serve-static";
 import { Hono } from "hono";
 import { HTTPException } from "hono/http-exception";
 import { secureHeaders } from "hono/secure-headers";
-import { createService, logError } from "./service.mjs";
+import { logError } from "./refusal.mjs";
+import { createService } from "./service.mjs";
 
 export const PAGES = fileURLToPath(new URL("../dist", import.meta.url));
 

@@ -9,14 +9,18 @@ import { serve } from "@hono/node-server";
 import { createStream, generateOwnerKeys, openStream } from "remuda/admin";
 import { createApp, PAGES } from "./app.mjs";
 import { Enforcer } from "./enforcer.mjs";
+import { exportTo } from "./export.mjs";
 import { Oidc, oidcSettings } from "./oidc.mjs";
 import { startProvider } from "./provider.mjs";
 import { Receipts } from "./receipts.mjs";
 import { findOne, recover } from "./recover.mjs";
+import { logError } from "./refusal.mjs";
 import { backUp, restore, returnFiles } from "./restore.mjs";
-import { logError } from "./service.mjs";
+import { ShareCodes } from "./shares.mjs";
+import { startSharing } from "./sharing.mjs";
 import { openState } from "./state.mjs";
 import { applyStorage, storageSettings } from "./storage.mjs";
+import { Streams } from "./streams.mjs";
 import { Team } from "./team.mjs";
 
 const USAGE = `Usage: remuda-wiki --data FOLDER [options]
@@ -49,6 +53,7 @@ const USAGE = `Usage: remuda-wiki --data FOLDER [options]
   --provider-program PATH  A remuda-provider binary. Default: that of the platform package.
 
   --export FILE   Save every page in a zip of Markdown, and exit. The provider must be running.
+                  Each private space gets a zip of its own, in a folder beside FILE.
 
   --backup        Write a backup while the wiki runs, and exit. Keep a copy of owner-keys.json apart.
   --restore BACKUP  List the members and the steps of a restore, and exit. Stop the server first.
@@ -58,6 +63,7 @@ const USAGE = `Usage: remuda-wiki --data FOLDER [options]
   --remove NAME   A member to remove, by name or key. May be repeated.
   --revoke KEY    A device to revoke. May be repeated.
   --role NAME=ROLE  Make a member an owner, editor or reader. May be repeated.
+  --leave NAME=SPACE  Take a member out of a private space. May be repeated.
   --lost          With --recover: the provider's data is gone. Pages return from members' browsers.
   --yes           Move the wiki to a new stream with the listed members.`;
 
@@ -94,6 +100,7 @@ async function main() {
       remove: { type: "string", multiple: true },
       revoke: { type: "string", multiple: true },
       role: { type: "string", multiple: true },
+      leave: { type: "string", multiple: true },
       lost: { type: "boolean" },
       yes: { type: "boolean" },
       help: { type: "boolean" },
@@ -111,6 +118,7 @@ async function main() {
     throw new Error("Pass only one of --export, --backup, --restore and --recover.");
   if (!values.recover && !values.restore && (values.remove || values.revoke || values.role || values.yes))
     throw new Error("--remove, --revoke, --role and --yes need --recover or --restore.");
+  if (!values.recover && !values.restore && values.leave) throw new Error("--leave needs --recover or --restore.");
   if (!values.recover && values.lost) throw new Error("--lost needs --recover.");
   if (!values.restore && (values["dry-run"] || values["prefer-backup"] || values.force))
     throw new Error("--dry-run, --prefer-backup and --force need --restore.");
@@ -153,7 +161,7 @@ async function main() {
 
   const keys = JSON.parse(state.get("owner-keys") ?? "");
   const options = { node: provider, token, keys, state, name: "wiki", authors: state.get("authors") !== null };
-  if (values.export) return exportTo(values.export, options, title);
+  if (values.export) return exportTo(values.export, options, title, team.roster.spaces ?? []);
   if (!values.provider) {
     if (!values.url && !(Number(port) > 0)) throw new Error("The provider must know the wiki's port. Set --port.");
     const { origin } = new URL(values.url ?? `http://${host}:${port}`);
@@ -168,9 +176,14 @@ async function main() {
   // A wiki that has members must not silently start again on an empty provider.
   const stream = await (people.length > 0 ? openStream(options) : createStream({ ...options, encrypted: true }));
   await applyStorage(stream, storage);
+  team.update((roster) => {
+    if (Object.keys(storage).length > 0) roster.storage = { ...roster.storage, ...storage };
+  });
 
   const enforcer = new Enforcer(team, stream);
   await enforcer.settle().catch(logError);
+  const streams = new Streams(team, options, { stream, enforcer });
+  const sharing = { streams, codes: new ShareCodes(keys.root), ...startSharing(team, streams) };
 
   // The redirect URI of a sign-in needs the port, which the system may choose.
   const server = serve({ fetch: (request) => app.fetch(request), hostname: host, port: Number(port) });
@@ -178,31 +191,13 @@ async function main() {
   const address = /** @type {import("node:net").AddressInfo} */ (server.address());
   const page = `${values.url?.replace(/\/+$/, "") ?? `http://${host}:${address.port}`}/wiki.html`;
   const [receipts, oidc] = [new Receipts(keys.root, stream.streamId), signIn && new Oidc(signIn, page)];
-  const app = createApp({ title, provider, team, stream, enforcer, receipts, oidc });
+  const app = createApp({ title, provider, team, enforcer, receipts, oidc, ...sharing });
   if (people.length === 0 || values["new-owner"])
     console.log(`Owner link (works once): ${page}#invite=${team.invite("owner")}`);
   if (returning) console.log(`Sign-in link (works once): ${page}#device=${team.deviceLink(returning.id)}`);
   if (!options.authors)
     console.log("Names in comments and history are not verified. To change that, add --verify-authors.");
   console.log(`The wiki is at ${page}`);
-}
-
-/** @type {(file: string, options: import("./recover.mjs").Owner & { state: import("./state.mjs").State }, title: string) => Promise<void>} */
-async function exportTo(file, options, title) {
-  const bundle = new URL("./dist/backup.js", import.meta.url);
-  if (!existsSync(bundle)) throw new Error("The export is not built. Run `npm run build -w www`.");
-  /** @type {typeof import("./backup.js")} */
-  const { backUp: saveZip } = await import(bundle.href);
-  // The server may be running, and only one process may write its folder.
-  const changes = new Map();
-  /** @type {import("./state.mjs").State} */
-  const state = {
-    get: (key) => changes.get(key) ?? options.state.get(key),
-    set: (key, value) => changes.set(key, value),
-  };
-  const { pages, waiting } = await saveZip(await openStream({ ...options, state }), title, file);
-  for (const name of waiting) console.error(`Not in the zip, because its author has not uploaded it yet: ${name}`);
-  console.log(`Saved ${file}. Pages: ${pages}.`);
 }
 
 main().catch((error) => {

@@ -5,6 +5,7 @@
 import { createHmac, timingSafeEqual } from "node:crypto";
 import { changeRights, revokeDevice } from "./admission.mjs";
 import { markPending } from "./roster.mjs";
+import { admittedDevices, roleIn, setSeat } from "./spaces.mjs";
 
 /**
  * @typedef {import("./roster.mjs").Roster} Roster
@@ -12,6 +13,11 @@ import { markPending } from "./roster.mjs";
  * @property {import("./roster.mjs").Person[]} people Those whose rights have changed.
  * @property {[id: string, atMs: number][]} revoked
  * @property {Roster["key"]} key
+ * @property {SpaceReceipt[]} [spaces]
+ * @property {string[]} [endedShares]
+ *
+ * @typedef {import("./roster.mjs").Space} Space
+ * @typedef {Pick<Space, "id" | "seats"> & { name?: string, key?: Space["key"] }} SpaceReceipt A former member gets only their own seat.
  */
 
 export class Receipts {
@@ -27,8 +33,10 @@ export class Receipts {
     this.#streamId = streamId;
   }
 
-  /** @type {(roster: Roster) => string} */
-  issue({ people, devices, key }) {
+  /** @type {(roster: Roster, holder: string) => string} The holder can read it, so it has only that person's spaces. */
+  issue(roster, holder) {
+    const { people, devices, key, spaces = [], shares = [] } = roster;
+    const ended = shares.filter(({ isEnded, expiresAtMs }) => isEnded && Date.now() < (expiresAtMs ?? Infinity));
     /** @type {Receipt} */
     const receipt = {
       people: people
@@ -39,13 +47,15 @@ export class Receipts {
         })),
       revoked: devices.flatMap(({ id, revokedAtMs }) => (revokedAtMs === null ? [] : [[id, revokedAtMs]])),
       key,
+      spaces: spaces.flatMap((space) => receiptOf(space, holder) ?? []),
+      endedShares: ended.filter((it) => it.person === holder || roleIn(roster, it.space, holder)).map(({ id }) => id),
     };
     const body = Buffer.from(JSON.stringify(receipt)).toString("base64url");
     return `${body}.${this.#sign(body)}`;
   }
 
   /**
-   * Repeats the changes that `roster` lacks. It admits nobody, and an old or false receipt changes nothing.
+   * Repeats the changes that `roster` lacks. It admits nobody to the wiki or to a known space, and an old or false receipt changes nothing.
    * @type {(roster: Roster, text: string) => boolean} Returns whether the roster lacked any.
    */
   apply(roster, text) {
@@ -53,7 +63,13 @@ export class Receipts {
     const [given, expected] = [Buffer.from(signature), Buffer.from(this.#sign(body))];
     if (given.length !== expected.length || !timingSafeEqual(given, expected)) return false;
     /** @type {Receipt} */
-    const { people, revoked, key } = JSON.parse(Buffer.from(body, "base64url").toString());
+    const {
+      people,
+      revoked,
+      key,
+      spaces = [],
+      endedShares = [],
+    } = JSON.parse(Buffer.from(body, "base64url").toString());
     const before = JSON.stringify(roster);
     for (const person of people) {
       const { id, role, removedAtMs, changedAtMs, account } = person;
@@ -68,6 +84,8 @@ export class Receipts {
       const device = roster.devices.find((it) => it.id === id);
       if (device?.revokedAtMs === null && device.addedAtMs < atMs) revokeDevice(roster, device, true);
     }
+    for (const space of spaces) applyToSpace(roster, space);
+    for (const share of roster.shares ?? []) if (endedShares.includes(share.id)) share.isEnded = true;
     // Browsers refuse a data key that is older than one they have seen, because a removed member may hold it.
     const reached = roster.key?.streamId === this.#streamId ? roster.key.generation : 0;
     if (key?.streamId === this.#streamId && key.generation > Math.max(reached, roster.pending?.generation ?? 0))
@@ -79,4 +97,32 @@ export class Receipts {
   #sign(body) {
     return createHmac("sha256", this.#secret).update(body).digest("base64url");
   }
+}
+
+/** @type {(space: Space, holder: string) => SpaceReceipt | undefined} */
+function receiptOf({ id, name, seats, key }, holder) {
+  const seat = seats[holder];
+  return seat?.role ? { id, name, seats, key } : seat && { id, seats: { [holder]: seat } };
+}
+
+/** @type {(roster: Roster, receipt: SpaceReceipt) => void} */
+function applyToSpace(roster, { id, name, seats, key }) {
+  const space = roster.spaces?.find((it) => it.id === id);
+  if (!space) {
+    if (!name) return;
+    // The space is newer than the backup. It starts empty, and its members' browsers bring the pages.
+    const forgotten = { id, name, seats, forgottenStream: key?.streamId };
+    roster.spaces = [...(roster.spaces ?? []), forgotten];
+    markPending(forgotten).admit = admittedDevices(roster, id);
+    return;
+  }
+  for (const [person, seat] of Object.entries(seats)) {
+    const known = space.seats[person];
+    if (!known?.role || known.changedAtMs >= seat.changedAtMs) continue;
+    setSeat(roster, space, person, seat.role);
+    space.seats[person] = seat;
+  }
+  const reached = Math.max(space.key?.generation ?? 0, space.pending?.generation ?? 0);
+  if (key && key.streamId === space.key?.streamId && key.generation > reached)
+    markPending(space).generation = key.generation;
 }

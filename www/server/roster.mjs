@@ -1,4 +1,4 @@
-/** The stored list of people, devices and links. Tokens and codes are stored only as hashes. */
+/** The stored list of people, devices, links and spaces. Tokens and codes are stored only as hashes. */
 import { createHash } from "node:crypto";
 
 /**
@@ -44,8 +44,41 @@ import { createHash } from "node:crypto";
  * @property {boolean} voidsGrants
  * @property {number} generation The lowest key generation that the stream may stay at.
  *
+ * @typedef {{ role: Role | null, changedAtMs: number }} Seat A person's place in a space. `role` is null once they have left.
+ *
+ * @typedef {object} Space A private space, which has a stream of its own.
+ * @property {string} id
+ * @property {string} name
+ * @property {Record<string, Seat>} seats By person.
+ * @property {Pending} [pending]
+ * @property {{ streamId: string, generation: number }} [key]
+ * @property {string | undefined} [forgottenStream] Its stream before a restore from a backup that lacked the space.
+ *
+ * @typedef {object} Share A guest link. An ended one stays, so that a restore cannot bring it back.
+ * @property {string} id
+ * @property {string} space
+ * @property {string} page
+ * @property {string} person Its maker.
+ * @property {string} madeBy The maker's device.
+ * @property {number | null} expiresAtMs
+ * @property {boolean} [isEnded]
+ * @property {boolean} [isHeld] The wiki was restored, and may have forgotten a revocation.
+ * @property {boolean} [hasStream]
+ *
+ * @typedef {object} Move An unfinished move of a page between two spaces.
+ * @property {string} id
+ * @property {string} person
+ * @property {string} from
+ * @property {string} to
+ * @property {string} page
+ * @property {string} [error] Why the last attempt failed.
+ *
  * @typedef {object} Roster
  * @property {2} version
+ * @property {Space[]} [spaces]
+ * @property {Share[]} [shares]
+ * @property {Move[]} [moves]
+ * @property {import("remuda/admin").ConfigChanges} [storage] The retention and budget of every space.
  * @property {Person[]} people
  * @property {Device[]} devices Revoked ones stay, because their edits name them.
  * @property {Record<string, Link>} links
@@ -90,11 +123,11 @@ export function updateRoster(state, change) {
   return result;
 }
 
-/** @type {(roster: Roster) => Pending} Notes that the stream must follow a change, and returns the note. */
-export function markPending(roster) {
-  roster.pending ??= { revision: 0, admit: [], voidsGrants: false, generation: 0 };
-  roster.pending.revision++;
-  return roster.pending;
+/** @type {(scope: Roster | Space) => Pending} Notes that the scope's stream must follow a change, and returns the note. */
+export function markPending(scope) {
+  scope.pending ??= { revision: 0, admit: [], voidsGrants: false, generation: 0 };
+  scope.pending.revision++;
+  return scope.pending;
 }
 
 /** @type {(roster: Roster, device: Device) => Person} */
@@ -116,9 +149,23 @@ export function joinRosters(surviving, backup) {
   const [earlier, later] = usedAtMs(surviving) >= usedAtMs(backup) ? [backup, surviving] : [surviving, backup];
   return {
     ...later,
+    spaces: joinSpaces(earlier.spaces ?? [], later.spaces ?? []),
+    shares: latestOf([...(earlier.shares ?? []), ...(later.shares ?? [])], ({ isEnded }) => (isEnded ? 1 : 0)),
+    // A move that the backup has caught halfway is unfinished again.
+    moves: latestOf([...(backup.moves ?? []), ...(surviving.moves ?? [])], () => 0),
     people: latestOf([...earlier.people, ...later.people], ({ changedAtMs }) => changedAtMs),
     devices: latestOf([...earlier.devices, ...later.devices], ({ addedAtMs, revokedAtMs }) => revokedAtMs ?? addedAtMs),
   };
+}
+
+/** @type {(earlier: Space[], later: Space[]) => Space[]} */
+function joinSpaces(earlier, later) {
+  const all = [...earlier, ...later];
+  return latestOf(all, () => 0).map((space) => {
+    const seats = all.filter(({ id }) => id === space.id).flatMap((it) => Object.entries(it.seats));
+    seats.sort(([, left], [, right]) => left.changedAtMs - right.changedAtMs);
+    return { ...space, seats: Object.fromEntries(seats) };
+  });
 }
 
 /** @type {<T extends { id: string }>(items: T[], timeOf: (item: T) => number) => T[]} */

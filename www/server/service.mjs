@@ -2,12 +2,16 @@
 import { Hono } from "hono";
 import { bodyLimit } from "hono/body-limit";
 import { HTTPException } from "hono/http-exception";
-import { accessHandler, RemudaError } from "remuda/admin";
+import { accessHandler } from "remuda/admin";
 import { NO_MEMBER } from "./admission.mjs";
 import { deviceLabel } from "./device-label.mjs";
+import { describeMoves } from "./mover.mjs";
 import { logSignIn } from "./oidc.mjs";
-import { refusal } from "./refusal.mjs";
-import { ROLES } from "./team.mjs";
+import { logError, refusal } from "./refusal.mjs";
+import { bodyOf, isKey, MAX_NAME_LENGTH, nameOf, roleOf, tokenOf } from "./request.mjs";
+import { hash } from "./roster.mjs";
+import { sharingRoutes } from "./sharing-routes.mjs";
+import { describeSpaces, HOME, newId, ROLES, requireRole } from "./spaces.mjs";
 
 /**
  * @typedef {import("hono").Context} Context
@@ -17,31 +21,24 @@ import { ROLES } from "./team.mjs";
  * @property {string} title
  * @property {string} provider The provider's public URL.
  * @property {import("./team.mjs").Team} team
- * @property {import("remuda/admin").StreamAdmin} stream
- * @property {import("./enforcer.mjs").Enforcer} enforcer
+ * @property {import("./streams.mjs").Streams} streams
+ * @property {import("./mover.mjs").Mover} mover
+ * @property {import("./guests.mjs").Guests} guests
+ * @property {import("./shares.mjs").ShareCodes} codes
+ * @property {import("./enforcer.mjs").Enforcer} enforcer Of the space of all members.
  * @property {import("./receipts.mjs").Receipts} receipts
  * @property {import("./oidc.mjs").Oidc | null} oidc
  */
 
 /** A receipt grows with each removal, by about 300 bytes. */
 const MAX_BODY_BYTES = 1 << 20;
-const MAX_NAME_LENGTH = 60;
 /** @type {import("remuda/admin").Permissions} Writers create the lanes of new pages, but cannot freeze a page. */
 const WRITER = { verbs: ["APPEND", "CONSUME", "REPLAY", "LANE_ADMIN"], closeLanes: false };
 /** @type {import("remuda/admin").Permissions} */
 const READER = { verbs: ["CONSUME", "REPLAY"] };
 
 /** @type {(c: Context) => string} */
-const tokenOf = (c) => c.req.header("authorization")?.replace(/^Bearer /, "") ?? "";
-
-/** @type {(c: Context) => string} */
 const labelOf = (c) => deviceLabel(c.req.header("user-agent") ?? "");
-
-/** @type {(c: Context) => Promise<Record<string, unknown>>} Read it before the caller's rights, which may change meanwhile. */
-const bodyOf = async (c) => (await c.req.json().catch(() => null)) ?? {};
-
-/** @type {(value: unknown) => value is string} */
-const isKey = (value) => typeof value === "string" && /^[0-9a-f]{64}$/.test(value);
 
 /** @type {(c: Context, body: Record<string, unknown>) => import("./admission.mjs").Browser} */
 function browserOf(c, { holderKey, hpkeKey }) {
@@ -50,22 +47,11 @@ function browserOf(c, { holderKey, hpkeKey }) {
   throw refusal(400, "Send a bearer token, and JSON with holderKey and hpkeKey. Each has 64 hexadecimal digits.");
 }
 
-/** @type {(value: unknown, allowed: readonly Role[]) => Role} */
-function roleOf(value, allowed) {
-  const role = allowed.find((it) => it === value);
-  if (!role) throw refusal(400, `The role must be one of: ${allowed.join(", ")}.`);
-  return role;
-}
-
-/** @type {(error: unknown) => void} */
-export function logError(error) {
-  console.error(error);
-  if (RemudaError.is(error) && /^admin\/(state-stale|rolled-back)$/.test(error.code))
-    console.error("For the wiki, stop this server and run it with --recover.");
-}
-
 /** @type {(wiki: Wiki) => Hono} */
-export function createService({ title, team, stream, enforcer, receipts, oidc }) {
+export function createService(wiki) {
+  const { title, team, streams, guests, enforcer, receipts, oidc } = wiki;
+  // A new revision makes open pages present their receipts, which a restored server needs.
+  const startId = newId();
   const info = { kind: "team", title, lanes: [], ...(oidc && { signIn: oidc.info }) };
   /** @type {(c: Context) => Caller} */
   const caller = (c) => team.authenticate(tokenOf(c));
@@ -89,18 +75,29 @@ export function createService({ title, team, stream, enforcer, receipts, oidc })
     const member = /** @type {import("../wiki/service.js").Member} */ (
       members.find((it) => it.holderKey === person.id)
     );
-    return { member, device: device.id, members, receipt: receipts.issue(team.roster) };
+    const { roster } = team;
+    const sharing = {
+      spaces: describeSpaces(roster, person.id),
+      moves: describeMoves(roster, person.id),
+      receipt: receipts.issue(roster, person.id),
+    };
+    return { member, device: device.id, members, ...sharing, revision: hash(JSON.stringify([sharing, startId])) };
   };
-  const enforce = () =>
-    enforcer.settle().catch((error) => {
-      logError(error);
-      throw refusal(503, "The change is stored, but the provider has not applied it yet. The wiki keeps trying.");
-    });
+  /** @type {(error: unknown) => never} */
+  const notApplied = (error) => {
+    logError(error);
+    throw refusal(503, "The change is stored, but the provider has not applied it yet. The wiki keeps trying.");
+  };
+  const enforce = () => enforcer.settle().catch(notApplied);
   /** @type {(c: Context) => Promise<Response>} */
   const enforced = async (c) => {
-    await enforce();
+    await Promise.all([streams.settle(), guests.sweep()]).catch(notApplied);
     return c.body(null, 204);
   };
+  /** @type {(c: Context) => string} */
+  const spaceIn = (c) => c.req.param("space") ?? HOME;
+  /** @type {(c: Context) => Role} */
+  const roleInSpace = (c) => requireRole(team.roster, spaceIn(c), caller(c).person.id);
   const requireOidc = () => {
     if (!oidc) throw refusal(404, "This wiki has no sign-in through OpenID Connect.");
     return oidc;
@@ -110,11 +107,10 @@ export function createService({ title, team, stream, enforcer, receipts, oidc })
   app.get("/wiki", (c) => c.json(info));
   app.post("/join", async (c) => {
     const body = await bodyOf(c);
-    const [browser, { name, invite }] = [browserOf(c, body), body];
-    if (typeof name !== "string" || !name.trim() || name.length > MAX_NAME_LENGTH)
-      throw refusal(400, `A name has 1 to ${MAX_NAME_LENGTH} characters.`);
-    if (typeof invite === "string" && invite) team.join(browser, name.trim(), invite);
-    else team.rename(caller(c).person.id, name.trim());
+    const browser = browserOf(c, body);
+    const name = nameOf(body.name);
+    if (typeof body.invite === "string" && body.invite) team.join(browser, name, body.invite);
+    else team.rename(caller(c).person.id, name);
     await enforce();
     return c.json(session(c));
   });
@@ -146,20 +142,24 @@ export function createService({ title, team, stream, enforcer, receipts, oidc })
       );
       await enforce();
     }
+    team.releaseShares(caller(c).person.id);
     team.noteVisit(caller(c), labelOf(c));
     return c.json({ ...session(c), info });
   });
-  app.post("/access", async (c) => {
-    const { person, device } = caller(c);
-    await enforce();
-    const authorize = () => ({ user: device.id, ...(person.role === "reader" ? READER : WRITER) });
+  app.get("/revision", (c) => c.json({ revision: session(c).revision }));
+  app.on("POST", ["/access", "/spaces/:space/access"], async (c) => {
+    const { device } = caller(c);
+    const role = roleInSpace(c);
+    const stream = await streams.ofSpace(spaceIn(c)).catch(notApplied);
+    const authorize = () => ({ user: device.id, ...(role === "reader" ? READER : WRITER) });
     const answer = await accessHandler({ stream, authorize, onError: logError })(c.req.raw);
     // A grant that was signed after a change of role would outlive that change.
-    if (caller(c).person.role !== person.role) throw refusal(503, "Your role has just changed. Try again.");
+    if (roleInSpace(c) !== role) throw refusal(503, "Your role has just changed. Try again.");
     return answer;
   });
-  app.get("/trust", async (c) => {
-    caller(c);
+  app.on("GET", ["/trust", "/spaces/:space/trust"], async (c) => {
+    roleInSpace(c);
+    const stream = await streams.ofSpace(spaceIn(c));
     const { stream: record } = await stream.read();
     return c.json({ providerKey: record.providerSigningKey, streamId: stream.streamId, context: stream.context });
   });
@@ -203,5 +203,5 @@ export function createService({ title, team, stream, enforcer, receipts, oidc })
     team.cancelLinks();
     return c.body(null, 204);
   });
-  return app;
+  return app.route("/", sharingRoutes(wiki, enforced));
 }

@@ -28,7 +28,7 @@ export function storageSettings({ "retention-days": days, "budget-gib": gib }) {
 }
 
 /**
- * Call it for each stream of the wiki. The stream keeps its settings through later starts.
+ * The stream keeps its settings through later starts.
  * @type {(stream: StreamAdmin, settings: ConfigChanges) => Promise<void>}
  */
 export async function applyStorage(stream, settings) {

@@ -3,6 +3,8 @@ import { randomBytes } from "node:crypto";
 import { admitByAccount, admitByCode, changeRights, deviceOf, REMOVED, revokeDevice } from "./admission.mjs";
 import { refusal } from "./refusal.mjs";
 import { hash, personOf, readRoster, updateRoster } from "./roster.mjs";
+import { endLapsedShares } from "./shares.mjs";
+import { roleIn } from "./spaces.mjs";
 
 /**
  * @typedef {import("../wiki/service.js").Member} Member
@@ -15,8 +17,6 @@ import { hash, personOf, readRoster, updateRoster } from "./roster.mjs";
  * @typedef {{ issuer: string, sessionMs: number }} Sessions People with an account at `issuer` sign in again after `sessionMs`.
  */
 
-/** @type {readonly Role[]} */
-export const ROLES = ["owner", "editor", "reader"];
 const HOUR_MS = 3_600_000;
 const INVITE_MS = 7 * 24 * HOUR_MS;
 
@@ -45,7 +45,19 @@ export class Team {
 
   /** @type {<T>(change: (roster: Roster) => T) => T} */
   update(change) {
-    return updateRoster(this.#state, change);
+    return updateRoster(this.#state, (roster) => {
+      const result = change(roster);
+      endLapsedShares(roster);
+      return result;
+    });
+  }
+
+  /** @type {(person: string) => void} Call it after the receipt of this person's browser, which names revoked guest links. */
+  releaseShares(person) {
+    this.update((roster) => {
+      for (const share of roster.shares ?? [])
+        if (share.isHeld && roleIn(roster, share.space, person)) delete share.isHeld;
+    });
   }
 
   /** @type {(viewer: Person) => Member[]} Removed members included. Only they and owners see a person's details. */

@@ -13,13 +13,13 @@ import { type Comparison, openCompare } from "./compare.js";
 import { mark, unmark } from "./confirmed.js";
 import { action } from "./dialog.js";
 import { openUploads } from "./files/dialogs.js";
+import type { Membership } from "./membership.js";
 import { showNote } from "./note.js";
-import { addressOf } from "./route.js";
 import { type SaveState, saveState } from "./save-state.js";
 import { openSignIn } from "./sign-in.js";
 import type { Workspace } from "./workspace.js";
 
-const PROVIDER_FAULTS = /^(verify|decode|protocol|evidence)\/|^client\/unexplained-gap$/;
+export const PROVIDER_FAULTS = /^(verify|decode|protocol|evidence)\/|^client\/unexplained-gap$/;
 const MARK_MS = 150;
 /** With more unsent edits than this, the badge is drawn only every `BUSY_DRAW_MS`. */
 const MANY_EDITS = 10;
@@ -41,7 +41,9 @@ export interface Shown {
 
 export class Assurance {
   #shown: Shown | null = null;
-  #remuda: Remuda | null = null;
+  /** The space on screen. Verification covers only this one, and saving covers all. */
+  #workspace: Workspace | null = null;
+  readonly #spaces = new Map<Workspace, { remuda: Remuda; buttons: HTMLElement[] } | null>();
   #isCaught = false;
   #isMarking = false;
   #isDue = false;
@@ -55,8 +57,8 @@ export class Assurance {
   readonly #badge = byTestId("badge");
   readonly #alarm: Alarm;
 
-  constructor(private readonly workspace: Workspace) {
-    this.#alarm = new Alarm(workspace.membership.remembered);
+  constructor(private readonly membership: Membership) {
+    this.#alarm = new Alarm(membership.remembered);
     this.#badge.addEventListener("click", () => {
       this.#toggle(this.#sheet.hidden);
       byTestId("confirm").focus();
@@ -67,18 +69,55 @@ export class Assurance {
       if (!this.#sheet.contains(target as Node) && !this.#badge.contains(target as Node)) this.#toggle(false);
     });
     addEventListener("beforeunload", (event) => {
-      if ([...workspace.library.providers, workspace.files, workspace.membership.drafts].some(({ stored }) => !stored))
-        event.preventDefault();
+      if ([...this.#providers, ...this.#files, membership.drafts].some(({ stored }) => !stored)) event.preventDefault();
     });
     for (const name of ["online", "offline"]) addEventListener(name, this.#update);
-    for (const name of ["status", "page"]) workspace.library.addEventListener(name, this.#update);
-    workspace.files.addEventListener("status", this.#update);
-    workspace.membership.addEventListener("change", this.#update);
+    membership.addEventListener("change", this.#update);
     setInterval(this.#update, STALL_MS / 10);
   }
 
-  follow(remuda: Remuda): void {
-    this.#remuda = remuda;
+  add(workspace: Workspace): void {
+    this.#spaces.set(workspace, null);
+    this.#workspace ??= workspace;
+    for (const name of ["status", "page"]) workspace.library.addEventListener(name, this.#update);
+    workspace.files.addEventListener("status", this.#update);
+    workspace.closed.addEventListener("abort", () => {
+      this.#spaces.delete(workspace);
+      if (this.#workspace === workspace) this.select(this.#workspaces[0] ?? null);
+    });
+    // The badge must know of unsent imported pages before it can say Saved. The list of spaces reports a failed start.
+    void Promise.allSettled([workspace.remuda, workspace.index.whenLoaded]).then(([opened]) => {
+      if (opened.status === "fulfilled" && !workspace.closed.aborted) this.#follow(workspace, opened.value);
+    });
+  }
+
+  select(workspace: Workspace | null): void {
+    if (workspace === this.#workspace) return;
+    this.#workspace = workspace;
+    this.#drawButtons();
+  }
+
+  get #workspaces(): Workspace[] {
+    return [...this.#spaces.keys()];
+  }
+
+  get #providers(): RemudaProvider[] {
+    return this.#workspaces.flatMap(({ library }) => library.providers);
+  }
+
+  get #files(): Workspace["files"][] {
+    return this.#workspaces.map(({ files }) => files);
+  }
+
+  #drawButtons(): void {
+    const confirm = byTestId("confirm");
+    const buttons = (this.#workspace && this.#spaces.get(this.#workspace)?.buttons) ?? [];
+    while (confirm.nextSibling) confirm.nextSibling.remove();
+    confirm.after(...buttons, this.#alarm.reopen);
+    this.#update();
+  }
+
+  #follow(workspace: Workspace, remuda: Remuda): void {
     remuda.addEventListener("status", this.#update);
     remuda.addEventListener("failure", ({ detail }) => this.#failed(detail.failure));
     this.#alarm.restore(remuda).catch((thrown: unknown) => console.warn("The stored evidence was not read.", thrown));
@@ -95,16 +134,20 @@ export class Assurance {
     };
     exchange.addEventListener("comparison", ({ detail }) => compared(detail));
     const compare = (): Promise<void> => openCompare(exchange, compared);
-    byTestId("confirm").after(action("Compare with a teammate", { class: "plain", "data-testid": "compare" }, compare));
-    if (this.workspace.membership.info.kind === "team") {
-      const audit = (): Promise<void> => auditWiki(this.workspace, exchange);
-      byTestId("confirm").parentElement?.append(
-        action("Audit this wiki", { class: "plain", "data-testid": "audit" }, audit),
-        ...exportActions(this.workspace, () => this.#shown?.provider),
+    const buttons = [action("Compare with a teammate", { class: "plain", "data-testid": "compare" }, compare)];
+    if (this.membership.info.kind === "team") {
+      const audit = (): Promise<void> => auditWiki(workspace, exchange);
+      buttons.push(
+        action(
+          `Audit this ${workspace.space.isPrivate ? "space" : "wiki"}`,
+          { class: "plain", "data-testid": "audit" },
+          audit,
+        ),
+        ...exportActions(workspace, () => this.#shown?.provider),
       );
     }
-    byTestId("confirm").parentElement?.append(this.#alarm.reopen);
-    this.#update();
+    this.#spaces.set(workspace, { remuda, buttons });
+    if (workspace === this.#workspace) this.#drawButtons();
   }
 
   show(shown: Shown | null): void {
@@ -137,12 +180,21 @@ export class Assurance {
   };
 
   #draw(): void {
-    const { library, tree, membership, files } = this.workspace;
-    const [status, provider] = [this.#remuda?.status, this.#shown?.provider ?? tree];
-    const stranded = this.#strandedEdits();
-    const all = library.providers.filter((other) => other === provider || !stranded.includes(other));
+    const workspace = this.#workspace;
+    if (!workspace) return;
+    const { tree, membership, space } = workspace;
+    const status = this.#spaces.get(workspace)?.remuda.status;
+    const provider = this.#shown?.provider ?? tree;
+    // Edits to a moved page or a lost space get their own note, so that the badge can speak for the other pages.
+    const counted = this.#workspaces.filter((it) => it === workspace || !it.space.hasLeft);
+    const stranded = counted.flatMap((it) => it.lateEdits.map(({ lane }) => it.library.peek(lane)));
+    const all = counted
+      .flatMap((it) => it.library.providers)
+      .filter((it) => it === provider || !stranded.includes(it.doc));
+    const files = counted.filter((it) => it === workspace || it.files.uploads.length > 0).map((it) => it.files);
     const connection = !navigator.onLine ? "offline" : status?.connection === "open" ? "open" : "connecting";
-    const queue = { stored: true, pendingDurable: this.workspace.index.unsent.size, saveError: null };
+    const imported = counted.reduce((sum, { index }) => sum + index.unsent.size, 0);
+    const queue = { stored: true, pendingDurable: imported, saveError: null };
     const pending = [...all, queue].reduce((sum, { pendingDurable }) => sum + pendingDurable, 0);
     const waiting = all.filter(({ pendingDurable }) => pendingDurable > 0);
     const confirmed = waiting.map(({ doc, durableDoc }) => Y.getState(durableDoc.store, doc.clientID)).join();
@@ -152,12 +204,12 @@ export class Assurance {
     const isWaiting = connection === "open" ? pending > 0 : all.some(({ stored }) => !stored);
     this.#waitingSinceMs = isWaiting ? (this.#waitingSinceMs ?? Date.now()) : null;
     const state = saveState({
-      all: [...all, files, queue],
+      all: [...all, ...files, queue],
       shown: [provider, tree],
       connection,
-      isRemoved: membership.isRemoved,
-      refusal: membership.refusal,
-      isReader: membership.me.role === "reader",
+      isRemoved: membership.isRemoved || space.hasLeft,
+      refusal: space.hasLeft ? "You are no longer a member of this space." : membership.refusal,
+      isReader: space.isReader,
       isMissing: this.#shown?.isMissing ?? false,
       halted: status?.halted?.meaning ?? null,
       isStalled:
@@ -168,14 +220,16 @@ export class Assurance {
       this.#verified = Math.max(this.#verified, Number(verifiedRecords));
     Object.assign(this.#badge.dataset, { tone, pending, verified: this.#verified, assurance: provider.assurance });
     say(byTestId("badge-text"), label);
-    showNote("sync", ...(state.tone === "bad" ? [state.detail, " ", this.#remedy()] : []));
+    const needsNote = state.tone === "bad" && !stranded.includes(provider.doc);
+    showNote("sync", ...(needsNote ? [state.detail, " ", this.#remedy(workspace)] : []));
     if (this.#isMarking) this.#markTimer ??= setTimeout(() => this.#mark(), MARK_MS);
     if (this.#sheet.hidden) return;
+    const uploads = files.reduce((sum, { pendingDurable }) => sum + pendingDurable, 0);
     byTestId("assurance-facts").replaceChildren(
       element("p", {}, detail),
       facts([
         ["Your edits", pending === 0 ? "all saved" : "not all sent yet"],
-        ["Your files", files.pendingDurable === 0 ? "all uploaded" : `${files.pendingDurable} not uploaded yet`],
+        ["Your files", uploads === 0 ? "all uploaded" : `${uploads} not uploaded yet`],
         ["Others’ edits", provider.assurance === "lane-set" && !this.#isCaught ? "verified" : "not all verified"],
         ["Connection", connection],
         ["Last proof", digest(provider.evidence)],
@@ -183,24 +237,9 @@ export class Assurance {
     );
   }
 
-  /** Edits to a moved page can never be sent. They get a note, so that the badge can speak for the other pages. */
-  #strandedEdits(): RemudaProvider[] {
-    const { workspace } = this;
-    const pages = workspace.library.entries.flatMap(([lane, { saveError }]) => {
-      const page = saveError && workspace.catalog.page(lane);
-      return page && page.movedTo !== null ? page : [];
-    });
-    const notes = pages.flatMap((page) => [
-      element("a", { href: addressOf(page) }, page.title),
-      " moved before your last edits to it were sent. They are only on this device. ",
-    ]);
-    showNote("moved", ...notes);
-    return pages.map(({ lane }) => workspace.page(lane));
-  }
-
-  #remedy(): HTMLElement | null {
-    const { library, membership, files } = this.workspace;
-    const refused = () => library.providers.filter(({ saveError }) => saveError);
+  #remedy({ library, membership, space }: Workspace): HTMLElement | null {
+    const files = this.#files.find(({ saveError }) => saveError);
+    const refused = () => this.#providers.filter(({ saveError }) => saveError);
     const incomplete = () =>
       library.providers.filter(({ historyError }) => historyError?.code === "client/history-missing");
     if (membership.isRemoved) {
@@ -209,7 +248,8 @@ export class Assurance {
         ? action("Sign in again", { class: "plain", "data-testid": "sign-in-again" }, signIn)
         : null;
     }
-    if (files.saveError && refused().length === 0) {
+    if (space.hasLeft) return null;
+    if (files && refused().length === 0) {
       const retry = action("Try again", { class: "plain" }, async () => files.retry());
       const show = action("Show the files", { class: "plain", "data-testid": "show-uploads" }, async () =>
         openUploads(files),

@@ -12,7 +12,11 @@ export function exportActions(workspace: Workspace, shown: () => RemudaProvider 
       ...directory.members.map((member) => [member.holderKey, directory.nameOf(member)]),
       ...pages.map(({ lane, title }) => [lane, title]),
     ]);
-    const access = { url: `${service.node}/app/access`, token: service.token ?? "", ...(await service.trust()) };
+    const access = {
+      url: workspace.space.accessUrl,
+      token: service.token ?? "",
+      ...(await service.trust(workspace.space.id)),
+    };
     if (!openAuditor({ ...access, exported, labels, pages: [], emptyPages: [], checkpoint: null }))
       throw new Error("The browser blocked the auditor's tab. Allow pop-ups for this wiki.");
   };
@@ -23,6 +27,10 @@ export function exportActions(workspace: Workspace, shown: () => RemudaProvider 
   };
   return [
     action("Export this page for an auditor", { class: "plain", "data-testid": "audit-export-page" }, openPage),
-    action("Export the wiki for an auditor", { class: "plain", "data-testid": "audit-export-all" }, () => open("all")),
+    action(
+      `Export the ${workspace.space.isPrivate ? "space" : "wiki"} for an auditor`,
+      { class: "plain", "data-testid": "audit-export-all" },
+      () => open("all"),
+    ),
   ];
 }

@@ -6,12 +6,12 @@ import type { Workspace } from "./workspace.js";
 export async function auditWiki(workspace: Workspace, exchange: CheckpointExchange): Promise<void> {
   const [{ service }, lanes] = [workspace.membership, workspace.catalog.all.map(({ lane }) => lane)];
   const tab = openAuditor({
-    url: `${service.node}/app/access`,
+    url: workspace.space.accessUrl,
     token: service.token ?? "",
     pages: lanes,
     emptyPages: lanes.filter((lane) => workspace.hasArrived(lane) && workspace.isEmpty(lane)),
     checkpoint: await exchange.latest(),
-    ...(await service.trust()),
+    ...(await service.trust(workspace.space.id)),
   });
   if (!tab) throw new Error("The browser blocked the auditor's tab. Allow pop-ups for this wiki.");
 }

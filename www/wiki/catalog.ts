@@ -21,14 +21,20 @@ export interface Page {
   isWritten: boolean | null;
   /** Where it is now, when it was given a stream of its own. */
   movedTo: string | null;
+  /** Whether it has moved to another space of this wiki. Its entry then shows nowhere. */
+  hasLeft: boolean;
+  /** Its lanes before each move, so that older links keep working. */
+  formerLanes: string[];
 }
 
-export type NewPage = Pick<Page, "lane" | "room" | "title" | "parent"> & Partial<Pick<Page, "isArchived" | "movedTo" | "isWritten">>;
+export const hasPrefix = ({ lane, formerLanes }: Page, prefix: string): boolean => lane.startsWith(prefix) || formerLanes.some((former) => former.startsWith(prefix));
+
+export type NewPage = Pick<Page, "lane" | "room" | "title" | "parent"> & Partial<Pick<Page, "isArchived" | "movedTo" | "isWritten" | "order" | "formerLanes">>;
 
 export const UNTITLED = "Untitled";
 
 /** The fields that decide where a page is in the tree. */
-const SHAPE = ["parent", "order", "archived", "room"];
+const SHAPE = ["parent", "order", "archived", "room", "movedTo"];
 
 type Fields = Y.Map<string | number | boolean | null>;
 
@@ -38,6 +44,9 @@ export class Catalog {
   /** Built anew after a page was added, moved or archived. */
   #children: Map<string | null, Page[]> | null = null;
   #byLane = new Map<string, Page>();
+  #departed = new Map<string, Page>();
+  /** Called when this tab changes a title. */
+  onRename?: (lane: string) => void;
 
   constructor(readonly doc: Y.Doc) {
     this.#pages = doc.getMap("pages");
@@ -47,7 +56,7 @@ export class Catalog {
       if (isReshaped) this.#children = null;
       for (const lane of lanes) {
         if (isReshaped) this.#byLane.delete(lane);
-        else Object.assign(this.#byLane.get(lane) ?? {}, this.#details(lane));
+        else Object.assign(this.#byLane.get(lane) ?? this.#departed.get(lane) ?? {}, this.#details(lane));
       }
       for (const changed of this.#watchers) changed(isReshaped ? null : lanes);
     });
@@ -70,9 +79,22 @@ export class Catalog {
     return [...this.#byLane.values()];
   }
 
+  /** `all`, and the pages that have left for another space. */
+  get entries(): Page[] {
+    return [...this.all, ...this.#departed.values()];
+  }
+
+  /** Also finds a page that has left. */
   page(lane: string): Page | null {
     this.#build();
-    return this.#byLane.get(lane) ?? null;
+    return this.#byLane.get(lane) ?? this.#departed.get(lane) ?? null;
+  }
+
+  /** A page and all pages below it, archived ones included. */
+  branch(lane: string): Page[] {
+    const children = this.#build();
+    const page = this.#byLane.get(lane);
+    return page ? [page, ...(children.get(lane) ?? []).flatMap((child) => this.branch(child.lane))] : [];
   }
 
   /** The first page at the top. */
@@ -107,9 +129,9 @@ export class Catalog {
     return below(null).filter(({ isArchived }) => withArchived || !isArchived);
   }
 
-  /** The page whose lane starts with these digits. */
+  /** The page whose lane, or former lane, starts with these digits. */
   find(prefix: string): Page | null {
-    return this.all.find(({ lane }) => lane.startsWith(prefix)) ?? null;
+    return this.all.find((page) => hasPrefix(page, prefix)) ?? null;
   }
 
   /** False when `parent` is the page itself or lies below it. */
@@ -139,10 +161,10 @@ export class Catalog {
     const children = this.#build();
     const orders = new Map<string | null, number>();
     this.doc.transact(() => {
-      for (const { lane, title, parent, room, isArchived, movedTo, isWritten = false } of pages) {
-        const order = (orders.get(parent) ?? children.get(parent)?.at(-1)?.order ?? 0) + 1;
+      for (const { lane, title, parent, room, isArchived, movedTo, isWritten = false, order: given, formerLanes } of pages) {
+        const order = given ?? (orders.get(parent) ?? children.get(parent)?.at(-1)?.order ?? 0) + 1;
         orders.set(parent, order);
-        this.#pages.set(lane, fields({ title, parent, order, room, written: isWritten, ...(isArchived && { archived: true }), ...(movedTo && { movedTo }) }));
+        this.#pages.set(lane, fields({ title, parent, order, room, written: isWritten, ...(isArchived && { archived: true }), ...(movedTo && { movedTo }), ...(formerLanes && { formerLanes: formerLanes.join(" ") }) }));
       }
     });
   }
@@ -156,6 +178,7 @@ export class Catalog {
   /** `Title.change` explains the arguments. */
   rename(lane: string, title: string, caret?: number, shown?: Title): void {
     this.doc.transact(() => this.titleOf(lane)?.change(title, caret, shown));
+    this.onRename?.(lane);
   }
 
   /**
@@ -180,8 +203,28 @@ export class Catalog {
     if (this.#pages.get(lane)?.get("written") === false) this.#pages.get(lane)?.set("written", true);
   }
 
-  move(lane: string, address: string): void {
-    this.#pages.get(lane)?.set("movedTo", address);
+  /** Sends members to a page's copy. The page counts as `departing` in `move` until its lane is closed. */
+  depart(lane: string, address: string, move: string, copiedTitle: string): void {
+    this.doc.transact(() => {
+      const page = this.#pages.get(lane);
+      page?.set("movedTo", address);
+      page?.set("movedTitle", copiedTitle);
+      page?.set("departing", move);
+    });
+  }
+
+  departing(move: string): Page[] {
+    return this.entries.filter(({ lane }) => this.#pages.get(lane)?.get("departing") === move);
+  }
+
+  finishDeparture(lane: string): void {
+    this.#pages.get(lane)?.delete("departing");
+  }
+
+  /** The title of a moved page, if it was changed here after the copy. */
+  lateTitle(lane: string): string | null {
+    const { title } = this.#details(lane);
+    return (this.#pages.get(lane)?.get("movedTitle") ?? title) === title ? null : title;
   }
 
   #details(lane: string): Pick<Page, "title" | "isEdited" | "isWritten" | "movedTo"> {
@@ -199,6 +242,7 @@ export class Catalog {
     const children = new Map<string | null, Page[]>();
     const unchanged = this.#byLane;
     this.#byLane = new Map();
+    this.#departed = new Map();
     for (const [lane, page] of this.#pages) {
       const { title, isEdited, isWritten, movedTo } = unchanged.get(lane) ?? this.#details(lane);
       const made: Page = {
@@ -212,8 +256,10 @@ export class Catalog {
         isEdited,
         isWritten,
         movedTo,
+        hasLeft: String(movedTo).startsWith("#"),
+        formerLanes: page.has("formerLanes") ? String(page.get("formerLanes")).split(" ") : [],
       };
-      this.#byLane.set(lane, made);
+      (made.hasLeft ? this.#departed : this.#byLane).set(lane, made);
     }
     for (const made of this.#byLane.values()) {
       if (this.#isCutOff(made)) made.parent = null;

@@ -75,16 +75,16 @@ export class Closer {
   }
 
   #close(): void {
-    const { library, membership } = this.workspace;
+    const { library, space } = this.workspace;
     for (const [lane, { synced, completeness, archived }] of this.#resting()) {
       const [page, head] = [this.#pages.get(lane), this.heads.of(lane)];
       if (!page?.isNoted || library.isHeld(lane)) continue;
-      const needsSnapshot = !archived && !head?.isArchived && membership.mayWrite;
+      const needsSnapshot = !archived && !head?.isArchived && space.mayWrite;
       const hasWork = synced && head?.last && (completeness === "indexed" || needsSnapshot);
       if (performance.now() - page.atMs < (hasWork ? PATIENCE_MS : page.isBeingWritten ? PAUSE_MS : 0)) continue;
       library.release(lane);
     }
-    document.body.dataset.openPages = String(this.#pages.size);
+    if (!space.isPrivate) document.body.dataset.openPages = String(this.#pages.size);
   }
 }
 

@@ -46,6 +46,11 @@ export class Directory extends EventTarget {
     return null;
   }
 
+  nameBy(id: string): string {
+    const member = this.#members.find(({ holderKey }) => holderKey === id);
+    return member ? this.nameOf(member) : "a new member";
+  }
+
   /** A later member with the name of an earlier one gets a number, so that nobody can pass as another. */
   nameOf({ name, holderKey }: Member): string {
     const taken = new Set<string>();

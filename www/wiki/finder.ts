@@ -1,10 +1,11 @@
 /** The search dialog: type, choose with the arrows, Enter. */
 import { byTestId, element, say } from "../shared/dom.js";
-import type { Catalog, Page } from "./catalog.js";
+import type { Page } from "./catalog.js";
 import { openDialog } from "./dialog.js";
-import type { Found, Search } from "./search.js";
+import { type Found, Search } from "./search.js";
+import type { OpenSpaces } from "./spaces/open-spaces.js";
 
-export function openFinder(search: Search, catalog: Catalog, recent: readonly Page[], open: (found: Found) => void): void {
+export function openFinder(spaces: OpenSpaces, recent: readonly Page[], open: (found: Found) => void): void {
   const input = element("input", {
     type: "text",
     dir: "auto",
@@ -42,12 +43,15 @@ export function openFinder(search: Search, catalog: Catalog, recent: readonly Pa
     open(hit);
   };
   const draw = () => {
+    const searches = spaces.all.map(({ search }) => search);
     const words = input.value.trim();
-    found = words === "" ? recent.map(({ lane, title }) => ({ lane, title, before: "", match: "", after: "", words: [], isInComment: false })) : search.find(words);
-    list.replaceChildren(...found.map((one, index) => row(one, index, catalog)));
+    found = words === "" ? recent.map(({ lane, title }) => ({ lane, title, before: "", match: "", after: "", words: [], isInComment: false })) : Search.find(searches, words);
+    list.replaceChildren(...found.map((one, index) => row(one, index, spaces)));
     list.hidden = found.length === 0;
-    const { complete } = search;
-    const all = complete < catalog.size ? ` Still reading: ${complete} of ${catalog.size} pages.` : "";
+    const complete = searches.reduce((sum, search) => sum + search.complete, 0);
+    const size = searches.reduce((sum, { workspace }) => sum + workspace.catalog.size, 0);
+    const unopened = searches.length < spaces.listed.length ? " Some spaces are not open yet." : "";
+    const all = complete < size ? ` Still reading: ${complete} of ${size} pages.` : unopened;
     say(told, words === "" ? `Recent pages. Your searches stay in this browser.${all}` : found.length === 0 ? `No page has “${words}”.${all}` : `${found.length === 30 ? "The best 30" : found.length} found.${all}`);
     choose(chosen);
   };
@@ -57,8 +61,17 @@ export function openFinder(search: Search, catalog: Catalog, recent: readonly Pa
   });
   // Results stay still under the pointer: only an empty list is refreshed as pages arrive.
   const refresh = () => list.hidden && draw();
-  search.addEventListener("change", refresh);
-  dialog.addEventListener("close", () => search.removeEventListener("change", refresh));
+  const shown = new AbortController();
+  const followed = new Set<Search>();
+  const follow = () => {
+    for (const { search } of spaces.all.filter(({ search }) => !followed.has(search))) {
+      followed.add(search);
+      search.addEventListener("change", refresh, { signal: shown.signal });
+      void search.load().then(draw);
+    }
+  };
+  spaces.addEventListener("change", follow, { signal: shown.signal });
+  dialog.addEventListener("close", () => shown.abort());
   input.addEventListener("keydown", (event) => {
     if (event.isComposing) return;
     const step = { ArrowDown: 1, ArrowUp: -1 }[event.key];
@@ -68,14 +81,15 @@ export function openFinder(search: Search, catalog: Catalog, recent: readonly Pa
     event.preventDefault();
   });
   list.addEventListener("click", ({ target }) => go((target as Element).closest<HTMLElement>("[data-lane]")?.dataset["lane"]));
-  void search.load().then(draw);
+  follow();
   draw();
   input.focus();
 }
 
-function row({ lane, title, before, match, after }: Found, index: number, catalog: Catalog): HTMLElement {
-  const page = catalog.page(lane);
-  const path = page ? catalog.ancestors(page).map(({ title: above }) => above).join(" / ") : "";
+function row({ lane, title, before, match, after }: Found, index: number, spaces: OpenSpaces): HTMLElement {
+  const { workspace, page } = spaces.find(lane) ?? {};
+  const above = (page && workspace?.catalog.ancestors(page).map((it) => it.title)) ?? [];
+  const path = (workspace?.space.isPrivate ? [workspace.space.name, ...above] : above).join(" / ");
   return element(
     "li",
     { role: "option", id: `found-${index}`, "data-lane": lane, "aria-selected": "false" },

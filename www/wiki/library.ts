@@ -18,7 +18,7 @@ export class Library extends EventTarget {
 
   constructor(
     private readonly remuda: Promise<Remuda>,
-    private readonly startingTexts: StartingTexts,
+    readonly startingTexts: StartingTexts,
   ) {
     super();
   }

@@ -22,6 +22,9 @@ const RETRY_MS = 15_000;
 /** The live records can miss an edit around a reconnection, so all pages are compared again after this time. */
 const RECHECK_MS = 30 * 60_000;
 
+/** All spaces share one progress bar. */
+let drawing: Loader | null = null;
+
 export class Loader {
   /** Resolves when the tree and the page on screen have arrived, or cannot arrive now. */
   readonly whenFirstShown: Promise<unknown>;
@@ -59,7 +62,7 @@ export class Loader {
     const { catalog, index, library } = this.workspace;
     const [remuda] = await Promise.all([this.workspace.remuda, index.whenLoaded]);
     const loadNew = (lanes: string[] | null): Promise<void> =>
-      this.#load((lanes ?? this.#all).filter((lane) => !index.summaries.has(lane)));
+      this.#load((lanes ?? this.#all).filter((lane) => !index.summaries.has(lane) && !catalog.page(lane)?.hasLeft));
     catalog.watch(loadNew);
     library.addEventListener("edit", (event) => this.#heads.outdate((event as CustomEvent<string>).detail));
     let wasConnected = false;
@@ -74,13 +77,15 @@ export class Loader {
     await this.#load(this.#all.filter((lane) => !index.summaries.get(lane)?.version));
   }
 
-  async #sweep(): Promise<never> {
-    for (;;) {
+  async #sweep(): Promise<void> {
+    while (!this.workspace.closed.aborted) {
       this.imported.sendMore();
       this.#draw();
       await pause(SWEEP_MS);
       await this.#closer.sweep();
     }
+    this.#due.clear();
+    this.#draw();
   }
 
   /** A page with missing history stays open, and must not hold up the others. */
@@ -94,6 +99,7 @@ export class Loader {
 
   /** Opens the pages that have changed since this device noted them. */
   async #compare(remuda: Remuda): Promise<void> {
+    if (this.workspace.closed.aborted) return;
     const { summaries } = this.workspace.index;
     if (!this.#isListening && remuda.status.connection === "open") void this.#listen(remuda);
     const known = this.#all.filter((lane) => summaries.has(lane));
@@ -149,8 +155,10 @@ export class Loader {
   }
 
   #draw(): void {
-    const { catalog, index } = this.workspace;
-    const isShown = this.#showsProgress || index.unsent.size > 0;
+    const { catalog, index, closed } = this.workspace;
+    const isShown = !closed.aborted && (this.#showsProgress || index.unsent.size > 0);
+    if (drawing ? drawing !== this : !isShown) return;
+    drawing = isShown ? this : null;
     byTestId("loading").hidden = !isShown;
     if (!isShown) return;
     const done = Math.max(0, catalog.size - (this.#showsProgress ? this.#due.size : index.unsent.size));

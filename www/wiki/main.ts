@@ -7,12 +7,9 @@ import type { Page } from "./catalog.js";
 import { addProperty } from "./content/properties.js";
 import { openDevices } from "./devices.js";
 import { action, chooseFiles, openDialog } from "./dialog.js";
-import { prefetchImages } from "./files/prefetch.js";
 import { openFinder } from "./finder.js";
 import { History } from "./history/versions.js";
 import { openHistory } from "./history/dialog.js";
-import { ImportedPages } from "./imported-pages.js";
-import { Loader } from "./loader.js";
 import { askName, openMembers } from "./members.js";
 import { Membership } from "./membership.js";
 import { MergeNotices } from "./merges/notices.js";
@@ -21,16 +18,25 @@ import { PageView, showBlank } from "./page.js";
 import { face } from "./people.js";
 import { openPlaceDialog } from "./place-dialog.js";
 import { ReadingPlace } from "./reading-place.js";
-import { addressOf, linkTo, parameters, parseAddress } from "./route.js";
-import { type Found, Search } from "./search.js";
+import { addressOf, addressOfSpace, linkTo, parameters, parseAddress } from "./route.js";
+import type { Found } from "./search.js";
 import { hasStatus, Service } from "./service.js";
-import { openShare } from "./share.js";
+import { resumeMove } from "./sharing/destinations.js";
+import { showToGuest } from "./sharing/guest-view.js";
+import { LateEdits } from "./sharing/late-edits.js";
+import { showUnfinishedMoves } from "./sharing/move-notes.js";
+import { openShare } from "./sharing/share-dialog.js";
 import { signInChoices, takeSignInAnswer } from "./sign-in.js";
 import { leaveAfterSignOut } from "./signed-out.js";
+import { type Lookup, lookUp } from "./spaces/lookup.js";
+import type { OpenSpace } from "./spaces/open-space.js";
+import { type Located, OpenSpaces } from "./spaces/open-spaces.js";
+import { copyPastedFiles } from "./spaces/pasted-files.js";
+import { Sidebar } from "./spaces/sidebar.js";
+import { type StartingTexts, startingTexts } from "./start.js";
 import { drawTools } from "./tools.js";
 import { showInterruptedImport } from "./transfer/interruption.js";
-import { Tree } from "./tree.js";
-import { Workspace } from "./workspace.js";
+import type { Workspace } from "./workspace.js";
 
 const RECENT = 8;
 const FACES = 4;
@@ -40,110 +46,141 @@ const UPGRADED = "This wiki was upgraded. Edits made just before the upgrade may
 const transfer = () => import("./transfer/commands.js");
 
 class Wiki {
-  readonly #tree: Tree;
-  readonly #view: PageView;
-  readonly #search: Search;
-  readonly #imported: ImportedPages;
+  readonly #spaces: OpenSpaces;
+  readonly #sidebar: Sidebar;
   readonly #assurance: Assurance;
+  readonly #views = new Map<Workspace, PageView>();
   readonly #place = new ReadingPlace();
+  /** The view of the space on screen. */
+  #view: PageView | undefined;
   #recent: string[] = [];
 
-  constructor(private readonly workspace: Workspace) {
-    this.#assurance = new Assurance(workspace);
-    this.#tree = new Tree(workspace.catalog, () => workspace.membership.mayWrite);
-    this.#view = new PageView(workspace, this.#assurance);
-    this.#search = new Search(workspace);
-    this.#imported = new ImportedPages(workspace, this.#search);
-    new MergeNotices(workspace, (lane) => {
-      if (this.#view.page?.lane !== lane) this.#navigate(lane);
-      return this.#view.editor;
-    });
-    drawTools(() => this.#view.editor, workspace);
+  constructor(
+    private readonly membership: Membership,
+    texts: StartingTexts,
+  ) {
+    this.#assurance = new Assurance(membership);
+    this.#spaces = new OpenSpaces(membership, texts, (space) => this.#attach(space));
+    this.#sidebar = new Sidebar(membership, this.#spaces, (id) => void this.#add(this.#spaces.get(id)?.workspace, null).catch(showError));
+    drawTools(() => this.#view?.editor ?? null, () => this.#view?.workspace ?? null);
   }
 
   async run(): Promise<void> {
-    const { catalog, tree, membership, remuda, files } = this.workspace;
+    const { membership } = this;
     const { dataset } = document.body;
+    const { workspace, loader, whenConnected } = this.#spaces.openFirst();
     say(byTestId("wiki-name"), membership.info.title);
     this.#buttons();
     addEventListener("hashchange", () => this.#go());
-    // The page that the address names may arrive after the wiki has opened.
-    const retry = () => queueMicrotask(() => this.#view.page ?? this.#go());
-    catalog.watch(retry);
-    tree.on("sync", retry);
-    membership.addEventListener("change", () => {
-      this.#drawMembers();
-      retry();
-    });
-    // The Members dialog reports why the list is unavailable.
-    const loadMembers = () => void Promise.allSettled([membership.directory.load()]);
-    tree.awareness.on("change", ({ added }: { added: number[] }) => added.length > 0 && loadMembers());
-    this.#search.addEventListener("change", () => (dataset["searchable"] = String(this.#search.size)));
-    this.workspace.acceptLegacyGaps(() => showNote("upgrade", UPGRADED));
+    this.#spaces.addEventListener("change", () => this.#followPage());
+    membership.addEventListener("change", () => this.#drawMembers());
+    workspace.acceptLegacyGaps(() => showNote("upgrade", UPGRADED));
     this.#drawMembers();
-    showInterruptedImport(this.workspace.membership.parameters.database).catch(showError);
+    showInterruptedImport(membership.parameters.database).catch(showError);
+    showUnfinishedMoves(membership, this.#spaces);
     this.#go();
-    const loader = new Loader(this.workspace, this.#search, this.#imported);
     dataset["state"] = "readable";
     performance.mark("wiki-readable");
 
-    // The badge must know of unsent imported pages before it can say Saved.
-    await this.workspace.index.whenLoaded;
-    this.#assurance.follow(await remuda);
-    files.follow(await remuda);
-    this.workspace.whenOutdated().then(() => location.reload(), showError);
-    await tree.whenLoaded;
-    this.workspace.importLegacyRecords().catch(showError);
+    // The rest of the wiki works without a private space, whose failure the list at the side reports.
+    await (workspace.space.isPrivate ? Promise.allSettled([whenConnected]) : whenConnected);
+    workspace.importLegacyRecords().catch(showError);
+    resumeMove(workspace).catch(showError);
     dataset["state"] = "connected";
-    loadMembers();
+    this.#loadMembers();
     if (membership.info.kind === "team") void persistStorage().then((answer) => (dataset["storage"] = answer));
-    tree.whenSynced.then(() => (membership.mayWrite ? files.replaceLost() : undefined)).catch((error: unknown) => console.warn("The files were not checked.", error));
-    await this.#search.start();
-    loader.whenLoaded.then(() => prefetchImages(files, membership.remembered)).catch(showError);
-    // The files for offline use must not delay the first page.
+    // The other spaces and the files for offline use must not delay the first page.
     await loader.whenFirstShown;
-    dataset["offline"] = (await keepOffline()) ? "ready" : "unsupported";
+    const [isKept] = await Promise.all([keepOffline(), this.#spaces.openRest()]);
+    dataset["offline"] = isKept ? "ready" : "unsupported";
   }
 
-  /** Opens the page that the address names, or the first page if it names none. */
+  #attach({ workspace, search }: OpenSpace): void {
+    const view = new PageView(workspace, this.#assurance);
+    this.#views.set(workspace, view);
+    this.#view ??= view;
+    this.#assurance.add(workspace);
+    this.#sidebar.add(workspace);
+    new LateEdits(this.#spaces, workspace);
+    new MergeNotices(workspace, (lane) => {
+      if (view.page?.lane !== lane) this.#navigate(lane);
+      return view.editor;
+    });
+    workspace.tree.awareness.on("change", ({ added }: { added: number[] }) => added.length > 0 && this.#loadMembers());
+    search.addEventListener("change", () => (document.body.dataset["searchable"] = String(this.#spaces.all.reduce((sum, open) => sum + open.search.size, 0))));
+    workspace.closed.addEventListener("abort", () => {
+      view.close();
+      this.#views.delete(workspace);
+      if (this.#view === view) [this.#view] = this.#views.values();
+    });
+  }
+
+  /** The Members dialog reports why the list is unavailable. */
+  #loadMembers(): void {
+    void Promise.allSettled([this.membership.directory.load()]);
+  }
+
+  /** The page that the address names may arrive after the wiki has opened, or move to another space. */
+  #followPage(): void {
+    const page = this.#view?.page;
+    if (document.body.dataset["state"] === "failed" || (page && !page.hasLeft)) return;
+    if (page && !parseAddress(location.hash)) history.replaceState(history.state, "", addressOf(page));
+    this.#go();
+    if (page && this.#view?.page?.hasLeft === false) showNote("action", `This page has just moved to ${this.#view.workspace.space.name}.`);
+    // The page's new space may be new to this member too.
+    if (page && !this.#view?.page) this.membership.refresh().catch(showError);
+  }
+
+  /** Opens the page that the address names, or the first page of its space. */
   #go(): void {
-    const { catalog, tree, membership } = this.workspace;
-    const wanted = parseAddress(location.hash);
-    const page = wanted === null ? catalog.first : catalog.find(wanted.prefix);
-    byTestId<HTMLButtonElement>("share").disabled = !page;
-    this.#place.visit(wanted?.anchor ?? "", () => (page ? this.#open(page.lane) : this.#view.close()));
-    if (page) return;
-    if (!tree.synced) showBlank("Loading…", "This page will open as soon as it reaches this device.");
-    else if (wanted) showBlank("Page not found", "Check the link. If the page was created offline, it opens here when its author reconnects.");
-    else if (!membership.mayWrite) showBlank("No pages yet");
-    else {
-      const create = action("Create the first page", {}, () => this.#add(null));
-      const imports = this.#imports().map(([label, id, run]) => action(label, { class: "plain", "data-testid": `first-${id}` }, async () => run()));
-      showBlank("No pages yet", "Start with an empty page, or import Markdown files, an Obsidian vault, a GitHub wiki or a Notion export.", element("span", { class: "buttons" }, create, ...imports));
-    }
+    const found = lookUp(this.#spaces, location.hash);
+    byTestId<HTMLButtonElement>("share").disabled = found.kind !== "page";
+    this.#place.visit(parseAddress(location.hash)?.anchor ?? "", () => this.#show(found));
+    if (found.kind === "absent") showBlank(found.heading, found.reason);
+    if (found.kind !== "empty") return;
+    const { space } = found.workspace;
+    const heading = space.isPrivate ? `No pages in ${space.name} yet` : "No pages yet";
+    if (!space.mayWrite) return showBlank(heading);
+    const create = action("Create the first page", {}, () => this.#add(this.#view?.workspace, null));
+    const imports = this.#imports().map(([label, id, run]) => action(label, { class: "plain", "data-testid": `first-${id}` }, async () => run()));
+    showBlank(heading, "Start with an empty page, or import Markdown files, an Obsidian vault, a GitHub wiki or a Notion export.", element("span", { class: "buttons" }, create, ...imports));
   }
 
   #imports(): [label: string, id: string, run: () => void][] {
-    const choose = (accept: string) => () => chooseFiles(accept, (files) => void this.#import(files).catch(showError));
+    const choose = (accept: string) => () => {
+      const target = this.#spaces.all.find(({ workspace }) => workspace === this.#view?.workspace);
+      if (target) chooseFiles(accept, (files) => void this.#import(target, files).catch(showError));
+    };
     return [["Import files or a zip…", "import", choose(IMPORTED)], ["Import a folder…", "import-folder", choose("folder")]];
   }
 
-  #open(lane: string): void {
-    if (this.#view.page?.lane === lane) return;
+  #show(found: Lookup): void {
+    const lane = found.kind === "page" ? found.page.lane : null;
+    if (lane !== null && this.#view?.page?.lane === lane) return;
+    this.#view?.close();
+    this.#sidebar.select(lane);
+    if (lane === null) document.title = this.membership.info.title;
+    if (found.kind === "absent") return;
+    if (lane !== null || found.workspace !== this.#view?.workspace) this.#side(false);
+    this.#view = this.#views.get(found.workspace);
+    this.#assurance.select(found.workspace);
+    if (lane === null) return;
     this.#recent = [lane, ...this.#recent.filter((known) => known !== lane)].slice(0, RECENT);
-    this.#side(false);
-    this.#tree.select(lane);
-    this.#view.open(lane);
+    this.#view?.open(lane);
+    if (this.#view?.editor) copyPastedFiles(this.#view.editor, found.workspace, this.#spaces);
   }
 
+  /** Null stands for the first page of the space on screen. */
   #navigate(lane: string | null): void {
-    location.hash = lane === null ? "" : addressOf({ lane });
+    const space = this.#view?.workspace.space;
+    const start = space?.isPrivate ? addressOfSpace(space.id) : "";
+    location.hash = lane === null ? start : addressOf({ lane });
     this.#go();
   }
 
   #showFound(found: Found): void {
     this.#navigate(found.lane);
-    this.#view.mark(found);
+    this.#view?.mark(found);
     if (found.words.length > 0) this.#place.showHit();
   }
 
@@ -151,13 +188,12 @@ class Wiki {
 
   #buttons(): void {
     const on = (id: string, run: () => void) => byTestId(id).addEventListener("click", run);
-    const find = () => openFinder(this.#search, this.workspace.catalog, this.#recent.flatMap((lane) => this.workspace.catalog.page(lane) ?? []), (found) => this.#showFound(found));
+    const find = () => openFinder(this.#spaces, [...new Set(this.#recent.flatMap((lane) => this.#spaces.find(lane)?.page ?? []))], (found) => this.#showFound(found));
     on("find", find);
-    on("members", () => void openMembers(this.workspace.membership));
-    on("protect", () => openDevices(this.workspace.membership, this.workspace.membership.me));
+    on("members", () => void openMembers(this.membership));
+    on("protect", () => openDevices(this.membership, this.membership.me));
     on("archive", () => this.#openArchive());
-    on("add-page", () => void this.#add(null).catch(showError));
-    on("share", () => this.#view.page && openShare(this.workspace, this.#view.page));
+    on("share", () => this.#view?.page && openShare(this.#spaces, this.#view.workspace, this.#view.page));
     // Following the skip link would replace the page's address.
     document.querySelector(".skip")?.addEventListener("click", (event) => {
       event.preventDefault();
@@ -184,16 +220,17 @@ class Wiki {
     byTestId<HTMLButtonElement>("more").disabled = false;
   }
 
-  async #add(parent: Page | null): Promise<void> {
-    this.#navigate(await this.workspace.addPage("", parent?.lane ?? null));
+  async #add(workspace: Workspace | undefined, parent: Page | null): Promise<void> {
+    if (!workspace) return;
+    this.#navigate(await workspace.addPage("", parent?.lane ?? null));
     byTestId("title").focus();
   }
 
-  async #import(files: File[]): Promise<void> {
-    const shown = this.#view.page?.lane;
+  async #import({ workspace, imported }: OpenSpace, files: File[]): Promise<void> {
+    const shown = this.#view?.page?.lane;
     // A person who went to another page meanwhile stays there.
-    const open = (lane: string) => (!shown || this.#view.page?.lane === shown) && this.#navigate(lane);
-    await (await transfer()).importFiles(this.workspace, this.#imported, files, open);
+    const open = (lane: string) => (!shown || this.#view?.page?.lane === shown) && this.#navigate(lane);
+    await (await transfer()).importFiles(workspace, imported, files, open);
   }
 
   #menu(isOpen: boolean): void {
@@ -202,9 +239,9 @@ class Wiki {
     if (menu.contains(document.activeElement)) byTestId("more").focus();
     menu.hidden = !isOpen;
     byTestId("more").setAttribute("aria-expanded", String(isOpen));
-    if (!isOpen) return;
-    const { page, editor, authors } = this.#view;
-    const { catalog, membership, files } = this.workspace;
+    if (!isOpen || !this.#view) return;
+    const { page, editor, authors, workspace } = this.#view;
+    const { catalog, space, files } = workspace;
     const item = (label: string, id: string, run: () => void) => {
       const button = element("button", { type: "button", role: "menuitem", "data-testid": id }, label);
       button.addEventListener("click", () => {
@@ -214,25 +251,26 @@ class Wiki {
       return button;
     };
     menu.replaceChildren();
-    if (page && membership.mayWrite) {
+    if (page && !page.hasLeft && space.mayWrite) {
       menu.append(
-        item("New page below this one", "add-below", () => void this.#add(page).catch(showError)),
+        item("New page below this one", "add-below", () => void this.#add(workspace, page).catch(showError)),
         item("Rename", "rename", () => byTestId<HTMLTextAreaElement>("title").select()),
-        item("Move to…", "move-page", () => openPlaceDialog(catalog, page, () => this.#tree.select(page.lane))),
+        item("Move to…", "move-page", () => openPlaceDialog(catalog, page, () => this.#sidebar.select(page.lane))),
+        ...(this.membership.info.kind === "team" ? [item("Move to another space…", "move-to-space", () => openShare(this.#spaces, workspace, page).querySelector<HTMLElement>("[data-testid=move-space]")?.focus())] : []),
         item(page.isArchived ? "Restore from the archive" : "Archive", "archive-page", () => this.#archive(page, !page.isArchived)),
       );
     }
     if (editor?.isEditable) menu.append(item("Add a property", "add-property", () => addProperty(editor)));
     if (page && editor && authors && !this.#view.isMissing) {
       menu.append(
-        item("Page history", "history", () => openHistory(new History(this.workspace.page(page.lane).doc), editor, authors, files)),
-        item("Export as Markdown", "export", () => void transfer().then(({ exportPage }) => exportPage(this.workspace, page)).catch(showError)),
+        item("Page history", "history", () => openHistory(new History(workspace.page(page.lane).doc), editor, authors, files)),
+        item("Export as Markdown", "export", () => void transfer().then(({ exportPage }) => exportPage(workspace, page)).catch(showError)),
         item("Print…", "print", () => print()),
       );
     }
     if (menu.childElementCount > 0) menu.append(element("hr"));
-    if (membership.mayWrite) menu.append(...this.#imports().map((choice) => item(...choice)));
-    menu.append(item("Export the whole wiki", "export-all", () => void transfer().then(({ exportAll }) => exportAll(this.workspace)).catch(showError)));
+    if (space.mayWrite) menu.append(...this.#imports().map((choice) => item(...choice)));
+    menu.append(item(this.#spaces.listed.length > 1 ? `Export the space “${space.name}”` : "Export the whole wiki", "export-all", () => void transfer().then(({ exportAll }) => exportAll(workspace)).catch(showError)));
     menu.querySelector("button")?.focus();
     menu.onkeydown = (event) => {
       if (event.key === "Tab") return this.#menu(false);
@@ -246,18 +284,17 @@ class Wiki {
   }
 
   #archive(page: Page, isArchived: boolean): void {
-    this.workspace.catalog.archive(page.lane, isArchived);
+    this.#view?.workspace.catalog.archive(page.lane, isArchived);
     if (isArchived) this.#navigate(page.parent);
-    else this.#tree.select(page.lane);
+    else this.#sidebar.select(page.lane);
     say(byTestId("live"), isArchived ? `${page.title} is in the archive.` : `${page.title} is back.`);
   }
 
   #openArchive(): void {
-    const { catalog } = this.workspace;
-    const { archived } = catalog;
-    const row = (page: Page) => {
+    const archived = this.#spaces.all.flatMap(({ workspace }) => workspace.catalog.archived.map((page) => ({ workspace, page })));
+    const row = ({ workspace: { catalog, space }, page }: Located) => {
       const above = catalog.page(page.parent ?? "");
-      return element("li", {}, element("div", {}, element("a", { href: addressOf(page) }, page.title), above && element("small", {}, `under ${catalog.path(above)}`)));
+      return element("li", {}, element("div", {}, element("a", { href: addressOf(page) }, page.title), space.isPrivate && element("small", {}, `in ${space.name}`), above && element("small", {}, `under ${catalog.path(above)}`)));
     };
     const dialog = openDialog(
       "archive",
@@ -280,15 +317,14 @@ class Wiki {
   }
 
   #drawMembers(): void {
-    const { directory, me, isRemoved, mayWrite } = this.workspace.membership;
-    byTestId<HTMLButtonElement>("add-page").disabled = !mayWrite;
+    const { directory, me, isRemoved } = this.membership;
     byTestId("protect").hidden = isRemoved || me.hasRecoveryCode !== false || Boolean(me.account);
     const present = directory.members.filter(({ removedAtMs }) => removedAtMs === null);
     byTestId("faces").replaceChildren(...present.slice(0, FACES).map(({ name, holderKey }) => face(name, holderKey)));
   }
 }
 
-const inHash = (name: "invite" | "device"): string | null => new URLSearchParams(location.hash.slice(1)).get(name);
+const inHash = (name: "invite" | "device" | "guest"): string | null => new URLSearchParams(location.hash.slice(1)).get(name);
 
 function failed(thrown: unknown): void {
   document.body.dataset["state"] = "failed";
@@ -309,7 +345,9 @@ async function refused(thrown: unknown): Promise<void> {
 }
 
 async function main(): Promise<void> {
-  addEventListener("hashchange", () => (inHash("invite") || inHash("device")) && location.reload());
+  const guest = inHash("guest");
+  addEventListener("hashchange", () => (guest || inHash("guest") || inHash("invite") || inHash("device")) && location.reload());
+  if (guest) return showToGuest(parameters(new URL(location.href), true).node, guest);
   const answer = takeSignInAnswer();
   const address = new URL(location.href);
   const [code, device] = [inHash("invite"), inHash("device")];
@@ -326,7 +364,7 @@ async function main(): Promise<void> {
   address.searchParams.delete("name");
   address.hash = code || device ? "" : location.hash;
   history.replaceState(history.state, "", address);
-  await new Wiki(await Workspace.open(membership)).run();
+  await new Wiki(membership, await startingTexts(membership, true)).run();
 }
 
 main().catch(refused).catch(failed);

@@ -60,7 +60,7 @@ export async function openMembers(membership: Membership): Promise<void> {
       {},
       membership.info.kind === "demo"
         ? "Every member can read and edit every page."
-        : "Every member can read every page. Readers cannot edit or comment. Owners manage the members.",
+        : "Every member can read the pages outside private spaces. Readers cannot edit or comment. Owners manage the members.",
     ),
     current,
     former,
@@ -96,7 +96,7 @@ function invites({ service }: Membership): HTMLElement[] {
 function removalWarning({ info }: Membership, { account }: Member, name: string): string {
   const mayReturn = info.signIn?.admitsNew && !account;
   return [
-    `${name} loses access on every device. They keep the pages that are there, but cannot edit them or read later changes.`,
+    `${name} loses access on every device, also to private spaces, and their guest links end. They keep the pages that are there, but cannot edit them or read later changes.`,
     mayReturn &&
       `They have linked no account, so also disable theirs at ${info.signIn?.host}. It could join as a new member.`,
   ]

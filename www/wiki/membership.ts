@@ -1,14 +1,24 @@
 /** This browser's membership of a wiki. */
-import { connect, countUnsent, holderKey, memberKey, type Remuda, RemudaError, signOut } from "remuda";
+import { countUnsent, holderKey, memberKey, signOut } from "remuda";
 import { hex, randomHex, unhex } from "./bytes.js";
 import { CommentDrafts } from "./comments/drafts.js";
 import { Directory } from "./directory.js";
 import { Outbox } from "./files/outbox.js";
 import { Remembered } from "./memory.js";
-import { deletePageIndex } from "./page-index.js";
 import { guestName } from "./people.js";
 import type { Parameters } from "./route.js";
-import { hasStatus, type Info, type Keys, type Member, Service, ServiceError, type Session } from "./service.js";
+import {
+  hasStatus,
+  type Info,
+  type Keys,
+  type Member,
+  type MoveInfo,
+  Service,
+  ServiceError,
+  type Session,
+  type SpaceInfo,
+} from "./service.js";
+import { Space } from "./spaces/space.js";
 import { forgetInterruptedImports } from "./transfer/interruption.js";
 
 export interface Visitor {
@@ -38,7 +48,7 @@ export async function applicant({ node, database }: Parameters): Promise<Applica
   return { info, service: new Service(node, token), remembered, keys };
 }
 
-/** Emits `change` when this member or the list of members changes, and `readmitted` when lost access has returned. */
+/** Emits `change` when this member, their spaces or the list of members change, and `readmitted` when lost access has returned. */
 export class Membership extends EventTarget {
   /** Whether the wiki refuses this browser. */
   isRemoved = false;
@@ -50,7 +60,13 @@ export class Membership extends EventTarget {
   readonly directory: Directory;
   readonly outbox: Outbox;
   readonly drafts: CommentDrafts;
+  /** The private spaces. One that the member has left stays until `forgetSpace`. */
+  spaces: SpaceInfo[];
+  moves: MoveInfo[] = [];
   readonly #keys: Keys;
+  #revision: string | undefined;
+  #checkIns = 0;
+  #lastAdopted = 0;
 
   private constructor(
     { info, service, remembered, keys }: Applicant,
@@ -59,6 +75,7 @@ export class Membership extends EventTarget {
   ) {
     super();
     [this.info, this.service, this.remembered, this.#keys] = [info, service, remembered, keys];
+    this.spaces = remembered.get("spaces") ?? [];
     this.outbox = new Outbox(parameters.database);
     this.drafts = new CommentDrafts(`${remembered.slot} draft `);
     this.directory = new Directory(service, remembered);
@@ -102,50 +119,60 @@ export class Membership extends EventTarget {
     return this.info.kind === "demo" || this.me.isOwner === true;
   }
 
-  /** The provider enforces it. The page only avoids edits that would be refused. */
-  get mayWrite(): boolean {
-    return !this.isRemoved && this.me.role !== "reader";
+  /** The space of all members comes first. */
+  get allSpaces(): Space[] {
+    return [new Space(this), ...this.spaces.map(({ id }) => new Space(this, id))];
   }
 
-  async connect(): Promise<Remuda> {
-    const { node, token } = this.service;
-    const checkedToken = (): Promise<string | undefined> => this.#checkIn().then(() => token);
-    const url = `${node}/app/access`;
-    const options = { database: this.parameters.database, ...(token && { token: checkedToken }) };
-    const remuda = await connect(url, options).catch((error: unknown) => {
-      this.#noteRefusal(RemudaError.from(error).code);
-      if (!this.isRemoved) throw error;
-      // A removed member can still read and export what this browser stores.
-      return connect(url, { ...options, offline: true }).catch(() => Promise.reject(error));
-    });
-    remuda.addEventListener("status", ({ detail }) => this.#noteRefusal(detail.halted?.code));
-    return remuda;
+  forgetSpace(id: string): void {
+    this.spaces = this.spaces.filter((space) => space.id !== id);
+    this.remembered.set("spaces", this.spaces);
+  }
+
+  /** Loads the spaces and the moves if they have changed. Resolves to whether a team's server has answered. */
+  async refresh(): Promise<boolean> {
+    if (this.info.kind !== "team") return false;
+    const [asked] = await Promise.allSettled([this.service.revision()]);
+    return asked.status === "fulfilled" && (asked.value === this.#revision || this.checkIn());
   }
 
   /** Runs before each request for access. A restored server thus gets the receipt before it gives out keys. */
-  async #checkIn(): Promise<void> {
+  async checkIn(): Promise<boolean> {
+    const number = ++this.#checkIns;
     try {
       const session = await this.service.session(this.remembered.get("receipt"));
+      // The spaces check in independently, so an older answer can arrive after a newer one.
+      if (number < this.#lastAdopted) return true;
+      this.#lastAdopted = number;
       if (session.receipt) this.remembered.set("receipt", session.receipt);
       this.#adopt(session);
       if (this.isRemoved && this.refusal) this.dispatchEvent(new Event("readmitted"));
       else this.refusal = null;
+      return true;
     } catch (error) {
       // The request for access follows, and reports any other failure of the service.
       if (!(error instanceof ServiceError)) throw error;
       if (hasStatus(error, 401, 403)) this.refusal = error.message;
-      if (hasStatus(error, 401)) this.#noteRefusal("client/access-denied");
+      if (hasStatus(error, 401)) this.noteRefusal("client/access-denied");
+      return false;
     }
   }
 
-  #adopt({ member, device, members, info }: Session): void {
+  #adopt({ member, device, members, info, spaces = [], moves = [], revision }: Session): void {
     this.me = member;
     this.remembered.set("joined", { member, ...(device && { device }) });
     if (info) this.info = this.remembered.set("wiki", info);
     if (members) this.directory.adopt(members);
+    if (revision === this.#revision) return;
+    const left = this.spaces.filter(({ id }) => !spaces.some((space) => space.id === id));
+    this.spaces = [...spaces, ...left.map((space) => ({ ...space, role: null, members: {}, mayManage: false }))];
+    this.moves = moves;
+    this.#revision = revision;
+    if (this.spaces.length > 0) this.remembered.set("spaces", this.spaces);
+    this.dispatchEvent(new Event("change"));
   }
 
-  #noteRefusal(code: string | undefined): void {
+  noteRefusal(code: string | undefined): void {
     if (this.isRemoved || code !== "client/access-denied") return;
     this.isRemoved = true;
     this.dispatchEvent(new Event("change"));
@@ -160,7 +187,7 @@ export class Membership extends EventTarget {
     try {
       return await run(this.service);
     } finally {
-      await Promise.allSettled([this.info.kind === "team" ? this.#checkIn() : this.directory.load()]);
+      await Promise.allSettled([this.info.kind === "team" ? this.checkIn() : this.directory.load()]);
     }
   }
 
@@ -177,9 +204,9 @@ export class Membership extends EventTarget {
     });
     await signOut("default", { database: this.parameters.database });
     await this.outbox.clear();
-    await deletePageIndex(this.parameters.database);
+    for (const space of this.allSpaces) await space.forget();
     await forgetInterruptedImports(this.parameters.database);
     this.drafts.clear();
-    this.remembered.delete("joined", "token", "members", "receipt", "images", "unsent", "conflict");
+    this.remembered.delete("joined", "token", "members", "receipt", "spaces", "conflict");
   }
 }

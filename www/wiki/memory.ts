@@ -1,6 +1,6 @@
 /** What a browser needs to open a wiki offline, in local storage. All tabs share it. */
 import type { Room } from "remuda/yjs";
-import type { Info, Member } from "./service.js";
+import type { Info, Member, SpaceInfo } from "./service.js";
 import type { Start } from "./start.js";
 
 interface Memory {
@@ -18,6 +18,17 @@ interface Memory {
   unsent: Record<string, Room>;
   /** A comparison with a teammate that showed two histories. The evidence is base64. */
   conflict: { code: string; explanation: string; atMs: number; evidence: string };
+  spaces: SpaceInfo[];
+  /** The addresses of a private space's pages, joined. */
+  addresses: string;
+  /** Whether a private space has edits or files that are not sent. */
+  hasUnsent: boolean;
+  /** The pages whose new title may not be sent yet. */
+  renamed: string[];
+  /** The pages that moved before this browser's last edits to them were sent. */
+  late: string[];
+  /** The demo's unfinished move to another wiki. */
+  move: { page: string; node: string };
   start: Start;
   snapshotKeys: string[];
   /** Written by release c33c22d. Present until the records of that release have been imported. */

@@ -6,6 +6,8 @@ export const TEXT = "text";
 export const COMMENTS = "comments";
 /** The document name of a team wiki's tree. */
 export const TREE = "wiki/tree";
+/** One lane holds all files of a space, because its members may read all its pages. */
+export const FILES = "wiki/files";
 /** The fields of a page's blocks, lists, rows and columns. */
 export const NODES = "nodes";
 /** The origins of a page's moved and restored text. */

@@ -1,4 +1,4 @@
-/** The open page: its title, text, comments and other readers. */
+/** The open page: its title, text, comments and other readers. Each space has a view, and at most one is open. */
 import type { Editor } from "@tiptap/core";
 import { byTestId, type Child, element } from "../shared/dom.js";
 import type { Assurance } from "./assurance.js";
@@ -12,7 +12,7 @@ import { openEditor } from "./editor.js";
 import { History } from "./history/versions.js";
 import { showNote } from "./note.js";
 import { face, tintOf } from "./people.js";
-import { addressOf } from "./route.js";
+import { addressOf, addressOfSpace } from "./route.js";
 import type { Found } from "./search.js";
 import { TitleField } from "./title-field.js";
 import { drawPressed } from "./tools.js";
@@ -40,7 +40,7 @@ export class PageView {
   #loading: ReturnType<typeof setTimeout> | undefined;
 
   constructor(
-    private readonly workspace: Workspace,
+    readonly workspace: Workspace,
     private readonly assurance: Assurance,
   ) {
     this.#titleField = new TitleField(this.#title, workspace.catalog);
@@ -103,6 +103,7 @@ export class PageView {
     drawPressed(editor);
     new History(doc).record(editor, () => membership.me.name);
     const authors = new Authors(provider, membership.directory);
+    for (const former of this.workspace.catalog.page(lane)?.formerLanes ?? []) membership.drafts.follow(former, lane);
     const comments = new Comments(provider, editor, authors, () => membership.me, membership.drafts, lane);
     this.#open = { lane, editor, authors, comments, release: this.workspace.library.hold("shown", lane) };
     this.#loading = setTimeout(() => {
@@ -131,6 +132,8 @@ export class PageView {
     this.#writesAnyway = this.#isMissing = false;
     clearTimeout(this.#loading);
     this.#drawWaiting();
+    this.#announce();
+    byTestId("here").replaceChildren();
     this.assurance.show(null);
     this.#title.blur();
     this.#titleField.show(null);
@@ -142,7 +145,7 @@ export class PageView {
   #draw(): void {
     const { page, editor } = this;
     if (!page || !editor) return;
-    const { catalog, membership } = this.workspace;
+    const { catalog, membership, space } = this.workspace;
     this.#titleField.show(page.lane);
     this.#title.placeholder = UNTITLED;
     document.title = `${page.title} · ${membership.info.title}`;
@@ -150,11 +153,14 @@ export class PageView {
       .ancestors(page)
       .map((above) => element("li", {}, element("a", { href: addressOf(above), dir: "auto" }, above.title)));
     byTestId("crumbs").replaceChildren(
+      ...(space.isPrivate
+        ? [element("li", {}, element("a", { href: addressOfSpace(space.id), dir: "auto" }, space.name))]
+        : []),
       ...path,
       element("li", { "aria-current": "page" }, element("bdi", {}, page.title)),
     );
 
-    const isReadOnly = page.isArchived || page.movedTo !== null || !membership.mayWrite;
+    const isReadOnly = page.isArchived || page.movedTo !== null || !space.mayWrite;
     const isMissing = this.#lacksText();
     if (editor.isEditable === (isReadOnly || isMissing)) editor.setEditable(!editor.isEditable, false);
     this.#isMissing = isMissing;
@@ -168,8 +174,10 @@ export class PageView {
       showNote(
         "page",
         page.isArchived &&
-          `${page.isArchiveRoot ? "This page" : "A page above this one"} is archived.${membership.mayWrite ? " Use the page menu to restore this page." : ""}`,
+          `${page.isArchiveRoot ? "This page" : "A page above this one"} is archived.${space.mayWrite ? " Use the page menu to restore this page." : ""}`,
       );
+    } else if (page.hasLeft) {
+      showNote("page", "This is your copy from before the move.");
     } else {
       const link = /^(https?:|\/)/.test(page.movedTo) && element("a", { href: page.movedTo }, "Open it there");
       showNote("page", "This page has moved to another wiki. ", link);
@@ -210,6 +218,7 @@ export class PageView {
   }
 
   #drawReaders(): void {
+    if (!this.#open) return;
     const readers = new Map<string, string>();
     for (const { page, user } of this.workspace.tree.awareness.getStates().values() as Iterable<Presence>) {
       if (user && page === this.#open?.lane) readers.set(user.holderKey, user.name);

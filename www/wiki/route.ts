@@ -12,6 +12,10 @@ export function parseAddress(hash: string): { prefix: string; anchor: string } |
   return prefix ? { prefix, anchor } : null;
 }
 
+export const addressOfSpace = (id: string): string => `#/space/${id}`;
+
+export const spaceInAddress = (hash: string): string | null => /^#\/space\/(\w+)$/.exec(hash)?.[1] ?? null;
+
 /** A link for other people. It carries nothing about the sender. */
 export function linkTo(hash: string, node: string | null = new URLSearchParams(location.search).get("node")): string {
   return `${location.origin}${location.pathname}${node === null ? "" : `?${new URLSearchParams({ node })}`}${hash}`;

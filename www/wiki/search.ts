@@ -44,7 +44,7 @@ export class Search extends EventTarget {
   #timer: ReturnType<typeof setTimeout> | undefined;
   #loading: Promise<void> | undefined;
 
-  constructor(private readonly workspace: Workspace) {
+  constructor(readonly workspace: Workspace) {
     super();
     workspace.library.addEventListener("page", (event) => this.#later((event as CustomEvent<string>).detail));
   }
@@ -77,10 +77,14 @@ export class Search extends EventTarget {
     return this.#loading;
   }
 
-  find(query: string): Found[] {
+  get #candidates() {
     const pages = this.workspace.catalog.all.filter(({ isArchived }) => !isArchived);
-    const candidates = pages.map(({ lane, title }) => ({ lane, name: title, title: this.#termsOfTitle(lane, title), text: "", terms: "", ...this.#texts.get(lane) }));
-    return rank(candidates, query)
+    return pages.map(({ lane, title }) => ({ lane, name: title, title: this.#termsOfTitle(lane, title), text: "", terms: "", ...this.#texts.get(lane) }));
+  }
+
+  /** Ranks the pages of several spaces together. */
+  static find(searches: readonly Search[], query: string): Found[] {
+    return rank(searches.flatMap((search) => search.#candidates), query)
       .slice(0, MOST)
       .map(({ page: { lane, name, text }, words }) => {
         const shown = around(text, [fold(query), ...words]);

@@ -47,6 +47,45 @@ export interface Member {
   hasRecoveryCode?: boolean;
 }
 
+/** The id of the space of all members. */
+export const HOME = "wiki";
+
+/** The start of a space's `access` and `trust` routes. */
+export const pathOfSpace = (id: string): string => (id === HOME ? "" : `spaces/${id}/`);
+
+/** A private space, as one of its members sees it. */
+export interface SpaceInfo {
+  id: string;
+  name: string;
+  /** Null once this member has left. */
+  role: Role | null;
+  members: Record<string, Role>;
+  mayManage: boolean;
+}
+
+export interface SpaceChange {
+  name?: string;
+  /** Null takes a person out. Other members stay as they are. */
+  members: Record<string, Role | null>;
+}
+
+/** A move that the server has not finished. */
+export interface MoveInfo {
+  id: string;
+  from: string;
+  page: string;
+  error: string | null;
+}
+
+/** A guest link. Only its maker gets its `code`. */
+export interface ShareInfo {
+  id: string;
+  page: string;
+  person: string;
+  expiresAtMs: number | null;
+  code: string | null;
+}
+
 export type Keys = Pick<Member, "holderKey" | "hpkeKey">;
 
 /** What the service knows about the calling browser. The demo sends only `member`. */
@@ -56,6 +95,10 @@ export interface Session {
   members?: Member[];
   receipt?: string;
   info?: Info;
+  spaces?: SpaceInfo[];
+  moves?: MoveInfo[];
+  /** Changes with the spaces, the moves and the receipt. */
+  revision?: string;
 }
 
 /** `status` is 0 when the service did not answer. */
@@ -144,12 +187,51 @@ export class Service {
   }
 
   /** The trust root for an audit, as the wiki server knows it. */
-  async trust(): Promise<{ providerKey: string; streamId: string; context: string }> {
-    return (await this.#request("GET", "trust")).json();
+  async trust(space: string): Promise<{ providerKey: string; streamId: string; context: string }> {
+    return (await this.#request("GET", `${pathOfSpace(space)}trust`)).json();
   }
 
   async cancelInvites(): Promise<void> {
     await this.#request("DELETE", "invites");
+  }
+
+  async revision(): Promise<string> {
+    return (await (await this.#request("GET", "revision")).json()).revision;
+  }
+
+  /** Returns the space's id. */
+  async createSpace(settings: SpaceChange): Promise<string> {
+    return (await (await this.#request("POST", "spaces", settings)).json()).id;
+  }
+
+  async changeSpace(id: string, change: SpaceChange): Promise<void> {
+    await this.#request("PATCH", `spaces/${id}`, change);
+  }
+
+  /** Returns the id of the move, which the server has stored but not finished. */
+  async move(from: string, page: string, to: string): Promise<string> {
+    return (await (await this.#request("POST", `spaces/${from}/moves`, { page, to })).json()).id;
+  }
+
+  async giveUpMove(id: string): Promise<void> {
+    await this.#request("DELETE", `moves/${id}`);
+  }
+
+  async shares(space: string): Promise<ShareInfo[]> {
+    return (await (await this.#request("GET", `spaces/${space}/shares`)).json()).shares;
+  }
+
+  async share(space: string, page: string, lifeMs: number | null): Promise<void> {
+    await this.#request("POST", `spaces/${space}/shares`, { page, lifeMs });
+  }
+
+  async revokeShare(id: string): Promise<void> {
+    await this.#request("DELETE", `shares/${id}`);
+  }
+
+  /** The token is the code of a guest link. Resolves once the link's stream has the current page. */
+  async visitAsGuest(): Promise<void> {
+    await this.#request("GET", "guest");
   }
 
   // Demo only.

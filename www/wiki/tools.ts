@@ -91,7 +91,7 @@ function tableMenu(editor: () => Editor | null): HTMLSelectElement {
 const bar = () => byTestId("tools");
 
 /** Draws the buttons once, before there is an editor: nothing moves when it comes. */
-export function drawTools(editor: () => Editor | null, parts: Parts): void {
+export function drawTools(editor: () => Editor | null, parts: () => Parts | null): void {
   const made = TOOLS.map((tool) => {
     if (!tool) return element("span", { class: "gap", "aria-hidden": "true" });
     const { name, face, keys, isOn, run } = tool;
@@ -101,7 +101,8 @@ export function drawTools(editor: () => Editor | null, parts: Parts): void {
     button.addEventListener("mousedown", (event) => event.preventDefault());
     button.addEventListener("click", () => {
       const open = editor();
-      if (open) run(open, parts);
+      const shown = parts();
+      if (open && shown) run(open, shown);
     });
     return button;
   });

@@ -1,5 +1,5 @@
 /** The tree of pages at the side: a navigation tree for mouse, touch, keyboard and screen reader. What is closed is not in the page. */
-import { byTestId, element } from "../shared/dom.js";
+import { element } from "../shared/dom.js";
 import type { Catalog, Page } from "./catalog.js";
 import { addressOf } from "./route.js";
 
@@ -7,7 +7,7 @@ import { addressOf } from "./route.js";
 const DEEPEST = 6;
 
 export class Tree {
-  readonly #root = byTestId<HTMLUListElement>("tree");
+  readonly #root: HTMLUListElement;
   readonly #open = new Set<string>();
   #current: string | null = null;
   /** The item that Tab reaches. */
@@ -20,9 +20,11 @@ export class Tree {
   #showsCurrent = false;
 
   constructor(
+    root: HTMLUListElement,
     private readonly catalog: Catalog,
     private readonly mayMove: () => boolean,
   ) {
+    this.#root = root;
     this.#root.addEventListener("click", (event) => this.#click(event));
     this.#root.addEventListener("keydown", (event) => this.#key(event));
     this.#root.addEventListener("focusin", ({ target }) => this.#reach((target as HTMLElement).dataset["lane"] ?? null));
@@ -32,10 +34,11 @@ export class Tree {
   }
 
   /** Shows where the reader is: what is above it opens. */
-  select(lane: string): void {
+  select(lane: string | null): void {
+    if (lane === null && this.#current === null) return;
     this.#current = this.#focus = lane;
     this.#showsCurrent = true;
-    const page = this.catalog.page(lane);
+    const page = this.catalog.page(lane ?? "");
     if (page) for (const above of this.catalog.ancestors(page)) this.#open.add(above.lane);
     this.draw();
   }

@@ -1,15 +1,17 @@
-/** One open wiki: its connection, its tree and its pages. */
+/** One open space: its connection, its tree and its pages. */
 import type { Remuda } from "remuda";
 import { lanesOf, type RemudaProvider, type Room, UpdateReader } from "remuda/yjs";
 import * as Y from "yjs";
 import { randomHex } from "./bytes.js";
-import { Catalog } from "./catalog.js";
+import { Catalog, type Page } from "./catalog.js";
 import { FileStore } from "./files/file-store.js";
+import { Outbox } from "./files/outbox.js";
 import { type LegacyHead, readLegacyRecords } from "./legacy.js";
 import { Library } from "./library.js";
 import type { Membership } from "./membership.js";
 import { TREE } from "./names.js";
 import { PageIndex } from "./page-index.js";
+import { Space } from "./spaces/space.js";
 import { reportSnapshot, type StartingTexts, startingTexts } from "./start.js";
 
 const REPORT_DELAY_MS = 500;
@@ -23,19 +25,22 @@ export class Workspace {
   readonly files: FileStore;
   #index: PageIndex | undefined;
   readonly #legacyHead: LegacyHead | null;
+  readonly #closing = new AbortController();
+  readonly closed: AbortSignal = this.#closing.signal;
 
-  private constructor(
+  constructor(
     readonly membership: Membership,
+    readonly space: Space,
     texts: StartingTexts,
   ) {
-    this.remuda = membership.connect();
+    this.remuda = space.connect();
     this.library = new Library(this.remuda, texts);
     const [document, awareness] = membership.info.lanes;
     this.tree = this.library.open(document ?? TREE, document && awareness ? { document, awareness } : TREE, {
       presence: true,
     });
     this.catalog = new Catalog(this.tree.doc);
-    this.files = new FileStore(this.remuda, this.tree, membership.outbox);
+    this.files = new FileStore(this.remuda, this.tree, new Outbox(space.storageName));
     const start = membership.remembered.get("start");
     this.#legacyHead = start && "signed" in start ? start : null;
     this.library.addEventListener("edit", (event) => {
@@ -48,14 +53,14 @@ export class Workspace {
 
   /** `hasSamples` applies to a demo wiki that nobody has opened yet. */
   static async open(membership: Membership, { hasSamples = true } = {}): Promise<Workspace> {
-    return new Workspace(membership, await startingTexts(membership, hasSamples));
+    return new Workspace(membership, new Space(membership), await startingTexts(membership, hasSamples));
   }
 
   /** The package stores documents for one device and stream, so the index is for those too. */
   get index(): PageIndex {
-    const { parameters, device } = this.membership;
+    const { device } = this.membership;
     const scope = async (): Promise<string> => `${device} ${(await lanesOf(await this.remuda, TREE)).document}`;
-    this.#index ??= new PageIndex(parameters.database, scope());
+    this.#index ??= new PageIndex(this.space.storageName, scope());
     return this.#index;
   }
 
@@ -80,6 +85,19 @@ export class Workspace {
     return this.library.isOpen(lane)
       ? this.page(lane).synced || this.page(lane).durable !== null
       : this.index.summaries.has(lane);
+  }
+
+  hasUnsent(lane: string): boolean {
+    const isPending = this.library.isOpen(lane) && this.page(lane).pendingDurable > 0;
+    return isPending || this.lateEdits.some((page) => page.lane === lane);
+  }
+
+  /** The pages that moved before this member's last edits to them were sent. */
+  get lateEdits(): Page[] {
+    const refused = this.library.entries.flatMap(([lane, it]) => (it.saveError && it.pendingDurable > 0 ? lane : []));
+    // After a restore, the old lane may be open again. It then takes the edits, but nobody reads them there.
+    const lanes = new Set([...refused, ...(this.space.remembered.get("late") ?? [])]);
+    return [...lanes].flatMap((lane) => this.catalog.page(lane) ?? []).filter(({ movedTo }) => movedTo !== null);
   }
 
   /** Whether this device has nothing of a page. */
@@ -144,7 +162,7 @@ export class Workspace {
     });
   }
 
-  /** Resolves when the page must start again, and every edit is stored for that start to bring along. */
+  /** Resolves when the page must start again. */
   async whenOutdated(): Promise<void> {
     const remuda = await this.remuda;
     await new Promise<unknown>((resolve) => {
@@ -153,13 +171,14 @@ export class Workspace {
       this.membership.addEventListener("readmitted", resolve);
       look();
     });
-    await Promise.all(this.library.providers.map((provider) => provider.whenStored()));
   }
 
   async close(): Promise<void> {
+    this.#closing.abort();
     this.files.close();
     this.library.close();
-    await (await this.remuda).close();
+    const [opened] = await Promise.allSettled([this.remuda]);
+    if (opened.status === "fulfilled") await opened.value.close();
   }
 
   #reportSnapshots(): void {

@@ -38,6 +38,16 @@ export class CommentDrafts {
     return [...keys].filter((key) => key.startsWith(start));
   }
 
+  /** Gives a moved page the drafts of its former lane. */
+  follow(former: string, lane: string): void {
+    for (const key of this.keys(former)) {
+      const moved = lane + key.slice(former.length);
+      if (this.get(moved)) continue;
+      this.set(moved, this.get(key));
+      this.set(key, null);
+    }
+  }
+
   clear(): void {
     for (const key of this.keys()) this.set(key, null);
   }

@@ -6,8 +6,7 @@ import type { NodeView } from "@tiptap/pm/view";
 import { parseFileAddress } from "../files/address.js";
 import { toDataUrl } from "../files/data-url.js";
 import { whyUnreadable } from "../files/dialogs.js";
-import { MissingFile } from "../files/file-index.js";
-import type { FileStore } from "../files/file-store.js";
+import { type FileSource, MissingFile } from "../files/file-index.js";
 
 function placeholder(text: string): string {
   const label = `<text x="110" y="37" text-anchor="middle" font-family="sans-serif" font-size="14" fill="#444">${text}</text>`;
@@ -16,7 +15,7 @@ function placeholder(text: string): string {
 }
 
 /** Loads every such image in `root`. One that fails is tried again until `signal` is aborted. */
-export function loadImages(root: Element, store: FileStore, signal: AbortSignal): void {
+export function loadImages(root: Element, store: FileSource, signal: AbortSignal): void {
   for (const image of [root, ...root.querySelectorAll("img")]) {
     const file = image instanceof HTMLImageElement && parseFileAddress(image.dataset.file);
     if (!file) continue;
@@ -44,7 +43,7 @@ export function loadImages(root: Element, store: FileStore, signal: AbortSignal)
   }
 }
 
-export function imageView(store: FileStore): Extension {
+export function imageView(store: FileSource): Extension {
   const image = (node: Node): NodeView => {
     const dom = DOMSerializer.fromSchema(node.type.schema).serializeNode(node.mark([])) as HTMLElement;
     const shown = new AbortController();

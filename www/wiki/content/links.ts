@@ -5,7 +5,7 @@ import type { Catalog } from "../catalog.js";
 import { openDialog, submitForm } from "../dialog.js";
 import { parseFileAddress } from "../files/address.js";
 import { download } from "../files/dialogs.js";
-import type { FileStore } from "../files/file-store.js";
+import type { FileSource } from "../files/file-index.js";
 import { showError } from "../note.js";
 import { addressOf, isThisWiki } from "../route.js";
 import { isRelative } from "./addresses.js";
@@ -20,7 +20,7 @@ function goTo({ hash }: URL): void {
 }
 
 /** Opens a wiki page in this tab, downloads a file, and opens anything else in a new tab. `text` holds the link. */
-export function openLink(href: string, text: HTMLElement, files: FileStore, isNewTab = false): void {
+export function openLink(href: string, text: HTMLElement, files: FileSource, isNewTab = false): void {
   const file = parseFileAddress(href);
   const [isAnchor, lane] = [/^#(?!\/)/.test(href), text.closest("article")?.dataset.lane];
   const address = isAnchor && lane ? addressOf({ lane }) + href : href;
@@ -35,7 +35,7 @@ export function openLink(href: string, text: HTMLElement, files: FileStore, isNe
 }
 
 /** Opens a clicked link. Alt-click only places the cursor. */
-export function followLink(event: MouseEvent, files: FileStore): void {
+export function followLink(event: MouseEvent, files: FileSource): void {
   const link = (event.target as Element).closest("a");
   if (!link || event.button > 1) return;
   event.preventDefault();

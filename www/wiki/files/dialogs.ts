@@ -6,6 +6,7 @@ import { action, confirmAction, openDialog } from "../dialog.js";
 import { messageOf } from "../note.js";
 import { safeFileName } from "../transfer/paths.js";
 import type { FileName } from "./address.js";
+import type { FileSource } from "./file-index.js";
 import type { FileStore, Upload } from "./file-store.js";
 
 const READ_FAILURES: Record<string, string> = {
@@ -17,7 +18,7 @@ export const whyUnreadable = (error: unknown): string =>
   (RemudaError.is(error) && READ_FAILURES[error.code]) || messageOf(error);
 
 /** The browser gets no media type, so it saves the file and never shows it. */
-export async function download(files: FileStore, { id, name }: FileName): Promise<void> {
+export async function download(files: FileSource, { id, name }: FileName): Promise<void> {
   const content = await files.read(id).catch((cause: unknown) => {
     throw new Error(`${name} cannot be downloaded. ${whyUnreadable(cause)}`, { cause });
   });

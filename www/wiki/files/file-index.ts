@@ -11,11 +11,36 @@ export class MissingFile extends Error {
   }
 }
 
+/** Emits `available` when a read that failed may now succeed. */
+export interface FileSource extends EventTarget {
+  read(id: string): Promise<Blob>;
+}
+
 export class FileIndex {
   readonly references: Y.Map<FileReference>;
+  /** Has `ID LANE` for each file of a page that has moved. The value says whether the page's new space has the file. */
+  readonly #departures: Y.Map<boolean>;
 
   constructor(tree: Y.Doc) {
     this.references = tree.getMap("files");
+    this.#departures = tree.getMap("moved-files");
+  }
+
+  /** The ids of the files of pages that have moved. */
+  get departed(): Set<string> {
+    return new Set([...this.#departures.keys()].map((key) => key.slice(0, key.indexOf(" "))));
+  }
+
+  /** The files that were not uploaded yet when their page moved. */
+  get awaited(): { id: string; lane: string }[] {
+    return [...this.#departures].flatMap(([key, isCopied]) => {
+      const [id = "", lane = ""] = key.split(" ");
+      return isCopied ? [] : { id, lane };
+    });
+  }
+
+  noteDeparture(id: string, lane: string, isCopied: boolean): void {
+    if (this.#departures.get(`${id} ${lane}`) !== isCopied) this.#departures.set(`${id} ${lane}`, isCopied);
   }
 
   /** Any writer can change the index, so the content is checked against the id in the page. */

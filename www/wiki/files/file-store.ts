@@ -4,14 +4,13 @@ import { type Remuda, RemudaError } from "remuda";
 import { type FileQueue, type FileReference, fileQueue, getFileBlob, listFiles, putFile } from "remuda/files";
 import type { RemudaProvider } from "remuda/yjs";
 import { hex, sha256 } from "../bytes.js";
+import { FILES } from "../names.js";
 import { type FileName, fileAddress } from "./address.js";
 import { FileIndex } from "./file-index.js";
 import { imageExtension, imageType } from "./image-types.js";
 import type { Outbox } from "./outbox.js";
 
 export const MAX_FILE_BYTES = 100 << 20;
-/** One lane holds all files, because every member may read every page. */
-const LANE = "wiki/files";
 const REQUEST_RETRY_MS = 4_000;
 const ROUND_MS = 5_000;
 const ID_DIGITS = 64;
@@ -69,6 +68,23 @@ export class FileStore extends EventTarget {
   /** A copy of the index of uploaded files. */
   get references(): Map<string, FileReference> {
     return new Map(this.#index.references);
+  }
+
+  /** The ids of the files of pages that have moved to another space. */
+  get departed(): Set<string> {
+    return this.#index.departed;
+  }
+
+  has(id: string): boolean {
+    return this.#index.references.has(id) || this.uploads.some((upload) => upload.id === id);
+  }
+
+  /** Adds a file of another space, unless this one has it. */
+  async copyFrom(source: FileStore, id: string): Promise<void> {
+    if (this.has(id)) return;
+    const extension = imageExtension(source.#index.references.get(id)?.type ?? "") ?? "bin";
+    const name = source.uploads.find((upload) => upload.id === id)?.name ?? `Copied file.${extension}`;
+    await this.#add({ id, name }, await source.read(id));
   }
 
   get uploads(): Upload[] {
@@ -194,7 +210,7 @@ export class FileStore extends EventTarget {
   /** A file that the device cannot store is uploaded from memory at a later attempt. */
   async #store(file: Unstored): Promise<void> {
     const { id, name, content } = file;
-    const options = { lane: LANE, name: id + name.slice(-MAX_NAME_LENGTH), type: imageType(name) ?? "" };
+    const options = { lane: FILES, name: id + name.slice(-MAX_NAME_LENGTH), type: imageType(name) ?? "" };
     const enqueue = async (): Promise<void> => {
       const queue = await this.#open();
       if (this.#queued(id).length === 0 && (file.isLost || !(await this.#isUploaded(id))))

@@ -39,6 +39,7 @@ export class MergeNotices {
   ) {
     workspace.library.follow((lane, provider) => this.#follow(lane, provider));
     workspace.catalog.watch(() => this.#draw());
+    workspace.closed.addEventListener("abort", () => this.#draw());
     openUnsentPages(workspace);
   }
 
@@ -52,7 +53,8 @@ export class MergeNotices {
     let stranded: Displaced | undefined;
     keepDisplaced(provider, {
       member: () => this.#member,
-      mayWrite: () => workspace.membership.mayWrite,
+      mayWrite: () =>
+        workspace.space.mayWrite && (provider === workspace.tree || !workspace.catalog.page(lane)?.movedTo),
       page: (lane) => workspace.page(lane),
       onError: showError,
       onStranded(text) {
@@ -83,8 +85,11 @@ export class MergeNotices {
   }
 
   #draw(): void {
-    const notes = [...this.#losses].flatMap(([lane, losses]) => losses.map((loss) => this.#note(lane, loss)));
-    showNote("merge", ...notes);
+    const { catalog, space, closed } = this.workspace;
+    // The copy of a moved page has the same notes.
+    const present = [...this.#losses].filter(([lane]) => !closed.aborted && !catalog.page(lane)?.hasLeft);
+    const notes = present.flatMap(([lane, losses]) => losses.map((loss) => this.#note(lane, loss)));
+    showNote(`merge ${space.id}`, ...notes);
   }
 
   #note(lane: string, loss: Loss): HTMLElement {
@@ -96,7 +101,7 @@ export class MergeNotices {
       this.#putBack(lane, doc, loss);
       if (loss.version) await settle();
     };
-    const { catalog, membership } = this.workspace;
+    const { catalog, space } = this.workspace;
     // A reader cannot store the dismissal.
     const hide = async (): Promise<void> => {
       this.#losses.delete(lane);
@@ -112,7 +117,7 @@ export class MergeNotices {
         "span",
         { class: "buttons" },
         action("Put it back", { "data-testid": "put-back" }, restore),
-        action("Dismiss", { class: "plain" }, () => (membership.mayWrite ? settle() : hide())),
+        action("Dismiss", { class: "plain" }, () => (space.mayWrite ? settle() : hide())),
       ),
     );
   }

@@ -6,8 +6,8 @@ import { TEXT } from "../names.js";
 import type { Workspace } from "../workspace.js";
 
 export function openUnsentPages(workspace: Workspace): void {
-  const { library, membership, tree } = workspace;
-  const { remembered } = membership;
+  const { library, space, tree } = workspace;
+  const { remembered } = space;
   const waiting = new Set<string>();
   const change = (lane: string, isUnsent: boolean): void => {
     const { [lane]: known, ...others } = remembered.get("unsent") ?? {};

@@ -82,14 +82,14 @@ export async function importFiles(
 }
 
 export async function exportAll(workspace: Workspace): Promise<void> {
-  const { catalog, files, membership, tree } = workspace;
+  const { catalog, files, space, tree } = workspace;
   showNote("export", "Fetching the latest edits…");
   let reader: PageReader | undefined;
   try {
     const patienceMs = (await workspace.remuda).status.connection === "open" ? PATIENCE_MS : 0;
     const isTreeBehind = (await catchUp([tree], patienceMs)).length > 0;
     reader = new PageReader(workspace, catalog.outline({ withArchived: true }), patienceMs);
-    const [{ title }, show, count] = [membership.info, progress("export"), counted(catalog.size, "page")];
+    const [title, show, count] = [space.name, progress("export"), counted(catalog.size, "page")];
     const source = { catalog, files, read: reader.read };
     const { zip, missing } = await exportWiki(source, title, (done, all) => show("Exporting", done, all));
     save(`${fileName(title)} ${new Date().toISOString().slice(0, 10)}.zip`, zip);

@@ -2,7 +2,7 @@
 import { BlobReader, BlobWriter, Uint8ArrayReader, ZipWriter } from "@zip.js/zip.js/lib/zip-core-custom.js";
 import type * as Y from "yjs";
 import { sha256 } from "../bytes.js";
-import type { Catalog, Page } from "../catalog.js";
+import { type Catalog, hasPrefix, type Page } from "../catalog.js";
 import { changeAddresses } from "../content/addresses.js";
 import { type FileName, parseFileAddress } from "../files/address.js";
 import { fromDataUrl } from "../files/data-url.js";
@@ -87,7 +87,7 @@ export async function exportWiki(
     const file = parseFileAddress(href);
     if (file) return (await stored(from, file)) ?? href;
     const { prefix, anchor } = parseAddress(href) ?? {};
-    const path = prefix && paths.get(pages.find(({ lane }) => lane.startsWith(prefix))?.lane ?? "");
+    const path = prefix && paths.get(pages.find((page) => hasPrefix(page, prefix))?.lane ?? "");
     return path ? relativeAddress(from, `${path}.md`) + anchor : href;
   };
   const image = async (from: string, src: string): Promise<string> => {

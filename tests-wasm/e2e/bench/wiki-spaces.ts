@@ -1,0 +1,73 @@
+/** The time from a reload to the page's text, in a wiki with 20 private spaces and 50 shared pages and in one with none. */
+import { join } from "node:path";
+import { freePort } from "../support/ports.js";
+import { PRODUCTION } from "../support/programs.js";
+import { ROOT } from "../support/root.js";
+import { expect } from "../support/test.js";
+import type { Member } from "../support/wiki.js";
+import { addPageIn, call, createSpace } from "../support/wiki-spaces.js";
+import { test } from "../support/wiki-team.js";
+
+const SPACES = 20;
+const SHARED = 50;
+const ROUNDS = 7;
+const WAIT = { timeout: 180_000 };
+
+const median = (values: number[]): number => values.sort((left, right) => left - right)[values.length >> 1];
+
+/** The tab has finished its work in the background before and after, so the time includes closing it. */
+async function reloadMs(member: Member, address: string): Promise<number> {
+  const { page } = member;
+  await page.goto(address);
+  await page.reload();
+  await expect(page.locator("body")).toHaveAttribute("data-offline", "ready", WAIT);
+  await member.sees("Some text.");
+  await page.waitForTimeout(2_000);
+  return page.evaluate(() => performance.getEntriesByName("text-shown")[0].startTime);
+}
+
+test("wiki spaces", async ({ programs, visit }) => {
+  const startWiki = async (data: string): Promise<Member> => {
+    const ports = ["--port", `${await freePort()}`, "--provider-port", `${await freePort()}`];
+    const flags = ["--data", data, ...ports, "--provider-program", PRODUCTION];
+    const server = await programs.start(
+      [process.execPath, join(ROOT, "www/server/main.mjs"), ...flags],
+      /The wiki is at/,
+    );
+    const member = await visit(/\S+#invite=\S+/.exec(server.output)[0].replace("#", "?name=Ada#"));
+    await member.connected();
+    const buffer = Buffer.from("Some text.");
+    const files = Array.from({ length: SHARED }, (_, at) => ({ name: `${at}.md`, mimeType: "text/markdown", buffer }));
+    await member.choose(member.part("first-import"), files);
+    await expect(member.part("note")).toContainText("Imported", WAIT);
+    await expect(member.part("badge-text")).toHaveText("Saved", WAIT);
+    await member.page.addInitScript(() =>
+      new MutationObserver((_, observer) => {
+        if (!document.querySelector("[data-testid=editor]")?.textContent) return;
+        performance.mark("text-shown");
+        observer.disconnect();
+      }).observe(document, { childList: true, subtree: true }),
+    );
+    return member;
+  };
+  const plain = await startWiki("plain");
+  const full = await startWiki("full");
+  const shared = full.page.url();
+  for (const item of await full.part("tree").getByRole("treeitem").all())
+    await call(full, "POST", "spaces/wiki/shares", { page: await item.getAttribute("data-lane"), lifeMs: null });
+  expect((await (await call(full, "GET", "spaces/wiki/shares")).json()).shares).toHaveLength(SHARED);
+  for (let number = 0; number < SPACES; number++) {
+    await createSpace(full, `Space ${number}`);
+    await addPageIn(full, `Space ${number}`, `Page ${number}`, "Some text.");
+  }
+  await full.verified();
+
+  const cases = [
+    { name: "no space", member: plain, address: plain.page.url(), times: [] },
+    { name: `${SPACES} spaces, a shared page`, member: full, address: shared, times: [] },
+    { name: `${SPACES} spaces, a private page`, member: full, address: full.page.url(), times: [] },
+  ];
+  for (let round = 0; round < ROUNDS; round++)
+    for (const { member, address, times } of cases) times.push(await reloadMs(member, address));
+  for (const { name, times } of cases) console.log(`bench: wiki, reload with ${name} = ${median(times).toFixed(0)} ms`);
+});

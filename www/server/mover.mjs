@@ -1,0 +1,113 @@
+/** Carries out the moves between spaces. A move stays in the roster until it is done, so it outlasts a restart. */
+import { refusal } from "./refusal.mjs";
+import { newId, requireEditor, roleIn } from "./spaces.mjs";
+
+/**
+ * @import { MoveInfo } from "../wiki/service.js"
+ * @import { Documents } from "./bundle.js"
+ * @import { Move, Roster } from "./roster.mjs"
+ * @import { Streams } from "./streams.mjs"
+ * @import { Team } from "./team.mjs"
+ */
+
+const FIRST_RETRY_MS = 2_000;
+/** Each attempt uses up lanes, so a lasting failure is retried rarely. */
+const LAST_RETRY_MS = 3_600_000;
+
+/** @type {(roster: Roster, person: string) => MoveInfo[]} The person's unfinished moves. */
+export function describeMoves(roster, person) {
+  const own = roster.moves?.filter((move) => move.person === person && roleIn(roster, move.from, person)) ?? [];
+  return own.map(({ id, from, page, error = null }) => ({ id, from, page, error }));
+}
+
+export class Mover {
+  #team;
+  #streams;
+  #documents;
+  #isRunning = false;
+  /** @type {Map<string, { atMs: number, pauseMs: number }>} */
+  #retries = new Map();
+
+  /**
+   * @param {Team} team
+   * @param {Streams} streams
+   * @param {() => Promise<Documents>} documents
+   */
+  constructor(team, streams, documents) {
+    this.#team = team;
+    this.#streams = streams;
+    this.#documents = documents;
+  }
+
+  /** @type {(wanted: Omit<Move, "id">) => string} Returns the move's id. Asking again retries the same move at once. */
+  add(wanted) {
+    const { person, from, to, page } = wanted;
+    return this.#team.update((roster) => {
+      requireEditor(roster, from, person);
+      requireEditor(roster, to, person);
+      if (from === to) throw refusal(400, "The page is in this space already. Choose another one.");
+      roster.moves ??= [];
+      const known = roster.moves.find((it) => it.from === from && it.page === page);
+      if (known && known.to !== to && !known.error) throw refusal(409, "This page is already moving to another space.");
+      const id = known?.to === to ? known.id : newId();
+      roster.moves = [...roster.moves.filter((it) => it !== known), { id, ...wanted }];
+      this.#retries.delete(id);
+      return id;
+    });
+  }
+
+  /** @type {(id: string, person: string) => void} The pages that have moved stay in their new space. */
+  giveUp(id, person) {
+    if (this.#team.roster.moves?.some((move) => move.id === id && move.person === person)) this.#forget(id);
+  }
+
+  /** @returns {Promise<void>} Runs the due moves in turn, because their pages can overlap. */
+  async run() {
+    if (this.#isRunning) return;
+    this.#isRunning = true;
+    try {
+      for (let move = this.#next(); move; move = this.#next()) await this.#attempt(move);
+    } finally {
+      this.#isRunning = false;
+    }
+  }
+
+  /** @returns {Move | undefined} */
+  #next() {
+    return this.#team.roster.moves?.find(({ id }) => (this.#retries.get(id)?.atMs ?? 0) <= Date.now());
+  }
+
+  /** @type {(move: Move) => Promise<void>} */
+  async #attempt(move) {
+    const { id, from, to } = move;
+    /** @type {(page: string, copy: string) => void} */
+    const redirectShares = (page, copy) =>
+      this.#team.update(({ shares = [] }) => {
+        for (const share of shares)
+          if (share.space === from && share.page === page) Object.assign(share, { space: to, page: copy });
+      });
+    try {
+      const source = await this.#streams.ofSpace(from);
+      const target = await this.#streams.ofSpace(to);
+      await (await this.#documents()).move(source, target, move, redirectShares);
+      this.#forget(id);
+    } catch (thrown) {
+      const { message, code } = /** @type {Error & { code?: string }} */ (thrown);
+      const lastMs = code === "admin/unreachable" ? 0 : (this.#retries.get(id)?.pauseMs ?? 0);
+      const pauseMs = Math.min(2 * lastMs || FIRST_RETRY_MS, LAST_RETRY_MS);
+      this.#retries.set(id, { atMs: Date.now() + pauseMs, pauseMs });
+      if (message !== move.error) console.error("A page has not moved yet. The wiki keeps trying.", thrown);
+      this.#team.update(({ moves = [] }) => {
+        for (const stored of moves) if (stored.id === id) stored.error = message;
+      });
+    }
+  }
+
+  /** @type {(id: string) => void} */
+  #forget(id) {
+    this.#retries.delete(id);
+    this.#team.update((roster) => {
+      roster.moves = roster.moves?.filter((move) => move.id !== id) ?? [];
+    });
+  }
+}

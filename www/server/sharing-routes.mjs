@@ -1,0 +1,100 @@
+/** The routes below `/app` for private spaces, moves and guest links. */
+import { Hono } from "hono";
+import { accessHandler } from "remuda/admin";
+import { logError, refusal } from "./refusal.mjs";
+import { bodyOf, isKey, nameOf, roleOf, tokenOf } from "./request.mjs";
+import { createShare, revokeShare } from "./shares.mjs";
+import { changeSpace, createSpace, ROLES, requireRole } from "./spaces.mjs";
+
+/**
+ * @import { Context } from "hono"
+ * @import { Wiki } from "./service.mjs"
+ * @import { SpaceChange } from "./spaces.mjs"
+ */
+
+const GUEST_GRANT_MS = 10 * 60_000;
+const LAST_DATE_MS = 8.64e15;
+
+/** @type {(body: Record<string, unknown>) => SpaceChange} */
+function spaceChangeOf({ name, members = {} }) {
+  if (!members || typeof members !== "object" || !Object.keys(members).every(isKey))
+    throw refusal(400, "`members` must give a role, or null, for each member's key.");
+  const roles = Object.entries(members).map(([person, role]) => [person, role === null ? null : roleOf(role, ROLES)]);
+  return { name: name === undefined ? name : nameOf(name), members: Object.fromEntries(roles) };
+}
+
+/** @type {(value: unknown) => string} */
+function pageOf(value) {
+  if (!isKey(value)) throw refusal(400, "`page` must be the page's lane, which has 64 hexadecimal digits.");
+  return value;
+}
+
+/** @type {(lifeMs: unknown) => number | null} The server's clock counts, because a browser's may be wrong. */
+function expiryOf(lifeMs) {
+  if (lifeMs === null) return null;
+  if (typeof lifeMs === "number" && lifeMs > 0 && Date.now() + lifeMs < LAST_DATE_MS)
+    return Date.now() + Math.ceil(lifeMs);
+  throw refusal(400, "`lifeMs` must be a positive number, or null for a link that does not expire.");
+}
+
+/** @type {(wiki: Wiki, enforced: (c: Context) => Promise<Response>) => Hono} */
+export function sharingRoutes({ team, mover, guests, codes }, enforced) {
+  /** @type {(c: Context) => string} */
+  const callerOf = (c) => team.authenticate(tokenOf(c)).person.id;
+  /** @type {(c: Context) => import("./roster.mjs").Share} */
+  const shareOf = (c) => codes.authenticate(team.roster, tokenOf(c));
+
+  const app = new Hono();
+  app.post("/spaces", async (c) => {
+    const change = spaceChangeOf(await bodyOf(c));
+    return c.json({ id: team.update((roster) => createSpace(roster, callerOf(c), change)) });
+  });
+  app.patch("/spaces/:space", async (c) => {
+    const change = spaceChangeOf(await bodyOf(c));
+    team.update((roster) => changeSpace(roster, c.req.param("space"), callerOf(c), change));
+    return enforced(c);
+  });
+
+  app.post("/spaces/:space/moves", async (c) => {
+    const { page, to } = await bodyOf(c);
+    const id = mover.add({ person: callerOf(c), from: c.req.param("space"), to: String(to), page: pageOf(page) });
+    mover.run().catch(logError);
+    return c.json({ id });
+  });
+  app.delete("/moves/:id", (c) => {
+    mover.giveUp(c.req.param("id"), callerOf(c));
+    return c.body(null, 204);
+  });
+
+  app.get("/spaces/:space/shares", (c) => {
+    const { roster } = team;
+    requireRole(roster, c.req.param("space"), callerOf(c));
+    return c.json({ shares: codes.describe(roster, callerOf(c), c.req.param("space")) });
+  });
+  app.post("/spaces/:space/shares", async (c) => {
+    const { page, lifeMs } = await bodyOf(c);
+    const { device } = team.authenticate(tokenOf(c));
+    const terms = { space: c.req.param("space"), page: pageOf(page), expiresAtMs: expiryOf(lifeMs) };
+    team.update((roster) => createShare(roster, device, terms));
+    return c.body(null, 204);
+  });
+  app.delete("/shares/:id", (c) => {
+    team.update((roster) => revokeShare(roster, c.req.param("id"), callerOf(c)));
+    return enforced(c);
+  });
+
+  app.get("/guest", async (c) => {
+    await guests.visit(shareOf(c));
+    return c.body(null, 204);
+  });
+  app.post("/guest/access", async (c) => {
+    const stream = await guests.visit(shareOf(c));
+    /** @returns {import("remuda/admin").Admission} */
+    const authorize = () => ({ user: "guest", role: "viewer", ttlMs: GUEST_GRANT_MS });
+    const answer = await accessHandler({ stream, authorize, onError: logError })(c.req.raw);
+    // The link may have ended meanwhile.
+    shareOf(c);
+    return answer;
+  });
+  return app;
+}

@@ -1,0 +1,131 @@
+/**
+ * Handles this member's edits that were still unsent when their page moved. They follow the page if the member may edit
+ * it there. Otherwise they stay on this device, with a note.
+ */
+import * as Y from "yjs";
+import { element } from "../../shared/dom.js";
+import type { Page } from "../catalog.js";
+import { action, confirmAction } from "../dialog.js";
+import { FileIndex } from "../files/file-index.js";
+import { showNote } from "../note.js";
+import { addressOf } from "../route.js";
+import type { Located, OpenSpaces } from "../spaces/open-spaces.js";
+import type { Workspace } from "../workspace.js";
+import { filesOfPage } from "./page-files.js";
+
+const ROUND_MS = 500;
+const RETRY_MS = 10_000;
+
+export class LateEdits {
+  readonly #files: FileIndex;
+
+  constructor(
+    private readonly spaces: OpenSpaces,
+    private readonly workspace: Workspace,
+  ) {
+    const { catalog, tree } = workspace;
+    this.#files = new FileIndex(tree.doc);
+    catalog.onRename = (lane) => this.#note("renamed", lane, true);
+    void this.#run();
+  }
+
+  async #run(): Promise<void> {
+    const { space, closed } = this.workspace;
+    while (!closed.aborted) {
+      const [round] = await Promise.allSettled([this.#round()]);
+      if (round.status === "rejected") console.warn("Edits have not followed their moved page yet.", round.reason);
+      await new Promise((resolve) => setTimeout(resolve, round.status === "rejected" ? RETRY_MS : ROUND_MS));
+    }
+    showNote(`moved ${space.id}`);
+  }
+
+  async #round(): Promise<void> {
+    const { lateEdits, space } = this.workspace;
+    for (const { lane } of lateEdits) this.#note("late", lane, true);
+    const stranded = lateEdits.filter((page) => this.spaces.isListed && !this.#copyOf(page.lane));
+    showNote(`moved ${space.id}`, ...stranded.map((page) => this.#editsNote(page)), ...this.#carryTitles());
+    for (const page of lateEdits) await this.#carryEdits(page);
+    for (const { id, lane } of this.#files.awaited) await this.#carryFile(id, lane);
+  }
+
+  /** The page's copy, if this member may edit it. */
+  #copyOf(lane: string): Located | null {
+    const copy = this.spaces.find(lane);
+    return copy?.page.movedTo === null && copy.workspace.space.mayWrite ? copy : null;
+  }
+
+  /** The copy has the original's Yjs history, so it takes exactly the edits that it lacks. */
+  async #carryEdits({ lane }: Page): Promise<void> {
+    const copy = this.#copyOf(lane);
+    const target = copy?.workspace.page(copy.page.lane);
+    if (!target?.synced) return;
+    const original = this.workspace.page(lane);
+    await original.whenLoaded;
+    Y.applyUpdate(target.doc, Y.encodeStateAsUpdate(original.doc), this);
+    for (const { id } of filesOfPage(original.doc))
+      if (!copy?.workspace.files.has(id)) this.#files.noteDeparture(id, lane, false);
+    await Promise.all([target.whenStored(), this.workspace.tree.whenStored()]);
+    await this.#discard(lane);
+  }
+
+  async #carryFile(id: string, lane: string): Promise<void> {
+    const { files, space } = this.workspace;
+    const copy = space.mayWrite && files.has(id) && this.#copyOf(lane);
+    if (!copy) return;
+    await copy.workspace.files.copyFrom(files, id);
+    if (copy.workspace.files.stored) this.#files.noteDeparture(id, lane, true);
+  }
+
+  /** A title is part of the tree, which takes a late rename without an error. Returns the notes for stranded titles. */
+  #carryTitles(): HTMLElement[] {
+    const { tree, catalog, space } = this.workspace;
+    if (!tree.synced || !this.spaces.isListed) return [];
+    return (space.remembered.get("renamed") ?? []).flatMap((lane) => {
+      const title = catalog.lateTitle(lane);
+      const copy = title === null ? null : this.#copyOf(lane);
+      if (title !== null && !copy) return this.#titleNote(lane, title);
+      if (title !== null) copy?.workspace.catalog.rename(copy.page.lane, title);
+      if (tree.pendingDurable === 0) this.#note("renamed", lane, false);
+      return [];
+    });
+  }
+
+  async #discard(lane: string): Promise<void> {
+    await this.workspace.page(lane).discardEdits();
+    this.#note("late", lane, false);
+  }
+
+  #note(list: "renamed" | "late", lane: string, isListed: boolean): void {
+    const { remembered } = this.workspace.space;
+    const lanes = remembered.get(list) ?? [];
+    if (lanes.includes(lane) === isListed) return;
+    try {
+      remembered.set(list, isListed ? [...lanes, lane] : lanes.filter((it) => it !== lane));
+    } catch (error) {
+      console.warn("The list of pages with unsent changes was not stored.", error);
+    }
+    // The old copy of a page shows only while it has such edits.
+    if (list === "late") this.spaces.dispatchEvent(new Event("change"));
+  }
+
+  #titleNote(lane: string, title: string): HTMLElement {
+    const dismiss = action("Dismiss", { class: "plain" }, async () => this.#note("renamed", lane, false));
+    const text = `A page moved before your new title for it was sent: “${title}”.`;
+    return element("span", {}, text, element("span", { class: "buttons" }, dismiss));
+  }
+
+  #editsNote(page: Page): HTMLElement {
+    const discard = action("Discard my edits", { class: "plain", "data-testid": "discard-late-edits" }, async () =>
+      confirmAction(`Discard your last edits to ${page.title}?`, "No other device has them.", "Discard", () =>
+        this.#discard(page.lane),
+      ),
+    );
+    return element(
+      "span",
+      { "data-testid": "late-edits" },
+      element("a", { href: addressOf(page) }, page.title),
+      " moved before your last edits to it were sent. They are only on this device. Open the page to copy or export them.",
+      element("span", { class: "buttons" }, discard),
+    );
+  }
+}

@@ -1,0 +1,95 @@
+/**
+ * Moves a page and the pages below it to another stream, by migrate-on-share (CIP-39 §16.2).
+ * The two trees record the progress, so a second call with the same `id` finishes an interrupted move.
+ */
+import { moveDocument } from "remuda/admin";
+import { lanesOf } from "remuda/yjs";
+import * as Y from "yjs";
+import { sha256 } from "../bytes.js";
+import type { Page } from "../catalog.js";
+import { addressOf } from "../route.js";
+import { filesOfPage } from "./page-files.js";
+import { roomOf, type SpaceClient, unlessStuck } from "./space-client.js";
+
+/** The pages that move together. */
+const WAVE = 8;
+
+export interface Move {
+  /** The names of the copies derive from it. */
+  id: string;
+  page: string;
+  /** Gets the lanes of a page and of its verified copy. It returns the copy's address if that is in another wiki. */
+  onCopied(page: string, copy: string): unknown;
+}
+
+export async function movePages(source: SpaceClient, target: SpaceClient, move: Move): Promise<void> {
+  for (const { tree } of [source, target]) await unlessStuck(tree, tree.whenSynced);
+  if (!source.catalog.page(move.page)) throw new Error("The page has not reached the provider yet.");
+  for (let wave = nextWave(source, move); wave.length > 0; wave = nextWave(source, move)) {
+    // No page may still be moving when the caller tries again.
+    const results = await Promise.allSettled(wave.map((page) => movePage(source, target, move, page)));
+    for (const result of results) if (result.status === "rejected") throw result.reason;
+  }
+}
+
+/** Children go before their parents, so the rest stays one branch. That includes pages which are added meanwhile. */
+function nextWave({ catalog }: SpaceClient, move: Move): Page[] {
+  const unclosed = catalog.departing(move.id);
+  if (unclosed.length > 0) return unclosed;
+  const rest = catalog.branch(move.page).filter(({ movedTo }) => movedTo === null);
+  const parents = new Set(rest.map(({ parent }) => parent));
+  return rest.filter(({ lane }) => !parents.has(lane)).slice(0, WAVE);
+}
+
+async function placeOfCopy(target: SpaceClient, move: Move, lane: string): Promise<{ lane: string; room: string }> {
+  const room = await sha256(new TextEncoder().encode(`${move.id} ${lane}`));
+  // After a restore, the same name gives another lane.
+  const known = target.catalog.entries.find((page) => page.room === room);
+  return { room, lane: known?.lane ?? (await lanesOf(target.remuda, room)).document };
+}
+
+async function movePage(source: SpaceClient, target: SpaceClient, move: Move, page: Page): Promise<void> {
+  const copy = await placeOfCopy(target, move, page.lane);
+  const parent = page.lane === move.page || !page.parent ? null : await placeOfCopy(target, move, page.parent);
+  const { include, isWritten } = await copyFiles(source, target, page);
+  const redirect = async (): Promise<void> => {
+    const { title } = source.catalog.page(page.lane) ?? page;
+    if (!target.catalog.page(copy.lane)) {
+      const formerLanes = [...page.formerLanes, page.lane];
+      const place = parent
+        ? { parent: parent.lane, order: page.order, isArchived: page.isArchiveRoot }
+        : { parent: null, isArchived: page.isArchived };
+      target.catalog.addAll([{ ...copy, ...place, title, formerLanes, isWritten }]);
+    }
+    await target.saveTree();
+    const address = move.onCopied(page.lane, copy.lane);
+    source.catalog.depart(page.lane, typeof address === "string" ? address : addressOf(page), move.id, title);
+    await source.saveTree();
+  };
+  const clients = { from: source.remuda, to: target.remuda };
+  await moveDocument({ ...clients, document: roomOf(page), as: copy.room, redirect, ...(include && { include }) });
+  // Members may have added files until the lane was closed.
+  await copyFiles(source, target, page);
+  await target.saveTree();
+  source.catalog.finishDeparture(page.lane);
+  await source.saveTree();
+}
+
+/** Reads the page and copies its files. `include` is the content of an empty page or a sample, which no lane has. */
+async function copyFiles(
+  source: SpaceClient,
+  target: SpaceClient,
+  page: Page,
+): Promise<{ include: Uint8Array | null; isWritten: boolean }> {
+  const { doc } = await source.read(page);
+  try {
+    for (const { id } of filesOfPage(doc)) {
+      const isCopied = await source.copyFile(id, target.remuda, target.files);
+      source.files.noteDeparture(id, page.lane, isCopied);
+    }
+    const isWritten = doc.store.clients.size > 0;
+    return { include: isWritten && page.room !== null ? null : Y.encodeStateAsUpdate(doc), isWritten };
+  } finally {
+    doc.destroy();
+  }
+}
