@@ -3,79 +3,13 @@
  * These functions find such a conflict, and move the later content to an unused id.
  */
 import * as Y from "yjs";
+import * as rules from "../documents/find-conflict.js";
 import { encodeRanges, type Range } from "./footprint.js";
+import { YJS } from "./library.js";
 import { encodeStruct } from "./rewrite.js";
 import { merge } from "./updates.js";
 
-/**
- * The first id at which `update` has other content than `doc`. `isForeign` decides for content that `doc` has deleted.
- * The result is the same before and after Yjs has collected that content.
- * With `isLost`, another device may have sent an item again without a neighbour that it refused. That is no conflict.
- */
-export function findConflict(
-  doc: Y.Doc,
-  update: Uint8Array,
-  isForeign?: (id: Y.ID) => boolean,
-  isLost = false,
-): Y.ID | null {
-  for (const item of Y.decodeUpdate(update).structs) {
-    if (!(item instanceof Y.Item)) continue;
-    const { client } = item.id;
-    const end = Math.min(item.id.clock + item.length, Y.getState(doc.store, client));
-    for (let { clock } = item.id; clock < end; ) {
-      const id = Y.createID(client, clock);
-      const known: Y.Item | Y.GC = Y.getItem(doc.store, id);
-      const count = Math.min(end, known.id.clock + known.length) - clock;
-      const hasPosition = known instanceof Y.Item && !(known.parent as Y.AbstractType<unknown>)._item?.deleted;
-      if (hasPosition && !(isLost && lacksNeighbour(doc, item)) && !isSamePosition(doc, item, known, clock)) return id;
-      if (hasContent(item)) {
-        const same = hasContent(known) ? sameLength(item, known, clock, count) : isForeign?.(id) ? 0 : count;
-        if (same < count) return Y.createID(client, clock + same);
-      }
-      clock += count;
-    }
-  }
-  return null;
-}
-
-function lacksNeighbour({ store }: Y.Doc, { origin, rightOrigin }: Y.Item): boolean {
-  return [origin, rightOrigin].some((id) => id && id.clock >= Y.getState(store, id.client));
-}
-
-function hasContent(struct: Y.Item | Y.GC): struct is Y.Item {
-  return struct instanceof Y.Item && !struct.deleted && !(struct.content instanceof Y.ContentDeleted);
-}
-
-/** `item` is decoded. It names its parent only if it has no neighbours. */
-function isSamePosition(doc: Y.Doc, item: Y.Item, known: Y.Item, clock: number): boolean {
-  const originOf = ({ id, origin }: Y.Item): Y.ID | null =>
-    clock > id.clock ? Y.createID(id.client, clock - 1) : origin;
-  if (!Y.compareIDs(originOf(item), originOf(known)) || !Y.compareIDs(item.rightOrigin, known.rightOrigin))
-    return false;
-  const [parent, type] = [item.parent as Y.ID | string | null, known.parent as Y.AbstractType<unknown>];
-  if (parent === null) return true;
-  const isSame =
-    typeof parent === "string" ? doc.share.get(parent) === type : Y.compareIDs(parent, type._item?.id ?? null);
-  return isSame && item.parentSub === known.parentSub;
-}
-
-/** How many of `count` elements from `clock` on are equal. */
-function sameLength(one: Y.Item, other: Y.Item, clock: number, count: number): number {
-  const elementOf = ({ id, content }: Y.Item, index: number): string => {
-    const at = clock + index - id.clock;
-    if (content instanceof Y.ContentString) return content.str[at] as string;
-    const encoder = new Y.UpdateEncoderV1();
-    (content instanceof Y.ContentAny ? new Y.ContentAny([content.arr[at]]) : content).write(encoder, 0);
-    return `${content.getRef()} ${encoder.toUint8Array()}`;
-  };
-  for (let index = 0; index < count; index++) {
-    const [first, second] = [elementOf(one, index), elementOf(other, index)];
-    // Yjs replaces both halves of a surrogate pair that it splits.
-    if (first !== second && !/^(\ufffd[\ud800-\udfff]|[\ud800-\udfff]\ufffd)$/.test(first + second))
-      return index > 0 && /[\udc00-\udfff]/.test(first) ? index - 1 : index;
-  }
-  return count;
-}
+export const findConflict = rules.findConflict.bind(null, YJS);
 
 /** Gives the clocks of one client, starting at `from`, to the client `to`. */
 export class Move {

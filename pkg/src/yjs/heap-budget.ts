@@ -1,11 +1,11 @@
 /** Keeps a document within the heap of a Node process, which would otherwise crash. */
-import * as Y from "yjs";
+import type * as Y from "yjs";
 import type { RemudaError } from "../common/error.js";
 import { capacity } from "../documents/capacity.js";
 import { costOf } from "../documents/cost.js";
 import { tooLargeError } from "../documents/error.js";
 import type { ClockOf, Cost } from "../documents/meter.js";
-import { encodeState } from "./updates.js";
+import { encodeState, type Yjs } from "../documents/update-rules.js";
 
 /** The budgets of the documents that a server has open at once. */
 const shared = new Set<HeapBudget>();
@@ -18,6 +18,7 @@ export class HeapBudget {
 
   /** `copies` counts the replica's document and the application's. */
   constructor(
+    private readonly yjs: Yjs,
     private readonly doc: () => Y.Doc,
     private copies: number,
   ) {}
@@ -33,8 +34,8 @@ export class HeapBudget {
     if (capacity() === Infinity || this.#reserve(measure())) return null;
     // The exact count costs a pass over the document.
     const doc = this.doc();
-    this.#heapBytes = costOf(encodeState(doc)).heapBytes;
-    if (this.#reserve(measure((client) => Y.getState(doc.store, client)))) return null;
+    this.#heapBytes = costOf(encodeState(this.yjs, doc)).heapBytes;
+    if (this.#reserve(measure((client) => this.yjs.getState(doc.store, client)))) return null;
     return tooLargeError("it does not fit into this process");
   }
 

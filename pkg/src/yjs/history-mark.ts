@@ -4,17 +4,13 @@
  */
 import * as Y from "yjs";
 
-export const MARK_CLIENT = 0x72_6d_67_63;
+export { isMarked, MARK_CLIENT } from "../documents/update-rules.js";
 
 /** An update with one struct of `client`, at clock 0, of the kind GC and the length 1. It deletes nothing. */
 export function markOf(client: number): Uint8Array {
   const encoder = new Y.UpdateEncoderV1();
   for (const number of [1, 1, client, 0, 0, 1, 0]) encoder.writeLen(number);
   return encoder.toUint8Array();
-}
-
-export function isMarked({ store }: Y.Doc): boolean {
-  return store.clients.has(MARK_CLIENT);
 }
 
 /** Whether the whole state of a document shows that it was written with `gc: false`. Earlier releases set no mark. */

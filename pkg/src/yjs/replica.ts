@@ -11,13 +11,15 @@ import { overLimitsError } from "../documents/error.js";
 import { type Entry, encode, Joiner, UPDATE } from "../documents/message.js";
 import { markEntries } from "../documents/proof-mark.js";
 import { type Row, rowId, type Signers } from "../documents/row-store.js";
+import { screen } from "../documents/update-rules.js";
 import { Attribution } from "./attribution.js";
 import { findConflict } from "./conflicts.js";
 import { mergeSigners, type Range, SignerLog } from "./footprint.js";
 import { HeapBudget } from "./heap-budget.js";
 import { hasDeletedContent } from "./history-mark.js";
 import { LeftOut } from "./left-out.js";
-import { applyAll, encodeState, isUpdate, isWellFormed } from "./updates.js";
+import { YJS } from "./library.js";
+import { applyAll, encodeState, isUpdate } from "./updates.js";
 
 /** About what a row takes beside its entries. */
 const ROW_BYTES = 500;
@@ -61,7 +63,7 @@ export class Replica {
     copies = 2,
   ) {
     this.#doc = new Y.Doc({ gc: gc ?? true });
-    this.heap = new HeapBudget(() => this.doc, copies);
+    this.heap = new HeapBudget(YJS, () => this.doc, copies);
   }
 
   get doc(): Y.Doc {
@@ -162,12 +164,10 @@ export class Replica {
       if (last?.signer) log.apply(last.signer, update, inserted);
       else Y.applyUpdate(this.#doc, update);
     };
-    const verdicts = joined.map((update) => costOf(update).verdict);
-    const tooLarge = joined.filter((_, index) => verdicts[index] === "excessive");
+    const { wellFormed, tooLarge } = screen(YJS, joined);
     const excessive = tooLarge.filter((update) => this.leftOut.add(update)).length;
     // The batches after a snapshot wait with it, unless their authors must be matched with the content.
     const waits = this.#deferred.length > 0 && authors.size === 0;
-    const wellFormed = joined.filter((update, index) => verdicts[index] === "within-limits" && isWellFormed(update));
     if (waits) for (const update of wellFormed) this.#deferred.push(update);
     const failed = waits ? [] : applyAll(this.doc, wellFormed, null, authors.size > 0 ? claim : undefined);
     const updates = wellFormed.filter((update) => !conflicting.has(update));

@@ -1,0 +1,43 @@
+/** The installed Yjs, for the rules that take it as an argument. */
+import {
+  applyUpdate,
+  applyUpdateV2,
+  ContentAny,
+  ContentDeleted,
+  ContentString,
+  compareIDs,
+  createID,
+  decodeUpdate,
+  diffUpdateV2,
+  encodeStateAsUpdate,
+  encodeStateVector,
+  getItem,
+  getState,
+  ID,
+  Item,
+  parseUpdateMetaV2,
+  transact,
+  UpdateEncoderV1,
+} from "yjs";
+import type { Yjs } from "../documents/update-rules.js";
+
+export const YJS: Yjs = {
+  ContentAny,
+  ContentDeleted,
+  ContentString,
+  ID,
+  Item,
+  UpdateEncoderV1,
+  applyUpdate,
+  applyUpdateV2,
+  compareIDs,
+  createID,
+  decodeUpdate,
+  diffUpdateV2,
+  encodeStateAsUpdate,
+  encodeStateVector,
+  getItem,
+  getState,
+  parseUpdateMetaV2,
+  transact,
+};
