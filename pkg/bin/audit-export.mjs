@@ -4,12 +4,13 @@ import { once } from "node:events";
 import { mkdir, open, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 
-import { auditExport, csvLine } from "remuda/inspect";
+import { auditExport, csvLine, quotedName } from "remuda/inspect";
 
 import { fileOrValue } from "./audit-input.mjs";
 import { printable } from "./audit-summary.mjs";
 
 /** @import { ExportEntry, ExportedFile, ExportReport, ExportTrust } from "remuda/inspect" */
+/** @import { Input } from "./audit-input.mjs" */
 /** @typedef {{ authority?: string, "key-source"?: string, csv?: string, files?: string, json?: boolean }} Flags */
 
 export const EXPORT_OPTIONS = /** @type {const} */ ({
@@ -19,7 +20,8 @@ export const EXPORT_OPTIONS = /** @type {const} */ ({
   files: { type: "string" },
 });
 
-export const EXPORT_USAGE = `  For one file of \`remuda export\`, it prints the entries and a report, and is always strict:
+export const EXPORT_USAGE = `  For a file of \`remuda export\`, it prints the entries and a report, and is always strict.
+  It audits the last export, and compares it with the other files: remuda audit 2026.export 2027.export
   --authority KEY     the owner's key that must have certified the authors
   --key-source TEXT   where you got the keys, for the report
   --csv FILE          save the entries for a spreadsheet, and do not print them
@@ -30,11 +32,12 @@ const EXIT_CODES = { verified: 0, violations: 1, incomplete: 4, unconfirmed: 4 }
 /** @type {(text: string) => Promise<unknown>} */
 const print = async (text) => process.stdout.write(text) || once(process.stdout, "drain");
 
-/** @type {(blob: Blob, root: ExportTrust, flags: Flags) => Promise<number>} */
-export async function runExportAudit(blob, root, { authority, "key-source": source, csv, files, json }) {
+/** @type {(blob: Blob, earlier: Input[], root: ExportTrust, flags: Flags) => Promise<number>} */
+export async function runExportAudit(blob, earlier, root, { authority, "key-source": source, csv, files, json }) {
   const { optionalYjs } = await import("../dist/cli/export.js");
   const trust = { ...root, authority: authority && (await fileOrValue(authority)), source };
   const [yjs, sheet] = [await optionalYjs(), csv ? await open(csv, "w", 0o600) : null];
+  const wiki = yjs && (await import(new URL("../dist/wiki-reader.js", import.meta.url).href));
   // The entries come before the verdict, so JSON has one line for each, and then one for the report.
   const line = (/** @type {ExportEntry} */ entry) => `${json ? JSON.stringify(entry) : entryText(entry)}\n`;
   let hasBinary = false;
@@ -42,13 +45,15 @@ export async function runExportAudit(blob, root, { authority, "key-source": sour
   const report = await auditExport(blob, {
     trust,
     yjs,
+    earlier: earlier.map((input) => input.blob),
+    readDocument: wiki?.wikiText,
     onEntry(entry) {
       hasBinary ||= entry.kind === "binary";
       return sheet ? sheet.appendFile(csvLine(entry)) : print(line(entry));
     },
     onFile: files ? (file, content) => saveFile(files, file, content) : undefined,
   }).finally(() => sheet?.close());
-  await print(`${json ? JSON.stringify(report) : reportLines(report).map(printable).join("\n")}\n`);
+  await print(`${json ? JSON.stringify(report) : reportLines(report, earlier).map(printable).join("\n")}\n`);
   if (hasBinary && !yjs) console.error("remuda: Some entries are binary. To read documents, run `npm install yjs`.");
   return EXIT_CODES[report.result];
 }
@@ -66,12 +71,15 @@ const quoted = (text) => text.split(/\r?\n/).map((line) => `  | ${line.replaceAl
 /** @type {(text: string | undefined) => string} */
 const label = (text) => (text ? ` (${JSON.stringify(text)})` : "");
 
+/** @type {(text: string) => string} */
+const noteLine = (text) => `Note: ${text}`;
+
 /** @type {(entry: ExportEntry) => string} */
-function entryText({ number, lane, author, authorLabel, authorship, signedAt, committedAt, kind, text }) {
+function entryText({ number, lane, isDocument, author, authorLabel, authorship, signedAt, committedAt, kind, text }) {
   const writer =
-    author === null ? `no verified author (${authorship})` : `by ${JSON.stringify(author)}${label(authorLabel)}`;
+    author === null ? `no verified author (${authorship})` : `by ${quotedName(author)}${label(authorLabel)}`;
   const facts = [
-    `entry ${number} in ${JSON.stringify(lane)}`,
+    `entry ${number} in ${isDocument ? "document " : ""}${quotedName(lane)}`,
     writer,
     signedAt && `signed ${signedAt}`,
     `stored ${committedAt}`,
@@ -80,18 +88,21 @@ function entryText({ number, lane, author, authorLabel, authorship, signedAt, co
   return [facts.filter(Boolean).join(", "), ...quoted(text)].map(printable).join("\n");
 }
 
-/** @type {(report: ExportReport) => string[]} */
-function reportLines({ documents, files, checked, proven, notProven, problems, headline }) {
+/** @type {(report: ExportReport, earlier: Input[]) => string[]} */
+function reportLines({ documents, files, checked, proven, notProven, problems, notices, headline }, earlier) {
   return [
-    ...documents.flatMap(({ lane, title, editors, text, data, isWhole }) => [
-      `Document ${JSON.stringify(lane)}${label(title)}${isWhole ? "" : " (partial)"}, with the editors ${JSON.stringify(editors)}`,
+    ...notices.map(noteLine),
+    ...documents.flatMap(({ lane, title, editors, text, data, isWhole, notices = [] }) => [
+      `Document ${quotedName(lane)}${label(title)}${isWhole ? "" : " (partial)"}, with the editors [${editors.map(quotedName)}]`,
+      ...notices.map(noteLine),
       ...quoted(text || data),
     ]),
     ...files.map(
       ({ name, size, isVerified }) =>
-        `File ${JSON.stringify(name)}: ${size} bytes, ${isVerified ? "matches its digest" : "missing"}`,
+        `File ${quotedName(name)}: ${size} bytes, ${isVerified ? "matches its digest" : "missing"}`,
     ),
     ...checked.map(([label, value]) => `${label}: ${value}`),
+    ...earlier.map(({ name }, index) => `Earlier file ${index + 1}: ${name}`),
     ...proven.map((text) => `Proven: ${text}`),
     ...notProven.map((text) => `Not proven: ${text}`),
     ...problems.map((text) => `Problem: ${text}`),

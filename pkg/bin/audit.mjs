@@ -50,11 +50,13 @@ export async function run(args) {
   const trust = await trustRoot(values);
   const { inputs, skipped } = await openAll(positionals);
   const [blobs, names] = [inputs.map(({ blob }) => blob), inputs.map(({ name }) => name)];
-  for (const { name, blob } of inputs) {
-    if (!(await isExport(blob))) continue;
-    if (inputs.length > 1 || values.evidence || values.authors)
-      throw new TypeError(`${name} is an export. Audit it alone, without --evidence or --authors`);
-    return runExportAudit(blob, trust, values);
+  for (const input of [...inputs].reverse()) {
+    if (!(await isExport(input.blob))) continue;
+    if (values.evidence || values.authors)
+      throw new TypeError(`${input.name} is an export. Audit it without --evidence or --authors`);
+    for (const name of skipped) console.error(`remuda: skipped ${printable(name)}, which is not a recording`);
+    const earlier = inputs.filter((other) => other !== input);
+    return runExportAudit(input.blob, earlier, trust, values);
   }
   const misplaced = Object.keys(EXPORT_OPTIONS).find((name) => name in values);
   if (misplaced) throw new TypeError(`--${misplaced} needs a file of \`remuda export\`, and ${names[0]} is not one`);

@@ -82,3 +82,7 @@ const html = readFileSync(join(WWW, "audit.html"), "utf8")
   .replace(/ *<script .*<\/script>\n/, "")
   .replace("</body>", () => `<script>${script}</script>\n</body>`);
 writeFileSync(join(PACKAGE, "dist/auditor.html"), html);
+
+// `remuda audit` reads the pages of a wiki as this page does.
+const reader = await rolldown({ input: join(WWW, "audit/wiki-text.ts"), external: ["yjs"], logLevel: "warn" });
+await reader.write({ file: join(PACKAGE, "dist/wiki-reader.js") });

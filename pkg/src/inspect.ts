@@ -5,6 +5,7 @@ export { explain } from "./inspect/explain.js";
 export { type Field, fieldLines, fieldsOf } from "./inspect/fields.js";
 export { isExport } from "./inspect/export/magic.js";
 export { csvLine } from "./inspect/export/csv.js";
+export { quotedName } from "./inspect/export/names.js";
 export type * from "./inspect/export/types.js";
 export type * from "./inspect/inspect-types.js";
 export { CommonError as RemudaError } from "./common/common-error.js";

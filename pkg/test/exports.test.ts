@@ -131,6 +131,31 @@ test("the command gives the same entries and verdict, and a user's text cannot f
   expect(cut.stdout.match(/.*(Verified|Incomplete)/g)).toEqual(["  | Verified", "Incomplete"]);
 });
 
+test("the command compares the last export with the files before it", () => {
+  const folder = join(import.meta.dirname, "../../www/public/export-samples");
+  const { providerKey, authority } = JSON.parse(readFileSync(join(folder, "keys.json"), "utf8"));
+  const keys = ["--provider-key", providerKey, "--authority", authority];
+  const beside = (name: string) => remuda(["audit", join(folder, "first-year.export"), join(folder, name), ...keys]);
+  expect(beside("second-year.export")).toMatchObject({ status: 0, stdout: expect.stringContaining("unchanged since") });
+  expect(beside("rewritten.export")).toMatchObject({ status: 1, stdout: expect.stringContaining("cracked valve") });
+});
+
+test("an export of another stream is not compared", async () => {
+  const earlier = VECTORS.find(({ name }) => name === "standard-authors").file;
+  expect(await inspect.auditExport(SIGNED.file, { trust: SIGNED.trust, earlier })).toMatchObject({
+    result: "incomplete",
+    comparisons: [{ result: "incomparable" }],
+  });
+});
+
+test("different names differ in their visible ASCII characters", () => {
+  const alike = ["ace", "ace ", " ace", "a\u200bce", "\u0430ce", "\u0430\u0441\u0435", "ace\\u{20}", "\u202eeca"];
+  const names = [...alike, "a b", "a  b", "a\u00a0b", "\u00e9", "e\u0301", `${"x".repeat(70)}1`, `${"x".repeat(70)}2`];
+  const shown = names.map((name) => inspect.quotedName(name).replace(/[^!-~]/g, ""));
+  expect(new Set(shown).size).toBe(names.length);
+  expect(shown[0]).toBe('"ace"');
+});
+
 test("`remuda inspect` prints times, short ids and plain fields", () => {
   const sample = join(import.meta.dirname, "../../www/public/samples/honest-fast.audit");
   expect(remuda(["inspect", sample]).stdout).toMatch(/checkpoint .* [\da-f]{8}…, at \d{4}-.* UTC/);

@@ -34,7 +34,11 @@ describe.each(readdirSync(FIXTURES).filter((name) => !name.endsWith(".md")))("re
   const folder = join(FIXTURES, release, "exports");
   const exports = existsSync(folder) ? readdirSync(folder).filter((name) => name.endsWith(".export")) : [];
   test.each(exports)("%s is verified, with the same entries, documents and files", (name) => {
-    const { keys, entries, report } = JSON.parse(read(`exports/${name}.json`));
+    const { keys, entries: stored, report } = JSON.parse(read(`exports/${name}.json`));
+    // Release 0.6.0 counted a packed record as one entry, with a line for each payload.
+    const entries = stored
+      .flatMap((entry) => entry.text.split("\n").map((text) => ({ ...entry, text })))
+      .map((entry, index) => ({ ...entry, number: index + 1 }));
     const args = ["bin/remuda.mjs", "audit", join(folder, name), ...keys, "--json"];
     const lines = execFileSync(process.execPath, args, options).trim().split("\n");
     // The other fields are prose, which may change.

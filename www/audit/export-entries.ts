@@ -1,6 +1,7 @@
 /** The entries of an export, with search and a CSV download. */
 import type { ExportEntry } from "remuda/inspect";
-import { digest, element, grouped, say } from "../shared/dom.js";
+import { element, grouped, say } from "../shared/dom.js";
+import type { Names } from "./export-names.js";
 import { button } from "./forms.js";
 import type { Job } from "./job.js";
 import { reportFailure } from "./notice.js";
@@ -24,12 +25,6 @@ const NOTES: Partial<Record<ExportEntry["kind"], string>> = {
   sealed: "The export has no key for this entry.",
 };
 
-const shortId = (id: string): HTMLElement => (/^[\da-f]{64}$/.test(id) ? digest(id) : element("bdi", {}, id));
-
-/** A proven id, and the exporter's label for it. */
-export const labelled = (id: string, label: string | undefined): HTMLElement =>
-  element("strong", {}, shortId(id), ...(label ? [" (", element("bdi", {}, label), ")"] : []));
-
 const userText = (text: string): HTMLElement => element("p", { class: "user-text", dir: "auto" }, text);
 
 /** The text is drawn only when somebody opens it. */
@@ -48,30 +43,24 @@ export function longText(text: string): HTMLElement[] {
 const dated = (label: string, iso: string): HTMLElement =>
   element("time", { datetime: iso }, `${label} ${iso.slice(0, -5).replace("T", " ")} UTC`);
 
-function row({
-  number,
-  lane,
-  author,
-  authorLabel,
-  authorship,
-  signedAt,
-  committedAt,
-  kind,
-  text,
-}: ExportEntry): HTMLElement {
+function row(entry: ExportEntry, names: Names): HTMLElement {
+  const { number, isDocument, author, authorLabel, authorship, signedAt, committedAt, kind, text } = entry;
+  const lane = element("span", {}, isDocument ? "document " : null, names.plain(entry.lane));
   const writer =
-    author === null ? element("em", {}, WITHOUT_AUTHOR[authorship] ?? "Unknown author") : labelled(author, authorLabel);
+    author === null
+      ? element("em", {}, WITHOUT_AUTHOR[authorship] ?? "Unknown author")
+      : names.labelled(author, authorLabel);
   const dates = [signedAt && dated("Signed", signedAt), dated("Stored", committedAt)];
   return element(
     "li",
     { "data-testid": "entry", "data-authorship": authorship },
-    element("p", { class: "entry-head" }, element("span", {}, `${grouped(number)}.`), writer, shortId(lane), ...dates),
+    element("p", { class: "entry-head" }, element("span", {}, `${grouped(number)}.`), writer, lane, ...dates),
     kind in NOTES && element("p", { class: "fine" }, NOTES[kind] ?? null),
     ...longText(text),
   );
 }
 
-export async function entriesView(job: Job, csvName: string): Promise<HTMLElement[]> {
+export async function entriesView(job: Job, names: Names, csvName: string): Promise<HTMLElement[]> {
   const label = "Search text, authors and dates";
   const search = element("input", {
     type: "search",
@@ -87,7 +76,7 @@ export async function entriesView(job: Job, csvName: string): Promise<HTMLElemen
     const last = first + entries.length;
     [shownFrom, previous.disabled, next.disabled] = [first, first === 0, last >= total];
     say(status, total === 0 ? "No entries" : `${grouped(first + 1)} to ${grouped(last)} of ${grouped(total)}`);
-    list.replaceChildren(...entries.map(row));
+    list.replaceChildren(...entries.map((entry) => row(entry, names)));
   };
   const previous = button("entries-previous", "Previous", () => show(shownFrom - PAGE_ENTRIES));
   const next = button("entries-next", "Next", () => show(shownFrom + PAGE_ENTRIES));

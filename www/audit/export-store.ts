@@ -1,16 +1,32 @@
 /** The worker's copy of an audited export. The page asks for one screen of entries at a time. */
-import { auditExport, csvLine, type ExportEntry } from "remuda/inspect";
+import { auditExport, csvLine, type ExportEntry, isExport } from "remuda/inspect";
 import * as yjs from "yjs";
 import type { Calls, Progress } from "./protocol.js";
+import { readWikiPage, type WikiPage } from "./wiki-page.js";
+import { pageText } from "./wiki-text.js";
+
+/** Dropped files have no order. An export without a signed end counts as the latest, so that its report is shown. */
+export async function latestExport(files: Blob[]): Promise<number> {
+  const areExports = await Promise.all(files.map((file) => isExport(file)));
+  const exports = files.filter((_, index) => areExports[index]);
+  let latest = { index: areExports.indexOf(true), endMs: 0 };
+  for (const file of exports.length > 1 ? exports : []) {
+    const { to } = (await auditExport(file)).period;
+    const endMs = to === null ? Infinity : Date.parse(to);
+    if (endMs >= latest.endMs) latest = { index: files.indexOf(file), endMs };
+  }
+  return latest.index;
+}
 
 export class ExportStore {
   readonly #entries: ExportEntry[] = [];
 
   async audit(
-    { file, trust }: Calls["export"]["in"],
+    { file, earlier, trust }: Calls["export"]["in"],
     onProgress: (progress: Progress) => void,
   ): Promise<Calls["export"]["out"]> {
     const contents = new Map<string, Blob>();
+    const pages = new Map<string, WikiPage>();
     let bytes = 0;
     const counter = new TransformStream<Uint8Array, Uint8Array>({
       transform: (chunk, output) => {
@@ -21,11 +37,19 @@ export class ExportStore {
     });
     const report = await auditExport(file.stream().pipeThrough(counter), {
       trust,
+      earlier,
       yjs,
+      readDocument(doc: yjs.Doc, lane) {
+        const page = readWikiPage(doc);
+        if (page) pages.set(lane, page);
+        return page && pageText(page);
+      },
       onEntry: (entry) => this.#entries.push(entry),
       onFile: ({ hash }, content) => contents.set(hash, content),
     });
-    return { report, contents };
+    const names = new Set(report.documents.flatMap(({ lane, editors }) => [lane, ...editors]));
+    for (const { lane, author } of this.#entries) names.add(lane).add(author ?? lane);
+    return { report, contents, pages, names };
   }
 
   search({ query, first, count }: Calls["entries"]["in"]): Calls["entries"]["out"] {

@@ -3,41 +3,54 @@ import type { ExportedDocument, ExportedFile, ExportReport } from "remuda/inspec
 import type { TrustRoot } from "remuda/verify";
 import { byTestId, type Child, element, facts, say } from "../shared/dom.js";
 import type { Opened } from "./audit-view.js";
-import { entriesView, foldedText, labelled, longText } from "./export-entries.js";
+import { entriesView, foldedText, longText } from "./export-entries.js";
+import { Names } from "./export-names.js";
+import type { NamedFile } from "./files.js";
 import { button, field } from "./forms.js";
 import { Job } from "./job.js";
 import type { Progress } from "./protocol.js";
 import { save } from "./save.js";
 import { drawStory, drawVerdict, saveReport, stem } from "./verdict.js";
+import type { WikiPage } from "./wiki-page.js";
+import { wikiPageView } from "./wiki-page-view.js";
 import { counted, size, TONES } from "./words.js";
 
 export class ExportView {
   readonly job = new Job();
   readonly name: string;
 
-  constructor(readonly opened: Opened) {
+  constructor(
+    readonly opened: Opened,
+    private readonly open: (opened: Opened) => Promise<void>,
+  ) {
     this.name = opened.files.map(({ name }) => name).join(", ");
   }
 
   async run(root: TrustRoot, again: HTMLElement): Promise<void> {
-    const [{ name, job }, { files, isRecorded = false }] = [this, this.opened];
-    const file = files[0]?.blob;
-    if (!file || files.length > 1) throw new Error("open an export alone, without other files.");
-    const trust = { ...root, authority: field("trust-authority"), source: field("trust-source") };
+    const { job } = this;
+    const { files, isRecorded = false, isOrdered, exportTrust } = this.opened;
+    const trust = exportTrust ?? { ...root, authority: field("trust-authority"), source: field("trust-source") };
     byTestId("progress").hidden = false;
-    say(byTestId("progress-title"), `Auditing: ${name}`);
-    const { report, contents } = await job.ask("export", { file, trust }, drawProgress);
+    say(byTestId("progress-title"), `Auditing: ${this.name}`);
+    const latest = isOrdered ? files.length - 1 : await job.ask("latest", { files: files.map(({ blob }) => blob) });
+    const audited = files[latest] as NamedFile;
+    const earlier = files.filter((other) => other !== audited);
+    const { name, blob: file } = audited;
+    const answer = await job.ask("export", { file, earlier: earlier.map(({ blob }) => blob), trust }, drawProgress);
+    const { report, contents, pages } = answer;
+    const names = new Names(answer.names);
     const { result, documents } = report;
-    const entries = await entriesView(job, `${stem(name)}-${result}.csv`);
+    const entries = await entriesView(job, names, `${stem(name)}-${result}.csv`);
     const scope = report.checked.slice(0, 2).map(([label, value]) => `${label}: ${value}.`);
     drawVerdict({
-      name,
+      name: earlier.length > 0 ? `${name}, compared with the earlier ${earlier.map((it) => it.name).join(", ")}` : name,
       tone: TONES[result],
       title: report.headline,
-      lead: (result === "verified" ? scope : report.problems).join(" "),
+      lead: [...(result === "verified" ? scope : report.problems), ...report.notices].join(" "),
       data: { result, family: "export" },
       actions: [
         again,
+        ...earlierButton((chosen) => this.open({ ...this.opened, files: [...chosen, audited], isOrdered: true })),
         button("print-report", "Print the report", () => print()),
         saveReport(name, report),
         isRecorded && button("save-export", "Save the export", () => save(name, file)),
@@ -46,10 +59,12 @@ export class ExportView {
     const warning = (): Child =>
       result !== "verified" && element("p", { class: "unverified" }, "This export is not verified.");
     const list = (rows: HTMLElement[]): HTMLElement => element("ol", { class: "entries" }, ...rows);
-    const attached = report.files.map((it) => fileRow(it, contents.get(it.hash)));
+    const attached = report.files.map((it) => fileRow(it, contents.get(it.hash), names));
     const labels = new Map(Object.entries(report.labels));
     // Documents without text hold an application's own data.
-    const texts = [...documents].sort((a, b) => Number(!a.text) - Number(!b.text)).map((it) => documentRow(it, labels));
+    const texts = [...documents]
+      .sort((a, b) => Number(!a.text) - Number(!b.text))
+      .map((it) => documentRow(it, pages.get(it.lane), names, labels));
     const parts = [
       texts.length > 0 && section("documents", "Documents", warning(), list(texts)),
       section("entries", "Entries", warning(), ...entries),
@@ -71,32 +86,43 @@ function drawProgress({ bytes, totalBytes, items }: Progress): void {
 const section = (id: string, title: string, ...children: Child[]): HTMLElement =>
   element("section", { id, class: "panel", "data-testid": id }, element("h2", {}, title), ...children);
 
+function earlierButton(compare: (earlier: NamedFile[]) => unknown): HTMLElement[] {
+  const input = element("input", {
+    hidden: "",
+    type: "file",
+    multiple: "",
+    "data-testid": "earlier-file",
+  });
+  input.addEventListener("change", () => compare([...(input.files ?? [])].map((blob) => ({ name: blob.name, blob }))));
+  return [button("compare-earlier", "Compare with an earlier file", () => input.click()), input];
+}
+
 function documentRow(
-  { lane, title, editors, text, data, isWhole }: ExportedDocument,
+  { lane, title, editors, text, data, notices = [] }: ExportedDocument,
+  page: WikiPage | undefined,
+  names: Names,
   labels: Map<string, string>,
 ): HTMLElement {
-  const names = editors.map((id) => labelled(id, labels.get(id)));
   return element(
     "li",
     {},
     element(
       "p",
       { class: "entry-head" },
-      labelled(lane, title),
-      names.length > 0 ? "Edited by" : "No verified editor",
-      ...names,
+      names.labelled(lane, title),
+      editors.length > 0 ? "Edited by" : "No verified editor",
+      ...editors.map((id) => names.labelled(id, labels.get(id))),
     ),
-    !isWhole &&
-      element("p", { class: "unverified" }, "The export may lack edits of this document, so its text can be partial."),
-    ...longText(text),
-    data !== "{}" && foldedText("Show its other data", data),
+    ...notices.map((notice) => element("p", { class: "unverified" }, notice)),
+    ...(page ? [wikiPageView(page)] : longText(text)),
+    data !== "{}" && foldedText("Show its other data, as it is stored", data),
   );
 }
 
-function fileRow(file: ExportedFile, content: Blob | undefined): HTMLElement {
+function fileRow(file: ExportedFile, content: Blob | undefined, names: Names): HTMLElement {
   const state = `${size(file.size)}, ${file.isVerified ? "matches its digest" : "missing or unreadable"}`;
   const download = content ? button("save-attachment", "Save", () => save(file.name, content)) : null;
-  return element("li", { class: "entry-head" }, element("strong", { dir: "auto" }, file.name), state, download);
+  return element("li", { class: "entry-head" }, names.labelled(file.name, undefined), state, download);
 }
 
 function reportView({ checked, proven, notProven }: ExportReport): HTMLElement {

@@ -3,6 +3,7 @@ import { takeAuditRequest } from "../shared/audit-request.js";
 import { byTestId, element } from "../shared/dom.js";
 import { keepOffline } from "../shared/offline/keep.js";
 import { chip } from "../shared/source-view.js";
+import { exportSamplesView } from "./export-samples.js";
 import { reportFailure } from "./notice.js";
 import { open } from "./page.js";
 import { loadSamples, openSample, type Sample, samplesView } from "./samples.js";
@@ -34,7 +35,7 @@ function startRequestedAudit(): void {
 setUpWatching(open);
 startRequestedAudit();
 loadSamples().then(
-  (samples) => byTestId("samples").replaceChildren(samplesView(samples, tryOut)),
+  (samples) => byTestId("samples").replaceChildren(samplesView(samples, tryOut, exportSamplesView(open))),
   () =>
     byTestId("samples").replaceChildren(
       element("p", { class: "fine" }, "The samples cannot be reached. You can still open your own files."),

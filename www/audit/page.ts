@@ -43,7 +43,7 @@ export async function open(opened: Opened): Promise<void> {
   const kinds = await Promise.allSettled(opened.files.map(({ blob }) => isExport(blob)));
   if (current !== opening) return;
   const hasExport = kinds.some((kind) => kind.status === "fulfilled" && kind.value);
-  const view = hasExport ? new ExportView(opened) : new AuditView(opened);
+  const view = hasExport ? new ExportView(opened, open) : new AuditView(opened);
   const task = { cancel: () => view.job.cancel(), repeat: () => open(opened) };
   current = task;
   byTestId("open").hidden = true;

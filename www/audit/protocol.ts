@@ -1,6 +1,7 @@
 /** What the page and its worker say to each other. */
 import type { AuditAssessment, AuditReport, JointReport, SplitView, TrustRoot } from "remuda/verify";
 import type { Description, ExportEntry, ExportReport, ExportTrust, ItemRow, Outline } from "remuda/inspect";
+import type { WikiPage } from "./wiki-page.js";
 
 /** Which rules a file is judged by. */
 export type Family = "audit" | "feed" | "broadcast";
@@ -34,8 +35,13 @@ export interface Calls {
   items: { in: { first: number; count: number }; out: ItemRow[] };
   item: { in: { item: number }; out: ShownItem | null };
   evidence: { in: { fork: SplitView }; out: Blob };
-  /** `contents` has the attached files by their digests. */
-  export: { in: { file: Blob; trust: ExportTrust }; out: { report: ExportReport; contents: Map<string, Blob> } };
+  /** The index of the export that ends last. */
+  latest: { in: { files: Blob[] }; out: number };
+  /** `contents` has the attached files by their digests, and `names` all users and lanes. */
+  export: {
+    in: { file: Blob; earlier: Blob[]; trust: ExportTrust };
+    out: { report: ExportReport; contents: Map<string, Blob>; pages: Map<string, WikiPage>; names: Set<string> };
+  };
   entries: { in: { query: string; first: number; count: number }; out: { total: number; entries: ExportEntry[] } };
   csv: { in: null; out: Blob };
 }

@@ -31,7 +31,7 @@ export async function openSample({ file }: Sample): Promise<Blob> {
   return response.blob();
 }
 
-export function samplesView(samples: readonly Sample[], open: (sample: Sample) => void): HTMLElement {
+export function samplesView(samples: readonly Sample[], open: (sample: Sample) => void, ...others: HTMLElement[]): HTMLElement {
   const button = (sample: Sample) => {
     const made = element(
       "button",
@@ -50,5 +50,5 @@ export function samplesView(samples: readonly Sample[], open: (sample: Sample) =
       element("ul", {}, ...samples.filter((sample) => sample.family === family).map(button)),
     ),
   );
-  return element("div", { class: "sample-families" }, ...groups);
+  return element("div", { class: "sample-families" }, ...others, ...groups);
 }

@@ -3,7 +3,7 @@ import { describe, exportFork, items, outline } from "remuda/inspect";
 import type { Outline } from "remuda/inspect";
 import { auditTogether, decodeFile, type SplitView, summarize } from "remuda/verify";
 import { judgeEvidence } from "./evidence.js";
-import { ExportStore } from "./export-store.js";
+import { ExportStore, latestExport } from "./export-store.js";
 import { reason } from "./notice.js";
 import type { Answer, Calls, Judged, Name, Progress, Request, ShownItem } from "./protocol.js";
 
@@ -68,6 +68,8 @@ async function answer(request: Request, onProgress: (progress: Progress) => void
       return shown(request.given.item);
     case "evidence":
       return evidence(request.given.fork);
+    case "latest":
+      return latestExport(request.given.files);
     case "export":
       return exported.audit(request.given, onProgress);
     case "entries":

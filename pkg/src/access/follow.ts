@@ -29,6 +29,7 @@ export async function follow(
   const verified = earlier.flatMap(({ old, moves }) => (moves ? old : []));
   const successor = settler && new Successor(settler, earlier, openReader);
   remuda.session.extend({
+    redirection: answer.redirection,
     originOf: origins(answer.streamId, answer.redirection),
     predecessors: [...predecessors, ...verified].map(({ streamId }) => streamId),
   });

@@ -45,6 +45,8 @@ export interface AuthorCertificate {
   rights?: string;
   /** @internal When the key lost a right that it has not regained, by the owner's clock. */
   revokedAtMs?: number;
+  /** @internal The authority's signature of `until` and `rights`, if an exporter has asked for it. */
+  termsSignature?: string;
 }
 
 /** The part of an access endpoint's answer that a stream with `authors` adds. */
@@ -61,6 +63,8 @@ export interface AuthorsAnswer {
   certificates: AuthorCertificate[];
   /** The authority's signature for the snapshot that the request names, if the caller may write its lane. */
   stamp?: string;
+  /** @internal The stream's terms with the authority's signature, if an exporter has asked for them. */
+  signedTerms?: { terms: string; termsSignature: string };
 }
 
 /** @internal A payload for the verifier. */

@@ -55,6 +55,8 @@ interface Extensions {
   laneNonce?: (nonce: string, isLookup: boolean) => Promise<string>;
   /** On a successor stream: where a record was first appended. */
   originOf?: Lineage["originOf"];
+  /** On a successor stream: the owner's `Redirection`. */
+  redirection?: object | undefined;
   /** The ids of the streams that this one has replaced. */
   predecessors?: readonly string[];
   /** On a successor stream: the gap of a reader of the `last` records, which starts after the item `start`. */
@@ -134,6 +136,10 @@ export class Session {
 
   get originOf(): Extensions["originOf"] {
     return this.#extensions.originOf;
+  }
+
+  get redirection(): Extensions["redirection"] {
+    return this.#extensions.redirection;
   }
 
   get predecessors(): readonly string[] {

@@ -1,5 +1,7 @@
 /// <reference types="node" />
-import { open, rename, rm } from "node:fs/promises";
+import { openAsBlob } from "node:fs";
+import { open, rename, rm, stat } from "node:fs/promises";
+import { resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { openStream } from "../admin.js";
 import { connect } from "../index.js";
@@ -7,7 +9,7 @@ import { type ExportReport, exportEntries } from "../inspect.js";
 import { toPublicKey } from "../verify/bytes.js";
 import { OWNER_OPTIONS, OWNER_USAGE, ownerOptions } from "./owner.js";
 
-export const USAGE = `remuda export STREAM|URL --out FILE [--lanes LANE,...] [--documents NAME,...] [--all] [--from DATE] [--to DATE] [--files]
+export const USAGE = `remuda export STREAM|URL --out FILE [--lanes LANE,...] [--documents NAME,...] [--all] [--from DATE | --after FILE] [--to DATE] [--files]
   Exports entries for an outside auditor, with proof that none is missing. Anyone who has the file can read them.
 
   STREAM                your own stream, by name or id
@@ -15,6 +17,7 @@ export const USAGE = `remuda export STREAM|URL --out FILE [--lanes LANE,...] [--
   --token TOKEN         for the access endpoint; default REMUDA_TOKEN
   --all                 every lane of the stream
   --from, --to DATE     a whole day in UTC, such as 2027-03-31, or a time such as 2027-03-31T12:00+02:00
+  --after FILE          starts where this earlier export or recording ends
   --files               includes the attached files
   --json                prints the report, whose \`subject\` has the keys for the auditor
 ${OWNER_USAGE}
@@ -42,7 +45,7 @@ export function optionalYjs(): Promise<object | undefined> {
 
 export async function run(args: string[]): Promise<number> {
   const [text, list, flag] = [{ type: "string" }, { type: "string", multiple: true }, { type: "boolean" }] as const;
-  const own = { out: text, token: text, from: text, to: text, lanes: list, documents: list };
+  const own = { out: text, token: text, from: text, after: text, to: text, lanes: list, documents: list };
   const options = { ...OWNER_OPTIONS, ...own, all: flag, files: flag, json: flag };
   const { values, positionals } = parseArgs({ args, allowPositionals: true, options });
   const [[source], { out, files, token = process.env.REMUDA_TOKEN }] = [positionals, values];
@@ -53,6 +56,11 @@ export async function run(args: string[]): Promise<number> {
     given?.flatMap((names) => names.split(",")).map((name) => name.trim()),
   );
   const period = { from: toDate("from", values.from), to: toDate("to", values.to) };
+  if (values.after !== undefined && !(await stat(values.after)).isFile())
+    throw new TypeError("--after must be a file: an export or a recording");
+  if (values.after && resolve(values.after) === resolve(out))
+    throw new TypeError("--out would replace the file of --after, whose entries the new export does not have");
+  const after = values.after ? await openAsBlob(values.after) : undefined;
   const yjs = files ? await optionalYjs() : undefined;
   const remuda = /^https?:\/\//i.test(source)
     ? await connect(source, token ? { token } : {})
@@ -66,6 +74,7 @@ export async function run(args: string[]): Promise<number> {
       lanes: values.all ? "all" : lanes,
       documents,
       ...period,
+      after,
       files,
       yjs,
       signal: end.signal,
@@ -82,11 +91,12 @@ export async function run(args: string[]): Promise<number> {
   }
 }
 
-function summary({ headline, problems, entries, subject }: ExportReport, path: string): string {
+function summary({ headline, problems, notices, entries, subject }: ExportReport, path: string): string {
   const { streamId, providerKey, authority } = subject ?? {};
   return [
     `Saved ${path}. ${headline}.`,
     ...problems,
+    ...notices,
     ...(entries === 0 ? ["If you expected entries, check the names and the dates."] : []),
     "Give the auditor these keys by another route than the file:",
     `  --stream ${streamId} --provider-key ${providerKey}${authority ? ` --authority ${authority}` : ""}`,

@@ -84,6 +84,7 @@ const PLAIN: Record<string, string> = {
   certificate: "The stream’s owner did not sign an author’s certificate.",
   "lane-name": "A lane does not have the name that the file gives it.",
   attachment: "An attached file does not match its digest.",
+  terms: "The stream’s owner did not sign the rights or the settings that the file states.",
   seal: "The file was changed after it was exported.",
 };
 

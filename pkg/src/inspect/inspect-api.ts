@@ -74,6 +74,7 @@ export interface InspectApi {
 
   /**
    * Audits a file of `exportEntries` as it streams, and needs no network.
+   * Only a comparison with an `earlier` file can show that the provider's operator has not rewritten the log.
    *
    * @throws `client/invalid-argument` for a malformed trust root, or a file that is no export; the signal's reason.
    */

@@ -20,7 +20,17 @@ export interface WasmExportReader {
   push(chunk: Uint8Array): string;
   contents(): Uint8Array;
   digest(): Uint8Array;
-  summary(): string;
+  refuse(code: "malformed" | "lane-name" | "attachment"): void;
+  judgeSnapshot(lane: string, payload: Uint8Array): string;
+  beginEarlier(isExport: boolean): void;
+  pushEarlier(chunk: Uint8Array): string;
+  endEarlier(lanes: string): string;
+  verdict(lacksFiles: boolean): string;
+  free(): void;
+}
+
+export interface WasmResumption {
+  push(chunk: Uint8Array): void;
   free(): void;
 }
 
@@ -29,7 +39,11 @@ export interface WasmExportWriter {
   needsClaim(): boolean;
   query(): Uint8Array | undefined;
   claim(bytes: Uint8Array): void;
+  challenge(): string;
+  resume(earlier: WasmResumption): bigint | undefined;
   page(bytes: Uint8Array): void;
+  snapshot(lane: string, file: Uint8Array): Uint8Array | undefined;
+  archive(lane: string, page: Uint8Array, floor: string): string | undefined;
   missingKeys(): BigUint64Array;
   addKey(generation: bigint, key: Uint8Array): void;
   frames(): Uint8Array;
@@ -38,7 +52,8 @@ export interface WasmExportWriter {
 }
 
 export interface InspectModule {
-  ExportReader: new () => WasmExportReader;
+  ExportReader: new (pins: string, compares: boolean) => WasmExportReader;
+  Resumption: new (header: string, isExport: boolean) => WasmResumption;
   ExportWriter: new (header: string) => WasmExportWriter;
   FileOutline: new () => WasmOutline;
   ItemPage: new (at: number, first: number, count: number) => WasmItemPage;

@@ -53,3 +53,26 @@ test("an export shows its entries and a report of one page, by file:// and offli
   await open(file.slice(0, -600));
   await expectResult("incomplete");
 });
+
+test("a rewritten log fails beside last year's export, as a sample and as chosen files", async ({ page, provide }) => {
+  const part = page.getByTestId.bind(page);
+  const path = (name: string): string => join(ROOT, `www/public/export-samples/${name}.export`);
+  const provider = await provide({ writer: 0 });
+  await page.goto(`${provider.url}/audit.html`);
+  await part("export-sample").first().click();
+  await expect(part("verdict-title")).toContainText("3 entries, unchanged since");
+  await part("again").click();
+  await look(page, "export-samples");
+  await part("export-sample").getByText("A rewritten log").click();
+  await expect(part("verdict")).toContainText(/Failed.*entry 2.*cracked valve/);
+  await look(page, "export-rewritten");
+
+  await part("again").click();
+  await part("file").setInputFiles(path("rewritten"));
+  await expect(part("verdict")).toContainText("Keep this file");
+  await part("earlier-file").setInputFiles(path("first-year"));
+  await expect(part("verdict")).toHaveAttribute("data-result", "violations");
+  await part("again").click();
+  await part("file").setInputFiles([path("rewritten"), path("second-year")]);
+  await expect(part("verdict")).toContainText("rewritten.export, compared with the earlier second-year.export");
+});

@@ -8,6 +8,7 @@ export type Frame = [tag: number, body: Buffer];
 export const [HEADER, CLAIM, START, RECORD, CHECKPOINT, TRANSITION, END, MANIFEST, CHUNK, CERTIFICATE, SEAL] = [
   1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11,
 ];
+export const SNAPSHOT = 12;
 
 export type Audited = ExportReport & { list: ExportEntry[]; texts: string[] };
 

@@ -1,4 +1,5 @@
 /** The owner's side of verified authors: it issues certificates, stores them with their rights, and stamps snapshots. */
+import { signTerms, TERMS_REQUEST } from "../../access/terms.js";
 import {
   COPY_TENURE,
   certificateId,
@@ -102,7 +103,7 @@ export class Certificates {
     const statement = { user, key, tenure: state.removals.filter((removal) => removal.user === user).length };
     const id = await certificateId(this.owner.streamId, statement);
     const own = await this.#record(id, statement, granted, state, stream);
-    if (ids[0] !== STAMP_REQUEST) return this.#signed(state, [own, ...(await this.#find(ids, state))]);
+    if (ids[0] !== STAMP_REQUEST) return this.#lookUp(state, [own], ids);
     const [lane, digest] = [ids.slice(1, 3).join(""), ids.slice(3).join("")];
     const stamp = digest.length === 64 && covers(granted.lanes, lane) && (await this.#stamp(lane, id, digest));
     return { ...(await this.#signed(state, [own])), ...(stamp && { stamp }) };
@@ -115,10 +116,7 @@ export class Certificates {
     const copies = new Map<string, string>();
     const source = {
       current: async () => this.#signed(await load(), []),
-      fetch: async (ids: string[]) => {
-        const state = await load();
-        return this.#signed(state, await this.#find(ids, state));
-      },
+      fetch: async (ids: string[]) => this.#lookUp(await load(), [], ids),
     };
     new AuthorLayer(remuda, source, {
       key: privateKey,
@@ -131,6 +129,15 @@ export class Certificates {
       },
       stamp: (lane, digest) => this.#stamp(lane, OWNER_ID, digest),
     });
+  }
+
+  /** Answers with `own` and the certificates of `ids`. An exporter also asks for signatures of their rights. */
+  async #lookUp(state: AuthorsState, own: StoredCertificate[], ids: readonly string[]): Promise<AuthorsAnswer> {
+    const challenge = ids[0] === TERMS_REQUEST && ids[1];
+    const answer = await this.#signed(state, [...own, ...(await this.#find(challenge ? ids.slice(2) : ids, state))]);
+    if (!challenge) return answer;
+    const { redirection } = await this.owner.state.load();
+    return signTerms(answer, challenge, { key: this.authority.privateKey, streamId: this.owner.streamId, redirection });
   }
 
   /** Stores a certificate of the owner's own key, which has no rights to record. */

@@ -353,7 +353,8 @@ export class StreamAdmin {
       const { owner } = await this.selected();
       requireArrived(await owner.state.load());
       const client = inheritLanes(await owner.connect(), await owner.predecessors());
-      client.session.extend({ originOf: origins(owner.streamId, (await owner.state.load()).redirection) });
+      const { redirection } = await owner.state.load();
+      client.session.extend({ redirection, originOf: origins(owner.streamId, redirection) });
       if (options.signal?.aborted) await client.close();
       return client;
     });

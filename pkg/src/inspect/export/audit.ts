@@ -1,4 +1,5 @@
-/** Audits an export. Rust judges the records and their authors, and this module reads their contents. */
+/** Audits an export. Rust judges the file, and this module reads its contents. */
+import { decompress } from "../../cbqs/store/compression.js";
 import { bytesToHex } from "../../common/hex.js";
 import type { FileReference } from "../../files/format.js";
 import { type AuditSource, breather, chunks } from "../../verify/audit-core.js";
@@ -6,27 +7,25 @@ import { invalid } from "../../verify/bytes.js";
 import { appearsToBe } from "../../verify/file-kind.js";
 import type { InspectModule, WasmExportReader } from "../inspect-glue.js";
 import { Attachments } from "./attachments.js";
-import { type Content, contentOf } from "./content.js";
+import { Catalog } from "./catalog.js";
+import { type Content, contentsOf } from "./content.js";
 import { Documents } from "./documents.js";
-import { areLabels, type Header, kindOfName, labelOf, MAX_LANES } from "./format.js";
-import { isoDate, quoted, reportOf, type Summary, type Tally } from "./report.js";
-import { mismatches, type Pins, toPins } from "./trust.js";
-import type { ExportAuditOptions, ExportEntry, ExportReport } from "./types.js";
-
-interface EntryEvent extends Pick<ExportEntry, "lane" | "messageId" | "author" | "authorship"> {
-  type: "entry";
-  isReadable: boolean;
-  signedAtMs: number | null;
-  committedAtMs: number;
-}
-
-type ReaderEvent = { length: number } & (
-  | EntryEvent
-  | { type: "header"; header: Header }
-  | { type: "fault"; code: string }
-  | { type: "manifest" }
-  | { type: "chunk" }
-);
+import { compare } from "./earlier.js";
+import {
+  eventsOf,
+  type ReaderEvent,
+  type RecordEvent,
+  type Signer,
+  type SnapshotEvent,
+  type Verdict,
+} from "./events.js";
+import type { Tally } from "./findings.js";
+import { areLabels, type Header, labelOf } from "./format.js";
+import { type LaneNames, namesOf } from "./lane-names.js";
+import { reportOf } from "./report.js";
+import { type Pins, toPins } from "./trust.js";
+import type { ExportAuditOptions, ExportComparison, ExportedDocument, ExportReport } from "./types.js";
+import { isoDate } from "./words.js";
 
 export async function auditExport(
   wasm: InspectModule,
@@ -42,7 +41,7 @@ export async function auditExport(
       await breathe();
       options.signal?.throwIfAborted();
     }
-    return audit.report();
+    return audit.report(await audit.compare());
   } finally {
     audit.free();
   }
@@ -52,12 +51,14 @@ export class ExportAudit {
   /** The code of the check that has ended the audit. */
   fault: string | null = null;
   readonly #pins: Pins;
+  readonly #earlier: AuditSource[];
   readonly #documents: Documents | undefined;
   readonly #attachments: Attachments;
   readonly #reader: WasmExportReader;
-  readonly #tally: Tally = { entries: 0, sealed: 0, authorships: {}, authors: new Set() };
-  readonly #laneNames = new Map<string, string>();
+  readonly #tally: Tally = { entries: 0, authorships: {}, authors: new Set() };
+  #names: LaneNames = new Map();
   #header: Header | null = null;
+  #catalog: Catalog | undefined;
   #references: FileReference[] | undefined;
 
   constructor(
@@ -65,49 +66,56 @@ export class ExportAudit {
     private readonly options: ExportAuditOptions,
   ) {
     this.#pins = toPins(options.trust);
-    this.#documents = options.yjs && new Documents(options.yjs);
+    this.#earlier = [options.earlier ?? []].flat();
+    this.#documents = options.yjs && new Documents(options.yjs, options.readDocument);
     this.#attachments = new Attachments(options.onFile);
-    this.#reader = new wasm.ExportReader();
-  }
-
-  get hasEnd(): boolean {
-    return typeof this.#summary().coverage?.toMs === "number";
+    this.#reader = new wasm.ExportReader(
+      JSON.stringify({ ...this.#pins, source: undefined }),
+      this.#earlier.length > 0,
+    );
   }
 
   async push(bytes: Uint8Array): Promise<void> {
-    const events: ReaderEvent[] = JSON.parse(this.#reader.push(bytes));
-    let contents = this.#reader.contents();
-    for (const event of events) {
-      this.fault ??= await this.#take(event, contents.subarray(0, event.length));
-      contents = contents.subarray(event.length);
-    }
+    for (const [event, content] of eventsOf(this.#reader, this.#reader.push(bytes)))
+      if (!this.fault) await this.#take(event, content);
   }
 
   digest(): Uint8Array {
     return this.#reader.digest();
   }
 
-  /** The files that the export must have. Call it after the last entry. */
+  verdict(): Verdict {
+    return JSON.parse(this.#reader.verdict(this.#attachments.files.some(({ isVerified }) => !isVerified)));
+  }
+
+  /** The files that the export must have. Call it after the last record. */
   references(): FileReference[] {
     if (!this.#references && this.#header?.hasFiles)
-      for (const { data } of this.#documents?.list(false) ?? []) this.#attachments.find(JSON.parse(data));
+      for (const { data } of this.#listDocuments()) this.#attachments.find(JSON.parse(data));
     this.#references ??= this.#attachments.references;
     return this.#references;
   }
 
-  report(): ExportReport {
-    const summary = this.#summary();
-    const hasAllEdits = !this.fault && this.hasEnd && this.#tally.sealed === 0 && !!summary.coverage?.isFromGenesis;
+  /** Call it once, after the last byte. */
+  async compare(): Promise<ExportComparison[]> {
+    const comparisons: ExportComparison[] = [];
+    if (!this.#catalog || this.fault) return comparisons;
+    for (const file of this.#earlier)
+      comparisons.push(await compare(this.#reader, this.#catalog, file, this.options.signal));
+    return comparisons;
+  }
+
+  report(comparisons: ExportComparison[] = []): ExportReport {
     this.references();
     return reportOf({
-      ...summary,
+      ...this.verdict(),
       ...this.#tally,
       header: this.#header,
-      laneNames: this.#laneNames,
+      names: this.#names,
       pins: this.#pins,
-      fault: this.fault,
       sha256: bytesToHex(this.digest()),
-      documents: this.#documents?.list(hasAllEdits, this.#header?.labels) ?? [],
+      comparisons,
+      documents: this.#listDocuments(),
       files: this.#attachments.files,
     });
   }
@@ -116,62 +124,84 @@ export class ExportAudit {
     this.#reader.free();
   }
 
-  #summary(): Summary {
-    return JSON.parse(this.#reader.summary());
+  #listDocuments(): ExportedDocument[] {
+    return (this.#header && this.#documents?.list(this.#header, this.#names, this.verdict())) ?? [];
   }
 
-  /** Returns the code of a fault. */
-  async #take(event: ReaderEvent, content: Uint8Array): Promise<string | null> {
+  #refuse(code: Parameters<WasmExportReader["refuse"]>[0]): void {
+    this.#reader.refuse(code);
+    this.fault = code;
+  }
+
+  async #take(event: ReaderEvent, content: Uint8Array): Promise<void> {
     switch (event.type) {
       case "fault":
-        return event.code;
+        this.fault = event.code;
+        return;
       case "header":
-        return this.#begin(event.header);
+        return this.#begin(event.header, event.isStrict);
       case "entry":
-        await this.#entry(event, content);
-        return null;
+        return this.#record(event, content);
+      case "archived":
+        this.#documents?.take(event, content);
+        return;
+      case "snapshot":
+        return this.#snapshot(event, content);
       case "manifest":
         this.references();
-        await this.#attachments.manifest(content);
-        return null;
+        return this.#attachments.manifest(content);
       case "chunk":
-        return (await this.#attachments.chunk(content)) ? null : "attachment";
+        if (!(await this.#attachments.chunk(content))) this.#refuse("attachment");
     }
   }
 
-  async #begin(header: Header): Promise<string | null> {
-    const names = Object.entries(header.names ?? {});
-    const hasNames = header.names && areLabels(header.names) && areLabels(header.labels);
-    if (!hasNames || names.length > MAX_LANES || typeof header.hasFiles !== "boolean") return "malformed";
-    for (const [lane, name] of names) {
-      const kind = await kindOfName(header.streamId, lane, name);
-      if (!kind) return "lane-name";
-      this.#laneNames.set(lane, `${kind === "document" ? "document " : ""}${quoted(name)}`);
-    }
+  async #begin(header: Header, isStrict: boolean): Promise<void> {
+    if (!areLabels(header.labels) || typeof header.hasFiles !== "boolean") return this.#refuse("malformed");
+    const names = await namesOf(header);
+    if (typeof names === "string") return this.#refuse(names);
     this.#header = header;
-    return mismatches(header, this.#pins).length > 0 ? "trust" : null;
+    this.#names = names;
+    if (this.#documents) this.#documents.isStrict = isStrict;
+    if (this.#earlier.length > 0) this.#catalog = new Catalog(header, names);
   }
 
-  async #entry(event: EntryEvent, payload: Uint8Array): Promise<void> {
-    const [{ names, isStrict, hasFiles }, tally] = [this.#header as Header, this.#tally];
-    const { messageId, author, authorship, signedAtMs, committedAtMs } = event;
-    const entry = { number: ++tally.entries, lane: names[event.lane] ?? event.lane, messageId, author, authorship };
-    let content: Content = { kind: "sealed", text: "" };
-    if (event.isReadable) {
-      const inserted = this.#documents?.take(event.lane, entry, payload, isStrict === true);
-      content = typeof inserted === "string" ? { kind: "edit", text: inserted } : contentOf(payload);
-      tally.authorships[authorship] = (tally.authorships[authorship] ?? 0) + 1;
-    } else tally.sealed += 1;
+  async #snapshot(event: SnapshotEvent, compressed: Uint8Array): Promise<void> {
+    const [inflated] = await Promise.allSettled([decompress(compressed)]);
+    if (inflated.status === "rejected") return this.#refuse("malformed");
+    const signer: Signer = JSON.parse(this.#reader.judgeSnapshot(event.lane, inflated.value));
+    this.#documents?.snapshot({ ...event, ...signer, content: this.#reader.contents() });
+  }
+
+  #contents(event: RecordEvent, payload: Uint8Array): Content[] {
+    if (!event.isReadable) return [{ kind: "sealed", text: "" }];
+    const inserted = this.#documents?.take(event, payload);
+    return typeof inserted === "string" ? [{ kind: "edit", text: inserted }] : contentsOf(payload);
+  }
+
+  async #record(event: RecordEvent, payload: Uint8Array): Promise<void> {
+    const header = this.#header as Header;
+    const tally = this.#tally;
+    const { author, authorship } = event.signer;
+    const contents = this.#contents(event, payload);
+    this.#catalog?.add(event, contents);
+    tally.authorships[authorship] = (tally.authorships[authorship] ?? 0) + contents.length;
     if (author !== null) tally.authors.add(author);
-    if (hasFiles) this.#attachments.find(content.json);
-    const dates = { signedAt: signedAtMs === null ? null : isoDate(signedAtMs), committedAt: isoDate(committedAtMs) };
-    const authorLabel = author !== null && labelOf(this.#header as Header, author);
-    await this.options.onEntry?.({
-      ...entry,
+    const named = this.#names.get(event.lane);
+    const authorLabel = author !== null && labelOf(header, author);
+    const record = {
+      lane: named?.name ?? event.lane,
+      ...(named?.isDocument && { isDocument: true as const }),
+      messageId: event.messageId,
+      author,
+      authorship,
       ...(authorLabel && { authorLabel }),
-      ...dates,
-      kind: content.kind,
-      text: content.text,
-    });
+      signedAt: event.signedAtMs === null ? null : isoDate(event.signedAtMs),
+      committedAt: isoDate(event.committedAtMs),
+    };
+    for (const { kind, text, json } of contents) {
+      tally.entries += 1;
+      if (header.hasFiles) this.#attachments.find(json);
+      await this.options.onEntry?.({ number: tally.entries, ...record, kind, text });
+    }
   }
 }

@@ -4,17 +4,21 @@ import { unpack } from "../../pack/format.js";
 import type { ExportEntry } from "./types.js";
 
 export interface Content extends Pick<ExportEntry, "kind" | "text"> {
-  json?: unknown[];
+  json?: unknown;
 }
 
 const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
-/** The parts of a packed payload get one line each. */
-export function contentOf(payload: Uint8Array): Content {
-  const parts = orNull(() => unpack(payload).map((part) => decoder.decode(part)));
-  if (!parts || parts.some((part) => part.includes("\0"))) return { kind: "binary", text: bytesToHex(payload) };
-  const [text, json] = [parts.join("\n"), orNull(() => parts.map((part): unknown => JSON.parse(part)))];
-  return json ? { kind: "json", text, json } : { kind: "text", text };
+/** One content for each part of a packed payload, and otherwise one for the whole. */
+export function contentsOf(payload: Uint8Array): Content[] {
+  const parts = orNull(() => unpack(payload));
+  return (parts?.length ? parts : [payload]).map(contentOf);
+}
+
+function contentOf(part: Uint8Array): Content {
+  const text = orNull(() => decoder.decode(part));
+  if (text === null || text.includes("\0")) return { kind: "binary", text: bytesToHex(part) };
+  return orNull((): Content => ({ kind: "json", text, json: JSON.parse(text) })) ?? { kind: "text", text };
 }
 
 /** Null if the bytes are not in the format that `read` expects. */

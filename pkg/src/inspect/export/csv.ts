@@ -1,4 +1,5 @@
 /** Entries as a spreadsheet. */
+import { visible } from "./names.js";
 import type { ExportEntry } from "./types.js";
 
 const COLUMNS = [
@@ -29,5 +30,7 @@ const cell = (value: unknown): string =>
  * Text that a spreadsheet could run as a formula gets an apostrophe before it.
  */
 export function csvLine(entry?: ExportEntry): string {
-  return `${entry ? COLUMNS.map((name) => cell(entry[name])).join(",") : `\ufeff${COLUMNS.join(",")}`}\r\n`;
+  if (!entry) return `\ufeff${COLUMNS.join(",")}\r\n`;
+  const shown = { ...entry, lane: visible(entry.lane), author: entry.author && visible(entry.author) };
+  return `${COLUMNS.map((name) => cell(shown[name])).join(",")}\r\n`;
 }

@@ -1,116 +1,131 @@
-/** Builds Yjs documents from exported edits. The caller brings Yjs, which is an optional dependency. */
+/** Collects the exported edits of Yjs documents. The caller brings Yjs, which is an optional dependency. */
 import type * as Yjs from "yjs";
 import { mayApply } from "../../authors/documents.js";
+import { capacity } from "../../documents/capacity.js";
+import { costOf } from "../../documents/cost.js";
 import { decode, Joiner, PART, UPDATE } from "../../documents/message.js";
+import { hasOrphans, isWellFormed } from "../../documents/update-rules.js";
 import { invalid } from "../../verify/bytes.js";
-import type { ExportEntry, ExportedDocument } from "./types.js";
+import { BuiltDocument, type Edit, type Snapshot } from "./built-document.js";
+import type { RecordEvent, Verdict } from "./events.js";
+import { type Header, labelOf } from "./format.js";
+import type { LaneNames } from "./lane-names.js";
+import { quoted, quotedName } from "./names.js";
+import { readable, StoredText } from "./stored-text.js";
+import type { ExportAuditOptions, ExportedDocument } from "./types.js";
+import { count, isoDate, present, time } from "./words.js";
 
-/** A member chooses how deeply types are nested. */
-const MAX_DEPTH = 200;
-
-interface Replica {
-  lane: string;
-  doc: Yjs.Doc;
+interface Lane {
   joiner: Joiner;
-  editors: Set<string>;
+  archived: Edit[];
+  retained: Edit[];
+  snapshot?: Snapshot;
+  /** Other binary content can start like an edit. */
   hasEdit: boolean;
-  hasFailed: boolean;
+  hasUnsignedEdit: boolean;
 }
 
 export class Documents {
+  isStrict = false;
   readonly #Y: typeof Yjs;
-  readonly #replicas = new Map<string, Replica>();
+  readonly #lanes = new Map<string, Lane>();
 
-  constructor(yjs: object) {
+  constructor(
+    yjs: object,
+    private readonly readDocument: ExportAuditOptions["readDocument"],
+  ) {
     this.#Y = yjs as typeof Yjs;
     if (typeof this.#Y.decodeUpdate !== "function")
       throw invalid('`yjs` must be the module: import * as yjs from "yjs"');
   }
 
   /** Returns the text that an edit inserts, or null if the payload is no edit. */
-  take(
-    laneId: string,
-    entry: Pick<ExportEntry, "lane" | "author" | "authorship">,
-    payload: Uint8Array,
-    isStrict: boolean,
-  ): string | null {
-    const [Y, kind] = [this.#Y, decode(payload)?.kind];
-    if ((kind !== UPDATE && kind !== PART) || !mayApply(entry.authorship, isStrict)) return null;
-    const replica = this.#replicas.get(laneId) ?? this.#add(laneId, entry.lane);
-    const update = replica.joiner.take(payload.slice());
-    if (!update) return null;
-    try {
-      const { structs, ds } = Y.decodeUpdate(update);
-      if (structs.length + ds.clients.size === 0) return null;
-      Y.applyUpdate(replica.doc, update);
-      replica.hasEdit = true;
-      if (entry.author !== null) replica.editors.add(entry.author);
-      const contents = structs.map((it) => it instanceof Y.Item && it.content);
-      return readable(contents.map((it) => (it instanceof Y.ContentString ? it.str : "")).join(""));
-    } catch {
-      // Other binary content can start like an edit. It is listed as it is.
-      replica.hasFailed = true;
-      return null;
-    }
+  take({ type, lane: id, place, committedAtMs, editor }: RecordEvent, content: Uint8Array): string | null {
+    const kind = decode(content)?.kind;
+    if ((kind !== UPDATE && kind !== PART) || !mayApply(editor.authorship, this.isStrict)) return null;
+    const lane = this.#lane(id);
+    const payload = content.slice();
+    (type === "archived" ? lane.archived : lane.retained).push({ place, entry: [payload, committedAtMs, editor] });
+    lane.hasUnsignedEdit ||= editor.authorship === "unsigned";
+    const update = lane.joiner.take(payload);
+    const inserted = update && this.#inserted(update);
+    lane.hasEdit ||= inserted !== null;
+    return inserted;
   }
 
-  list(hasAllEdits: boolean, titles: Record<string, string> = {}): ExportedDocument[] {
-    const edited = [...this.#replicas].filter(([, { hasEdit }]) => hasEdit);
-    return edited.map(([id, { lane, doc, editors, hasFailed }]) => {
-      const roots = [...doc.share] as [string, Yjs.AbstractType<unknown>][];
-      const maps = roots.filter(([, type]) => type._map.size > 0).map(([name, type]) => [name, this.#map(type, 0)]);
+  snapshot(snapshot: Snapshot): void {
+    if (mayApply(snapshot.authorship, this.isStrict)) this.#lane(snapshot.lane).snapshot = snapshot;
+  }
+
+  /** Builds one document at a time, so a large wiki needs only the memory of its largest page. */
+  list(header: Header, names: LaneNames, verdict: Verdict): ExportedDocument[] {
+    const lanes = [...this.#lanes].filter(([id, it]) => it.hasEdit || it.snapshot || names.get(id)?.isDocument);
+    return lanes.map(([id, lane]) => {
+      const built = new BuiltDocument(this.#Y, lane.snapshot, [...lane.archived, ...lane.retained]);
+      const { doc, snapshot, leftOut, skipped } = built;
+      const name = names.get(id)?.name ?? id;
+      const title = labelOf(header, id);
+      const stored = new StoredText(this.#Y, doc);
+      const text = this.readDocument?.(doc, name);
+      const hasAll = hasAllEdits(verdict, snapshot) && !built.hasGap && !hasOrphans(doc);
+      const isDoubtful = lane.hasUnsignedEdit && Boolean(header.authority) && !verdict.hasSignedTerms;
+      const notices = present(
+        snapshot && snapshotNotice(snapshot, header),
+        !hasAll && "The export may lack edits of this document, so its text can be partial.",
+        leftOut > 0 &&
+          `The text lacks ${count(leftOut, "edit", "edits")} above the limits of a document, or of this process.`,
+        skipped > 0 &&
+          `Every reader skips ${count(skipped, "edit", "edits")} of this document as malformed or conflicting.`,
+        isDoubtful && "The text has edits without a signature. Only the exporter says that members see them.",
+        text === undefined &&
+          !stored.isPlain &&
+          "The structure of this document is unknown. This is its stored content, which its application may order, hide or mark differently.",
+      );
       return {
-        lane,
-        ...(titles[id] && { title: titles[id] }),
-        text: readable(roots.flatMap(([, type]) => this.#text(type, 0) || []).join("\n")).trimEnd(),
-        data: toJson(Object.fromEntries(maps)),
-        editors: [...editors].sort(),
-        isWhole: hasAllEdits && !hasFailed && !doc.store.pendingStructs,
+        lane: name,
+        ...(title && { title }),
+        text: text ?? stored.text,
+        data: stored.data,
+        editors: [...built.editors].sort(),
+        isWhole: hasAll && leftOut === 0 && !isDoubtful,
+        ...(snapshot && {
+          snapshot: {
+            author: snapshot.author,
+            authorship: snapshot.authorship,
+            committedAt: isoDate(snapshot.committedAtMs),
+          },
+        }),
+        ...(notices.length > 0 && { notices }),
       };
     });
   }
 
-  #add(laneId: string, lane: string): Replica {
-    const doc = new this.#Y.Doc();
-    const replica = { lane, doc, joiner: new Joiner(), editors: new Set<string>(), hasEdit: false, hasFailed: false };
-    this.#replicas.set(laneId, replica);
-    return replica;
+  #lane(id: string): Lane {
+    if (!this.#lanes.has(id))
+      this.#lanes.set(id, { joiner: new Joiner(), archived: [], retained: [], hasEdit: false, hasUnsignedEdit: false });
+    return this.#lanes.get(id) as Lane;
   }
 
-  /** An update does not say which class a root type has, so this reads the items. */
-  #text(type: Yjs.AbstractType<unknown>, depth: number): string {
+  #inserted(update: Uint8Array): string | null {
     const Y = this.#Y;
-    let text = "";
-    for (let item = type._start; item; item = item.right) {
-      if (item.deleted) continue;
-      if (item.content instanceof Y.ContentString) {
-        text += item.content.str;
-        continue;
-      }
-      for (const content of item.content.getContent()) {
-        const value = this.#value(content, depth);
-        const line = typeof value === "string" ? value : toJson(value);
-        text += content instanceof Y.XmlText || line.endsWith("\n") ? line : `${line}\n`;
-      }
-    }
-    return text;
-  }
-
-  #map(type: Yjs.AbstractType<unknown>, depth: number): object {
-    const live = [...type._map].filter(([, item]) => !item.deleted);
-    return Object.fromEntries(live.map(([key, item]) => [key, this.#value(item.content.getContent().at(-1), depth)]));
-  }
-
-  #value(value: unknown, depth: number): unknown {
-    if (value instanceof this.#Y.Doc) return `(subdocument ${value.guid})`;
-    if (!(value instanceof this.#Y.AbstractType)) return value;
-    if (depth > MAX_DEPTH) return "(nested too deeply)";
-    return value instanceof this.#Y.Map ? this.#map(value as never, depth + 1) : this.#text(value, depth + 1);
+    const { verdict, heapBytes } = costOf(update);
+    if (verdict !== "within-limits" || heapBytes > capacity() || !isWellFormed(Y, update)) return null;
+    const { structs, ds } = Y.decodeUpdate(update);
+    if (structs.length + ds.clients.size === 0) return null;
+    const contents = structs.map((it) => it instanceof Y.Item && it.content);
+    return readable(contents.map((it) => (it instanceof Y.ContentString ? it.str : "")).join(""));
   }
 }
 
-const toJson = (value: unknown): string =>
-  JSON.stringify(value ?? null, (_, member) => (typeof member === "bigint" ? String(member) : member));
+/** Nothing proves that the archived batches after an older snapshot are all there. */
+function hasAllEdits({ fault, coverage, shortfalls }: Verdict, snapshot: Snapshot | undefined): boolean {
+  if (fault || !coverage || shortfalls.some((it) => it !== "start" && it !== "files")) return false;
+  return snapshot && coverage.retained ? snapshot.place >= coverage.retained.after : coverage.isFromGenesis;
+}
 
-/** Unicode's paragraph separator becomes a line break, and its invisible separator is dropped. */
-const readable = (text: string): string => text.replaceAll("\u2029", "\n").replaceAll("\u2063", "");
+function snapshotNotice({ author, authorship, key, committedAtMs }: Snapshot, header: Header): string {
+  const label = author !== null && labelOf(header, author);
+  const nameless = authorship === "owner" ? "the stream's owner" : `the uncertified device ${key}`;
+  const signer = author === null ? nameless : `${quotedName(author)}${label ? ` (${quoted(label)})` : ""}`;
+  return `Early records have expired. The text up to ${time(committedAtMs)} is from a snapshot, signed by ${signer}.`;
+}

@@ -1,9 +1,6 @@
 /** The parts of `spec/EXPORTS.md` that the page writes or checks. The others are in Rust. */
-import { keccak256 } from "../../access/keccak.js";
-import { laneId } from "../../access/lineage.js";
+import type { Copy, Terms } from "../../access/terms.js";
 import { concatenate } from "../../common/concatenate.js";
-import { bytesToHex } from "../../common/hex.js";
-import { laneNonce } from "../../yjs/lanes.js";
 
 export const TAGS = { header: 1, manifest: 8, chunk: 9, certificate: 10, seal: 11 } as const;
 export const MAX_LANES = 512;
@@ -19,6 +16,12 @@ export interface Header {
   lanes: string[] | "all";
   /** By lane id. */
   names: Record<string, string>;
+  /** The documents whose ids derive through the stream's predecessors. Release 0.6.0 would refuse them in `names`. */
+  copiedNames?: Record<string, string> | undefined;
+  /** `Terms` as JSON. */
+  terms?: string;
+  challenge?: string;
+  termsSignature?: string;
   labels?: Record<string, string> | undefined;
   fromMs?: number | undefined;
   toMs?: number | undefined;
@@ -40,10 +43,4 @@ export function frame(tag: keyof typeof TAGS, ...parts: Uint8Array[]): Uint8Arra
   return bytes;
 }
 
-/** Null unless the lane's id derives from this name. Without this check, any empty lane could pass for the log. */
-export async function kindOfName(streamId: string, lane: string, name: unknown): Promise<"lane" | "document" | null> {
-  if (typeof name !== "string") return null;
-  const gives = (nonce = ""): boolean => laneId(streamId, nonce) === lane;
-  if (gives(bytesToHex(keccak256(utf8(`remuda/name/v1${name.normalize()}`))))) return "lane";
-  return gives(await laneNonce(name, "document")) ? "document" : null;
-}
+export const copyOf = ({ terms }: Header): Copy | undefined => (JSON.parse(terms ?? "{}") as Terms).copy ?? undefined;

@@ -1,30 +1,30 @@
-/** Requests range pages for an export. */
+/** Requests range pages, snapshots and archived batches for an export. */
 import type { Remuda } from "../../cbqs/remuda.js";
-import { REFUSED } from "../../cbqs/store/http.js";
+import { MAX_SNAPSHOT_BYTES, REFUSED } from "../../cbqs/store/http.js";
 import { post } from "../../cbqs/store/page-request.js";
 import { Backoff } from "../../common/backoff.js";
 import { RemudaError } from "../../common/error.js";
 import { requestedPauseMs } from "../../common/http.js";
 
-const MAX_PAGE_BYTES = 16 << 20;
+/** The largest snapshot, with its grant and its manifest. */
+const MAX_PAGE_BYTES = MAX_SNAPSHOT_BYTES + (16 << 20);
 /** An export waits through an outage of at least this long, and makes at least this many attempts. */
 const OUTAGE_MS = 30_000;
 const MIN_ATTEMPTS = 8;
 
-export interface RangeAnswer {
-  status: number;
+export interface Page {
   bytes: Uint8Array;
   /** The signed claim, in hexadecimal. */
   claim: string | null;
 }
 
-export async function readRange(remuda: Remuda, query: Uint8Array, signal?: AbortSignal): Promise<RangeAnswer> {
+export async function readPage(remuda: Remuda, route: string, query: Uint8Array, signal?: AbortSignal): Promise<Page> {
   const backoff = new Backoff({ firstMs: 250, longestMs: 15_000 }, remuda);
   const limits = { signal, maxBytes: MAX_PAGE_BYTES };
   const endMs = performance.now() + OUTAGE_MS;
   for (let attempt = 1; ; attempt++) {
-    const { status, bytes, headers, cause } = await post(remuda, "range?predecessors", query, limits);
-    if (status === 200) return { status, bytes, claim: headers?.get("remuda-claim") ?? null };
+    const { status, bytes, headers, cause } = await post(remuda, route, query, limits);
+    if (status === 200) return { bytes, claim: headers?.get("remuda-claim") ?? null };
     if (REFUSED.includes(status)) {
       const fix = status === 413 ? "" : " Choose only lanes that this user may read.";
       const meaning = `The provider refused the export.${fix}`;

@@ -1,4 +1,7 @@
 /** Checks the options of an export, and turns them into its header. */
+
+import { termsOf } from "../../access/terms.js";
+import type { Redirection } from "../../access/types.js";
 import type { AuthorLayer } from "../../authors/layer.js";
 import type { Remuda } from "../../cbqs/remuda.js";
 import { invalid, isName, toId, toOptions } from "../../common/arguments.js";
@@ -6,7 +9,8 @@ import { RemudaError } from "../../common/error.js";
 import { describeRead, readNode } from "../../verify/chain-node.js";
 import { withVerifier } from "../../verify/load.js";
 import { lanesOf } from "../../yjs/lanes.js";
-import { areLabels, type Header, kindOfName, MAX_LANES } from "./format.js";
+import { areLabels, type Header, MAX_LANES } from "./format.js";
+import { idOfName, type LaneName } from "./lane-names.js";
 import type { ExportOptions } from "./types.js";
 
 function toMs(date: Date | undefined, name: string): number | undefined {
@@ -33,6 +37,7 @@ export async function headerOf(remuda: Remuda, options: ExportOptions): Promise<
     lanes = [],
     documents = [],
     from,
+    after,
     to,
     files = false,
     labels,
@@ -43,12 +48,13 @@ export async function headerOf(remuda: Remuda, options: ExportOptions): Promise<
   } = toOptions(options);
   // A misspelt date would disclose more than was meant.
   for (const name of Object.keys(others))
-    throw invalid("each option", "lanes, documents, from, to, files, labels, yjs, write or signal", name);
+    throw invalid("each option", "lanes, documents, from, after, to, files, labels, yjs, write or signal", name);
   if (typeof write !== "function") throw invalid("write", "a function that takes the file's bytes", write);
   if (typeof files !== "boolean") throw invalid("files", "true or false", files);
   if (lanes !== "all" && !isList(lanes)) throw invalid("lanes", 'a list of names or ids, or "all"', lanes);
   if (!isList(documents)) throw invalid("documents", "a list of names", documents);
   if (!areLabels(labels)) throw invalid("labels", "an object of strings", labels);
+  if (after !== undefined && from !== undefined) throw invalid("from", "left out with `after`", from);
   const listed = lanes === "all" ? [] : lanes;
   const count = listed.length + documents.length;
   if (count > MAX_LANES || (count === 0 && lanes !== "all"))
@@ -57,11 +63,18 @@ export async function headerOf(remuda: Remuda, options: ExportOptions): Promise<
   if (endMs !== undefined && endMs <= (fromMs ?? 0)) throw invalid("to", "after `from`", to?.toISOString());
 
   const { context, streamId, isEncrypted, authors } = remuda.session;
-  const chosen = new Map<string, string>();
-  for (const lane of listed) chosen.set(isName(lane) ? await remuda.lane(lane) : toId(lane, "lanes"), lane);
-  for (const name of documents) chosen.set((await lanesOf(remuda, name)).document, name);
+  const redirection = remuda.session.redirection as Redirection | undefined;
+  const chosen = new Map<string, LaneName>();
+  for (const name of listed)
+    chosen.set(isName(name) ? await remuda.lane(name) : toId(name, "lanes"), { name, isDocument: false });
+  for (const name of documents) chosen.set((await lanesOf(remuda, name)).document, { name, isDocument: true });
   const names: Header["names"] = {};
-  for (const [lane, name] of chosen) if (await kindOfName(streamId, lane, name)) names[lane] = name;
+  const copiedNames: Header["names"] = {};
+  for (const [lane, named] of chosen) {
+    if (lane === (await idOfName(streamId, [], named))) names[lane] = named.name;
+    else if (lane === (await idOfName(streamId, redirection?.predecessors ?? [], named)))
+      copiedNames[lane] = named.name;
+  }
   const { authority, isStrict } = (await (authors as AuthorLayer | undefined)?.verifier.source.current()) ?? {};
   return {
     context,
@@ -72,6 +85,8 @@ export async function headerOf(remuda: Remuda, options: ExportOptions): Promise<
     isStrict,
     lanes: lanes === "all" ? lanes : [...chosen.keys()],
     names,
+    copiedNames: redirection && copiedNames,
+    terms: termsOf(isStrict === true, redirection),
     // A title that was cut inside an emoji is not valid Unicode, which the header must be.
     labels:
       labels &&

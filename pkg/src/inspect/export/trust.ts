@@ -1,7 +1,6 @@
-/** Compares the header of an export with the auditor's trust root. */
+/** Reads the auditor's trust root. */
 import { invalid, toFixedHex, toPublicKey } from "../../verify/bytes.js";
-import { CONTEXT_BYTES, chainIdOf } from "../../verify/trust.js";
-import type { Header } from "./format.js";
+import { CONTEXT_BYTES } from "../../verify/trust.js";
 import type { ExportTrust } from "./types.js";
 
 export const PIN_NAMES = {
@@ -28,11 +27,4 @@ export function toPins(trust: ExportTrust | undefined): Pins {
     chainId: chainId === undefined ? undefined : String(BigInt(chainId)),
     source,
   };
-}
-
-export function mismatches(header: Header, pins: Pins): string[] {
-  const named = { ...header, chainId: chainIdOf(header.context) };
-  return (Object.keys(PIN_NAMES) as (keyof typeof PIN_NAMES)[])
-    .filter((name) => pins[name] !== undefined && pins[name] !== named[name])
-    .map((name) => `The file's ${PIN_NAMES[name]} is not the one that you gave, ${pins[name]}.`);
 }

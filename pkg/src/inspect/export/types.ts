@@ -1,5 +1,6 @@
 /** The options and results of exports. */
 import type { Authorship } from "../../cbqs/author-types.js";
+import type { AuditSource } from "../../verify/audit-core.js";
 import type { Encoded } from "../../verify/bytes.js";
 
 /** Chooses the entries of an export, and takes its bytes. */
@@ -10,6 +11,11 @@ export interface ExportOptions {
   documents?: readonly string[] | undefined;
   /** The start of the period, by the provider's clock. Defaults to the start of the stream. */
   from?: Date | undefined;
+  /**
+   * An earlier export or recording, in place of `from`. The export starts where that file ends.
+   * After a recovery or a migration it has the whole copy, so that the auditor can compare the entries.
+   */
+  after?: AuditSource | undefined;
   /** The export ends before this time. Defaults to the end of the stream. */
   to?: Date | undefined;
   /** Includes the files whose references are in the entries. Defaults to false. */
@@ -40,6 +46,13 @@ export interface ExportAuditOptions {
   trust?: ExportTrust | undefined;
   /** The module `yjs`. Without it, the edits of a document are binary entries. */
   yjs?: object | undefined;
+  /**
+   * Exports or recordings that you have kept. The result is `violations` if the file differs from one of them, and
+   * `incomplete` if it can be compared with none.
+   */
+  earlier?: AuditSource | readonly AuditSource[] | undefined;
+  /** Gives the text of a `Y.Doc` as your application shows it, or undefined for a document that it does not know. */
+  readDocument?(doc: object, lane: string): string | undefined;
   /** Takes each entry in order. Rely on none until the report says `verified`. The audit waits for a returned promise. */
   onEntry?: ((entry: ExportEntry) => unknown) | undefined;
   /** Takes each attached file that matches its digest. */
@@ -47,12 +60,14 @@ export interface ExportAuditOptions {
   signal?: AbortSignal | undefined;
 }
 
-/** One application record of an export. */
+/** One application record of an export, or one payload of a packed record. */
 export interface ExportEntry {
   /** Counts from 1. */
   number: number;
   /** The lane's name if the export proves it, or else its id. */
   lane: string;
+  /** Present if `lane` is the name of a document. A lane can have the same name. */
+  isDocument?: true;
   messageId: string;
   /** Null unless `authorship` is `verified`. */
   author: string | null;
@@ -85,7 +100,7 @@ export interface ExportedDocument {
   lane: string;
   /** The exporter's label. Nothing proves it. */
   title?: string;
-  /** Its texts, XML fragments and arrays, without formatting. */
+  /** The result of `readDocument`, or else its texts, XML fragments and arrays in their stored order. */
   text: string;
   /** Its maps, as JSON. */
   data: string;
@@ -93,12 +108,35 @@ export interface ExportedDocument {
   editors: string[];
   /** False if the text may lack edits, such as those before the period. */
   isWhole: boolean;
+  /** Present if its early edits have expired. The text up to `committedAt` is this signer's word. */
+  snapshot?: Pick<ExportEntry, "author" | "authorship" | "committedAt">;
+  /** Show these sentences with the text. They say where it may differ from the document that its users see. */
+  notices?: string[];
+}
+
+/** How an export relates to one earlier file. */
+export interface ExportComparison {
+  result: "continues" | "differs" | "incomparable";
+  /** The result in words. It names the first entry that differs, or the reason. */
+  text: string;
+  /** With `continues`: the date through which the earlier file confirms the log, in ISO 8601. */
+  since?: string;
+  /** With `continues`: some lanes or entries are in only one of the files, and are not confirmed. */
+  isPartial?: boolean;
+  /** With `differs`: the number of the first entry that differs, if this export has it. */
+  entry?: number;
+  /** The same in the earlier export. */
+  earlierEntry?: number;
 }
 
 /** The result of auditing an export. The page, the printed report and the command show these same sentences. */
 export interface ExportReport {
   result: "verified" | "unconfirmed" | "incomplete" | "violations";
   headline: string;
+  /** Show these sentences with the headline. They limit what it says. */
+  notices: string[];
+  /** One for each `earlier` file, in their order. Empty if the export fails a check of its own. */
+  comparisons: ExportComparison[];
   /** Why the result is not `verified`. */
   problems: string[];
   /** What was checked, when, and with which keys. */

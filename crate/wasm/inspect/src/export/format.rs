@@ -1,5 +1,6 @@
 //! The frames and the header of an export.
 
+use remuda_wire::archive::{LaneBatch, SnapshotFile, MAX_SNAPSHOT_BYTES};
 use remuda_wire::audit::HeldObject;
 use remuda_wire::bound::MAX_PROOF_LANES_PER_SUBSCRIPTION;
 use remuda_wire::claim::HeadClaim;
@@ -7,19 +8,64 @@ use remuda_wire::context::SigningContext;
 use remuda_wire::delivery::RecordDelivery;
 use remuda_wire::range::StreamPoint;
 use remuda_wire::scope::{LaneScope, LaneSet};
-use remuda_wire::{object, tags, Bytes32, Canonical, Refusal, Signature};
+use remuda_wire::{object, tags, Bytes32, Canonical, List, Refusal, Signature};
 use serde_json::Value;
 
+use super::terms::Terms;
 use crate::authors::bytes;
 
 pub const MAGIC: &[u8] = b"RMDAEXP1";
-pub const MAX_FRAME_BYTES: usize = 16 << 20;
+/// A provider's claims allow for its clock going back this far (`spec/CLAIMS.md`).
+pub const CLAIM_MARGIN_MS: u64 = 60_000;
+const MAX_FRAME_BYTES: usize = 16 << 20;
 
 tags! {
     /// The kind of a frame.
     pub enum Tag: u8 {
         Header = 1, Claim = 2, Start = 3, Record = 4, Checkpoint = 5, Transition = 6, End = 7,
-        Manifest = 8, Chunk = 9, Certificate = 10, Seal = 11,
+        Manifest = 8, Chunk = 9, Certificate = 10, Seal = 11, Snapshot = 12, Archived = 13,
+    }
+}
+
+impl Tag {
+    /// Frames come in ascending order of this number. A certificate can stand anywhere.
+    pub const fn section(self) -> Option<u8> {
+        match self {
+            Self::Certificate => None,
+            Self::Header => Some(0),
+            Self::Claim => Some(1),
+            Self::Start => Some(2),
+            Self::Record | Self::Checkpoint | Self::Transition => Some(3),
+            Self::End => Some(4),
+            Self::Snapshot | Self::Archived => Some(5),
+            Self::Manifest | Self::Chunk => Some(6),
+            Self::Seal => Some(7),
+        }
+    }
+
+    pub const fn max_bytes(self) -> usize {
+        match self {
+            Self::Snapshot | Self::Archived => MAX_SNAPSHOT_BYTES + MAX_FRAME_BYTES,
+            _ => MAX_FRAME_BYTES,
+        }
+    }
+}
+
+object! {
+    /// A document's snapshot, and the key that opens only this snapshot.
+    pub struct DisclosedSnapshot {
+        lane_id: Bytes32,
+        file: SnapshotFile,
+        subkey: Option<Bytes32>,
+    }
+}
+
+object! {
+    /// An expired batch of a document, and a key for each of its records.
+    pub struct DisclosedBatch {
+        lane_id: Bytes32,
+        batch: LaneBatch,
+        subkeys: List<Option<Bytes32>, 65_536>,
     }
 }
 
@@ -53,6 +99,8 @@ pub struct Fault(pub &'static str);
 
 impl Fault {
     pub const MALFORMED: Self = Self("malformed");
+    pub const SEAL: Self = Self("seal");
+    pub const TERMS: Self = Self("terms");
 
     pub const fn unless(self, holds: bool) -> Result<(), Self> {
         if holds {
@@ -90,9 +138,14 @@ pub struct Header {
     pub scope: LaneScope,
     pub from_ms: u64,
     pub to_ms: u64,
+    pub terms: Terms,
 }
 
 impl Header {
+    pub fn from_text(text: &str) -> Result<Self, Fault> {
+        serde_json::from_str(text).ok().as_ref().and_then(Self::parse).ok_or(Fault::MALFORMED)
+    }
+
     pub fn parse(json: &Value) -> Option<Self> {
         let id = |value: &Value| bytes(value).map(Bytes32);
         let time = |value: &Value, default| if value.is_null() { Some(default) } else { value.as_u64() };
@@ -112,7 +165,19 @@ impl Header {
             scope,
             from_ms: time(&json["fromMs"], 0)?,
             to_ms: time(&json["toMs"], u64::MAX)?,
+            terms: Terms::parse(json)?,
         })
+    }
+
+    pub fn has_signer_of(&self, other: &Self) -> bool {
+        (&self.context, self.stream_id, self.provider_key) == (&other.context, other.stream_id, other.provider_key)
+    }
+
+    /// Whether this stream has replaced the other. Two restores of one backup give two successors of one stream.
+    pub fn succeeds(&self, other: &Self) -> bool {
+        let (own, others) = (self.terms.predecessors(), other.terms.predecessors());
+        let is_later = self.stream_id != other.stream_id && !others.contains(&self.stream_id);
+        is_later && own.iter().any(|id| *id == other.stream_id || others.contains(id))
     }
 
     /// The lanes that have a chain of their own.
@@ -166,6 +231,26 @@ pub struct Boundary {
     pub chain: Chain,
     pub after: StreamPoint,
     pub at_ms: u64,
+}
+
+/// The latest date that a steady clock can have given to an object before a claim.
+/// A claim's time is a minute behind the provider's clock, and a commit's time can be a minute ahead of it.
+pub const fn latest_date_ms(as_of_ms: u64) -> u64 {
+    if as_of_ms == 0 {
+        u64::MAX
+    } else {
+        as_of_ms.saturating_add(2 * CLAIM_MARGIN_MS)
+    }
+}
+
+/// The last place before a point, as the package writes it. At the start of an epoch, it ends the epoch before.
+pub fn place(point: StreamPoint) -> String {
+    let number = u128::from(point.broker_epoch) << 64 | u128::from(point.next_sequence);
+    number.checked_sub(1).map(|last| format!("{last:032x}")).unwrap_or_default()
+}
+
+pub fn lane_id(text: &str) -> Result<Bytes32, Fault> {
+    bytes(&text.into()).map(Bytes32).ok_or(Fault::MALFORMED)
 }
 
 pub fn scope_of(lanes: Vec<Bytes32>) -> Option<LaneScope> {

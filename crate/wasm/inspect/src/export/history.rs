@@ -1,8 +1,9 @@
 //! Checks that the records of an export are all records of its lanes between a signed start and a signed end.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use remuda_verify::authentic::{Authority, OneKey};
+use remuda_verify::evidence::AuthenticatedObject;
 use remuda_verify::fast::{FastState, FastSubscription, FastSubscriptionConfig, Verification};
 use remuda_verify::record_shape::StreamShape;
 use remuda_verify::signature::PublicKey;
@@ -15,15 +16,16 @@ use remuda_wire::range::StreamPoint;
 use remuda_wire::scope::LaneScope;
 use remuda_wire::transition::BrokerEpochTransition;
 use remuda_wire::{Bytes32, Signed};
-use serde_json::{json, Value};
 
-use super::format::{Boundary, Chain, Disclosed, Fault, Header};
+use super::coverage::{Coverage, Span};
+use super::format::{Boundary, Disclosed, Fault, Header};
+use super::ledger::Receipt;
 
 /// A start or an end does not join the records next to it.
 const UNLINKED: Fault = Fault("boundary");
 
-/// Verified records, and the provider's date of them.
-pub type Proven = (Vec<Disclosed>, u64);
+/// Verified records, and the receipt or checkpoint that dates them.
+pub type Proven = (Vec<Disclosed>, Boundary);
 
 #[derive(Debug)]
 #[allow(clippy::large_enum_variant, reason = "one for each file")]
@@ -32,67 +34,66 @@ enum Verifier {
     Standard(StandardReplay),
 }
 
-/// The part of a claim that is about one chain.
-#[derive(Clone, Copy, Debug)]
-struct Head {
-    of_chain: StreamPoint,
-    floor: StreamPoint,
-    as_of_ms: u64,
-}
-
 #[derive(Debug)]
 pub struct History {
     pub header: Header,
-    key: OneKey,
+    pub key: OneKey,
+    pub coverage: Coverage,
+    /// The verified objects that the caller has not taken yet.
+    pub signed: Vec<AuthenticatedObject>,
+    /// The digests that a snapshot can name. Only a file with a late start has snapshots.
+    pub checkpoints: BTreeSet<Bytes32>,
     /// Made after the last start.
     verifier: Option<Verifier>,
-    heads: BTreeMap<Chain, Head>,
-    /// The earliest end of the stream that a claim names.
-    claimed_end: Option<StreamPoint>,
     starts: Vec<HeldObject>,
-    /// The point that each chain has reached.
-    reached: BTreeMap<Chain, StreamPoint>,
-    /// The chains whose next object is dated after the period.
-    ended: BTreeSet<Chain>,
-    /// The latest date of an object that precedes every claim.
-    latest_ms: u64,
 }
 
 impl History {
     pub fn new(header: Header) -> Self {
         let key = OneKey(PublicKey::parse(&header.provider_key));
-        let (verifier, heads, claimed_end, starts, reached, ended, latest_ms) = Default::default();
-        Self { header, key, verifier, heads, claimed_end, starts, reached, ended, latest_ms }
+        let coverage = Coverage::new(&header);
+        Self {
+            header,
+            key,
+            coverage,
+            signed: Vec::new(),
+            checkpoints: BTreeSet::new(),
+            verifier: None,
+            starts: Vec::new(),
+        }
     }
 
     pub fn claim(&mut self, claim: HeadClaim) -> Result<(), Fault> {
         let claim = self.authority().authenticate(claim)?;
         // The head of a skip is not the end of the stream.
         Fault::MALFORMED.unless(!claim.request.is_zero())?;
-        self.claimed_end = Some(self.claimed_end.unwrap_or(claim.head).min(claim.head));
-        for (chain, of_chain) in self.header.heads(&claim) {
-            let head = Head { of_chain, floor: claim.floor, as_of_ms: claim.as_of_ms };
-            Fault::MALFORMED.unless(self.heads.insert(chain, head).is_none())?;
+        self.coverage.claim(&self.header, &claim)
+    }
+
+    pub fn start(&mut self, object: HeldObject) -> Result<(), Fault> {
+        let authentic = self.authority().authenticate_held(object)?;
+        let boundary = self.header.boundary(&object).ok_or(UNLINKED)?;
+        let span = self.coverage.span(boundary.chain);
+        Fault::MALFORMED.unless(span.start.replace(boundary).is_none())?;
+        span.reached = boundary.after;
+        self.starts.push(object);
+        // A floor has the date of the expiry, which can be after the claims.
+        if !matches!(object, HeldObject::StandardRetentionAnchor(_)) {
+            self.pass(authentic)?;
         }
         Ok(())
     }
 
-    pub fn start(&mut self, object: HeldObject) -> Result<(), Fault> {
-        let boundary = self.authenticate(object)?;
-        Fault::MALFORMED.unless(!self.reached.contains_key(&boundary.chain))?;
-        self.starts.push(object);
-        self.pass(object).map(drop)
-    }
-
-    pub fn record(&mut self, disclosed: Disclosed) -> Result<Proven, Fault> {
+    /// The record of a fast stream waits for its checkpoint.
+    pub fn record(&mut self, disclosed: Disclosed) -> Result<Option<Proven>, Fault> {
         match self.verifier() {
             (Verifier::Fast(fast), _) => {
                 fast.handle_delivery(&disclosed.record, disclosed.clone())?;
-                Ok(Proven::default())
+                Ok(None)
             }
             (Verifier::Standard(replay), key) => {
-                let receipt = replay.handle_delivery(&disclosed.record, key)?.into_inner();
-                Ok((vec![disclosed], self.pass(receipt.into())?))
+                let receipt = replay.handle_delivery(&disclosed.record, key)?;
+                Ok(Some((vec![disclosed], self.pass(receipt.held())?)))
             }
         }
     }
@@ -101,81 +102,84 @@ impl History {
         let (Verifier::Fast(fast), key) = self.verifier() else { return Err(Fault::MALFORMED) };
         // A verifier without a state would accept any checkpoint as its first.
         UNLINKED.unless(fast.state().tail.is_some())?;
-        let receipt = frame.receipt;
-        let records = fast.handle_checkpoint(frame, key)?.into_records();
-        Ok((records, self.pass(receipt.into())?))
+        let batch = fast.handle_checkpoint(frame, key)?;
+        let boundary = self.pass(batch.receipt().held())?;
+        Ok((batch.into_records(), boundary))
     }
 
     pub fn transition(&mut self, transition: BrokerEpochTransition) -> Result<(), Fault> {
         let (Verifier::Fast(fast), key) = self.verifier() else { return Err(Fault::MALFORMED) };
         UNLINKED.unless(fast.state().tail.is_some() || transition.previous_lineage.is_none())?;
         fast.handle_transition(transition, key)?;
-        self.reached.insert(None, StreamPoint { broker_epoch: transition.replacement_broker_epoch, next_sequence: 0 });
+        self.signed.push(self.authority().authenticate_held(transition.into())?);
+        if transition.previous_lineage.is_none() {
+            self.coverage.created_ms = Some(transition.created_at_ms);
+        }
+        let broker_epoch = transition.replacement_broker_epoch;
+        self.coverage.span(None).reached = StreamPoint { broker_epoch, next_sequence: 0 };
         Ok(())
     }
 
     pub fn end(&mut self, object: HeldObject) -> Result<(), Fault> {
-        let Boundary { chain, at_ms, .. } = self.authenticate(object)?;
+        let authentic = self.authority().authenticate_held(object)?;
+        let end = self.header.boundary(&object).ok_or(UNLINKED)?;
         let follows = match (self.verifier().0, object) {
             (Verifier::Fast(fast), HeldObject::CheckpointReceipt(next)) => {
                 fast.state().tail == Some(next.previous_checkpoint)
             }
-            (Verifier::Standard(replay), HeldObject::AppendReceipt(next)) => match chain {
+            (Verifier::Standard(replay), HeldObject::AppendReceipt(next)) => match end.chain {
                 Some(lane) => replay.state().lane_tails.get(&lane) == Some(&next.previous_lane_receipt),
                 None => replay.state().global_tail == Some(next.previous_global_receipt),
             },
             _ => false,
         };
-        UNLINKED.unless(follows && at_ms >= self.header.to_ms && self.ended.insert(chain))
+        UNLINKED.unless(follows && end.at_ms >= self.header.to_ms)?;
+        self.signed.push(authentic);
+        UNLINKED.unless(self.coverage.span(end.chain).end.replace(end).is_none())
     }
 
-    /// How much of the period the objects so far cover.
-    pub fn coverage(&self) -> Value {
-        let starts = || self.starts.iter().filter_map(|object| self.header.boundary(object));
-        let late_start_ms = starts().map(|it| it.at_ms).max().filter(|at_ms| *at_ms >= self.header.from_ms);
-        let start = starts().map(|it| it.after).max().unwrap_or(StreamPoint::START);
-        let mut has_start = late_start_ms.is_none();
-        let mut has_end = !matches!(&self.verifier, Some(Verifier::Fast(fast)) if fast.waiting() > 0);
-        let (mut to_ms, mut is_end_claimed) = (self.header.to_ms, false);
-        for chain in self.header.chains().iter().filter(|chain| !self.ended.contains(chain)) {
-            let reached = self.reached.get(chain).copied().unwrap_or(StreamPoint::START);
-            let Some(head) = self.heads.get(chain) else {
-                has_end = false;
-                continue;
-            };
-            if chain.is_some() && head.of_chain == StreamPoint::START && reached <= head.floor {
-                // The lane has no retained record. It may have had some, unless the floor is before the period.
-                has_start &= head.floor <= start;
-            } else {
-                has_end &= reached == head.of_chain;
-            }
-            to_ms = to_ms.min(head.as_of_ms.max(self.latest_ms));
-            is_end_claimed = true;
-        }
-        json!({
-            "hasStart": has_start, "lateStartMs": late_start_ms, "isFromGenesis": has_start && self.starts.is_empty(),
-            "toMs": has_end.then_some(to_ms), "isEndClaimed": is_end_claimed,
+    /// The end of the covered period, if the records reach a signed end.
+    pub fn end_ms(&self) -> Option<u64> {
+        let is_waiting = matches!(&self.verifier, Some(Verifier::Fast(fast)) if fast.waiting() > 0);
+        self.coverage.end_ms().filter(|_| !is_waiting)
+    }
+
+    /// Whether the file has every record that was copied into its lanes. Copies have the date of the copy.
+    pub fn has_all_copies(&self) -> bool {
+        self.header.terms.copy.as_ref().is_none_or(|copy| {
+            let mut ended = self.coverage.spans.values().filter_map(|span| Some((span.reached, span.end?)));
+            // The owner's clock may differ from the provider's, so the places must agree too.
+            let ends_later = ended.all(|(reached, end)| match end.chain {
+                Some(_) => end.after > copy.through,
+                None => reached >= copy.through,
+            });
+            self.coverage.is_from_genesis() && self.header.to_ms >= copy.at_ms && ends_later
         })
+    }
+
+    /// The span that has a lane's receipts, or the checkpoints.
+    pub fn span_of(&self, lane_id: Option<Bytes32>) -> Option<&Span> {
+        self.coverage.spans.get(&lane_id.and_then(|lane_id| self.header.chain_of(lane_id)))
+    }
+
+    /// Whether a receipt of this file only marks its end. The file does not have that receipt's records.
+    pub fn is_end(&self, receipt: &Receipt) -> bool {
+        self.span_of(receipt.lane_id).is_some_and(|span| receipt.after > span.reached)
     }
 
     const fn authority(&self) -> Authority<'_, OneKey> {
         Authority { context: &self.header.context, stream_id: &self.header.stream_id, keys: &self.key }
     }
 
-    fn authenticate(&self, object: HeldObject) -> Result<Boundary, Fault> {
-        self.authority().authenticate_held(object)?;
-        self.header.boundary(&object).ok_or(UNLINKED)
-    }
-
-    /// Advances the chain of a verified object, and returns the object's date.
-    fn pass(&mut self, object: HeldObject) -> Result<u64, Fault> {
-        let Boundary { chain, after, at_ms } = self.header.boundary(&object).ok_or(UNLINKED)?;
-        self.reached.insert(chain, after);
-        // A floor has the date of the expiry, which can be after the claims.
-        if Some(after) <= self.claimed_end && !matches!(object, HeldObject::StandardRetentionAnchor(_)) {
-            self.latest_ms = self.latest_ms.max(at_ms);
+    /// Advances the chain of a verified receipt or checkpoint.
+    fn pass(&mut self, object: AuthenticatedObject) -> Result<Boundary, Fault> {
+        let boundary = self.header.boundary(&object).ok_or(UNLINKED)?;
+        self.coverage.pass(boundary);
+        if self.header.is_fast && !self.coverage.has_start() {
+            self.checkpoints.insert(object.digest());
         }
-        Ok(at_ms)
+        self.signed.push(object);
+        Ok(boundary)
     }
 
     fn verifier(&mut self) -> (&mut Verifier, &OneKey) {

@@ -1,12 +1,24 @@
 //! Exports (`spec/EXPORTS.md`): the entries of some lanes, with their proofs and one key for each entry.
 //!
 //! ```text
-//! range pages ─▶ writer ─▶ frames ─▶ reader ─▶ history ─▶ the verifiers of a subscription
+//! range pages ─▶ writer ─▶ frames ─▶ audit ─▶ reader ─▶ history ─▶ the verifiers of a subscription
+//!                                      ├────▶ comparison ◀─ earlier
+//!                                      └────▶ verdict
 //! ```
-//! The writer only selects. An exporter passes its output to the reader, as an auditor does.
+//! The writer only selects. An exporter passes its output to the audit, as an auditor does.
 
+mod archive;
+mod audit;
+mod comparison;
+mod coverage;
+mod earlier;
 mod format;
 mod history;
+mod ledger;
 mod reader;
+mod signers;
 mod subkey;
+mod survey;
+mod terms;
+mod verdict;
 mod writer;

@@ -1,56 +1,78 @@
 //! Reads an export frame by frame, and emits each entry once it is verified.
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 use std::mem::take;
 
-use remuda_verify::authors::{
-    AuthorVerifier, Authorship, Binding, Carrier, Certificate, CertificateId, Envelope, Subject, OWNER_ID,
-};
-use remuda_verify::signature::verify_signature;
+use remuda_verify::authors::{Authorship, Binding, Carrier, Envelope, Subject};
+use remuda_verify::evidence::AuthenticatedObject;
 use remuda_wire::range::StreamPoint;
 use remuda_wire::record::RecordKind;
 use remuda_wire::verdict::VerifyError;
-use remuda_wire::Canonical;
+use remuda_wire::{Bytes32, Canonical};
 use serde_json::{json, Value};
 use sha2::{Digest, Sha256};
-use wasm_bindgen::prelude::wasm_bindgen;
 
-use super::format::{Disclosed, Fault, Header, Seal, Tag, MAGIC, MAX_FRAME_BYTES};
-use super::history::{History, Proven};
+use super::archive::Archive;
+use super::format::{place, Boundary, Disclosed, DisclosedSnapshot, Fault, Header, Seal, Tag, MAGIC};
+use super::history::History;
+use super::ledger::Entry;
+use super::signers::Signers;
 use super::subkey;
-use crate::authors::admit;
+use super::verdict::mismatches;
 
-const BROKEN_SEAL: Fault = Fault("seal");
+/// The first byte of a document's update, and of a part of one.
+const UPDATE: u8 = 0;
+const PART: u8 = 1;
 
-/// An audit of one export. It stops at the first fault.
-#[wasm_bindgen]
+/// Counts of records that decide the verdict.
 #[derive(Debug, Default)]
-pub struct ExportReader {
+pub struct Tally {
+    pub sealed: usize,
+    pub uncertified: usize,
+    /// Readers skip these because of a certificate's rights, or because the stream is strict.
+    pub excluded: usize,
+    /// The lanes that have an entry.
+    pub lanes: BTreeSet<Bytes32>,
+}
+
+/// The results of one chunk of a file.
+#[derive(Debug, Default)]
+pub struct Output {
+    /// Each has the `length` of its part of `contents`.
+    pub events: Vec<Value>,
+    pub contents: Vec<u8>,
+    pub entries: Vec<Entry>,
+    pub signed: Vec<AuthenticatedObject>,
+}
+
+/// It stops at the first fault.
+#[derive(Debug, Default)]
+pub struct Reader {
+    pub history: Option<History>,
+    pub signers: Option<Signers>,
+    /// After the seal: the user who signed it.
+    pub seal: Option<Option<String>>,
+    pub fault: Option<Fault>,
+    pub tally: Tally,
+    /// The trust root.
+    pub pins: Value,
     /// The start of a frame that has not arrived whole.
     buffer: Vec<u8>,
     has_magic: bool,
-    /// The first tag of the section that is being read.
-    section: Option<Tag>,
+    section: Option<u8>,
     hasher: Sha256,
-    history: Option<History>,
-    authors: Option<AuthorVerifier>,
-    certificates: BTreeMap<CertificateId, Certificate>,
-    seal: Option<Value>,
-    fault: Option<Fault>,
-    events: Vec<Value>,
-    contents: Vec<u8>,
+    claims: Sha256,
+    archive: Archive,
+    output: Output,
 }
 
-#[wasm_bindgen]
-impl ExportReader {
-    /// Before the first byte.
-    #[wasm_bindgen(constructor)]
-    pub fn new() -> Self {
-        Self::default()
+impl Reader {
+    pub fn trusting(pins: Value) -> Self {
+        Self { pins, ..Self::default() }
     }
 
-    /// Takes the next bytes, however they are cut. Returns a JSON list of events, each with the `length` of its content.
-    pub fn push(&mut self, chunk: &[u8]) -> String {
+    /// Takes the next bytes, however they are cut.
+    pub fn push(&mut self, chunk: &[u8]) -> Output {
         if self.fault.is_none() {
             let mut buffer = take(&mut self.buffer);
             buffer.extend_from_slice(chunk);
@@ -63,12 +85,8 @@ impl ExportReader {
             }
             self.buffer = buffer;
         }
-        Value::from(take(&mut self.events)).to_string()
-    }
-
-    /// Takes the contents of the events so far, joined.
-    pub fn contents(&mut self) -> Vec<u8> {
-        take(&mut self.contents)
+        let signed = self.history.as_mut().map(|history| take(&mut history.signed)).unwrap_or_default();
+        Output { signed, ..take(&mut self.output) }
     }
 
     /// The SHA-256 of the file through its last good frame.
@@ -76,13 +94,18 @@ impl ExportReader {
         self.hasher.clone().finalize().to_vec()
     }
 
-    /// The coverage and the seal so far, as JSON.
-    pub fn summary(&self) -> String {
-        json!({ "coverage": self.history.as_ref().map(History::coverage), "seal": self.seal }).to_string()
+    /// Whether the owner has signed the terms, by themselves or with the whole file.
+    pub fn has_signed_terms(&self) -> bool {
+        self.signers.as_ref().is_some_and(|it| it.challenge.is_some() || self.seal == Some(None))
     }
-}
 
-impl ExportReader {
+    /// Judges the signer of a lane's snapshot, once the caller has inflated it.
+    pub fn judge_snapshot(&mut self, lane_id: Bytes32, payload: &[u8]) -> Option<Authorship> {
+        let (receipt, end) = *self.archive.anchors.get(&lane_id)?;
+        let binding = Binding { lane_id, message_id: Bytes32::ZERO };
+        self.judge(&Subject { binding, carrier: Carrier::Snapshot, end, payload }, &receipt.to_bytes())
+    }
+
     /// Reads the whole frames, and returns the number of bytes that are left.
     fn frames(&mut self, mut bytes: &[u8]) -> Result<usize, Fault> {
         if !self.has_magic {
@@ -93,11 +116,12 @@ impl ExportReader {
             (self.has_magic, bytes) = (true, rest);
         }
         loop {
-            BROKEN_SEAL.unless(self.seal.is_none() || bytes.is_empty())?;
+            Fault::SEAL.unless(self.seal.is_none() || bytes.is_empty())?;
             let Some((head, rest)) = bytes.split_first_chunk::<5>() else { break };
             let (tag, length) = (Tag::from_bytes(&head[..1])?, u32::from_bytes(&head[1..])?);
-            let length = usize::try_from(length).ok().filter(|it| *it <= MAX_FRAME_BYTES).ok_or(Fault::MALFORMED)?;
+            let length = usize::try_from(length).ok().filter(|it| *it <= tag.max_bytes()).ok_or(Fault::MALFORMED)?;
             let Some((body, rest)) = rest.split_at_checked(length) else { break };
+            self.enter(tag.section().or(self.section))?;
             self.frame(tag, body)?;
             self.hasher.update(head);
             self.hasher.update(body);
@@ -106,95 +130,151 @@ impl ExportReader {
         Ok(bytes.len())
     }
 
-    fn frame(&mut self, tag: Tag, body: &[u8]) -> Result<(), Fault> {
-        let section = match tag {
-            Tag::Certificate => self.section,
-            Tag::Checkpoint | Tag::Transition => Some(Tag::Record),
-            Tag::Chunk => Some(Tag::Manifest),
-            _ => Some(tag),
-        };
+    fn enter(&mut self, section: Option<u8>) -> Result<(), Fault> {
         Fault::MALFORMED.unless(section >= self.section)?;
+        let ends_claims = self.section <= Tag::Claim.section() && section > Tag::Claim.section();
         self.section = section;
+        let challenge = self.signers.as_ref().and_then(|it| it.challenge).filter(|_| ends_claims);
+        Fault::TERMS.unless(challenge.is_none_or(|it| self.claims.clone().finalize().starts_with(&it)))
+    }
+
+    fn frame(&mut self, tag: Tag, body: &[u8]) -> Result<(), Fault> {
         let json = || serde_json::from_slice::<Value>(body).map_err(|_| Fault::MALFORMED);
         let Some(history) = &mut self.history else {
             return Fault::MALFORMED.unless(tag == Tag::Header).and_then(|()| self.begin(&json()?));
         };
-        let Header { stream_id, is_encrypted, authority, .. } = history.header;
-        let mut proven = Proven::default();
+        let mut proven = None;
         match tag {
             Tag::Header => return Err(Fault::MALFORMED),
-            Tag::Claim => history.claim(Canonical::from_bytes(body)?)?,
+            Tag::Claim => {
+                self.claims.update(body);
+                history.claim(Canonical::from_bytes(body)?)?;
+            }
             Tag::Start => history.start(Canonical::from_bytes(body)?)?,
             Tag::Record => proven = history.record(Canonical::from_bytes(body)?)?,
-            Tag::Checkpoint => proven = history.checkpoint(Canonical::from_bytes(body)?)?,
+            Tag::Checkpoint => proven = Some(history.checkpoint(Canonical::from_bytes(body)?)?),
             Tag::Transition => history.transition(Canonical::from_bytes(body)?)?,
             Tag::End => history.end(Canonical::from_bytes(body)?)?,
+            Tag::Snapshot => {
+                let snapshot = DisclosedSnapshot::from_bytes(body)?;
+                let (content, end) = self.archive.snapshot(history, &snapshot)?;
+                let event = json!({
+                    "type": "snapshot", "lane": snapshot.lane_id.to_string(), "place": place(end.after),
+                    "committedAtMs": end.at_ms, "key": snapshot.file.grant.holder_signing_key.0.to_string(),
+                });
+                self.emit(event, &content);
+            }
+            Tag::Archived => proven = Some(self.archive.batch(history, Canonical::from_bytes(body)?)?),
             Tag::Manifest => self.emit(json!({ "type": "manifest" }), body),
             Tag::Chunk => self.emit(json!({ "type": "chunk" }), body),
-            Tag::Certificate => {
-                let authors = self.authors.as_mut().ok_or(Fault::MALFORMED)?;
-                let certificate = admit(authors, &stream_id, &json()?).ok_or(Fault("certificate"))?;
-                Fault::MALFORMED.unless(self.certificates.insert(certificate.id(&stream_id), certificate).is_none())?;
-            }
-            Tag::Seal => {
-                let Seal { digest, exporter } = Seal::from_bytes(body)?;
-                BROKEN_SEAL.unless(self.digest() == digest.0 && exporter.is_some() == authority.is_some())?;
-                let mut user = None;
-                if let Some((exporter, mut key)) = exporter.zip(authority) {
-                    let id = exporter.certificate_id.to_be_bytes();
-                    if id != OWNER_ID {
-                        let certificate = self.certificates.get(&id).ok_or(BROKEN_SEAL)?;
-                        (key, user) = (certificate.key, Some(&certificate.user));
-                    }
-                    let message = [&b"remuda/export-seal/v1\n"[..], &digest.0].concat();
-                    verify_signature(&key, &message, &exporter.signature).map_err(|_| BROKEN_SEAL)?;
-                }
-                self.seal = Some(json!({ "user": user }));
-            }
+            Tag::Certificate => self.signers.as_mut().ok_or(Fault::MALFORMED)?.certificate(&json()?)?,
+            Tag::Seal => self.end(&Seal::from_bytes(body)?)?,
         }
-        let (records, at_ms) = proven;
-        records.iter().try_for_each(|record| self.entry(record, at_ms, is_encrypted))
+        let Some((records, batch)) = proven else { return Ok(()) };
+        records.iter().try_for_each(|record| self.record(record, batch, tag == Tag::Archived))
     }
 
     fn begin(&mut self, json: &Value) -> Result<(), Fault> {
         let header = Header::parse(json).ok_or(Fault::MALFORMED)?;
-        self.authors = header.authority.map(|authority| AuthorVerifier::new(header.stream_id, authority));
+        self.signers = header.authority.map(|key| Signers::new(header.stream_id, key, json)).transpose()?;
+        let is_trusted = mismatches(&header, &self.pins).is_empty();
+        self.emit(json!({ "type": "header", "header": json, "isStrict": header.terms.is_strict }), &[]);
         self.history = Some(History::new(header));
-        self.emit(json!({ "type": "header", "header": json }), &[]);
+        Fault("trust").unless(is_trusted)
+    }
+
+    fn end(&mut self, Seal { digest, exporter }: &Seal) -> Result<(), Fault> {
+        Fault::SEAL.unless(self.digest() == digest.0)?;
+        self.seal = Some(match (&self.signers, exporter) {
+            (Some(signers), Some(exporter)) => signers.sealer(digest, exporter)?,
+            (None, None) => None,
+            _ => return Err(Fault::SEAL),
+        });
         Ok(())
     }
 
-    fn entry(&mut self, disclosed: &Disclosed, at_ms: u64, is_encrypted: bool) -> Result<(), Fault> {
-        let Disclosed { record, subkey } = disclosed;
+    /// An archived record belongs to its document, and is no entry.
+    fn record(
+        &mut self,
+        Disclosed { record, subkey }: &Disclosed,
+        batch: Boundary,
+        is_archived: bool,
+    ) -> Result<(), Fault> {
+        let History { header, coverage, .. } = self.history.as_ref().ok_or(Fault::MALFORMED)?;
+        // The signed rights say nothing about a record after the claims.
+        Fault::TERMS.unless(!self.has_signed_terms() || is_archived || coverage.is_claimed(batch.after))?;
+        let is_strict = header.terms.is_strict;
         let payload = match subkey {
-            Some(key) => Some(subkey::open(key, record).ok_or(VerifyError::Aead)?),
-            None => (!is_encrypted).then(|| record.payload.to_vec()),
+            Some(key) => Some(subkey::open(key, &record.header, &record.payload).ok_or(VerifyError::Aead)?),
+            None => (!header.is_encrypted).then(|| record.payload.to_vec()),
         };
         if record.header.kind != RecordKind::Application {
             return Ok(());
         }
-        let (payload, point) = (payload.as_deref(), StreamPoint::before(record.record_id));
-        let binding = Binding { lane_id: record.header.lane_id, message_id: record.header.client_message_id };
+        let payload = payload.as_deref();
         let envelope = payload.and_then(Envelope::parse);
-        let authorship = payload.and_then(|payload| match &mut self.authors {
-            Some(it) => Some(it.judge(&Subject { binding, carrier: Carrier::Record, end: point.next(), payload })),
-            None => envelope.is_none().then_some(Authorship::Unsigned),
-        });
+        let content = envelope.map(|it| it.content).or(payload).unwrap_or_default();
+        let is_edit = matches!(content, [UPDATE | PART, ..]);
+
+        let binding = Binding { lane_id: record.header.lane_id, message_id: record.header.client_message_id };
+        let after = StreamPoint::before(record.record_id).next();
+        let mut judge = |carrier, end| self.judge(&Subject { binding, carrier, end, payload: payload? }, &[]);
+        let authorship = judge(Carrier::Record, after);
+        // A document judges its records at the end of their batch, and does not look for repeats.
+        let may_differ = is_edit && (after != batch.after || authorship == Some(Authorship::Repeated));
+        let as_edit = if may_differ { judge(Carrier::DocumentRecord, batch.after) } else { authorship.clone() };
         let is_signed = matches!(authorship, Some(Authorship::User(_) | Authorship::Owner));
+        let signed_at_ms = envelope.filter(|_| is_signed).and_then(|it| it.signed_at_ms(&binding.message_id));
+
         let event = json!({
-            "type": "entry", "isReadable": payload.is_some(), "committedAtMs": at_ms,
+            "type": if is_archived { "archived" } else { "entry" }, "isReadable": payload.is_some(),
             "lane": binding.lane_id.to_string(), "messageId": binding.message_id.to_string(),
-            "author": authorship.as_ref().and_then(Authorship::author),
-            "authorship": authorship.as_ref().map_or("unchecked", Authorship::name),
-            "signedAtMs": envelope.filter(|_| is_signed).and_then(|it| it.signed_at_ms(&binding.message_id)),
+            "place": place(batch.after), "committedAtMs": batch.at_ms, "signedAtMs": signed_at_ms,
+            "signer": signer_json(authorship.as_ref()), "editor": signer_json(as_edit.as_ref()),
         });
-        self.emit(event, envelope.map(|it| it.content).or(payload).unwrap_or_default());
+        self.emit(event, content);
+        if is_archived {
+            return Ok(());
+        }
+        let is_excluded = [&authorship, &as_edit].contains(&&Some(Authorship::Removed))
+            || (is_edit && is_strict && as_edit == Some(Authorship::Unsigned));
+        let is_uncertified = payload.is_some() && matches!(authorship, None | Some(Authorship::UnknownKey));
+        self.tally.sealed += usize::from(payload.is_none());
+        self.tally.uncertified += usize::from(is_uncertified);
+        self.tally.excluded += usize::from(is_excluded);
+        self.tally.lanes.insert(binding.lane_id);
+        self.output.entries.push(Entry {
+            lane_id: binding.lane_id,
+            message_id: binding.message_id,
+            after,
+            at_ms: batch.at_ms,
+            signed_at_ms,
+            content: Bytes32(Sha256::digest(content).into()),
+            authorship: authorship.filter(|_| !is_uncertified),
+            is_excluded,
+            is_part: content.first() == Some(&PART),
+        });
         Ok(())
+    }
+
+    /// `None` for a signed payload in a file without an authority.
+    fn judge(&mut self, subject: &Subject<'_>, receipt: &[u8]) -> Option<Authorship> {
+        match &mut self.signers {
+            Some(signers) => Some(signers.verifier.judge_anchored(subject, receipt)),
+            None => Envelope::parse(subject.payload).is_none().then_some(Authorship::Unsigned),
+        }
     }
 
     fn emit(&mut self, mut event: Value, content: &[u8]) {
         event["length"] = content.len().into();
-        self.events.push(event);
-        self.contents.extend_from_slice(content);
+        self.output.events.push(event);
+        self.output.contents.extend_from_slice(content);
     }
+}
+
+pub fn signer_json(authorship: Option<&Authorship>) -> Value {
+    json!({
+        "author": authorship.and_then(Authorship::author),
+        "authorship": authorship.map_or("unchecked", Authorship::name),
+    })
 }

@@ -5,18 +5,26 @@ use std::mem::take;
 
 use remuda_verify::authors::Envelope;
 use remuda_verify::secret::SecretBytes;
+use remuda_wire::archive::{HistoryPage, LaneBatch, SnapshotFile};
 use remuda_wire::audit::HeldObject;
 use remuda_wire::bound::MAX_BATCH_RECORDS;
 use remuda_wire::claim::{HeadClaim, MAX_HEADER_LANES};
 use remuda_wire::range::{RangeEnd, RangeEntry, RangePage, RangeQuery, RangeStart, StreamPoint};
-use remuda_wire::record::RecordKind;
+use remuda_wire::record::{RecordHeader, RecordKind};
 use remuda_wire::verdict::{AdmissionRefused, ProtocolViolation};
-use remuda_wire::{Canonical, VersionOne, Writer};
+use remuda_wire::{Bytes32, Canonical, List, VersionOne, Writer};
 use serde_json::json;
+use sha2::{Digest, Sha256};
 use wasm_bindgen::prelude::wasm_bindgen;
 
-use super::format::{scope_of, Boundary, Chain, Disclosed, Fault, Header, Tag};
+use super::archive::archived_lane;
+use super::earlier::Resumption;
+use super::format::{
+    lane_id, latest_date_ms, place, scope_of, Boundary, Chain, Disclosed, DisclosedBatch, DisclosedSnapshot, Fault,
+    Header, Tag,
+};
 use super::subkey::disclose;
+use super::survey::{dated, Survey};
 
 const PAGE_BYTES: u32 = 512 << 10;
 /// The provider does not serve the history that it has claimed.
@@ -37,6 +45,17 @@ pub struct ExportWriter {
     /// The last object of each chain before the period. `None` once the period has begun.
     starts: Option<BTreeMap<Chain, HeldObject>>,
     ends: Vec<HeldObject>,
+    /// The end of each chain in an earlier file. With it, places choose the starts, and dates do not.
+    resumed: Option<BTreeMap<Chain, StreamPoint>>,
+    claims: Sha256,
+    /// A later date is false, so it ends no chain.
+    latest_date_ms: u64,
+    /// Begins at the first date after the period.
+    survey: Option<Survey>,
+    /// The page with that date and the start of the next one, until the survey has reached the heads.
+    paused: Option<(Vec<RangeEntry>, Option<RangeStart>)>,
+    /// Expired batches that wait for their keys.
+    archived: Vec<(Bytes32, LaneBatch)>,
     /// Entries that wait for the checkpoint that dates them.
     undated: Vec<RangeEntry>,
     selected: Vec<RangeEntry>,
@@ -49,10 +68,50 @@ impl ExportWriter {
     /// `header` is the JSON of the header frame, which the caller writes.
     #[wasm_bindgen(constructor)]
     pub fn new(header: &str) -> Result<Self, Fault> {
-        let header = serde_json::from_str(header).ok().as_ref().and_then(Header::parse).ok_or(Fault::MALFORMED)?;
-        let (unclaimed, next, starts) = (header.chains(), Some(RangeStart::First), Some(BTreeMap::new()));
-        let (keys, open, ends, undated, selected, signers, output) = Default::default();
-        Ok(Self { header, keys, unclaimed, open, next, starts, ends, undated, selected, signers, output })
+        let header = Header::from_text(header)?;
+        Ok(Self {
+            unclaimed: header.chains(),
+            header,
+            keys: BTreeMap::new(),
+            open: BTreeMap::new(),
+            next: Some(RangeStart::First),
+            starts: Some(BTreeMap::new()),
+            ends: Vec::new(),
+            resumed: None,
+            claims: Sha256::new(),
+            latest_date_ms: u64::MAX,
+            survey: None,
+            paused: None,
+            archived: Vec::new(),
+            undated: Vec::new(),
+            selected: Vec::new(),
+            signers: BTreeSet::new(),
+            output: Vec::new(),
+        })
+    }
+
+    /// Starts where an earlier file ends. Call it after the claims. Returns the header's `fromMs`.
+    pub fn resume(&mut self, earlier: &mut Resumption) -> Result<Option<u64>, Fault> {
+        let starts = earlier.finish()?;
+        let boundaries: Vec<_> = starts.values().filter_map(|start| self.header.boundary(start)).collect();
+        let Some(last_ms) = boundaries.iter().map(|start| start.at_ms).max() else { return Ok(None) };
+        let copied_ms = self.header.terms.copy.as_ref().map_or(0, |copy| copy.at_ms);
+        self.header.from_ms = last_ms.saturating_add(1).max(copied_ms);
+        self.starts = Some(starts);
+        let resumed = self.resumed.insert(boundaries.iter().map(|start| (start.chain, start.after)).collect());
+        // A chain that the earlier file lacks is read from the start of the stream.
+        if let Some(first) = self.open.keys().map(|chain| resumed.get(chain).copied()).min().flatten() {
+            self.next = self.continuation(first);
+        }
+        if self.next.is_none() {
+            self.select();
+        }
+        Ok(Some(self.header.from_ms))
+    }
+
+    /// The value that the owner signs with the terms, in hexadecimal. Call it after the claims.
+    pub fn challenge(&self) -> String {
+        hex::encode(&self.claims.clone().finalize()[..16])
     }
 
     /// Whether the next query only asks for a claim.
@@ -78,6 +137,8 @@ impl ExportWriter {
         let (claim, before) = (HeadClaim::from_bytes(bytes)?, self.unclaimed.len());
         self.open.extend(self.header.heads(&claim));
         self.unclaimed.retain(|chain| !self.open.contains_key(chain));
+        self.claims.update(bytes);
+        self.latest_date_ms = self.latest_date_ms.min(latest_date_ms(claim.as_of_ms));
         self.write(Tag::Claim, &claim);
         WITHHELD.unless(self.unclaimed.len() < before)
     }
@@ -86,9 +147,6 @@ impl ExportWriter {
     pub fn page(&mut self, bytes: &[u8]) -> Result<(), Fault> {
         let RangePage { entries, end, .. } = RangePage::from_bytes(bytes)?;
         WITHHELD.unless(!entries.is_empty() || end == RangeEnd::Done)?;
-        for entry in entries.into_vec() {
-            self.entry(entry)?;
-        }
         let point = |broker_epoch, next_sequence| Some(StreamPoint { broker_epoch, next_sequence });
         let next = match end {
             RangeEnd::Done => None,
@@ -100,22 +158,64 @@ impl ExportWriter {
         if let (Some(RangeStart::Continue(last)), Some(next)) = (&self.next, next) {
             WITHHELD.unless(next > *last)?;
         }
-        self.next = next.filter(|next| self.open.values().any(|head| next < head)).map(RangeStart::Continue);
+        self.next = next.and_then(|next| self.continuation(next));
+        let Some(entries) = self.surveyed(entries.into_vec()) else { return Ok(()) };
+        for entry in entries {
+            self.entry(entry)?;
+        }
+        if let Some(RangeStart::Continue(next)) = self.next {
+            self.next = self.continuation(next);
+        }
         if self.next.is_none() {
             self.select();
         }
         Ok(())
     }
 
+    /// Adds a document's snapshot, and returns its plaintext. It adds none that lacks its key or is after the period.
+    pub fn snapshot(&mut self, lane: &str, file: &[u8]) -> Result<Option<Vec<u8>>, Fault> {
+        let (lane_id, file) = (lane_id(lane)?, SnapshotFile::from_bytes(file)?);
+        // The whole period may have expired, so the file's last checkpoint can be later than its end.
+        if file.receipt.committed_at_ms >= self.header.to_ms {
+            return Ok(None);
+        }
+        let (subkey, content) = if self.header.is_encrypted {
+            let (header, sealed) = archived_lane(&self.header, &lane_id).sealed_content(&file)?;
+            let key = self.keys.get(&header.encryption_generation);
+            key.and_then(|key| disclose(key, &header, sealed)).unzip()
+        } else {
+            (None, Some(file.content.to_vec()))
+        };
+        if content.is_some() {
+            self.write(Tag::Snapshot, &DisclosedSnapshot { lane_id, file, subkey });
+        }
+        Ok(content)
+    }
+
+    /// Adds the batches of a history page through the place `floor`. Returns the place to continue after, if any.
+    pub fn archive(&mut self, lane: &str, page: &[u8], floor: &str) -> Result<Option<String>, Fault> {
+        let mut last = None;
+        for batch in HistoryPage::from_bytes(page)?.batches.into_vec() {
+            let end = self.header.boundary(&batch.checkpoint.receipt.into()).ok_or(Fault::MALFORMED)?;
+            if place(end.after).as_str() > floor || end.at_ms >= self.header.to_ms {
+                return Ok(None);
+            }
+            last = Some(place(end.after));
+            self.archived.push((lane_id(lane)?, batch));
+        }
+        Ok(last)
+    }
+
     /// The generations of the data keys that the next [`Self::frames`] lacks.
     #[wasm_bindgen(js_name = missingKeys)]
     pub fn missing_keys(&self) -> Vec<u64> {
-        let generations = self.selected.iter().filter_map(|entry| match entry {
-            RangeEntry::Record(it) if it.header.kind == RecordKind::Application => {
-                Some(it.header.encryption_generation)
-            }
+        let selected = self.selected.iter().filter_map(|entry| match entry {
+            RangeEntry::Record(record) => Some(record),
             _ => None,
         });
+        let records = selected.chain(self.archived.iter().flat_map(|(_, batch)| batch.records.iter()));
+        let entries = records.filter(|it| it.header.kind == RecordKind::Application);
+        let generations = entries.map(|it| it.header.encryption_generation);
         let missing = generations.filter(|it| self.header.is_encrypted && !self.keys.contains_key(it));
         missing.collect::<BTreeSet<_>>().into_iter().collect()
     }
@@ -130,14 +230,11 @@ impl ExportWriter {
     }
 
     /// Takes the frames that are ready.
-    pub fn frames(&mut self) -> Vec<u8> {
+    pub fn frames(&mut self) -> Result<Vec<u8>, Fault> {
         for entry in take(&mut self.selected) {
             match entry {
                 RangeEntry::Record(record) => {
-                    let key = self.keys.get(&record.header.encryption_generation);
-                    let (subkey, plaintext) = key.and_then(|key| disclose(key, &record)).unzip();
-                    let envelope = Envelope::parse(plaintext.as_deref().unwrap_or(&record.payload));
-                    self.signers.extend(envelope.map(|it| hex::encode(it.certificate_id)));
+                    let subkey = self.subkey(&record.header, &record.payload);
                     self.write(Tag::Record, &Disclosed { record, subkey });
                 }
                 RangeEntry::Checkpoint(frame) => self.write(Tag::Checkpoint, &frame),
@@ -148,7 +245,12 @@ impl ExportWriter {
         if self.next.is_none() {
             take(&mut self.ends).iter().for_each(|end| self.write(Tag::End, end));
         }
-        take(&mut self.output)
+        for (lane_id, batch) in take(&mut self.archived) {
+            let subkeys = batch.records.iter().map(|it| self.subkey(&it.header, &it.payload)).collect();
+            let subkeys = List::new(subkeys).map_err(|_| Fault::MALFORMED)?;
+            self.write(Tag::Archived, &DisclosedBatch { lane_id, batch, subkeys });
+        }
+        Ok(take(&mut self.output))
     }
 
     /// Takes the ids of the certificates that those frames name, as JSON.
@@ -158,19 +260,49 @@ impl ExportWriter {
 }
 
 impl ExportWriter {
+    fn continuation(&self, next: StreamPoint) -> Option<RangeStart> {
+        self.open.values().any(|head| next < *head).then_some(RangeStart::Continue(next))
+    }
+
+    /// Holds back the first page with a date after the period, until all later dates are known.
+    fn surveyed(&mut self, entries: Vec<RangeEntry>) -> Option<Vec<RangeEntry>> {
+        let mut dates = entries.iter().filter_map(|entry| self.header.boundary(&dated(entry)?));
+        if self.survey.is_none() && dates.any(|it| it.at_ms >= self.header.to_ms) {
+            self.survey.insert(Survey::default()).read(&self.header, &self.undated);
+        } else if self.paused.is_none() {
+            return Some(entries);
+        }
+        self.survey.as_mut()?.read(&self.header, &entries);
+        self.paused.get_or_insert((entries, self.next.clone()));
+        let (entries, next) = self.paused.take_if(|_| self.next.is_none())?;
+        self.next = next;
+        Some(entries)
+    }
+
+    /// Returns the subkey of a record, and notes its signer.
+    fn subkey(&mut self, header: &RecordHeader, payload: &[u8]) -> Option<Bytes32> {
+        let key = self.keys.get(&header.encryption_generation);
+        let (subkey, plaintext) = key.and_then(|key| disclose(key, header, payload)).unzip();
+        let envelope = Envelope::parse(plaintext.as_deref().unwrap_or(payload));
+        self.signers.extend(envelope.map(|it| hex::encode(it.certificate_id)));
+        subkey
+    }
+
+    fn is_in_earlier_file(&self, Boundary { chain, after, .. }: Boundary) -> bool {
+        self.resumed.as_ref().and_then(|ends| ends.get(&chain)).is_some_and(|end| after <= *end)
+    }
+
     fn entry(&mut self, entry: RangeEntry) -> Result<(), Fault> {
-        let dated: Option<HeldObject> = match &entry {
+        let dated = match &entry {
             _ if self.open.is_empty() => return Ok(()),
-            RangeEntry::Record(record) => record.append_receipt.map(Into::into),
-            RangeEntry::Checkpoint(frame) => Some(frame.receipt.into()),
-            RangeEntry::Transition(_) => None,
             RangeEntry::Predecessor(object) => {
-                let starts = self.starts.as_mut().ok_or(Fault("expired"))?;
-                starts.extend(self.header.boundary(object).map(|it| (it.chain, *object)));
+                let start = self.header.boundary(object).filter(|it| !self.is_in_earlier_file(*it));
+                self.starts.as_mut().ok_or(Fault("expired"))?.extend(start.map(|it| (it.chain, *object)));
                 self.undated.clear();
                 return Ok(());
             }
             RangeEntry::Link(_) | RangeEntry::Skip(_) => return Ok(()),
+            entry => dated(entry),
         };
         self.undated.push(entry);
         let Some(object) = dated else {
@@ -178,15 +310,19 @@ impl ExportWriter {
             let fits = u64::try_from(self.undated.len()).is_ok_and(|count| count <= 2 * MAX_BATCH_RECORDS);
             return Fault::from(AdmissionRefused::BatchTooLarge).unless(fits);
         };
-        let Boundary { chain, after, at_ms } =
-            self.header.boundary(&object).ok_or(ProtocolViolation::OutOfScopeRecord)?;
-        if self.open.get(&chain).is_none_or(|head| after > *head) {
+        let boundary = self.header.boundary(&object).ok_or(ProtocolViolation::OutOfScopeRecord)?;
+        let Boundary { chain, after, at_ms } = boundary;
+        let survey = self.survey.as_ref();
+        let is_early = at_ms < self.header.from_ms || survey.is_some_and(|it| it.is_before_period(boundary));
+        let is_end = (self.header.to_ms..=self.latest_date_ms).contains(&at_ms)
+            && survey.is_some_and(|it| it.is_after_period(boundary));
+        if self.open.get(&chain).is_none_or(|head| after > *head) || self.is_in_earlier_file(boundary) {
             self.undated.clear();
-        } else if let Some(starts) = self.starts.as_mut().filter(|_| at_ms < self.header.from_ms) {
+        } else if let Some(starts) = self.starts.as_mut().filter(|_| is_early && self.resumed.is_none()) {
             starts.insert(chain, object);
             self.undated.clear();
         } else {
-            if at_ms >= self.header.to_ms {
+            if is_end {
                 self.undated.retain(|entry| matches!(entry, RangeEntry::Transition(_)));
                 self.open.remove(&chain);
                 self.ends.push(object);

@@ -1,0 +1,97 @@
+//! The result of an audit, with the facts that its report puts into words.
+
+use remuda_wire::{Bytes32, Canonical};
+use serde_json::{json, Value};
+
+use super::comparison::Outcome;
+use super::format::{place, Header};
+use super::history::History;
+use super::reader::Reader;
+use super::signers::Signers;
+
+/// The fields of a trust root that differ from the header.
+pub fn mismatches(header: &Header, pins: &Value) -> Vec<&'static str> {
+    let named = [
+        ("providerKey", Some(header.provider_key.to_string())),
+        ("authority", header.authority.map(|key| key.to_string())),
+        ("streamId", Some(header.stream_id.to_string())),
+        ("context", Some(hex::encode(header.context.to_bytes()))),
+        ("chainId", Some(header.context.chain_id.to_string())),
+    ];
+    applying(named.map(|(name, value)| (name, !pins[name].is_null() && pins[name].as_str() != value.as_deref())))
+}
+
+/// `lacks_files` says that an attached file is missing or unreadable.
+pub fn verdict(reader: &Reader, outcomes: &[Outcome], lacks_files: bool) -> Value {
+    let Reader { history, pins, fault, tally, .. } = reader;
+    let shortfalls = match history.as_ref().filter(|_| reader.seal.is_some()) {
+        Some(history) => shortfalls(reader, history, lacks_files),
+        None => vec!["cut"],
+    };
+    let unconfirmed = applying([
+        ("providerKey", history.is_some() && pins["providerKey"].is_null()),
+        ("authority", reader.signers.is_some() && pins["authority"].is_null()),
+    ]);
+    let is_uncompared = !outcomes.is_empty() && outcomes.iter().all(|it| matches!(it, Outcome::Incomparable(_)));
+    let result = if fault.is_some() || outcomes.iter().any(|it| matches!(it, Outcome::Differs(_))) {
+        "violations"
+    } else if !shortfalls.is_empty() || is_uncompared {
+        "incomplete"
+    } else if !unconfirmed.is_empty() {
+        "unconfirmed"
+    } else {
+        "verified"
+    };
+    json!({
+        "result": result, "fault": fault.map(|it| it.0), "shortfalls": shortfalls, "unconfirmed": unconfirmed,
+        "mismatches": history.as_ref().map(|it| mismatches(&it.header, pins)).unwrap_or_default(),
+        "sealed": tally.sealed, "uncertified": tally.uncertified, "excluded": tally.excluded,
+        "hasSignedTerms": reader.has_signed_terms(), "hasCopies": reader.signers.as_ref().is_some_and(Signers::has_copies),
+        "seal": reader.seal.as_ref().map(|user| json!({ "user": user })),
+        "coverage": history.as_ref().map(|history| coverage(reader, history)),
+    })
+}
+
+fn shortfalls(reader: &Reader, history: &History, lacks_files: bool) -> Vec<&'static str> {
+    let History { header, coverage, .. } = history;
+    let copy = header.terms.copy.as_ref().filter(|copy| header.from_ms < copy.at_ms);
+    // Only the owner can say that no other stream had the log before.
+    let may_be_copy = header.terms.copy.is_none() && reader.signers.as_ref().is_none_or(|it| it.challenge.is_none());
+    applying([
+        ("start", !coverage.has_start()),
+        ("end", history.end_ms().is_none()),
+        ("future-end", coverage.has_future_end()),
+        ("before-copy", copy.is_some() && coverage.has_start() && !history.has_all_copies()),
+        ("expired-before-copy", copy.is_some_and(|copy| copy.has_expired)),
+        ("lost", copy.is_some_and(|copy| copy.is_lost)),
+        ("before-stream", may_be_copy && coverage.created_ms.is_some_and(|at_ms| at_ms >= header.to_ms)),
+        ("sealed", reader.tally.sealed > 0),
+        ("uncertified", reader.tally.uncertified > 0),
+        ("unsigned-terms", reader.tally.excluded > 0 && !reader.has_signed_terms()),
+        ("files", lacks_files),
+    ])
+}
+
+fn coverage(reader: &Reader, history: &History) -> Value {
+    let History { header, coverage, .. } = history;
+    let is_from_genesis = coverage.is_from_genesis();
+    let is_unused = |lane_id: &&Bytes32| {
+        let is_whole = is_from_genesis && history.span_of(Some(**lane_id)).is_some_and(|it| it.claimed_end().is_some());
+        is_whole || coverage.unused.contains(lane_id)
+    };
+    let empty = header.scope.lanes().unwrap_or_default().iter().filter(|it| !reader.tally.lanes.contains(it));
+    let (unused, quiet): (Vec<_>, Vec<_>) = empty.partition(is_unused);
+    let ids = |lanes: Vec<&Bytes32>| lanes.iter().map(ToString::to_string).collect::<Vec<_>>();
+    let expired = coverage.spans.get(&None).filter(|_| header.is_fast && !coverage.has_start());
+    json!({
+        "lateStartMs": coverage.late_start_ms(), "isFromGenesis": is_from_genesis, "toMs": history.end_ms(),
+        "isEndClaimed": coverage.spans.values().any(|span| span.claimed_end().is_some()),
+        "isEndDated": coverage.spans.values().any(|span| span.end.is_some()),
+        "hasClockStep": coverage.has_clock_step, "unusedLanes": ids(unused), "quietLanes": ids(quiet),
+        "retained": expired.map(|span| json!({ "after": place(span.first()), "through": place(span.reached) })),
+    })
+}
+
+fn applying<const N: usize>(conditions: [(&'static str, bool); N]) -> Vec<&'static str> {
+    conditions.into_iter().filter_map(|(name, applies)| applies.then_some(name)).collect()
+}

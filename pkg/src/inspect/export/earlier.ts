@@ -1,0 +1,91 @@
+/** Passes an earlier export or recording to Rust, for a comparison or for an export that continues it. */
+import { type AuditSource, breather, chunks } from "../../verify/audit-core.js";
+import { invalid } from "../../verify/bytes.js";
+import { DecodedFile } from "../../verify/file-decoding.js";
+import type { InspectModule, WasmExportReader, WasmExportWriter } from "../inspect-glue.js";
+import { Catalog } from "./catalog.js";
+import { comparisonOf, OBSTACLES } from "./comparison.js";
+import { contentsOf } from "./content.js";
+import { eventsOf, type Obstacle } from "./events.js";
+import type { Header } from "./format.js";
+import { namesOf } from "./lane-names.js";
+import { isExport } from "./magic.js";
+import type { ExportComparison } from "./types.js";
+import { time } from "./words.js";
+
+interface EarlierFile {
+  isExport: boolean;
+  read(take: (chunk: Uint8Array) => unknown): Promise<void>;
+}
+
+async function toBlob(source: AuditSource, signal: AbortSignal | undefined): Promise<Blob> {
+  if (source instanceof Blob) return source;
+  const parts: Blob[] = [];
+  for await (const chunk of chunks(source, signal)) parts.push(new Blob([chunk as Uint8Array<ArrayBuffer>]));
+  return new Blob(parts);
+}
+
+/** A recording may be gzip, hex or base64. */
+async function open(source: AuditSource, signal: AbortSignal | undefined): Promise<EarlierFile> {
+  const blob = await toBlob(source, signal);
+  const isExported = await isExport(blob);
+  return {
+    isExport: isExported,
+    async read(take) {
+      const breathe = breather();
+      const plain = isExported ? chunks(blob, signal) : new DecodedFile(blob, signal ? { signal } : {}).read();
+      for await (const chunk of plain) {
+        await take(chunk);
+        await breathe();
+        signal?.throwIfAborted();
+      }
+    },
+  };
+}
+
+/** Call it after `reader` has taken the whole export, whose entries are in `later`. */
+export async function compare(
+  reader: WasmExportReader,
+  later: Catalog,
+  source: AuditSource,
+  signal: AbortSignal | undefined,
+): Promise<ExportComparison> {
+  const file = await open(source, signal);
+  let earlier = undefined as Catalog | undefined;
+  reader.beginEarlier(file.isExport);
+  await file.read(async (chunk) => {
+    for (const [event, content] of eventsOf(reader, reader.pushEarlier(chunk))) {
+      if (event.type === "entry") earlier?.add(event, contentsOf(content));
+      if (event.type !== "header") continue;
+      // The lanes of a file with false names are compared by their ids.
+      const names = await namesOf(event.header);
+      earlier = new Catalog(event.header, typeof names === "string" ? new Map() : names);
+    }
+  });
+  const lanes = (await earlier?.lanesIn(later)) ?? {};
+  return comparisonOf(JSON.parse(reader.endEarlier(JSON.stringify(lanes))), earlier, later);
+}
+
+/** Makes `writer` start where an earlier file ends. Returns the start of the period. */
+export async function resume(
+  wasm: InspectModule,
+  writer: WasmExportWriter,
+  header: Header,
+  source: AuditSource,
+  signal: AbortSignal | undefined,
+): Promise<number | undefined> {
+  const file = await open(source, signal);
+  const resumption = new wasm.Resumption(JSON.stringify(header), file.isExport);
+  try {
+    await file.read((chunk) => resumption.push(chunk));
+    const fromMs = Number(writer.resume(resumption) ?? 0);
+    if (fromMs >= (header.toMs ?? Infinity))
+      throw invalid(`\`to\` must be after ${time(fromMs)}, where \`after\` ends`);
+    return fromMs || undefined;
+  } catch (thrown) {
+    if (typeof thrown !== "string") throw thrown;
+    throw invalid(`\`after\` must be an export or a recording of this log. ${OBSTACLES[thrown as Obstacle]}`);
+  } finally {
+    resumption.free();
+  }
+}

@@ -1,0 +1,126 @@
+/** The JSON that `crate/wasm/inspect/src/export` answers with. */
+import type { PlaceKey } from "../../common/place.js";
+import type { WasmExportReader } from "../inspect-glue.js";
+import type { Header } from "./format.js";
+import type { PIN_NAMES } from "./trust.js";
+import type { ExportEntry, ExportReport } from "./types.js";
+
+export type Signer = Pick<ExportEntry, "author" | "authorship">;
+
+interface Placed {
+  lane: string;
+  /** The end of the batch. */
+  place: PlaceKey;
+  committedAtMs: number;
+}
+
+/** An `archived` record has expired. It belongs to its document, and is no entry. */
+export interface RecordEvent extends Placed {
+  type: "entry" | "archived";
+  messageId: string;
+  isReadable: boolean;
+  signedAtMs: number | null;
+  signer: Signer;
+  /** The verdict by the rules of documents. */
+  editor: Signer;
+}
+
+export interface SnapshotEvent extends Placed {
+  type: "snapshot";
+  /** The device that signed the manifest. */
+  key: string;
+}
+
+export type ReaderEvent =
+  | RecordEvent
+  | SnapshotEvent
+  | { type: "header"; header: Header; isStrict: boolean }
+  | { type: "fault"; code: string }
+  | { type: "manifest" }
+  | { type: "chunk" };
+
+/** Pairs the events of one push with their contents. */
+export function* eventsOf(reader: WasmExportReader, json: string): Generator<[ReaderEvent, Uint8Array]> {
+  let contents = reader.contents();
+  for (const event of JSON.parse(json) as (ReaderEvent & { length: number })[]) {
+    yield [event, contents.subarray(0, event.length)];
+    contents = contents.subarray(event.length);
+  }
+}
+
+export type Shortfall =
+  | "cut"
+  | "start"
+  | "end"
+  | "future-end"
+  | "before-copy"
+  | "expired-before-copy"
+  | "lost"
+  | "before-stream"
+  | "sealed"
+  | "uncertified"
+  | "unsigned-terms"
+  | "files";
+
+export interface Retained {
+  after: PlaceKey;
+  through: PlaceKey;
+}
+
+export interface Verdict {
+  result: ExportReport["result"];
+  fault: string | null;
+  shortfalls: Shortfall[];
+  unconfirmed: (keyof typeof PIN_NAMES)[];
+  mismatches: (keyof typeof PIN_NAMES)[];
+  /** Counts of records. */
+  sealed: number;
+  uncertified: number;
+  excluded: number;
+  hasSignedTerms: boolean;
+  /** The owner has signed a record for a user. */
+  hasCopies: boolean;
+  seal: { user: string | null } | null;
+  coverage: {
+    isFromGenesis: boolean;
+    /** The date of a signed start that lies inside the period. */
+    lateStartMs: number | null;
+    /** Null without a signed end. */
+    toMs: number | null;
+    isEndClaimed: boolean;
+    isEndDated: boolean;
+    hasClockStep: boolean;
+    /** The listed lanes that never had an entry, and the others without one in the file. */
+    unusedLanes: string[];
+    quietLanes: string[];
+    /** The batches in the file, if earlier ones of the period have expired. */
+    retained: Retained | null;
+  } | null;
+}
+
+export type Obstacle =
+  | "damaged"
+  | "other-stream"
+  | "other-signer"
+  | "recorded-original"
+  | "nothing-shared"
+  | "gap"
+  | "ends-earlier"
+  | "partial-copy"
+  | "expired-original"
+  | "unreadable"
+  | "split";
+
+/** `earlier` and `later` are the indexes of records in the two files. */
+export interface Difference {
+  result: "differs";
+  earlier: number | null;
+  later: number | null;
+  atMs: number | null;
+  fork: string | null;
+}
+
+export type Outcome =
+  | { result: "continues"; sinceMs: number; isPartial: boolean; late: number }
+  | Difference
+  | { result: "incomparable"; obstacle: Obstacle };
