@@ -5,6 +5,7 @@ import { knownFailureOf } from "../generator/known-failures.js";
 import type { Violation } from "../generator/model.js";
 import { play } from "../generator/play.js";
 import { FAULTS, switches } from "./faults.js";
+import { seedsFor } from "./hints.js";
 
 const SEEDS = 100;
 
@@ -25,7 +26,7 @@ const baselines = new Map<number, Run>();
 
 /** The first seed with a symptom that it does not have without the fault. */
 async function firstCatch(fault: string): Promise<string | undefined> {
-  for (let seed = 1; seed <= SEEDS; seed++) {
+  for (const seed of seedsFor(fault, SEEDS)) {
     // A seed repeats exactly, so a fault whose code it does not reach changes nothing.
     if (baselines.get(seed)?.reached.has(fault) === false) continue;
     const planted = await run(seed, fault);

@@ -26,6 +26,8 @@ test.runIf(process.env.REMUDA_FULL)(`${SEEDS} histories pass, and play every oth
   for (let seed = 1; seed <= SEEDS; seed++) {
     const violations = await recorder.during(() => play(generate(seed)));
     const symptoms = violations.filter((it) => !knownFailureOf(it)).map(({ symptom }) => symptom);
+    // The run is long, and would otherwise show a failure only at its end.
+    process.stdout.write(`seed ${seed}: ${symptoms.join(", ") || "passed"}\n`);
     expect.soft(symptoms, `seed ${seed}`).toEqual([]);
   }
   const listed = UNPLAYED.map(([call]) => call);

@@ -97,6 +97,7 @@ async function carryFiles({ stage, tenant, check, guest }: Probe): Promise<void>
   const { remuda, files } = device.open().imports;
   const client = await remuda.connect(`/${tenant.name}`);
   await (await files.fileQueue(client)).whenUploaded();
+  check("copied-file", await (await files.getFileBlob(client, uploaded, { cache: false })).text(), "uploaded");
   await files.deleteFile(client, uploaded);
   const hashes = (await collect(files.listFiles(client))).map(({ hash }) => hash);
   check("carried-files", [hashes.includes(queued.hash), hashes.includes(uploaded.hash)], [true, false]);
