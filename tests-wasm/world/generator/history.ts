@@ -54,6 +54,8 @@ const FEATURES = {
  */
 const AGES = [["typed"], ["typed", "claims"]] as const;
 const AGED_SHARE = 0.25;
+/** The share of the seeds that have one of the rare steps. */
+const RARE_SHARE = 0.06;
 
 export type Feature = "fast" | "standard" | keyof typeof FEATURES | (typeof AGES)[number][number];
 
@@ -137,6 +139,8 @@ export function generate(seed: number): History {
     if (random.chance(0.3)) device = device === "a" ? "b" : "a";
     return stepOf(kind, 200);
   });
+  const rare = new Random(`rare ${seed}`);
+  if (rare.chance(RARE_SHARE)) probes.push(stepOf(rare.pick(possible.filter((kind) => STEPS[kind].isRare)), 200));
   const last = random.pick(possible.filter((kind) => STEPS[kind].isFinal));
   if (random.chance(0.35)) probes.push(stepOf(last, 200));
   return { seed, setup: [streamClass, ...features].join(" "), steps: [...steps, `${CALM} +0`, ...probes] };

@@ -5,6 +5,7 @@ import { FEATURE_STEPS } from "./features.js";
 import { FILE_STEPS } from "./files.js";
 import { HOUSEKEEPING_STEPS } from "./housekeeping.js";
 import { INVENTORY_STEPS } from "./inventory.js";
+import { LARGE_LIMIT_STEPS } from "./large-limits.js";
 import { LIMIT_STEPS } from "./limits.js";
 import { MEMBER_STEPS } from "./member.js";
 import { NETWORK_STEPS } from "./network.js";
@@ -35,4 +36,5 @@ export const STEPS: Record<string, StepKind> = Object.assign(
   ADMISSION_STEPS,
   HOUSEKEEPING_STEPS,
   INVENTORY_STEPS,
+  LARGE_LIMIT_STEPS,
 );

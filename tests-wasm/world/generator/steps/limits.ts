@@ -7,13 +7,13 @@ import { type Action, inTab, make, type StepKind, TABS } from "./step.js";
 import { track } from "./user.js";
 
 const INVALID = "client/invalid-argument";
-const CHUNK_BYTES = 512 << 10;
+export const CHUNK_BYTES = 512 << 10;
 const RECORD_BYTES = 256 << 10;
 /** The most that a signature and the encryption add to a payload. */
 const OVERHEAD_BYTES = 116 + 16;
 /** The protocol's own bound, which the client applies without asking the provider. */
 const FRAME_BYTES = 1 << 20;
-const SIZES = {
+export const SIZES = {
   belowRecord: RECORD_BYTES - OVERHEAD_BYTES,
   aboveRecord: RECORD_BYTES + 1,
   aboveFrame: FRAME_BYTES + 1,

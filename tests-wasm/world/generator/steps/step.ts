@@ -11,6 +11,8 @@ export interface StepKind {
   isEveryday?: boolean;
   /** It is ordinary trouble, which a third of the seeds enable. */
   isCommon?: boolean;
+  /** It can take more processor time than a whole history, so few seeds have it. */
+  isRare?: boolean;
   /** It is an honest call. Any seed may also make it after the faults, when it must succeed at once. */
   isProbe?: boolean;
   /** It applies only after the faults, so it overlaps no other step. */
