@@ -14,7 +14,7 @@ export interface Kit {
 }
 
 export interface Opened {
-  clients: (EventTarget & { role: string })[];
+  clients: (EventTarget & { role: string; status: { unreachable?: string | null } })[];
   items: AsyncIterable<{ payload?: Uint8Array; content?: Uint8Array }>;
   /** The call that makes a message arrive. */
   call(message: Uint8Array, number: number): Promise<unknown>;
@@ -35,12 +35,21 @@ export interface Protocol {
   isLossy?: boolean;
 }
 
+/** A worker that can send a message, but cannot process it. */
+const outdatedWorker = (body: string): string => `import { serveTopics } from "/pkg/dist/streaming-worker.js";
+  serveTopics({
+    process() { ${body}; },
+    prepare: ({ content }) => ({ data: Uint8Array.of(...new Uint8Array(16).fill(7), ...content) }),
+  });`;
+
 export const WORKERS: Record<string, string> = {
   "/topics.js": `import { serveTopics } from "/pkg/dist/streaming-worker.js";
     serveTopics({
       process: ({ payload, state }) => ({ outcome: "applied", state, messages: [{ content: payload.slice(16) }] }),
       prepare: ({ content }) => ({ data: Uint8Array.of(...new Uint8Array(16).fill(7), ...content) }),
     });`,
+  "/topics-throws.js": outdatedWorker('throw new Error("unknown format")'),
+  "/topics-unsupported.js": outdatedWorker('return { outcome: "blocked", on: "unsupported" }'),
   "/mls.js": `import { serveMls } from "/pkg/dist/streaming-mls-worker.js";
     serveMls({ checkCredential: () => true });`,
 };

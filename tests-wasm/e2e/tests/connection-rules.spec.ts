@@ -33,18 +33,19 @@ async function startSite(programs: Programs, context: BrowserContext, protocol: 
   let tabs = 0;
   let messages = 0;
 
-  async function openTab() {
+  /** `variant` is appended to the name of the worker's script. */
+  async function openTab(variant = "") {
     const page = await context.newPage();
     const user = { authorization: (): Promise<string> => bearer("alice", site.lifetimeMs) };
     await page.exposeFunction("authorization", () => user.authorization());
     await page.goto(pages.url);
-    const makeKit = ([endpoint, isFirst]: readonly [string, boolean]): Kit => ({
+    const makeKit = ([endpoint, isFirst, suffix]: readonly [string, boolean, string]): Kit => ({
       load: (entry) => import(`/pkg/dist/${entry}.js`),
       options: { endpoint, allowLoopback: true, authorization: Reflect.get(self, "authorization") },
-      worker: (name) => () => new Worker(`/${name}.js`, { type: "module" }),
+      worker: (name) => () => new Worker(`/${name}${suffix}.js`, { type: "module" }),
       isFirst,
     });
-    const kit = await page.evaluateHandle(makeKit, [gateway.url, tabs++ === 0] as const);
+    const kit = await page.evaluateHandle(makeKit, [gateway.url, tabs++ === 0, variant] as const);
     const opened = await kit.evaluateHandle(protocol.open);
     const log = await opened.evaluateHandle(({ clients, items }) => {
       const log = { texts: [] as string[], failures: [] as string[] };
@@ -62,6 +63,7 @@ async function startSite(programs: Programs, context: BrowserContext, protocol: 
     return {
       page,
       user,
+      opened,
       sees,
       failures: async (): Promise<string> => (await log.jsonValue()).failures.join("\n"),
       role: (): Promise<string> => opened.evaluate(({ clients }) => [...new Set(clients.map((it) => it.role))].join()),
@@ -154,6 +156,32 @@ const RULES: Record<string, (site: Site) => Promise<void>> = {
     for (const tab of tabs) await expect.poll(tab.failures).toMatch(protocol.refusal ?? /413/);
   },
 };
+
+for (const fault of ["throws", "unsupported"])
+  test(`topics: a leader gives way only to a tab whose processor works (${fault})`, async ({ programs, context }) => {
+    const { gateway, openTab } = await startSite(programs, context, PROTOCOLS.topics);
+    const outdated = [await openTab(`-${fault}`), await openTab(`-${fault}`)];
+    await outdated[0].opened.evaluate(({ call }) => call(new TextEncoder().encode("new format"), 0));
+    await expect.poll(() => gateway.paths.join()).toContain("Publish");
+    await sleep(5_000);
+    expect(await outdated[0].role()).toBe("owner");
+    const current = await openTab();
+    await expect.poll(current.role).toBe("owner");
+    for (const tab of [...outdated, current]) await tab.sees("new format");
+    await outdated[0].say("after");
+  });
+
+test("a feed: every tab reports a 401, and its end", async ({ programs, context }) => {
+  const { gateway, openTab } = await startSite(programs, context, PROTOCOLS["a feed"]);
+  const tabs = [await openTab(), await openTab()];
+  const unreachable = (): Promise<unknown[]> =>
+    Promise.all(tabs.map(({ opened }) => opened.evaluate(({ clients }) => clients[0].status.unreachable)));
+  gateway.refuse(401);
+  for (const tab of tabs) await expect.poll(tab.failures).toMatch(/401.*`authorization`/);
+  await expect.poll(unreachable).toEqual(tabs.map(() => expect.stringContaining("401")));
+  gateway.refuse(null);
+  await expect.poll(unreachable).toEqual([null, null]);
+});
 
 for (const [name, protocol] of Object.entries(PROTOCOLS))
   for (const [rule, check] of Object.entries(RULES))
