@@ -152,7 +152,7 @@ pub fn http_reader(
                     token = Some(tokens.call(token).await.ok_or(HttpFault::Other("`authorization` failed".into()))?);
                 }
                 match fetch::ask(&endpoint, MEDIA_TYPE, token.as_deref(), &body, &[STATUS_REFUSED], LIMITS).await {
-                    Err(HttpFault::Http { status: 401 }) => {}
+                    Err(HttpFault::Http { status: 401 } | HttpFault::Page { status: 401 }) => {}
                     answer => return answer,
                 }
             }
