@@ -1,6 +1,7 @@
 // @vitest-environment happy-dom
 /** Ben writes in text that Ada cuts, moves or deletes. His words follow it, or he gets a note. */
 import { afterEach, describe, expect, it, vi } from "vitest";
+import { Causality } from "../wiki/binding/causality.js";
 import { discardStranded, showStranded } from "../wiki/merges/stranded.js";
 import { SEEN } from "../wiki/names.js";
 import { Member, sync } from "./editing/member.js";
@@ -173,6 +174,38 @@ describe.each(SETUPS)("a page that was %s, with Ada as client %i", (source, clie
       await sync(ada, ben);
       discardStranded(ben.doc, "ben");
       await expectMerged(ada, ben, meant);
+    });
+  });
+
+  describe.each(["first", "second"])("both move a sentence, and the %s copy", (edited) => {
+    const up: Action = (it) => {
+      const html = cut(FIRST)(it);
+      it.at("early").press("Enter").editor.view.pasteHTML(html);
+    };
+    const [own, other] = edited === "first" ? [up, move(FIRST)] : [move(FIRST), up];
+
+    it.each<[string, Action, string]>([
+      ["gets a word", after("meet", " soon"), "We meet soon in Oslo."],
+      ["gets a start", before("We", "So: "), "So: We meet in Oslo."],
+      ["gets an end", after("Oslo.", " Yes."), "We meet in Oslo. Yes."],
+      ["gets a correction", paris, "We meet in Paris."],
+      ["loses words", erase(" in Oslo"), "We meet."],
+    ])("%s", (_name, edit, text) =>
+      expectMerged(...team(PROSE, other, both(own, edit)), new RegExp(`early / ${text}\\s+/ End\\.[\\s/]*$`)),
+    );
+
+    it("leaves the other copy alone in a page of release 0.6.0", async () => {
+      const record = vi.spyOn(Causality.prototype, "record").mockReturnValue();
+      const [ada, ben] = team(PROSE, other, both(own, erase("We", "Oslo.")));
+      record.mockRestore();
+      await expectMerged(ada, ben, "We meet in Oslo.");
+    });
+
+    it("takes no words that are typed after the merge", async () => {
+      const [ada, ben] = team(PROSE, other, own);
+      await sync(ada, ben);
+      ben.run((c) => c.setTextSelection(ben.page.content.size - 1)).type("Later");
+      await expectMerged(ada, ben, /End\. \/\s+Later/);
     });
   });
 

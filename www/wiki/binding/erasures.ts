@@ -4,34 +4,57 @@
  */
 import * as Y from "yjs";
 import { COPIES, ERASED } from "../names.js";
+import { causalityOf } from "./causality.js";
 import { layoutOf } from "./layout.js";
 import { append, type Char, type Copy, charsOf, keyOf, type Range } from "./stored.js";
 
-/** Each copy of an erased character, with the key of that character. A later copy comes after an earlier one. */
-export function erasedCopies(doc: Y.Doc): [erased: string, copy: Y.ID][] {
-  const moves = doc
-    .getArray<Copy>(COPIES)
-    .toArray()
-    .filter((copy) => Array.isArray(copy) && copy.length > 5);
-  if (moves.length === 0) return [];
+/** Each character that a move has copied, in the order of the moves. */
+function* movedChars(doc: Y.Doc): Generator<{ source: Y.ID; copy: Y.ID }> {
+  for (const move of doc.getArray<Copy>(COPIES)) {
+    if (!Array.isArray(move) || move.length <= 5) continue;
+    const [client, clock, length, , , sourceClient = 0, sourceClock = 0] = move;
+    if (!(clock >= 0 && clock + length <= Y.getState(doc.store, client))) continue;
+    for (let at = 0; at < length; at++)
+      yield { source: Y.createID(sourceClient, sourceClock + at), copy: Y.createID(client, clock + at) };
+  }
+}
+
+function erasedIn(doc: Y.Doc): ReturnType<typeof Y.createDeleteSet> {
   const ranges = Y.createDeleteSet();
   for (const range of doc.getArray<Range>(ERASED))
     if (Array.isArray(range)) append(ranges.clients, range[0], { clock: range[1], len: range[2] });
-  const [erased, found] = [Y.mergeDeleteSets([ranges]), new Map<string, [string, Y.ID]>()];
-  for (const [client, clock, length, , , sourceClient = 0, sourceClock = 0] of moves) {
-    if (!(clock >= 0 && clock + length <= Y.getState(doc.store, client))) continue;
-    for (let at = 0; at < length; at++) {
-      const [source, copy] = [Y.createID(sourceClient, sourceClock + at), Y.createID(client, clock + at)];
-      const first = Y.isDeleted(erased, source) ? keyOf(source) : found.size > 0 && found.get(keyOf(source))?.[0];
-      if (first) found.set(keyOf(copy), [first, copy]);
-    }
+  return Y.mergeDeleteSets([ranges]);
+}
+
+/** Each copy of an erased character, with the key of that character. A later copy comes after an earlier one. */
+export function erasedCopies(doc: Y.Doc): [erased: string, copy: Y.ID][] {
+  const erased = erasedIn(doc);
+  const found = new Map<string, [string, Y.ID]>();
+  for (const { source, copy } of movedChars(doc)) {
+    const first = Y.isDeleted(erased, source) ? keyOf(source) : found.size > 0 && found.get(keyOf(source))?.[0];
+    if (first) found.set(keyOf(copy), [first, copy]);
   }
   return [...found.values()];
 }
 
+/** If two members move a character and one erases their copy, the other copy goes too. */
+function erasedTwins(doc: Y.Doc): Y.ID[] {
+  const erased = erasedIn(doc);
+  const bySource = new Map<string, Y.ID>();
+  for (const { source, copy } of movedChars(doc)) if (Y.isDeleted(erased, copy)) bySource.set(keyOf(source), copy);
+  if (bySource.size === 0) return [];
+  return [...movedChars(doc)].flatMap(({ source, copy }) => {
+    const twin = bySource.get(keyOf(source));
+    // The edits of release 0.6.0 never count as concurrent, so a copy that it showed stays.
+    return twin && causalityOf(doc).areConcurrent(twin, copy) ? copy : [];
+  });
+}
+
 /** The copies that are still to be deleted. A character stays if an undo has restored it. */
 export function dueErasures(doc: Y.Doc): Char[] {
-  const due = new Set(erasedCopies(doc).flatMap(([, id]) => (Y.getItem(doc.store, id).deleted ? [] : keyOf(id))));
+  if (doc.getArray(COPIES).length === 0) return [];
+  const copies = [...erasedCopies(doc).map(([, id]) => id), ...erasedTwins(doc)];
+  const due = new Set(copies.flatMap((id) => (Y.getItem(doc.store, id).deleted ? [] : keyOf(id))));
   if (due.size === 0) return [];
   const { segments, duplicates } = layoutOf(doc).stored;
   const restored = new Set(duplicates.flatMap(({ id, origin }) => (due.has(keyOf(id)) ? [] : keyOf(origin))));

@@ -57,11 +57,14 @@ export interface Segment {
   runs: Run[];
 }
 
+/** A character that does not show. It lies before the run with this index. */
+export type Duplicate = Char & { segment: Segment; index: number };
+
 export interface Stored {
   segments: Segment[];
   nodes: Map<string, Fields>;
   /** Second copies of a text, which two members moved or restored at the same time. They do not show. */
-  duplicates: Char[];
+  duplicates: Duplicate[];
   /** The segments that a text element has now. Only valid while `nodes` and the copies are unchanged. */
   reread(element: Y.XmlElement): Segment[];
 }
@@ -125,7 +128,7 @@ export const readStored = (doc: Y.Doc): Stored => new Reader(doc);
 class Reader implements Stored {
   readonly segments: Segment[] = [];
   readonly nodes = new Map<string, Fields>();
-  readonly duplicates: Char[] = [];
+  readonly duplicates: Duplicate[] = [];
   /** By client, in the order of their clocks. */
   readonly #copies = new Map<number, Copy[]>();
   /** For each client and clock, whether a copy of that character has been read. */
@@ -238,9 +241,11 @@ class Reader implements Stored {
     const copied = this.#copied.get(client) ?? new Uint8Array(Y.getState(this.doc.store, client));
     this.#copied.set(client, copied);
     const flags = copied.subarray(clock, clock + run.text.length);
-    if (!flags.includes(1)) this.#segment.runs.push(run);
-    else
-      for (const [at, char] of charsOf([run]).entries()) (flags[at] ? this.duplicates : this.#segment.runs).push(char);
+    const segment = this.#segment;
+    for (const [at, part] of (flags.includes(1) ? charsOf([run]) : [run]).entries()) {
+      if (flags[at]) this.duplicates.push({ ...part, segment, index: segment.runs.length });
+      else segment.runs.push(part);
+    }
     flags.fill(1);
   }
 }

@@ -17,6 +17,7 @@ import {
 } from "../binding/stored.js";
 import { CUT } from "../names.js";
 import { typistOf } from "./displaced.js";
+import { inSecondCopies } from "./second-copies.js";
 import { change, strandedRuns } from "./stranded.js";
 import { type Anchor, findStrays, type Stray } from "./surroundings.js";
 
@@ -62,15 +63,16 @@ export function followErasures(doc: Y.Doc): void {
 
 function movesOf(doc: Y.Doc): Move[] {
   const hidden = strandedRuns(doc);
-  if (hidden.size === 0) return [];
+  if (hidden.size + layoutOf(doc).stored.duplicates.length === 0) return [];
   const copies = new Map<string, Place>();
   for (const box of layoutOf(doc).textBlocks)
     for (const { id, origin, marks } of charsOf(runsIn(box).filter((run) => keyOf(run.id) !== keyOf(run.origin))))
       copies.set(keyOf(origin), { id, marks, box });
   if (copies.size === 0) return [];
-  const strays = findStrays(doc).filter(({ runs }) => runs.every((run) => hidden.has(run)));
+  const leftBehind = inSecondCopies(doc, copies).filter(({ runs }) => !runs.some((run) => hidden.has(run)));
+  const strays = hidden.size > 0 ? findStrays(doc).filter(({ runs }) => runs.every((run) => hidden.has(run))) : [];
   for (const run of strays.flatMap(({ runs }) => runs)) hidden.delete(run);
-  return [...strays, ...inRemovedBlocks(doc, hidden)].flatMap((stray) => {
+  return [...strays, ...inRemovedBlocks(doc, hidden), ...leftBehind].flatMap((stray) => {
     const moves = stray.anchors.flatMap((anchor): Move | never[] => {
       const places = originsOf(anchor).map((origin) => copies.get(origin));
       const distance = places.findIndex(Boolean);

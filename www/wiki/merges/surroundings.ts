@@ -77,7 +77,7 @@ function* suspects(lines: Line[], causality: Causality): Generator<{ index: numb
   }
 }
 
-function takeWhile<T>(items: Iterable<T>, fits: (item: T) => boolean): T[] {
+export function takeWhile<T>(items: Iterable<T>, fits: (item: T) => boolean): T[] {
   const taken: T[] = [];
   for (const item of items) {
     if (!fits(item)) break;
