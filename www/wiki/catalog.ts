@@ -31,7 +31,16 @@ export const hasPrefix = ({ lane, formerLanes }: Page, prefix: string): boolean 
 
 export type NewPage = Pick<Page, "lane" | "room" | "title" | "parent"> & Partial<Pick<Page, "isArchived" | "movedTo" | "isWritten" | "order" | "formerLanes">>;
 
+/** What a move has copied of a page. */
+export interface Copied {
+  /** The lane of the old space's tree, which a restore changes. */
+  tree: string;
+  state: [client: number, clock: number][];
+}
+
 export const UNTITLED = "Untitled";
+
+const COPIED = "moved-pages";
 
 /** The fields that decide where a page is in the tree. */
 const SHAPE = ["parent", "order", "archived", "room", "movedTo"];
@@ -79,9 +88,14 @@ export class Catalog {
     return [...this.#byLane.values()];
   }
 
-  /** `all`, and the pages that have left for another space. */
+  /** The pages that have left for another space. */
+  get departed(): Page[] {
+    this.#build();
+    return [...this.#departed.values()];
+  }
+
   get entries(): Page[] {
-    return [...this.all, ...this.#departed.values()];
+    return [...this.all, ...this.departed];
   }
 
   /** Also finds a page that has left. */
@@ -217,8 +231,15 @@ export class Catalog {
     return this.entries.filter(({ lane }) => this.#pages.get(lane)?.get("departing") === move);
   }
 
-  finishDeparture(lane: string): void {
-    this.#pages.get(lane)?.delete("departing");
+  finishDeparture(lane: string, copied: Copied): void {
+    this.doc.transact(() => {
+      this.#pages.get(lane)?.delete("departing");
+      this.doc.getMap<Copied>(COPIED).set(lane, copied);
+    });
+  }
+
+  copied(lane: string): Copied | undefined {
+    return this.doc.getMap<Copied>(COPIED).get(lane);
   }
 
   /** The title of a moved page, if it was changed here after the copy. */

@@ -23,6 +23,7 @@ import type { Found } from "./search.js";
 import { hasStatus, Service } from "./service.js";
 import { resumeMove } from "./sharing/destinations.js";
 import { showToGuest } from "./sharing/guest-view.js";
+import { handOver } from "./sharing/hand-over.js";
 import { LateEdits } from "./sharing/late-edits.js";
 import { showUnfinishedMoves } from "./sharing/move-notes.js";
 import { openShare } from "./sharing/share-dialog.js";
@@ -54,6 +55,7 @@ class Wiki {
   /** The view of the space on screen. */
   #view: PageView | undefined;
   #recent: string[] = [];
+  #isHandingOver = false;
 
   constructor(
     private readonly membership: Membership,
@@ -122,13 +124,25 @@ class Wiki {
 
   /** The page that the address names may arrive after the wiki has opened, or move to another space. */
   #followPage(): void {
+    const view = this.#view;
+    if (document.body.dataset["state"] === "failed" || view?.page?.hasLeft === false) return;
+    if (!view?.isWriting) this.#showNewPlace();
+    else if (!this.#isHandingOver) {
+      this.#isHandingOver = true;
+      handOver(this.#spaces, view, () => this.#showNewPlace())
+        .catch(showError)
+        .finally(() => (this.#isHandingOver = false));
+    }
+  }
+
+  #showNewPlace(): PageView | undefined {
     const page = this.#view?.page;
-    if (document.body.dataset["state"] === "failed" || (page && !page.hasLeft)) return;
     if (page && !parseAddress(location.hash)) history.replaceState(history.state, "", addressOf(page));
     this.#go();
     if (page && this.#view?.page?.hasLeft === false) showNote("action", `This page has just moved to ${this.#view.workspace.space.name}.`);
     // The page's new space may be new to this member too.
     if (page && !this.#view?.page) this.membership.refresh().catch(showError);
+    return this.#view;
   }
 
   /** Opens the page that the address names, or the first page of its space. */

@@ -27,6 +27,8 @@ interface Memory {
   renamed: string[];
   /** The pages that moved before this browser's last edits to them were sent. */
   late: string[];
+  /** For each moved page, the size of the late edits that its old lane took and that need no more care. */
+  settled: Record<string, number>;
   /** The demo's unfinished move to another wiki. */
   move: { page: string; node: string };
   start: Start;

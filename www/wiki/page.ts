@@ -75,6 +75,19 @@ export class PageView {
     return this.#isMissing;
   }
 
+  /** Whether the caret is in the text or in the new comment. A page that moves meanwhile stays editable. */
+  get isWriting(): boolean {
+    const { editor } = this;
+    if (!editor?.isEditable) return false;
+    return editor.view.hasFocus() || document.activeElement === byTestId("comment-text");
+  }
+
+  /** Makes a page that has moved read-only. */
+  endWriting(): void {
+    this.editor?.setEditable(false, false);
+    this.#draw();
+  }
+
   get authors(): Authors | null {
     return this.#open?.authors ?? null;
   }
@@ -85,7 +98,7 @@ export class PageView {
 
   open(lane: string): void {
     this.close();
-    const { membership, tree, files } = this.workspace;
+    const { membership, tree, files, catalog, space } = this.workspace;
     const provider = this.workspace.page(lane);
     const [doc, where, article] = [provider.doc, byTestId("text"), byTestId("article")];
     byTestId("blank").hidden = true;
@@ -103,7 +116,8 @@ export class PageView {
     drawPressed(editor);
     new History(doc).record(editor, () => membership.me.name);
     const authors = new Authors(provider, membership.directory);
-    for (const former of this.workspace.catalog.page(lane)?.formerLanes ?? []) membership.drafts.follow(former, lane);
+    if (space.mayWrite)
+      for (const former of catalog.page(lane)?.formerLanes ?? []) membership.drafts.follow(former, lane);
     const comments = new Comments(provider, editor, authors, () => membership.me, membership.drafts, lane);
     this.#open = { lane, editor, authors, comments, release: this.workspace.library.hold("shown", lane) };
     this.#loading = setTimeout(() => {
@@ -160,7 +174,8 @@ export class PageView {
       element("li", { "aria-current": "page" }, element("bdi", {}, page.title)),
     );
 
-    const isReadOnly = page.isArchived || page.movedTo !== null || !space.mayWrite;
+    const isClosed = page.hasLeft ? !this.isWriting : page.movedTo !== null;
+    const isReadOnly = page.isArchived || isClosed || !space.mayWrite;
     const isMissing = this.#lacksText();
     if (editor.isEditable === (isReadOnly || isMissing)) editor.setEditable(!editor.isEditable, false);
     this.#isMissing = isMissing;
@@ -177,7 +192,7 @@ export class PageView {
           `${page.isArchiveRoot ? "This page" : "A page above this one"} is archived.${space.mayWrite ? " Use the page menu to restore this page." : ""}`,
       );
     } else if (page.hasLeft) {
-      showNote("page", "This is your copy from before the move.");
+      showNote("page", isClosed && "This is your copy from before the move.");
     } else {
       const link = /^(https?:|\/)/.test(page.movedTo) && element("a", { href: page.movedTo }, "Open it there");
       showNote("page", "This page has moved to another wiki. ", link);

@@ -36,6 +36,9 @@ export interface Displaced {
 type IdSet = ReturnType<typeof Y.createDeleteSet>;
 
 const keyOf = ({ client, clock }: Y.ID): string => `${client}.${clock}`;
+/** A typist is named by this many digits of their key. */
+export const MEMBER_DIGITS = 12;
+
 export const typistOf = (doc: Y.Doc, client: number): string | undefined =>
   doc.getMap<string>(TYPISTS).get(String(client));
 const parentOf = (item: Y.Item): Y.Item | null => (item.parent as Y.AbstractType<unknown>)._item;

@@ -8,7 +8,7 @@ import { History, type Version } from "../history/versions.js";
 import { showError, showNote } from "../note.js";
 import { addressOf } from "../route.js";
 import type { Workspace } from "../workspace.js";
-import type { Displaced } from "./displaced.js";
+import { type Displaced, MEMBER_DIGITS } from "./displaced.js";
 import { keepDisplaced } from "./keep.js";
 import { putBack } from "./put-back.js";
 import { discardStranded, showStranded } from "./stranded.js";
@@ -16,7 +16,6 @@ import { openUnsentPages } from "./unsent.js";
 
 /** The keys of the displaced texts that need no note any more. */
 const SETTLED = "settled";
-const MEMBER_DIGITS = 12;
 const CAUSES: Record<Displaced["kind"], string> = {
   text: " was changed elsewhere while you wrote, and this text was removed.",
   title: " was renamed elsewhere at the same time, and your title was replaced.",

@@ -9,15 +9,17 @@ import { action, confirmAction } from "../dialog.js";
 import { FileIndex } from "../files/file-index.js";
 import { showNote } from "../note.js";
 import { addressOf } from "../route.js";
-import type { Located, OpenSpaces } from "../spaces/open-spaces.js";
+import type { OpenSpaces } from "../spaces/open-spaces.js";
 import type { Workspace } from "../workspace.js";
 import { filesOfPage } from "./page-files.js";
+import { ReopenedPages } from "./reopened-pages.js";
 
 const ROUND_MS = 500;
 const RETRY_MS = 10_000;
 
 export class LateEdits {
   readonly #files: FileIndex;
+  readonly #reopened: ReopenedPages;
 
   constructor(
     private readonly spaces: OpenSpaces,
@@ -25,6 +27,7 @@ export class LateEdits {
   ) {
     const { catalog, tree } = workspace;
     this.#files = new FileIndex(tree.doc);
+    this.#reopened = new ReopenedPages(workspace);
     catalog.onRename = (lane) => this.#note("renamed", lane, true);
     void this.#run();
   }
@@ -40,25 +43,22 @@ export class LateEdits {
   }
 
   async #round(): Promise<void> {
+    for (const lane of await this.#reopened.find()) this.#note("late", lane, true);
     const { lateEdits, space } = this.workspace;
     for (const { lane } of lateEdits) this.#note("late", lane, true);
-    const stranded = lateEdits.filter((page) => this.spaces.isListed && !this.#copyOf(page.lane));
-    showNote(`moved ${space.id}`, ...stranded.map((page) => this.#editsNote(page)), ...this.#carryTitles());
+    const stranded = lateEdits.filter((page) => this.spaces.isListed && !this.spaces.findEditable(page.lane));
+    const notes = stranded.map((page) => this.#editsNote(page));
+    showNote(`moved ${space.id}`, ...notes, ...this.#carryTitles(), ...this.#draftNotes());
     for (const page of lateEdits) await this.#carryEdits(page);
     for (const { id, lane } of this.#files.awaited) await this.#carryFile(id, lane);
   }
 
-  /** The page's copy, if this member may edit it. */
-  #copyOf(lane: string): Located | null {
-    const copy = this.spaces.find(lane);
-    return copy?.page.movedTo === null && copy.workspace.space.mayWrite ? copy : null;
-  }
-
   /** The copy has the original's Yjs history, so it takes exactly the edits that it lacks. */
   async #carryEdits({ lane }: Page): Promise<void> {
-    const copy = this.#copyOf(lane);
+    const copy = this.spaces.findEditable(lane);
     const target = copy?.workspace.page(copy.page.lane);
-    if (!target?.synced) return;
+    // The member may still be typing in the old copy.
+    if (!target?.synced || this.workspace.library.isHeld(lane, "shown")) return;
     const original = this.workspace.page(lane);
     await original.whenLoaded;
     Y.applyUpdate(target.doc, Y.encodeStateAsUpdate(original.doc), this);
@@ -70,7 +70,7 @@ export class LateEdits {
 
   async #carryFile(id: string, lane: string): Promise<void> {
     const { files, space } = this.workspace;
-    const copy = space.mayWrite && files.has(id) && this.#copyOf(lane);
+    const copy = space.mayWrite && files.has(id) && this.spaces.findEditable(lane);
     if (!copy) return;
     await copy.workspace.files.copyFrom(files, id);
     if (copy.workspace.files.stored) this.#files.noteDeparture(id, lane, true);
@@ -82,7 +82,7 @@ export class LateEdits {
     if (!tree.synced || !this.spaces.isListed) return [];
     return (space.remembered.get("renamed") ?? []).flatMap((lane) => {
       const title = catalog.lateTitle(lane);
-      const copy = title === null ? null : this.#copyOf(lane);
+      const copy = title === null ? null : this.spaces.findEditable(lane);
       if (title !== null && !copy) return this.#titleNote(lane, title);
       if (title !== null) copy?.workspace.catalog.rename(copy.page.lane, title);
       if (tree.pendingDurable === 0) this.#note("renamed", lane, false);
@@ -92,6 +92,7 @@ export class LateEdits {
 
   async #discard(lane: string): Promise<void> {
     await this.workspace.page(lane).discardEdits();
+    this.#reopened.settle(lane);
     this.#note("late", lane, false);
   }
 
@@ -106,6 +107,26 @@ export class LateEdits {
     }
     // The old copy of a page shows only while it has such edits.
     if (list === "late") this.spaces.dispatchEvent(new Event("change"));
+  }
+
+  /** Quotes the half-written comments that cannot follow their page. */
+  #draftNotes(): HTMLElement[] {
+    const { catalog, membership } = this.workspace;
+    const { drafts } = membership;
+    if (!this.spaces.isListed || catalog.departed.length === 0) return [];
+    return drafts.keys().flatMap((key) => {
+      const [lane = ""] = key.split(" ");
+      const page = catalog.page(lane);
+      if (!page?.hasLeft || this.spaces.findEditable(lane)) return [];
+      const discard = action("Discard my comment", { class: "plain" }, async () => drafts.set(key, null));
+      return element(
+        "span",
+        { class: "displaced" },
+        `${page.title} moved before you sent this comment. `,
+        element("q", { tabindex: "0", dir: "auto" }, drafts.get(key)?.text ?? ""),
+        element("span", { class: "buttons" }, discard),
+      );
+    });
   }
 
   #titleNote(lane: string, title: string): HTMLElement {

@@ -6,7 +6,8 @@ import { moveDocument } from "remuda/admin";
 import { lanesOf } from "remuda/yjs";
 import * as Y from "yjs";
 import { sha256 } from "../bytes.js";
-import type { Page } from "../catalog.js";
+import type { Copied, Page } from "../catalog.js";
+import { TREE } from "../names.js";
 import { addressOf } from "../route.js";
 import { filesOfPage } from "./page-files.js";
 import { roomOf, type SpaceClient, unlessStuck } from "./space-client.js";
@@ -69,9 +70,10 @@ async function movePage(source: SpaceClient, target: SpaceClient, move: Move, pa
   const clients = { from: source.remuda, to: target.remuda };
   await moveDocument({ ...clients, document: roomOf(page), as: copy.room, redirect, ...(include && { include }) });
   // Members may have added files until the lane was closed.
-  await copyFiles(source, target, page);
+  const { state } = await copyFiles(source, target, page);
   await target.saveTree();
-  source.catalog.finishDeparture(page.lane);
+  const { document: tree } = await lanesOf(source.remuda, TREE);
+  source.catalog.finishDeparture(page.lane, { tree, state });
   await source.saveTree();
 }
 
@@ -80,7 +82,7 @@ async function copyFiles(
   source: SpaceClient,
   target: SpaceClient,
   page: Page,
-): Promise<{ include: Uint8Array | null; isWritten: boolean }> {
+): Promise<{ include: Uint8Array | null; isWritten: boolean; state: Copied["state"] }> {
   const { doc } = await source.read(page);
   try {
     for (const { id } of filesOfPage(doc)) {
@@ -88,7 +90,8 @@ async function copyFiles(
       source.files.noteDeparture(id, page.lane, isCopied);
     }
     const isWritten = doc.store.clients.size > 0;
-    return { include: isWritten && page.room !== null ? null : Y.encodeStateAsUpdate(doc), isWritten };
+    const state = [...Y.decodeStateVector(Y.encodeStateVector(doc))];
+    return { include: isWritten && page.room !== null ? null : Y.encodeStateAsUpdate(doc), isWritten, state };
   } finally {
     doc.destroy();
   }

@@ -66,6 +66,12 @@ export class OpenSpaces extends EventTarget {
     return found.sort((left, right) => right.page.formerLanes.length - left.page.formerLanes.length)[0] ?? null;
   }
 
+  /** Finds the copy of a moved page, if this member may edit it. */
+  findEditable(lane: string): Located | null {
+    const copy = this.find(lane);
+    return copy?.page.movedTo === null && copy.workspace.space.mayWrite ? copy : null;
+  }
+
   /** Finds the entry that a page has left behind. */
   findDeparted(prefix: string): Located | null {
     for (const { workspace } of this.all) {

@@ -72,7 +72,7 @@ export class Space {
   /** Deletes the search index and the wiki's notes. The package keeps its encrypted copy until the sign-out. */
   async forget(): Promise<void> {
     await deletePageIndex(this.storageName);
-    this.remembered.delete("images", "unsent", "renamed", "late", "addresses", "hasUnsent");
+    this.remembered.delete("images", "unsent", "renamed", "late", "settled", "addresses", "hasUnsent");
   }
 
   /** A private space's refusal concerns the whole wiki only if the server has refused the session too. */

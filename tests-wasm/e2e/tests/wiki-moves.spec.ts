@@ -1,0 +1,91 @@
+/** A teammate's work on a page that moves to another space. */
+import { cpSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { expect, SCREENS } from "../support/test.js";
+import type { Member } from "../support/wiki.js";
+import { beginMove, createSpace, MOVE, moveTo } from "../support/wiki-spaces.js";
+import { test as withTeam } from "../support/wiki-team.js";
+
+/** All three have the page Pay open. Cy is not in the space Board. */
+const test = withTeam.extend<{ people: Record<"ada" | "ben" | "cy", Member> }>({
+  people: async ({ team }, use) => {
+    const ada = await team.join("Ada", team.ownerLink);
+    const ben = await team.join("Ben", await ada.invite());
+    const cy = await team.join("Cy", await ada.invite());
+    await createSpace(ada, "Board", { Ben: "editor" });
+    await ada.addPage("Pay", "Before the move.");
+    for (const member of [ben, cy]) {
+      await member.page.goto(ada.page.url());
+      await member.sees("Before the move.");
+    }
+    await use({ ada, ben, cy });
+  },
+});
+
+test.describe.configure({ timeout: 600_000 });
+test.use({ actionTimeout: 60_000 });
+
+test("a teammate types through a move, and an outsider keeps a half-written comment", async ({ people }) => {
+  const { ada, ben, cy } = people;
+  await cy.part("comment-text").fill("I was about to say");
+  let typed = "Counting:";
+  await ben.write(typed);
+  await beginMove(ada, "Board");
+  for (let count = 0, rest = 3; rest > 0; count++) {
+    await ben.page.keyboard.type(` ${count}`, { delay: 100 });
+    typed += ` ${count}`;
+    if ((await ben.part("crumbs").textContent()).includes("Board")) rest--;
+  }
+  await ada.part("moved").click(MOVE);
+  await expect.soft(ada.editor).toContainText(typed);
+  await ben.verified();
+  await expect(cy.part("note")).toContainText("I was about to say");
+  for (const width of [390, 1280]) {
+    await cy.page.setViewportSize({ width, height: 800 });
+    await cy.page.screenshot({ path: `${SCREENS}/wiki-moved-comment-${width}.png` });
+  }
+  await cy.page.getByRole("button", { name: "Discard my comment" }).click();
+  await expect(cy.part("note")).toBeHidden();
+});
+
+test("offline edits outlast a move and a restore that opens the old lane again", async ({ people, team, programs }) => {
+  const { ada, ben, cy } = people;
+  const address = ada.page.url();
+  for (const [name, member] of Object.entries({ Ben: ben, Cy: cy })) {
+    await member.context.setOffline(true);
+    await member.write(`${name} was offline.`);
+    await expect(member.part("badge-text")).toHaveText("Offline, saved here");
+    await member.page.goto("about:blank");
+    await member.context.setOffline(false);
+  }
+  const data = join(programs.folder, "data");
+  await team.stop();
+  cpSync(data, `${data}-copy`, { recursive: true });
+  await team.start();
+  await ada.page.reload();
+  await ada.connected();
+  await moveTo(ada, "Board");
+  await ada.write("After the move.");
+  await ada.verified();
+  await ada.page.goto("about:blank");
+
+  await team.stop();
+  rmSync(data, { recursive: true });
+  cpSync(`${data}-copy`, data, { recursive: true });
+  await team.startProvider();
+  expect(await team.recover("--yes")).toMatchObject({ code: 0 });
+  await team.startServer();
+  // Ben's edit is saved before anybody brings the news of the move. Cy's comes after it.
+  for (const member of [ben, ada]) {
+    await member.page.goto(address);
+    await expect(() => member.connected()).toPass(MOVE);
+  }
+  await cy.page.goto(address);
+  await ben.sees("After the move.");
+  await expect.soft(ada.editor).toContainText("Ben was offline.");
+  await expect(cy.part("late-edits")).toBeVisible();
+  await cy.sees("Cy was offline.");
+  await cy.part("discard-late-edits").click();
+  await cy.part("accept").click();
+  await expect(cy.part("blank")).toContainText("This page has moved");
+});

@@ -1,0 +1,50 @@
+/** A member who is writing when their page moves continues in the old copy, until the new one can take over. */
+import * as Y from "yjs";
+import { byTestId } from "../../shared/dom.js";
+import { shownLayout } from "../binding/binding.js";
+import { bookmarksAt, positionOf } from "../binding/bookmarks.js";
+import type { PageView } from "../page.js";
+import type { OpenSpaces } from "../spaces/open-spaces.js";
+
+const POLL_MS = 100;
+
+/** `show` opens the page at its new place, and returns the view on screen. */
+export async function handOver(spaces: OpenSpaces, view: PageView, show: () => PageView | undefined): Promise<void> {
+  const { editor, page, workspace } = view;
+  if (!editor || !page) return;
+  // The page's new space may be new to this member too.
+  await workspace.membership.refresh();
+  for (; view.editor === editor; await new Promise((resolve) => setTimeout(resolve, POLL_MS))) {
+    const copy = spaces.findEditable(page.lane);
+    const target = copy?.workspace.page(copy.page.lane);
+    if (editor.view.composing || !(target ? target.synced : spaces.isListed)) continue;
+    if (target && workspace.hasUnsent(page.lane))
+      Y.applyUpdate(target.doc, Y.encodeStateAsUpdate(workspace.page(page.lane).doc), view);
+    const restoreCaret = rememberCaret(view);
+    view.endWriting();
+    restoreCaret(show());
+    return;
+  }
+}
+
+/** The returned function gives another view the caret of the text, or that of the new comment. */
+function rememberCaret({ editor }: PageView): (next: PageView | undefined) => void {
+  const comment = (): HTMLTextAreaElement => byTestId("comment-text");
+  const isInComment = document.activeElement === comment();
+  const { selectionStart, selectionEnd } = comment();
+  const { scrollTop } = byTestId("page");
+  const bookmarks = editor?.view.hasFocus() && bookmarksAt(shownLayout(editor), editor.state.selection);
+  return (next) => {
+    if (!next?.editor?.isEditable) return;
+    byTestId("page").scrollTop = scrollTop;
+    if (isInComment) {
+      comment().focus();
+      comment().setSelectionRange(selectionStart, selectionEnd);
+    } else if (bookmarks) {
+      const layout = shownLayout(next.editor);
+      const to = positionOf(layout, bookmarks.head) ?? layout.size;
+      next.editor.commands.setTextSelection({ from: positionOf(layout, bookmarks.anchor) ?? to, to });
+      next.editor.view.focus();
+    }
+  };
+}
