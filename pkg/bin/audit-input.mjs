@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { pipeline } from "node:stream/promises";
 
+import { isExport } from "remuda/inspect";
 import { isRecording } from "remuda/verify";
 
 import { MAX_OBJECT_BYTES } from "../dist/verify/bytes.js";
@@ -63,12 +64,31 @@ export async function openFile(path) {
   return { name: entry ? path : "standard input", blob: await openAsBlob(copy) };
 }
 
-/** Opens files and folders. A folder's other files are skipped, unless they are named like recordings. @type {(paths: string[]) => Promise<{ inputs: Input[], skipped: string[] }>} */
+/** The last export. Only recordings may follow it, or last year's file would be audited in place of a damaged new one. @type {(inputs: Input[]) => Promise<Input | undefined>} */
+async function lastExport(inputs) {
+  const index = (await Promise.all(inputs.map(({ blob }) => isExport(blob)))).lastIndexOf(true);
+  if (index < 0) return undefined;
+  for (const { name, blob } of inputs.slice(index + 1))
+    if (!(await isRecording(blob, "")))
+      throw new TypeError(`${name} is not an export or a recording. Name the new export last, and uncompressed`);
+  return inputs[index];
+}
+
+/**
+ * Opens files and folders. A folder's other files are skipped, unless they are named like recordings.
+ * Beside a named export, which is the `audited` one, a folder's exports count too.
+ * @type {(paths: string[]) => Promise<{ inputs: Input[], skipped: string[], audited: Input | undefined }>}
+ */
 export async function openAll(paths) {
   const [inputs, skipped] = [/** @type {Input[]} */ ([]), /** @type {string[]} */ ([])];
+  const files = /** @type {Map<string, Input>} */ (new Map());
+  for (const path of new Set(paths))
+    if (path === "-" || !(await stat(path)).isDirectory()) files.set(path, await openFile(path));
+  const audited = await lastExport(paths.flatMap((path) => files.get(path) ?? []));
   for (const path of new Set(paths)) {
-    if (path === "-" || !(await stat(path)).isDirectory()) {
-      inputs.push(await openFile(path));
+    const file = files.get(path);
+    if (file) {
+      inputs.push(file);
       continue;
     }
     const before = inputs.length;
@@ -77,10 +97,10 @@ export async function openAll(paths) {
       // A killed `remuda watch` can leave a partial file. Its records are recorded again.
       if (/^\.\d+\.partial$/.test(entry) || !(await stat(name)).isFile()) continue;
       const input = await openFile(name);
-      if (await isRecording(input.blob, entry)) inputs.push(input);
+      if ((audited && (await isExport(input.blob))) || (await isRecording(input.blob, entry))) inputs.push(input);
       else skipped.push(name);
     }
     if (inputs.length === before) throw new TypeError(`the folder ${path} has no audit files`);
   }
-  return { inputs, skipped };
+  return { inputs, skipped, audited: audited ?? (await lastExport(inputs)) };
 }

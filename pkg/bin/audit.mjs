@@ -2,10 +2,10 @@
 /** Audits recordings, and evidence of feeds and broadcasts. */
 import { createHash } from "node:crypto";
 import { mkdir, writeFile } from "node:fs/promises";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 
-import { exportFork, isExport } from "remuda/inspect";
+import { exportFork } from "remuda/inspect";
 import { auditTogether, summarize } from "remuda/verify";
 
 import { addAuthors, authorLines } from "./audit-authors.mjs";
@@ -48,15 +48,14 @@ export async function run(args) {
   });
   if (positionals.length === 0) throw new TypeError(USAGE);
   const trust = await trustRoot(values);
-  const { inputs, skipped } = await openAll(positionals);
+  const { inputs, skipped, audited } = await openAll(positionals);
   const [blobs, names] = [inputs.map(({ blob }) => blob), inputs.map(({ name }) => name)];
-  for (const input of [...inputs].reverse()) {
-    if (!(await isExport(input.blob))) continue;
+  if (audited) {
     if (values.evidence || values.authors)
-      throw new TypeError(`${input.name} is an export. Audit it without --evidence or --authors`);
-    for (const name of skipped) console.error(`remuda: skipped ${printable(name)}, which is not a recording`);
-    const earlier = inputs.filter((other) => other !== input);
-    return runExportAudit(input.blob, earlier, trust, values);
+      throw new TypeError(`${audited.name} is an export. Audit it without --evidence or --authors`);
+    for (const name of skipped) console.error(`remuda: skipped ${printable(name)}, which is no export or recording`);
+    const earlier = inputs.filter(({ name }) => resolve(name) !== resolve(audited.name));
+    return runExportAudit(audited.blob, earlier, trust, values);
   }
   const misplaced = Object.keys(EXPORT_OPTIONS).find((name) => name in values);
   if (misplaced) throw new TypeError(`--${misplaced} needs a file of \`remuda export\`, and ${names[0]} is not one`);

@@ -138,6 +138,14 @@ test("the command compares the last export with the files before it", () => {
   const beside = (name: string) => remuda(["audit", join(folder, "first-year.export"), join(folder, name), ...keys]);
   expect(beside("second-year.export")).toMatchObject({ status: 0, stdout: expect.stringContaining("unchanged since") });
   expect(beside("rewritten.export")).toMatchObject({ status: 1, stdout: expect.stringContaining("cracked valve") });
+  const besideFolder = remuda(["audit", folder, join(folder, "rewritten.export"), ...keys]);
+  expect(besideFolder).toMatchObject({ status: 1, stdout: expect.stringContaining("cracked valve") });
+  expect(besideFolder.stdout).not.toMatch(/Earlier file \d: .*rewritten\.export/);
+  const years = ["first-year.export", "second-year.export", "keys.json"].map((name) => join(folder, name));
+  expect(remuda(["audit", ...years, ...keys])).toMatchObject({
+    status: 3,
+    stderr: expect.stringContaining("keys.json is not an export"),
+  });
 });
 
 test("an export of another stream is not compared", async () => {
