@@ -73,6 +73,7 @@ for (const kind of ["fast", "standard"] as const) {
     expect(await compare(second, first)).toMatchObject(CONTINUES);
     expect(await compare(second, ...recordings)).toMatchObject(CONTINUES);
     expect(await compare(first, second)).toMatchObject(incomparable("wrong order"));
+    expect((await compare(first, first)).notices.join()).toMatch("reaches no further");
 
     team.provider.restart(backup);
     const short = await save();
@@ -109,7 +110,9 @@ for (const kind of ["fast", "standard"] as const) {
         entries: 0,
       });
       expect(await compare(await save({ lanes, from: newYear }), first)).toMatchObject(CONTINUES);
-      expect(await compare(await save({ lanes, from: later }), first)).toMatchObject(incomparable("starts after"));
+      expect(await compare(await save({ lanes, from: later }), first)).toMatchObject(
+        incomparable("between them in turn"),
+      );
     }
     const resumed = await save({ after: recording.file });
     expect(await compare(resumed, recording)).toMatchObject({ ...CONTINUES, entries: 2 });
@@ -122,12 +125,14 @@ for (const kind of ["fast", "standard"] as const) {
   test(`${kind}: a restored log is named as a copy, and its loss is found`, async (world) => {
     const { team, write, save, compare } = await startPlant(world, { class: kind });
     const from = new Date(world.now);
+    const empty = await save();
     await write(["pass", "worn seal"]);
     const to = new Date(world.now);
     const kept = await save();
     const keptAll = await save({ lanes: "all" });
     const backup = team.provider.folder.copy();
     await write(["cracked valve"]);
+    await write(["leak"], "incidents");
     const longer = await save();
     team.provider.restart(backup);
     await team.server.imports.admin.recoverStream({ ...team.owner, confirm: () => true });
@@ -142,9 +147,37 @@ for (const kind of ["fast", "standard"] as const) {
     expect(await compare(copy, kept)).toMatchObject(CONTINUES);
     expect(await compare(await save({ lanes: "all" }), keptAll)).toMatchObject(CONTINUES);
     expect((await compare(copy, keptAll)).headline).toMatch("the compared part unchanged");
-    expect(await compare(copy, longer)).toMatchObject({ result: "violations", comparisons: [{ earlierEntry: 3 }] });
+    expect(await compare(copy, longer)).toMatchObject({
+      result: "violations",
+      comparisons: [{ earlierEntry: 3, text: expect.stringMatching(/lost in a restore\.$/) }],
+    });
+    expect(await compare(copy, empty)).toMatchObject(incomparable("no entry to find"));
+    const lostLane = await save({ lanes: ["incidents"] });
+    expect(lostLane.headline).toMatch("never used in that copy");
+    expect(lostLane.notices.join()).toMatch("The original may have had records there");
     await write(["repaired"]);
     expect(await compare(await save({ after: copy.file }), copy)).toMatchObject({ ...CONTINUES, texts: ["repaired"] });
+  });
+
+  test(`${kind}: a late export is dated by its claim, and expiry hides no mistyped lane`, async (world) => {
+    const plain = { class: kind, authors: false, encrypted: false, config: { retentionMs: 24 * HOUR_MS } };
+    const { team, write, save, compare } = await startPlant(world, plain);
+    await write(["last year"]);
+    const to = new Date(world.now);
+    await world.skip(2 * HOUR_MS);
+    await write(["this year"]);
+    const late = await save({ to });
+    const { headline, comparisons } = await compare(await save(), late);
+    expect(headline).toMatch(/unchanged since .* for entries before /);
+    expect(comparisons[0].through).toBe(to.toISOString());
+    expect(Date.parse(comparisons[0].since)).toBeGreaterThan(to.getTime() + HOUR_MS);
+
+    await world.skip(48 * HOUR_MS);
+    await world.eventually(async () => expect((await team.admin.usage()).recordBytes).toBe(0));
+    await write(["retained"]);
+    expect(await compare(await save(), late)).toMatchObject(incomparable("have expired"));
+    const { notices } = await save({ lanes: ["inspections", "inspectoins"], from: new Date(world.now) });
+    expect(notices.join(" ")).toMatch(/in "inspectoins", and there may never have been one.* in "inspections"\./);
   });
 
   test(`${kind}: a step of the provider's clock hides no entry, and a backdated entry is found`, async (world) => {

@@ -64,6 +64,12 @@ export class Catalog {
     return { number: firstNumber + part, text: facts.join(", ") };
   }
 
+  /** A lane without a name may be a document too. */
+  mayBeInDocument(index: number): boolean {
+    const { lane } = this.#rows[index] as Row;
+    return this.names.get(lane)?.isDocument ?? this.header.isFast;
+  }
+
   /** The ids that this file's lanes have in a copy, as far as they can be derived. */
   async lanesIn(copy: Catalog): Promise<Record<string, string>> {
     const lanes = { [DEFAULT_LANE]: DEFAULT_LANE };

@@ -11,7 +11,10 @@ export const OBSTACLES: Record<Obstacle, string> = {
   "other-signer": "The earlier file has signatures that this export's provider key did not make.",
   "recorded-original": "The log was copied after the recording. Only an export can be compared with a copy.",
   "nothing-shared": "The files have no records of the same lanes. Ask for an export of the earlier file's lanes.",
-  gap: "This export starts after the earlier file ends. Ask for one that is made with --after that file, or without --from.",
+  "no-originals":
+    "The log was copied since, and the earlier file has no entry to find in the copy. Add an older export.",
+  gap: "This export starts after the earlier file ends. Audit the exports between them in turn, or ask for one that is made with --after that file.",
+  "expired-gap": "The records that follow the earlier file have expired, or were left out.",
   "ends-earlier":
     "This export ends before the earlier file does. Either the files are in the wrong order, or the log has lost its end.",
   "partial-copy":
@@ -26,15 +29,16 @@ export function comparisonOf(outcome: Outcome, earlier: Catalog | undefined, lat
   if (outcome.result === "differs") return differenceOf(outcome, earlier, later);
   if (outcome.result === "incomparable")
     return { result: outcome.result, text: `The files cannot be compared. ${OBSTACLES[outcome.obstacle]}` };
-  const { result, sinceMs, isPartial, late } = outcome;
+  const { result, sinceMs, madeMs, isPartial, late } = outcome;
   const sentences = present(
     `This export continues the earlier ${earlier ? "export" : "recording"}, which confirms the log up to ${time(sinceMs)}.`,
+    madeMs !== null && `That file was made only at ${time(madeMs)}, so it cannot show a change before then.`,
     isCopy(earlier, later) && "The copies have the content, the authors and the order of that file's entries.",
     late > 0 &&
       `That file lacks ${count(late)} with a signed date in its period. Authors can send entries late, and the owner can add them to a copy.`,
     isPartial && "The files cover different lanes or periods, and only their common part is confirmed.",
   );
-  return { result, text: sentences.join(" "), since: isoDate(sinceMs), isPartial };
+  return { result, text: sentences.join(" "), through: isoDate(sinceMs), since: isoDate(madeMs ?? sinceMs), isPartial };
 }
 
 const isCopy = (earlier: Catalog | undefined, later: Catalog): boolean =>
@@ -43,6 +47,7 @@ const isCopy = (earlier: Catalog | undefined, later: Catalog): boolean =>
 function differenceOf(found: Difference, earlier: Catalog | undefined, later: Catalog): ExportComparison {
   const old = found.earlier === null ? undefined : earlier?.describe(found.earlier, later, found.later);
   const now = found.later === null ? undefined : later.describe(found.later, earlier, found.earlier);
+  const mayBeDeleted = !now && found.earlier !== null && earlier?.mayBeInDocument(found.earlier) === true;
   const isSigned = found.fork !== null || found.atMs !== null;
   const first = "The first entry that differs is entry";
   const sentences = present(
@@ -56,7 +61,8 @@ function differenceOf(found: Difference, earlier: Catalog | undefined, later: Ca
     !old &&
       !now &&
       "No entry that both files show differs. An export of more lanes or of the whole period may name one.",
-    isCopy(earlier, later) && copyOf(later.header)?.isRestored !== false && "It was lost or changed in a restore.",
+    isCopy(earlier, later) && copyOf(later.header)?.isRestored !== false && "It may have been lost in a restore.",
+    isCopy(earlier, later) && mayBeDeleted && "A copy leaves out deleted documents.",
   );
   return {
     result: "differs",

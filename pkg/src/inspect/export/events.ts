@@ -90,9 +90,10 @@ export interface Verdict {
     isEndClaimed: boolean;
     isEndDated: boolean;
     hasClockStep: boolean;
-    /** The listed lanes that never had an entry, and the others without one in the file. */
+    /** The listed lanes without an entry in the file: those that never had one, those that had, and the rest. */
     unusedLanes: string[];
     quietLanes: string[];
+    unknownLanes: string[];
     /** The batches in the file, if earlier ones of the period have expired. */
     retained: Retained | null;
   } | null;
@@ -104,7 +105,9 @@ export type Obstacle =
   | "other-signer"
   | "recorded-original"
   | "nothing-shared"
+  | "no-originals"
   | "gap"
+  | "expired-gap"
   | "ends-earlier"
   | "partial-copy"
   | "expired-original"
@@ -121,6 +124,6 @@ export interface Difference {
 }
 
 export type Outcome =
-  | { result: "continues"; sinceMs: number; isPartial: boolean; late: number }
+  | { result: "continues"; sinceMs: number; madeMs: number | null; isPartial: boolean; late: number }
   | Difference
   | { result: "incomparable"; obstacle: Obstacle };

@@ -33,10 +33,19 @@ export function laneText({ header, names }: Findings, id: string): string {
   return label ? `${id.slice(0, ID_DIGITS)}… (${quoted(label)})` : id;
 }
 
+type Confirmation = ExportComparison & { sinceMs: number; throughMs: number };
+
 /** The comparison that confirms most. */
-export function confirmation({ comparisons }: Findings): (ExportComparison & { sinceMs: number }) | undefined {
-  const dated = comparisons.flatMap((it) => (it.since ? { ...it, sinceMs: Date.parse(it.since) } : []));
-  return dated.sort((a, b) => Number(a.isPartial) - Number(b.isPartial) || b.sinceMs - a.sinceMs)[0];
+export function confirmation({ comparisons }: Findings): Confirmation | undefined {
+  const dated = comparisons.flatMap((it) =>
+    it.since && it.through ? { ...it, sinceMs: Date.parse(it.since), throughMs: Date.parse(it.through) } : [],
+  );
+  return dated.sort((a, b) => Number(a.isPartial) - Number(b.isPartial) || b.throughMs - a.throughMs)[0];
+}
+
+function unchangedText({ isPartial, sinceMs, throughMs }: Confirmation): string {
+  const reach = throughMs < sinceMs ? ` for entries before ${time(throughMs)}` : "";
+  return `${isPartial ? "the compared part " : ""}unchanged since ${time(sinceMs)}${reach}`;
 }
 
 export function headline(findings: Findings): string {
@@ -53,10 +62,8 @@ export function headline(findings: Findings): string {
   const unused = coverage?.unusedLanes.length ?? 0;
   const parts = present(
     (entries > 0 ? count(entries) : "no entries") + (isCopy(findings) ? copy : ""),
-    unused > 0 && `${count(unused, "lane", "lanes")} never used`,
-    confirmed
-      ? `${confirmed.isPartial ? "the compared part " : ""}unchanged since ${time(confirmed.sinceMs)}`
-      : "not compared with an earlier file",
+    unused > 0 && `${count(unused, "lane", "lanes")} never used${isCopy(findings) ? " in that copy" : ""}`,
+    confirmed ? unchangedText(confirmed) : "not compared with an earlier file",
   );
   return `Verified: ${parts.join(", ")}`;
 }
@@ -81,20 +88,18 @@ export function problems(findings: Findings): string[] {
 export function notices(findings: Findings): string[] {
   const { header, coverage, fault, comparisons } = findings;
   if (fault || !header || !coverage) return [];
-  const { unusedLanes, quietLanes } = coverage;
-  const lane = (id: string): string => laneText(findings, id);
   const confirmed = confirmation(findings);
+  const isNoNewer = confirmed && coverage.isEndClaimed && (coverage.toMs ?? Infinity) <= confirmed.throughMs;
   const differs = comparisons.some(({ result }) => result === "differs");
   return present(
     !confirmed &&
       !differs &&
       "The provider's operator could have signed another history. Keep this file, so that your next audit can show that it has not changed.",
     confirmed && !differs && `${confirmed.text} Keep this file too, for your next audit.`,
+    isNoNewer && "This export reaches no further than the earlier file. Check that it is the new one.",
     ...(confirmed ? compared(findings, "incomparable") : []),
     ...copyNotices(header, findings),
-    unusedLanes.length > 0 &&
-      `This stream has never had a record in ${unusedLanes.map(lane).join(", ")}. Check the spelling.`,
-    quietLanes.length > 0 && `The file has no entry in ${listed(quietLanes, lane)}.`,
+    ...emptyLaneNotices(coverage, findings),
     !header.terms &&
       !isCopy(findings) &&
       "This file does not say whether the log is a copy. A restore or a migration moves entries out of their period.",
@@ -114,6 +119,19 @@ function compared({ comparisons }: Findings, result: ExportComparison["result"])
     const numbers = comparisons.flatMap((it, index) => (it.text === text ? String(index + 1) : []));
     return comparisons.length > 1 ? `Earlier file ${listed(numbers, String)}: ${text}` : text;
   });
+}
+
+function emptyLaneNotices(coverage: NonNullable<Verdict["coverage"]>, findings: Findings): Sentence[] {
+  const { unusedLanes, quietLanes, unknownLanes } = coverage;
+  const lane = (id: string): string => laneText(findings, id);
+  const unused = unusedLanes.map(lane).join(", ");
+  const unknown = unknownLanes.map(lane).join(", ");
+  return [
+    unused && `This ${isCopy(findings) ? "copy" : "stream"} has never had a record in ${unused}. Check the spelling.`,
+    unused && isCopy(findings) && "The original may have had records there that expired, or were deleted or lost.",
+    unknown && `The file has no entry in ${unknown}, and there may never have been one. Check the spelling.`,
+    quietLanes.length > 0 && `The file has no entry in ${listed(quietLanes, lane)}.`,
+  ];
 }
 
 function copyNotices(header: Header, findings: Findings): Sentence[] {

@@ -82,7 +82,7 @@ function limits(findings: Findings): Sentence[] {
   return [
     "That the entries are true, or that the clocks of the provider and the authors were right.",
     "Anything about other lanes, other times, or entries that the provider never accepted.",
-    `That the provider signed only this history${confirmation(findings) ? " since the earlier file" : ""}. Whoever holds its key could sign another.`,
+    `That the provider signed only this history${confirmation(findings) ? " before you got the earlier file, or after that file's end" : ""}. Whoever holds its key could sign another.`,
     isCopy(findings) &&
       "That the copy has all originals unchanged, unless an earlier export confirms them. The owner signed the copies for their authors.",
     header && !findings.hasSignedTerms && "Whether the stream is a copy of another. Only the exporter says so.",

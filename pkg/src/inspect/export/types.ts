@@ -120,6 +120,8 @@ export interface ExportComparison {
   /** The result in words. It names the first entry that differs, or the reason. */
   text: string;
   /** With `continues`: the date through which the earlier file confirms the log, in ISO 8601. */
+  through?: string;
+  /** With `continues`: the date since which that part is unchanged. It is later if the file was made after its period. */
   since?: string;
   /** With `continues`: some lanes or entries are in only one of the files, and are not confirmed. */
   isPartial?: boolean;

@@ -56,6 +56,8 @@ pub struct Coverage {
     pub spans: BTreeMap<Chain, Span>,
     /// The lanes of which a claim says that they never had a record.
     pub unused: BTreeSet<Bytes32>,
+    /// The lanes for which a claim names a record.
+    claimed_lanes: BTreeSet<Bytes32>,
     /// The date of a fast stream's genesis.
     pub created_ms: Option<u64>,
     /// The dates of the provider's objects do not ascend.
@@ -74,6 +76,7 @@ impl Coverage {
         Self {
             spans: header.chains().into_iter().map(|chain| (chain, Span::EMPTY)).collect(),
             unused: BTreeSet::new(),
+            claimed_lanes: BTreeSet::new(),
             created_ms: None,
             has_clock_step: false,
             claimed: None,
@@ -91,6 +94,7 @@ impl Coverage {
             let head = Head { of_chain, of_stream: claim.head, floor: claim.floor, as_of_ms: claim.as_of_ms };
             Fault::MALFORMED.unless(self.span(chain).head.replace(head).is_none())?;
         }
+        self.claimed_lanes.extend(claim.lanes.iter().filter(|it| it.head > StreamPoint::START).map(|it| it.lane_id));
         if claim.floor == StreamPoint::START {
             self.unused.extend(claim.lanes.iter().filter(|it| it.head == StreamPoint::START).map(|it| it.lane_id));
         }
@@ -120,6 +124,16 @@ impl Coverage {
     /// Whether the record before this point existed when the claims were signed.
     pub fn is_claimed(&self, point: StreamPoint) -> bool {
         self.claimed.is_some_and(|(_, latest)| point <= latest)
+    }
+
+    /// Whether a claim or a start shows that a lane has had a record.
+    pub fn is_used(&self, lane_id: Bytes32) -> bool {
+        self.claimed_lanes.contains(&lane_id) || self.spans.get(&Some(lane_id)).is_some_and(|it| it.start.is_some())
+    }
+
+    /// The latest date of a claim. The file was made then or later.
+    pub fn made_ms(&self) -> Option<u64> {
+        self.spans.values().filter_map(|span| span.head).map(|head| head.as_of_ms).max()
     }
 
     /// The date of a start that lies inside the period.

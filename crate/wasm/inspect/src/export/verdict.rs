@@ -80,14 +80,16 @@ fn coverage(reader: &Reader, history: &History) -> Value {
         is_whole || coverage.unused.contains(lane_id)
     };
     let empty = header.scope.lanes().unwrap_or_default().iter().filter(|it| !reader.tally.lanes.contains(it));
-    let (unused, quiet): (Vec<_>, Vec<_>) = empty.partition(is_unused);
+    let (unused, others): (Vec<&Bytes32>, Vec<_>) = empty.partition(is_unused);
+    let (quiet, unknown): (Vec<_>, Vec<_>) = others.into_iter().partition(|it| coverage.is_used(**it));
     let ids = |lanes: Vec<&Bytes32>| lanes.iter().map(ToString::to_string).collect::<Vec<_>>();
     let expired = coverage.spans.get(&None).filter(|_| header.is_fast && !coverage.has_start());
     json!({
         "lateStartMs": coverage.late_start_ms(), "isFromGenesis": is_from_genesis, "toMs": history.end_ms(),
         "isEndClaimed": coverage.spans.values().any(|span| span.claimed_end().is_some()),
         "isEndDated": coverage.spans.values().any(|span| span.end.is_some()),
-        "hasClockStep": coverage.has_clock_step, "unusedLanes": ids(unused), "quietLanes": ids(quiet),
+        "hasClockStep": coverage.has_clock_step,
+        "unusedLanes": ids(unused), "quietLanes": ids(quiet), "unknownLanes": ids(unknown),
         "retained": expired.map(|span| json!({ "after": place(span.first()), "through": place(span.reached) })),
     })
 }

@@ -27,6 +27,9 @@ pub(super) fn compare(earlier: Export<'_>, later: Export<'_>, known: &BTreeMap<B
         return Outcome::Incomparable(Obstacle::PartialCopy);
     }
     let Some(since_ms) = earlier.history.end_ms() else { return Outcome::Incomparable(Obstacle::Damaged) };
+    if earlier.ledger.entries.is_empty() {
+        return Outcome::Incomparable(Obstacle::NoOriginals);
+    }
     let (old_scope, new_scope) = (&earlier.history.header.scope, &later.history.header.scope);
     let has_expired = later.history.header.terms.copy.as_ref().is_some_and(|copy| copy.has_expired);
     let is_aligned = earlier.history.coverage.is_from_genesis() && !has_expired;
@@ -57,7 +60,12 @@ pub(super) fn compare(earlier: Export<'_>, later: Export<'_>, known: &BTreeMap<B
     };
     let late = later.ledger.entries.iter().enumerate().filter(is_late).count();
     // Nothing ties the copies from before the earlier file's start to their originals.
-    Outcome::Continues { since_ms, is_partial: !has_same_lanes || !earlier.history.coverage.is_from_genesis(), late }
+    Outcome::Continues {
+        since_ms,
+        made_ms: earlier.made_after_period_ms(),
+        is_partial: !has_same_lanes || !earlier.history.coverage.is_from_genesis(),
+        late,
+    }
 }
 
 impl Pairing {

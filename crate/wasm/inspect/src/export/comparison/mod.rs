@@ -25,7 +25,11 @@ pub enum Obstacle {
     /// A recording has no keys, so its records cannot be compared with their copies.
     RecordedOriginal,
     NothingShared,
+    /// The earlier export has no entry to find in a copy.
+    NoOriginals,
     Gap,
+    /// The records between the files are no longer there to export.
+    ExpiredGap,
     EndsEarlier,
     /// The export does not have all copies.
     PartialCopy,
@@ -43,7 +47,9 @@ impl Obstacle {
             Self::OtherSigner => "other-signer",
             Self::RecordedOriginal => "recorded-original",
             Self::NothingShared => "nothing-shared",
+            Self::NoOriginals => "no-originals",
             Self::Gap => "gap",
+            Self::ExpiredGap => "expired-gap",
             Self::EndsEarlier => "ends-earlier",
             Self::PartialCopy => "partial-copy",
             Self::Expired => "expired-original",
@@ -69,6 +75,8 @@ pub enum Outcome {
     /// `late` counts the copies that the earlier file lacks, although their signed dates are in its period.
     Continues {
         since_ms: u64,
+        /// When the earlier export was made, if that was after its period. The log could change until then.
+        made_ms: Option<u64>,
         is_partial: bool,
         late: usize,
     },
@@ -79,9 +87,9 @@ pub enum Outcome {
 impl Outcome {
     pub fn to_json(self) -> Value {
         match self {
-            Self::Continues { since_ms, is_partial, late } => {
-                json!({ "result": "continues", "sinceMs": since_ms, "isPartial": is_partial, "late": late })
-            }
+            Self::Continues { since_ms, made_ms, is_partial, late } => json!({
+                "result": "continues", "sinceMs": since_ms, "madeMs": made_ms, "isPartial": is_partial, "late": late,
+            }),
             Self::Differs(Difference { earlier, later, at_ms, fork }) => json!({
                 "result": "differs", "earlier": earlier, "later": later, "atMs": at_ms, "fork": fork.map(|it| it.code()),
             }),
@@ -95,6 +103,12 @@ impl Outcome {
 struct Export<'a> {
     history: &'a History,
     ledger: &'a Ledger,
+}
+
+impl Export<'_> {
+    fn made_after_period_ms(self) -> Option<u64> {
+        self.history.coverage.made_ms().filter(|made_ms| *made_ms > self.history.header.to_ms)
+    }
 }
 
 /// It takes the audited export first, and then one earlier file after another.

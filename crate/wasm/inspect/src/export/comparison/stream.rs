@@ -39,7 +39,7 @@ pub(super) fn compare_recording(recording: &Ledger, later: Export<'_>, fork: Opt
     let Some(since_ms) = last.values().map(|(_, receipt)| receipt.at_ms).max() else {
         let is_before = |it: &Receipt| later.history.span_of(it.lane_id).is_some_and(|span| it.after <= span.first());
         let has_gap = recording.receipts.values().any(is_before);
-        return Outcome::Incomparable(if has_gap { Obstacle::Gap } else { Obstacle::NothingShared });
+        return Outcome::Incomparable(if has_gap { gap_before(later.history) } else { Obstacle::NothingShared });
     };
     // A recording may lack a lane, or may have stopped following it.
     let is_unconfirmed = |entry: &Entry| {
@@ -50,6 +50,7 @@ pub(super) fn compare_recording(recording: &Ledger, later: Export<'_>, fork: Opt
         coverage.spans.iter().any(|(chain, span)| span.start.is_some() && !last.contains_key(chain));
     Outcome::Continues {
         since_ms,
+        made_ms: None,
         is_partial: has_unjoined_start || later.ledger.entries.iter().any(is_unconfirmed),
         late: 0,
     }
@@ -74,7 +75,7 @@ fn join(earlier: Export<'_>, later: Export<'_>) -> Result<Outcome, Obstacle> {
             // The earlier file says nothing about this lane's records before its own start.
             None if old_span.first() > StreamPoint::START => continue,
             None if new_span.first() <= old_span.last() => {}
-            _ => return Err(Obstacle::Gap),
+            _ => return Err(gap_before(new)),
         }
         joined += 1;
     }
@@ -83,9 +84,18 @@ fn join(earlier: Export<'_>, later: Export<'_>) -> Result<Outcome, Obstacle> {
     }
     Ok(Outcome::Continues {
         since_ms: old.end_ms().ok_or(Obstacle::Damaged)?,
+        made_ms: earlier.made_after_period_ms(),
         is_partial: joined < chains.len(),
         late: 0,
     })
+}
+
+fn gap_before(later: &History) -> Obstacle {
+    if later.coverage.has_start() {
+        Obstacle::Gap
+    } else {
+        Obstacle::ExpiredGap
+    }
 }
 
 type Digested<'a> = (&'a Bytes32, &'a Receipt);
