@@ -84,7 +84,8 @@ export class Mover {
     const redirectShares = (page, copy) =>
       this.#team.update(({ shares = [] }) => {
         for (const share of shares)
-          if (share.space === from && share.page === page) Object.assign(share, { space: to, page: copy });
+          if (share.space === from && share.page === page)
+            Object.assign(share, { space: to, page: copy, moves: (share.moves ?? 0) + 1 });
       });
     try {
       const source = await this.#streams.ofSpace(from);

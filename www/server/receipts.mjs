@@ -15,6 +15,7 @@ import { admittedDevices, roleIn, setSeat } from "./spaces.mjs";
  * @property {Roster["key"]} key
  * @property {SpaceReceipt[]} [spaces]
  * @property {string[]} [endedShares]
+ * @property {{ id: string, space: string, page: string, moves: number }[]} [movedShares]
  *
  * @typedef {import("./roster.mjs").Space} Space
  * @typedef {Pick<Space, "id" | "seats"> & { name?: string, key?: Space["key"] }} SpaceReceipt A former member gets only their own seat.
@@ -49,6 +50,9 @@ export class Receipts {
       key,
       spaces: spaces.flatMap((space) => receiptOf(space, holder) ?? []),
       endedShares: ended.filter((it) => it.person === holder || roleIn(roster, it.space, holder)).map(({ id }) => id),
+      movedShares: shares.flatMap(({ id, space, page, moves, isEnded }) =>
+        moves && !isEnded && roleIn(roster, space, holder) ? { id, space, page, moves } : [],
+      ),
     };
     const body = Buffer.from(JSON.stringify(receipt)).toString("base64url");
     return `${body}.${this.#sign(body)}`;
@@ -69,6 +73,7 @@ export class Receipts {
       key,
       spaces = [],
       endedShares = [],
+      movedShares = [],
     } = JSON.parse(Buffer.from(body, "base64url").toString());
     const before = JSON.stringify(roster);
     for (const person of people) {
@@ -86,6 +91,10 @@ export class Receipts {
     }
     for (const space of spaces) applyToSpace(roster, space);
     for (const share of roster.shares ?? []) if (endedShares.includes(share.id)) share.isEnded = true;
+    for (const moved of movedShares) {
+      const share = roster.shares?.find(({ id }) => id === moved.id);
+      if (share && (share.moves ?? 0) < moved.moves) Object.assign(share, moved);
+    }
     // Browsers refuse a data key that is older than one they have seen, because a removed member may hold it.
     const reached = roster.key?.streamId === this.#streamId ? roster.key.generation : 0;
     if (key?.streamId === this.#streamId && key.generation > Math.max(reached, roster.pending?.generation ?? 0))

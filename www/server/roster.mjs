@@ -63,6 +63,7 @@ import { createHash } from "node:crypto";
  * @property {number | null} expiresAtMs
  * @property {boolean} [isEnded]
  * @property {boolean} [isHeld] The wiki was restored, and may have forgotten a revocation.
+ * @property {number} [moves] How often the link has followed its page to another space.
  * @property {boolean} [hasStream]
  *
  * @typedef {object} Move An unfinished move of a page between two spaces.

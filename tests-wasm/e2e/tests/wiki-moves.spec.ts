@@ -3,7 +3,7 @@ import { cpSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect, SCREENS } from "../support/test.js";
 import type { Member } from "../support/wiki.js";
-import { beginMove, createSpace, MOVE, moveTo } from "../support/wiki-spaces.js";
+import { beginMove, createGuestLink, createSpace, MOVE, moveTo } from "../support/wiki-spaces.js";
 import { test as withTeam } from "../support/wiki-team.js";
 
 /** All three have the page Pay open. Cy is not in the space Board. */
@@ -48,7 +48,12 @@ test("a teammate types through a move, and an outsider keeps a half-written comm
   await expect(cy.part("note")).toBeHidden();
 });
 
-test("offline edits outlast a move and a restore that opens the old lane again", async ({ people, team, programs }) => {
+test("offline edits and a guest link outlast a move and a restore to an earlier backup", async ({
+  people,
+  team,
+  programs,
+  visit,
+}) => {
   const { ada, ben, cy } = people;
   const address = ada.page.url();
   for (const [name, member] of Object.entries({ Ben: ben, Cy: cy })) {
@@ -58,9 +63,10 @@ test("offline edits outlast a move and a restore that opens the old lane again",
     await member.page.goto("about:blank");
     await member.context.setOffline(false);
   }
-  const data = join(programs.folder, "data");
+  const link = await createGuestLink(ada);
+  const folders = ["data", "wiki"].map((name) => join(programs.folder, name));
   await team.stop();
-  cpSync(data, `${data}-copy`, { recursive: true });
+  for (const folder of folders) cpSync(folder, `${folder}-copy`, { recursive: true });
   await team.start();
   await ada.page.reload();
   await ada.connected();
@@ -70,8 +76,10 @@ test("offline edits outlast a move and a restore that opens the old lane again",
   await ada.page.goto("about:blank");
 
   await team.stop();
-  rmSync(data, { recursive: true });
-  cpSync(`${data}-copy`, data, { recursive: true });
+  for (const folder of folders) {
+    rmSync(folder, { recursive: true });
+    cpSync(`${folder}-copy`, folder, { recursive: true });
+  }
   await team.startProvider();
   expect(await team.recover("--yes")).toMatchObject({ code: 0 });
   await team.startServer();
@@ -88,4 +96,6 @@ test("offline edits outlast a move and a restore that opens the old lane again",
   await cy.part("discard-late-edits").click();
   await cy.part("accept").click();
   await expect(cy.part("blank")).toContainText("This page has moved");
+  const guest = await visit(link);
+  await guest.sees("After the move.");
 });
