@@ -15,6 +15,8 @@ export type AnyRecord = RecordItem | StandardRecordItem;
 
 /** The map of a stream whose provider is lost. */
 export const ALL_LOST: Places = { floor: "", known: "", runs: [], ends: [] };
+/** The map of a stream that a restored backup lacks. It may never have existed, so no loss is known. */
+export const NOT_IN_BACKUP: Places = { ...ALL_LOST, tail: "" };
 /** The map after an application's own copy. Clients can only look for their message ids. */
 export const UNKNOWN_PLACES: Places = { floor: "", known: NEVER, runs: [] };
 

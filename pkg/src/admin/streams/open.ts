@@ -15,7 +15,7 @@ import type { ChainOptions } from "../provider/chain.js";
 import { Chain } from "../provider/chain.js";
 import { isDeletedAtProvider } from "../provider/operator.js";
 import type { Platform } from "../provider/platform.js";
-import { ALL_LOST } from "../records/copy-places.js";
+import { NOT_IN_BACKUP } from "../records/copy-places.js";
 import type { Summary } from "../state/directory.js";
 import { requireKind } from "../state/facts.js";
 import { isClosed } from "../state/generation.js";
@@ -164,7 +164,7 @@ async function succeedForgotten(
   if (found ? isClosed(found.stream) || !successorOf(old.life) : await isDeletedAtProvider(first)) return true;
   const successor = await createLinked(first, restore.salt, options, { startedAtMs });
   const to = { context: await chain.context(), streamId: successor.streamId };
-  const life = recordCopy(old.life, { target: to.streamId, step: "redirect", places: ALL_LOST });
+  const life = recordCopy(old.life, { target: to.streamId, step: "redirect", places: NOT_IN_BACKUP });
   const redirection = await signRedirection(first, { ...old, life }, to, true);
   await successor.state.change((state) => {
     if (state.redirection) return;

@@ -166,4 +166,11 @@ export const COPIES_REGRESSIONS: Regression[] = [
       "deleteDocument acme server1 +2000",
     ],
   },
+  {
+    title: "a tenant that is created after a restore exports as lost",
+    symptom: "results/export:incomplete",
+    seed: 2,
+    setup: "fast kept",
+    steps: ["restore both again 2 0 +7013", "open a1 globex last +5354", "calm +0", "export a1 +200"],
+  },
 ];
