@@ -4,15 +4,30 @@ import { readFileSync, readdirSync } from "node:fs";
 const ROOT = new URL("../", import.meta.url);
 
 export interface Block {
-  /** Its page, and its place among the blocks of that page that are code: `docs/yjs.md-1`. */
+  /** Its page, and its place among the blocks of that page that are code: `docs/build/yjs.md-1`. */
   name: string;
   language: "js" | "ts" | "sh";
   code: string;
 }
 
+/** The pages of the manual, such as `docs/build/yjs.md`. */
+export function manualPages(): string[] {
+  const paths = readdirSync(new URL("docs", ROOT), { recursive: true, encoding: "utf8" });
+  return paths
+    .filter((path) => /\/.*\.md$/.test(path))
+    .map((path) => `docs/${path}`)
+    .sort();
+}
+
+/** The manual's prose, as realistic content for documents. */
+export function manualTexts(): string[] {
+  const pages = manualPages().filter((page) => !page.endsWith("/errors.md"));
+  return pages.map((page) => readFileSync(new URL(page, ROOT), "utf8"));
+}
+
 /** Every block of the package's README and of its pages that somebody could run. */
 export function blocks(): Block[] {
-  const pages = ["README.md", ...readdirSync(new URL("docs", ROOT)).map((name) => `docs/${name}`)];
+  const pages = ["README.md", ...manualPages()];
   return pages.flatMap((page) => {
     const text = readFileSync(new URL(page, ROOT), "utf8");
     return [...text.matchAll(/^```(js|ts|sh)\n(.*?)^```$/gms)].map(([, language, code], index) => {
@@ -21,7 +36,7 @@ export function blocks(): Block[] {
   });
 }
 
-/** The pages that the README lists as guides, such as `docs/roles.md`. The `pack` suite runs them from the tarballs. */
+/** The pages that the README lists as guides, such as `docs/build/roles.md`. The `pack` suite runs them from the tarballs. */
 export function guides(): string[] {
-  return readFileSync(new URL("README.md", ROOT), "utf8").match(/(?<=^\d+\. .*\()docs\/[\w-]+\.md/gm) ?? [];
+  return readFileSync(new URL("README.md", ROOT), "utf8").match(/(?<=^\d+\. .*\()docs\/[\w/-]+\.md/gm) ?? [];
 }

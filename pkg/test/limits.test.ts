@@ -1,4 +1,4 @@
-/** Compares each row of `docs/limits.md` with the code, and names its tests. It also tests the sizes that are too large for the world. */
+/** Compares each row of `docs/reference/limits.md` with the code, and names its tests. It also tests the sizes that are too large for the world. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
@@ -130,7 +130,7 @@ const ROWS: Record<string, [numbers: number[], ...tests: [string, string][]]> = 
   ],
 };
 
-const PAGE = read("pkg/docs/limits.md");
+const PAGE = read("pkg/docs/reference/limits.md");
 const STATED = [...PAGE.matchAll(/^\| (?!Limit \|)(.+?) \| (.+) \|$/gm)].map(([, label, value]) => [label, value]);
 
 test.each(STATED)("the limit %s has the code's numbers, and a test", (label, value) => {

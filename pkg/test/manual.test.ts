@@ -1,7 +1,7 @@
 import { existsSync, readdirSync, readFileSync } from "node:fs";
-import { basename, dirname, join, relative } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { expect, test } from "vitest";
-import { guides } from "./blocks.js";
+import { guides, manualPages } from "./blocks.js";
 import { entries } from "./entries.js";
 
 const ROOT = join(import.meta.dirname, "../..");
@@ -53,9 +53,16 @@ test.each(PAGES.filter(isShipped))("%s cites no part of the repository that does
 });
 
 test("the manual lists every page and entry point", () => {
-  const pages = files("pkg/docs").map((path) => relative("pkg", path));
+  const pages = manualPages();
   expect(pages.filter((page) => !read("pkg/README.md").includes(`(${page})`))).toEqual([]);
-  expect(Object.keys(entries()).filter((name) => !read("pkg/docs/api.md").includes(`\`${name}\``))).toEqual([]);
+  expect(Object.keys(entries()).filter((name) => !read("pkg/docs/reference/api.md").includes(`\`${name}\``))).toEqual(
+    [],
+  );
+});
+
+// The README and the unit file that earlier releases wrote into users' projects name these paths.
+test.each(["self-hosting", "backup"])("the earlier path of %s.md leads to the page", (name) => {
+  expect(read(`pkg/docs/${name}.md`)).toContain(`(operate/${name}.md)`);
 });
 
 test("the pack suite names every guide", () => {
@@ -63,18 +70,18 @@ test("the pack suite names every guide", () => {
   const isRun = (page: string): boolean =>
     new RegExp(`"${basename(page, ".md")}"|^  ${basename(page, ".md")}: `, "m").test(runner);
   // quickstart.mjs runs the first guide.
-  expect(guides().filter((page) => !isRun(page))).toEqual(["docs/getting-started.md"]);
+  expect(guides().filter((page) => !isRun(page))).toEqual(["docs/start/getting-started.md"]);
 });
 
 test("each guarantee of the security page has tests that exist", () => {
-  const [, guarantees] = read("pkg/docs/security.md").split(/^## (?:Guarantees|What is not guaranteed)$/m);
+  const [, guarantees] = read("pkg/docs/audit/security.md").split(/^## (?:Guarantees|What is not guaranteed)$/m);
   const [, table] = read("crate/INVARIANTS.md").split("## The manual's guarantees");
   expect(table.match(/(?<=^\| ).*?(?= \| `)/gm)).toEqual(guarantees.match(/(?<=^- \*\*).*?(?=\.\*\*)/gm));
   expect(table.match(/[\w/.-]+\.(ts|rs)(?=`)/g).filter((name) => filesNamed(name).length === 0)).toEqual([]);
 });
 
 test("each guarantee of the security page names checks that the simulation has", () => {
-  const [, guarantees] = read("pkg/docs/security.md").split(/^## (?:Guarantees|What is not guaranteed)$/m);
+  const [, guarantees] = read("pkg/docs/audit/security.md").split(/^## (?:Guarantees|What is not guaranteed)$/m);
   const generator = files("tests-wasm/world/generator").filter((path) => !/regressions|known-failures/.test(path));
   const source = generator.map(read).join("");
   for (const guarantee of guarantees.split(/^- /m).slice(1)) {
@@ -85,19 +92,19 @@ test("each guarantee of the security page names checks that the simulation has",
 
 test("code cites only pages that exist", () => {
   const sources = FILES.filter((path) => /\.(ts|mjs|rs|tsv|service)$/.test(path) && !path.startsWith("www/test/"));
-  const pages = sources.flatMap((path) => read(path).match(/(?<![\w/])(pkg\/)?docs\/[a-z-]+\.md/g) ?? []);
+  const pages = sources.flatMap((path) => read(path).match(/(?<![\w/])(pkg\/)?docs\/[a-z/-]+\.md/g) ?? []);
   expect(pages.filter((page) => !FILES.includes(page) && !FILES.includes(`pkg/${page}`))).toEqual([]);
 });
 
 test("the manual's Rust code is that of the example", () => {
-  const [, code] = /^```rust\n(.*?)^```/ms.exec(read("pkg/docs/platforms.md"));
+  const [, code] = /^```rust\n(.*?)^```/ms.exec(read("pkg/docs/build/rust.md"));
   expect(read("examples/rust-page/src/lib.rs")).toContain(code);
 });
 
 test.each([
   ["README.md", "feed/index.html"],
-  ["pkg/docs/getting-started.md", "feed/index.html"],
-  ["pkg/docs/tutorial.md", "editor/index.html"],
-  ["pkg/docs/tutorial.md", "editor/main.js"],
-  ["pkg/docs/tutorial.md", "access-server/server.js"],
+  ["pkg/docs/start/getting-started.md", "feed/index.html"],
+  ["pkg/docs/start/tutorial.md", "editor/index.html"],
+  ["pkg/docs/start/tutorial.md", "editor/main.js"],
+  ["pkg/docs/start/tutorial.md", "access-server/server.js"],
 ])("%s shows examples/%s unchanged", (page, example) => expect(read(page)).toContain(read(`examples/${example}`)));

@@ -12,7 +12,9 @@ import * as hooks from "../dist/react.js";
 import { startProvider } from "../dist/testing/node.js";
 import * as documents from "../dist/yjs.js";
 
-const PAGES = ["react", "yjs"].map((name) => readFileSync(join(import.meta.dirname, `../docs/${name}.md`), "utf8"));
+const PAGES = ["react", "yjs"].map((name) =>
+  readFileSync(join(import.meta.dirname, `../docs/build/${name}.md`), "utf8"),
+);
 const MODULES = { remuda: client, "remuda/react": hooks, "remuda/yjs": documents, yjs: Y };
 const PATIENCE = { timeout: 30_000 };
 

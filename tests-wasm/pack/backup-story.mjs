@@ -28,9 +28,11 @@ const MEMBER = `
 export async function backupStory(root, cwd) {
   /** @type {(path: string) => string} */
   const read = (path) => readFileSync(join(root, "node_modules/remuda", path), "utf8");
-  const [unit, hosting, backup] = ["deploy/remuda-provider.service", "docs/self-hosting.md", "docs/backup.md"].map(
-    read,
-  );
+  const [unit, hosting, backup] = [
+    "deploy/remuda-provider.service",
+    "docs/operate/self-hosting.md",
+    "docs/operate/backup.md",
+  ].map(read);
   const [, user] = /^User=(.*)/m.exec(unit);
   assert.match(hosting, new RegExp(`^useradd .* ${user}$`, "m"));
   /** @type {(text: string) => string} */

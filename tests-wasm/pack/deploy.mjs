@@ -23,7 +23,7 @@ export async function deploy(tarball, platformTarball) {
     const unpack = (archive, member) =>
       execFileSync("tar", ["-xzf", archive, "-C", root, "--strip-components=1", member]);
     unpack(tarball, "package/deploy");
-    unpack(tarball, "package/docs/self-hosting.md");
+    unpack(tarball, "package/docs/operate/self-hosting.md");
     unpack(platformTarball, "package/bin/remuda-provider");
     const read = (path) =>
       readFileSync(join(root, path), "utf8")
@@ -33,7 +33,7 @@ export async function deploy(tarball, platformTarball) {
     const [unit, container, manual] = [
       "deploy/remuda-provider.service",
       "deploy/Containerfile",
-      "docs/self-hosting.md",
+      "docs/operate/self-hosting.md",
     ].map(read);
 
     // systemd-analyze exits with 0 after a warning, such as one for a misspelled setting.

@@ -30,8 +30,11 @@ const NODE_GUIDES = [
 ];
 
 /** @type {(tarball: string, name: string) => string} */
-const readPage = (tarball, name) =>
-  execFileSync("tar", ["-xzOf", tarball, `package/docs/${name}.md`], { encoding: "utf8" });
+const readPage = (tarball, name) => {
+  const paths = execFileSync("tar", ["-tzf", tarball], { encoding: "utf8" });
+  const [path] = new RegExp(`^package/docs/\\w+/${name}\\.md$`, "m").exec(paths);
+  return execFileSync("tar", ["-xzOf", tarball, path], { encoding: "utf8" });
+};
 
 /** @type {(task: (folder: string) => Promise<void>) => Promise<void>} */
 async function inEmptyFolder(task) {

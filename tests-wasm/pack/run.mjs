@@ -120,7 +120,7 @@ const projects = {
 
 /** The commands of the documentation's page on installing, by program: their arguments. */
 function documented() {
-  const page = readFileSync(join(folder, "node_modules/remuda/docs/install.md"), "utf8");
+  const page = readFileSync(join(folder, "node_modules/remuda/docs/start/install.md"), "utf8");
   const commands = [...page.matchAll(/^```sh\n(\w+) (.+)\n```$/gm)];
   return Object.fromEntries(commands.map(([, program, words]) => [program, words.split(" ")]));
 }

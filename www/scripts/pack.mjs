@@ -48,7 +48,7 @@ async function stageWiki(stage) {
   for (const name of fs.readdirSync(join(WWW, "server")).filter((name) => name.endsWith(".mjs")))
     fs.copyFileSync(join(WWW, "server", name), join(stage, "server", name));
   for (const name of ["LICENSE-APACHE", "LICENSE-MIT"]) fs.copyFileSync(join(ROOT, name), join(stage, name));
-  const manual = "The manual is `node_modules/remuda/docs/wiki.md` in this package.";
+  const manual = "The manual is `node_modules/remuda/docs/operate/wiki.md` in this package.";
   fs.writeFileSync(
     join(stage, "README.md"),
     `# remuda-wiki\n\nAn encrypted team wiki. Start it with \`remuda-wiki --data wiki-data\`.\n${manual}\n`,

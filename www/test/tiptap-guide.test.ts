@@ -9,7 +9,7 @@ import { ySyncPluginKey } from "@tiptap/y-tiptap";
 import { expect, it, onTestFinished } from "vitest";
 import * as Y from "yjs";
 
-const guide = readFileSync(join(import.meta.dirname, "../../pkg/docs/tiptap.md"), "utf8");
+const guide = readFileSync(join(import.meta.dirname, "../../pkg/docs/build/tiptap.md"), "utf8");
 const code = /`merges.js`:\n\n```js\n(.*?)```/s.exec(guide)?.[1]?.replace(/^(import .*|export )/gm, "");
 const { ownUndo, beforeMerge } = new Function("Y", "ySyncPluginKey", `${code}; return { ownUndo, beforeMerge };`)(
   Y,

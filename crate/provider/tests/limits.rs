@@ -1,4 +1,4 @@
-//! The fixed limits of `pkg/docs/limits.md` that only the provider shows. `pkg/test/limits.test.ts` names the test of each row.
+//! The fixed limits of `pkg/docs/reference/limits.md` that only the provider shows. `pkg/test/limits.test.ts` names the test of each row.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -15,7 +15,7 @@ const VERDICTS: &str = "spec/VERDICTS.md";
 const BOUNDS: &str = "crate/wire/src/bound.rs";
 const CODES_OUT: &str = "pkg/src/common/codes.ts";
 const LIMITS_OUT: &str = "pkg/src/cbqs/limits.ts";
-const ERRORS_PAGE: &str = "pkg/docs/errors.md";
+const ERRORS_PAGE: &str = "pkg/docs/reference/errors.md";
 
 const ERRORS_HEAD: &str = include_str!("errors-head.md");
 

@@ -50,7 +50,7 @@ export async function run(args: string[]): Promise<never> {
   if (!isLoopback(hostname)) {
     console.error(`WARNING: DEMO MODE IS LISTENING ON ${hostname}, WHICH OTHER MACHINES CAN REACH.`);
     console.error(
-      "WARNING: Anyone who connects gets full access and every key. See docs/self-hosting.md for real data.",
+      "WARNING: Anyone who connects gets full access and every key. See docs/operate/self-hosting.md for real data.",
     );
   }
 

@@ -13,7 +13,7 @@ const STOP_FLAG = "--stop-on-stdin-close";
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT", "SIGUSR1", "SIGUSR2"] as const;
 
 const missing = (): string =>
-  `\`remuda host\` needs the platform package, which holds the native provider. ${installAdvice()} See docs/install.md.`;
+  `\`remuda host\` needs the platform package, which holds the native provider. ${installAdvice()} See docs/start/install.md.`;
 
 /** Prints the provider's own help, or else how to install the provider. */
 export async function help(args: string[]): Promise<number> {

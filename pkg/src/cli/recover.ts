@@ -114,7 +114,7 @@ export async function recoverAll(flags: RecoverFlags, provider: Partial<RecoverT
   }
   for (const streamId of unnamed)
     console.error(
-      `The state has no name for ${streamId}. Your server logs that id when the tenant is visited. With its name and members, and --authors if it has them, run:\n  remuda stream recover NAME --add USER --yes\nIf it belongs to no tenant, see docs/backup.md.`,
+      `The state has no name for ${streamId}. Your server logs that id when the tenant is visited. With its name and members, and --authors if it has them, run:\n  remuda stream recover NAME --add USER --yes\nIf it belongs to no tenant, see docs/operate/backup.md.`,
     );
   console.error(isDryRun ? "This was a dry run. Nothing has changed." : "Make a new backup next.");
   return failed + unnamed.length === 0;

@@ -2,14 +2,13 @@
  * A first visit to a wiki of 100 pages with an empty cache, at 10 Mbit/s and a round trip of 50 ms.
  * Each side downloads its own code, compressed with Brotli. TCP and TLS handshakes are not delayed.
  */
-import { readdirSync, readFileSync } from "node:fs";
-import { join } from "node:path";
+
 import { setTimeout as sleep } from "node:timers/promises";
+import { manualTexts } from "../../../pkg/test/blocks.js";
 import { precompress } from "../../../www/scripts/precompress.js";
 import type { FirstVisit } from "../pages/first-visit.js";
 import { median } from "../support/measuring.js";
 import { test } from "../support/programs.js";
-import { ROOT } from "../support/root.js";
 import { compareYjs, type Figures, type Join, type Rounds } from "../support/yjs-peers.js";
 
 declare const firstVisit: FirstVisit;
@@ -18,10 +17,7 @@ const LINE = { latencyMs: 50, bitsPerSecond: 10_000_000 };
 const PAGES = { pages: "100" };
 const ROUNDS = Number(process.env.REMUDA_ROUNDS ?? 7);
 
-const MANUAL = join(ROOT, "pkg/docs");
-const TEXTS = readdirSync(MANUAL)
-  .filter((name) => name !== "errors.md")
-  .map((name) => readFileSync(join(MANUAL, name), "utf8"));
+const TEXTS = manualTexts();
 
 async function write(texts: string[]): Promise<void> {
   for (const [at, { doc }] of firstVisit.opened.entries()) doc.getText().insert(0, texts[at % texts.length]);

@@ -18,13 +18,13 @@ const FILES = {
 };
 
 /** These pages hold whole programs, which other test files and the `pack` suite run. */
-const PROGRAMS = /^(README|docs\/(admin|authors|bps|migration|paid-feeds|secrets|topics-backend|watchtower))\.md|^docs\/yjs\.md-2$/;
+const PROGRAMS = /^(README|docs\/\w+\/(admin|authors|bps|migration|paid-feeds|secrets|topics-backend|watchtower))\.md|^docs\/build\/yjs\.md-2$/;
 const fragments = blocks().filter(({ name }) => !PROGRAMS.test(name) && !guides().some((page) => name.startsWith(page)));
 
 export const scripts: readonly Block[] = fragments.filter(({ language }) => language !== "sh");
 
-/** What a block is called as a module: `docs/yjs.md-1` is `docs-yjs-1`. */
-export const moduleOf = (name: string): string => name.replace("/", "-").replace(".md", "");
+/** What a block is called as a module: `docs/build/yjs.md-1` is `docs-yjs-1`. */
+export const moduleOf = (name: string): string => name.replace(/\/\w+\//, "-").replace(".md", "");
 
 /** Writes them where the tests' pages are built from. */
 export function writeBlocks(): void {

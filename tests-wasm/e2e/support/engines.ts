@@ -6,7 +6,7 @@ import { ROOT } from "./root.js";
 
 /** What the table of the manual says of an engine, by the first word of each row. */
 export function documented(engine: Engine): Record<string, string> {
-  const lines = readFileSync(join(ROOT, "pkg/docs/platforms.md"), "utf8").split("\n").map((line) => line.split("|").map((cell) => cell.trim()));
+  const lines = readFileSync(join(ROOT, "pkg/docs/reference/platforms.md"), "utf8").split("\n").map((line) => line.split("|").map((cell) => cell.trim()));
   const head = lines.findIndex((cells) => cells.includes("Chromium") && cells.includes("Firefox"));
   const column = lines[head]!.findIndex((cell) => cell.toLowerCase().startsWith(engine));
   const rows = lines.slice(head + 2);

@@ -30,7 +30,7 @@ export const test = base.extend<Fixtures>({
     use(async (kind) => {
       const { url } = kind === "Connect" ? connect : await provide({ writer: 0 });
       if (kind !== "nginx") return { url, endpoint: url };
-      const [, block] = /```nginx\n(.*?)```/s.exec(readFileSync(join(ROOT, "pkg/docs/streaming.md"), "utf8"));
+      const [, block] = /```nginx\n(.*?)```/s.exec(readFileSync(join(ROOT, "pkg/docs/protocols/streaming.md"), "utf8"));
       const port = await freePort();
       await startNginx(
         programs,

@@ -181,7 +181,7 @@ test("the manual's recipe loads the package from another origin, under Trusted T
   const port = await freePort();
   const cdn = createServer(files).listen(port, "127.0.0.1");
   programs.cleanups.push(() => cdn.close().closeAllConnections());
-  const manual = readFileSync(join(ROOT, "pkg/docs/install.md"), "utf8");
+  const manual = readFileSync(join(ROOT, "pkg/docs/start/install.md"), "utf8");
   const recipe = /const dist = [^`]*`[\s\S]*?(?=```)/
     .exec(manual)[0]
     .replace("https://cdn.example/remuda", `http://127.0.0.1:${port}`);

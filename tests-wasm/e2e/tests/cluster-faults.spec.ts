@@ -50,7 +50,7 @@ const NODE_FAULTS: Record<string, (node: Node) => Promise<unknown>> = {
 };
 
 function manualNginx({ port, nodes }: Cluster) {
-  const [, block] = /```nginx\n(.*?)```/s.exec(readFileSync(join(ROOT, "pkg/docs/cluster.md"), "utf8"));
+  const [, block] = /```nginx\n(.*?)```/s.exec(readFileSync(join(ROOT, "pkg/docs/operate/cluster.md"), "utf8"));
   const hosts = nodes.map(({ url }) => new URL(url).host);
   return block
     .replace(/10\.0\.0\.(\d):8339/g, (_, number) => hosts[number - 1])

@@ -93,7 +93,7 @@ async function behindNginx(programs: Programs, origin: string, edit: (block: str
   const port = await freePort();
   const url = `https://localhost:${port}/remuda`;
   const host = await programs.host(["--url", url, "--origin", origin, "--trust-proxy"]);
-  const [, block] = /```nginx\n(.*?)```/s.exec(readFileSync(join(ROOT, "pkg/docs/self-hosting.md"), "utf8"));
+  const [, block] = /```nginx\n(.*?)```/s.exec(readFileSync(join(ROOT, "pkg/docs/operate/self-hosting.md"), "utf8"));
   const { certificate, log } = await startNginx(programs, port, edit(block).replace("http://127.0.0.1:8339", host.url));
   return { log, env: { REMUDA_URL: url, NODE_EXTRA_CA_CERTS: certificate } };
 }

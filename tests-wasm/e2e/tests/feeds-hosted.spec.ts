@@ -112,7 +112,7 @@ async function followManual(programs: Programs, name: string) {
 }
 
 test("watchtower.md runs as written", async ({ programs }) => {
-  await followManual(programs, "docs/watchtower.md");
+  await followManual(programs, "docs/protocols/watchtower.md");
   const first = await programs.run([process.execPath, "publish.mjs"], ENV);
   expect(first).toEqual({ code: 0, stdout: expect.stringMatching(/^\w{64}\n$/), stderr: "" });
   expect(await programs.run([process.execPath, "publish.mjs"], ENV)).toEqual(first);
@@ -121,7 +121,7 @@ test("watchtower.md runs as written", async ({ programs }) => {
 });
 
 test("bps.md runs as written", async ({ programs }) => {
-  await followManual(programs, "docs/bps.md");
+  await followManual(programs, "docs/protocols/bps.md");
   const ended = await programs.run([process.execPath, "broadcast.mjs"], ENV);
   expect(ended).toEqual({ code: 0, stdout: "0: hello\n", stderr: "" });
 });

@@ -134,7 +134,7 @@ test("the manual's programs sell and buy a feed, and can run again", async ({ pr
   const { url } = await provide(CHAIN);
   mkdirSync(join(programs.folder, "node_modules"));
   symlinkSync(join(ROOT, "pkg"), join(programs.folder, "node_modules/remuda"));
-  const [sell, buy] = blocks().filter(({ name }) => name.startsWith("docs/paid-feeds.md"));
+  const [sell, buy] = blocks().filter(({ name }) => name.startsWith("docs/protocols/paid-feeds.md"));
   const outputs: string[] = [];
   for (const { code } of [sell, buy, sell, buy]) {
     writeFileSync(join(programs.folder, "main.mjs"), code.replace("http://127.0.0.1:8339", url));

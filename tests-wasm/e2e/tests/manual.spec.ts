@@ -8,7 +8,7 @@ import { ROOT } from "../support/root.js";
 const PROGRAMS: [page: string, output: RegExp, ...providerArguments: string[]][] = [
   ["README.md", /^verified: hello\n$/],
   ["README.md", /^verified: hello\n$/, "--class", "standard"],
-  ["docs/admin.md docs/migration.md", /^now serve [0-9a-f]{64}\n$/],
+  ["docs/reference/admin.md docs/operate/migration.md", /^now serve [0-9a-f]{64}\n$/],
 ];
 
 for (const [page, output, ...providerArguments] of PROGRAMS) {

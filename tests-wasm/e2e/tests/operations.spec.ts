@@ -1,4 +1,4 @@
-/** What an operator does with `remuda-provider`, as `pkg/docs/operations.md` describes it. */
+/** What an operator does with `remuda-provider`, as `pkg/docs/operate/operations.md` describes it. */
 import { once } from "node:events";
 import { readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { connect as dial } from "node:net";

@@ -8,7 +8,7 @@ import { Postgres } from "../support/postgres.js";
 import { expect, PRODUCTION, type Programs, REMUDA, TOKEN, test } from "../support/programs.js";
 import { ROOT } from "../support/root.js";
 
-const MANUAL = readFileSync(join(ROOT, "pkg/docs/backup.md"), "utf8");
+const MANUAL = readFileSync(join(ROOT, "pkg/docs/operate/backup.md"), "utf8");
 const [BACK_UP, TO_FOLDER, TO_DATABASE, DRILL] = Array.from(
   MANUAL.matchAll(/```console\n(.*?)```/gs),
   ([, block]) => block,

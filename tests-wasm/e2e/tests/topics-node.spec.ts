@@ -64,7 +64,7 @@ test("the manual's bot runs as written, and finds its group again", async ({ pro
   const { url } = await hostTopics(programs);
   mkdirSync(join(programs.folder, "node_modules"));
   symlinkSync(join(ROOT, "pkg"), join(programs.folder, "node_modules/remuda"));
-  for (const { code } of blocks().filter(({ name }) => name.startsWith("docs/topics-backend.md")))
+  for (const { code } of blocks().filter(({ name }) => name.startsWith("docs/protocols/topics-backend.md")))
     writeFileSync(join(programs.folder, /^\/\/ (\S+)/.exec(code)[1]), code.replace("http://127.0.0.1:8339", url));
   const run = () => programs.run([process.execPath, "bot.mjs"], { REMUDA_TOPICS_SECRET: SECRET });
   const first = await run();

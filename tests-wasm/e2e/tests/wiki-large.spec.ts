@@ -1,10 +1,9 @@
 /** What a wiki of many pages costs. It prints its figures. `REMUDA_PAGES` sets the size, and an import sends 256 pages a minute. */
-import { readdirSync, readFileSync } from "node:fs";
-import { join } from "node:path";
+
 import { gzipSync } from "node:zlib";
 import type { Page } from "@playwright/test";
+import { manualTexts } from "../../../pkg/test/blocks.js";
 import { FULL } from "../../support/machine.mjs";
-import { ROOT } from "../support/root.js";
 import { expect } from "../support/test.js";
 import { test } from "../support/wiki-team.js";
 
@@ -15,11 +14,7 @@ const WAIT = { timeout: 120_000 + 400 * PAGES };
 test.describe.configure({ timeout: 3 * WAIT.timeout });
 test.skip(!FULL, "runs with --full");
 
-const DOCS = join(ROOT, "pkg/docs");
-const TEXTS = readdirSync(DOCS)
-  .filter((name) => name.endsWith(".md"))
-  .map((name) => readFileSync(join(DOCS, name), "utf8"))
-  .filter(({ length }) => length < 8_000);
+const TEXTS = manualTexts().filter(({ length }) => length < 8_000);
 const FILES = Array.from({ length: PAGES }, (_, at) => ({
   name: `${10_000 + at}.md`,
   mimeType: "text/markdown",

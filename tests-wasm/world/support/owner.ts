@@ -43,7 +43,7 @@ export async function startOwned(world: World, kind: Partial<CreateStreamOptions
 
 /** The commands of the first `console` block under a heading of the owner's pages. */
 export function documented(heading: string): string[] {
-  const pages = ["admin", "deleting", "secrets", "backup"].map((name) =>
+  const pages = ["reference/admin", "operate/deleting", "operate/secrets", "operate/backup"].map((name) =>
     readFileSync(new URL(`../../../pkg/docs/${name}.md`, import.meta.url), "utf8"),
   );
   const [, section] = pages.join("").split(`# ${heading}\n`);

@@ -83,7 +83,7 @@ test("the manual's sample names each message's author", async (world) => {
   const team = await startOwned(world, { class: "fast", encrypted: true, authors: true });
   team.class = "fast";
   const [alice, shown] = [await team.join("alice"), []];
-  const [{ code }] = blocks().filter(({ name }) => name.startsWith("docs/authors"));
+  const [{ code }] = blocks().filter(({ name }) => name.startsWith("docs/reference/authors"));
   const reading = new Function("remuda", "console", `return (async () => { ${code} })()`);
   void reading(alice, { log: (author, text) => shown.push(`${author}: ${text}`) });
   await put(alice, '"hello"');

@@ -211,7 +211,7 @@ test("the manual's program moves every tenant to a new root", async (world) => {
   const site = startSite(world, { ...STANDARD, encrypted: true });
   for (const name of ["acme", "deleted", "globex"]) await site.write(name, name);
   await (await site.streams.get("deleted")).deleteStream();
-  const manual = readFileSync(new URL("../../../pkg/docs/secrets.md", import.meta.url), "utf8");
+  const manual = readFileSync(new URL("../../../pkg/docs/operate/secrets.md", import.meta.url), "utf8");
   const program = /```js\nimport (.*) from "remuda\/admin";(.*?)```/s.exec(manual);
   const body = `return (async () => { const ${program[1]} = admin; ${program[2]} return next; })()`;
   const { keys } = await new Function("admin", "owner", body)(site.admin, site.owner);

@@ -1,6 +1,7 @@
 /** What it costs to open many documents. `REMUDA_PAGES=4000` measures a larger wiki. */
-import { readdirSync, readFileSync } from "node:fs";
+
 import { gunzipSync, gzipSync } from "node:zlib";
+import { manualTexts } from "../../../pkg/test/blocks.js";
 import { routeOf } from "../lies/answers.js";
 import { errorsOf, fill } from "../support/author-and-reader.js";
 import type { Device } from "../support/device.js";
@@ -11,10 +12,7 @@ import type { World } from "../support/world.js";
 const PAGES = Number(process.env.REMUDA_PAGES ?? 200);
 /** An import writes this many pages a minute, which the default limit on new lanes allows. */
 const GROUP = 200;
-const MANUAL = new URL("../../../pkg/docs/", import.meta.url);
-const TEXTS = readdirSync(MANUAL)
-  .filter((name) => name !== "errors.md")
-  .map((name) => readFileSync(new URL(name, MANUAL), "utf8"));
+const TEXTS = manualTexts();
 
 const textOf = (page: number): string => TEXTS[page % TEXTS.length];
 

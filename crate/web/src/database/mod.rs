@@ -1,4 +1,4 @@
-//! IndexedDB, through the `idb` crate. `pkg/docs/storage.md` describes its behaviour.
+//! IndexedDB, through the `idb` crate. `pkg/docs/reference/storage.md` describes its behaviour.
 
 mod deadline;
 mod history;

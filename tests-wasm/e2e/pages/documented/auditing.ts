@@ -1,4 +1,4 @@
-/** Runs the code of `docs/auditing.md`. */
+/** Runs the code of `docs/audit/auditing.md`. */
 import type { Comparison } from "remuda/monitor";
 import type { JointReport } from "remuda/verify";
 import { ask, live, type Reader } from "./reader.js";

@@ -1,4 +1,4 @@
-/** Inputs just below and just above those limits of `pkg/docs/limits.md` that take megabytes or hundreds of calls. */
+/** Inputs just below and just above those limits of `pkg/docs/reference/limits.md` that take megabytes or hundreds of calls. */
 import type { Remuda } from "remuda";
 import { openDocument, put } from "../../support/team.js";
 import { CHUNK_BYTES, SIZES } from "./limits.js";

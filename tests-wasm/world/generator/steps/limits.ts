@@ -1,4 +1,4 @@
-/** Inputs just below and just above the limits of `pkg/docs/limits.md`. */
+/** Inputs just below and just above the limits of `pkg/docs/reference/limits.md`. */
 import { collect } from "../../support/demo-user.js";
 import { openDocument, put } from "../../support/team.js";
 import { DAY_MS, describe } from "../model.js";
