@@ -2,6 +2,7 @@
 import type { Abortable } from "./abort.js";
 import { abortable } from "./abort.js";
 import { CommonError } from "./common-error.js";
+import { endsWithin } from "./scheduling.js";
 
 export type Use<Module> = <T>(task: (module: Module) => T | Promise<T>, options?: Abortable) => Promise<T>;
 
@@ -15,16 +16,26 @@ export async function loadImportedModules(): Promise<void> {
   await Promise.allSettled(Array.from(loaders, (load) => load()));
 }
 
-/** A way to use what `load` loads. `typed` makes errors of whatever is thrown. */
-export function lazily<Module>(load: () => Promise<Module>, typed: (thrown: unknown) => CommonError = CommonError.from): Use<Module> {
+/** An open feed, broadcast or topic needs no further download, for instance to make evidence. */
+export function loadBeforeOpening(options: Abortable | undefined): Promise<unknown> {
+  return abortable({ signal: options?.signal }, () => endsWithin(loadImportedModules(), PRELOAD_MS));
+}
+
+/** Adds `load` to the work of {@link loadImportedModules}. The result calls it until it has succeeded once. */
+export function preloaded<Module>(load: () => Promise<Module>): () => Promise<Module> {
   let loading: Promise<Module> | undefined;
   const loadOnce = (): Promise<Module> =>
-    // What did not load is tried again by the next call.
     (loading ??= load().catch((thrown: unknown) => {
       loading = undefined;
       throw thrown;
     }));
   loaders.add(loadOnce);
+  return loadOnce;
+}
+
+/** A way to use what `load` loads. `typed` makes errors of whatever is thrown. */
+export function lazily<Module>(load: () => Promise<Module>, typed: (thrown: unknown) => CommonError = CommonError.from): Use<Module> {
+  const loadOnce = preloaded(load);
   return (task, options = {}) =>
     abortable(options, async () => {
       try {

@@ -1,9 +1,8 @@
 /** Where feeds, broadcasts and their keys are stored in browsers: in the origin's own databases. */
-import { type Abortable, abortable } from "../../common/abort.js";
+import type { Abortable } from "../../common/abort.js";
 import { invalid } from "../../common/arguments.js";
-import { loadImportedModules, PRELOAD_MS } from "../../common/lazy.js";
+import { loadBeforeOpening } from "../../common/lazy.js";
 import type { Profile, StoragePath } from "../../common/profile.js";
-import { endsWithin } from "../../common/scheduling.js";
 import type { StorageOptions } from "../../runtime/source-types.js";
 import type { Spawn } from "../../runtime/supervisor.js";
 
@@ -11,8 +10,7 @@ export async function openSource<Options extends StorageOptions & Abortable, Sou
   open: (options: Options, spawn?: Spawn) => Promise<Source>,
   options: Options,
 ): Promise<Source> {
-  // An open source needs no further download, for instance to make evidence.
-  await abortable({ signal: options?.signal }, () => endsWithin(loadImportedModules(), PRELOAD_MS));
+  await loadBeforeOpening(options);
   return open(options);
 }
 
