@@ -7,7 +7,7 @@ import { FORGETFUL, vaultName } from "../keys/member-vault.js";
 import { isDurable } from "../keys/user-store.js";
 import { COUNTS } from "../runtime/batching.js";
 import type { MethodTable, OpenService, Service, ServiceContext } from "../runtime/service.js";
-import { awaitCallback, EVICTED, pageReader, tryPage } from "../runtime/service.js";
+import { awaitCallback, EVICTED, pageReader, pageSigner, tryPage } from "../runtime/service.js";
 import { type Alternative, UNSTATED } from "../runtime/takeover.js";
 import type { Environment } from "./environment.js";
 import type { ClientEvent, TabMessage } from "./events.js";
@@ -46,8 +46,7 @@ export function streamService(environment: Environment): OpenService {
     const { key, keyStream } = options;
     let vault = FORGETFUL;
     let service: StreamService | undefined;
-    const sign = (digest: Uint8Array): Promise<Uint8Array> =>
-      key ? environment.sign(key, digest) : context.callPage("sign", digest);
+    const sign: StoreAccess["sign"] = key ? (digest) => environment.sign(key, digest) : pageSigner(context, options);
     // A client of an access endpoint has `keyName`, and its page says when a renewal fails. Memory is not shared.
     const watchesRenewals = options.keyName === undefined && isDurable(options);
     const renewal = (name: string, answer: Promise<Uint8Array>): Promise<Uint8Array> =>
@@ -99,6 +98,8 @@ export class StreamService implements Service {
   /** Until then, a read waits for a missing data key. The owner publishes it only when it admits this device again. */
   keyDueMs = 0;
   readonly #environment: Environment;
+  /** Whether the signer is a key, and not a function of the page. */
+  readonly #hasKey: boolean;
   readonly #isUnconfirmed: boolean | undefined;
   /** The tabs that have sent presence messages through this one. */
   readonly #present = new Set<string>();
@@ -118,6 +119,7 @@ export class StreamService implements Service {
   ) {
     this.key = `${options.context}:${options.streamId}`;
     this.#environment = environment;
+    this.#hasKey = Boolean(options.key);
     this.#hasMissedAccess = options.isRestart;
     this.#status = { ...UNKNOWN, storage: isDurable(options) ? "ready" : "memory" };
     this.subscriptions = new SharedSubscriptions(client, context);
@@ -238,7 +240,9 @@ export class StreamService implements Service {
 
   async alternative(name: string, request: unknown): Promise<Alternative | null> {
     if (name === UNSTATED) return this.held.hasPassedEntries || this.#needsNewLeader ? {} : null;
-    if (["readChain", "renewGrant", "renewKeyGrant"].includes(name)) return tryPage(this.context, name, request);
+    if (name === "sign" && this.#hasKey) return {};
+    if (["readChain", "renewGrant", "renewKeyGrant", "sign"].includes(name))
+      return tryPage(this.context, name, request);
     return name === "access" && (await this.context.callPage("canRenew")) ? {} : null;
   }
 

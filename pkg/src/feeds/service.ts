@@ -1,7 +1,7 @@
 /** Watchtower and BPS share one WebAssembly module and one worker script. */
 import type * as Wasm from "../../generated/feeds/remuda_feeds.js";
-import type { MethodTable, OpenService, Service, ServiceContext } from "../runtime/service.js";
-import { pageReader } from "../runtime/service.js";
+import type { MethodTable, OpenService, Service, ServiceContext, ServiceOptions } from "../runtime/service.js";
+import { pageReader, pageSigner } from "../runtime/service.js";
 import { openSource } from "../runtime/source-service.js";
 import { publisherMethods, subscriberMethods } from "./bps-methods.js";
 import { feedMethods } from "./feed-methods.js";
@@ -16,7 +16,7 @@ interface FeedOptions {
 }
 
 export function feedsService(load: (context: ServiceContext) => Promise<typeof Wasm>): OpenService {
-  return async (options: FeedOptions | { kind: "Subscriber" | "Publisher" }, context) => {
+  return async (options: FeedOptions | (ServiceOptions & { kind: "Subscriber" | "Publisher" }), context) => {
     const wasm = await load(context);
     const { Subscriber, Publisher, networkChanged } = wasm;
     const bps = { networkChanged, isFailureFinal: true };
@@ -26,7 +26,7 @@ export function feedsService(load: (context: ServiceContext) => Promise<typeof W
       case "Subscriber":
         return openSource({ open: Subscriber.open, methods: subscriberMethods, ...bps }, options, context);
       case "Publisher": {
-        const sign = (message: Uint8Array): Promise<Uint8Array> => context.callPage("sign", message);
+        const sign = pageSigner(context, options);
         return openSource({ open: Publisher.open, methods: publisherMethods, ...bps }, { ...options, sign }, context);
       }
     }

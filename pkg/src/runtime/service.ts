@@ -1,5 +1,7 @@
 /** The contract between the runtime and a protocol. */
+
 import type { ErrorData } from "../common/error.js";
+import { isDurable } from "../keys/user-store.js";
 import type { Call, Methods, Reply } from "./rpc.js";
 import type { Alternative, Obstacle } from "./takeover.js";
 
@@ -140,12 +142,28 @@ export function pageReader(context: ServiceContext, name: string): (request: unk
 const OVERDUE_MS = 30_000;
 
 /** Waits for a callback of the page without a limit, because it may be asking the user. Another tab may lead meanwhile. */
-export function awaitCallback<T>(context: ServiceContext, name: string, answer: Promise<T>): Promise<T> {
-  const timer = setTimeout(() => context.setObstacle(name, {}), OVERDUE_MS);
+export function awaitCallback<T>(
+  context: ServiceContext,
+  name: string,
+  answer: Promise<T>,
+  request?: unknown,
+): Promise<T> {
+  const timer = setTimeout(() => context.setObstacle(name, { detail: request }), OVERDUE_MS);
   return answer.finally(() => {
     clearTimeout(timer);
     context.setObstacle(name, null);
   });
+}
+
+/** A `signer` function in the page. */
+export function pageSigner(
+  context: ServiceContext,
+  options: ServiceOptions,
+): (message: Uint8Array) => Promise<Uint8Array> {
+  return (message) => {
+    const signature = context.callPage<Uint8Array>("sign", message);
+    return isDurable(options) ? awaitCallback(context, "sign", signature, message) : signature;
+  };
 }
 
 /** In a follower: makes a call that fails in the leader's page. The leader reports its own failure. */

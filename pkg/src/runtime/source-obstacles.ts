@@ -63,7 +63,8 @@ export class SourceObstacles {
 
   async alternative(name: string, detail: unknown): Promise<Alternative | null> {
     if (name === TOKEN) return this.#ownToken(detail);
-    if (name === "read") return tryPage(this.#context, name, detail);
+    if (name === "sign" && this.#options.secretKey) return {};
+    if (name === "read" || name === "sign") return tryPage(this.#context, name, detail);
     // An old tab never gives way by itself. Only a token or a key schedule can have gone stale in it.
     if (name === UNSTATED) return this.token || this.#current ? this.#ownToken() : this.alternative("schedule", null);
     const value = this.#valueOf(name);

@@ -1,8 +1,9 @@
 /** Each rule for tabs and connections, against each protocol, on `remuda-provider`. */
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { BrowserContext } from "@playwright/test";
+import type { BrowserContext, JSHandle, Page } from "@playwright/test";
 import { accessHandler, createStream, generateOwnerKeys } from "remuda/admin";
+import { removeFiles } from "../support/device-faults.js";
 import { Gateway } from "../support/gateway.js";
 import { servePackage } from "../support/package.js";
 import { expect, type Programs, TOKEN, test } from "../support/programs.js";
@@ -33,8 +34,8 @@ async function startSite(programs: Programs, context: BrowserContext, protocol: 
   let tabs = 0;
   let messages = 0;
 
-  /** `variant` is appended to the name of the worker's script. */
-  async function openTab(variant = "") {
+  /** `variant` is appended to the name of the worker's script. `before` runs before the protocol opens. */
+  async function openTab(variant = "", before?: (kit: JSHandle<Kit>, page: Page) => Promise<void>) {
     const page = await context.newPage();
     const user = { authorization: (): Promise<string> => bearer("alice", site.lifetimeMs) };
     await page.exposeFunction("authorization", () => user.authorization());
@@ -46,6 +47,7 @@ async function startSite(programs: Programs, context: BrowserContext, protocol: 
       isFirst,
     });
     const kit = await page.evaluateHandle(makeKit, [gateway.url, tabs++ === 0, variant] as const);
+    await before?.(kit, page);
     const opened = await kit.evaluateHandle(protocol.open);
     const log = await opened.evaluateHandle(({ clients, items }) => {
       const log = { texts: [] as string[], failures: [] as string[] };
@@ -181,6 +183,34 @@ test("a feed: every tab reports a 401, and its end", async ({ programs, context 
   await expect.poll(unreachable).toEqual(tabs.map(() => expect.stringContaining("401")));
   gateway.refuse(null);
   await expect.poll(unreachable).toEqual([null, null]);
+});
+
+for (const [name, entry] of Object.entries({ "a feed": "watchtower", BPS: "bps" }))
+  test(`${name}: a connected page opens its first after a deploy`, async ({ programs, context }) => {
+    const { openTab } = await startSite(programs, context, PROTOCOLS[name]);
+    const tab = await openTab("", async (kit, page) => {
+      await kit.evaluateHandle(({ load }, it) => load(it), entry);
+      await kit.evaluateHandle(PROTOCOLS["a stream"].open);
+      await removeFiles(page);
+    });
+    await tab.say("after the deploy");
+  });
+
+test("BPS: a leader whose signer hangs gives way", async ({ programs, context }) => {
+  test.setTimeout(240_000);
+  const { openTab } = await startSite(programs, context, PROTOCOLS.BPS);
+  await openTab("", (kit) =>
+    kit.evaluate(async (it) => {
+      const bps = await it.load("bps");
+      const signer = () => new Promise(() => {});
+      const openPublisher = async (options) =>
+        bps.openPublisher({ ...options, key: { owner: await bps.ownerOf(options.key), signer } });
+      it.load = async () => ({ ...bps, openPublisher });
+    }),
+  );
+  const { opened, say } = await openTab();
+  await expect.poll(() => opened.evaluate(({ clients }) => clients[0].role), { timeout: 90_000 }).toBe("owner");
+  await say("signed by the second tab");
 });
 
 for (const [name, protocol] of Object.entries(PROTOCOLS))

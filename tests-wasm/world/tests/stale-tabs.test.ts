@@ -62,3 +62,18 @@ test("a leader whose `renewGrant` hangs gives way", async (world) => {
   expect([stuck.client.role, working.client.role]).toEqual(["follower", "owner"]);
   await stuck.put("after");
 });
+
+for (const kind of ["key", "function"])
+  test(`a leader whose signer hangs gives way to a tab with a ${kind}`, async (world) => {
+    const { open } = startDemo(world);
+    const device = world.device();
+    const stuck = await open(device.open(), { signer: () => new Promise(() => {}) });
+    const tab = device.open();
+    const { privateKey } = await tab.imports.remuda.holderKey("default");
+    const sign = async (digest) =>
+      new Uint8Array(await tab.realm.scope.crypto.subtle.sign("Ed25519", privateKey, digest));
+    const working = await open(tab, { signer: kind === "key" ? privateKey : sign });
+    await world.sleep(40_000);
+    expect([stuck.client.role, working.client.role]).toEqual(["follower", "owner"]);
+    await stuck.put("after");
+  });
