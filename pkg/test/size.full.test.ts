@@ -53,3 +53,10 @@ test("`remuda/verify` downloads at most 118 kB", async () => {
   console.info(`remuda/verify: ${bytes} bytes gzipped`);
   expect(bytes).toBeLessThan(118_000);
 });
+
+test("only the streaming module links the gRPC-Web transport", () => {
+  // Cargo unifies the features of modules that it builds together. The linker keeps this export of wasm-streams.
+  const linksTransport = (name: string): boolean =>
+    readFileSync(at(`../generated/${name}/remuda_${name}.js`), "utf8").includes("IntoUnderlyingSource");
+  expect(["client", "streaming"].filter(linksTransport)).toEqual(["streaming"]);
+});

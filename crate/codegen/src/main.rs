@@ -17,7 +17,7 @@ const DESCRIPTORS: &str = "crate/streaming/src/generated/xmtp_backend_v1.binpb";
 /// The traits that a server implements.
 const SERVICES: &str = "crate/provider/src/topics/generated.rs";
 /// The clients that the browser calls.
-const CLIENTS: &str = "crate/wasm/streaming/src/grpc/generated.rs";
+const CLIENTS: &str = "crate/remuda/src/topics/grpc/generated.rs";
 /// What both generators call their output: the name of the package.
 const GENERATED: &str = "xmtp.backend.v1.rs";
 const NOTICE: &str = "// Written by `cargo xtask codegen` from crate/streaming/proto. Do not edit.\n";
@@ -72,7 +72,10 @@ fn generate(root: &Path) -> Result<[(&'static str, Vec<u8>); 4]> {
     for message in descriptors.file.iter().flat_map(|file| &file.message_type) {
         clients = clients.extern_path(format!(".xmtp.backend.v1.{}", message.name()), "::remuda_streaming::Bytes");
     }
-    clients.codec_path("crate::grpc::codec::BytesCodec").out_dir(&scratch.0).compile_fds(descriptors.clone())?;
+    clients
+        .codec_path("crate::topics::grpc::codec::BytesCodec")
+        .out_dir(&scratch.0)
+        .compile_fds(descriptors.clone())?;
     let clients = scratch.take()?;
     Ok([(MESSAGES, messages), (DESCRIPTORS, descriptors.encode_to_vec()), (SERVICES, services), (CLIENTS, clients)])
 }

@@ -15,6 +15,8 @@ mod group_commit;
 mod item;
 mod members;
 mod publication;
+#[cfg(feature = "topics")]
+pub mod topics;
 
 #[cfg(feature = "access")]
 pub use access::{connect, Access};

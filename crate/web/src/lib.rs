@@ -17,6 +17,7 @@ mod event;
 #[cfg(feature = "feeds")]
 pub mod feeds;
 pub mod fetch;
+pub mod locks;
 pub mod network;
 mod ordered_store;
 mod poll_slots;

@@ -9,9 +9,11 @@ use futures_util::future::select;
 use futures_util::StreamExt;
 use remuda_wire::backoff::Backoff;
 use vecmap::VecMap;
+use wasm_bindgen::JsCast;
 
 use crate::clock::{date_ms, jitter, milliseconds, now_ms, sleep_until, Timer};
 use crate::dial::Endpoint;
+use crate::event::Listener;
 
 /// A connection that stays silent this long after a network change is half-open.
 const SILENCE_AFTER_CHANGE_MS: u64 = 6_000;
@@ -23,6 +25,14 @@ thread_local! {
     static ONLINE_COUNT: Cell<u64> = const { Cell::new(0) };
     static WATCHDOGS: RefCell<Vec<Weak<Watchdog>>> = RefCell::default();
     static RETRY_AT_MS: RefCell<VecMap<String, u64>> = RefCell::default();
+}
+
+/// Calls [`changed`] at each later `online` event of this page or worker. A second call does nothing.
+pub fn watch() {
+    thread_local! {
+        static LISTENER: Listener = Listener::new(js_sys::global().unchecked_ref(), "online", |_| changed());
+    }
+    LISTENER.with(|_| ());
 }
 
 /// Reports a network change. Every open request and socket must now receive something soon, or it times out.

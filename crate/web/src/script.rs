@@ -1,6 +1,6 @@
 //! What JavaScript throws, and members that are looked up by name because their place differs between page and worker.
 
-use js_sys::{Function, Reflect};
+use js_sys::{Array, Function, Reflect};
 use wasm_bindgen::{JsCast, JsValue};
 
 /// A member of the global object: `undefined` where there is none, or where reading it throws.
@@ -26,4 +26,9 @@ pub fn fault_name(thrown: &JsValue) -> String {
 /// The `message` of a thrown value, for people. Empty where it has none.
 pub fn fault_message(thrown: &JsValue) -> String {
     member(thrown, "message").as_string().unwrap_or_default()
+}
+
+/// Calls a method by its name.
+pub fn call(target: &JsValue, method: &str, arguments: &Array) -> Result<JsValue, JsValue> {
+    member(target, method).dyn_into::<Function>()?.apply(target, arguments)
 }

@@ -16,7 +16,7 @@ use crate::{process, stamp};
 
 /// The modules. `NAME` is built from the crate `remuda-wasm-NAME` into `pkg/generated/NAME`.
 const MODULES: [&str; 11] =
-    ["admin", "client", "feeds", "inspect", "recovery", "streaming", "testing", "mls", "reader", "simd", "verifier"];
+    ["admin", "client", "feeds", "inspect", "recovery", "testing", "streaming", "mls", "reader", "simd", "verifier"];
 
 /// Prints the modules that the demo's first pages import.
 const FIRST_MODULES: &str = "www/scripts/first-modules.mjs";
@@ -50,9 +50,14 @@ pub fn build(workspace: &Workspace, setup: &Setup, modules: Modules) -> Result<(
     }
     // The shipped first reader, verifier and kernels have no standard library, so they cannot share features with the others.
     // openmls enables features of shared crates that would enlarge the other modules.
-    let [others @ .., mls, reader, simd, verifier] = MODULES;
-    let groups: [(_, &[_]); 3] =
-        [(Build::Small, &[reader, simd, verifier]), (Build::Release, &[mls]), (Build::Release, &others)];
+    // So does `streaming`: with the feature `topics` of `remuda`, the client would export the classes of wasm-streams.
+    let [others @ .., streaming, mls, reader, simd, verifier] = MODULES;
+    let groups: [(_, &[_]); 4] = [
+        (Build::Small, &[reader, simd, verifier]),
+        (Build::Release, &[mls]),
+        (Build::Release, &others),
+        (Build::Release, &[streaming]),
+    ];
     build_groups(workspace, setup, &groups)?;
     released.write()
 }

@@ -5,7 +5,6 @@ import { hold, untilAborted } from "../runtime/locks.js";
 import { bind } from "../runtime/rpc.js";
 import type { MethodsOf, MethodTable } from "../runtime/service.js";
 import { confirmation, DEFAULT_TIMEOUT_MS } from "./confirmation.js";
-import { inOrder } from "./in-order.js";
 import type { Tabs } from "./tabs.js";
 import type { CatchUpSnapshot, Topic, UnsentEntry } from "./types.js";
 
@@ -51,8 +50,7 @@ export function topicsMethods(topics: Topics, consumerLock: string, tabs: Tabs) 
     },
     once: {
       ...bind(topics, "createGroup", "next", "setScope", "importMessages"),
-      // Concurrent sends would compete for the same number.
-      send: inOrder((group: Topic, content: Uint8Array) => topics.send(group, content).finally(() => tabs.written())),
+      send: (group: Topic, content: Uint8Array) => topics.send(group, content).finally(() => tabs.written()),
       /** Replaces a lease that expired during sleep. This tab still has the lock. */
       async consumeAgain(groups: readonly Topic[] | null): Promise<void> {
         await topics.release();

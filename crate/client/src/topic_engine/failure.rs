@@ -96,6 +96,12 @@ impl From<&DeliveryError> for Failure {
     }
 }
 
+impl From<DeliveryError> for Failure {
+    fn from(error: DeliveryError) -> Self {
+        Self::from(&error)
+    }
+}
+
 impl From<&StreamEnd> for Failure {
     fn from(end: &StreamEnd) -> Self {
         match end {

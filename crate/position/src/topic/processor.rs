@@ -1,11 +1,14 @@
 //! What an application does with envelopes: it applies them to its own state, inside the attempt (STR-070, STR-071).
 
+use alloc::rc::Rc;
 use alloc::vec::Vec;
 
+use remuda_streaming::envelope::payload_of;
 use remuda_streaming::publish::signed_group_envelope;
-use remuda_streaming::{SequenceId, Topic};
+use remuda_streaming::{Bytes, SequenceId, Topic};
+use remuda_wire::Bytes32;
 
-use super::message::NewMessage;
+use super::message::{MessageKind, NewMessage};
 pub use super::row::RejectionReason;
 
 /// An identity update that an envelope names: exactly this inbox at exactly this place (STR-076).
@@ -37,6 +40,17 @@ pub struct Attempt<'a> {
 }
 
 impl Attempt<'_> {
+    /// The envelope's inner bytes. For a group, they are the sender's [`Prepared::data`].
+    pub fn payload(&self) -> Option<Bytes> {
+        payload_of(self.envelope)
+    }
+
+    /// An application message whose id is the envelope's hash. Further messages of one envelope need other ids.
+    pub const fn message(&self, content: Vec<u8>) -> NewMessage {
+        let stable_id = Bytes32(*self.message_hash);
+        NewMessage { stable_id, kind: MessageKind::Application, group: self.topic, disappears_at_ms: None, content }
+    }
+
     /// The verified state of an inbox at exactly this update, when it was asked for and is there.
     pub fn identity(&self, reference: &IdentityReference) -> Option<&[u8]> {
         self.identities.iter().find(|(known, _)| known == reference).map(|(_, state)| state.as_slice())
@@ -206,5 +220,27 @@ pub trait Processor {
     /// `None` leaves the decision to the positions and epochs (STR-082).
     fn rejoin(&self, _join: &Join, _stored: &[u8]) -> Option<Result<Vec<u8>, RejectionReason>> {
         None
+    }
+}
+
+impl Processor for Rc<dyn Processor> {
+    fn process(&self, attempt: &Attempt<'_>) -> Outcome {
+        self.as_ref().process(attempt)
+    }
+
+    fn prepare(&self, preparation: &Preparation<'_>) -> Result<Prepared, PrepareRefused> {
+        self.as_ref().prepare(preparation)
+    }
+
+    fn is_strict(&self) -> bool {
+        self.as_ref().is_strict()
+    }
+
+    fn holds(&self, preparation: &Preparation<'_>) -> bool {
+        self.as_ref().holds(preparation)
+    }
+
+    fn rejoin(&self, join: &Join, stored: &[u8]) -> Option<Result<Vec<u8>, RejectionReason>> {
+        self.as_ref().rejoin(join, stored)
     }
 }

@@ -7,7 +7,6 @@ use remuda_position::topic::processor::{
     Processor, RejectionReason,
 };
 use remuda_position::topic::sending::MAX_FOLLOW_UP;
-use remuda_streaming::envelope::payload_of;
 use remuda_streaming::SequenceId;
 use remuda_wasm_js::object::{Builder, ToJs};
 use remuda_wasm_js::options::{bytes, flag, function, member, optional, text, unsigned};
@@ -64,7 +63,7 @@ impl Processor for JsProcessor {
             .with("topic", &hexadecimal(&attempt.topic))
             .with("kind", attempt.topic.kind().name())
             .with("sequenceId", &attempt.sequence_id.get())
-            .with_value("payload", &payload_of(attempt.envelope).map_or(JsValue::NULL, |payload| payload.to_js()))
+            .with_value("payload", &attempt.payload().map_or(JsValue::NULL, |payload| payload.to_js()))
             .with("envelope", attempt.envelope)
             .with("messageHash", &Bytes32(*attempt.message_hash))
             .with_value("state", &attempt.state.map_or(JsValue::NULL, ToJs::to_js))

@@ -1,16 +1,14 @@
 //! Sends: into the database first, then until their outcome is known.
 
-use remuda_client::Failure;
-use remuda_position::topic::outbox::{cancel, outbox, Stage, Unsent};
-use remuda_position::topic::recent::Recent;
-use remuda_position::topic::sending::{dismiss, enqueue, outcome, SendOutcome, SendRefused};
+use remuda::topics::{Stage, Unsent};
 use remuda_wasm_js::object::Builder;
-use remuda_wasm_js::thrown::{bad_argument, failure_object, store_error, thrown};
+use remuda_wasm_js::thrown::failure_object;
 use remuda_web::clock::now_ms;
 use wasm_bindgen::prelude::wasm_bindgen;
 use wasm_bindgen::JsValue;
 
 use crate::from_js::topic;
+use crate::to_js::error;
 use crate::topics::Topics;
 
 #[wasm_bindgen]
@@ -20,10 +18,7 @@ impl Topics {
     /// # Errors
     /// Throws `streaming/topic`; a `store/…`.
     pub async fn send(&self, group: &str, content: &[u8]) -> Result<u64, JsValue> {
-        let number =
-            enqueue(&Recent(&self.store), &topic(group)?, content).await.map_err(|error| store_error(&error))?;
-        self.written(Ok(()))?;
-        Ok(number)
+        self.0.send(topic(group)?, content).await.map_err(error)
     }
 
     /// The open and refused sends of a group: `[{ number, content, state, failure }]`.
@@ -41,7 +36,7 @@ impl Topics {
             let entry = Builder::new().with("number", &number).with("content", content.as_slice());
             entry.with("state", state).with_value("failure", &failure).build()
         };
-        let unsent = outbox(&self.store, &topic(group)?).await.map_err(|error| store_error(&error))?;
+        let unsent = self.0.outbox(topic(group)?).await.map_err(error)?;
         Ok(unsent.into_iter().map(convert).collect())
     }
 
@@ -50,9 +45,7 @@ impl Topics {
     /// # Errors
     /// Throws `streaming/topic`; a `store/…`.
     pub async fn cancel(&self, group: &str, number: u64) -> Result<bool, JsValue> {
-        let is_cancelled = cancel(&self.store, &topic(group)?, number).await.map_err(|error| store_error(&error))?;
-        self.wake();
-        Ok(is_cancelled)
+        self.0.cancel(topic(group)?, number).await.map_err(error)
     }
 
     /// Deletes the content of a refused send.
@@ -60,7 +53,7 @@ impl Topics {
     /// # Errors
     /// Throws `streaming/topic`; a `store/…`.
     pub async fn dismiss(&self, group: &str, number: u64) -> Result<(), JsValue> {
-        dismiss(&self.store, &topic(group)?, number).await.map_err(|error| store_error(&error))
+        self.0.dismiss(topic(group)?, number).await.map_err(error)
     }
 
     /// Whether a message came back in order and was applied, and what follows it is published.
@@ -70,24 +63,6 @@ impl Topics {
     /// gave; a `store/…`. With `is_final`, an open send throws `send/published-unconfirmed` or `send/unconfirmed`.
     #[wasm_bindgen(js_name = isConfirmed)]
     pub async fn is_confirmed(&self, group: &str, number: u64, is_final: bool) -> Result<bool, JsValue> {
-        let group = topic(group)?;
-        // A running engine reads the disk at each poll, so the recent rows show other tabs' writes too (STR-078).
-        if self.is_running.get() && !is_final {
-            match outcome(&Recent(&self.store), &group, number).await.map_err(|error| store_error(&error))? {
-                SendOutcome::Confirmed => return Ok(true),
-                SendOutcome::Open(_) => return Ok(false),
-                SendOutcome::Unknown | SendOutcome::Refused(_) => {}
-            }
-        }
-        match outcome(&self.store, &group, number).await.map_err(|error| store_error(&error))? {
-            SendOutcome::Confirmed => Ok(true),
-            SendOutcome::Unknown => Err(bad_argument(&format!(
-                "This group has no send with `number` {number}. Pass the result of its `send`."
-            ))),
-            SendOutcome::Refused(refusal) => Err(thrown(&refusal.into())),
-            SendOutcome::Open(_) if !is_final => Ok(false),
-            SendOutcome::Open(Some(_)) => Err(thrown(&Failure::from(SendRefused::PublishedUnconfirmed))),
-            SendOutcome::Open(None) => Err(thrown(&Failure::from(SendRefused::Unconfirmed))),
-        }
+        self.0.is_confirmed(topic(group)?, number, is_final).await.map_err(error)
     }
 }

@@ -1,7 +1,9 @@
 //! Topics, their progress, messages and outcomes as JavaScript gets them.
 
 use js_sys::Array;
-use remuda_client::receiver::{CallFailure, Cause, StreamEnd, SyncOutcome, Unfinished};
+use remuda::topics::binding::failure_of;
+use remuda::topics::Topics;
+use remuda_client::receiver::{CallFailure, Cause, StreamEnd, Unfinished};
 use remuda_client::topic_engine::{CatchUp, ConnectionState, Processing, TopicEvent, TopicStatus};
 use remuda_client::Failure;
 use remuda_position::topic::consumer::Delivery;
@@ -11,10 +13,14 @@ use remuda_position::topic::processor::Block;
 use remuda_streaming::{GrpcStatus, SequenceId, Topic};
 use remuda_wasm_js::object::{number, time_ms, Builder, ToJs};
 use remuda_wasm_js::source::failure_event;
-use remuda_wasm_js::thrown::failure_object;
+use remuda_wasm_js::thrown::{failure_object, thrown};
 use remuda_web::clock::now_ms;
-use remuda_web::topics::TopicsStatus;
 use wasm_bindgen::JsValue;
+
+/// The `Error` to throw for a failure.
+pub fn error(failure: Failure) -> JsValue {
+    thrown(&failure)
+}
 
 /// A topic in hexadecimal, its kind first.
 pub fn hexadecimal(topic: &Topic) -> String {
@@ -45,20 +51,20 @@ const fn kind(kind: MessageKind) -> &'static str {
     }
 }
 
-/// The status that every event carries. What the backend blamed counts while the connection is failed.
-pub fn status(status: &TopicsStatus, storage: &str, blamed: Option<&Failure>) -> JsValue {
+/// The status that every event carries.
+pub fn status(topics: &Topics) -> JsValue {
+    let status = topics.status();
     let summary = &status.summary;
-    let failure = blamed.filter(|_| status.connection == Some(ConnectionState::Failed));
     Builder::new()
         .with("state", state(status.connection))
-        .with("storage", storage)
+        .with("storage", topics.storage_health())
         .with("generation", &status.generation)
         .with_value("topics", &number(summary.topics))
         .with_value("active", &number(summary.active))
         .with_value("complete", &number(summary.complete))
         .with_value("blocked", &number(summary.blocked))
         .with("isCaughtUp", &(status.connection.is_some() && summary.is_caught_up()))
-        .with_value("failure", &failure.map_or(JsValue::NULL, |failure| failure_object(failure, now_ms())))
+        .with_value("failure", &topics.failure().map_or(JsValue::NULL, |failure| failure_object(&failure, now_ms())))
         .build()
 }
 
@@ -119,14 +125,14 @@ fn block(on: &Block) -> JsValue {
     .build()
 }
 
-/// An event; `None` for what is told as a status.
-pub fn event(event: &TopicEvent) -> Option<JsValue> {
-    let failure: Failure = match event {
-        TopicEvent::CatchUp | TopicEvent::Messages | TopicEvent::SyncEnded(..) => return None,
-        TopicEvent::Progress => return Some(Builder::new().with("type", "progress").build()),
+/// An event of the engine.
+pub fn event(topics: &Topics, event: &TopicEvent) -> JsValue {
+    match event {
+        TopicEvent::Messages => Builder::new().with("type", "messages").build(),
+        TopicEvent::Progress => Builder::new().with("type", "progress").build(),
         TopicEvent::Rewound(topic, to) => {
             let rewound = Builder::new().with("type", "rewound").with("topic", &hexadecimal(topic));
-            return Some(rewound.with("sequenceId", &to.get()).build());
+            rewound.with("sequenceId", &to.get()).build()
         }
         TopicEvent::Cancelled { generation, topics } => {
             let cancelled = topics.iter().map(|(topic, status)| {
@@ -136,17 +142,16 @@ pub fn event(event: &TopicEvent) -> Option<JsValue> {
                 .with("type", "cancelled")
                 .with("generation", generation)
                 .with_value("topics", &cancelled.collect::<Array>());
-            return Some(cancelled.build());
+            cancelled.build()
         }
         TopicEvent::StreamEnded(StreamEnd::Status(status))
         | TopicEvent::StreamFailed(status)
-        | TopicEvent::CallFailed(CallFailure::Status(status)) => return Some(status_event(status)),
-        TopicEvent::StreamEnded(end) => end.into(),
-        TopicEvent::CallFailed(failure) => failure.into(),
-        TopicEvent::AnswerRefused(refused) => (*refused).into(),
-        TopicEvent::Capacity(_, refused) => (*refused).into(),
-    };
-    Some(failure_event(&failure))
+        | TopicEvent::CallFailed(CallFailure::Status(status)) => status_event(status),
+        event => match failure_of(event) {
+            Some(failure) => failure_event(&failure),
+            None => Builder::new().with("type", "status").with_value("status", &status(topics)).build(),
+        },
+    }
 }
 
 /// A failure event whose `grpc` member has the decoded status.
@@ -167,11 +172,7 @@ fn status_event(status: &GrpcStatus) -> JsValue {
 }
 
 /// What a sync left; an empty list is success.
-pub fn sync_outcome(outcome: &SyncOutcome) -> JsValue {
-    let left = match outcome {
-        SyncOutcome::Complete => [].as_slice(),
-        SyncOutcome::Incomplete(left) => left,
-    };
+pub fn sync_outcome(left: &[Unfinished]) -> JsValue {
     left.iter().map(unfinished).collect::<Array>().into()
 }
 

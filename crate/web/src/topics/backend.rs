@@ -1,4 +1,4 @@
-//! The transport that the driver calls. `remuda-wasm-streaming` implements it, so that only that module links tonic.
+//! The transport that the driver calls. `remuda::topics` implements it, so that only that feature links tonic.
 
 use futures_util::future::LocalBoxFuture;
 use futures_util::stream::LocalBoxStream;

@@ -91,10 +91,9 @@ fn replace_fetch(fetch: &JsValue) -> Result<JsValue, CallFailure> {
     let (global, name) = (js_sys::global(), JsValue::from("fetch"));
     match (Reflect::get(&global, &name), Reflect::set(&global, &name, fetch)) {
         (Ok(previous), Ok(true)) => Ok(previous),
-        _ => Err(CallFailure::Status(GrpcStatus::new(
-            GrpcCode::Internal,
-            "the worker's global `fetch` must be writable".into(),
-        ))),
+        _ => {
+            Err(CallFailure::Status(GrpcStatus::new(GrpcCode::Internal, "the global `fetch` must be writable".into())))
+        }
     }
 }
 

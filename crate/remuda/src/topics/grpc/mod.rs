@@ -12,14 +12,10 @@ use std::rc::Rc;
 
 use futures_util::future::{FutureExt, LocalBoxFuture};
 use futures_util::stream::{unfold, LocalBoxStream, StreamExt};
-use js_sys::{Function, Promise};
 use remuda_client::receiver::{CallFailure, StreamEnd};
 use remuda_streaming::bound::MAX_MESSAGE_BYTES;
 use remuda_streaming::method::Method;
 use remuda_streaming::{Bytes, GrpcCode, GrpcStatus, StreamRefused};
-use remuda_wasm_js::options::{function, optional, optional_text, text};
-use remuda_wasm_js::source::{dialable, plain};
-use remuda_wasm_js::thrown::bad_argument;
 use remuda_web::clock::{now_ms, sleep_until};
 use remuda_web::dial::{Endpoint, PlainLoopback, Transport};
 use remuda_web::network::Pause;
@@ -27,9 +23,8 @@ use remuda_web::topics::backend::{Backend, StreamPart};
 use tonic::metadata::MetadataMap;
 use tonic::{Request, Streaming};
 use tonic_web_wasm_client::Client;
-use wasm_bindgen::JsValue;
-use wasm_bindgen_futures::JsFuture;
 
+use crate::{Callback, Failure};
 use generated::publish_service_client::PublishServiceClient;
 use generated::query_service_client::QueryServiceClient;
 use generated::subscription_service_client::SubscriptionServiceClient;
@@ -40,14 +35,16 @@ const REJECTED_TOKEN_DELAY_MS: u64 = 1_000;
 /// The pause after an error that someone must fix, such as HTTP 404, in milliseconds.
 const MISCONFIGURED_DELAY_MS: u64 = 5_000;
 
+/// Returns the cached `authorization` header, or a new one if the argument is that header. It reports its own failures.
+pub type TokenSource = Callback<Option<String>, Option<String>>;
+
 /// A connection to one backend.
 #[derive(Clone)]
 pub struct GrpcBackend {
     endpoint: String,
     plain: PlainLoopback,
     metadata: MetadataMap,
-    /// `(rejected?: string) => Promise<string>`: the cached token, or a new one if that is the rejected one.
-    token: Option<Function>,
+    token: Option<TokenSource>,
     /// The earliest time for the next call of each method, by path.
     retry_at_ms: Rc<RefCell<BTreeMap<&'static str, u64>>>,
     /// The client's own pauses, by path. Unlike the backend's delays, they end with a network change.
@@ -71,27 +68,27 @@ impl Subscription {
 type Response = Result<(Bytes, Option<Subscription>), CallFailure>;
 
 impl GrpcBackend {
-    pub fn new(options: &JsValue) -> Result<Self, JsValue> {
-        let endpoint = dialable(text(options, "endpoint")?, "endpoint", Transport::LongPoll, options)?;
-        let mut metadata = MetadataMap::new();
-        for (option, header) in [("authorization", "authorization"), ("appVersion", "x-app-version")] {
-            let Some(value) = optional_text(options, option)? else { continue };
-            let value = value.trim().parse().ok().filter(|_| value.is_ascii());
-            metadata.insert(
-                header,
-                value.ok_or_else(|| {
-                    bad_argument(&format!("`{option}` is sent as a header. Use printable ASCII only."))
-                })?,
-            );
-        }
+    /// Checks the URL now, because one that may not be dialled would be retried for ever.
+    pub fn new(endpoint: &str, plain: PlainLoopback, token: Option<TokenSource>) -> Result<Self, Failure> {
+        Endpoint::admit(endpoint, Transport::LongPoll, plain)
+            .map_err(|refused| Failure::argument(&format!("`endpoint` cannot be used: {refused}")))?;
         Ok(Self {
             endpoint: endpoint.trim_end_matches('/').to_owned(),
-            plain: plain(options),
-            metadata,
-            token: optional(options, "token").map(|_| function(options, "token")).transpose()?,
+            plain,
+            metadata: MetadataMap::new(),
+            token,
             retry_at_ms: Rc::default(),
             pauses: Rc::default(),
         })
+    }
+
+    /// Sets a header of every request. An error names the application's `option`.
+    pub fn set_header(&mut self, header: &'static str, value: &str, option: &str) -> Result<(), Failure> {
+        let Some(value) = value.trim().parse().ok().filter(|_| value.is_ascii()) else {
+            return Err(Failure::argument(&format!("`{option}` is sent as a header. Use printable ASCII only.")));
+        };
+        self.metadata.insert(header, value);
+        Ok(())
     }
 
     /// Makes a call up to its first message. A rejected token is replaced, and the call is replayed once.
@@ -119,16 +116,14 @@ impl GrpcBackend {
 
     async fn token(&self, rejected: Option<String>) -> Result<Option<String>, CallFailure> {
         let Some(token) = &self.token else { return Ok(None) };
-        // The JavaScript side reports why the function failed.
-        let promise = token.call1(&JsValue::UNDEFINED, &rejected.into()).map_err(no_token)?;
-        Ok(JsFuture::from(Promise::resolve(&promise)).await.map_err(no_token)?.as_string())
+        token.call(rejected).await.map(Some).ok_or_else(no_token)
     }
 
     async fn send(&self, method: Method, message: Bytes, token: Option<&str>) -> Response {
         let mut request = Request::new(message);
         request.metadata_mut().clone_from(&self.metadata);
         if let Some(token) = token {
-            request.metadata_mut().insert("authorization", token.parse().map_err(no_token)?);
+            request.metadata_mut().insert("authorization", token.parse().map_err(|_| no_token())?);
         }
         let url = format!("{}{}", self.endpoint, method.path());
         let endpoint = Endpoint::admit(&url, Transport::LongPoll, self.plain).map_err(|_| CallFailure::Unreachable)?;
@@ -171,7 +166,7 @@ impl GrpcBackend {
     }
 }
 
-fn no_token<E>(_: E) -> CallFailure {
+fn no_token() -> CallFailure {
     CallFailure::Status(GrpcStatus::new(GrpcCode::Unauthenticated, "`authorization` returned no token".into()))
 }
 

@@ -95,7 +95,7 @@ pub mod subscription_service_client {
                         format!("Service was not ready: {}", e.into()),
                     )
                 })?;
-            let codec = crate::grpc::codec::BytesCodec::default();
+            let codec = crate::topics::grpc::codec::BytesCodec::default();
             let path = http::uri::PathAndQuery::from_static(
                 "/xmtp.backend.v1.SubscriptionService/SubscribeStatic",
             );
@@ -206,7 +206,7 @@ pub mod query_service_client {
                         format!("Service was not ready: {}", e.into()),
                     )
                 })?;
-            let codec = crate::grpc::codec::BytesCodec::default();
+            let codec = crate::topics::grpc::codec::BytesCodec::default();
             let path = http::uri::PathAndQuery::from_static(
                 "/xmtp.backend.v1.QueryService/Query",
             );
@@ -230,7 +230,7 @@ pub mod query_service_client {
                         format!("Service was not ready: {}", e.into()),
                     )
                 })?;
-            let codec = crate::grpc::codec::BytesCodec::default();
+            let codec = crate::topics::grpc::codec::BytesCodec::default();
             let path = http::uri::PathAndQuery::from_static(
                 "/xmtp.backend.v1.QueryService/QueryNewest",
             );
@@ -336,7 +336,7 @@ pub mod publish_service_client {
                         format!("Service was not ready: {}", e.into()),
                     )
                 })?;
-            let codec = crate::grpc::codec::BytesCodec::default();
+            let codec = crate::topics::grpc::codec::BytesCodec::default();
             let path = http::uri::PathAndQuery::from_static(
                 "/xmtp.backend.v1.PublishService/Publish",
             );

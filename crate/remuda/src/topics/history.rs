@@ -1,0 +1,106 @@
+//! Stored messages: replay, import and deletion (STR-098 to STR-103).
+
+use std::future::ready;
+
+use futures_util::stream::{self, LocalBoxStream};
+use futures_util::{Stream, StreamExt, TryStreamExt};
+use remuda_position::topic::limits::MAX_LOCAL_READ;
+use remuda_position::topic::message::{delete, import};
+use remuda_position::topic::prune;
+use remuda_position::topic::reader::{beginning, ReplayReader};
+use remuda_wire::Bytes32;
+
+use super::{date_now_ms, Delivery, DeliveryCursor, DeliveryNumber, NewMessage, Retention, Scope, Topics, Usage};
+use crate::{closed, Failure};
+
+impl Topics {
+    /// The stored messages after a cursor, or all of them, then new ones. It moves no position, and works in every tab.
+    ///
+    /// An error ends the stream. A cursor of another database fails with `delivery/cursor-database`.
+    pub fn replay(
+        &self,
+        scope: Scope,
+        after: Option<DeliveryCursor>,
+    ) -> LocalBoxStream<'static, Result<Delivery, Failure>> {
+        let topics = self.clone();
+        let opened = async move {
+            let cursor = match after {
+                Some(cursor) => cursor,
+                None => beginning(&topics.shared.store).await?,
+            };
+            let reader = ReplayReader::open(&topics.shared.store, cursor, scope).await?;
+            Ok::<_, Failure>(stream::try_unfold((topics, reader), |(topics, mut reader)| async move {
+                let delivery = topics.wait_for(async || topics.read_next(&mut reader).await).await?;
+                Ok(Some((delivery, (topics, reader))))
+            }))
+        };
+        deliveries(stream::once(opened).try_flatten())
+    }
+
+    /// One batch of [`Self::replay`], and the number after which the next batch starts.
+    #[doc(hidden)]
+    pub async fn replay_page(
+        &self,
+        scope: Scope,
+        after: DeliveryCursor,
+    ) -> Result<(Vec<Delivery>, DeliveryNumber), Failure> {
+        let mut reader = ReplayReader::open(&self.shared.store, after, scope).await?;
+        let mut page = Vec::new();
+        let mut bytes = 0;
+        while page.len() < MAX_LOCAL_READ.rows && bytes < MAX_LOCAL_READ.bytes {
+            let Some(next) = self.read_next(&mut reader).await? else { break };
+            bytes += next.message.content.len();
+            page.push(next);
+        }
+        Ok((page, reader.position()))
+    }
+
+    async fn read_next(&self, reader: &mut ReplayReader) -> Result<Option<Delivery>, Failure> {
+        Ok(reader.next(&self.shared.store, |_| true, date_now_ms()).await?)
+    }
+
+    /// The cursor after every message that is stored now.
+    pub async fn cursor(&self) -> Result<DeliveryCursor, Failure> {
+        let (_, cursor) = ReplayReader::history(&self.shared.store, Scope::AllGroups).await?;
+        Ok(cursor)
+    }
+
+    /// Makes the messages of an accepted history deliverable. Returns how many were new.
+    pub async fn import_messages(&self, messages: &[NewMessage]) -> Result<usize, Failure> {
+        let count = import(&self.shared.store, messages).await?;
+        self.wake();
+        Ok(count)
+    }
+
+    /// Deletes a message. No reader gets it any more, and no copy of it comes back.
+    pub async fn delete_message(&self, stable_id: Bytes32) -> Result<(), Failure> {
+        Ok(delete(&self.shared.store, &stable_id).await?)
+    }
+
+    /// Deletes the oldest messages, acknowledged or not, and returns their count.
+    ///
+    /// # Errors
+    /// `misuse/argument` for `before_ms`, because messages have no timestamp.
+    pub async fn prune(&self, retention: Retention) -> Result<usize, Failure> {
+        if retention.before_ms.is_some() {
+            return Err(Failure::argument("Messages have no timestamp. Prune with `through` or `max_bytes`."));
+        }
+        Ok(prune::prune(&self.shared.store, retention).await?)
+    }
+
+    /// The number and size of the stored messages.
+    pub async fn usage(&self) -> Result<Usage, Failure> {
+        Ok(prune::usage(&self.shared.store).await?)
+    }
+}
+
+/// Ends a reader without an error when the topics close, and skips a message that expired while it was read (STR-103).
+pub(super) fn deliveries(
+    reader: impl Stream<Item = Result<Delivery, Failure>> + 'static,
+) -> LocalBoxStream<'static, Result<Delivery, Failure>> {
+    let is_delivered = |item: &Result<Delivery, Failure>| match item {
+        Ok(delivery) => !delivery.message.has_disappeared(date_now_ms()),
+        Err(failure) => failure.code != closed().code,
+    };
+    reader.filter(move |item| ready(is_delivered(item))).boxed_local()
+}

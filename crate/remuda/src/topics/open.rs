@@ -1,0 +1,68 @@
+//! Opening topics from an application's settings.
+
+use std::rc::Rc;
+
+use remuda_position::topic::memory::MemoryTopicStore;
+use remuda_web::{IdbStore, OrderedStore};
+
+use super::client::Parts;
+use super::events::Listeners;
+use super::grpc::GrpcBackend;
+use super::{token, Processor, Topics};
+use crate::{Callback, Failure, PlainLoopback, Storage};
+
+/// The settings of [`Topics::open`].
+#[derive(Clone)]
+#[non_exhaustive]
+pub struct Options {
+    /// The backend's absolute URL. Only a backend on this machine may use `http:`.
+    pub endpoint: String,
+    /// Fetches a bearer token. It is called before the first request, and again when the backend refuses the token.
+    ///
+    /// An error, or 30 seconds without a result, emits `backend/no-token`. The call is repeated later.
+    pub token: Option<Callback<(), Result<String, String>>>,
+    /// Defaults to the database `remuda-rust`. Stored topics are not tied to a URL, so give each backend its own.
+    pub storage: Storage,
+    /// Encrypts stored envelopes, states, messages and sends. Once it is used, the user's topics open only with it.
+    pub storage_key: Option<[u8; 32]>,
+    /// The header `x-app-version` of every request.
+    pub app_version: Option<String>,
+}
+
+impl Options {
+    /// The defaults for one backend. `user` separates the stored topics of people who share a browser.
+    pub fn new(endpoint: impl Into<String>, user: impl Into<String>) -> Self {
+        let storage = Storage::Durable { database: "remuda-rust".into(), user: user.into(), may_adopt: false };
+        Self { endpoint: endpoint.into(), token: None, storage, storage_key: None, app_version: None }
+    }
+}
+
+impl Topics {
+    /// Opens the database, and resumes its topics and queued sends. It does not wait for the network.
+    ///
+    /// # Errors
+    /// `misuse/argument`, `client/key-not-kept` for a wrong `storage_key`, or a `store/…`.
+    pub async fn open(options: Options, processor: impl Processor + 'static) -> Result<Self, Failure> {
+        let listeners = Rc::<Listeners>::default();
+        let token = options.token.map(|fetch| token::cached(fetch, Rc::clone(&listeners)));
+        let mut backend = GrpcBackend::new(&options.endpoint, PlainLoopback::Allow, token)?;
+        if let Some(version) = &options.app_version {
+            backend.set_header("x-app-version", version, "app_version")?;
+        }
+        let (rows, consumer_lock) = match &options.storage {
+            Storage::Durable { database, user, .. } => {
+                let rows = OrderedStore::Idb(IdbStore::open_sources(database, Some(user)).await?);
+                (rows, Some(format!("remuda:[{database:?},{user:?},\"consumer\"]")))
+            }
+            Storage::Memory => (OrderedStore::Memory(MemoryTopicStore::default()), None),
+        };
+        let parts = Parts {
+            rows: Rc::new(rows),
+            storage_key: options.storage_key,
+            backend,
+            processor: Rc::new(processor),
+            observer: Box::new(Self::notify),
+        };
+        Ok(Self::new(parts, listeners, consumer_lock).await?.start())
+    }
+}
