@@ -13,6 +13,7 @@ class FakeWorker {
   onerror = null;
   readonly calls: unknown[][] = [];
   done = 0n;
+  readonly deadlines = new Map<bigint, number>();
   unfinished: unknown[] = [];
   /** Error codes for the next call of each name. */
   readonly errors = new Map<string, string>();
@@ -42,7 +43,8 @@ class FakeWorker {
     this.done = (message.args[0] as bigint | undefined) ?? this.done;
     const deliverySequence = this.done + 1n;
     if (deliverySequence > BigInt(this.count)) return null;
-    return { content: new Uint8Array([Number(deliverySequence)]), deliveryCursor: { databaseId: "", deliverySequence } } as Message;
+    const disappearsAtMs = this.deadlines.get(deliverySequence) ?? null;
+    return { content: new Uint8Array([Number(deliverySequence)]), disappearsAtMs, deliveryCursor: { databaseId: "", deliverySequence } } as Message;
   }
 
   terminate(): void {}
@@ -77,6 +79,16 @@ describe("messages", () => {
     const messages = topics.messages({ filter: ({ content }) => content[0]! > 3 });
     expect((await messages.next()).value).toMatchObject({ content: new Uint8Array([4]) });
     expect(worker.done).toBe(3n);
+    await messages.return();
+  });
+
+  test("a message that expires on its way from the worker is acknowledged unseen", async () => {
+    const { worker, topics } = await open(2);
+    worker.deadlines.set(1n, Date.now());
+    const filter = vi.fn(() => true);
+    const messages = topics.messages({ filter });
+    expect((await messages.next()).value).toMatchObject({ content: new Uint8Array([2]) });
+    expect([worker.done, filter.mock.calls.length]).toEqual([1n, 1]);
     await messages.return();
   });
 

@@ -28,6 +28,7 @@ export interface NewMessage {
   /** Default `application`. */
   kind?: "application" | "membership-change";
   content: Uint8Array;
+  /** From this time of the device's clock, in milliseconds since 1970, no reader gets the message. An open client then deletes it. */
   disappearsAtMs?: number;
 }
 

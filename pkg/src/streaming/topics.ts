@@ -53,6 +53,12 @@ export function topicOf(kind: TopicKind, identifier: Uint8Array | string): Topic
   throw RemudaError.client("client/invalid-argument", `the id of this ${kind} topic must have ${lengths.join(" bytes or ")} bytes, but ${actual}`);
 }
 
+/** A message can expire after the worker has read it. The filter never sees such a message (STR-103). */
+function isWanted(message: Message, filter: MessagesOptions["filter"]): boolean {
+  const hasDisappeared = (message.disappearsAtMs ?? Infinity) <= Date.now();
+  return !hasDisappeared && (!filter || filter(message));
+}
+
 /** A sync ended with something left: what, and why. */
 export class SyncIncompleteError extends RemudaError {
   constructor(readonly unfinished: UnfinishedTopic[]) {
@@ -200,7 +206,7 @@ export class Topics extends Source<TopicsStatus, TopicsEvents> {
         // Whoever breaks off or throws here has not asked for the next one.
         signal?.throwIfAborted();
         isYielding = true;
-        if (message.deliveryCursor.deliverySequence !== handled && (!filter || filter(message))) yield message;
+        if (message.deliveryCursor.deliverySequence !== handled && isWanted(message, filter)) yield message;
         isYielding = false;
         done = message.deliveryCursor.deliverySequence;
       }
@@ -254,7 +260,7 @@ export class Topics extends Source<TopicsStatus, TopicsEvents> {
           if (deleted.has(null)) break;
           after = message.deliveryCursor.deliverySequence;
           if (through !== null && after > through) return;
-          if (!deleted.has(message.id) && (!filter || filter(message))) yield message;
+          if (!deleted.has(message.id) && isWanted(message, filter)) yield message;
         }
         if (deleted.has(null)) continue;
         if (page.messages.length === 0 && page.after === after) {

@@ -22,7 +22,7 @@ mod syncs;
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::vec::Vec;
 
-use remuda_position::topic::interest::{changes, interests, Changes};
+use remuda_position::topic::interest::{interests, poll, Changes};
 use remuda_position::topic::limits::{ReceiptLimits, ACTIVE_DATABASE_POLL_INTERVAL_MS};
 use remuda_position::topic::processing::Progress;
 use remuda_position::topic::processor::Processor;
@@ -188,6 +188,7 @@ pub struct TopicEngine<S, P> {
     seen: Option<Changes>,
     check_at_ms: u64,
     stepped_at_ms: u64,
+    clock_set_back_ms: u64,
     /// Whether the scope may lack a group that a welcome has installed.
     is_scope_stale: bool,
     /// While welcomes are being installed, the interests are not read again before this time.
@@ -217,6 +218,7 @@ impl<S: TopicStore, P: Processor> TopicEngine<S, P> {
             checks: Checks::default(),
             check_at_ms: 0,
             stepped_at_ms: now_ms,
+            clock_set_back_ms: 0,
             is_scope_stale: true,
             follow_at_ms: 0,
             turn: Turn::Process,
@@ -290,6 +292,11 @@ impl<S: TopicStore, P: Processor> TopicEngine<S, P> {
         self.checks.handle_online();
         self.receiver.handle_online(now_ms);
         self.drain();
+    }
+
+    /// The device's clock is this far behind `now_ms`, which never goes back. Messages expire by the device's clock.
+    pub fn handle_clock(&mut self, set_back_ms: u64) {
+        self.clock_set_back_ms = set_back_ms;
     }
 
     /// The database may have changed: the next step looks.
@@ -378,7 +385,8 @@ impl<S: TopicStore, P: Processor> TopicEngine<S, P> {
 
     /// What changed in the database, by whichever tab.
     async fn look(&mut self, now_ms: u64) -> Result<(), StoreError> {
-        let mut now = changes(&self.store).await?;
+        let (mut now, sweep) = poll(&self.store, now_ms.saturating_sub(self.clock_set_back_ms)).await?;
+        sweep.run(&self.store).await?;
         if self.seen.is_some_and(|seen| seen.rewinds != now.rewinds) {
             self.restart(now_ms).await?;
         }

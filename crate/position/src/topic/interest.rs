@@ -9,6 +9,7 @@ use alloc::vec::Vec;
 
 use remuda_streaming::{Topic, TopicKind};
 
+use super::expiry::Sweep;
 use super::key::{Key, KeyRange};
 use super::processing::Progress;
 use super::row::{decode, KindRow, NumberRow, Phase, TopicRow};
@@ -70,19 +71,29 @@ pub struct Changes {
 /// # Errors
 /// [`StoreError`].
 pub async fn changes(store: &impl TopicStore) -> Result<Changes, StoreError> {
+    poll(store, 0).await.map(|(changes, _)| changes)
+}
+
+/// Reads [`changes`] and the messages that have expired at `date_ms`, in one transaction.
+///
+/// # Errors
+/// [`StoreError`].
+pub async fn poll(store: &impl TopicStore, date_ms: u64) -> Result<(Changes, Sweep), StoreError> {
     let kinds = [TopicKind::Group, TopicKind::Welcome, TopicKind::Identity].map(Key::kind);
     let keys = [Key::interests(), Key::sends(), Key::rewinds()].into_iter().chain(kinds).map(KeyRange::one);
-    let rows = store.read(&keys.collect::<Vec<_>>()).await?;
+    let rows = store.read(&keys.chain(Sweep::ranges(date_ms)).collect::<Vec<_>>()).await?;
+    let (rows, sweep) = rows.split_last_chunk().ok_or(StoreError::Corrupt)?;
     let number = |row: &[Entry]| match row.first() {
         Some((_, value)) => decode::<NumberRow>(value).map(|row| row.number),
         None => Ok(0),
     };
-    let [interests, sends, rewinds, kinds @ ..] = rows.as_slice() else { return Err(StoreError::Corrupt) };
+    let [interests, sends, rewinds, kinds @ ..] = rows else { return Err(StoreError::Corrupt) };
     let mut pending = 0u64;
     for (_, value) in kinds.iter().flatten() {
         pending = pending.saturating_add(decode::<KindRow>(value)?.rows);
     }
-    Ok(Changes { interests: number(interests)?, sends: number(sends)?, rewinds: number(rewinds)?, pending })
+    let changes = Changes { interests: number(interests)?, sends: number(sends)?, rewinds: number(rewinds)?, pending };
+    Ok((changes, Sweep::plan(sweep)?))
 }
 
 /// What is followed now, with what is durable of each, from one snapshot.

@@ -43,6 +43,8 @@ tables! {
     MARK = 18;
     SEAL = 19;
     REVISION = 20;
+    DEADLINE = 21;
+    DEADLINES_INDEXED = 22;
 }
 
 /// The tables that hold keys, plaintext or envelopes.
@@ -102,6 +104,14 @@ impl Key {
 
     pub(crate) fn message(number: DeliveryNumber) -> Self {
         Self::of(&[&[MESSAGE], &number.0.to_be_bytes()])
+    }
+
+    pub(crate) fn deadline(deadline_ms: u64, number: DeliveryNumber) -> Self {
+        Self::of(&[&[DEADLINE], &deadline_ms.to_be_bytes(), &number.0.to_be_bytes()])
+    }
+
+    pub(crate) fn deadlines_indexed() -> Self {
+        Self::of(&[&[DEADLINES_INDEXED]])
     }
 
     pub(crate) fn stable_id(id: &Bytes32) -> Self {

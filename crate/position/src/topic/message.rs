@@ -6,6 +6,7 @@ use remuda_streaming::Topic;
 use remuda_wire::codec::{Bytes, VersionOne};
 use remuda_wire::{object, tags, Bytes32, Canonical};
 
+use super::expiry::index_new;
 use super::key::{Key, KeyRange};
 use super::limits::{Limit, MAX_LOCAL_READ};
 use super::place::DeliveryNumber;
@@ -68,7 +69,7 @@ pub(crate) async fn load_numbers(
     if keys.is_empty() {
         return Ok(());
     }
-    keys.push(Key::database());
+    keys.extend([Key::database(), Key::deadlines_indexed()]);
     transaction.load(store, &keys, &[]).await.map(drop)
 }
 
@@ -97,6 +98,7 @@ pub(crate) fn number_messages(transaction: &mut Transaction, messages: Vec<NewMe
         };
         transaction.put(id, NumberRow { version: VersionOne, number: database.last_number }.to_bytes());
         transaction.put(Key::message(DeliveryNumber(database.last_number)), row.to_bytes());
+        index_new(transaction, DeliveryNumber(database.last_number), &row)?;
     }
     transaction.put(Key::database(), database.to_bytes());
     Ok(numbered)

@@ -12,6 +12,7 @@
 //! | [`processing`], [`processor`], [`turns`], [`welcome`] | STR-070 to STR-077, STR-080 to STR-086, STR-115 |
 //! | [`dependency`] | STR-075, STR-076: bounded requests, exact-N references, the healthy wait |
 //! | [`consumer`], [`reader`], [`message`] | STR-090 to STR-104 |
+//! | [`expiry`] | deleting disappearing messages |
 //! | [`sending`] | STR-110 to STR-114: one prepared attempt at a time |
 //! | [`outbox`] | listing and cancelling sends |
 //! | [`rewind`] | reading a topic again after the backend lost rows |
@@ -28,6 +29,7 @@
 pub mod consumer;
 pub mod dependency;
 pub mod evidence;
+pub mod expiry;
 pub mod interest;
 pub mod key;
 pub mod limits;

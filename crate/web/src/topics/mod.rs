@@ -31,7 +31,7 @@ use remuda_session::{ApiMisuse, Backoff};
 use remuda_streaming::{Bytes, Topic};
 
 use self::backend::{Backend, StreamPart};
-use crate::clock::{now_ms, random_bytes, sleep_until};
+use crate::clock::{now_ms, random_bytes, set_back_ms, sleep_until};
 use crate::network::online_events;
 
 /// How often a change of how far topics are is told while there is work, in milliseconds.
@@ -149,6 +149,7 @@ impl<S: TopicStore, P: Processor> TopicsDriver<S, P> {
         self.inputs.push(online_events().map(|()| Input::Online).boxed_local());
         loop {
             if self.engine.wake_at() <= now_ms() {
+                self.engine.handle_clock(set_back_ms());
                 self.engine.step(now_ms()).await.map_err(|error| Failure::from(&error))?;
             }
             self.perform(&observe);
