@@ -165,15 +165,21 @@ export class Visit {
 
   /** The tab never runs again. Unless the browser tells it so, the other tabs must wait for the end of its lease. */
   async freeze(isTold: boolean): Promise<void> {
-    const { model, world } = this.stage;
     this.#isDisconnected = true;
-    model.note("tab-change", this.device);
+    this.stage.model.note("tab-change", this.device);
     if (!isTold) {
-      this.stage.stalledUntilMs = Math.max(this.stage.stalledUntilMs, world.now + TAKEOVER_MS);
-      void model.during("outage", this.device, model.during("tab-change", this.device, world.timer(TAKEOVER_MS)));
+      this.#startLease();
+      // A frozen follower keeps its place in the queue, so its lease can also start later. Other locks have a suffix.
+      this.tab.device.locks.onPausedHolder = (name) => name.endsWith("]") && this.#startLease();
     }
     await this.tab.freeze(isTold);
     this.#leave();
+  }
+
+  #startLease(): void {
+    const { model, world } = this.stage;
+    this.stage.stalledUntilMs = Math.max(this.stage.stalledUntilMs, world.now + TAKEOVER_MS);
+    void model.during("outage", this.device, model.during("tab-change", this.device, world.timer(TAKEOVER_MS)));
   }
 
   #accessOptions(device: Device): AccessOptions | undefined {

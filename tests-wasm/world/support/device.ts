@@ -25,7 +25,7 @@ export class Device {
   readonly channels = new Channels();
   readonly #browser: Realm;
   readonly #databases: Databases;
-  readonly #locks = new Locks();
+  readonly locks = new Locks();
   readonly #modules = new Set<string>();
   #isOnline = true;
 
@@ -57,7 +57,7 @@ export class Device {
 
   /** Adds the globals that pages and workers share. */
   #equip(realm: Realm, url: string): Realm {
-    const navigator = { locks: this.#locks.managerFor(realm) };
+    const navigator = { locks: this.locks.managerFor(realm) };
     const startWorker = (script: string): Realm => {
       const worker = this.#equip(realm.spawn(), script);
       if (!worker.isEnded) this.workers.set(worker, realm);

@@ -72,6 +72,10 @@ export class Realm {
     };
   }
 
+  get isPaused(): boolean {
+    return this.#held !== null;
+  }
+
   pause(): void {
     this.#held ??= [];
     for (const child of this.#children) child.pause();

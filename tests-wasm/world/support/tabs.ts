@@ -38,6 +38,8 @@ export class Channels {
 
 export class Locks {
   readonly #locks = new ThreadLocks();
+  /** Called when a paused realm gets an exclusive lock that it had queued for. */
+  onPausedHolder?: (name: string) => void;
 
   /** The `navigator.locks` of a realm. Each grant is a task of that realm, and its end releases what it holds. */
   managerFor(realm: Realm): unknown {
@@ -46,10 +48,14 @@ export class Locks {
     const locks = this.#locks.until(new Promise((resolve) => realm.onEnd(resolve)));
     return {
       query: () => turn().then(locks.query),
-      async request(name: string, ...rest) {
+      request: async (name: string, ...rest) => {
         const [options, whileHeld] = rest.length === 1 ? [{}, rest[0]] : rest;
         await turn();
-        return locks.request(name, options, (lock) => turn().then(() => whileHeld(lock))).finally(turn);
+        const granted = (lock) => {
+          if (realm.isPaused && options.mode !== "shared") this.onPausedHolder?.(name);
+          return turn().then(() => whileHeld(lock));
+        };
+        return locks.request(name, options, granted).finally(turn);
       },
     };
   }

@@ -124,4 +124,11 @@ export const DOCUMENTS_REGRESSIONS: Regression[] = [
       "deleteDocument acme server1 +657",
     ],
   },
+  {
+    title: "a frozen follower inherits the lock at a reload, and loses it after its lease",
+    symptom: "calls/unexplained:document:client/no-progress",
+    seed: 1,
+    setup: "fast",
+    steps: ["edit a1 +1500", "edit a2 +1500", "freeze a2 untold +1500", "calm +0", "open a1 acme last +200"],
+  },
 ];
