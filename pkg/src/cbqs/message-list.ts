@@ -7,11 +7,27 @@ import type { ListedMessage, UnsentMessages } from "./unsent.js";
 
 /** Yields the whole list after each change, oldest first. It throws the failure that ends the subscription. */
 export interface ListedMessages<T> extends AsyncIterableIterator<readonly ListedMessage<T>[]> {
+  /**
+   * Whether the latest list has the messages that the provider had when the subscription opened. Until then, an empty list may still be loading.
+   * A list is yielded when this becomes true. It stays false after an offline start until the client connects, and with a provider without range reads.
+   */
+  readonly caughtUp?: boolean;
   /** Adds `count` earlier messages to the front of the list, 50 by default. Resolves to the number that it found. */
   loadEarlier(count?: number, options?: Abortable): Promise<number>;
 }
 
-export function listMessages<T>(remuda: Remuda, source: Messages<T>, unsent: UnsentMessages<T>): ListedMessages<T> {
+export function listMessages<T>(
+  remuda: Remuda,
+  open: (onCaughtUp: () => void) => Messages<T>,
+  unsent: UnsentMessages<T>,
+): ListedMessages<T> {
+  let isCaughtUp = false;
+  const markCaughtUp = (): void => {
+    if (isCaughtUp) return;
+    isCaughtUp = true;
+    changed();
+  };
+  const source = open(markCaughtUp);
   const [end, reader] = [new AbortController(), source[Symbol.asyncIterator]()];
   const messages: Message<T>[] = [];
   const failures: unknown[] = [];
@@ -33,6 +49,8 @@ export function listMessages<T>(remuda: Remuda, source: Messages<T>, unsent: Uns
       messages.push(next.value);
       changed();
     }
+    // A read with `through` has reached its end.
+    if (!end.signal.aborted && !remuda.port.isClosed) markCaughtUp();
   };
   async function* generate(): AsyncGenerator<readonly ListedMessage<T>[], undefined> {
     read().then(stop, fail);
@@ -46,6 +64,7 @@ export function listMessages<T>(remuda: Remuda, source: Messages<T>, unsent: Uns
         // The last list of a user who was signed out is empty.
         const isDue = isChanged || remuda.hasLostUser;
         isChanged = false;
+        listed.caughtUp = isCaughtUp;
         if (isDue) yield unsent.after(messages);
         if (isLast && failures.length > 0) throw failures[0];
         if (isLast) return;
@@ -57,7 +76,8 @@ export function listMessages<T>(remuda: Remuda, source: Messages<T>, unsent: Uns
   }
   const lists = generate();
   const finish = lists.return.bind(lists);
-  return Object.assign(lists, {
+  const listed = Object.assign(lists, {
+    caughtUp: false as boolean,
     // A generator would take `return` only after its next list.
     return() {
       stop();
@@ -70,4 +90,5 @@ export function listMessages<T>(remuda: Remuda, source: Messages<T>, unsent: Uns
       return earlier.length;
     },
   });
+  return listed;
 }

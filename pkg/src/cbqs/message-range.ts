@@ -40,9 +40,11 @@ export function toRange({ from, after, through }: Record<"from" | "after" | "thr
       : refuse(`\`${name}\` is not the \`position\` of a message or a change`);
   const isPosition = typeof after === "string" && !/^\d{1,20}$/.test(after);
   if (isPosition && from !== undefined && from !== "start") refuse("leave out `from` when `after` is a position");
+  if (through === "now" && from === "now") refuse('`from` and `through` cannot both be "now"');
+  const end = through === "now" ? undefined : through;
   return {
     after: isPosition ? check("after", after) : undefined,
-    through: through === undefined || through === null ? through : check("through", through),
+    through: end === undefined || end === null ? end : check("through", end),
   };
 }
 

@@ -1,13 +1,14 @@
 /** The body of `Remuda.messages`. */
 import { type Abortable, abortable } from "../common/abort.js";
 import { RemudaError } from "../common/error.js";
+import type { ItemIterator } from "../runtime/items.js";
 import type { Decodable, Message, Parse, Skipped } from "./message.js";
 import { decodeItem, decodeRecord, encodeData } from "./message.js";
 import { type ListedMessages, listMessages } from "./message-list.js";
 import { NEAR_END, type Reader, readRange, toRange } from "./message-range.js";
 import type { HistoryOptions } from "./pager.js";
 import type { Port } from "./port.js";
-import { untilPassed } from "./range-end.js";
+import { presentEnd, untilPassed } from "./range-end.js";
 import type { Remuda, SubscribeOptions } from "./remuda.js";
 import { Repeats } from "./repeats.js";
 import type { Subscription } from "./subscription.js";
@@ -20,7 +21,8 @@ export interface MessagesOptions<T> extends HistoryOptions, Omit<SubscribeOption
   /** Starts after this item number, or after a `position` of a message or of `changes()`. A position needs no stored data. */
   after?: bigint | number | string | null | undefined;
   /**
-   * Ends the iteration with the record at this `position`, or with the gap in its place. With null, which `changes()` gives for an expired record, it ends at once.
+   * `"now"` ends the iteration after every message that was durable when it began, by the provider's word. It waits while offline.
+   * A `position` ends it with that record, or with the gap in its place. With null, which `changes()` gives for an expired record, it ends at once.
    * It throws `client/stream-rolled-back` if a recovered or migrated stream has neither that record nor a later one.
    * It throws `client/invalid-argument` for a position of another stream, or if the lane of a standard stream ends before it.
    */
@@ -52,7 +54,13 @@ const KEY_WAIT_MS = 5_000;
 const RECALLED_ITEMS = 1_024n;
 const RECALL_PAGE_BYTES = 1 << 18;
 
-export function openMessages<T>(remuda: Remuda, lane: string, options?: MessagesOptions<T>): Messages<T> {
+/** An iterator calls `onCaughtUp` once it has given the messages that the provider had when the subscription opened. */
+export function openMessages<T>(
+  remuda: Remuda,
+  lane: string,
+  options?: MessagesOptions<T>,
+  onCaughtUp?: () => void,
+): Messages<T> {
   const { parse, onSkip, from, after, through, onGap = "accept", ...rest } = options ?? {};
   for (const [name, value] of Object.entries({ parse, onSkip }))
     if (value !== undefined && typeof value !== "function")
@@ -69,6 +77,16 @@ export function openMessages<T>(remuda: Remuda, lane: string, options?: Messages
     if (decoded) onSkip?.(decoded);
     return [];
   };
+  const itemsOf = (source: Subscription, signal: AbortSignal): ItemIterator => {
+    if (through === "now") {
+      const goal = presentEnd(remuda, source, lane, signal);
+      const items: ItemIterator = source.iterateTowards({ goal, onReached: () => void items.return() });
+      return items;
+    }
+    if (!onCaughtUp) return source[Symbol.asyncIterator]();
+    const goal = source.caughtUp({ signal }).then((isCaughtUp) => () => isCaughtUp);
+    return source.iterateTowards({ goal, onReached: onCaughtUp });
+  };
   return {
     subscription,
     append: async (data, { signal, ...record } = {}) =>
@@ -78,7 +96,10 @@ export function openMessages<T>(remuda: Remuda, lane: string, options?: Messages
       loadEarlier: () =>
         Promise.reject(RemudaError.client("client/invalid-argument", "a position has no `loadEarlier`")),
     }),
-    list: () => listMessages(remuda, openMessages(remuda, lane, options), new UnsentMessages(remuda, lane, parse)),
+    list() {
+      const open = (onListed: () => void): Messages<T> => openMessages(remuda, lane, options, onListed);
+      return listMessages(remuda, open, new UnsentMessages(remuda, lane, parse));
+    },
     decode(record) {
       const decoded = decodeRecord(record, parse, remuda.session);
       return "reason" in decoded ? null : decoded;
@@ -89,7 +110,7 @@ export function openMessages<T>(remuda: Remuda, lane: string, options?: Messages
       const open = (from: HistoryOptions["from"] = start): Reader => {
         const source = from === start ? subscription : remuda.subscribe({ ...spec, from });
         const read = (until: AbortSignal): Reader["items"] =>
-          readItems(remuda, source, afterItem ? repeats : null, until);
+          readItems(remuda, source, itemsOf, afterItem ? repeats : null, until);
         if (!range.through) return { subscription: source, items: read(signal) };
         const bounds = { afterItem, through: range.through, isNearEnd: from === NEAR_END };
         return { subscription: source, items: untilPassed(remuda, source, read, bounds, signal) };
@@ -119,10 +140,14 @@ async function recall(subscription: Subscription, through: bigint, repeats: Repe
 async function* readItems(
   remuda: Remuda,
   subscription: Subscription,
+  itemsOf: (subscription: Subscription, signal: AbortSignal) => ItemIterator,
   repeats: Repeats | null,
   signal: AbortSignal,
 ): AsyncGenerator<Item> {
-  const [items, unseal] = [subscription[Symbol.asyncIterator](), keyWait(remuda, subscription)];
+  signal.throwIfAborted();
+  const done = new AbortController();
+  const items = itemsOf(subscription, done.signal);
+  const unseal = keyWait(remuda, subscription);
   const leave = (): void => void items.return();
   let unaware = repeats;
   const prepare = async (item: Item): Promise<Item> => {
@@ -130,13 +155,13 @@ async function* readItems(
     unaware = null;
     return unseal(item);
   };
-  signal.throwIfAborted();
   signal.addEventListener("abort", leave);
   try {
     for await (const item of items)
       yield unaware || ("record" in item && item.sealed) ? await abortable({ signal }, () => prepare(item)) : item;
     signal.throwIfAborted();
   } finally {
+    done.abort();
     signal.removeEventListener("abort", leave);
   }
 }

@@ -1,13 +1,15 @@
-/** Ends a read through a position whose record the lane lacks. The lane may never get a later record that would end it. */
+/** Ends a read through `"now"`, or through a position whose record the lane lacks. No later record may come to end it. */
 import { Backoff } from "../common/backoff.js";
 import { RemudaError } from "../common/error.js";
 import { isInterruption } from "../common/failure.js";
-import { NEVER, placeKey } from "../common/place.js";
+import { NEVER, type PlaceKey, placeKey } from "../common/place.js";
+import type { Goal } from "./catch-up.js";
 import type { Port } from "./port.js";
 import { isForeign, isInherited, liesBefore } from "./position.js";
 import type { Remuda } from "./remuda.js";
+import { storeClient } from "./store/client.js";
 import type { Subscription } from "./subscription.js";
-import type { Item } from "./types.js";
+import type { Boundary, Item } from "./types.js";
 
 interface Bounds {
   afterItem: bigint | number;
@@ -71,10 +73,9 @@ async function findEnding(
   const { session } = remuda;
   const { through, isNearEnd } = bounds;
   const isCaughtUp = await subscription.caughtUp({ signal });
-  const { brokerEpoch = null, sequence = null, lastItem = 0n } = (await subscription.boundary({ signal })) ?? {};
-  // Before its first checkpoint, an epoch's boundary lies after all earlier epochs.
-  const next = placeKey(brokerEpoch, sequence === null ? 0n : sequence + 1n);
-  if (liesBefore(session, through, next)) return { lastItem };
+  const boundary = await subscription.boundary({ signal });
+  const lastItem = boundary?.lastItem ?? 0n;
+  if (liesBefore(session, through, placeAfter(boundary))) return { lastItem };
   if (!isCaughtUp) return undefined;
   if (isInherited(session, through)) return { lastItem, error: notCopiedError() };
   if (isNearEnd && lastItem === 0n) return { lastItem };
@@ -100,9 +101,43 @@ async function endsBefore(
   const status = remuda.status.subscriptions.find((it) => it.key === key);
   const lane = status?.verification === "receipts" && status.lanes[0];
   if (!lane || !liesBefore(session, through, NEVER)) return false;
+  const end = await askUntilAnswered(remuda, () => port.call("laneEnd", [lane], signal), signal);
+  return !liesBefore(session, through, end);
+}
+
+/** The lane's present end, by the provider's word. It is asked anew, because an open subscription may lag behind it. */
+export async function presentEnd(
+  remuda: Remuda,
+  subscription: Subscription,
+  laneName: string,
+  signal: AbortSignal,
+): Promise<Goal> {
+  if (!(await subscription.caughtUp({ signal }))) throw RemudaError.client("client/no-range-reads");
+  const port: Port<"laneEnd"> = remuda.port;
+  const lane = await remuda.lane(laneName);
+  const key = await subscription.key({ signal });
+  const status = remuda.status.subscriptions.find((it) => it.key === key);
+  if (status?.verification === "receipts") {
+    const end = await askUntilAnswered(remuda, () => port.call("laneEnd", [lane], signal), signal);
+    return (boundary) => placeAfter(boundary) >= end;
+  }
+  const query = { lanes: [lane], epoch: Infinity };
+  const heads = await askUntilAnswered(remuda, () => storeClient(remuda).heads(query, undefined, signal), signal);
+  const last = heads.lanes[0]?.last ?? "";
+  return (boundary) => placeAfter(boundary) > last;
+}
+
+/** Before its first checkpoint, an epoch's boundary lies after all earlier epochs. */
+function placeAfter(boundary: Boundary | null): PlaceKey {
+  const { brokerEpoch = null, sequence = null } = boundary ?? {};
+  return placeKey(brokerEpoch, sequence === null ? 0n : sequence + 1n);
+}
+
+/** Like an iterator, it waits through an outage. The client emits each refusal. */
+async function askUntilAnswered<T>(remuda: Remuda, ask: () => Promise<T>, signal: AbortSignal): Promise<T> {
   for (const backoff = new Backoff({ firstMs: 1_000 }, remuda); ; await backoff.wait({ signal })) {
     try {
-      return !liesBefore(session, through, await port.call("laneEnd", [lane], signal));
+      return await ask();
     } catch (thrown) {
       if (signal.aborted || remuda.ended) throw thrown;
       if (!isInterruption(RemudaError.from(thrown))) remuda.report(thrown);

@@ -3,7 +3,8 @@ import type { Remuda } from "../cbqs/remuda.js";
 import { storeClient } from "../cbqs/store/client.js";
 import { permissionsOf } from "../cbqs/store/page-request.js";
 import type { Abortable } from "../common/abort.js";
-import { invalid, toId, toOptions } from "../common/arguments.js";
+import { invalid, isName, toId, toOptions } from "../common/arguments.js";
+import { lanesOf } from "./lanes.js";
 
 const LANES_PER_REQUEST = 1_024;
 
@@ -18,16 +19,21 @@ export interface DocumentHead {
 }
 
 /**
- * Resolves to the head of each document lane, in the order of `lanes`. `lanesOf` gives a document's lane.
+ * Resolves to the head of each document, in the order of `documents`. Each is a document's name, or the id of its lane.
  * Throws `client/invalid-argument`, `client/closed`, the error of a failed request, or the reason of `signal`.
  */
 export async function documentHeads(
   remuda: Remuda,
-  lanes: readonly string[],
+  documents: readonly string[],
   options: Abortable = {},
 ): Promise<DocumentHead[]> {
-  if (!Array.isArray(lanes)) throw invalid("lanes", "an array of lane ids", lanes);
-  const [{ signal }, waiting] = [toOptions(options), lanes.map((lane) => toId(lane, "lanes"))];
+  if (!Array.isArray(documents)) throw invalid("documents", "an array of names or lane ids", documents);
+  const { signal } = toOptions(options);
+  const laneOf = async (document: string): Promise<string> =>
+    isName(document)
+      ? (await lanesOf(remuda, document, signal && { signal })).document
+      : toId(document, "documents", true);
+  const waiting = await Promise.all(documents.map(laneOf));
   const heads: DocumentHead[] = [];
   while (waiting.length > 0) {
     // `connect` resolves before the client can sign a request.

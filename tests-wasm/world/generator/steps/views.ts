@@ -51,7 +51,7 @@ const heads: Action = async (stage, visit) => {
   const [before] = await documentHeads(visit.client, lanes);
   if (visit.isUnmounted) return;
   await edit(stage, visit);
-  const [after] = await documentHeads(visit.client, lanes);
+  const [after] = await documentHeads(visit.client, ["page"]);
   if ((after.version === before.version || !after.last) && !wasDisturbed(stage, visit, startMs))
     stage.model.report("results/documentHeads", `${visit} gets the version "${after.version}" again`);
 };
