@@ -47,7 +47,7 @@ export async function startDevServer(options: DevOptions): Promise<DevServer> {
   const host = `${hostname}:${(server.address() as AddressInfo).port}`;
   // Requests that arrive during the start wait for it.
   const starting = startBackend(program, { host, data: options.data, arguments: options.arguments });
-  const servePage = pages(options.pages);
+  const servePage = pages(options.pages, options.data);
   server.on("request", (request, response) => {
     // Another name that resolves to this machine would let a remote site read local files.
     if (isLoopback(hostname) && !isLoopback(request.headers.host?.replace(/:\d+$/, "") ?? "")) {

@@ -125,3 +125,12 @@ withProvider.describe("the Playwright fixture", () => {
     });
   });
 });
+
+test("it does not serve a data folder among its pages", async ({ programs }) => {
+  for (const name of ["index.html", "data.json"]) writeFileSync(join(programs.folder, name), "page");
+  const { url } = await programs.dev("--data", "data");
+  writeFileSync(join(programs.folder, "data/secret"), "secret");
+  const paths = ["/", "/data.json", "/data/secret", "/%64ata/secret", "/data/secret?a=%2f..%2f..%2f"];
+  const responses = await Promise.all(paths.map((path) => fetch(url + path)));
+  expect(responses.map(({ status }) => status)).toEqual([200, 200, 404, 404, 404]);
+});
