@@ -36,7 +36,8 @@ export function blocks(): Block[] {
   });
 }
 
-/** The pages that the README lists as guides, such as `docs/build/roles.md`. The `pack` suite runs them from the tarballs. */
+/** The pages that install the tarballs and have a program's files. The `pack` suite runs them. */
 export function guides(): string[] {
-  return readFileSync(new URL("README.md", ROOT), "utf8").match(/(?<=^\d+\. .*\()docs\/[\w/-]+\.md/gm) ?? [];
+  const isGuide = (text: string): boolean => /^npm install \.\/remuda/m.test(text) && /^`\S+`:\n\n```/m.test(text);
+  return manualPages().filter((page) => isGuide(readFileSync(new URL(page, ROOT), "utf8")));
 }

@@ -69,8 +69,8 @@ test("the pack suite names every guide", () => {
   const runner = read("tests-wasm/pack/guides.mjs");
   const isRun = (page: string): boolean =>
     new RegExp(`"${basename(page, ".md")}"|^  ${basename(page, ".md")}: `, "m").test(runner);
-  // quickstart.mjs runs the first guide.
-  expect(guides().filter((page) => !isRun(page))).toEqual(["docs/start/getting-started.md"]);
+  expect(guides().length).toBeGreaterThan(10);
+  expect(guides().filter((page) => !isRun(page))).toEqual([]);
 });
 
 test("each guarantee of the security page has tests that exist", () => {
@@ -80,12 +80,14 @@ test("each guarantee of the security page has tests that exist", () => {
   expect(table.match(/[\w/.-]+\.(ts|rs)(?=`)/g).filter((name) => filesNamed(name).length === 0)).toEqual([]);
 });
 
-test("each guarantee of the security page names checks that the simulation has", () => {
+test("each guarantee of the security page has checks in the simulation", () => {
   const [, guarantees] = read("pkg/docs/audit/security.md").split(/^## (?:Guarantees|What is not guaranteed)$/m);
   const generator = files("tests-wasm/world/generator").filter((path) => !/regressions|known-failures/.test(path));
   const source = generator.map(read).join("");
-  for (const guarantee of guarantees.split(/^- /m).slice(1)) {
-    const checks = /Checks?: (.*)/.exec(guarantee)?.[1].match(/(?<=`)[\w/…-]+(?=`)/g) ?? ["a check of its own"];
+  const [, table] = read("tests-wasm/world/README.md").split("### Checks of each guarantee");
+  for (const guarantee of guarantees.match(/(?<=^- \*\*).*?(?=\.\*\*)/gm)) {
+    const row = table.split("\n").find((line) => line.startsWith(`| ${guarantee} |`));
+    const checks = row?.match(/(?<=`)[\w/…-]+(?=`)/g) ?? ["a check of its own"];
     expect(checks.filter((name) => !new RegExp(`["\`]${name.replace("…", ".*")}`).test(source))).toEqual([]);
   }
 });
@@ -103,7 +105,6 @@ test("the manual's Rust code is that of the example", () => {
 
 test.each([
   ["README.md", "feed/index.html"],
-  ["pkg/docs/start/getting-started.md", "feed/index.html"],
   ["pkg/docs/start/tutorial.md", "editor/index.html"],
   ["pkg/docs/start/tutorial.md", "editor/main.js"],
   ["pkg/docs/start/tutorial.md", "access-server/server.js"],

@@ -57,7 +57,11 @@ test.each(["fast", "standard"] as const)("on a %s stream", async (kind) => {
   await chat().append("mine");
   await expect
     .poll(chat, PATIENCE)
-    .toMatchObject({ messages: [{ data: "earlier" }, { data: "mine" }], waiting: [], error: null });
+    .toMatchObject({
+      messages: [{ data: "earlier" }, { data: "mine" }],
+      list: [{ state: "confirmed" }, { state: "confirmed" }],
+      error: null,
+    });
 
   const page = render("usePage", other, "page");
   await expect.poll(() => page()?.doc, PATIENCE).toBeDefined();

@@ -1,7 +1,17 @@
 // Runs the guides of the manual from the tarballs, outside the checkout.
 import assert from "node:assert/strict";
 import { execFile, execFileSync } from "node:child_process";
-import { cpSync, existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync } from "node:fs";
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -13,24 +23,13 @@ import { backupStory } from "./backup-story.mjs";
 import { follow } from "./guide-runner.mjs";
 import { goOffline } from "./offline.mjs";
 import { withPostgres } from "./postgres.mjs";
+import { checkViteDev, expectNoSecrets } from "./secrets.mjs";
 
 const MODULES = fileURLToPath(new URL("../../node_modules", import.meta.url));
-const NODE_GUIDES = [
-  "messages",
-  "roles",
-  "tenants",
-  "files",
-  "groups",
-  "bot",
-  "search",
-  "unread",
-  "monitoring",
-  "exports",
-  "testing",
-];
+const NODE_GUIDES = ["messages", "modelling", "tenants", "files", "groups", "jobs", "monitoring", "exports", "testing"];
 
 /** @type {(tarball: string, name: string) => string} */
-const readPage = (tarball, name) => {
+export const readPage = (tarball, name) => {
   const paths = execFileSync("tar", ["-tzf", tarball], { encoding: "utf8" });
   const [path] = new RegExp(`^package/docs/\\w+/${name}\\.md$`, "m").exec(paths);
   return execFileSync("tar", ["-xzOf", tarball, path], { encoding: "utf8" });
@@ -146,7 +145,47 @@ const PAGE_GUIDES = {
       await ada.getByRole("textbox").press("Enter");
       await ben.getByText("hello").waitFor();
       await ben.getByText("0 typing").waitFor();
-      await ada.getByText("0 unsent").waitFor();
+      await ada.getByText("hello (confirmed)").waitFor();
+    },
+  },
+  vue: {
+    async use([ada, ben], { url }) {
+      await Promise.all([ada.goto(url), ben.goto(url)]);
+      await ben.getByText("Messages: 0").waitFor();
+      await ada.getByRole("button").click();
+      await ben.getByText("Hello (confirmed)").waitFor();
+      await ben.getByText("Messages: 1").waitFor();
+    },
+  },
+  "sign-in": {
+    async use([page], { shell }) {
+      const [url] = /(?<=Open )http\S+/.exec(shell.output);
+      /** @type {(name: string) => Promise<void>} */
+      const press = (name) => page.getByRole("button", { name }).click();
+      /** @type {(user: string) => Promise<void>} */
+      const greetAs = async (user) => {
+        await page.getByLabel("Name").fill(user);
+        await press("Sign in");
+        await press("Say hello");
+      };
+      await page.goto(url);
+      await greetAs("ada");
+      await page.getByText("ada: Hello (confirmed)").waitFor();
+      const [{ name, value }] = await page.context().cookies();
+      const ask = () =>
+        fetch(`${url}access`, {
+          method: "POST",
+          headers: { cookie: `${name}=${value}`, "content-type": "application/json" },
+          body: accessBody,
+        });
+      const request = page.waitForRequest(`${url}access`);
+      await page.reload();
+      const accessBody = (await request).postData();
+      assert.equal((await ask()).status, 200);
+      await press("Sign out");
+      await greetAs("ben");
+      await page.getByText(/ada: Hello \(confirmed\)\s+ben: Hello \(confirmed\)/).waitFor();
+      assert.equal((await ask()).status, 401);
     },
   },
 };
@@ -162,7 +201,15 @@ export function pageGuide(name, ...tarballs) {
     const browser = await chromium.launch(SHELL_OPTIONS);
     try {
       const pages = [await browser.newPage(), await browser.newPage()];
-      await follow(readPage(tarballs[0], name), cwd, { stopAfter, visit: (visit) => use(pages, visit) });
+      await follow(readPage(tarballs[0], name), cwd, {
+        stopAfter,
+        async visit(visit) {
+          await use(pages, visit);
+          for (const url of [visit.url, pages[0].url()]) await expectNoSecrets(url, cwd);
+          // A reader will try `vite dev`, even if the guide only builds.
+          if (readdirSync(cwd).some((file) => /^(vite\.config\.|\.remuda-keys)/.test(file))) await checkViteDev(cwd);
+        },
+      });
     } finally {
       await browser.close();
     }
@@ -194,4 +241,16 @@ export function nextGuide(...tarballs) {
       });
     }),
   );
+}
+
+/** The setting of the page on installing, with the checkout's Vite. @type {(tarball: string) => Promise<void>} */
+export function viteSetting(tarball) {
+  return inEmptyFolder(async (cwd) => {
+    const [, config] = /^## Vite$.*?^```js\n(.*?)^```/ms.exec(readPage(tarball, "install"));
+    symlinkSync(MODULES, join(cwd, "node_modules"));
+    writeFileSync(join(cwd, "index.html"), "<!doctype html>");
+    await assert.rejects(checkViteDev(cwd), /serves a secret/);
+    writeFileSync(join(cwd, "vite.config.mjs"), config);
+    await checkViteDev(cwd);
+  });
 }

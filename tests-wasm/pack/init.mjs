@@ -9,7 +9,9 @@ import { expect as baseExpect } from "@playwright/test";
 import { chromium } from "playwright-core";
 import { SHELL_OPTIONS } from "../support/machine.mjs";
 import { freePort, Shell } from "./guide-runner.mjs";
+import { readPage } from "./guides.mjs";
 import { goOffline } from "./offline.mjs";
+import { expectNoSecrets } from "./secrets.mjs";
 
 /** @import { Browser, BrowserContext, Page } from "playwright-core" */
 
@@ -25,15 +27,17 @@ export async function init(...tarballs) {
   const shell = new Shell(cwd, { REMUDA_DEV_PROVIDER: "" });
   const browser = await chromium.launch(SHELL_OPTIONS);
   try {
-    const printed = await shell.type("npm install ./remuda-*.tgz\nnpx remuda init");
+    const create = "npm install ./remuda-*.tgz\nnpx remuda init";
+    const printed = await shell.type(create);
     const [enter, install, dev] = printed.trimEnd().split("\n").slice(-3);
+    const commands = [create, enter, install, dev].map((line) => line.trim()).join("\n");
+    assert.ok(readPage(tarballs[0], "getting-started").includes(commands), commands);
     await shell.type(`${enter}\n${install}\nnpm test\nnpm run build`);
     await shell.type(`${dev} &`);
     await expect.poll(() => shell.output).toMatch(/Open http\S+\n/);
     const [url] = /(?<=Open )http\S+/.exec(shell.output);
     await visit(browser, url);
-    const keys = await fetch(`${url}@fs${cwd}/remuda-app/.remuda-keys.json`);
-    assert.doesNotMatch(await keys.text(), /adminSeed/);
+    await expectNoSecrets(url, join(cwd, "remuda-app"));
     // The server has only the repository.
     await shell.type(`rm ../*.tgz
       git init -q && git add . && git checkout-index --all --prefix=../server/app/

@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { chromium } from "playwright-core";
 import { SHELL_OPTIONS } from "../support/machine.mjs";
+import { expectNoSecrets } from "./secrets.mjs";
 
 const run = promisify(execFile);
 
@@ -29,6 +30,7 @@ export async function quickstart(source) {
   const browsers = await Promise.all([chromium.launch(SHELL_OPTIONS), chromium.launch(SHELL_OPTIONS)]);
   try {
     const [url] = /http\S+/.exec(await Promise.race([printed, closed])) ?? assert.fail("remuda dev did not start");
+    await expectNoSecrets(url, cwd);
     const pages = [];
     // Each browser's own record shows that it is subscribed. The first then also receives the second's.
     for (const browser of browsers) {

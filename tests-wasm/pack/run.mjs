@@ -12,11 +12,12 @@ import { promisify } from "node:util";
 import { ENGINES } from "../support/machine.mjs";
 import { bundledServer } from "./bundled-server.mjs";
 import { deploy } from "./deploy.mjs";
-import { nextGuide, nodeGuides, pageGuide } from "./guides.mjs";
+import { nextGuide, nodeGuides, pageGuide, viteSetting } from "./guides.mjs";
 import { init } from "./init.mjs";
 import { POLICY, expect, show, showFolder } from "./pages.mjs";
 import { platform } from "./platform.mjs";
 import { quickstart } from "./quickstart.mjs";
+import { checkViteDev } from "./secrets.mjs";
 
 const run = promisify(execFile);
 const here = dirname(fileURLToPath(import.meta.url));
@@ -37,6 +38,10 @@ const projects = {
   tutorial: () => pageGuide("tutorial", tarball, platformTarball),
   tiptap: () => pageGuide("tiptap", tarball),
   react: () => pageGuide("react", tarball),
+  vue: () => pageGuide("vue", tarball),
+  "sign-in": () => pageGuide("sign-in", tarball),
+  "vite-secrets": () => viteSetting(tarball),
+  "demo-secrets": () => checkViteDev(join(root, "www"), join(root, ".cache")),
   offline: () => pageGuide("offline", tarball),
   nextjs: () => nextGuide(tarball, platformTarball),
   git: () => quickstart(`git+file://${root}`),

@@ -18,7 +18,7 @@ const FILES = {
 };
 
 /** These pages hold whole programs, which other test files and the `pack` suite run. */
-const PROGRAMS = /^(README|docs\/\w+\/(admin|authors|bps|migration|paid-feeds|secrets|topics-backend|watchtower))\.md|^docs\/build\/yjs\.md-2$/;
+const PROGRAMS = /^(README|docs\/\w+\/(admin|authors|bps|migration|paid-feeds|secrets|topics-backend|watchtower))\.md|^docs\/(build\/yjs|start\/install)\.md-2$/;
 const fragments = blocks().filter(({ name }) => !PROGRAMS.test(name) && !guides().some((page) => name.startsWith(page)));
 
 export const scripts: readonly Block[] = fragments.filter(({ language }) => language !== "sh");

@@ -14,9 +14,10 @@ const PROGRAMS: [page: string, output: RegExp, ...providerArguments: string[]][]
 for (const [page, output, ...providerArguments] of PROGRAMS) {
   test([page, ...providerArguments].join(" "), async ({ programs }) => {
     const { url } = await programs.dev(...providerArguments);
-    const source = blocks().flatMap(({ name, code }) =>
-      page.split(" ").some((it) => name.startsWith(it)) ? code : [],
-    );
+    const source = page
+      .split(" ")
+      .flatMap((it) => blocks().filter(({ name }) => name.startsWith(it)))
+      .map(({ code }) => code);
     mkdirSync(join(programs.folder, "node_modules"));
     symlinkSync(join(ROOT, "pkg"), join(programs.folder, "node_modules/remuda"));
     writeFileSync(join(programs.folder, "main.mjs"), source.join("").replace("http://127.0.0.1:8339", url));

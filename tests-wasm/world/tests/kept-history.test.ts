@@ -1,4 +1,4 @@
-/** Streams that keep their records, as `pkg/docs/reference/history.md` describes them. */
+/** Streams that keep their records, as `pkg/docs/reference/admin.md` describes them. */
 import { startOwned } from "../support/owner.js";
 import { follow, put, refusal, startTeam } from "../support/team.js";
 import { expect, test } from "../support/test.js";

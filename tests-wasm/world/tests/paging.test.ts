@@ -1,4 +1,4 @@
-/** History and paging as `pkg/docs/reference/history.md` describes them, with default options. */
+/** History and paging as `pkg/docs/reference/records.md` describes them, with default options. */
 import { Refusal } from "../support/network.js";
 import { follow, put, refusal, startTeam } from "../support/team.js";
 import { expect, test } from "../support/test.js";

@@ -79,7 +79,7 @@ export const streams = {
   async keys(reader: Reader) {
     await reader.supplyStream();
     reader.supply({ connect, memberKey, readAgain: reader.noted("readAgain") });
-    const { remuda, member } = await reader.runs<"remuda" | "member">("docs-encryption-1");
+    const { remuda, member } = await reader.runs<"remuda" | "member">("docs-connecting-2");
     const rotationKey = await reader.provider.rotationKey();
     const recipients = [(member as Awaited<ReturnType<typeof memberKey>>).publicKey];
     const batch = { generation: 0n, recipients, dataKey: crypto.getRandomValues(new Uint8Array(32)), rotationKey };
@@ -99,10 +99,10 @@ export const streams = {
       ...{ item, replica: "all of it", encode: utf8, subscription: writer.subscribe(spec), TEAM_KEY: publicKey, teamKey: privateKey },
       blobs: { put: async () => utf8("blobs/1") },
     });
-    const { generation } = await reader.runs<"generation">("docs-history-2");
+    const { generation } = await reader.runs<"generation">("docs-records-5");
     const remuda = await reader.connect(await reader.provider.member());
     reader.supply({ remuda, generation, restore: reader.noted("restore"), apply: reader.noted("apply") });
-    reader.run("docs-history-3");
+    reader.run("docs-records-6");
     await reader.called("restore", (bytes) => text(bytes) === "all of it");
     await live(remuda);
     await reader.provider.write(reader.lane, "after it");
@@ -114,7 +114,7 @@ export const streams = {
     const button = { onclick: async () => {} };
     const calls = Object.fromEntries(["append", "prepend", "hideSpinner"].map((name) => [name, reader.noted(name)]));
     reader.supply({ remuda: await reader.connect({ ...reader.provider.options, class: "standard" }), lane: reader.lane, button, ...calls });
-    reader.run("docs-history-1");
+    reader.run("docs-records-4");
     await reader.called("append", (item: RecordItem) => text(item.payload) === "message 52");
     await reader.called("hideSpinner");
     await button.onclick();
@@ -132,7 +132,7 @@ export const streams = {
 
   async loading(reader: Reader) {
     reader.supply({ options: reader.provider.options });
-    const { remuda } = await reader.runs<"remuda">("docs-install-3");
+    const { remuda } = await reader.runs<"remuda">("docs-install-4");
     await written(reader, remuda, { lanes: [reader.lane], verification: "scoped-proofs" });
   },
 

@@ -9,7 +9,7 @@ import { follows } from "./log.js";
 /** A page's clock and the date of its message may differ by the time that an append takes. */
 const DATE_TOLERANCE_MS = 1_000;
 
-/** `authors.md`: both backups are from before the device's first visit, and its open page wrote before the recovery. */
+/** `MECHANISMS.md`: both backups are from before the device's first visit, and its open page wrote before the recovery. */
 function mayBeUncertified({ model, site }: Stage, item: Item): boolean {
   const { tenant, records, device, user } = item;
   const firstVisitMs = site.firstAnswersMs.get(`${user} on ${device}/${tenant.name}`);

@@ -59,7 +59,7 @@ const undo: Action = async (stage, visit) => {
   const last = visit.undoable.at(-1);
   // Yjs would pass over an edit that has no effect left, and undo an earlier one.
   if (!last || last.isReversed) return;
-  // An edit whose ids were taken has new ones, which the application's `UndoManager` does not know (`security.md`).
+  // An edit whose ids were taken has new ones, which the application's `UndoManager` does not know (`MECHANISMS.md`).
   const sets = visit.undoManager.undoStack.slice(-1).flatMap((it) => [it.insertions, it.deletions]);
   const isMoved = stage.takenIds.some(({ client, clock }) =>
     sets.some(({ clients }) => clients.get(client)?.some((it) => it.clock + it.len > clock)),
