@@ -40,7 +40,7 @@ use remuda_position::outbox::{OutboxKey, OutboxWrite};
 use remuda_position::{Admission, AdmissionBudget, Fence, PositionKey, StoreError};
 use remuda_session::{
     ApiMisuse, Backoff, ChannelConfig, CreditTarget, HandshakeConfig, Link, PostId, ProviderClock, RequestHandle,
-    SessionConfig, Slot, SocketId, Transports,
+    SessionConfig, Slot, SocketId, Transport, Transports,
 };
 use remuda_wire::chain::{EndpointTransport, ProviderEndpoint, StreamRecord};
 use remuda_wire::context::{FinalizedView, SigningContext};
@@ -243,6 +243,7 @@ pub struct Engine {
     lane_rate_refusal: Option<remuda_session::ProviderError>,
     /// The only provider key that chain reads may name.
     pinned_key: Option<Bytes32>,
+    chosen_transport: Option<Transport>,
     /// The last version byte other than 1 that a peer sent.
     peer_version: Option<u8>,
     ranges: RangeSupport,
@@ -304,6 +305,7 @@ impl Engine {
             lane_nonces: BTreeMap::new(),
             lane_rate_refusal: None,
             pinned_key: None,
+            chosen_transport: None,
             peer_version: None,
             ranges: RangeSupport::default(),
             has_outline: false,
@@ -432,9 +434,19 @@ impl Engine {
     /// The transports to use: the caller's word, or what the provider's record announces.
     fn transports(&self) -> Option<Transports> {
         let announced = |transport| self.endpoints().iter().any(|endpoint| endpoint.transport == transport);
-        self.config
-            .transports
-            .or_else(|| Transports::of(announced(EndpointTransport::WebSocketTls), announced(EndpointTransport::Https)))
+        let registered =
+            Transports::of(announced(EndpointTransport::WebSocketTls), announced(EndpointTransport::Https));
+        let offered = self.config.transports.or(registered)?;
+        match self.chosen_transport {
+            None => Some(offered),
+            Some(Transport::LongPoll) => (offered != Transports::WebSocket).then_some(Transports::LongPoll),
+            Some(Transport::WebSocket) => (offered != Transports::LongPoll).then_some(Transports::WebSocket),
+        }
+    }
+
+    /// Uses only this transport. A provider without an endpoint for it gives `client/no-endpoint`.
+    pub const fn choose_transport(&mut self, transport: Option<Transport>) {
+        self.chosen_transport = transport;
     }
 
     /// Whether time is all that a subscription waits for: its position is to be read or there is a session, and no commit

@@ -57,6 +57,7 @@ pub struct Addresses {
     owner_facts: Option<OwnerFacts>,
     device_ahead_ms: u64,
     reads_early: bool,
+    transport: Option<Transport>,
 }
 
 impl Addresses {
@@ -81,6 +82,7 @@ impl Addresses {
             owner_facts: None,
             device_ahead_ms: 0,
             reads_early: false,
+            transport: None,
         })
     }
 
@@ -111,6 +113,12 @@ impl Addresses {
     #[must_use]
     pub fn reading_early(self, reads_early: bool) -> Self {
         Self { reads_early, ..self }
+    }
+
+    /// Uses only this transport. `None` prefers a WebSocket, and falls back to long-poll.
+    #[must_use]
+    pub fn over(self, transport: Option<Transport>) -> Self {
+        Self { transport, ..self }
     }
 
     /// The transports that the caller named endpoints for; `None` without any.
@@ -377,6 +385,7 @@ impl<S: Store + HistoryStore + 'static, H: Holder + 'static> Driver<S, H> {
     async fn drive(mut self, config: EngineConfig, observe: &dyn Fn(&Engine, &Event)) -> Result<(), StartError> {
         let mut engine = Engine::new(config).map_err(StartError::Misuse)?;
         engine.pin_provider_key(self.addresses.provider_key);
+        engine.choose_transport(self.addresses.transport);
         engine.trust_owner(self.addresses.owner_facts.clone());
         engine.set_device_ahead(self.addresses.device_ahead_ms);
         if self.is_catalogued {

@@ -6,7 +6,7 @@ export type { OwnerFacts };
 type Shared = "database" | "storage" | "profile" | "onVoid" | "providerKey" | "readChain" | "worker" | "signal";
 
 /** The options of `connect(url)`. */
-export interface AccessOptions extends Pick<ConnectOptions, Shared> {
+export interface AccessOptions extends Pick<ConnectOptions, Shared | "transport"> {
   /** Sent as `Authorization: Bearer`. A function is called before each request. */
   token?: string | (() => string | null | undefined | Promise<string | null | undefined>);
   /** As in `fetch`. The default sends cookies to the page's own origin only. */

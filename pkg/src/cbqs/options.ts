@@ -23,6 +23,7 @@ export interface WorkerOptions extends ServiceOptions {
   readsChain: boolean;
   /** See `ConnectOptions`. */
   readsEarly?: boolean | undefined;
+  transport?: string | undefined;
   facts?: OwnerFacts | undefined;
   /** Whether the client has had a worker before. It may then have missed a grant or a key. */
   isRestart?: boolean;

@@ -44,6 +44,7 @@ export class Setup {
       allowLoopback: given.allowLoopback ?? false,
       providerKey: given.providerKey === undefined ? null : toId(given.providerKey, "providerKey"),
       readsChain: Boolean(readChain),
+      transport: given.transport,
       readsEarly: given.readsEarly,
       facts: given.facts,
       keyName: given.keyName,

@@ -537,6 +537,11 @@ export interface ConnectOptions {
   keyStream?: KeyStreamOptions;
   /** Overrides the registered endpoints, of one transport or of both (`ws:`, `http:`); only with `allowLoopback`. */
   endpoint?: string | URL | (string | URL)[];
+  /**
+   * Uses only this transport. By default the client prefers a WebSocket, and falls back to long-poll.
+   * Tabs share one connection, which has the transport of the leading tab.
+   */
+  transport?: "long-poll" | "web-socket";
   /** Opts in to `http://` and `ws://` on loopback, for development. Default false. */
   allowLoopback?: boolean;
   /** Starts `remuda/worker` as a module worker, where the bundler does not find it by itself. */

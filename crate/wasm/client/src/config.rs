@@ -119,10 +119,20 @@ fn addresses(options: &JsValue) -> Result<Addresses, JsValue> {
     let facts = optional(options, "facts");
     let addresses = Addresses::new(nodes, texts(options, "endpoints")?, plain(options))
         .map_err(|refused| bad_argument(&format!("`endpoint` cannot be used: {refused}")))?
+        .over(transport(options)?)
         .reading_early(flag(options, "readsEarly"))
         .with_device_ahead(facts.as_ref().and_then(|it| member(it, "deviceAheadMs").as_f64()).map_or(0, whole_ms))
         .trusting(facts.as_ref().map(owner_facts).transpose()?);
     Ok(addresses.pinned(optional_text(options, "providerKey")?.map(|key| digest(&key, "providerKey")).transpose()?))
+}
+
+fn transport(options: &JsValue) -> Result<Option<Transport>, JsValue> {
+    match optional_text(options, "transport")?.as_deref() {
+        None => Ok(None),
+        Some("long-poll") => Ok(Some(Transport::LongPoll)),
+        Some("web-socket") => Ok(Some(Transport::WebSocket)),
+        Some(_) => Err(bad_argument("`transport` must be \"long-poll\" or \"web-socket\"")),
+    }
 }
 
 /// Applies the options that [`Config`] lacks.
