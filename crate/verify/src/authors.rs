@@ -262,6 +262,11 @@ impl Authorship {
         }
     }
 
+    /// Whether readers and copies leave the record out.
+    pub const fn is_refused(&self) -> bool {
+        matches!(self, Self::Forged | Self::Repeated | Self::Removed)
+    }
+
     /// The verified user.
     pub fn author(&self) -> Option<&str> {
         match self {

@@ -60,6 +60,7 @@ pub mod payload;
 pub mod price_quote;
 pub mod receipt_batch;
 pub mod record_shape;
+pub mod redirection;
 pub mod response;
 pub mod retention;
 #[cfg(feature = "secret")]

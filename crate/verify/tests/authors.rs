@@ -163,3 +163,12 @@ fn only_a_right_that_has_not_ended_makes_a_writer() {
         assert_eq!(verifier.is_writer(&signer, &lane), expected, "{name}");
     }
 }
+
+#[test]
+fn the_package_refuses_the_same_verdicts() {
+    use Authorship::{Forged, Owner, Relayed, Removed, Repeated, UnknownKey, Unsigned, User};
+    let all = [User("alice".into()), Owner, Relayed, Unsigned, Forged, Repeated, Removed, UnknownKey];
+    let refused: Vec<_> = all.iter().filter(|it| it.is_refused()).map(Authorship::name).collect();
+    let list = format!("REFUSED_AUTHORSHIPS: unknown[] = {refused:?};");
+    assert!(include_str!("../../../pkg/src/cbqs/message.ts").contains(&list), "message.ts needs {list}");
+}

@@ -21,25 +21,16 @@ export function redirectionMessage(
 export async function verifiedMoves(remuda: Remuda, old: AccessAnswer, now: AccessAnswer): Promise<Moves | null> {
   const { redirection } = now;
   if (!redirection) return null;
+  const port: Port<"redirectionSigner" | "verifySignature"> = remuda.port;
+  const adminKey = await port.call("redirectionSigner", [old, now]);
+  if (!adminKey) return null;
   const { predecessors, issuedAtMs, places } = redirection;
+  const signature = places?.signatures.find((it) => it.adminKey === adminKey)?.signature;
+  if (!places || !signature) return new Moves([]);
+  const message = placeMapsMessage(now, issuedAtMs, places.maps);
+  const isSigned = await port.call("verifySignature", [hexToBytes(adminKey), message, hexToBytes(signature)]);
   const ids = predecessors.map(({ streamId }) => streamId);
-  // A backup from before a recovery leads to a second successor of the same stream. The later one counts.
-  const isLaterSibling =
-    old.redirection?.predecessors.some(({ streamId }) => ids.includes(streamId)) &&
-    old.redirection.issuedAtMs < issuedAtMs;
-  if (!ids.includes(old.streamId) && !isLaterSibling) return null;
-  const port: Port<"hasSignedGrant" | "verifySignature"> = remuda.port;
-  for (const { adminKey, signature } of redirection.signatures) {
-    const verify = (message: Uint8Array, signed: Uint8Array): Promise<boolean> =>
-      port.call("verifySignature", [hexToBytes(adminKey), message, signed]);
-    if (!(await port.call("hasSignedGrant", [hexToBytes(adminKey), hexToBytes(old.grant)]))) continue;
-    if (!(await verify(redirectionMessage(now, redirection), hexToBytes(signature)))) return null;
-    const signed = places?.signatures.find((it) => it.adminKey === adminKey)?.signature;
-    const isSigned =
-      places && signed && (await verify(placeMapsMessage(now, issuedAtMs, places.maps), hexToBytes(signed)));
-    const wanted = ids.includes(old.streamId) ? ids.slice(ids.indexOf(old.streamId)) : [];
-    const maps = isSigned ? places.maps.filter(({ streamId }) => wanted.includes(streamId)) : [];
-    return new Moves(maps.length === wanted.length ? maps : []);
-  }
-  return null;
+  const wanted = ids.includes(old.streamId) ? ids.slice(ids.indexOf(old.streamId)) : [];
+  const maps = isSigned ? places.maps.filter(({ streamId }) => wanted.includes(streamId)) : [];
+  return new Moves(maps.length === wanted.length ? maps : []);
 }

@@ -44,6 +44,7 @@ export type Decodable = Pick<RecordFields, "payload" | "createdAtMs" | "author" 
   sequence?: bigint | null;
 };
 
+/** The verdicts of `Authorship::is_refused`. A test of the verifier compares the two. */
 export const REFUSED_AUTHORSHIPS: unknown[] = ["forged", "repeated", "removed"];
 /** The end of an id of `datedId`. */
 const DATED_ID = /72656d7564610200(.{12})$/;

@@ -42,7 +42,7 @@ export function streamMethods(service: StreamService) {
         "earlierKey",
         "usage",
         "verifySignature",
-        "hasSignedGrant",
+        "redirectionSigner",
         "judgeImport",
         "checkAuthors",
       ),

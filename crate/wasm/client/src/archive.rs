@@ -14,7 +14,7 @@ use remuda_wire::audit::{AuditItem, HeldObject};
 use remuda_wire::checkpoint::CheckpointReceipt;
 use remuda_wire::context::FinalizedView;
 use remuda_wire::delivery::RecordDelivery;
-use remuda_wire::grant::{StreamGrant, Verb};
+use remuda_wire::grant::Verb;
 use remuda_wire::range::StreamPoint;
 use remuda_wire::record::RecordKind;
 use remuda_wire::transition::BrokerEpochTransition;
@@ -107,15 +107,6 @@ impl Client {
     pub fn verify_signature(&self, key: &Uint8Array, message: &Uint8Array, signature: &Uint8Array) -> bool {
         let (Ok(key), Ok(signature)) = (object(&key.to_vec()), object(&signature.to_vec())) else { return false };
         remuda_verify::signature::verify_signature(&key, &message.to_vec(), &signature).is_ok()
-    }
-
-    /// Whether this admin key has signed a grant, of any stream and age. It works in every tab.
-    #[wasm_bindgen(js_name = hasSignedGrant)]
-    pub fn has_signed_grant(&self, key: &Uint8Array, grant: &Uint8Array) -> bool {
-        let (Ok(key), Ok(grant)) = (object(&key.to_vec()), object::<StreamGrant>(&grant.to_vec())) else {
-            return false;
-        };
-        remuda_verify::signature::verify_signature(&key, &grant.digest().0, &grant.signature).is_ok()
     }
 
     /// Authenticates a checkpoint receipt.

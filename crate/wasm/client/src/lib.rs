@@ -11,6 +11,7 @@ mod options;
 mod outbox;
 mod outline;
 mod page;
+mod redirection;
 mod secret;
 mod snapshots;
 mod storage;

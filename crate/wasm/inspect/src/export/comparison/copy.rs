@@ -106,7 +106,7 @@ impl Pairing {
 
 /// A copy leaves out the records that readers skip.
 fn copied_entries(ledger: &Ledger) -> Lanes<'_> {
-    ledger.lanes(|it| !matches!(it.authorship, Some(Authorship::Forged | Authorship::Repeated | Authorship::Removed)))
+    ledger.lanes(|it| !it.authorship.as_ref().is_some_and(Authorship::is_refused))
 }
 
 /// An export of all lanes has no names, so the copy of a named lane is found by its records.
