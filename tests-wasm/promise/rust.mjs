@@ -23,10 +23,16 @@ function compareCrate(release, crate) {
   return [{ file, name: "public types keep their members", failure: undefined }];
 }
 
-/** The `e2e` suite builds and runs today's Rust example, so the release's works if it is the same program. @type {(release: string) => Result} */
+/** The `e2e` suite builds and runs a copy of the release's Rust example. @type {(release: string) => Result} */
 function compareExample(release) {
-  const changed = `${git("diff", "--stat", release, "--", "examples/rust-page/src")}`;
-  return { file: "examples/rust-page", name: "the Rust example is unchanged", failure: changed || undefined };
+  const copy = "tests-wasm/rust-app/src/released.rs";
+  const isSame =
+    `${git("show", `${release}:examples/rust-page/src/lib.rs`)}` === readFileSync(join(ROOT, copy), "utf8");
+  return {
+    file: copy,
+    name: "the Rust example is unchanged",
+    failure: isSame ? undefined : "it differs from the release's",
+  };
 }
 
 /** @type {(release: string) => Result[]} */

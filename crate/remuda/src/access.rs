@@ -1,31 +1,60 @@
 //! Connecting through an access endpoint, which answers a holder key with the stream's details and a grant.
 
-use std::cell::RefCell;
-use std::future::ready;
-use std::rc::{Rc, Weak};
+mod find_copies;
+mod former;
+mod member;
+mod sign_out;
+mod stored;
+mod succession;
 
-use ed25519_dalek::{Signer, SigningKey};
+use std::cell::{OnceCell, RefCell};
+use std::collections::BTreeSet;
+use std::future::ready;
+use std::pin::pin;
+use std::rc::Rc;
+
+use ed25519_dalek::Signer;
+use futures_util::future::{select, Either};
 use gloo_net::http::Request;
 use remuda_verify::authors::CertificateId;
-use remuda_verify::hpke;
 use remuda_verify::secret::SecretBytes;
-use remuda_web::clock::now_ms;
+use remuda_web::clock::{now_ms, sleep_until};
 use remuda_web::dial::{Endpoint, Transport};
 use remuda_web::driver::Command;
 use remuda_web::network::Pause;
+use remuda_web::Notes;
 use remuda_wire::chain::DeliveryClass;
 use remuda_wire::grant::StreamGrant;
 use remuda_wire::{Bytes32, Canonical, Refusal, Remedy, Signature};
 use serde_json::{json, Value};
 use web_sys::{AbortSignal, Url};
 
+pub(crate) use self::member::Member;
+pub use self::sign_out::sign_out;
+use self::sign_out::SignOuts;
+use self::stored::{DeviceKeys, DEFAULT_USER};
+use self::succession::{settle_uncertain, Succession};
 use crate::authors::Authors;
+use crate::connection::link::Link;
 use crate::{
-    closed, random, Addresses, Callback, ChainNodes, Client, Config, Credentials, Failure, Keyring, OwnerFacts,
-    PlainLoopback, Remuda, StalePolicy, Storage, VoidPolicy,
+    Addresses, Callback, ChainNodes, Client, Config, Credentials, Failure, Keyring, OwnerFacts, PlainLoopback, Remuda,
+    StalePolicy, Storage, VoidPolicy,
 };
 
+/// The IndexedDB database that [`connect`] uses.
+pub const DATABASE: &str = "remuda-rust";
+
 const TIMEOUT_MS: u32 = 20_000;
+/// How often a client that cannot hear its provider asks whether the stream has been replaced.
+const CHECK_MS: u64 = 20_000;
+/// The starts of the codes that a replaced stream can cause.
+const STREAM_FAILURES: [&str; 5] = [
+    "provider/stream-",
+    "provider/authorization-",
+    "provider/encryption-",
+    "client/stream-rolled-back",
+    "client/grant-not-renewed",
+];
 
 /// Connects with the default [`Access`] settings.
 ///
@@ -47,46 +76,136 @@ pub struct Access {
 }
 
 impl Access {
-    /// Makes a holder key, fetches a grant and connects. A bare origin means its `/access`. The endpoint must be reachable.
+    /// Fetches a grant for this device's stored key, and connects. A bare origin means its `/access`.
+    /// The endpoint must be reachable. If the stream has replaced another, it takes over that one's unsent appends.
     ///
     /// # Errors
     /// `client/access-denied`, `client/access-unreachable`, `client/access-invalid`, `misuse/argument` or a `store/…`.
     pub async fn connect(self, url: &str) -> Result<Remuda, Failure> {
+        self.connect_with(url, None).await
+    }
+
+    /// As [`Self::connect`], with only this transport. The default prefers a WebSocket, and falls back to long-poll.
+    ///
+    /// # Errors
+    /// Those of [`Self::connect`].
+    pub async fn connect_over(self, url: &str, transport: Transport) -> Result<Remuda, Failure> {
+        self.connect_with(url, Some(transport)).await
+    }
+
+    async fn connect_with(self, url: &str, transport: Option<Transport>) -> Result<Remuda, Failure> {
         let url = access_url(url)?;
         let plain = if url.starts_with("http:") { PlainLoopback::Allow } else { PlainLoopback::Refuse };
         Endpoint::admit(&url, Transport::LongPoll, plain).map_err(|refused| Failure::argument(&refused.to_string()))?;
-        let holder = SigningKey::from_bytes(&random()?);
-        // Data keys come with each answer, so the member key is never used to open an envelope.
-        let member = hpke::public_key(&SecretBytes::new(random()?));
-        let keys = json!({ "holderKey": hex::encode(holder.verifying_key()), "memberKey": member.to_string(), "envelopes": false });
-        let source =
-            Rc::new(Source { url, token: self.token, keys, authors: RefCell::default(), client: RefCell::default() });
+        let mut sign_outs = SignOuts::listen(match &self.storage {
+            Some(Storage::Durable { database, .. }) => database,
+            _ => DATABASE,
+        })?;
+        let source = Rc::new(Source {
+            url,
+            plain,
+            transport,
+            keys: DeviceKeys::load(self.storage.as_ref()).await?,
+            settings: self,
+            latest: RefCell::default(),
+            link: RefCell::default(),
+            notes: OnceCell::new(),
+            saved_lanes: RefCell::default(),
+        });
         let answer = source.fetch(&[]).await?;
-        source.authors.replace(answer["authors"].clone());
+        let named = user_of(&answer).to_owned();
+        source.latest.replace(answer);
+        let default = Storage::Durable { database: DATABASE.into(), user: named.clone(), may_adopt: false };
+        let storage = source.settings.storage.clone().unwrap_or(default);
+        let user = match &storage {
+            Storage::Durable { user, .. } => user.clone(),
+            Storage::Memory => named,
+        };
+        // A user who has signed out since the request must not get new data on this device.
+        let remuda = match select(pin!(sign_outs.of(&user)), pin!(source.start(storage))).await {
+            Either::Left((failure, _)) => return Err(failure),
+            Either::Right((started, _)) => started?,
+        };
+        let link = remuda.link();
+        remuda.link().spawn(async move { link.discard(sign_outs.of(&user).await) });
+        remuda.link().spawn(source.watch());
+        Ok(remuda)
+    }
+}
+
+pub(crate) struct Source {
+    url: String,
+    plain: PlainLoopback,
+    transport: Option<Transport>,
+    settings: Access,
+    keys: DeviceKeys,
+    /// The latest answer that gave the client a grant.
+    latest: RefCell<Value>,
+    link: RefCell<Link>,
+    /// Empty with [`Storage::Memory`].
+    notes: OnceCell<Notes>,
+    saved_lanes: RefCell<BTreeSet<Bytes32>>,
+}
+
+impl Source {
+    pub fn authors(&self) -> Value {
+        self.latest.borrow()["authors"].clone()
+    }
+
+    /// Opens the application's connection with the first answer.
+    async fn start(self: &Rc<Self>, storage: Storage) -> Result<Remuda, Failure> {
+        let answer = self.latest.borrow().clone();
+        let stream_id = stream_of(&answer)?;
+        let authors = Authors::of(self, stream_id, &self.keys.holder)?;
+        let mut succession = Succession::default();
+        if let Storage::Durable { database, user, .. } = &storage {
+            let notes = Notes::open(database, user).await?;
+            stored::save_answer(&notes, stream_id, &answer).await?;
+            succession = Succession::load(&notes, &answer).await?;
+            self.notes.get_or_init(|| notes);
+        }
+        let remuda = self.open(storage).await?;
+        self.link.replace(remuda.link());
+        if let Storage::Durable { database, user, .. } = remuda.storage() {
+            succession.take_over(remuda.client(), authors.as_ref(), database, user).await?;
+        }
+        let member = Rc::new(Member::new(Rc::clone(self), authors, succession.has_formers()));
+        remuda.admit(Rc::clone(&member));
+        let client = Rc::clone(remuda.client());
+        remuda.link().spawn(async move {
+            match settle_uncertain(&member.source, &client).await {
+                Ok(()) => member.is_settling.set(false),
+                Err(failure) => member.source.link.borrow().halt(failure),
+            }
+        });
+        Ok(remuda)
+    }
+
+    /// Opens a client with the latest answer.
+    async fn open(self: &Rc<Self>, storage: Storage) -> Result<Remuda, Failure> {
+        let answer = self.latest.borrow().clone();
         let grant: StreamGrant = decode(&answer, "grant")?;
-        let authors = Authors::of(&source, grant.stream_id, &holder)?;
-        let provider_key = self.provider_key.map_or_else(|| decode(&answer, "providerKey"), Ok)?;
-        let (renewing, user) = (Rc::clone(&source), answer["user"].as_str().unwrap_or("default").to_owned());
-        let durable = Storage::Durable { database: "remuda-rust".into(), user: user.clone(), may_adopt: false };
+        let provider_key = self.settings.provider_key.map_or_else(|| decode(&answer, "providerKey"), Ok)?;
+        let addresses = self.addresses(&answer, self.plain)?.over(self.transport);
+        let holder = self.keys.holder.clone();
+        let renewing = Rc::clone(self);
         let config = Config {
             context: grant.context,
             stream_id: grant.stream_id,
-            addresses: source.addresses(&answer, plain)?.pinned(Some(provider_key)).trusting(owner_facts(&answer)?),
+            addresses: addresses.pinned(Some(provider_key)).trusting(owner_facts(&answer)?),
             credentials: Credentials {
                 grant,
                 sign: Callback::new(move |digest: Bytes32| ready(Some(Signature(holder.sign(&digest.0).to_bytes())))),
-                renew_grant: Some(Callback::new(move |()| Rc::clone(&renewing).renew(user.clone()))),
+                renew_grant: Some(Callback::new(move |()| Rc::clone(&renewing).renew())),
             },
-            storage: self.storage.unwrap_or(durable),
+            storage,
             keyring: answer["dataKeys"].is_array().then(Keyring::default),
             key_stream: None,
             void_appends: VoidPolicy::Resend,
             stale_appends: StalePolicy::Reseal,
         };
         let remuda = Remuda::open(config, class(&answer)).await?;
-        authors.into_iter().for_each(|authors| remuda.use_authors(authors));
-        source.client.replace(Rc::downgrade(remuda.client()));
-        source.add_data_keys(&answer)?;
+        add_data_keys(remuda.client(), &answer)?;
         note_facts(remuda.client(), &answer);
         if answer["facts"]["hasPredecessors"] == true {
             let undated_floor = answer["facts"]["undatedFloor"].as_u64().unwrap_or(0);
@@ -94,30 +213,27 @@ impl Access {
         }
         Ok(remuda)
     }
-}
 
-pub(crate) struct Source {
-    url: String,
-    token: Option<Callback<(), String>>,
-    keys: Value,
-    /// The `authors` of the latest answer that gave the client a grant.
-    authors: RefCell<Value>,
-    client: RefCell<Weak<Client>>,
-}
-
-impl Source {
-    pub fn authors(&self) -> Value {
-        self.authors.borrow().clone()
+    /// Stores the lanes that the application has named since the last call.
+    async fn save_lanes(&self, client: &Client) -> Result<(), Failure> {
+        let Some(notes) = self.notes.get() else { return Ok(()) };
+        if client.named_lanes.borrow().len() > self.saved_lanes.borrow().len() {
+            let new: Vec<_> = client.named_lanes.borrow().difference(&self.saved_lanes.borrow()).copied().collect();
+            self.link.borrow().client()?;
+            stored::save_lanes(notes, &new).await?;
+            self.saved_lanes.borrow_mut().extend(new);
+        }
+        Ok(())
     }
 
     /// Requests access, and the certificates of `author_ids`.
     async fn fetch(&self, author_ids: &[CertificateId]) -> Result<Value, Failure> {
-        let mut body = self.keys.clone();
+        let mut body = self.keys.request.clone();
         if !author_ids.is_empty() {
             body["authorIds"] = author_ids.iter().map(hex::encode).collect();
         }
         let mut request = Request::post(&self.url).header("content-type", "application/json");
-        if let Some(token) = &self.token {
+        if let Some(token) = &self.settings.token {
             let token = token.call(()).await;
             if !token.bytes().all(|byte| byte.is_ascii_graphic()) {
                 return Err(Failure::argument("`token` must be printable ASCII without spaces."));
@@ -143,35 +259,76 @@ impl Source {
         }
     }
 
-    /// As `fetch`, but it outlasts an outage.
+    /// As `fetch`, but it ends the connection if the endpoint names another stream.
+    async fn fetch_same_stream(&self, author_ids: &[CertificateId]) -> Result<Value, Failure> {
+        let answer = self.fetch(author_ids).await?;
+        if stream_of(&answer)? == stream_of(&self.latest.borrow())? {
+            return Ok(answer);
+        }
+        self.link.borrow().halt(stream_changed());
+        Err(stream_changed())
+    }
+
+    /// As `fetch_same_stream`, but it outlasts an outage while the connection is open.
     pub async fn fetch_patiently(&self, author_ids: &[CertificateId]) -> Result<Value, Failure> {
-        for failures in (0..).take_while(|_| self.client.borrow().strong_count() > 0) {
-            match self.fetch(author_ids).await {
+        let mut failures = 0;
+        loop {
+            match self.fetch_same_stream(author_ids).await {
                 Err(failure) if failure.remedy == Remedy::Retry => Pause::after(failures).wait().await,
                 outcome => return outcome,
             }
+            self.link.borrow().client()?;
+            failures += 1;
         }
-        Err(closed())
+    }
+
+    /// An endpoint that fails says nothing about the stream. It usually fails together with the provider.
+    async fn has_stream_changed(&self) -> bool {
+        self.fetch_same_stream(&[]).await.is_err_and(|failure| failure == stream_changed())
+    }
+
+    /// A provider that has lost a stream never refuses its grant, so no renewal would find the successor.
+    async fn watch(self: Rc<Self>) {
+        loop {
+            sleep_until(now_ms().saturating_add(CHECK_MS)).await;
+            let is_reachable = self.link.borrow().is_reachable();
+            if !is_reachable && self.has_stream_changed().await {
+                return;
+            }
+        }
+    }
+
+    pub async fn explain(&self, failure: Failure) -> Failure {
+        let may_be_replaced = STREAM_FAILURES.iter().any(|start| failure.code.starts_with(start));
+        if may_be_replaced && self.has_stream_changed().await {
+            return stream_changed();
+        }
+        failure
     }
 
     /// After repeated refusals the engine ends with `client/grant-not-renewed`.
-    async fn renew(self: Rc<Self>, user: String) -> Option<StreamGrant> {
-        let answer =
-            self.fetch_patiently(&[]).await.ok().filter(|it| it["user"].as_str().unwrap_or("default") == user)?;
-        self.add_data_keys(&answer).ok()?;
-        note_facts(&*self.client.borrow().upgrade()?, &answer);
-        if answer["authors"].is_object() {
-            self.authors.replace(answer["authors"].clone());
+    async fn renew(self: Rc<Self>) -> Option<StreamGrant> {
+        let mut answer = self.fetch_patiently(&[]).await.ok()?;
+        if user_of(&answer) != user_of(&self.latest.borrow()) {
+            return None;
         }
-        decode(&answer, "grant").ok()
-    }
-
-    fn add_data_keys(&self, answer: &Value) -> Result<(), Failure> {
-        let client = self.client.borrow().upgrade().ok_or_else(closed)?;
-        answer["dataKeys"].as_array().into_iter().flatten().try_for_each(|entry| {
-            let generation = text(entry, "generation")?.parse().map_err(|_| invalid("generation"))?;
-            client.add_data_key(generation, SecretBytes::new(decode::<Bytes32>(entry, "key")?.0))
-        })
+        if !answer["authors"].is_object() {
+            answer["authors"] = self.authors();
+        }
+        let client = self.link.borrow().client().ok()?;
+        // No append may be sealed under a key that a successor could not find.
+        let has_changed = |path| answer.pointer(path) != self.latest.borrow().pointer(path);
+        if let Some(notes) = self.notes.get().filter(|_| has_changed("/dataKeys") || has_changed("/facts/adminKeys")) {
+            if let Err(error) = stored::save_answer(notes, client.stream_id, &answer).await {
+                self.link.borrow().halt(error.into());
+                return None;
+            }
+        }
+        add_data_keys(&client, &answer).ok()?;
+        note_facts(&client, &answer);
+        let grant = decode(&answer, "grant").ok()?;
+        self.latest.replace(answer);
+        Some(grant)
     }
 
     fn addresses(&self, answer: &Value, plain: PlainLoopback) -> Result<Addresses, Failure> {
@@ -198,6 +355,26 @@ fn access_url(given: &str) -> Result<String, Failure> {
         url.set_pathname("/access");
     }
     Ok(url.href())
+}
+
+fn user_of(answer: &Value) -> &str {
+    answer["user"].as_str().unwrap_or(DEFAULT_USER)
+}
+
+fn stream_of(answer: &Value) -> Result<Bytes32, Failure> {
+    Ok(decode::<StreamGrant>(answer, "grant")?.stream_id)
+}
+
+fn data_keys(answer: &Value) -> Result<Vec<(u64, SecretBytes)>, Failure> {
+    let data_key = |entry| {
+        let generation = text(entry, "generation")?.parse().map_err(|_| invalid("generation"))?;
+        Ok((generation, SecretBytes::new(decode::<Bytes32>(entry, "key")?.0)))
+    };
+    answer["dataKeys"].as_array().into_iter().flatten().map(data_key).collect()
+}
+
+fn add_data_keys(client: &Client, answer: &Value) -> Result<(), Failure> {
+    data_keys(answer)?.into_iter().try_for_each(|(generation, key)| client.add_data_key(generation, key))
 }
 
 fn class(object: &Value) -> DeliveryClass {
@@ -242,6 +419,11 @@ pub(crate) fn decode<T: Canonical>(answer: &Value, name: &str) -> Result<T, Fail
 pub(crate) fn invalid(name: &str) -> Failure {
     let meaning = format!("The access endpoint's answer has no valid `{name}`. Check its URL.");
     Failure::new("client/access-invalid", Remedy::FixRequest, &meaning)
+}
+
+fn stream_changed() -> Failure {
+    let meaning = "The access endpoint now names another stream. Connect again; unsent appends move to a successor.";
+    Failure::new("client/stream-changed", Remedy::Surface, meaning)
 }
 
 fn unreachable(cause: impl std::fmt::Display) -> Failure {

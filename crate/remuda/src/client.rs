@@ -87,6 +87,9 @@ pub struct Client {
     /// The owner's clock minus this device's, if an access endpoint has stated its time.
     pub(crate) owner_offset_ms: Cell<Option<i64>>,
     pub(crate) credentials: Rc<Credentials>,
+    /// The nonce of each lane that the application has named.
+    #[cfg(feature = "access")]
+    pub(crate) named_lanes: RefCell<std::collections::BTreeSet<Bytes32>>,
     observer: Observer,
     appends: GroupCommit,
     /// Random nonces that were not used yet.
@@ -126,6 +129,8 @@ impl Client {
             floors: Cell::default(),
             owner_offset_ms: Cell::new(None),
             credentials: Rc::new(config.credentials),
+            #[cfg(feature = "access")]
+            named_lanes: RefCell::default(),
             observer: Box::new(observer),
             appends: GroupCommit::default(),
             nonces: RefCell::default(),
@@ -191,6 +196,8 @@ impl Client {
     /// The id of the lane with this name. The first append that finds the lane missing creates it.
     pub fn lane(&self, name: &str) -> Bytes32 {
         let nonce = name_digest(name);
+        #[cfg(feature = "access")]
+        self.named_lanes.borrow_mut().insert(nonce);
         self.commands.send(Command::CreateOnDemand(nonce));
         lane_id(&self.stream_id, &nonce)
     }

@@ -51,16 +51,24 @@ impl Item {
             StoredItemBody::Gap(_) => return Self::Gap { number },
             _ => return Self::Other { number, item: Box::new(item) },
         };
-        let payload = match keyring.map(|keyring| keyring.open(&header, &payload)) {
-            None | Some(OpenedPayload::Clear) => Ok(payload.into_vec()),
-            Some(OpenedPayload::Opened(plaintext)) => Ok(plaintext),
-            Some(OpenedPayload::Unreadable(error)) => Err(Refusal::from(error).into()),
-            Some(OpenedPayload::Sealed) => Err(Failure::new(
-                "encryption/no-key",
-                Remedy::Surface,
-                "This member lacks the data key. Wait for it, or ask the owner to add the member.",
-            )),
-        };
+        let payload = plaintext(&header, payload.into_vec(), keyring);
         Self::Record(Box::new(Record { number, id, header, assurance: item.assurance, payload }))
+    }
+}
+
+pub(crate) fn plaintext(
+    header: &RecordHeader,
+    payload: Vec<u8>,
+    keyring: Option<&Keyring>,
+) -> Result<Vec<u8>, Failure> {
+    match keyring.map(|keyring| keyring.open(header, &payload)) {
+        None | Some(OpenedPayload::Clear) => Ok(payload),
+        Some(OpenedPayload::Opened(plaintext)) => Ok(plaintext),
+        Some(OpenedPayload::Unreadable(error)) => Err(Refusal::from(error).into()),
+        Some(OpenedPayload::Sealed) => Err(Failure::new(
+            "encryption/no-key",
+            Remedy::Surface,
+            "This member lacks the data key. Wait for it, or ask the owner to add the member.",
+        )),
     }
 }

@@ -19,16 +19,18 @@ mod publication;
 pub mod topics;
 
 #[cfg(feature = "access")]
-pub use access::{connect, Access};
+pub use access::{connect, sign_out, Access, DATABASE};
 pub use client::{Client, Notice, Outcome};
 pub use config::{Config, Credentials, KeyStream, Signer, Storage};
 pub use connection::{Remuda, Ticket};
 pub use item::{Item, Record};
 pub use publication::{KeyBatch, KeyTail};
-pub use remuda_client::{Failure, Keyring, OwnerFacts, StalePolicy, Start, SubscriptionSpec, VoidPolicy};
+pub use remuda_client::{
+    Failure, FetchedSnapshot, Keyring, OwnerFacts, SnapshotGeneration, StalePolicy, Start, SubscriptionSpec, VoidPolicy,
+};
 pub use remuda_verify::authors::{AuthorVerifier, Authorship};
 pub use remuda_web::chain_nodes::ChainNodes;
-pub use remuda_web::dial::PlainLoopback;
+pub use remuda_web::dial::{PlainLoopback, Transport};
 pub use remuda_web::driver::{Addresses, Command};
 pub use remuda_web::Callback;
 pub use remuda_wire as wire;
@@ -45,6 +47,10 @@ fn random<const N: usize>() -> Result<[u8; N], Failure> {
 pub fn invalid_certificate() -> Failure {
     let meaning = "An author's certificate has a false signature. Give every access endpoint the same owner keys.";
     Failure::new("client/access-invalid", wire::Remedy::FixRequest, meaning)
+}
+
+fn too_large() -> Failure {
+    Failure::argument("The payload exceeds 1 MiB. Split it.")
 }
 
 fn closed() -> Failure {

@@ -27,5 +27,5 @@ pub mod topics;
 pub mod web_socket;
 
 pub use callback::Callback;
-pub use database::IdbStore;
+pub use database::{IdbStore, Notes};
 pub use ordered_store::OrderedStore;

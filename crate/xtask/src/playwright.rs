@@ -50,9 +50,13 @@ pub fn demo(setup: &Setup, url: &str, tally: &mut Tally, mut watch: impl FnMut(&
 pub fn e2e(workspace: &Workspace, setup: &Setup, selection: &Selection, tally: &mut Tally) -> Result<()> {
     pages::build_pages(workspace, setup, selection.modules())?;
     let mut command = script(workspace, setup, selection, "test")?;
-    let names_example = selection.filters.iter().any(|filter| filter.contains("example"));
-    if selection.full || names_example {
-        rust_example(workspace, setup)?;
+    let names_rust = selection.filters.iter().any(|filter| filter.contains("example") || filter.contains("rust"));
+    if selection.full || names_rust {
+        rust_page(workspace, setup, wasm::TEST_APP, "app", "tests-wasm/rust-app")?;
+        // `example-rust.spec.ts` builds a crate of its own.
+        let toolchain = setup.wasm_toolchain()?;
+        toolchain.select(&mut command);
+        command.env("WASM_BINDGEN", setup.bindgen()?).env("REMUDA_WASM_TARGET_DIR", toolchain.target_dir(workspace));
     }
     if selection.full {
         command.env("NGINX", setup.nginx()?);
@@ -76,13 +80,14 @@ pub fn e2e(workspace: &Workspace, setup: &Setup, selection: &Selection, tally: &
 
 /// Builds `examples/rust-page` into its `dist` folder.
 pub fn rust_example(workspace: &Workspace, setup: &Setup) -> Result<()> {
-    let compiled = wasm::compile_tests(workspace, setup)?;
-    let glue = Glue { name: "page", build: Build::Dev, host: Host::Web };
-    let script = glue.make(workspace, setup, compiled.module(wasm::EXAMPLE)?)?;
-    artefacts::install(
-        script.parent().context("the glue has no folder")?,
-        &workspace.root.join("examples/rust-page/dist"),
-    )
+    rust_page(workspace, setup, wasm::EXAMPLE, "page", "examples/rust-page")
+}
+
+fn rust_page(workspace: &Workspace, setup: &Setup, package: &str, name: &str, folder: &str) -> Result<()> {
+    let compiled = wasm::compile(workspace, setup, Build::Dev, &[package], &[])?;
+    let glue = Glue { name, build: Build::Dev, host: Host::Web };
+    let script = glue.make(workspace, setup, compiled.module(package)?)?;
+    artefacts::install(script.parent().context("the glue has no folder")?, &workspace.root.join(folder).join("dist"))
 }
 
 /// Takes the README's screenshots from the end-to-end tests.

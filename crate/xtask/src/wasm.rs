@@ -91,12 +91,15 @@ pub const VECTORS: &str = "remuda-tests-wasm-vectors";
 /// The crate of `examples/rust-page`.
 pub const EXAMPLE: &str = "remuda-wasm-example";
 
+/// The crate of `tests-wasm/rust-app`.
+pub const TEST_APP: &str = "remuda-tests-wasm-app";
+
 /// The crate of the benchmarks.
 pub const BENCH: &str = "remuda-tests-wasm-bench";
 
 /// The command that compiles the wasm crates that do not ship.
 pub fn tests_command(workspace: &Workspace, setup: &Setup) -> Result<Command> {
-    command(workspace, setup, Build::Dev, &[BROWSER_TESTS, VECTORS, EXAMPLE, BENCH], &["--test", "browser"])
+    command(workspace, setup, Build::Dev, &[BROWSER_TESTS, VECTORS, EXAMPLE, TEST_APP, BENCH], &["--test", "browser"])
 }
 
 /// Runs [`tests_command`].

@@ -3,7 +3,6 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { build } from "vite";
 import { FULL } from "../../support/machine.mjs";
-import { put, startHosted } from "../support/hosted.js";
 import { startNginx } from "../support/nginx.js";
 import { freePort } from "../support/ports.js";
 import { expect, type Programs, REMUDA, test } from "../support/programs.js";
@@ -39,32 +38,6 @@ test("feed: a record is verified, and is still there after kill -9 and a reload"
   await expect(page.locator("pre")).toHaveText(/^(Verified: Hello.*\n){2,}$/);
   await page.reload();
   await expect(page.locator("pre")).toHaveText(/^(Verified: Hello.*\n){2,}$/);
-});
-
-test("rust-page: records are stored across a reload of an encrypted stream", async ({ page, programs }) => {
-  await page.goto((await programs.dev("--pages", example("rust-page"), "--encrypted")).url);
-  await expect(page.locator("pre")).toHaveText("Verified: Hello from Rust");
-  await page.reload();
-  await expect(page.locator("pre")).toHaveText("Verified: Hello from Rust\n".repeat(2));
-});
-
-test("rust-page: Rust and JavaScript clients verify each other's authors", async ({ page, programs }) => {
-  const team = await startHosted(programs, { class: "standard", encrypted: true, authors: true });
-  const [bob, owner] = [await team.join("bob"), await programs.own(team.admin.connect())];
-  await put(bob, "Hello from Node", "greetings");
-  await put(owner, "Welcome", "greetings");
-  team.page = readFileSync(example("rust-page/index.html"), "utf8")
-    .replace("{ start }", "{ startWithAuthors as start }")
-    .replace("location.origin", 'location.origin + "/access"');
-  await page.context().addCookies([{ name: "user", value: "alice", url: team.url }]);
-  await page.route("**/dist/*", (route) =>
-    route.fulfill({ path: example(`rust-page${new URL(route.request().url()).pathname}`) }),
-  );
-  await page.goto(team.url);
-  await expect(page.locator("pre")).toHaveText("bob: Hello from Node\nowner: Welcome\nalice: Hello from Rust");
-  const authors = [];
-  for await (const item of bob.subscribe({ lanes: ["greetings"] })) if (authors.push(item.author) === 3) break;
-  expect(authors).toEqual(["bob", null, "alice"]);
 });
 
 test("work-queue: each job is done once, on every run", async ({ programs }) => {

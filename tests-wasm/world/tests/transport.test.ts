@@ -1,6 +1,7 @@
 /** An application chooses the transport. */
 import { startDemo } from "../support/demo-user.js";
-import { put, startOwned } from "../support/team.js";
+import { startOwned } from "../support/owner.js";
+import { put } from "../support/team.js";
 import { expect, test } from "../support/test.js";
 
 for (const transport of ["long-poll", "web-socket"]) {

@@ -2,6 +2,7 @@
 
 mod deadline;
 mod history;
+mod notes;
 mod object_store;
 mod ordered;
 mod outbox;
@@ -12,5 +13,6 @@ mod store;
 mod transaction;
 mod users;
 
+pub use notes::Notes;
 pub(crate) use outbox::IdbOutboxes;
 pub use store::IdbStore;

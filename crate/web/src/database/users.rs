@@ -24,7 +24,7 @@ const DEFAULT_USER: &str = "default";
 const PREFIXED: u8 = 0xff;
 const ADOPTION: &[u8] = b"adoption";
 /// Sorts after every key.
-const END: [u8; 128] = [u8::MAX; 128];
+pub(super) const END: [u8; 128] = [u8::MAX; 128];
 
 object! {
     /// The owner of a stream's unprefixed data.
@@ -42,7 +42,7 @@ fn user_hash(user: &str) -> Bytes32 {
     keccak256(&[b"remuda/user/v1", user.as_bytes()].concat())
 }
 
-fn prefix(user: &str) -> Vec<u8> {
+pub(super) fn prefix(user: &str) -> Vec<u8> {
     [&[PREFIXED], &user_hash(user).0[..16]].concat()
 }
 

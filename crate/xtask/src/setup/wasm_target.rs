@@ -51,7 +51,8 @@ impl WasmToolchain {
         self.exports.is_empty()
     }
 
-    fn select(&self, command: &mut Command) {
+    /// Makes a command and its children use this compiler.
+    pub fn select(&self, command: &mut Command) {
         command.envs(self.exports.iter().map(|(name, value)| (name, value)));
     }
 

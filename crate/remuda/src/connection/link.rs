@@ -1,0 +1,67 @@
+//! Lets background work watch and end a connection without keeping it open.
+
+use std::cell::RefCell;
+use std::future::Future;
+use std::rc::{Rc, Weak};
+
+use futures_util::future::abortable;
+use futures_util::FutureExt;
+use wasm_bindgen_futures::spawn_local;
+
+use super::{Progress, Remuda};
+use crate::{closed, Client, Failure};
+
+#[derive(Clone, Default)]
+pub struct Link {
+    client: Weak<Client>,
+    progress: Rc<RefCell<Progress>>,
+}
+
+impl Remuda {
+    pub(crate) fn link(&self) -> Link {
+        Link { client: Rc::downgrade(self.client()), progress: Rc::clone(&self.0.progress) }
+    }
+}
+
+impl Link {
+    /// The client, or the failure that has ended it.
+    pub fn client(&self) -> Result<Rc<Client>, Failure> {
+        self.progress.borrow().ended.clone().map_or(Ok(()), Err)?;
+        self.client.upgrade().ok_or_else(closed)
+    }
+
+    /// Whether the provider could tell this client of a change now.
+    pub fn is_reachable(&self) -> bool {
+        self.progress.borrow().is_reachable
+    }
+
+    /// Ends the connection. This failure replaces an earlier one.
+    pub fn halt(&self, failure: Failure) {
+        let mut progress = self.progress.borrow_mut();
+        progress.ended = None;
+        progress.failed.clear();
+        progress.end(failure);
+        if let Some(client) = self.client.upgrade() {
+            client.close();
+        }
+    }
+
+    /// As [`Self::halt`]. The client then neither reads nor writes its database.
+    pub fn discard(&self, failure: Failure) {
+        self.halt(failure);
+        if let Some(client) = self.client.upgrade() {
+            client.store.forget_recent();
+            client.store.close();
+        }
+    }
+
+    /// Runs a task until the connection ends.
+    pub fn spawn(&self, task: impl Future<Output = ()> + 'static) {
+        let mut progress = self.progress.borrow_mut();
+        if progress.ended.is_none() {
+            let (task, handle) = abortable(task);
+            progress.tasks.push(handle);
+            spawn_local(task.map(drop));
+        }
+    }
+}

@@ -1,0 +1,259 @@
+/** `remuda::connect` in Chromium, through the pages of `tests-wasm/rust-app`. */
+import { cpSync, readFileSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import type { BrowserContext, Page } from "@playwright/test";
+import { connect, type Remuda } from "remuda";
+import { recoverStream } from "remuda/admin";
+import { put, startHosted } from "../support/hosted.js";
+import { expect, type Programs, test } from "../support/programs.js";
+import { ROOT } from "../support/root.js";
+
+type Team = Awaited<ReturnType<typeof startHosted>>;
+
+const APP = join(ROOT, "tests-wasm/rust-app");
+const PRIVATE = { class: "standard", encrypted: true, authors: true };
+
+async function load(page: Page, url: string): Promise<Page> {
+  await page.route("**/dist/*", (route) => route.fulfill({ path: join(APP, new URL(route.request().url()).pathname) }));
+  await page.goto(url);
+  await page.evaluate(async () => void (await rust.default()));
+  return page;
+}
+
+async function visit(context: BrowserContext, team: Team, user = "alice"): Promise<Page> {
+  team.page = readFileSync(join(APP, "index.html"), "utf8");
+  await context.addCookies([{ name: "user", value: user, url: team.url }]);
+  return load(await context.newPage(), team.url);
+}
+
+/** Connects and shows the lane "chat". `ended` resolves to the code that ends the subscription. */
+async function start(page: Page, isPolling = false): Promise<Page> {
+  await page.evaluate(async (isPolling) => {
+    log.textContent = "";
+    window.app = await rust.App.connect(isPolling);
+    window.ended = app.follow("chat").catch((code: string) => code);
+  }, isPolling);
+  return page;
+}
+
+function shows(page: Page, ...lines: string[]): Promise<void> {
+  return expect(page.locator("pre")).toHaveText(lines.join("\n"));
+}
+
+/** Collects the keys of all access requests. */
+function devices(context: BrowserContext): Set<string> {
+  const keys = new Set<string>();
+  context.on("request", (request) => {
+    if (!request.url().endsWith("/access")) return;
+    const { holderKey, memberKey } = request.postDataJSON();
+    keys.add(holderKey + memberKey);
+  });
+  return keys;
+}
+
+async function records(remuda: Remuda, lane = "chat") {
+  const subscription = remuda.subscribe({ lanes: [lane], from: "start" });
+  await subscription.caughtUp();
+  return (await subscription.read(0, 1 << 20)).filter(({ record }) => record === "application");
+}
+
+/** A lane as a newcomer of the package reads it. */
+async function history(team: Team, lane = "chat"): Promise<string[]> {
+  const items = await records(await team.join("carol"), lane);
+  return items.map(
+    ({ author, authorship, payload }) => `${author ?? authorship}: ${new TextDecoder().decode(payload)}`,
+  );
+}
+
+/** A member whose client neither signs nor checks, so it can append any bytes. */
+async function tamperer(programs: Programs, team: Team): Promise<Remuda> {
+  const { context, streamId, nodes, endpoints, grant, key, dataKeys } = (await team.join("mallory")).setup.options;
+  const options = { context, streamId, grant, dataKeys, node: nodes, endpoint: endpoints, signer: key };
+  return programs.own(connect({ ...options, class: "standard", allowLoopback: true, laneNames: true }));
+}
+
+async function recover(team: Team): Promise<void> {
+  team.admin = (await recoverStream({ ...team.owner, confirm: () => true })).stream;
+}
+
+function countRows(page: Page): Promise<number> {
+  return page.evaluate(async () => {
+    const result = <T>(request: IDBRequest<T>): Promise<T> =>
+      new Promise((resolve) => request.addEventListener("success", () => resolve(request.result)));
+    const database = await result(indexedDB.open("remuda-rust"));
+    let rows = 0;
+    for (const name of database.objectStoreNames)
+      rows += await result(database.transaction(name).objectStore(name).count());
+    return rows;
+  });
+}
+
+test("the released example keeps its records across a reload of an encrypted stream", async ({ page, programs }) => {
+  const { url } = await programs.dev("--pages", APP, "--encrypted");
+  for (const count of [1, 2]) {
+    await load(page, url);
+    await page.evaluate(() => void rust.start(location.origin));
+    await shows(page, ...Array(count).fill("Verified: Hello from Rust"));
+  }
+});
+
+test("`subscribe` leaves out forged, repeated and revoked records", async ({ context, programs }) => {
+  const team = await startHosted(programs, PRIVATE);
+  const lane = "greetings";
+  const bob = await team.join("bob");
+  await put(bob, "hello", lane);
+  await put(await programs.own(team.admin.connect()), "welcome", lane);
+  // Bob signs a record that Mallory appends after his removal.
+  await team.host.end();
+  const { entry } = await bob.append({ lane, payload: "late" });
+  const [late] = await bob.worker.send("outbox", [entry - 1n, 1]);
+  await bob.close();
+  await team.host.start();
+  await team.admin.removeMember("bob");
+  const mallory = await tamperer(programs, team);
+  const [first, second] = await records(mallory, lane);
+  for (const { payload, messageId } of [{ payload: "plain" }, { payload: first.payload }, second, late])
+    await (await mallory.append({ lane, payload, messageId })).durable;
+
+  const page = await visit(context, team);
+  await page.evaluate(() => void rust.start("/access"));
+  await shows(page, ...["hello", "welcome", "plain", "Hello from Rust"].map((text) => `Verified: ${text}`));
+  await load(page, team.url);
+  await page.evaluate(() => void rust.startWithAuthors("/access"));
+  const refused = ["forged: hello", "repeated: welcome", "removed: late"];
+  const all = [
+    "bob: hello",
+    "owner: welcome",
+    "unsigned: plain",
+    ...refused,
+    ...Array(2).fill("alice: Hello from Rust"),
+  ];
+  await shows(page, ...all);
+  expect(await history(team, lane)).toEqual(all);
+});
+
+test("a browser is one device until a sign-out, which leaves nothing in any tab", async ({ context, programs }) => {
+  const team = await startHosted(programs, PRIVATE);
+  const keys = devices(context);
+  const tabs = [await visit(context, team), await visit(context, team)];
+  await Promise.all(tabs.map((tab) => start(tab)));
+  const page = await start(await load(tabs[1], team.url));
+  await page.evaluate(() => app.put("chat", "sent"));
+  expect(keys.size).toBe(1);
+
+  await team.host.end();
+  await page.evaluate(() => app.queue("chat", "unsent"));
+  expect(await page.evaluate(() => app.unsent())).toBe(1);
+  await tabs[0].evaluate(() => app.signOut());
+  expect(await page.evaluate(() => ended)).toBe("client/signed-out");
+  expect(await page.evaluate(() => app.queue("other", "late").catch(String))).toBe("client/signed-out");
+  expect(await countRows(page)).toBe(0);
+
+  await team.host.start();
+  await start(page);
+  await page.evaluate(() => app.put("chat", "back"));
+  await shows(page, "sent", "back");
+  expect(keys.size).toBe(2);
+});
+
+test("a sign-out needs no connection, and spares another user's unsent appends", async ({ context, programs }) => {
+  const team = await startHosted(programs, PRIVATE);
+  await context.route("**/cbqs", (route) => route.abort());
+  for (const user of ["alice", "bob"]) {
+    const page = await start(await visit(context, team, user), true);
+    await page.evaluate((user) => app.queue("chat", `by ${user}`), user);
+    await page.close();
+  }
+  await context.unroute("**/cbqs");
+  await (await visit(context, team)).evaluate(() => rust.signOut("bob"));
+  for (const user of ["alice", "bob"])
+    await (await start(await visit(context, team, user))).evaluate(() => app.put("chat", "back"));
+  expect(await history(team)).toEqual(["alice: by alice", "alice: back", "bob: back"]);
+});
+
+for (const kind of ["standard", "fast"]) {
+  test(`${kind}: after a restore, an open page follows the successor in order`, async ({ context, programs }) => {
+    const team = await startHosted(programs, { ...PRIVATE, class: kind });
+    const data = join(programs.folder, "data");
+    const page = await start(await visit(context, team));
+    await page.evaluate(() => app.put("chat", "kept"));
+    await team.host.end();
+    cpSync(data, `${data}.backup`, { recursive: true });
+    await team.host.start();
+    await page.evaluate(() => app.put("new", "lost"));
+    await team.host.end();
+    await context.setOffline(true);
+    await page.evaluate(() => Promise.all([app.queue("chat", "1"), app.queue("chat", "2"), app.queue("new", "3")]));
+    rmSync(data, { recursive: true });
+    cpSync(`${data}.backup`, data, { recursive: true });
+    await team.host.start();
+    await recover(team);
+    await context.setOffline(false);
+    expect(await page.evaluate(() => ended)).toBe("client/stream-changed");
+
+    await start(page);
+    await page.evaluate(() => app.put("chat", "4"));
+    await shows(page, "kept", "1", "2", "4");
+    await expect.poll(() => page.evaluate(() => app.unsent())).toBe(0);
+    expect(await history(team)).toEqual(["alice: kept", "alice: 1", "alice: 2", "alice: 4"]);
+    expect(await history(team, "new")).toEqual(["alice: 3"]);
+  });
+
+  test(`${kind}: an append whose answer was lost arrives once, after two recoveries`, async ({ context, programs }) => {
+    const team = await startHosted(programs, { ...PRIVATE, class: kind });
+    const before = await visit(context, team);
+    const passes = { up: true, down: true };
+    let dropped = 0;
+    await before.routeWebSocket(/cbqs/, (socket) => {
+      const server = socket.connectToServer();
+      socket.onMessage((message) => (passes.up ? server.send(message) : dropped++));
+      server.onMessage((message) => passes.down && socket.send(message));
+    });
+    await start(await load(before, team.url));
+    await before.evaluate(() => app.put("chat", "first"));
+    passes.down = false;
+    await before.evaluate(() => app.queue("chat", "unanswered"));
+    await expect.poll(() => history(team)).toContain("alice: unanswered");
+    passes.up = false;
+    await before.evaluate(() => Promise.all([app.queue("chat", "unsent"), app.queue("new", "dropped")]));
+    await expect.poll(() => dropped).toBeGreaterThan(0);
+    expect(await before.evaluate(() => app.unsent())).toBe(3);
+    await before.close();
+    await put(await team.join("bob"), "between");
+    await recover(team);
+    await recover(team);
+
+    const after = await start(await visit(context, team));
+    await after.evaluate(() => app.put("chat", "last"));
+    await expect.poll(() => after.evaluate(() => app.unsent())).toBe(0);
+    expect(await history(team)).toEqual([
+      "alice: first",
+      "alice: unanswered",
+      "bob: between",
+      "alice: unsent",
+      "alice: last",
+    ]);
+    expect(await history(team, "new")).toEqual(["alice: dropped"]);
+  });
+}
+
+test("no append moves without the owner's signature", async ({ context, programs }) => {
+  const team = await startHosted(programs, PRIVATE);
+  const before = await start(await visit(context, team));
+  await team.host.end();
+  await before.evaluate(() => app.queue("chat", "unsent"));
+  await before.close();
+  await team.host.start();
+  await recover(team);
+
+  const page = await visit(context, team);
+  await page.route("**/access", async (route) => {
+    const json = await (await route.fetch()).json();
+    json.redirection.issuedAtMs += 1;
+    await route.fulfill({ json });
+  });
+  await (await start(page)).evaluate(() => app.put("chat", "new"));
+  await shows(page, "new");
+  expect(await page.evaluate(() => app.unsent())).toBe(1);
+  await shows(await start(await visit(context, team)), "new", "unsent");
+});
