@@ -98,9 +98,12 @@ test("code cites only pages that exist", () => {
   expect(pages.filter((page) => !FILES.includes(page) && !FILES.includes(`pkg/${page}`))).toEqual([]);
 });
 
-test("the manual's Rust code is that of the example", () => {
-  const [, code] = /^```rust\n(.*?)^```/ms.exec(read("pkg/docs/build/rust.md"));
-  expect(read("examples/rust-page/src/lib.rs")).toContain(code);
+test("the manual's Rust code is that of tested programs", () => {
+  const unindent = (code: string): string => code.replace(/^ +/gm, "");
+  const programs = unindent(read("tests-wasm/rust-app/src/released.rs") + read("examples/rust-page/src/topic.rs"));
+  const blocks = [...read("pkg/docs/build/rust.md").matchAll(/^```rust\n(.*?)^```/gms)];
+  expect(blocks).toHaveLength(2);
+  for (const part of blocks.flatMap(([, code]) => code.split("\n\n"))) expect(programs).toContain(unindent(part));
 });
 
 test.each([

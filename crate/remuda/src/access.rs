@@ -31,7 +31,7 @@ use web_sys::{AbortSignal, Url};
 
 pub(crate) use self::member::Member;
 pub use self::sign_out::sign_out;
-use self::sign_out::SignOuts;
+pub(crate) use self::sign_out::SignOuts;
 use self::stored::{DeviceKeys, DEFAULT_USER};
 use self::succession::{settle_uncertain, Succession};
 use crate::authors::Authors;

@@ -1,59 +1,37 @@
-//! Appends a greeting, then shows every verified record of the lane.
+//! Reads a stream over long-poll from a verified snapshot, and follows a topic over gRPC-Web.
+//! Both positions are in IndexedDB, so both resume after a reload.
 
-use futures_util::TryStreamExt;
-use remuda::{Authorship, Failure, Item};
+mod server;
+mod stream;
+mod topic;
+
+use futures_util::future::join;
 use wasm_bindgen::prelude::wasm_bindgen;
+
+type Result<T> = std::result::Result<T, Box<dyn std::error::Error>>;
 
 #[wasm_bindgen]
 extern "C" {
-    /// Adds a line to the page. In Leptos or Yew this would update a signal.
-    fn show(line: &str);
+    /// Adds a line to a list of the page. In Leptos or Yew this would update a signal.
+    fn show(list: &str, line: &str);
 }
 
-/// Runs until the connection fails.
+/// Runs until both connections have ended.
 #[wasm_bindgen]
-pub async fn start(url: String) {
-    if let Err(failure) = greet(&url).await {
-        show(&failure.to_string());
-    }
+pub async fn start(user: &str) {
+    let stream = async { report("stream", stream::run().await) };
+    let topic = async { report("topic", topic::run(user).await) };
+    join(stream, topic).await;
 }
 
-async fn greet(url: &str) -> Result<(), Failure> {
-    let remuda = remuda::connect(url).await?;
-    let lane = remuda.lane("greetings");
-    let mut items = remuda.subscribe(&[lane]);
-    remuda.append(lane, "Hello from Rust").await?.durable().await?;
-    while let Some(item) = items.try_next().await? {
-        match item {
-            Item::Record(record) => show(&format!("Verified: {}", String::from_utf8_lossy(&record.payload?))),
-            Item::Gap { .. } => show("Some records are missing."),
-            Item::Other { .. } => {}
-        }
-    }
-    Ok(())
+/// Ends both connections, and deletes the user's data from this browser.
+#[wasm_bindgen(js_name = signOut)]
+pub async fn sign_out(user: &str) {
+    report("stream", remuda::sign_out(remuda::DATABASE, user).await.map_err(Into::into));
 }
 
-/// As [`start`], on a stream with verified authors. Each line names the record's author.
-#[wasm_bindgen(js_name = startWithAuthors)]
-pub async fn start_with_authors(url: String) {
-    if let Err(failure) = greet_with_authors(&url).await {
-        show(&failure.to_string());
+fn report(list: &str, outcome: Result<()>) {
+    if let Err(error) = outcome {
+        show(list, &format!("Stopped: {error}"));
     }
-}
-
-async fn greet_with_authors(url: &str) -> Result<(), Failure> {
-    let remuda = remuda::connect(url).await?;
-    let lane = remuda.lane("greetings");
-    let mut items = remuda.subscribe_with_authors(&[lane], 0);
-    remuda.append(lane, "Hello from Rust").await?.durable().await?;
-    while let Some((item, authorship)) = items.try_next().await? {
-        let Item::Record(record) = item else { continue };
-        let author = match &authorship {
-            Some(Authorship::User(user)) => user,
-            Some(other) => other.name(),
-            None => "unknown",
-        };
-        show(&format!("{author}: {}", String::from_utf8_lossy(&record.payload?)));
-    }
-    Ok(())
 }

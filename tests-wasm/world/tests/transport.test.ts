@@ -24,6 +24,6 @@ test("a transport that is unknown or has no endpoint gives an error", async (wor
   const { open } = startDemo(world);
   const tab = world.device().open();
   await expect(open(tab, { transport: "polling" })).rejects.toThrow('`transport` must be "long-poll" or "web-socket"');
-  const { failures } = await open(tab, { name: "b", schemes: ["ws"], transport: "long-poll" });
-  await world.eventually(() => expect(failures).toContain("client/no-endpoint"));
+  const { client } = await open(tab, { name: "b", schemes: ["ws"], transport: "long-poll" });
+  await world.eventually(() => expect(client.ended?.code).toBe("client/no-endpoint"));
 });

@@ -207,7 +207,7 @@ impl Topics {
         self.end(closed());
     }
 
-    fn end(&self, cause: Failure) {
+    pub(super) fn end(&self, cause: Failure) {
         self.shared.ended.borrow_mut().get_or_insert(cause);
         self.shared.listeners.close();
         self.stop();

@@ -63,6 +63,27 @@ impl Topics {
             processor: Rc::new(processor),
             observer: Box::new(Self::notify),
         };
-        Ok(Self::new(parts, listeners, consumer_lock).await?.start())
+        let topics = Self::new(parts, listeners, consumer_lock).await?;
+        #[cfg(feature = "access")]
+        if let Storage::Durable { database, user, .. } = options.storage {
+            let sign_outs = crate::access::SignOuts::listen(&database)?;
+            wasm_bindgen_futures::spawn_local(topics.clone().end_at_sign_out(sign_outs, user));
+        }
+        Ok(topics.start())
+    }
+
+    #[cfg(feature = "access")]
+    async fn end_at_sign_out(self, mut sign_outs: crate::access::SignOuts, user: String) {
+        use std::pin::pin;
+
+        use futures_util::future::{select, Either};
+
+        let Either::Left((failure, _)) = select(pin!(sign_outs.of(&user)), pin!(self.ended())).await else { return };
+        // No late write may follow the deletion.
+        let rows: &OrderedStore = self.shared.store.inner().inner();
+        if let OrderedStore::Idb(database) = rows {
+            database.close();
+        }
+        self.end(failure);
     }
 }

@@ -1,0 +1,40 @@
+import { readFileSync } from "node:fs";
+import { serve } from "@hono/node-server";
+import { serveStatic } from "@hono/node-server/serve-static";
+import { Hono } from "hono";
+import { accessHandler, createStream, issueTopicsToken } from "remuda/admin";
+import { publishSnapshot } from "./snapshot.js";
+
+const provider = process.env.REMUDA_URL ?? "http://127.0.0.1:8339";
+const secret = process.env.REMUDA_TOPICS_SECRET ?? "";
+const stream = await createStream({
+  node: provider,
+  token: process.env.REMUDA_OPERATOR_TOKEN,
+  keys: JSON.parse(readFileSync(".remuda-keys.json", "utf8")),
+  state: ".remuda-state",
+  name: "greetings",
+  class: "standard",
+  authors: true,
+  config: { retentionMs: Infinity },
+});
+
+// Every visitor is this user. Replace that with your application's own sign-in.
+const user = "guest";
+const access = accessHandler({ stream, authorize: () => ({ user }) });
+
+const app = new Hono()
+  .all("/access", ({ req }) => access(req.raw))
+  .get("/user", (context) => context.text(user))
+  .get("/provider", (context) => context.text(provider))
+  .get("/topics-token", async (context) => context.text(await issueTopicsToken({ secret, user })))
+  .get("/", serveStatic({ path: "index.html" }))
+  .get("/dist/:file", serveStatic({ root: "dist", rewriteRequestPath: (path) => path.slice("/dist".length) }));
+
+const owner = await stream.connect();
+for (const [path, bytes] of Object.entries(await publishSnapshot(owner)))
+  app.get(path, () => new Response(new Uint8Array(bytes)));
+await owner.close();
+
+serve({ fetch: app.fetch, hostname: "127.0.0.1", port: Number(process.env.PORT ?? 3000) }, ({ port }) => {
+  console.log(`Open http://127.0.0.1:${port}`);
+});
