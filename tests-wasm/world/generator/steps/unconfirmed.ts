@@ -31,8 +31,12 @@ async function write(stage: Stage, visit: Visit, extra?: string): Promise<void> 
     await stage.world.timer(100);
     if (!visit.isOpen) return;
   }
-  await new Promise<void>((stored) => {
-    const writes = visit.page ? [send, edit] : [send];
+  await store(stage, visit, visit.page ? [send, edit] : [send]);
+}
+
+/** Resolves once the page says that each write is stored. */
+function store(stage: Stage, visit: Visit, writes: Action[]): Promise<void> {
+  return new Promise((stored) => {
     let left = writes.length;
     visit.onStored = () => --left === 0 && stored();
     void visit.attempt("send", () => Promise.all(writes.map((it) => it(stage, visit))));
@@ -70,6 +74,9 @@ export const UNCONFIRMED_STEPS: Record<string, StepKind> = {
         const hadTime = stage.world.now === visit.openedAtMs + LOAD_MS && link.latencyMs[1] < LOAD_MS;
         if (hadTime && !link.reaches(APP)) checkStart();
         await write(stage, visit, extra);
+        // The message takes longer to store than the edit, and would hide an early answer of `whenStored()`.
+        const crashesAtOnce = ending === "crash" && start === "atOnce";
+        if (crashesAtOnce && visit.page && visit.chat && visit.isOpen) await store(stage, visit, [edit]);
       };
       await Promise.race([startAndWrite(), stage.lasting(2_000)]);
       if (start === "loaded") await stage.lasting(LOAD_MS);
