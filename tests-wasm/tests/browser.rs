@@ -1,12 +1,15 @@
 //! The browser tests, linked as one binary. `e2e/wasm/browser.spec.ts` runs each module in a page or a worker.
+//! `wasm-pack test` runs those that need no provider, in a page.
 #![cfg(target_arch = "wasm32")]
 
-mod network {
-    use remuda_tests_wasm::{clock_cases, fetch_cases, transport_cases};
+#[cfg(not(feature = "xtask"))]
+wasm_bindgen_test::wasm_bindgen_test_configure!(run_in_browser);
 
-    clock_cases!();
-    fetch_cases!();
-    transport_cases!();
+mod network {
+    remuda_tests_wasm::clock_cases!();
+    remuda_tests_wasm::fetch_cases!();
+    #[cfg(feature = "xtask")]
+    remuda_tests_wasm::transport_cases!();
 }
 
 mod store {

@@ -99,7 +99,8 @@ pub const BENCH: &str = "remuda-tests-wasm-bench";
 
 /// The command that compiles the wasm crates that do not ship.
 pub fn tests_command(workspace: &Workspace, setup: &Setup) -> Result<Command> {
-    command(workspace, setup, Build::Dev, &[BROWSER_TESTS, VECTORS, EXAMPLE, TEST_APP, BENCH], &["--test", "browser"])
+    let targets = ["--test=browser", "--features=remuda-tests-wasm/xtask"];
+    command(workspace, setup, Build::Dev, &[BROWSER_TESTS, VECTORS, EXAMPLE, TEST_APP, BENCH], &targets)
 }
 
 /// Runs [`tests_command`].
