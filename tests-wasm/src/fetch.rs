@@ -94,7 +94,9 @@ pub async fn an_endless_body_is_cut() {
 
 /// Faults by their kind.
 pub async fn faults_are_told_apart() {
-    let cases: [(&str, HttpFault); 6] = [
+    let cases: [(&str, HttpFault); 7] = [
+        // Like an opaque response, this one has the status 0 and no body.
+        ("return Promise.resolve(Response.error())", HttpFault::Http { status: 0 }),
         ("return Promise.resolve(new Response('', { status: 429 }))", HttpFault::Http { status: 429 }),
         ("return Promise.reject(new TypeError('Failed to fetch'))", HttpFault::Offline),
         ("throw new RangeError('odd')", HttpFault::Other("RangeError: odd".to_owned())),

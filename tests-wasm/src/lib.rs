@@ -7,6 +7,7 @@ pub mod harness;
 pub mod store;
 pub mod topics;
 pub mod transport;
+pub mod typed_topics;
 pub mod vectors;
 
 /// One test for each named function of a module of this crate.

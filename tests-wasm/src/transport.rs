@@ -21,7 +21,7 @@ use remuda_wire::{Bytes, Bytes32, Signature};
 use wasm_bindgen::{JsCast, JsValue};
 use wasm_bindgen_futures::JsFuture;
 
-use crate::harness::{until, Started};
+use crate::harness::{until, Spy, Started};
 use crate::store::Fresh;
 
 /// Batches that are waited for before and after a cut.
@@ -137,6 +137,12 @@ async fn talks(transport: Transport, endpoint: &str) {
     let heard = Rc::new(RefCell::new(Heard::default()));
     let (hearing, grant) = (Rc::clone(&heard), peer.object::<StreamGrant>("grant"));
     let outbox = OutboxKey::derive(&context, &stream_id);
+    let socket = Rc::new(RefCell::new(JsValue::UNDEFINED));
+    let latest = Rc::clone(&socket);
+    let _spy = Spy::on_class("WebSocket", "send", move |send, this, arguments| {
+        latest.replace(this.clone());
+        send.apply(this, arguments)
+    });
     let running = Started::new(async move {
         let configure = |transports| EngineConfig {
             context,
@@ -174,6 +180,12 @@ async fn talks(transport: Transport, endpoint: &str) {
             // What was sent over a connection that died is of unknown outcome for long.
             assert!(until(|| heard.borrow().sessions.len() == 2).await, "another connection is made");
         }
+    }
+    if transport == Transport::WebSocket {
+        let receive_text = Function::new_no_args("this.dispatchEvent(new MessageEvent('message', { data: 'text' }))");
+        receive_text.call0(&socket.take()).expect("a socket");
+        assert!(until(|| heard.borrow().sessions.len() == 3).await, "a text message ends the socket");
+        assert!(heard.borrow().failures.iter().any(|code| code == "transport/message"));
     }
     commands.send(Command::Close);
     assert_eq!(running.end().await, Some(true));

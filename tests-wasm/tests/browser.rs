@@ -24,6 +24,17 @@ mod topics {
     );
 }
 
+#[cfg(feature = "xtask")]
+mod typed_topics {
+    remuda_tests_wasm::cases!(
+        typed_topics: all_three_positions_resume,
+        two_tabs_apply_each_envelope_once,
+        a_refused_token_is_replaced,
+        failures_have_the_codes_of_the_package,
+        an_expired_message_is_skipped_and_deleted,
+    );
+}
+
 mod schedules {
     remuda_tests_wasm::cases!(topics: a_thousand_schedules_hold);
 }

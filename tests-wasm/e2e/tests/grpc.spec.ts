@@ -289,3 +289,29 @@ test("a worker may await before it serves, and a second backend needs its own da
   }, connect.url);
   expect(seen).toEqual([expect.stringContaining("`database`"), "owner", "owner"]);
 });
+
+test("a missing CORS header is a failure, and discards nothing", async ({ page, site, connect }) => {
+  connect.raw = (_, response) => response.removeHeader("access-control-allow-origin");
+  await openTopics(page, site, connect.url, [1]);
+  const number = await enqueue(page, "one");
+  const codes = expect.arrayContaining(["backend/unreachable", "streaming/no-status"]);
+  await expect.poll(() => page.evaluate(() => window.failures)).toEqual(codes);
+  connect.raw = () => false;
+  expect(await outcome(page, number)).toBe("confirmed");
+  expect(await stored(page)).toBe(1);
+});
+
+test("topics resume after a lost connection to the database, until they close", async ({ page, site, connect }) => {
+  await openTopics(page, site, connect.url, [1]);
+  expect(await send(page, "one")).toBe("confirmed");
+  const replaced = page.waitForEvent("worker");
+  await page.workers()[0].evaluate(() => {
+    IDBDatabase.prototype.transaction = () => {
+      throw new DOMException("Connection to Indexed Database server lost", "UnknownError");
+    };
+  });
+  await replaced;
+  expect(await send(page, "two")).toBe("confirmed");
+  expect(await stored(page)).toBe(2);
+  expect(await page.evaluate(() => window.topics.close().then(() => window.topics.status.state))).toBe("closed");
+});

@@ -6,10 +6,11 @@ import { spawn } from "node:child_process";
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
-import { expect, test } from "@playwright/test";
 import { ENGINES, FULL } from "../../support/machine.mjs";
+import { expect, test } from "../support/programs.js";
 import { Provider } from "../support/provider.js";
 import { ROOT } from "../support/root.js";
+import { bearer, hostTopics } from "../support/topics-host.js";
 import { DrivenBrowser } from "../support/webdriver.js";
 
 const { REMUDA_WASM_RUNNER: runner, REMUDA_WASM_TESTS: binary, REMUDA_WASM_FILTER: filter } = process.env;
@@ -23,12 +24,13 @@ const TIMEOUT_MS = 900_000;
 
 for (const engine of ENGINES) {
   for (const [mode, { variable, skipped }] of Object.entries(MODES)) {
-    test(`Rust tests in a ${mode} of ${engine}`, async ({ page }, { outputDir }) => {
+    test(`Rust tests in a ${mode} of ${engine}`, async ({ page, programs }, { outputDir }) => {
       test.setTimeout(TIMEOUT_MS);
       const provider = await Provider.start({ control: true });
       // The runner also serves its working directory. The tests read the provider's address from there.
       mkdirSync(outputDir, { recursive: true });
       writeFileSync(join(outputDir, "provider"), provider.url);
+      writeFileSync(join(outputDir, "topics-token"), await bearer("alice"));
       const server = spawn(runner, [binary, ...(filter ? [filter] : skipped.flatMap((name) => ["--skip", name]))], {
         cwd: outputDir,
         env: {
@@ -49,6 +51,8 @@ for (const engine of ENGINES) {
             (line) => line.includes("http://") && resolve(line.slice(line.indexOf("http://"))),
           );
         });
+        const backend = await hostTopics(programs, ["--origin", new URL(url).origin]);
+        writeFileSync(join(outputDir, "topics-backend"), backend.url);
         if (engine === "chromium") await page.goto(url);
         else driven = await DrivenBrowser.start(engine, outputDir);
         const tab = await driven?.open(url);
