@@ -32,6 +32,10 @@ export class Diagnosis {
       if (connection === "open" && !wasOpen) this.#failure = this.#probe = null;
       wasOpen = connection === "open";
     });
+    // The connection stays open while a sign-in expires and is renewed.
+    remuda.addEventListener("grant", () => {
+      if (this.#failure && hasCode(this.#failure[0], ["client/access-*"])) this.#failure = null;
+    });
     remuda.addEventListener("failure", ({ detail: { key, failure } }) => {
       const known = fresh(this.#failure);
       if (key || (known && !hasCode(known, VAGUE) && hasCode(failure, VAGUE))) return;

@@ -1,6 +1,6 @@
 /** One tab's token or callback has stopped working, while another tab's works. */
 import { demo, outcome, startDemo } from "../support/demo-user.js";
-import { put, startTeam } from "../support/team.js";
+import { openDocument, put, startTeam } from "../support/team.js";
 import { expect, test } from "../support/test.js";
 import type { World } from "../support/world.js";
 
@@ -77,3 +77,22 @@ for (const kind of ["key", "function"])
     expect([stuck.client.role, working.client.role]).toEqual(["follower", "owner"]);
     await stuck.put("after");
   });
+
+test("a sign-in that was renewed does not explain a later stall", async (world) => {
+  await startTeam(world, { encrypted: true, authors: true });
+  const device = world.device();
+  let token = "alice";
+  const { imports } = device.open();
+  const client = await imports.remuda.connect("/access", { token: () => token });
+  const page = openDocument(imports, client);
+  await page.type("Before.").whenDurable();
+  token = null;
+  const renewing = client.renew();
+  await world.sleep(1_000);
+  token = "alice";
+  await renewing;
+  device.link.cut();
+  page.type(" After.");
+  await world.sleep(10_000);
+  expect(page.error.code).toMatch(/^transport\//);
+});

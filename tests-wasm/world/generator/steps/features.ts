@@ -35,14 +35,16 @@ const tail: Action = async (stage, visit, view = "tail") => {
 };
 
 /** A second reader that resumes after a message gets the next one. */
-const resume: Action = async ({ model }, visit, choice, by = "item") => {
+const resume: Action = async ({ model, features }, visit, choice, by = "item") => {
   const last = chosen(visit.messages.slice(0, -1), choice);
   if (!last || visit.options.from !== "start" || last.record.item < 1n) return;
   const next = visit.messages[visit.messages.indexOf(last) + 1];
   // A position is read from the provider, which may have lost what this device still has.
   if (by === "position" && (visit.tenant.mayHaveGap || visit.tenant.restores.length > 0)) return;
   const after = by === "item" ? last.record.item : last.position;
-  for await (const { data } of await visit.client.messages("chat", { after })) {
+  // An item number belongs to the subscription that gave it.
+  const options = { after, ...(by === "item" && features.has("claims") && { prove: false }) };
+  for await (const { data } of await visit.client.messages("chat", options)) {
     if (data !== next.data) model.report("delivery/resumes-elsewhere", `${visit} gets ${data} after ${last.data}`);
     return;
   }
