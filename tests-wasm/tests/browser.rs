@@ -35,6 +35,8 @@ mod typed_topics {
     );
 }
 
+/// A longer run of the schedules in `topics`.
+#[cfg(feature = "xtask")]
 mod schedules {
     remuda_tests_wasm::cases!(topics: a_thousand_schedules_hold);
 }
