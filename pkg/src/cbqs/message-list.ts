@@ -9,7 +9,8 @@ import type { ListedMessage, UnsentMessages } from "./unsent.js";
 export interface ListedMessages<T> extends AsyncIterableIterator<readonly ListedMessage<T>[]> {
   /**
    * Whether the latest list has the messages that the provider had when the subscription opened. Until then, an empty list may still be loading.
-   * A list is yielded when this becomes true. It stays false after an offline start until the client connects, and with a provider without range reads.
+   * Once you have read it, a list is also yielded when it becomes true.
+   * It stays false after an offline start until the client connects, and with a provider without range reads.
    */
   readonly caughtUp?: boolean;
   /** Adds `count` earlier messages to the front of the list, 50 by default. Resolves to the number that it found. */
@@ -22,10 +23,15 @@ export function listMessages<T>(
   unsent: UnsentMessages<T>,
 ): ListedMessages<T> {
   let isCaughtUp = false;
+  let isListCaughtUp = false;
+  let isWatched = false;
+  // A program that never reads `caughtUp` gets a list only after a change.
+  const announceCatchUp = (): void => {
+    if (isWatched && isCaughtUp && !isListCaughtUp) changed();
+  };
   const markCaughtUp = (): void => {
-    if (isCaughtUp) return;
     isCaughtUp = true;
-    changed();
+    announceCatchUp();
   };
   const source = open(markCaughtUp);
   const [end, reader] = [new AbortController(), source[Symbol.asyncIterator]()];
@@ -64,7 +70,7 @@ export function listMessages<T>(
         // The last list of a user who was signed out is empty.
         const isDue = isChanged || remuda.hasLostUser;
         isChanged = false;
-        listed.caughtUp = isCaughtUp;
+        isListCaughtUp = isCaughtUp;
         if (isDue) yield unsent.after(messages);
         if (isLast && failures.length > 0) throw failures[0];
         if (isLast) return;
@@ -76,8 +82,14 @@ export function listMessages<T>(
   }
   const lists = generate();
   const finish = lists.return.bind(lists);
-  const listed = Object.assign(lists, {
-    caughtUp: false as boolean,
+  Object.defineProperty(lists, "caughtUp", {
+    get(): boolean {
+      isWatched = true;
+      announceCatchUp();
+      return isListCaughtUp;
+    },
+  });
+  return Object.assign(lists, {
     // A generator would take `return` only after its next list.
     return() {
       stop();
@@ -90,5 +102,4 @@ export function listMessages<T>(
       return earlier.length;
     },
   });
-  return listed;
 }

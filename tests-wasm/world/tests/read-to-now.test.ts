@@ -106,6 +106,21 @@ for (const kind of process.env.REMUDA_FULL ? (["fast", "standard"] as const) : (
   });
 }
 
+test("catching up yields a list only to a program that has read caughtUp", async (world) => {
+  const team = await startTeam(world);
+  const tab = team.device("ada").open();
+  await put(await tab.imports.remuda.connect("/access"), "0", "other");
+  tab.device.setOnline(false);
+  const remuda = await (await tab.reload()).imports.remuda.connect("/access");
+  const lists = (await remuda.messages("chat")).list();
+  expect((await lists.next()).value).toEqual([]);
+  tab.device.setOnline(true);
+  const next = lists.next();
+  expect(await Promise.race([next, world.sleep(10_000).then(() => "no list")])).toBe("no list");
+  expect(lists.caughtUp).toBe(false);
+  expect([(await next).value, lists.caughtUp]).toEqual([[], true]);
+});
+
 test("documentHeads takes names, also directly after a revocation", async (world) => {
   const team = await startTeam(world, { encrypted: true, authors: true });
   const { documentHeads, lanesOf } = team.node.imports.yjs;
