@@ -93,7 +93,7 @@ const PAGE_GUIDES = {
     stopAfter: 2,
     async use([alice, bob], { shell, next }) {
       await expect.poll(() => shell.output, { timeout: 60_000 }).toMatch(/bob: \S+\n/);
-      const links = shell.output.match(/http\S+#\S+/g);
+      const links = shell.output.match(/http:\/\/127\.0\.0\.1:\d+\/#\S+/g);
       await Promise.all([alice.goto(links[0]), bob.goto(links[1])]);
       await alice.getByRole("textbox").pressSequentially("hello");
       await bob.getByText("hello").waitFor();
