@@ -40,10 +40,6 @@ export async function writeReference(folder, out) {
     useHTMLAnchors: true,
     anchorPrefix: "api-",
     parametersFormat: "table",
-    interfacePropertiesFormat: "table",
-    classPropertiesFormat: "table",
-    typeDeclarationFormat: "table",
-    tableColumnSettings: { hideInherited: true, hideOverrides: true, hideModifiers: true },
   };
   const typedoc = await Application.bootstrapWithPlugins(options);
   typedoc.converter.on(Converter.EVENT_RESOLVE_BEGIN, ({ project }) => {
