@@ -37,6 +37,8 @@ const backspace = (text: string) => (it: Member) => {
   const end = it.at(text).editor.state.selection.head;
   for (let to = end; to > end - text.length; to--) it.run((c) => c.deleteRange({ from: to - 1, to }));
 };
+const bold = (text: string) => (it: Member) => it.select(text).run((c) => c.toggleBold());
+const heading = (text: string, level: 2 | 3) => (it: Member) => it.at(text).run((c) => c.toggleHeading({ level }));
 const FIRST = "We meet in Oslo. ";
 const paris = replace("Oslo", "Paris");
 const subitem: Action = (it) => below("yacht", "sail")(it).press("Tab");
@@ -59,6 +61,11 @@ const WITHOUT_NOTE: Row<string | RegExp>[] = [
   ["bold text follows", PROSE, move("Bring", "forms."), after("all", " six"), "End. / Bring **all six** forms."],
   ["a replacement follows its word", PROSE, move("Oslo"), paris, "End. / Paris"],
   ["an ending follows its word", PROSE, move("Oslo"), after("Oslo", "fjord"), "End. / Oslofjord"],
+  ["a new mark follows", PROSE, move(FIRST), bold("Oslo"), "End. / We meet in **Oslo**."],
+  ["a mark follows two moves", PROSE, both(move(FIRST), move("in Oslo.")), bold("Oslo"), "End. / in **Oslo**."],
+  ["a cleared mark follows", PROSE, move("Bring", "forms."), bold("all"), "End. / Bring all forms."],
+  ["an undone mark does not follow", PROSE, move(FIRST), both(bold("Oslo"), undo), "End. / We meet in Oslo."],
+  ["a new heading follows", SECTIONS, move("Open", "Lee."), heading("Kim", 3), "Open / ### Ask Kim. / Call"],
   ["a deletion follows", PROSE, move(FIRST), erase(" in Oslo"), "End. / We meet."],
   ["a correction follows two moves", PROSE, both(move(FIRST), move("in Oslo.")), paris, "End. / in Paris."],
   ["a correction follows a rewritten move", PROSE, both(move(FIRST), replace("We", "I")), paris, "I meet in Paris."],
@@ -126,6 +133,16 @@ describe.each(SETUPS)("a page that was %s, with Ada as client %i", (source, clie
   }
 
   it.each(WITHOUT_NOTE)("%s", (_name, html, first, second, text) => expectMerged(...team(html, first, second), text));
+
+  it("formatting follows a paste that comes after the merge, and can be taken back", async () => {
+    const [ada, ben] = team(SECTIONS, undefined, both(heading("Kim", 3), bold("Lee")));
+    const clipboard = cut("Open", "Lee.")(ada);
+    await sync(ada, ben);
+    pasteAtEnd(ada, clipboard);
+    await expectMerged(ada, ben, "Open / ### Ask Kim. / Call **Lee**.");
+    both(heading("Kim", 3), bold("Lee"))(ada);
+    await expectMerged(ada, ben, 'Open / <a name="ask-kim"></a>Ask Kim. / Call Lee.');
+  });
 
   it.each(WITH_NOTE)("a note quotes %s", async (_name, html, first, second, text) => {
     const [ada, ben] = team(html, first, second);

@@ -16,6 +16,8 @@ export const COPIES = "copies";
 export const ERASED = "erased";
 /** The characters that members have cut or dragged away. */
 export const CUT = "cut";
+/** The marks that members have set or cleared. */
+export const FORMATS = "formats";
 /** How much of their teammates' work the members had received when they edited. */
 export const SEEN = "seen";
 /** Maps each Yjs client that has typed in a document to its member. */

@@ -4,6 +4,7 @@ import { CUT } from "../names.js";
 import { recordDeletion } from "./deletions.js";
 import { type Change, type Edit, groups, isSame } from "./edit.js";
 import { erasedCopies } from "./erasures.js";
+import { formatText } from "./formats.js";
 import { Layout } from "./layout.js";
 import { type Char, charsOf, keyOf, type Run } from "./stored.js";
 
@@ -27,7 +28,7 @@ export function revert(edit: Edit, changes: readonly Change[]): void {
       for (const run of groups(change.chars, (left, right) => isSame(left.marks[name], right.marks[name]))) {
         const before = run[0].marks[name] ?? null;
         const chars = run.flatMap(present).filter(({ marks }) => isSame(marks[name], after));
-        if (chars.length > 0) edit.format(chars, name, before);
+        if (chars.length > 0) formatText(edit, chars, name, before);
         for (const char of chars) live.set(keyOf(char.origin), { ...char, marks: { ...char.marks, [name]: before } });
       }
     } else if (change.kind === "insert") {

@@ -111,7 +111,7 @@ export const slice = ({ id, origin, text, marks, node }: Run, from: number, to: 
 });
 
 /** Whether two runs have a character with the same origin. */
-export const overlap = (left: Run, right: Run): boolean =>
+export const overlap = (left: Run, right: Pick<Run, "origin" | "length">): boolean =>
   left.origin.client === right.origin.client &&
   left.origin.clock < right.origin.clock + right.length &&
   right.origin.clock < left.origin.clock + left.length;

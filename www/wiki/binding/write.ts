@@ -1,6 +1,7 @@
 /** Stores an edit of the editor's document. Characters that remain are never deleted or copied. */
 import type { Node } from "@tiptap/pm/model";
 import { type Edit, groups, isSame, type Side } from "./edit.js";
+import { formatText } from "./formats.js";
 import { type Box, blocksIn, hasText, KINDS, type Layout, runsIn } from "./layout.js";
 import { boxOf, charsIn, leavesOf, match, type Target, targetOf, targetsIn } from "./match.js";
 import type { Steps } from "./steps.js";
@@ -148,7 +149,8 @@ class FlowWriter {
         );
       for (const name of old ? Object.keys({ ...old.marks, ...now.marks }) : []) {
         if (!isSame(old?.marks[name], now.marks[name]))
-          edit.format(
+          formatText(
+            edit,
             run.flatMap(({ old }) => old ?? []),
             name,
             now.marks[name] ?? null,

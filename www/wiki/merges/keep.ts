@@ -5,10 +5,11 @@ import type * as Y from "yjs";
 import { jsonOf } from "../binding/json.js";
 import { Layout } from "../binding/layout.js";
 import { History } from "../history/versions.js";
-import { COPIES, ERASED } from "../names.js";
+import { COPIES, ERASED, FORMATS, NODES } from "../names.js";
 import { contentOf } from "../text.js";
 import { type Displaced, displacedText, hasUnsavedRemovals, lossesIn, recordEdit, writersOf } from "./displaced.js";
 import { followErasures, followMoves } from "./follow.js";
+import { followFormats } from "./follow-formats.js";
 import { hideStrays, strandedText } from "./stranded.js";
 
 /** A typist who is online moves their own text within this time. Two members would each make a copy. */
@@ -70,6 +71,7 @@ function keepStranded(provider: Page, keeper: Keeper): void {
   let isDue = false;
   let mayHaveErasures = true;
   let mayHaveStrays = true;
+  let mayLackFormats = true;
   let timer: ReturnType<typeof setTimeout> | undefined;
   const follow = (member?: string): void => {
     if (!keeper.mayWrite()) return;
@@ -83,7 +85,13 @@ function keepStranded(provider: Page, keeper: Keeper): void {
     timer = undefined;
     if (mayHaveErasures) followErasures(doc);
     mayHaveErasures = false;
+    if (mayLackFormats) followFormats(doc);
+    mayLackFormats = false;
   };
+  for (const type of [doc.getArray(COPIES), doc.getArray(FORMATS), doc.getMap(NODES)])
+    type.observe(() => {
+      mayLackFormats = true;
+    });
   for (const name of [COPIES, ERASED])
     doc.getArray(name).observe(() => {
       mayHaveErasures = true;
