@@ -1,5 +1,6 @@
 /** The time from a reload to the page's text, in a wiki with 20 private spaces and 50 shared pages and in one with none. */
 import { join } from "node:path";
+import type { Request } from "@playwright/test";
 import { freePort } from "../support/ports.js";
 import { PRODUCTION } from "../support/programs.js";
 import { ROOT } from "../support/root.js";
@@ -16,14 +17,21 @@ const WAIT = { timeout: 180_000 };
 const median = (values: number[]): number => values.sort((left, right) => left - right)[values.length >> 1];
 
 /** The tab has finished its work in the background before and after, so the time includes closing it. */
-async function reloadMs(member: Member, address: string): Promise<number> {
+async function reload(member: Member, address: string): Promise<{ ms: number; requests: number }> {
   const { page } = member;
   await page.goto(address);
+  const sent: Request[] = [];
+  const note = (request: Request): unknown => sent.push(request);
+  page.on("request", note);
   await page.reload();
   await expect(page.locator("body")).toHaveAttribute("data-offline", "ready", WAIT);
   await member.sees("Some text.");
   await page.waitForTimeout(2_000);
-  return page.evaluate(() => performance.getEntriesByName("text-shown")[0].startTime);
+  page.off("request", note);
+  const ms = await page.evaluate(() => performance.getEntriesByName("text-shown")[0].startTime);
+  const startMs = await page.evaluate(() => performance.timeOrigin);
+  const offsets = sent.map((request) => request.timing().startTime - startMs);
+  return { ms, requests: offsets.filter((offset) => offset >= 0 && offset < ms).length };
 }
 
 test("wiki spaces", async ({ programs, visit }) => {
@@ -63,11 +71,14 @@ test("wiki spaces", async ({ programs, visit }) => {
   await full.verified();
 
   const cases = [
-    { name: "no space", member: plain, address: plain.page.url(), times: [] },
-    { name: `${SPACES} spaces, a shared page`, member: full, address: shared, times: [] },
-    { name: `${SPACES} spaces, a private page`, member: full, address: full.page.url(), times: [] },
+    { name: "no space", member: plain, address: plain.page.url(), reloads: [] },
+    { name: `${SPACES} spaces, a shared page`, member: full, address: shared, reloads: [] },
+    { name: `${SPACES} spaces, a private page`, member: full, address: full.page.url(), reloads: [] },
   ];
   for (let round = 0; round < ROUNDS; round++)
-    for (const { member, address, times } of cases) times.push(await reloadMs(member, address));
-  for (const { name, times } of cases) console.log(`bench: wiki, reload with ${name} = ${median(times).toFixed(0)} ms`);
+    for (const { member, address, reloads } of cases) reloads.push(await reload(member, address));
+  for (const { name, reloads } of cases) {
+    console.log(`bench: wiki, reload with ${name} = ${median(reloads.map(({ ms }) => ms)).toFixed(0)} ms`);
+    console.log(`bench: wiki, before the text with ${name} = ${median(reloads.map((it) => it.requests))} requests`);
+  }
 });
