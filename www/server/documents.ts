@@ -7,8 +7,8 @@ import { Mirror } from "./mirror.js";
 export class Documents {
   readonly #open = new Map<StreamAdmin, { client: Promise<SpaceClient>; tasks: number }>();
 
-  move(from: StreamAdmin, to: StreamAdmin, move: Pick<Move, "id" | "page">, onCopied: Move["onCopied"]): Promise<void> {
-    return this.#use(from, (source) => this.#use(to, (target) => movePages(source, target, { ...move, onCopied })));
+  move(from: StreamAdmin, to: StreamAdmin, move: Move): Promise<void> {
+    return this.#use(from, (source) => this.#use(to, (target) => movePages(source, target, move)));
   }
 
   mirror(from: StreamAdmin, page: string, to: StreamAdmin, mayPublish: () => boolean): Mirror {

@@ -17,7 +17,7 @@ const LAST_RETRY_MS = 3_600_000;
 /** @type {(roster: Roster, person: string) => MoveInfo[]} The person's unfinished moves. */
 export function describeMoves(roster, person) {
   const own = roster.moves?.filter((move) => move.person === person && roleIn(roster, move.from, person)) ?? [];
-  return own.map(({ id, from, page, error = null }) => ({ id, from, page, error }));
+  return own.filter((move) => !move.isStopped).map(({ id, from, page, error = null }) => ({ id, from, page, error }));
 }
 
 export class Mover {
@@ -47,9 +47,12 @@ export class Mover {
       requireEditor(roster, to, person);
       if (from === to) throw refusal(400, "The page is in this space already. Choose another one.");
       roster.moves ??= [];
-      const known = roster.moves.find((it) => it.from === from && it.page === page);
-      if (known && known.to !== to && !known.error) throw refusal(409, "This page is already moving to another space.");
-      const id = known?.to === to ? known.id : newId();
+      const earlier = roster.moves.filter((it) => it.from === from && it.page === page);
+      const rival = earlier.find((it) => it.to !== to && !it.isStopped);
+      if (rival && !rival.error) throw refusal(409, "This page is already moving to another space.");
+      if (rival) this.#stop(rival);
+      const known = earlier.find((it) => it.to === to);
+      const id = known?.id ?? newId();
       roster.moves = [...roster.moves.filter((it) => it !== known), { id, ...wanted }];
       this.#retries.delete(id);
       return id;
@@ -58,7 +61,15 @@ export class Mover {
 
   /** @type {(id: string, person: string) => void} The pages that have moved stay in their new space. */
   giveUp(id, person) {
-    if (this.#team.roster.moves?.some((move) => move.id === id && move.person === person)) this.#forget(id);
+    this.#team.update(({ moves = [] }) => {
+      for (const move of moves) if (move.id === id && move.person === person) this.#stop(move);
+    });
+  }
+
+  /** @type {(move: Move) => void} Changes `move`. */
+  #stop(move) {
+    move.isStopped = true;
+    this.#retries.delete(move.id);
   }
 
   /** @returns {Promise<void>} Runs the due moves in turn, because their pages can overlap. */
@@ -87,10 +98,16 @@ export class Mover {
           if (share.space === from && share.page === page)
             Object.assign(share, { space: to, page: copy, moves: (share.moves ?? 0) + 1 });
       });
+    const isStopped = () => Boolean(this.#team.roster.moves?.find((it) => it.id === id)?.isStopped);
     try {
       const source = await this.#streams.ofSpace(from);
       const target = await this.#streams.ofSpace(to);
-      await (await this.#documents()).move(source, target, move, redirectShares);
+      await (await this.#documents()).move(source, target, {
+        id,
+        page: move.page,
+        onCopied: redirectShares,
+        isStopped,
+      });
       this.#forget(id);
     } catch (thrown) {
       const { message, code } = /** @type {Error & { code?: string }} */ (thrown);

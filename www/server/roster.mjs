@@ -73,6 +73,7 @@ import { createHash } from "node:crypto";
  * @property {string} to
  * @property {string} page
  * @property {string} [error] Why the last attempt failed.
+ * @property {boolean} [isStopped] Whether only the pages that the target lists are still to be finished.
  *
  * @typedef {object} Roster
  * @property {2} version

@@ -57,7 +57,11 @@ export class Catalog {
   /** Called when this tab changes a title. */
   onRename?: (lane: string) => void;
 
-  constructor(readonly doc: Y.Doc) {
+  /** `member` names the person who adds and places pages through this catalog. */
+  constructor(
+    readonly doc: Y.Doc,
+    private readonly member: string | null = null,
+  ) {
     this.#pages = doc.getMap("pages");
     this.#pages.observeDeep((events) => {
       const isReshaped = events.some((event) => event.path.length === 0 || (event instanceof Y.YMapEvent && SHAPE.some((key) => event.keysChanged.has(key))));
@@ -92,6 +96,17 @@ export class Catalog {
   get departed(): Page[] {
     this.#build();
     return [...this.#departed.values()];
+  }
+
+  /** The pages that this member put below a page which has left without them. */
+  get leftBehind(): Page[] {
+    return this.children(null).filter(({ lane }) => this.departedParent(lane) && this.#pages.get(lane)?.get("placedBy") === this.member);
+  }
+
+  /** A page whose parent has left shows at the top. */
+  departedParent(lane: string): Page | null {
+    const parent = this.page(String(this.#pages.get(lane)?.get("parent")));
+    return parent?.hasLeft ? parent : null;
   }
 
   get entries(): Page[] {
@@ -161,13 +176,17 @@ export class Catalog {
     lanes.splice(before !== null && lanes.includes(before) ? lanes.indexOf(before) : lanes.length, 0, lane);
     this.doc.transact(() => {
       this.#pages.get(lane)?.set("parent", parent);
+      if (parent !== null) this.#pages.get(lane)?.set("placedBy", this.member);
       // Pages created at the same time can share an order, so all siblings are renumbered.
       for (const [order, sibling] of lanes.entries()) if (this.page(sibling)?.order !== order) this.#pages.get(sibling)?.set("order", order);
     });
   }
 
   add(lane: string, title: string, parent: string | null, room: string | null = null): void {
-    this.addAll([{ lane, title, parent, room }]);
+    this.doc.transact(() => {
+      this.addAll([{ lane, title, parent, room }]);
+      if (parent !== null) this.#pages.get(lane)?.set("placedBy", this.member);
+    });
   }
 
   /** Adds each page after its siblings. The watchers run once. */
@@ -217,12 +236,36 @@ export class Catalog {
     if (this.#pages.get(lane)?.get("written") === false) this.#pages.get(lane)?.set("written", true);
   }
 
+  /** Lists the copy of a moving page. */
+  arrive(copy: NewPage): void {
+    this.doc.transact(() => {
+      this.addAll([copy]);
+      this.#pages.get(copy.lane)?.set("arriving", true);
+      this.#pages.get(copy.lane)?.set("copiedTitle", copy.title);
+    });
+  }
+
+  /** The copy takes the original's `title` if that has changed during the move. */
+  finishArrival(lane: string, title: string): void {
+    this.doc.transact(() => {
+      const page = this.#pages.get(lane);
+      page?.delete("arriving");
+      if (page?.get("copiedTitle") === title) return;
+      page?.set("copiedTitle", title);
+      this.titleOf(lane)?.change(title);
+    });
+  }
+
+  /** Whether the page is the original or the copy in an unfinished move. */
+  isMoving(lane: string): boolean {
+    return ["departing", "arriving"].some((key) => this.#pages.get(lane)?.has(key));
+  }
+
   /** Sends members to a page's copy. The page counts as `departing` in `move` until its lane is closed. */
-  depart(lane: string, address: string, move: string, copiedTitle: string): void {
+  depart(lane: string, address: string, move: string): void {
     this.doc.transact(() => {
       const page = this.#pages.get(lane);
       page?.set("movedTo", address);
-      page?.set("movedTitle", copiedTitle);
       page?.set("departing", move);
     });
   }
@@ -231,9 +274,10 @@ export class Catalog {
     return this.entries.filter(({ lane }) => this.#pages.get(lane)?.get("departing") === move);
   }
 
-  finishDeparture(lane: string, copied: Copied): void {
+  finishDeparture(lane: string, copiedTitle: string, copied: Copied): void {
     this.doc.transact(() => {
       this.#pages.get(lane)?.delete("departing");
+      this.#pages.get(lane)?.set("movedTitle", copiedTitle);
       this.doc.getMap<Copied>(COPIED).set(lane, copied);
     });
   }
@@ -244,7 +288,7 @@ export class Catalog {
 
   /** The title of a moved page, if it was changed here after the copy. */
   lateTitle(lane: string): string | null {
-    const { title } = this.#details(lane);
+    const title = this.titleOf(lane)?.text ?? "";
     return (this.#pages.get(lane)?.get("movedTitle") ?? title) === title ? null : title;
   }
 

@@ -75,11 +75,20 @@ export class PageView {
     return this.#isMissing;
   }
 
-  /** Whether the caret is in the text or in the new comment. A page that moves meanwhile stays editable. */
+  /** Whether the caret is in the title, the text or the new comment. A page that moves meanwhile stays editable. */
   get isWriting(): boolean {
     const { editor } = this;
     if (!editor?.isEditable) return false;
-    return editor.view.hasFocus() || document.activeElement === byTestId("comment-text");
+    return editor.view.hasFocus() || this.focusedField !== undefined;
+  }
+
+  get focusedField(): HTMLTextAreaElement | undefined {
+    return [this.#title, byTestId<HTMLTextAreaElement>("comment-text")].find((it) => it === document.activeElement);
+  }
+
+  /** Whether an input method has an unfinished word in the title or the text. */
+  get isComposing(): boolean {
+    return this.#titleField.isComposing || Boolean(this.editor?.view.composing);
   }
 
   /** Makes a page that has moved read-only. */

@@ -23,6 +23,10 @@ export class TitleField {
     });
   }
 
+  get isComposing(): boolean {
+    return this.#activity !== "idle";
+  }
+
   /** Call it after each change of the page's entry. */
   show(lane: string | null): void {
     const title = lane === null ? null : this.catalog.titleOf(lane);

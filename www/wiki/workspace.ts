@@ -9,6 +9,7 @@ import { Outbox } from "./files/outbox.js";
 import { type LegacyHead, readLegacyRecords } from "./legacy.js";
 import { Library } from "./library.js";
 import type { Membership } from "./membership.js";
+import { MEMBER_DIGITS } from "./merges/displaced.js";
 import { TREE } from "./names.js";
 import { PageIndex } from "./page-index.js";
 import { Space } from "./spaces/space.js";
@@ -39,7 +40,7 @@ export class Workspace {
     this.tree = this.library.open(document ?? TREE, document && awareness ? { document, awareness } : TREE, {
       presence: true,
     });
-    this.catalog = new Catalog(this.tree.doc);
+    this.catalog = new Catalog(this.tree.doc, membership.me.holderKey.slice(0, MEMBER_DIGITS));
     this.files = new FileStore(this.remuda, this.tree, new Outbox(space.storageName));
     const start = membership.remembered.get("start");
     this.#legacyHead = start && "signed" in start ? start : null;

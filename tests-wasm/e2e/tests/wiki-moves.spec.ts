@@ -1,9 +1,9 @@
 /** A teammate's work on a page that moves to another space. */
-import { cpSync, rmSync } from "node:fs";
+import { cpSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect, SCREENS } from "../support/test.js";
 import type { Member } from "../support/wiki.js";
-import { beginMove, createGuestLink, createSpace, MOVE, moveTo } from "../support/wiki-spaces.js";
+import { beginMove, createGuestLink, createSpace, fillPage, MOVE, moveTo } from "../support/wiki-spaces.js";
 import { test as withTeam } from "../support/wiki-team.js";
 
 /** All three have the page Pay open. Cy is not in the space Board. */
@@ -48,7 +48,39 @@ test("a teammate types through a move, and an outsider keeps a half-written comm
   await expect(cy.part("note")).toBeHidden();
 });
 
-test("offline edits and a guest link outlast a move and a restore to an earlier backup", async ({
+test("a teammate renames a page through its move, and a page that was added offline can follow", async ({ people }) => {
+  const { ada, ben } = people;
+  let typed = "Pay";
+  await ben.part("title").press("End");
+  await beginMove(ada, "Board");
+  for (let count = 0, rest = 3; rest > 0; count++) {
+    await ben.page.keyboard.type(` ${count}`, { delay: 150 });
+    typed += ` ${count}`;
+    if ((await ben.part("crumbs").textContent()).includes("Board")) rest--;
+  }
+  await ada.part("moved").click(MOVE);
+  await expect.soft(ben.part("title")).toBeFocused();
+  await expect.soft(ada.part("title")).toHaveValue(typed);
+
+  await ada.addPage("Hiring", "Two roles.");
+  await ben.open("Two roles");
+  await ben.context.setOffline(true);
+  await ben.menu("add-below");
+  await fillPage(ben, "Offers", "Written offline.");
+  await moveTo(ada, "Board");
+  await ben.context.setOffline(false);
+  await expect(ben.part("left-behind")).toContainText("Every member of this wiki can read it.Move it to Board");
+  for (const width of [390, 1280]) {
+    await ben.page.setViewportSize({ width, height: 800 });
+    await ben.page.screenshot({ path: `${SCREENS}/wiki-left-behind-${width}.png` });
+  }
+  await ben.part("follow-parent").click();
+  await expect(ben.part("crumbs")).toHaveText("BoardHiringOffers", MOVE);
+  await ben.sees("Written offline.");
+  await expect(ben.part("left-behind")).toHaveCount(0);
+});
+
+test("offline edits, an attachment and a guest link outlast a move and a restore to an earlier backup", async ({
   people,
   team,
   programs,
@@ -63,6 +95,14 @@ test("offline edits and a guest link outlast a move and a restore to an earlier 
     await member.page.goto("about:blank");
     await member.context.setOffline(false);
   }
+  await ada.write("See ");
+  await ada.choose(ada.page.getByRole("button", { name: "Attach a file" }), {
+    name: "bands.txt",
+    mimeType: "text/plain",
+    buffer: Buffer.from("A to F"),
+  });
+  await ada.sees("bands.txt");
+  await ada.verified();
   const link = await createGuestLink(ada);
   const folders = ["data", "wiki"].map((name) => join(programs.folder, name));
   await team.stop();
@@ -98,4 +138,9 @@ test("offline edits and a guest link outlast a move and a restore to an earlier 
   await expect(cy.part("blank")).toContainText("This page has moved");
   const guest = await visit(link);
   await guest.sees("After the move.");
+  await expect(async () => {
+    const saving = guest.page.waitForEvent("download", { timeout: 5_000 });
+    const [download] = await Promise.all([saving, guest.editor.getByText("bands.txt").click()]);
+    expect(readFileSync(await download.path(), "utf8")).toBe("A to F");
+  }).toPass(MOVE);
 });

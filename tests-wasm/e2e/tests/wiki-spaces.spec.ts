@@ -320,6 +320,7 @@ test("the dialogs of spaces and the guest's page break no rule of axe, wide and 
   const guest = await visit(await createGuestLink(ada));
   await ada.menu("move-to-space");
   await ada.part("guest-link").waitFor();
+  await expect(ada.part("share-dialog")).toContainText("people who join later can get them too");
   await look(ada, "share-team");
   await ada.part("move").click();
   await ada.part("space-name").fill("People and pay");
@@ -334,6 +335,13 @@ test("the dialogs of spaces and the guest's page break no rule of axe, wide and 
   await ada.part("leave-space").click();
   await look(ada, "leave-space");
   await ada.closeDialogs();
+  await ada.open("Welcome");
+  await ada.part("badge").click();
+  await ada.part("audit-export-all").click();
+  await expect(ada.page.locator("dialog")).toContainText("as they were before the move");
+  await look(ada, "export-moved");
+  await ada.closeDialogs();
+  await ada.open("Salary bands");
   await ada.part("open-side").dispatchEvent("click");
   await look(ada, "spaces");
   await guest.verified();

@@ -26,17 +26,21 @@ export class FileIndex {
     this.#departures = tree.getMap("moved-files");
   }
 
+  get departures(): { id: string; lane: string; isCopied: boolean }[] {
+    return [...this.#departures].map(([key, isCopied]) => {
+      const [id = "", lane = ""] = key.split(" ");
+      return { id, lane, isCopied };
+    });
+  }
+
   /** The ids of the files of pages that have moved. */
   get departed(): Set<string> {
-    return new Set([...this.#departures.keys()].map((key) => key.slice(0, key.indexOf(" "))));
+    return new Set(this.departures.map(({ id }) => id));
   }
 
   /** The files that were not uploaded yet when their page moved. */
   get awaited(): { id: string; lane: string }[] {
-    return [...this.#departures].flatMap(([key, isCopied]) => {
-      const [id = "", lane = ""] = key.split(" ");
-      return isCopied ? [] : { id, lane };
-    });
+    return this.departures.filter(({ isCopied }) => !isCopied);
   }
 
   noteDeparture(id: string, lane: string, isCopied: boolean): void {

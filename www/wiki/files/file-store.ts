@@ -32,6 +32,8 @@ function fileNameOf({ name = "" }: FileReference): FileName {
 
 /** Emits `status` when an upload starts, fails or ends, and `available` when a read that failed may now succeed. */
 export class FileStore extends EventTarget {
+  /** The files that the provider lost in a restore, and that this browser has no copy of. */
+  readonly lost = new Set<string>();
   readonly #index: FileIndex;
   readonly #unstored = new Map<string, Unstored>();
   readonly #timer: ReturnType<typeof setInterval>;
@@ -47,7 +49,10 @@ export class FileStore extends EventTarget {
   ) {
     super();
     this.#index = new FileIndex(tree.doc);
-    this.#index.references.observe(() => this.#emit("available"));
+    this.#index.references.observe(({ keysChanged }) => {
+      for (const id of keysChanged) this.lost.delete(id);
+      this.#emit("available");
+    });
     this.#timer = setInterval(() => void this.#retryUnstored(), ROUND_MS);
     void this.#start();
   }
@@ -164,9 +169,16 @@ export class FileStore extends EventTarget {
       if (stored.has(reference?.hash)) continue;
       // Without a copy here, the page shows the file as lost until another member's browser supplies it.
       const [copy] = await Promise.allSettled([this.read(id)]);
-      if (copy.status === "rejected") continue;
-      await this.#add({ id, name: `Restored file.${imageExtension(reference.type ?? "") ?? "bin"}` }, copy.value, true);
+      if (copy.status === "rejected") this.lost.add(id);
+      else await this.replace(id, copy.value);
     }
+  }
+
+  /** Uploads a file that the index has, but the provider lacks. */
+  async replace(id: string, content: Blob): Promise<void> {
+    const extension = imageExtension(this.#index.references.get(id)?.type ?? "") ?? "bin";
+    this.lost.delete(id);
+    await this.#add({ id, name: `Restored file.${extension}` }, content, true);
   }
 
   close(): void {

@@ -5,6 +5,7 @@ import { shownLayout } from "../binding/binding.js";
 import { bookmarksAt, positionOf } from "../binding/bookmarks.js";
 import type { PageView } from "../page.js";
 import type { OpenSpaces } from "../spaces/open-spaces.js";
+import { carryTitle, isStillMoving } from "./late-titles.js";
 
 const POLL_MS = 100;
 
@@ -17,7 +18,11 @@ export async function handOver(spaces: OpenSpaces, view: PageView, show: () => P
   for (; view.editor === editor; await new Promise((resolve) => setTimeout(resolve, POLL_MS))) {
     const copy = spaces.findEditable(page.lane);
     const target = copy?.workspace.page(copy.page.lane);
-    if (editor.view.composing || !(target ? target.synced : spaces.isListed)) continue;
+    if (view.isComposing || !(target ? target.synced : spaces.isListed)) continue;
+    if (target && view.focusedField === byTestId("title")) {
+      if (isStillMoving(spaces, workspace, page.lane)) continue;
+      carryTitle(spaces, workspace, page.lane);
+    }
     if (target && workspace.hasUnsent(page.lane))
       Y.applyUpdate(target.doc, Y.encodeStateAsUpdate(workspace.page(page.lane).doc), view);
     const restoreCaret = rememberCaret(view);
@@ -27,19 +32,19 @@ export async function handOver(spaces: OpenSpaces, view: PageView, show: () => P
   }
 }
 
-/** The returned function gives another view the caret of the text, or that of the new comment. */
-function rememberCaret({ editor }: PageView): (next: PageView | undefined) => void {
-  const comment = (): HTMLTextAreaElement => byTestId("comment-text");
-  const isInComment = document.activeElement === comment();
-  const { selectionStart, selectionEnd } = comment();
+/** The returned function gives another view the caret of the title, the text or the new comment. */
+function rememberCaret({ editor, focusedField }: PageView): (next: PageView | undefined) => void {
+  const fieldId = focusedField?.dataset.testid;
+  const { selectionStart = 0, selectionEnd = 0 } = focusedField ?? {};
   const { scrollTop } = byTestId("page");
   const bookmarks = editor?.view.hasFocus() && bookmarksAt(shownLayout(editor), editor.state.selection);
   return (next) => {
     if (!next?.editor?.isEditable) return;
     byTestId("page").scrollTop = scrollTop;
-    if (isInComment) {
-      comment().focus();
-      comment().setSelectionRange(selectionStart, selectionEnd);
+    if (fieldId) {
+      const field = byTestId<HTMLTextAreaElement>(fieldId);
+      field.focus();
+      field.setSelectionRange(selectionStart, selectionEnd);
     } else if (bookmarks) {
       const layout = shownLayout(next.editor);
       const to = positionOf(layout, bookmarks.head) ?? layout.size;

@@ -11,6 +11,8 @@ import { showNote } from "../note.js";
 import { addressOf } from "../route.js";
 import type { OpenSpaces } from "../spaces/open-spaces.js";
 import type { Workspace } from "../workspace.js";
+import { carryTitle, isStillMoving } from "./late-titles.js";
+import { leftBehindNotes } from "./left-behind.js";
 import { filesOfPage } from "./page-files.js";
 import { ReopenedPages } from "./reopened-pages.js";
 
@@ -48,9 +50,11 @@ export class LateEdits {
     for (const { lane } of lateEdits) this.#note("late", lane, true);
     const stranded = lateEdits.filter((page) => this.spaces.isListed && !this.spaces.findEditable(page.lane));
     const notes = stranded.map((page) => this.#editsNote(page));
+    notes.push(...leftBehindNotes(this.spaces, this.workspace));
     showNote(`moved ${space.id}`, ...notes, ...this.#carryTitles(), ...this.#draftNotes());
     for (const page of lateEdits) await this.#carryEdits(page);
     for (const { id, lane } of this.#files.awaited) await this.#carryFile(id, lane);
+    await this.#replaceLostFiles();
   }
 
   /** The copy has the original's Yjs history, so it takes exactly the edits that it lacks. */
@@ -76,15 +80,24 @@ export class LateEdits {
     if (copy.workspace.files.stored) this.#files.noteDeparture(id, lane, true);
   }
 
-  /** A title is part of the tree, which takes a late rename without an error. Returns the notes for stranded titles. */
+  /** A backup from before a move has the page's files only in the old space. Browsers keep no unopened attachment. */
+  async #replaceLostFiles(): Promise<void> {
+    const { files } = this.workspace;
+    if (this.spaces.all.every(({ workspace }) => workspace.files.lost.size === 0)) return;
+    for (const { id, lane } of this.#files.departures) {
+      const target = this.spaces.findEditable(lane)?.workspace.files;
+      if (target?.lost.has(id) && files.has(id) && !files.lost.has(id)) await target.replace(id, await files.read(id));
+    }
+  }
+
+  /** Returns the notes for stranded titles. */
   #carryTitles(): HTMLElement[] {
     const { tree, catalog, space } = this.workspace;
     if (!tree.synced || !this.spaces.isListed) return [];
     return (space.remembered.get("renamed") ?? []).flatMap((lane) => {
+      if (isStillMoving(this.spaces, this.workspace, lane) || carryTitle(this.spaces, this.workspace, lane)) return [];
       const title = catalog.lateTitle(lane);
-      const copy = title === null ? null : this.spaces.findEditable(lane);
-      if (title !== null && !copy) return this.#titleNote(lane, title);
-      if (title !== null) copy?.workspace.catalog.rename(copy.page.lane, title);
+      if (title !== null) return this.#titleNote(lane, title);
       if (tree.pendingDurable === 0) this.#note("renamed", lane, false);
       return [];
     });

@@ -21,12 +21,15 @@ export interface Move {
   page: string;
   /** Gets the lanes of a page and of its verified copy. It returns the copy's address if that is in another wiki. */
   onCopied(page: string, copy: string): unknown;
+  /** A stopped move still finishes the pages that the target lists, because edits to their originals would be lost. */
+  isStopped?(): boolean;
 }
 
 export async function movePages(source: SpaceClient, target: SpaceClient, move: Move): Promise<void> {
   for (const { tree } of [source, target]) await unlessStuck(tree, tree.whenSynced);
-  if (!source.catalog.page(move.page)) throw new Error("The page has not reached the provider yet.");
-  for (let wave = nextWave(source, move); wave.length > 0; wave = nextWave(source, move)) {
+  if (!source.catalog.page(move.page) && !move.isStopped?.())
+    throw new Error("The page has not reached the provider yet.");
+  for (let wave = nextWave(source, target, move); wave.length > 0; wave = nextWave(source, target, move)) {
     // No page may still be moving when the caller tries again.
     const results = await Promise.allSettled(wave.map((page) => movePage(source, target, move, page)));
     for (const result of results) if (result.status === "rejected") throw result.reason;
@@ -34,10 +37,11 @@ export async function movePages(source: SpaceClient, target: SpaceClient, move: 
 }
 
 /** Children go before their parents, so the rest stays one branch. That includes pages which are added meanwhile. */
-function nextWave({ catalog }: SpaceClient, move: Move): Page[] {
+function nextWave({ catalog }: SpaceClient, target: SpaceClient, move: Move): Page[] {
   const unclosed = catalog.departing(move.id);
   if (unclosed.length > 0) return unclosed;
   const rest = catalog.branch(move.page).filter(({ movedTo }) => movedTo === null);
+  if (move.isStopped?.()) return rest.filter(({ lane }) => target.catalog.find(lane));
   const parents = new Set(rest.map(({ parent }) => parent));
   return rest.filter(({ lane }) => !parents.has(lane)).slice(0, WAVE);
 }
@@ -49,31 +53,39 @@ async function placeOfCopy(target: SpaceClient, move: Move, lane: string): Promi
   return { room, lane: known?.lane ?? (await lanesOf(target.remuda, room)).document };
 }
 
+/** A page that its parent's move has left behind returns below that parent. */
+function parentInTarget(source: SpaceClient, target: SpaceClient, { lane }: Page): string | null {
+  const parent = source.catalog.departedParent(lane);
+  return parent && (target.catalog.find(parent.lane)?.lane ?? null);
+}
+
 async function movePage(source: SpaceClient, target: SpaceClient, move: Move, page: Page): Promise<void> {
   const copy = await placeOfCopy(target, move, page.lane);
   const parent = page.lane === move.page || !page.parent ? null : await placeOfCopy(target, move, page.parent);
   const { include, isWritten } = await copyFiles(source, target, page);
+  const currentTitle = (): string => source.catalog.titleOf(page.lane)?.text ?? "";
   const redirect = async (): Promise<void> => {
-    const { title } = source.catalog.page(page.lane) ?? page;
     if (!target.catalog.page(copy.lane)) {
       const formerLanes = [...page.formerLanes, page.lane];
       const place = parent
         ? { parent: parent.lane, order: page.order, isArchived: page.isArchiveRoot }
-        : { parent: null, isArchived: page.isArchived };
-      target.catalog.addAll([{ ...copy, ...place, title, formerLanes, isWritten }]);
+        : { parent: parentInTarget(source, target, page), isArchived: page.isArchived };
+      target.catalog.arrive({ ...copy, ...place, title: currentTitle(), formerLanes, isWritten });
     }
     await target.saveTree();
     const address = move.onCopied(page.lane, copy.lane);
-    source.catalog.depart(page.lane, typeof address === "string" ? address : addressOf(page), move.id, title);
+    source.catalog.depart(page.lane, typeof address === "string" ? address : addressOf(page), move.id);
     await source.saveTree();
   };
   const clients = { from: source.remuda, to: target.remuda };
   await moveDocument({ ...clients, document: roomOf(page), as: copy.room, redirect, ...(include && { include }) });
-  // Members may have added files until the lane was closed.
+  // Members may have added files or changed the title until the lane was closed.
   const { state } = await copyFiles(source, target, page);
+  const title = currentTitle();
+  target.catalog.finishArrival(copy.lane, title);
   await target.saveTree();
   const { document: tree } = await lanesOf(source.remuda, TREE);
-  source.catalog.finishDeparture(page.lane, { tree, state });
+  source.catalog.finishDeparture(page.lane, title, { tree, state });
   await source.saveTree();
 }
 
