@@ -116,6 +116,14 @@ fn possession_and_counters() {
     forged.proof.signature = sign(&holder(2), &forged.proof);
     assert_eq!(error_code(&exchange(&session.address, ClientMessage::Request(forged))), 3910);
     assert!(matches!(&send(&session, 6)[..], [ServerMessage::Response(_)]), "a refused proof spends nothing");
+    let other = Session::open(&provider, 1);
+    let mut replayed = other.prepare(7, body(&session));
+    replayed.proof.signature = session.prepare(7, replayed.body.clone()).proof.signature;
+    assert_eq!(
+        error_code(&exchange(&other.address, ClientMessage::Request(replayed))),
+        3910,
+        "another session's proof"
+    );
     session.id = keccak256(b"no session");
     assert_eq!(error_code(&send(&session, 7)), 3910);
 }
@@ -142,6 +150,19 @@ fn appends() {
     let mut session = Session::open(&provider, 2);
     let body = session.append_body(keccak256(b"no lane"), "text");
     assert_eq!(error_code(&session.request(RequestBody::Append(body))), 3926);
+}
+
+#[test]
+fn a_subscription_stays_within_the_lanes_of_its_grant() {
+    let provider = Provider::start(&fresh_directory("granted-lanes"), &[]);
+    let lanes = provider.stream().lanes;
+    let grant = provider.grant(&holder(1), &format!(r#","lanes":["{}","{}"]"#, lanes[0], lanes[1]));
+    let mut session = Session::with_grant(&provider, holder(1), grant).unwrap_or_else(|frames| panic!("{frames:?}"));
+    let set = |lanes: &[Bytes32]| LaneScope::Set(LaneSet::new(lanes.to_vec()).expect("within").expect("some"));
+    let mut open = |scope| session.open_subscription(lanes[0], scope, VerificationMode::None, None);
+    assert_eq!(error_code(&open(LaneScope::Any)), 3928);
+    assert_eq!(error_code(&open(set(&[lanes[0], lanes[1], keccak256(b"another lane")]))), 3928);
+    assert!(matches!(open(set(&lanes[..2]))[0], ServerMessage::Response(_)));
 }
 
 #[test]

@@ -232,3 +232,20 @@ fn a_session_or_challenge_that_was_seen_before_is_not_signed() {
     assert_eq!(second_handshake_closes_with(|again| again.challenge = first.challenge), mismatch);
     assert_eq!(second_handshake_closes_with(|again| again.challenge = Bytes32::ZERO), mismatch);
 }
+
+/// The live default is 4,096 lanes, but only the immutable maximum binds a decoder (§18).
+#[test]
+fn a_grant_with_more_lanes_than_the_live_default_is_decoded_and_accepted() {
+    use remuda_wire::grant::StreamGrant;
+    use remuda_wire::preimage::keccak256;
+    use remuda_wire::scope::{LaneScope, LaneSet};
+    use remuda_wire::Canonical;
+
+    for count in [4_097_u32, 5_000, 16_384] {
+        let lanes = (0..count).map(|number| keccak256(&number.to_be_bytes())).collect();
+        let lane_scope = LaneScope::Set(LaneSet::new(lanes).expect("within the maximum").expect("some lanes"));
+        let grant = StreamGrant { lane_scope, ..frames::grant() };
+        assert_eq!(StreamGrant::from_bytes(&grant.to_bytes()).as_ref(), Ok(&grant));
+        assert!(HandshakeConfig::new(frames::context(), grant.stream_id, grant).is_ok());
+    }
+}

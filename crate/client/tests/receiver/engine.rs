@@ -6,13 +6,14 @@ use std::rc::Rc;
 
 use proptest::prelude::*;
 use prost::Message;
-use remuda_client::receiver::{Cause, SyncOutcome};
+use remuda_client::receiver::{Cause, StreamEnd, SyncOutcome};
 use remuda_client::topic_engine::{CallFailure, CallId, ConnectionState, Processing, Request, TopicEngine, TopicEvent};
 use remuda_position::topic::consumer::Scope;
 use remuda_position::topic::interest::{follow, unfollow};
-use remuda_position::topic::limits::ReceiptLimits;
+use remuda_position::topic::key::{Key, KeyRange};
+use remuda_position::topic::limits::{ReceiptLimits, ACTIVE_DATABASE_POLL_INTERVAL_MS};
 use remuda_position::topic::memory::MemoryTopicStore;
-use remuda_position::topic::message::{found, MessageKind, NewMessage};
+use remuda_position::topic::message::{found, import, MessageKind, NewMessage};
 use remuda_position::topic::processing::{install_created_group, process, rejections};
 use remuda_position::topic::processor::{
     Applied, Attempt, Block, IdentityReference, Join, JoinAnchor, Outcome, Preparation, PrepareRefused, Prepared,
@@ -21,10 +22,12 @@ use remuda_position::topic::processor::{
 use remuda_position::topic::reader::{beginning, ReplayReader};
 use remuda_position::topic::receipt::receive;
 use remuda_position::topic::sending::{enqueue, outcome, SendOutcome, SendRefusal};
+use remuda_position::topic::store::{Change, TopicStore};
 use remuda_streaming::envelope::payload_of;
 use remuda_streaming::method::Method;
-use remuda_streaming::{proto, GrpcStatus, SequenceId, Topic, TopicKind};
+use remuda_streaming::{proto, GrpcCode, GrpcStatus, SequenceId, Topic, TopicKind};
 use remuda_testkit::builder::rows::{group, prefix, topic};
+use remuda_testkit::topics::message;
 use remuda_wire::preimage::keccak256;
 use remuda_wire::Bytes32;
 
@@ -516,7 +519,7 @@ fn what_another_tab_received_or_processed_is_found() {
     other(0);
     now(process(&world.store, &Letters, &group(1), &BTreeSet::new())).expect("a store");
     other(1);
-    world.engine.wake();
+    world.now_ms += ACTIVE_DATABASE_POLL_INTERVAL_MS;
     world.work();
     assert_eq!(world.of(1), ["one", "two"], "no stream has said a word");
     world.advance(1_000);
@@ -615,4 +618,119 @@ proptest! {
             prop_assert_eq!(theirs, published.filter(|(_, payload, _)| payload[16] == b'p').count(), "and everything else");
         }
     }
+}
+
+fn disappearing(id: u64, text: &str, disappears_at_ms: Option<u64>) -> NewMessage {
+    NewMessage { disappears_at_ms, ..message(&group(1), id, text.as_bytes()) }
+}
+
+/// The keys of the index of deadlines, and of its progress.
+fn index_keys(world: &World) -> Vec<Key> {
+    let limit = ReceiptLimits::default().group;
+    let range = KeyRange { first: Key::from_bytes(vec![21]), last: Key::from_bytes(vec![22]), limit };
+    now(world.store.read(&[range])).expect("a store").concat().into_iter().map(|(key, _)| key).collect()
+}
+
+/// `World::of` reads at time zero, so it shows every stored message.
+#[test]
+fn a_message_is_deleted_at_its_deadline_by_the_clock_of_the_device() {
+    let mut world = World::new(&[1]);
+    let history =
+        [disappearing(1, "late", Some(2_000)), disappearing(2, "early", Some(1_000)), disappearing(3, "kept", None)];
+    assert_eq!(now(import(&world.store, &history)), Ok(3));
+    world.advance(999);
+    assert_eq!(world.of(1), ["late", "early", "kept"]);
+    world.advance(500);
+    assert_eq!(world.of(1), ["late", "kept"]);
+    world.engine.handle_clock(1_000);
+    world.advance(1_500);
+    assert_eq!(world.of(1), ["late", "kept"], "the clock was set back");
+    world.advance(500);
+    assert_eq!(world.of(1), ["kept"]);
+    assert_eq!(now(import(&world.store, &history)), Ok(0), "no copy comes back");
+    assert_eq!(index_keys(&world).len(), 1);
+}
+
+#[test]
+fn messages_of_an_earlier_release_are_deleted_at_their_deadlines() {
+    let mut world = World::new(&[1]);
+    let mut history: Vec<_> = (0..300).map(|id| disappearing(id, "expired", Some(1))).collect();
+    history.extend([disappearing(300, "late", Some(4_000)), disappearing(301, "kept", None)]);
+    assert_eq!(now(import(&world.store, &history)), Ok(302));
+    let writes = index_keys(&world).into_iter().map(|key| (key, None)).collect();
+    now(world.store.commit(&Change { expected: Vec::new(), writes })).expect("a store");
+    assert_eq!(now(import(&world.store, &[disappearing(302, "new", None)])), Ok(1));
+    world.advance(3_000);
+    assert_eq!(world.of(1), ["late", "kept", "new"]);
+    world.advance(2_000);
+    assert_eq!(world.of(1), ["kept", "new"]);
+}
+
+/// STR-042. The model backend sends nothing while only `work` runs.
+#[test]
+fn a_sync_queries_at_once_although_a_stream_is_open() {
+    let mut world = World::new(&[1]);
+    world.advance(1_000);
+    assert_eq!(world.engine.catch_up().connection(), ConnectionState::Connected);
+    world.backend.publish(group(1), &payload(1, b"one"), 0, world.now_ms);
+    world.engine.sync(vec![group(1)], None, world.now_ms);
+    for expected in [Method::QueryNewest, Method::Query] {
+        world.work();
+        let (call, method, request) = world.calls.pop_front().expect("a call without a delay");
+        assert_eq!(method, expected);
+        let answer = world.answer(method, &request);
+        now(world.engine.handle_answer(call, answer, world.now_ms)).expect("a store");
+    }
+    world.work();
+    assert_eq!(world.of(1), ["one"]);
+}
+
+/// STR-085.
+#[test]
+fn a_group_that_another_tab_joined_is_followed_without_a_wake() {
+    let mut world = World::new(&[]);
+    world.advance(1_000);
+    let welcomes = topic(TopicKind::Welcome, 5);
+    world.backend.publish(welcomes, b"j\x03", 0, world.now_ms);
+    let other = TopicEngine::for_syncs(Rc::clone(&world.store), Letters, config(1), world.now_ms);
+    let first = std::mem::replace(&mut world.engine, other);
+    world.engine.sync(vec![welcomes], None, world.now_ms);
+    world.advance(2_000);
+    assert_eq!(world.sync_outcome(), SyncOutcome::Complete);
+    world.engine = first;
+    world.backend.publish(group(3), &payload(3, b"one"), 0, world.now_ms);
+    world.advance(1_000);
+    assert_eq!(world.of(3), ["one"]);
+}
+
+/// STR-025.
+#[test]
+fn a_failed_connection_keeps_its_progress_and_is_not_caught_up() {
+    let mut world = World::new(&[1]);
+    world.backend.publish(group(1), &payload(1, b"one"), 0, 0);
+    world.advance(1_000);
+    let progress = world.engine.catch_up().topics().clone();
+    let denied = GrpcStatus::new(GrpcCode::PermissionDenied, String::new());
+    world.engine.handle_close(world.backend.open_streams()[0], StreamEnd::Status(denied), world.now_ms);
+    let catch_up = world.engine.catch_up();
+    assert_eq!((catch_up.connection(), catch_up.topics()), (ConnectionState::Failed, &progress));
+    assert!(!catch_up.summary().is_caught_up());
+}
+
+/// STR-060. The topic's row is put back, so the open stream continues beyond the stored position.
+#[test]
+fn the_prefix_before_a_refused_source_is_queried() {
+    let mut world = World::new(&[1]);
+    let key = Key::from_bytes([&[1], group(1).as_bytes()].concat());
+    let (key, row) = now(world.store.read(&[KeyRange::one(key)])).expect("a store").concat().remove(0);
+    world.backend.publish(group(1), &payload(1, b"one"), 0, 0);
+    world.advance(1_000);
+    now(world.store.commit(&Change { expected: Vec::new(), writes: vec![(key, Some(row))] })).expect("a store");
+    world.are_queries_down = true;
+    world.backend.publish(group(1), &payload(1, b"two"), 0, world.now_ms);
+    world.advance(1_000);
+    assert_eq!(world.of(1), ["one"]);
+    world.are_queries_down = false;
+    world.advance(10_000);
+    assert_eq!(world.of(1), ["one", "two"]);
 }

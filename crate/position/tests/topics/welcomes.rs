@@ -3,11 +3,11 @@
 use remuda_position::topic::limits::WELCOME_RETENTION_MS;
 use remuda_position::topic::obligation::{measure, Obligation};
 use remuda_position::topic::processing::{discovered_groups, rejections, Step};
-use remuda_position::topic::processor::{Block, RejectionReason};
+use remuda_position::topic::processor::{Attempt, Block, Join, JoinAnchor, Outcome, Processor, RejectionReason};
 use remuda_position::topic::store::TopicStore;
 use remuda_position::topic::welcome::{process_welcome, unresolved};
 use remuda_position::StoreError;
-use remuda_streaming::Target;
+use remuda_streaming::{SequenceId, Target};
 use remuda_testkit::builder::rows::group;
 
 use super::support::{now, place, places, receive_rows, step, store, store_with_groups, welcome, Fault, Script};
@@ -118,4 +118,19 @@ fn what_cannot_be_processed_ends_once_at_its_deadline_with_one_further_attempt()
     assert_eq!(lucky, rejected(22, RejectionReason::Expired), "what applies to no welcome is no success");
     assert_eq!(now(rejections(&store, &welcome())).expect("a store").len(), 3);
     assert_eq!(places(&store, &welcome()), (22, 0, 0), "and its capacity is free");
+}
+
+#[test]
+fn an_explicit_anchor_of_zero_is_rejected() {
+    struct AtZero;
+    impl Processor for AtZero {
+        fn process(&self, _: &Attempt<'_>) -> Outcome {
+            let anchor = JoinAnchor::At(SequenceId::BEGINNING);
+            Outcome::Joined(Join { group: group(1), anchor, epoch: 1, state: Vec::new(), messages: Vec::new() })
+        }
+    }
+    let store = store();
+    receive_rows(&store, &welcome(), 0, &[(20, b"welcome")]);
+    let step = now(process_welcome(&store, &AtZero, &welcome(), place(20), 0));
+    assert_eq!(step, Ok(rejected(20, RejectionReason::InvalidAnchor)));
 }

@@ -1,6 +1,7 @@
 //! Every lie is caught with its code; what was honest before it is kept; F does not move by it.
 
 use clap::ValueEnum;
+use remuda_broker::refusal::{Code, Refusal};
 use remuda_client::{Connection, Engine, Event, Failure, SubscriptionSpec, SubscriptionState};
 use remuda_dev_provider::lie::{Lie, Part};
 use remuda_position::outbox::OutboxState;
@@ -194,5 +195,34 @@ fn a_halted_full_stream_leaves_its_neighbour_alone() {
         assert!(tab.engine.subscriptions().values().all(|it| *it.state() == SubscriptionState::Failed));
         assert_eq!(world.failures(client), ["protocol/coverage-extraneous"; 2]);
         assert_eq!(*tab.engine.connection(), Connection::Open { transport: Transport::LongPoll });
+    });
+}
+
+/// Replaces the first checkpoint of a body, and every frame after it, with an error that ends the subscription.
+fn fail_before_checkpoint(bytes: &mut Vec<u8>) {
+    let mut batch = ServerFrameBatch::from_bytes(bytes).expect("the provider's bodies are canonical");
+    let checkpoint = batch.0.iter().enumerate().find_map(|(at, frame)| match &frame.0 {
+        ServerMessage::Checkpoint(checkpoint) => Some((at, checkpoint.subscription_id)),
+        _ => None,
+    });
+    let Some((at, subscription_id)) = checkpoint else { return };
+    batch.0.truncate(at + 1);
+    batch.0[at].0 = Refusal::new(Code::LaneScopeDenied, "withdrawn").ending(subscription_id).unasked();
+    *bytes = batch.to_bytes();
+}
+
+#[test]
+fn an_error_inside_a_batch_releases_its_records_and_stores_none() {
+    simulate(settings(), 5, async |world| {
+        let client = world.open_client(Vec::new());
+        let key = world.subscribe(client, SubscriptionSpec::FullStream);
+        world.run_for(500).await;
+        let before = world.items(key).len();
+        world.bend = Some(fail_before_checkpoint);
+        world.write_some(12).await;
+        world.run_for(5_000).await;
+        assert_eq!(world.failures(client).first().map(String::as_str), Some("provider/lane-scope-denied"));
+        assert_eq!(world.clients[client].engine.subscriptions()[&key].waiting(), 0);
+        assert_eq!(world.items(key).len(), before);
     });
 }

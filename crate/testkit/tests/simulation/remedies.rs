@@ -188,3 +188,37 @@ fn what_the_chain_ends_and_begins_again_is_waited_for() {
         assert_eq!(world.check_appends(), ["provider/chain-view-inconsistent"]);
     });
 }
+
+#[test]
+fn a_full_control_backlog_delays_a_subscription_while_polls_continue() {
+    simulate(standard(), 123, async |world| {
+        world.transports = Transports::LongPoll;
+        let client = world.open_client(Vec::new());
+        let first = world.subscribe(client, EVERYTHING);
+        world.run_for(1_000).await;
+        world.provider.refuse(Code::ControlBacklogExceeded, 1);
+        let second = world.subscribe(client, SubscriptionSpec::StandardReplay(LaneScope::Exact(world.lanes[0])));
+        assert!(world.run_until(60_000, |world| !world.failures(client).is_empty()).await);
+        let before = world.items(first).len();
+        world.append(client, world.lanes[0]);
+        let both_deliver = |world: &mut World| world.items(first).len() > before && !world.items(second).is_empty();
+        assert!(world.run_until(60_000, both_deliver).await);
+        assert_eq!(world.failures(client), ["provider/control-backlog-exceeded"]);
+        assert_eq!(world.clients[client].asked.len(), 3, "only the refused subscription is opened again");
+    });
+}
+
+#[test]
+fn no_source_but_a_group_names_a_group_receipt() {
+    for (settings, spec) in [(standard(), EVERYTHING), (settings(), SubscriptionSpec::FullStream)] {
+        simulate(settings, 124, async |world| {
+            let client = world.open_client(vec![spec]);
+            world.append(client, world.lanes[0]);
+            world.run_for(5_000).await;
+            world.crash(client);
+            world.run_for(5_000).await;
+            let asked = &world.clients[client].asked;
+            assert!(asked.len() >= 2 && asked.iter().all(|request| request.after_group_receipt.is_none()));
+        });
+    }
+}
