@@ -23,9 +23,9 @@ pub struct AdmissionBudget {
 }
 
 impl Default for AdmissionBudget {
-    /// The largest legal batch by count; 64 MiB of rows.
+    /// The largest legal batch (§4.2): 256 MiB of payloads, and 1 KiB for the rest of each item.
     fn default() -> Self {
-        Self { max_items: 65_536, max_bytes: 64 * 1024 * 1024 }
+        Self { max_items: 65_536, max_bytes: (256 + 64) * 1024 * 1024 }
     }
 }
 

@@ -1,5 +1,6 @@
 //! The crate's integration tests, linked as one binary.
 
+mod budget;
 mod groups;
 mod holds;
 mod memory_store;

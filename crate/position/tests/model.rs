@@ -28,7 +28,7 @@ use remuda_wire::Bytes32;
 const KEY: PositionKey = PositionKey(Bytes32([0xaa; 32]));
 
 /// The memory store never waits: one poll is the whole future.
-fn now<T>(future: impl Future<Output = T>) -> T {
+pub(super) fn now<T>(future: impl Future<Output = T>) -> T {
     match pin!(future).poll(&mut Context::from_waker(Waker::noop())) {
         Poll::Ready(value) => value,
         Poll::Pending => panic!("a store in memory has nothing to wait for"),
