@@ -311,7 +311,10 @@ impl<S: TopicStore, P: Processor> TopicEngine<S, P> {
     pub async fn step(&mut self, now_ms: u64) -> Result<(), StoreError> {
         let is_healthy =
             self.catch_up.connection() == ConnectionState::Connected && !self.receiver.are_queries_failing();
-        if now_ms.saturating_sub(core::mem::replace(&mut self.stepped_at_ms, now_ms)) > SLEEP_MS {
+        let stepped_at_ms = core::mem::replace(&mut self.stepped_at_ms, now_ms);
+        if now_ms.saturating_sub(stepped_at_ms) > SLEEP_MS {
+            // Nothing was queried during the sleep, so it is no healthy time (STR-076).
+            self.work.waits.handle_time(stepped_at_ms, false);
             self.sends.expire_heads();
         }
         self.work.waits.handle_time(now_ms, is_healthy);

@@ -3,11 +3,11 @@
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::vec::Vec;
 
-use remuda_position::topic::dependency::{Dependency, DependencyRequests, ReferenceWaits, Resolution};
+use remuda_position::topic::dependency::{Dependency, ReferenceWaits};
 use remuda_position::topic::limits::MAX_ATTEMPTS;
 use remuda_position::topic::place::Received;
 use remuda_position::topic::processing::{process_all, progress, Step};
-use remuda_position::topic::processor::{Block, Processor};
+use remuda_position::topic::processor::{Block, IdentityReference, Processor};
 use remuda_position::topic::recent::Recent;
 use remuda_position::topic::store::TopicStore;
 use remuda_position::topic::turns::ProcessingTurns;
@@ -18,14 +18,18 @@ use remuda_streaming::{SequenceId, Topic, TopicKind};
 use super::checks::Ticket;
 use super::{TopicEngine, TopicEvent};
 
+/// The pause before a missing dependency is requested again, in milliseconds.
+/// The receiver drops a request after a refusal or a rewind, and when a sync of the same topic gives up.
+const REQUEST_AGAIN_MS: u64 = 5_000;
+
 /// What is being processed. Nothing of it is durable: the database says it again.
 #[derive(Debug, Default)]
 pub(super) struct Work {
     pub turns: ProcessingTurns,
     pub waits: ReferenceWaits,
     pub blocked: BTreeMap<Topic, Block>,
-    dependencies: DependencyRequests,
-    requested: Vec<Dependency>,
+    /// When each dependency was last requested. The receiver bounds the queries in flight.
+    requested: BTreeMap<Dependency, u64>,
     /// The welcomes of each topic that this round has not attempted yet.
     rounds: BTreeMap<Topic, VecDeque<SequenceId>>,
     joined_at_ms: u64,
@@ -43,10 +47,13 @@ impl Work {
     /// Rows came: they are attempted, and who waited for them goes on.
     pub fn handle_received(&mut self, topic: Topic, received: Received) {
         self.turns.wake(topic);
-        let is_there =
-            |dependency: &Dependency| dependency.topic == topic && dependency.through <= received.sequence_id();
-        for dependency in self.requested.extract_if(.., |dependency| is_there(dependency)) {
-            self.dependencies.handle_resolution(dependency, Resolution::Ready);
+        self.requested.retain(|needed, _| needed.topic != topic || needed.through > received.sequence_id());
+    }
+
+    /// Restarts the waits for these topics. A refused query does not show that an identity update is absent (STR-074).
+    pub fn handle_refused(&mut self, topics: &[Topic]) {
+        for needed in self.requested.keys().filter(|needed| topics.contains(&needed.topic)) {
+            self.waits.settle(&IdentityReference { inbox: needed.topic, at: needed.through });
         }
     }
 
@@ -63,9 +70,10 @@ impl Work {
         }
         let needed = Dependency::of(&block)?;
         let is_shared = self.blocked.values().any(|other| Dependency::of(other) == Some(needed));
-        let at = self.requested.iter().position(|requested| *requested == needed).filter(|_| !is_shared)?;
-        self.dependencies.handle_resolution(self.requested.swap_remove(at), Resolution::Ready);
-        Some(needed)
+        if is_shared {
+            return None;
+        }
+        self.requested.remove(&needed).map(|_| needed)
     }
 
     /// Who waits for rows of this topic.
@@ -218,20 +226,12 @@ impl<S: TopicStore, P: Processor> TopicEngine<S, P> {
                 self.work.waits.require(reference);
             }
         }
-        if let Some(needed) = Dependency::of(&block) {
-            if !self.work.requested.contains(&needed) {
-                self.work.dependencies.require(needed);
-            }
-        }
-        let mut wanted = Vec::new();
-        while let Some(needed) = self.work.dependencies.poll_request() {
-            self.work.requested.push(needed);
-            self.work.turns.wake(needed.topic);
-            wanted.push((needed.topic, needed.through));
-        }
-        if wanted.is_empty() {
+        let Some(needed) = Dependency::of(&block) else { return Ok(()) };
+        if self.work.requested.get(&needed).is_some_and(|at_ms| now_ms.saturating_sub(*at_ms) < REQUEST_AGAIN_MS) {
             return Ok(());
         }
-        self.fetch(&wanted, now_ms).await
+        self.work.requested.insert(needed, now_ms);
+        self.work.turns.wake(needed.topic);
+        self.fetch(&[(needed.topic, needed.through)], now_ms).await
     }
 }

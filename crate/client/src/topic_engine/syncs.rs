@@ -108,6 +108,7 @@ impl<S: TopicStore, P: Processor> TopicEngine<S, P> {
     pub(super) fn handle_query_failure(&mut self, query: QueryId, failure: CallFailure, now_ms: u64) {
         let Some(abandoned) = self.receiver.handle_query_failure(query, &failure, now_ms) else { return };
         self.out.tell(TopicEvent::CallFailed(failure));
+        self.work.handle_refused(&abandoned);
         // A stream may still deliver what the query could not.
         let streamed = self.receiver.active_topics();
         for topic in abandoned.into_iter().filter(|topic| !streamed.contains(topic)) {

@@ -36,6 +36,7 @@ use super::simulation::{config, now};
 
 /// What a payload says after its group: `r` is rejected, `i` needs the identity update at the place that follows, `x` removes us,
 /// `j` joins the group whose number follows. Everything else is a message, and a second copy of one is rejected.
+/// `I` is like `i`, with another inbox.
 #[derive(Clone, Copy, Debug)]
 struct Letters;
 
@@ -55,9 +56,10 @@ impl Processor for Letters {
                 let (group, anchor) = (group(*number), JoinAnchor::InitialState);
                 return Outcome::Joined(Join { group, anchor, epoch: 1, state, messages: Vec::new() });
             }
-            [b'i', at, ..] => {
+            [letter @ (b'i' | b'I'), at, ..] => {
+                let inbox = topic(TopicKind::Identity, if *letter == b'i' { 9 } else { 7 });
                 let at = SequenceId::new((*at).into()).expect("small");
-                let reference = IdentityReference { inbox: topic(TopicKind::Identity, 9), at };
+                let reference = IdentityReference { inbox, at };
                 if attempt.identity(&reference).is_none() {
                     return Outcome::Blocked(Block::Identity(reference));
                 }
@@ -101,6 +103,8 @@ struct World {
     now_ms: u64,
     lives: u8,
     are_queries_down: bool,
+    /// Queries that name this topic are refused.
+    denied: Option<Topic>,
     /// Of the engine, over all lives.
     steps: usize,
     faults: VecDeque<u8>,
@@ -125,6 +129,7 @@ impl World {
             store,
             calls: VecDeque::new(),
             are_queries_down: false,
+            denied: None,
             events: Vec::new(),
             now_ms: 0,
             lives: 0,
@@ -197,7 +202,11 @@ impl World {
     }
 
     fn answer(&mut self, method: Method, message: &[u8]) -> Result<remuda_streaming::Bytes, CallFailure> {
+        let is_named = |topic: Topic| message.windows(topic.as_bytes().len()).any(|bytes| bytes == topic.as_bytes());
         match method {
+            Method::Query if self.denied.is_some_and(is_named) => {
+                Err(CallFailure::Status(GrpcStatus::new(GrpcCode::PermissionDenied, String::new())))
+            }
             Method::Query if self.are_queries_down => Err(CallFailure::Unreachable),
             Method::Query => Ok(self.backend.query(message, self.now_ms)),
             Method::QueryNewest => Ok(self.backend.newest(message, self.now_ms)),
@@ -733,4 +742,72 @@ fn the_prefix_before_a_refused_source_is_queried() {
     world.are_queries_down = false;
     world.advance(10_000);
     assert_eq!(world.of(1), ["one", "two"]);
+}
+
+/// STR-074, STR-075.
+#[test]
+fn a_refused_identity_query_is_reported_and_rejects_nothing() {
+    let mut world = World::new(&[1]);
+    let inbox = topic(TopicKind::Identity, 9);
+    let sibling = topic(TopicKind::Identity, 8);
+    world.denied = Some(inbox);
+    world.backend.publish(inbox, b"update", 0, 0);
+    world.backend.publish(group(1), &payload(1, b"i\x01 known"), 0, 0);
+    world.advance(1_000);
+    for _ in 0..60 {
+        world.backend.publish(sibling, b"update", 0, world.now_ms);
+        world.engine.sync([sibling], None, world.now_ms);
+        world.advance(1_000);
+        assert_eq!(world.sync_outcome(), SyncOutcome::Complete);
+    }
+    let is_refusal = |event: &&TopicEvent| matches!(event, TopicEvent::CallFailed(failure) if !failure.is_retryable());
+    let refusals = world.events.iter().filter(is_refusal).count();
+    assert!((1..=13).contains(&refusals), "{refusals} refusals in a minute");
+    world.denied = None;
+    world.advance(6_000);
+    assert_eq!(world.of(1), ["i\u{1} known"]);
+}
+
+/// STR-075. Ten groups wait for updates that do not exist.
+#[test]
+fn absent_dependencies_delay_no_other_dependency() {
+    let mut world = World::new(&[1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11]);
+    world.backend.publish(topic(TopicKind::Identity, 7), b"update", 0, 0);
+    for number in 1..=10 {
+        world.backend.publish(group(number), &payload(number, &[b'i', number + 1]), 20, 0);
+    }
+    world.advance(1_000);
+    assert_eq!(world.engine.catch_up().summary().blocked, 10);
+    world.backend.publish(group(11), &payload(11, b"I\x01 known"), 0, world.now_ms);
+    world.advance(1_000);
+    assert_eq!(world.of(11), ["I\u{1} known"]);
+}
+
+/// STR-076.
+#[test]
+fn sleep_does_not_count_toward_the_wait_for_an_identity() {
+    let mut world = World::new(&[1]);
+    world.backend.publish(group(1), &payload(1, b"i\x01"), 5, 0);
+    world.advance(2_000);
+    world.now_ms += 60_000;
+    world.advance(2_000);
+    assert!(now(rejections(&world.store, &group(1))).expect("a store").is_empty());
+    world.advance(35_000);
+    assert_eq!(now(rejections(&world.store, &group(1))).expect("a store")[0].1, RejectionReason::InvalidReference);
+}
+
+/// STR-076.
+#[test]
+fn a_tab_without_streams_reports_an_absent_identity_and_the_leader_rejects_it() {
+    let mut world = World::new(&[1]);
+    world.backend.publish(group(1), &payload(1, b"i\x01"), 5, 0);
+    let other = TopicEngine::for_syncs(Rc::clone(&world.store), Letters, config(1), 0);
+    let leader = std::mem::replace(&mut world.engine, other);
+    world.engine.sync([group(1)], None, 0);
+    world.advance(2_000);
+    let SyncOutcome::Incomplete(left) = world.sync_outcome() else { panic!("the group is blocked") };
+    assert!(matches!(left[0].cause, Cause::Blocked(Block::Identity(_))));
+    world.engine = leader;
+    world.advance(35_000);
+    assert_eq!(now(rejections(&world.store, &group(1))).expect("a store")[0].1, RejectionReason::InvalidReference);
 }

@@ -40,6 +40,8 @@ pub enum Resolution {
 
 /// The requests of one process: at most [`MAX_DEPENDENCY_REQUESTS`] at once, in the order in which they were needed. Nothing
 /// of it is durable: after a restart the pending parents say again what they need.
+///
+/// It remains for programs of earlier releases. The client bounds its queries instead, so that no dependency waits for another.
 #[derive(Debug, Default)]
 pub struct DependencyRequests {
     waiting: VecDeque<Dependency>,
