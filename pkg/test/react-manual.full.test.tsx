@@ -55,13 +55,11 @@ test.each(["fast", "standard"] as const)("on a %s stream", async (kind) => {
   const chat = render("useChat");
   await expect.poll(() => chat()?.messages, PATIENCE).toMatchObject([{ data: "earlier" }]);
   await chat().append("mine");
-  await expect
-    .poll(chat, PATIENCE)
-    .toMatchObject({
-      messages: [{ data: "earlier" }, { data: "mine" }],
-      list: [{ state: "confirmed" }, { state: "confirmed" }],
-      error: null,
-    });
+  await expect.poll(chat, PATIENCE).toMatchObject({
+    messages: [{ data: "earlier" }, { data: "mine" }],
+    list: [{ state: "confirmed" }, { state: "confirmed" }],
+    error: null,
+  });
 
   const page = render("usePage", other, "page");
   await expect.poll(() => page()?.doc, PATIENCE).toBeDefined();

@@ -112,7 +112,10 @@ export async function presentEnd(
   laneName: string,
   signal: AbortSignal,
 ): Promise<Goal> {
-  if (!(await subscription.caughtUp({ signal }))) throw RemudaError.client("client/no-range-reads");
+  if (!(await subscription.caughtUp({ signal }))) {
+    const meaning = "This needs range reads, which need `remuda-provider` as the `node` and a grant with REPLAY.";
+    throw new RemudaError({ code: "client/no-range-reads", remedy: "surface", meaning });
+  }
   const port: Port<"laneEnd"> = remuda.port;
   const lane = await remuda.lane(laneName);
   const key = await subscription.key({ signal });
