@@ -14,6 +14,7 @@ import { SCREENS } from "../support/test.js";
 const EXAMPLE = join(ROOT, "examples/rust-page");
 const TARGET = process.env.REMUDA_WASM_TARGET_DIR ?? join(ROOT, "target");
 const GREETING = "Hello from Rust";
+const PERMISSION_DENIED = "7";
 
 /** Commits the working tree's crates to a new repository. Equal sources give the same commit, so cargo reuses its build. */
 async function publishSources(): Promise<string> {
@@ -129,4 +130,15 @@ test("rust-page: a git dependency reads a stream and a topic, and resumes both",
     await reader.goto(server.url);
     await expect(reader.locator("#stream li")).toHaveText([/^Stopped: verify\/snapshot/]);
   }
+
+  // A refused subscription ends the reader of the topic.
+  const headers = {
+    "access-control-allow-origin": "*",
+    "access-control-expose-headers": "*",
+    "content-type": "application/grpc-web+proto",
+    "grpc-status": PERMISSION_DENIED,
+  };
+  await page.route("**/SubscribeStatic", (route) => route.fulfill({ headers }));
+  await page.reload();
+  await expect(page.locator("#topic li").last()).toHaveText(/^Stopped: backend\/status/);
 });

@@ -125,7 +125,7 @@ struct Reader {
 impl Reader {
     async fn next(&mut self) -> Result<Delivery, Failure> {
         let topics = self.topics.clone();
-        topics.wait_for(async || self.read().await).await
+        topics.wait_for_message(async || self.read().await).await
     }
 
     async fn read(&mut self) -> Result<Option<Delivery>, Failure> {

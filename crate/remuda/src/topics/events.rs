@@ -14,7 +14,7 @@ use remuda_position::topic::limits::ACTIVE_DATABASE_POLL_INTERVAL_MS;
 use remuda_streaming::GrpcCode;
 use remuda_web::clock::{now_ms, sleep_until};
 
-use super::{Topics, TopicsStatus};
+use super::{Delivery, Topics, TopicsStatus};
 use crate::Failure;
 
 /// An item of [`Topics::events`].
@@ -98,6 +98,18 @@ impl Topics {
             }
             select(woken, pin!(sleep_until(now_ms() + ACTIVE_DATABASE_POLL_INTERVAL_MS))).await;
         }
+    }
+
+    /// As [`Self::wait_for`]. After the stored messages, it fails if the backend has refused the subscription for good.
+    pub(super) async fn wait_for_message(
+        &self,
+        mut read: impl AsyncFnMut() -> Result<Option<Delivery>, Failure>,
+    ) -> Result<Delivery, Failure> {
+        self.wait_for(async || match read().await? {
+            None => self.failure().map_or(Ok(None), Err),
+            found => Ok(found),
+        })
+        .await
     }
 
     /// Resolves to the cause when the topics end.

@@ -30,7 +30,7 @@ impl Topics {
             };
             let reader = ReplayReader::open(&topics.shared.store, cursor, scope).await?;
             Ok::<_, Failure>(stream::try_unfold((topics, reader), |(topics, mut reader)| async move {
-                let delivery = topics.wait_for(async || topics.read_next(&mut reader).await).await?;
+                let delivery = topics.wait_for_message(async || topics.read_next(&mut reader).await).await?;
                 Ok(Some((delivery, (topics, reader))))
             }))
         };
