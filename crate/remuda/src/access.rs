@@ -3,6 +3,7 @@
 mod find_copies;
 mod former;
 mod member;
+mod resign;
 mod sign_out;
 mod stored;
 mod succession;
@@ -15,7 +16,7 @@ use std::rc::Rc;
 
 use ed25519_dalek::Signer;
 use futures_util::future::{select, Either};
-use gloo_net::http::Request;
+use gloo_net::http::{Request, Response};
 use remuda_verify::authors::CertificateId;
 use remuda_verify::secret::SecretBytes;
 use remuda_web::clock::{now_ms, sleep_until};
@@ -80,7 +81,8 @@ impl Access {
     /// The endpoint must be reachable. If the stream has replaced another, it takes over that one's unsent appends.
     ///
     /// # Errors
-    /// `client/access-denied`, `client/access-unreachable`, `client/access-invalid`, `misuse/argument` or a `store/…`.
+    /// `client/access-denied`, `client/access-unreachable`, `client/access-invalid`, `client/stream-deleted`,
+    /// `misuse/argument` or a `store/…`.
     pub async fn connect(self, url: &str) -> Result<Remuda, Failure> {
         self.connect_with(url, None).await
     }
@@ -163,6 +165,10 @@ impl Source {
             stored::save_answer(&notes, stream_id, &answer).await?;
             succession = Succession::load(&notes, &answer).await?;
             self.notes.get_or_init(|| notes);
+            // Storage under another name can hold the appends of another user.
+            if let Some(authors) = authors.as_ref().filter(|_| user == user_of(&answer)) {
+                resign::hold_outdated(database, &answer, authors).await?;
+            }
         }
         let remuda = self.open(storage).await?;
         self.link.replace(remuda.link());
@@ -173,7 +179,7 @@ impl Source {
         remuda.admit(Rc::clone(&member));
         let client = Rc::clone(remuda.client());
         remuda.link().spawn(async move {
-            match settle_uncertain(&member.source, &client).await {
+            match settle_uncertain(&member, &client).await {
                 Ok(()) => member.is_settling.set(false),
                 Err(failure) => member.source.link.borrow().halt(failure),
             }
@@ -255,18 +261,20 @@ impl Source {
                 Remedy::Surface,
                 "The access endpoint refused this user. Sign in, or ask for access.",
             )),
+            410 if reports_deletion(&response).await => Err(stream_deleted()),
             status => Err(unreachable(format!("HTTP {status}"))),
         }
     }
 
-    /// As `fetch`, but it ends the connection if the endpoint names another stream.
+    /// As `fetch`, but it ends the connection if the stream was replaced or deleted.
     async fn fetch_same_stream(&self, author_ids: &[CertificateId]) -> Result<Value, Failure> {
-        let answer = self.fetch(author_ids).await?;
-        if stream_of(&answer)? == stream_of(&self.latest.borrow())? {
-            return Ok(answer);
-        }
-        self.link.borrow().halt(stream_changed());
-        Err(stream_changed())
+        let end = match self.fetch(author_ids).await {
+            Ok(answer) if stream_of(&answer)? != stream_of(&self.latest.borrow())? => stream_changed(),
+            Err(failure) if failure == stream_deleted() => failure,
+            outcome => return outcome,
+        };
+        self.link.borrow().halt(end.clone());
+        Err(end)
     }
 
     /// As `fetch_same_stream`, but it outlasts an outage while the connection is open.
@@ -283,8 +291,9 @@ impl Source {
     }
 
     /// An endpoint that fails says nothing about the stream. It usually fails together with the provider.
-    async fn has_stream_changed(&self) -> bool {
-        self.fetch_same_stream(&[]).await.is_err_and(|failure| failure == stream_changed())
+    async fn end_of_stream(&self) -> Option<Failure> {
+        let failure = self.fetch_same_stream(&[]).await.err()?;
+        [stream_changed(), stream_deleted()].contains(&failure).then_some(failure)
     }
 
     /// A provider that has lost a stream never refuses its grant, so no renewal would find the successor.
@@ -292,7 +301,7 @@ impl Source {
         loop {
             sleep_until(now_ms().saturating_add(CHECK_MS)).await;
             let is_reachable = self.link.borrow().is_reachable();
-            if !is_reachable && self.has_stream_changed().await {
+            if !is_reachable && self.end_of_stream().await.is_some() {
                 return;
             }
         }
@@ -300,8 +309,8 @@ impl Source {
 
     pub async fn explain(&self, failure: Failure) -> Failure {
         let may_be_replaced = STREAM_FAILURES.iter().any(|start| failure.code.starts_with(start));
-        if may_be_replaced && self.has_stream_changed().await {
-            return stream_changed();
+        if may_be_replaced {
+            return self.end_of_stream().await.unwrap_or(failure);
         }
         failure
     }
@@ -357,6 +366,11 @@ fn access_url(given: &str) -> Result<String, Failure> {
     Ok(url.href())
 }
 
+async fn reports_deletion(response: &Response) -> bool {
+    let Ok(body) = response.text().await else { return false };
+    serde_json::from_str::<Value>(&body).is_ok_and(|body| body["code"] == "stream-deleted")
+}
+
 fn user_of(answer: &Value) -> &str {
     answer["user"].as_str().unwrap_or(DEFAULT_USER)
 }
@@ -371,6 +385,15 @@ fn data_keys(answer: &Value) -> Result<Vec<(u64, SecretBytes)>, Failure> {
         Ok((generation, SecretBytes::new(decode::<Bytes32>(entry, "key")?.0)))
     };
     answer["dataKeys"].as_array().into_iter().flatten().map(data_key).collect()
+}
+
+/// `None` for an answer without data keys.
+fn keyring_of(answer: &Value) -> Result<Option<Keyring>, Failure> {
+    let mut keyring: Option<Keyring> = None;
+    for (generation, key) in data_keys(answer)? {
+        keyring.get_or_insert_default().insert(generation, key)?;
+    }
+    Ok(keyring)
 }
 
 fn add_data_keys(client: &Client, answer: &Value) -> Result<(), Failure> {
@@ -424,6 +447,11 @@ pub(crate) fn invalid(name: &str) -> Failure {
 fn stream_changed() -> Failure {
     let meaning = "The access endpoint now names another stream. Connect again; unsent appends move to a successor.";
     Failure::new("client/stream-changed", Remedy::Surface, meaning)
+}
+
+fn stream_deleted() -> Failure {
+    let meaning = "The stream's owner has deleted it. Nothing more can be sent. Sign out to delete the stored data.";
+    Failure::new("client/stream-deleted", Remedy::Surface, meaning)
 }
 
 fn unreachable(cause: impl std::fmt::Display) -> Failure {

@@ -335,7 +335,8 @@ impl Ticket {
     ///
     /// # Errors
     /// The provider's refusal, or the failure that ended the client.
-    /// After `client/stream-changed` the next connection sends the record, so do not append it again.
+    /// After `client/stream-changed`, `client/grant-not-renewed` or `store/fenced`, a record in durable storage stays queued.
+    /// The next connection sends it, so do not append it again.
     pub async fn durable(self) -> Result<DurableAppend, Failure> {
         let failure = match self.outcome.await {
             Ok(Ok(durable)) => return Ok(durable),

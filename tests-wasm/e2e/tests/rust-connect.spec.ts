@@ -76,6 +76,17 @@ async function recover(team: Team): Promise<void> {
   team.admin = (await recoverStream({ ...team.owner, confirm: () => true })).stream;
 }
 
+/** Messages pass while `up` or `down` is true. `dropped` counts the page's lost messages. */
+async function interceptSockets(page: Page): Promise<{ up: boolean; down: boolean; dropped: number }> {
+  const network = { up: true, down: true, dropped: 0 };
+  await page.routeWebSocket(/cbqs/, (socket) => {
+    const server = socket.connectToServer();
+    socket.onMessage((message) => (network.up ? server.send(message) : network.dropped++));
+    server.onMessage((message) => network.down && socket.send(message));
+  });
+  return network;
+}
+
 function countRows(page: Page): Promise<number> {
   return page.evaluate(async () => {
     const result = <T>(request: IDBRequest<T>): Promise<T> =>
@@ -202,21 +213,15 @@ for (const kind of ["standard", "fast"]) {
   test(`${kind}: an append whose answer was lost arrives once, after two recoveries`, async ({ context, programs }) => {
     const team = await startHosted(programs, { ...PRIVATE, class: kind });
     const before = await visit(context, team);
-    const passes = { up: true, down: true };
-    let dropped = 0;
-    await before.routeWebSocket(/cbqs/, (socket) => {
-      const server = socket.connectToServer();
-      socket.onMessage((message) => (passes.up ? server.send(message) : dropped++));
-      server.onMessage((message) => passes.down && socket.send(message));
-    });
+    const network = await interceptSockets(before);
     await start(await load(before, team.url));
     await before.evaluate(() => app.put("chat", "first"));
-    passes.down = false;
+    network.down = false;
     await before.evaluate(() => app.queue("chat", "unanswered"));
     await expect.poll(() => history(team)).toContain("alice: unanswered");
-    passes.up = false;
+    network.up = false;
     await before.evaluate(() => Promise.all([app.queue("chat", "unsent"), app.queue("new", "dropped")]));
-    await expect.poll(() => dropped).toBeGreaterThan(0);
+    await expect.poll(() => network.dropped).toBeGreaterThan(0);
     expect(await before.evaluate(() => app.unsent())).toBe(3);
     await before.close();
     await put(await team.join("bob"), "between");
@@ -256,4 +261,51 @@ test("no append moves without the owner's signature", async ({ context, programs
   await shows(page, "new");
   expect(await page.evaluate(() => app.unsent())).toBe(1);
   await shows(await start(await visit(context, team)), "new", "unsent");
+});
+
+test("an unsent append creates its lane, although the next page never names it", async ({ context, programs }) => {
+  const team = await startHosted(programs, PRIVATE);
+  await context.route("**/cbqs", (route) => route.abort());
+  const before = await start(await visit(context, team), true);
+  await before.evaluate(() => app.queue("new", "unsent"));
+  await before.close();
+  await context.unroute("**/cbqs");
+
+  const after = await start(await visit(context, team));
+  await expect.poll(() => after.evaluate(() => app.unsent())).toBe(0);
+  expect(await history(team, "new")).toEqual(["alice: unsent"]);
+});
+
+test("the appends of an earlier key are read once after a revocation", async ({ context, programs }) => {
+  const team = await startHosted(programs, PRIVATE);
+  const before = await visit(context, team);
+  const network = await interceptSockets(before);
+  await start(await load(before, team.url));
+  await before.evaluate(() => Promise.all([app.put("chat", "first"), app.put("other", "first")]));
+  network.down = false;
+  await before.evaluate(() => app.queue("chat", "unanswered"));
+  await expect.poll(() => history(team)).toContain("alice: unanswered");
+  network.up = false;
+  await before.evaluate(() => Promise.all([app.queue("chat", "unsent"), app.queue("other", "dropped")]));
+  await expect.poll(() => network.dropped).toBeGreaterThan(0);
+  await before.close();
+  // Users of one browser share its key, so Bob's sign-out replaces Alice's too.
+  const after = await visit(context, team);
+  await after.evaluate(() => rust.signOut("bob"));
+  await team.admin.revokeGrants();
+
+  await (await start(after)).evaluate(() => app.put("chat", "last"));
+  await shows(after, "first", "unanswered", "unsent", "last");
+  await expect.poll(() => after.evaluate(() => app.unsent())).toBe(0);
+  expect(await history(team, "other")).toEqual(["alice: first", "alice: dropped"]);
+});
+
+test("a deleted stream ends every wait", async ({ context, programs }) => {
+  const team = await startHosted(programs, PRIVATE);
+  const page = await start(await visit(context, team));
+  await page.evaluate(() => app.put("chat", "first"));
+  await team.admin.deleteStream();
+  expect(await page.evaluate(() => rust.App.connect(false).catch(String))).toBe("client/stream-deleted");
+  expect(await page.evaluate(() => app.put("chat", "late").catch(String))).toBe("client/stream-deleted");
+  expect(await page.evaluate(() => ended)).toBe("client/stream-deleted");
 });

@@ -33,7 +33,7 @@ union! {
         Unconfirmed(page: PageId) = 2,
         /// The user has not claimed it. It blocks nothing.
         SetAside(page: PageId) = 3,
-        /// It was made for an earlier stream, and needs a new signature and seal.
+        /// It was made for an earlier stream or by an earlier key, and needs a new signature and seal.
         Moved = 4,
         /// As `Moved`, but the earlier stream may have stored it. The successor then has a copy.
         Uncertain = 5,

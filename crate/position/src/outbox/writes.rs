@@ -195,6 +195,26 @@ impl Address {
         Ok(count)
     }
 
+    /// Holds every open entry as a successor would, so that it can get a new signature. Stop the sender first.
+    ///
+    /// # Errors
+    /// [`StoreError`]: nothing has changed.
+    pub async fn hold_open(&self, rows: impl Transaction) -> Result<(), StoreError> {
+        let mut head = self.head(&rows).await?;
+        let mut holds = self.holds(&rows).await?;
+        let entries = self.entries(&rows, HEAD, u64::MAX, usize::MAX).await?;
+        let open = entries.into_iter().filter(|entry| !entry.state.is_ended());
+        for held in open.filter_map(|entry| HeldEntry::moved(None, entry)) {
+            head.close(&held.entry);
+            holds.barriers.holds(&held, self.stream_id);
+            rows.delete(&self.entry_key(held.entry.number))?;
+            rows.put(&self.held_key(held.entry.number), &held.to_bytes())?;
+        }
+        self.put_head(&rows, &head)?;
+        self.put_holds(&rows, &holds)?;
+        rows.commit().await
+    }
+
     /// Lets this outbox take appends again, because the endpoint has returned to its stream.
     ///
     /// # Errors

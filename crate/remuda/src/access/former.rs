@@ -11,7 +11,7 @@ use remuda_wire::request::AppendRequest;
 use remuda_wire::{Bytes, Bytes32, Remedy};
 use serde_json::Value;
 
-use super::{data_keys, decode};
+use super::{decode, keyring_of};
 use crate::authors::Authors;
 use crate::item::plaintext;
 use crate::{too_large, Failure};
@@ -35,13 +35,9 @@ impl Former {
         if grant.stream_id == now.stream_id || now.signer(&grant, earlier.as_ref()).is_none() {
             return Ok(None);
         }
-        let mut keyring: Option<Keyring> = None;
-        for (generation, key) in data_keys(stored)? {
-            keyring.get_or_insert_default().insert(generation, key)?;
-        }
         Ok(Some(Self {
             since_ms: earlier.map_or(0, |it| it.issued_at_ms),
-            keyring,
+            keyring: keyring_of(stored)?,
             has_authors: stored["hasAuthors"] == true,
             nonces: nonces.iter().map(|nonce| (lane_id(&grant.stream_id, nonce), *nonce)).collect(),
             replaced_by: now.clone(),

@@ -26,7 +26,7 @@ pub struct Member {
 
 impl Member {
     pub fn new(source: Rc<Source>, authors: Option<Authors>, has_formers: bool) -> Self {
-        Self { source, authors, has_formers, is_settling: Cell::new(has_formers), turn: Cell::new(None) }
+        Self { source, authors, has_formers, is_settling: Cell::new(true), turn: Cell::new(None) }
     }
 
     /// Stores the lane's name before the append. Concurrent calls keep their order.

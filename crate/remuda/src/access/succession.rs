@@ -3,7 +3,6 @@
 //! `remuda_position::outbox::hold` has the rules. Each step is one transaction, so the next page load resumes the work.
 
 use std::cmp::Reverse;
-use std::rc::Rc;
 
 use remuda_position::outbox::hold::{Action, Decision, HeldEntry, Hold};
 use remuda_position::outbox::rows::Address;
@@ -17,7 +16,8 @@ use serde_json::Value;
 
 use super::find_copies::find_copies;
 use super::former::{no_lane, redirection, Former};
-use super::{stored, Source};
+use super::resign::resigned;
+use super::{stored, Member};
 use crate::authors::Authors;
 use crate::{Client, Command, Failure};
 
@@ -31,9 +31,9 @@ pub struct Succession {
 impl Succession {
     /// Finds the stored streams that the stream of `answer` has replaced.
     pub async fn load(notes: &Notes, answer: &Value) -> Result<Self, Failure> {
-        let Some(now) = redirection(answer) else { return Ok(Self::default()) };
         let lane_nonces = stored::lane_nonces(notes).await?;
         let mut formers = Vec::new();
+        let Some(now) = redirection(answer) else { return Ok(Self { formers, lane_nonces }) };
         for stored in stored::answers(notes).await? {
             formers.extend(Former::verify(&stored, &now, &lane_nonces)?);
         }
@@ -53,7 +53,7 @@ impl Succession {
         database: &str,
         user: &str,
     ) -> Result<(), Failure> {
-        // A restore can lose the lane of an unsent append.
+        // The lane of an unsent append can be new or lost in a restore, and this page may never name it.
         for nonce in &self.lane_nonces {
             client.commands.send(Command::CreateOnDemand(*nonce));
         }
@@ -105,7 +105,7 @@ impl Succession {
         old: &AppendRequest,
     ) -> Result<AppendRequest, Failure> {
         if old.stream_id == client.stream_id {
-            return Ok(old.clone());
+            return resigned(client, authors, old);
         }
         let former = self.formers.iter().find(|it| it.grant.stream_id == old.stream_id).ok_or_else(no_lane)?;
         client.seal_for_outbox(former.moved(old, authors)?, true)
@@ -113,21 +113,21 @@ impl Succession {
 }
 
 /// Releases the entries that an earlier stream may have stored. An entry with a copy is durable, and is not sent again.
-pub async fn settle_uncertain(source: &Rc<Source>, client: &Client) -> Result<(), Failure> {
+pub async fn settle_uncertain(member: &Member, client: &Client) -> Result<(), Failure> {
     let mut uncertain = held(client).await?;
     uncertain.retain(|it| it.hold == Hold::Uncertain && it.entry.request.stream_id == client.stream_id);
     // The sort is stable, so each lane's entries still ascend.
     uncertain.sort_by_key(|it| it.entry.request.lane_id);
     for lane in uncertain.chunk_by(|a, b| a.entry.request.lane_id == b.entry.request.lane_id) {
         let ids = lane.iter().map(|it| it.entry.request.client_message_id).collect();
-        let copies = find_copies(source, lane[0].entry.request.lane_id, &ids).await?;
+        let copies = find_copies(&member.source, lane[0].entry.request.lane_id, &ids).await?;
         let release = |HeldEntry { entry, .. }: &HeldEntry| {
             let mut decision = Decision::new(entry.number, entry.request.client_message_id, Action::Release);
-            decision.request = Some(entry.request.clone());
+            decision.request = Some(resigned(client, member.authors.as_ref(), &entry.request)?);
             decision.outcome = copies.get(&decision.message_id).copied().map(OutboxState::Durable);
-            decision
+            Ok(decision)
         };
-        decide(client, lane.iter().map(release).collect()).await?;
+        decide(client, lane.iter().map(release).collect::<Result<_, Failure>>()?).await?;
     }
     Ok(())
 }
