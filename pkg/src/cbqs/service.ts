@@ -7,7 +7,7 @@ import { FORGETFUL, vaultName } from "../keys/member-vault.js";
 import { isDurable } from "../keys/user-store.js";
 import { COUNTS } from "../runtime/batching.js";
 import type { MethodTable, OpenService, Service, ServiceContext } from "../runtime/service.js";
-import { awaitCallback, EVICTED, pageReader, pageSigner, tryPage } from "../runtime/service.js";
+import { awaitCallback, EVICTED, pageReader, pageSigner, tryPage, watchesCallbacks } from "../runtime/service.js";
 import { type Alternative, UNSTATED } from "../runtime/takeover.js";
 import type { Environment } from "./environment.js";
 import type { ClientEvent, TabMessage } from "./events.js";
@@ -47,10 +47,8 @@ export function streamService(environment: Environment): OpenService {
     let vault = FORGETFUL;
     let service: StreamService | undefined;
     const sign: StoreAccess["sign"] = key ? (digest) => environment.sign(key, digest) : pageSigner(context, options);
-    // A client of an access endpoint has `keyName`, and its page says when a renewal fails. Memory is not shared.
-    const watchesRenewals = options.keyName === undefined && isDurable(options);
     const renewal = (name: string, answer: Promise<Uint8Array>): Promise<Uint8Array> =>
-      watchesRenewals ? awaitCallback(context, name, answer) : answer;
+      watchesCallbacks(options) ? awaitCallback(context, name, answer) : answer;
     const renewGrant = async (): Promise<Uint8Array> => {
       const grant = await renewal("renewGrant", askOwner(client, context));
       if (service && keyStream) service.keyDueMs = performance.now() + KEY_LAG_MS;

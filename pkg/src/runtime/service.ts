@@ -155,6 +155,11 @@ export function awaitCallback<T>(
   });
 }
 
+/** A client of an access endpoint has `keyName`. Its callbacks wait for the endpoint, and its page says when that fails. Memory is not shared. */
+export function watchesCallbacks(options: ServiceOptions): boolean {
+  return options.keyName === undefined && isDurable(options);
+}
+
 /** A `signer` function in the page. */
 export function pageSigner(
   context: ServiceContext,
@@ -162,7 +167,7 @@ export function pageSigner(
 ): (message: Uint8Array) => Promise<Uint8Array> {
   return (message) => {
     const signature = context.callPage<Uint8Array>("sign", message);
-    return isDurable(options) ? awaitCallback(context, "sign", signature, message) : signature;
+    return watchesCallbacks(options) ? awaitCallback(context, "sign", signature, message) : signature;
   };
 }
 
