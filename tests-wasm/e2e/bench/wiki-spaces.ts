@@ -11,7 +11,7 @@ import { test } from "../support/wiki-team.js";
 
 const SPACES = 20;
 const SHARED = 50;
-const ROUNDS = 7;
+const ROUNDS = 11;
 const WAIT = { timeout: 180_000 };
 
 const median = (values: number[]): number => values.sort((left, right) => left - right)[values.length >> 1];
@@ -20,6 +20,9 @@ const median = (values: number[]): number => values.sort((left, right) => left -
 async function reload(member: Member, address: string): Promise<{ ms: number; requests: number }> {
   const { page } = member;
   await page.goto(address);
+  // Only the wiki with spaces changes its page here. That work is no part of a reload.
+  await member.sees("Some text.");
+  await page.waitForTimeout(1_000);
   const sent: Request[] = [];
   const note = (request: Request): unknown => sent.push(request);
   page.on("request", note);
