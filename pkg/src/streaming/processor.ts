@@ -19,6 +19,8 @@ export interface Envelope {
   own: Uint8Array | null;
   /** The identity states that this envelope was blocked on before, by exact place. */
   identities: { inbox: Topic; at: bigint; state: Uint8Array }[];
+  /** For a welcome pointer: the first envelope of its `destination`. Anyone may have published it, so authenticate it. */
+  pointee?: Envelope;
 }
 
 /** A message that becomes deliverable. */
@@ -46,7 +48,9 @@ export type Outcome =
   | { outcome: "rejected"; reason: number }
   /** It needs the state of an inbox at exactly this place: it is fetched, and the envelope comes again with it. */
   | { outcome: "blocked"; on: "identity"; inbox: Topic; at: bigint }
-  | { outcome: "blocked"; on: "missing-state" | "unsupported" | "unresolved-pointer" }
+  | { outcome: "blocked"; on: "missing-state" | "unsupported" | "unresolved-pointer";
+      /** For a welcome's `unresolved-pointer`: the client queries this topic, and the welcome comes again with `pointee`. */
+      destination?: Topic }
   | { outcome: "retry" };
 
 /** A message to be sent, and the state that it is sent under. */

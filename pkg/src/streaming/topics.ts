@@ -74,7 +74,8 @@ export class SyncIncompleteError extends RemudaError {
 
 /** The events of {@link Topics}, by name. */
 export interface TopicsEvents extends SourceEvents<TopicsStatus> {
-  failure: CustomEvent<Failure & { grpc?: GrpcStatus }>;
+  /** `dependency` names the rows that a blocked envelope needs. `through` is 0 for a welcome pointer's destination. */
+  failure: CustomEvent<Failure & { grpc?: GrpcStatus; dependency?: { topic: Topic; through: bigint } }>;
   cancelled: CustomEvent<CancelledTopics>;
   /** Only with MLS: the backend was restored, or has deleted rows. */
   rewound: CustomEvent<RewoundTopic>;

@@ -24,6 +24,8 @@ struct Wanted {
     not_before_ms: u64,
     /// Its streamed rows were dropped, so only queries can bring them.
     is_deferred: bool,
+    /// Its next query names no other topic.
+    is_alone: bool,
 }
 
 #[derive(Debug)]
@@ -43,6 +45,8 @@ pub struct Fetches {
     halvings: u32,
     /// Whether the last query failed.
     pub is_failing: bool,
+    /// Other dependency queries in flight, which count toward the same bound.
+    pub(super) reserved: usize,
 }
 
 impl Fetches {
@@ -59,6 +63,7 @@ impl Fetches {
             in_flight: false,
             not_before_ms: 0,
             is_deferred: false,
+            is_alone: false,
         });
         wanted.through = wanted.through.max(through);
         wanted.not_before_ms = 0;
@@ -66,7 +71,7 @@ impl Fetches {
 
     /// Drops every wish. Answers to earlier questions are ignored.
     pub(super) fn restart(&mut self) {
-        *self = Self { last_id: self.last_id, ..Self::default() };
+        *self = Self { last_id: self.last_id, reserved: self.reserved, ..Self::default() };
     }
 
     /// Fetches rows that were dropped from memory, once the store has room for them.
@@ -89,7 +94,7 @@ impl Fetches {
     ) -> Option<(QueryId, Vec<u8>)> {
         // A topic that is due but cannot be asked for must not leave a wake-up time in the past.
         self.wanted.values_mut().filter(|it| it.not_before_ms <= now_ms).for_each(|it| it.not_before_ms = 0);
-        if self.in_flight.len() >= MAX_DEPENDENCY_REQUESTS || !inbox.has_room() {
+        if self.in_flight.len() + self.reserved >= MAX_DEPENDENCY_REQUESTS || !inbox.has_room() {
             return None;
         }
         let due = self.wanted.iter_mut().filter(|(topic, wanted)| {
@@ -98,8 +103,14 @@ impl Fetches {
         });
         let mut topics = Vec::new();
         for (topic, wanted) in due.take((MAX_QUERY_TOPICS >> self.halvings).max(1)) {
+            if wanted.is_alone && !topics.is_empty() {
+                continue;
+            }
             wanted.in_flight = true;
             topics.push((*topic, received.get(topic).copied().unwrap_or_default().sequence_id().get()));
+            if core::mem::take(&mut wanted.is_alone) {
+                break;
+            }
         }
         // Topics of ours are unique and in range: only their absence refuses.
         let query = OrderedQuery::new(&topics, MAX_QUERY_LIMIT >> self.halvings).ok()?;
@@ -163,6 +174,22 @@ impl Fetches {
             wanted.not_before_ms = if shrinks { 0 } else { now_ms.saturating_add(ACTIVE_DATABASE_POLL_INTERVAL_MS) };
         }
         (!shrinks).then(Vec::new)
+    }
+
+    pub(super) fn topics_of(&self, id: QueryId) -> &[Topic] {
+        self.in_flight.get(&id).map_or(&[], |query| query.topics.as_slice())
+    }
+
+    pub(super) fn in_flight(&self) -> usize {
+        self.in_flight.len()
+    }
+
+    pub(super) fn split(&mut self, id: QueryId, alone: &[Topic]) {
+        for topic in self.in_flight.remove(&id).into_iter().flat_map(|query| query.topics) {
+            let Some(wanted) = self.wanted.get_mut(&topic) else { continue };
+            wanted.in_flight = false;
+            wanted.is_alone = alone.contains(&topic);
+        }
     }
 
     /// F moved, whoever moved it: what is received is not fetched again.

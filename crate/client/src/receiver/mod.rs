@@ -190,11 +190,39 @@ impl Receiver {
 
     /// A query's answer; `None` when it failed.
     pub fn handle_page(&mut self, query: QueryId, message: Option<Bytes>, now_ms: u64) {
-        match self.fetches.handle_answer(query, message, now_ms) {
+        self.judge_page(query, message, now_ms);
+    }
+
+    /// As [`Self::handle_page`]. Also returns the reason if the answer is refused.
+    pub(crate) fn judge_page(&mut self, query: QueryId, message: Option<Bytes>, now_ms: u64) -> Option<StreamRefused> {
+        let page = self.fetches.handle_answer(query, message, now_ms);
+        let refused = page.as_ref().err().copied();
+        match page {
             Ok(QueryPage { prefixes, .. }) => self.inbox.offer(prefixes),
             Err(refused) => self.tell(ReceiverEvent::QueryRefused(refused)),
         }
         self.run(now_ms);
+        refused
+    }
+
+    /// The topics of a query in flight.
+    pub(crate) fn topics_of(&self, query: QueryId) -> Vec<Topic> {
+        self.fetches.topics_of(query).to_vec()
+    }
+
+    /// Repeats a failed query, with a separate query for each topic of `alone`.
+    pub(crate) fn split_query(&mut self, query: QueryId, alone: &[Topic], now_ms: u64) {
+        self.fetches.split(query, alone);
+        self.run(now_ms);
+    }
+
+    pub(crate) fn queries_in_flight(&self) -> usize {
+        self.fetches.in_flight()
+    }
+
+    /// Sets how many of the caller's own queries count toward the bound on queries in flight.
+    pub(crate) fn reserve_queries(&mut self, count: usize) {
+        self.fetches.reserved = count;
     }
 
     /// What became of [`Output::Receive`]: `None` when the commit failed, and everything is offered again after a while.

@@ -260,7 +260,8 @@ impl<S: TopicStore, P: Processor> TopicEngine<S, P> {
         let failures = self.checks.running.values().filter(|it| it.call == Some(call)).map(|it| it.failures).min();
         let Some(failures) = failures else { return };
         let due_at_ms = now_ms.saturating_add(self.sends.delay_ms(failures));
-        for check in self.checks.running.values_mut().filter(|check| check.call == Some(call)) {
+        for (topic, check) in self.checks.running.iter_mut().filter(|(_, check)| check.call == Some(call)) {
+            self.dependencies.handle_failure(&[*topic], &failure, now_ms);
             (check.call, check.due_at_ms, check.failures) = (None, due_at_ms, failures.saturating_add(1));
         }
         self.out.tell(TopicEvent::CallFailed(failure));

@@ -57,7 +57,7 @@ fn fix(status: &GrpcStatus) -> &'static str {
     match status.code() {
         _ if status.is_too_large() => "Send less data, or raise the size limit of the backend and its proxy.",
         GrpcCode::Unauthenticated => {
-            "Pass a valid token, or a function that fetches one, as `authorization`. Queued messages are kept."
+            "Supply a valid token through the option `authorization`, or `token` in Rust. Queued messages are kept."
         }
         GrpcCode::PermissionDenied => "Use a token that permits this call.",
         GrpcCode::Unimplemented => "Check that `endpoint` serves xmtp.backend.v1 over gRPC-Web.",

@@ -13,7 +13,9 @@
 
 mod catch_up;
 mod checks;
+mod dependencies;
 mod failure;
+mod pointers;
 mod processing;
 mod publication;
 mod sending;
@@ -38,6 +40,8 @@ use crate::receiver::{self, QueryId, Receiver, ReceiverEvent, StreamEnd, StreamI
 pub use crate::receiver::CallFailure;
 pub use catch_up::{CatchUp, ConnectionState, Processing, Summary, TopicStatus};
 use checks::Checks;
+use dependencies::Dependencies;
+use pointers::Pointers;
 use processing::Work;
 use sending::Sends;
 pub use syncs::SyncId;
@@ -119,6 +123,7 @@ enum Asked {
     Publish(Topic),
     Heads(remuda_streaming::query::NewestQuery),
     Mark(Topic, remuda_streaming::query::OrderedQuery),
+    Pointee(Topic, remuda_streaming::query::OrderedQuery),
 }
 
 /// What goes out of the engine.
@@ -178,6 +183,8 @@ pub struct TopicEngine<S, P> {
     batch: Option<Vec<OrderedPrefix>>,
     catch_up: CatchUp,
     work: Work,
+    dependencies: Dependencies,
+    pointers: Pointers,
     syncs: Syncs,
     sends: Sends,
     checks: Checks,
@@ -211,6 +218,8 @@ impl<S: TopicStore, P: Processor> TopicEngine<S, P> {
             batch: None,
             catch_up: CatchUp::default(),
             work: Work::default(),
+            dependencies: Dependencies::default(),
+            pointers: Pointers::default(),
             syncs: Syncs::default(),
             out: Outbound::default(),
             is_owner: true,
@@ -274,13 +283,17 @@ impl<S: TopicStore, P: Processor> TopicEngine<S, P> {
         match self.out.calls.remove(&call) {
             None => {}
             Some(Asked::Page(query)) => match answer {
-                Ok(page) => self.receiver.handle_page(query, Some(page), now_ms),
+                Ok(page) => self.handle_page(query, page, now_ms),
                 Err(failure) => self.handle_query_failure(query, failure, now_ms),
             },
             Some(Asked::Targets(sync, query)) => self.handle_targets(sync, query, answer, now_ms).await?,
             Some(Asked::Publish(group)) => self.handle_publication(group, answer, now_ms).await?,
             Some(Asked::Heads(query)) => self.handle_heads(call, query, answer, now_ms),
             Some(Asked::Mark(topic, query)) => self.handle_mark(call, (topic, query), answer, now_ms),
+            Some(Asked::Pointee(destination, query)) => {
+                self.handle_pointee(destination, query, answer, now_ms);
+                self.query_destinations(now_ms);
+            }
         }
         self.drain();
         Ok(())
@@ -309,15 +322,14 @@ impl<S: TopicStore, P: Processor> TopicEngine<S, P> {
     /// # Errors
     /// [`StoreError`]: the database failed. Nothing durable is lost, and the step may be repeated.
     pub async fn step(&mut self, now_ms: u64) -> Result<(), StoreError> {
-        let is_healthy =
-            self.catch_up.connection() == ConnectionState::Connected && !self.receiver.are_queries_failing();
+        let is_healthy = self.is_healthy(now_ms);
         let stepped_at_ms = core::mem::replace(&mut self.stepped_at_ms, now_ms);
         if now_ms.saturating_sub(stepped_at_ms) > SLEEP_MS {
             // Nothing was queried during the sleep, so it is no healthy time (STR-076).
-            self.work.waits.handle_time(stepped_at_ms, false);
+            self.dependencies.waits.handle_time(stepped_at_ms, false);
             self.sends.expire_heads();
         }
-        self.work.waits.handle_time(now_ms, is_healthy);
+        self.dependencies.waits.handle_time(now_ms, is_healthy);
         self.receiver.handle_time(now_ms);
         self.drain();
         if now_ms >= self.check_at_ms {
@@ -494,7 +506,8 @@ impl<S: TopicStore, P: Processor> TopicEngine<S, P> {
             }
             ReceiverEvent::Received(topic, received) => {
                 self.catch_up.handle_received(&topic, received);
-                self.work.handle_received(topic, received);
+                self.dependencies.handle_received(topic, received);
+                self.work.turns.wake(topic);
             }
             ReceiverEvent::Reconnecting(end) => {
                 self.sends.expire_heads();

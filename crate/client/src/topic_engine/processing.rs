@@ -2,12 +2,12 @@
 
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::vec::Vec;
+use core::cell::RefCell;
 
-use remuda_position::topic::dependency::{Dependency, ReferenceWaits};
+use remuda_position::topic::dependency::Dependency;
 use remuda_position::topic::limits::MAX_ATTEMPTS;
-use remuda_position::topic::place::Received;
 use remuda_position::topic::processing::{process_all, progress, Step};
-use remuda_position::topic::processor::{Block, IdentityReference, Processor};
+use remuda_position::topic::processor::{Block, Processor};
 use remuda_position::topic::recent::Recent;
 use remuda_position::topic::store::TopicStore;
 use remuda_position::topic::turns::ProcessingTurns;
@@ -16,20 +16,15 @@ use remuda_position::StoreError;
 use remuda_streaming::{SequenceId, Topic, TopicKind};
 
 use super::checks::Ticket;
+use super::dependencies::Parent;
+use super::pointers::WelcomeProcessor;
 use super::{TopicEngine, TopicEvent};
-
-/// The pause before a missing dependency is requested again, in milliseconds.
-/// The receiver drops a request after a refusal or a rewind, and when a sync of the same topic gives up.
-const REQUEST_AGAIN_MS: u64 = 5_000;
 
 /// What is being processed. Nothing of it is durable: the database says it again.
 #[derive(Debug, Default)]
 pub(super) struct Work {
     pub turns: ProcessingTurns,
-    pub waits: ReferenceWaits,
     pub blocked: BTreeMap<Topic, Block>,
-    /// When each dependency was last requested. The receiver bounds the queries in flight.
-    requested: BTreeMap<Dependency, u64>,
     /// The welcomes of each topic that this round has not attempted yet.
     rounds: BTreeMap<Topic, VecDeque<SequenceId>>,
     joined_at_ms: u64,
@@ -44,36 +39,9 @@ impl Work {
         now_ms.saturating_sub(self.joined_at_ms) < if has_more { 2_000 } else { 200 }
     }
 
-    /// Rows came: they are attempted, and who waited for them goes on.
-    pub fn handle_received(&mut self, topic: Topic, received: Received) {
-        self.turns.wake(topic);
-        self.requested.retain(|needed, _| needed.topic != topic || needed.through > received.sequence_id());
-    }
-
-    /// Restarts the waits for these topics. A refused query does not show that an identity update is absent (STR-074).
-    pub fn handle_refused(&mut self, topics: &[Topic]) {
-        for needed in self.requested.keys().filter(|needed| topics.contains(&needed.topic)) {
-            self.waits.settle(&IdentityReference { inbox: needed.topic, at: needed.through });
-        }
-    }
-
     /// Whether a welcome waits for the rows of this group.
     pub fn awaits_prefix(&self, group: &Topic) -> bool {
         self.prefixes.keys().any(|(awaited, _)| awaited == group)
-    }
-
-    /// Forgets what a topic waited for; returns what is not needed any more.
-    fn unblock(&mut self, topic: &Topic) -> Option<Dependency> {
-        let block = self.blocked.remove(topic)?;
-        if let Block::Identity(reference) = &block {
-            self.waits.settle(reference);
-        }
-        let needed = Dependency::of(&block)?;
-        let is_shared = self.blocked.values().any(|other| Dependency::of(other) == Some(needed));
-        if is_shared {
-            return None;
-        }
-        self.requested.remove(&needed).map(|_| needed)
     }
 
     /// Who waits for rows of this topic.
@@ -95,12 +63,14 @@ impl<S: TopicStore, P: Processor> TopicEngine<S, P> {
             }
         }
         if !topics.is_empty() {
-            let steps = process_all(&Recent(&self.store), &self.processor, &topics, &self.work.waits.invalid()).await;
+            let invalid = self.dependencies.waits.invalid();
+            let steps = process_all(&Recent(&self.store), &self.processor, &topics, &invalid).await;
             self.handle_steps(&topics, steps, now_ms).await?;
         }
         if let Some(topic) = welcomes {
             let steps = self.attempt_welcomes(&topic, now_ms).await;
             self.handle_steps(&[topic], steps.map(|steps| alloc::vec![steps]), now_ms).await?;
+            self.query_destinations(now_ms);
             if self.work.rounds.get(&topic).is_some_and(|round| !round.is_empty()) {
                 // Only the end of a round waits.
                 self.work.turns.wake(topic);
@@ -144,8 +114,7 @@ impl<S: TopicStore, P: Processor> TopicEngine<S, P> {
 
     /// Attempts the next welcomes of this round. One that waits hinders none behind it.
     async fn attempt_welcomes(&mut self, topic: &Topic, now_ms: u64) -> Result<Vec<Step>, StoreError> {
-        let round = self.work.rounds.entry(*topic).or_default();
-        if round.is_empty() {
+        if self.work.rounds.get(topic).is_none_or(VecDeque::is_empty) {
             let open = unresolved(&self.store, topic, SequenceId::MAX).await?;
             if self.catch_up.topics().get(topic).is_some_and(|status| status.unresolved != open.first().copied()) {
                 // This tab or another one may have joined a group.
@@ -156,12 +125,19 @@ impl<S: TopicStore, P: Processor> TopicEngine<S, P> {
                 self.work.blocked.remove(topic);
             }
             self.catch_up.handle_unresolved(topic, open.first().copied());
-            round.extend(open);
+            self.release_welcomes(topic, &open);
+            self.work.rounds.insert(*topic, open.into());
         }
+        let round = self.work.rounds.entry(*topic).or_default();
         let (Some(&first), Some(&last)) = (round.front(), round.back()) else { return Ok(alloc::vec![Step::Idle]) };
         let head = |(key, ticket): (&(Topic, SequenceId), &Ticket)| Some((*key, self.checks.head(&key.0, *ticket)?));
         let heads = self.work.prefixes.iter().filter_map(head).collect();
-        let steps = process_welcomes(&self.store, &self.processor, topic, first..=last, &heads, now_ms).await?;
+        let processor = WelcomeProcessor {
+            inner: &self.processor,
+            pointers: RefCell::new(&mut self.pointers),
+            invalid: self.dependencies.waits.invalid(),
+        };
+        let steps = process_welcomes(&self.store, &processor, topic, first..=last, &heads, now_ms).await?;
         let through = steps.last().map_or(last, |(at, _)| *at);
         round.retain(|at| *at > through);
         Ok(steps.into_iter().map(|(_, step)| step).collect())
@@ -171,10 +147,13 @@ impl<S: TopicStore, P: Processor> TopicEngine<S, P> {
         let moved = matches!(step, Step::Applied { .. } | Step::Joined { .. } | Step::Rejected { .. });
         self.catch_up.handle_step(&topic, step);
         self.out.tell(TopicEvent::CatchUp);
+        let needed = match step {
+            Step::Blocked { block, .. } => Dependency::of(block),
+            _ => None,
+        };
+        self.set_dependency(Parent::new(topic, sequence_id_of(step)), needed);
         if moved {
-            if let Some(needless) = self.work.unblock(&topic) {
-                self.receiver.give_up(&needless.topic);
-            }
+            self.work.blocked.remove(&topic);
             self.work.parents_of(&topic).into_iter().for_each(|parent| self.work.turns.wake(parent));
             self.sends.wake(&topic, now_ms);
         } else if matches!(step, Step::Idle) {
@@ -214,24 +193,23 @@ impl<S: TopicStore, P: Processor> TopicEngine<S, P> {
 
     /// Asks for what a head waits for.
     async fn need(&mut self, topic: Topic, block: Block, now_ms: u64) -> Result<(), StoreError> {
-        let before = self.work.blocked.insert(topic, block);
+        self.work.blocked.insert(topic, block);
         if let (Block::GroupPrefix { group, through }, true) = (block, self.processor.is_strict()) {
             // The anchor may not exist, so the group is fetched through its head instead.
             self.work.prefixes.entry((group, through)).or_insert_with(|| self.checks.request([group]));
             return Ok(());
         }
-        if let (Some(Block::Identity(known)), Block::Identity(reference)) = (before, block) {
-            // It was asked for, and is still absent.
-            if known == reference {
-                self.work.waits.require(reference);
-            }
-        }
-        let Some(needed) = Dependency::of(&block) else { return Ok(()) };
-        if self.work.requested.get(&needed).is_some_and(|at_ms| now_ms.saturating_sub(*at_ms) < REQUEST_AGAIN_MS) {
-            return Ok(());
-        }
-        self.work.requested.insert(needed, now_ms);
-        self.work.turns.wake(needed.topic);
-        self.fetch(&[(needed.topic, needed.through)], now_ms).await
+        self.request_dependency(block, now_ms).await
+    }
+}
+
+const fn sequence_id_of(step: &Step) -> Option<SequenceId> {
+    match step {
+        Step::Applied { sequence_id, .. }
+        | Step::Joined { sequence_id, .. }
+        | Step::Rejected { sequence_id, .. }
+        | Step::Blocked { sequence_id, .. }
+        | Step::Retry { sequence_id } => Some(*sequence_id),
+        Step::Idle | Step::Inactive => None,
     }
 }

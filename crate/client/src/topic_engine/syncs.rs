@@ -1,8 +1,9 @@
 //! Explicit syncs beside the streams: their targets are asked for, fetched at once, and measured (STR-040 to STR-044).
 
-use alloc::collections::BTreeMap;
+use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
+use remuda_position::topic::interest::interests;
 use remuda_position::topic::limits::ACTIVE_DATABASE_POLL_INTERVAL_MS;
 use remuda_position::topic::obligation::{measure_all, Obligation};
 use remuda_position::topic::processor::{Block, Processor};
@@ -62,6 +63,7 @@ impl<S: TopicStore, P: Processor> TopicEngine<S, P> {
             let ticket = self.checks.request_for_sync(topics.iter().copied());
             checks.extend(topics.iter().map(|topic| (*topic, ticket)));
         }
+        self.pointers.retry(&topics);
         let run = SyncRun::start(topics, now_ms, timeout_ms);
         self.syncs.runs.insert(id, Sync { run, ask_at_ms: 0, checks });
         self.wake();
@@ -106,9 +108,13 @@ impl<S: TopicStore, P: Processor> TopicEngine<S, P> {
     }
 
     pub(super) fn handle_query_failure(&mut self, query: QueryId, failure: CallFailure, now_ms: u64) {
+        if self.split_refused_query(query, &failure, now_ms) {
+            return;
+        }
+        let topics = self.receiver.topics_of(query);
         let Some(abandoned) = self.receiver.handle_query_failure(query, &failure, now_ms) else { return };
+        self.dependencies.handle_failure(&topics, &failure, now_ms);
         self.out.tell(TopicEvent::CallFailed(failure));
-        self.work.handle_refused(&abandoned);
         // A stream may still deliver what the query could not.
         let streamed = self.receiver.active_topics();
         for topic in abandoned.into_iter().filter(|topic| !streamed.contains(topic)) {
@@ -116,8 +122,25 @@ impl<S: TopicStore, P: Processor> TopicEngine<S, P> {
         }
     }
 
+    /// The blocked topics that a sync still waits for.
+    async fn resolving_topics(&self) -> Result<BTreeSet<Topic>, StoreError> {
+        let mut topics = BTreeSet::new();
+        if !self.is_owner {
+            // This engine ends with its sync, and the owner counts healthy time only for followed topics (STR-076).
+            topics = self.dependencies.awaiting_identities(&self.work.blocked);
+        }
+        if !topics.is_empty() {
+            for (followed, _) in interests(&self.store).await? {
+                topics.remove(&followed);
+            }
+        }
+        topics.extend(self.pointers.unanswered());
+        Ok(topics)
+    }
+
     /// Asks for targets, measures, and ends what is over.
     pub(super) async fn look_at_syncs(&mut self, now_ms: u64) -> Result<(), StoreError> {
+        let resolving = self.resolving_topics().await?;
         let mut over = Vec::new();
         for (id, sync) in &mut self.syncs.runs {
             while let Some(query) = (now_ms >= sync.ask_at_ms).then(|| sync.run.poll_newest()).flatten() {
@@ -152,7 +175,9 @@ impl<S: TopicStore, P: Processor> TopicEngine<S, P> {
                     }
                     _ => true,
                 };
-                sync.run.handle_measured(&topic, obligation, self.work.blocked.get(&topic).copied().filter(lasts));
+                let is_resolving = resolving.contains(&topic) && now_ms < sync.run.deadline_ms();
+                let block = self.work.blocked.get(&topic).copied().filter(|block| !is_resolving && lasts(block));
+                sync.run.handle_measured(&topic, obligation, block);
             }
             // Any tab may have installed them, also before the target was known (STR-041).
             for (group, is_last_look) in joined {

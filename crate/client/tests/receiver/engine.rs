@@ -9,9 +9,12 @@ use prost::Message;
 use remuda_client::receiver::{Cause, StreamEnd, SyncOutcome};
 use remuda_client::topic_engine::{CallFailure, CallId, ConnectionState, Processing, Request, TopicEngine, TopicEvent};
 use remuda_position::topic::consumer::Scope;
+use remuda_position::topic::dependency::Dependency;
 use remuda_position::topic::interest::{follow, unfollow};
 use remuda_position::topic::key::{Key, KeyRange};
-use remuda_position::topic::limits::{ReceiptLimits, ACTIVE_DATABASE_POLL_INTERVAL_MS};
+use remuda_position::topic::limits::{
+    ReceiptLimits, ACTIVE_DATABASE_POLL_INTERVAL_MS, MAX_DEPENDENCY_REQUESTS, WELCOME_RETENTION_MS,
+};
 use remuda_position::topic::memory::MemoryTopicStore;
 use remuda_position::topic::message::{found, import, MessageKind, NewMessage};
 use remuda_position::topic::processing::{install_created_group, process, rejections};
@@ -21,13 +24,13 @@ use remuda_position::topic::processor::{
 };
 use remuda_position::topic::reader::{beginning, ReplayReader};
 use remuda_position::topic::receipt::receive;
-use remuda_position::topic::sending::{enqueue, outcome, SendOutcome, SendRefusal};
+use remuda_position::topic::sending::{count_queued, enqueue, outcome, SendOutcome, SendRefusal};
 use remuda_position::topic::store::{Change, TopicStore};
 use remuda_streaming::envelope::payload_of;
 use remuda_streaming::method::Method;
 use remuda_streaming::{proto, GrpcCode, GrpcStatus, SequenceId, Topic, TopicKind};
 use remuda_testkit::builder::rows::{group, prefix, topic};
-use remuda_testkit::topics::message;
+use remuda_testkit::topics::{identity, message, place, welcome};
 use remuda_wire::preimage::keccak256;
 use remuda_wire::Bytes32;
 
@@ -36,7 +39,8 @@ use super::simulation::{config, now};
 
 /// What a payload says after its group: `r` is rejected, `i` needs the identity update at the place that follows, `x` removes us,
 /// `j` joins the group whose number follows. Everything else is a message, and a second copy of one is rejected.
-/// `I` is like `i`, with another inbox.
+/// `I` is like `i`, with another inbox. `N` needs the inbox whose number is that place, and as a welcome joins that group.
+/// `>` points to the welcome topic whose number follows, and `?` is unsupported.
 #[derive(Clone, Copy, Debug)]
 struct Letters;
 
@@ -55,6 +59,18 @@ impl Processor for Letters {
             [b'j', number, ..] => {
                 let (group, anchor) = (group(*number), JoinAnchor::InitialState);
                 return Outcome::Joined(Join { group, anchor, epoch: 1, state, messages: Vec::new() });
+            }
+            [b'?'] => return Outcome::Blocked(Block::Unsupported),
+            [b'>', _] => return Outcome::Blocked(Block::UnresolvedPointer),
+            [b'N', number] => {
+                let reference = IdentityReference { inbox: identity(*number), at: place((*number).into()) };
+                if attempt.identity(&reference).is_none() {
+                    return Outcome::Blocked(Block::Identity(reference));
+                }
+                if attempt.topic.kind() == TopicKind::Welcome {
+                    let anchor = JoinAnchor::InitialState;
+                    return Outcome::Joined(Join { group: group(*number), anchor, epoch: 1, state, messages: vec![] });
+                }
             }
             [letter @ (b'i' | b'I'), at, ..] => {
                 let inbox = topic(TopicKind::Identity, if *letter == b'i' { 9 } else { 7 });
@@ -83,6 +99,14 @@ impl Processor for Letters {
         applied(state, false, vec![message])
     }
 
+    fn destination(&self, pointer: &Attempt<'_>) -> Option<Topic> {
+        Some(topic(TopicKind::Welcome, *pointer.payload()?.last()?))
+    }
+
+    fn process_pointee(&self, _pointer: &Attempt<'_>, pointee: &Attempt<'_>) -> Outcome {
+        self.process(pointee)
+    }
+
     fn prepare(&self, preparation: &Preparation<'_>) -> Result<Prepared, PrepareRefused> {
         if preparation.content == b"never" {
             return Err(PrepareRefused);
@@ -105,6 +129,8 @@ struct World {
     are_queries_down: bool,
     /// Queries that name this topic are refused.
     denied: Option<Topic>,
+    queries: usize,
+    most_calls_in_flight: usize,
     /// Of the engine, over all lives.
     steps: usize,
     faults: VecDeque<u8>,
@@ -130,6 +156,8 @@ impl World {
             calls: VecDeque::new(),
             are_queries_down: false,
             denied: None,
+            queries: 0,
+            most_calls_in_flight: 0,
             events: Vec::new(),
             now_ms: 0,
             lives: 0,
@@ -160,6 +188,7 @@ impl World {
                     Request::Call { call, method, message } => self.calls.push_back((call, method, message)),
                 }
             }
+            self.most_calls_in_flight = self.most_calls_in_flight.max(self.calls.len());
             while let Some(event) = self.engine.poll_event() {
                 self.events.push(event);
             }
@@ -203,6 +232,7 @@ impl World {
 
     fn answer(&mut self, method: Method, message: &[u8]) -> Result<remuda_streaming::Bytes, CallFailure> {
         let is_named = |topic: Topic| message.windows(topic.as_bytes().len()).any(|bytes| bytes == topic.as_bytes());
+        self.queries += usize::from(method == Method::Query);
         match method {
             Method::Query if self.denied.is_some_and(is_named) => {
                 Err(CallFailure::Status(GrpcStatus::new(GrpcCode::PermissionDenied, String::new())))
@@ -232,6 +262,23 @@ impl World {
     fn of(&self, number: u8) -> Vec<String> {
         let ours = self.delivered().into_iter().filter(|(of, _)| *of == group(number));
         ours.map(|(_, content)| String::from_utf8_lossy(&content).into_owned()).collect()
+    }
+
+    /// Syncs an unfollowed topic in a tab that does not hold the streams.
+    fn sync_without_streams(&mut self, topic: Topic) {
+        now(unfollow(&self.store, &[topic])).expect("a store");
+        self.engine = TopicEngine::for_syncs(Rc::clone(&self.store), Letters, config(1), self.now_ms);
+        self.engine.sync([topic], None, self.now_ms);
+    }
+
+    fn rejected(&self, topic: Topic) -> Vec<RejectionReason> {
+        now(rejections(&self.store, &topic)).expect("a store").into_iter().map(|(_, reason)| reason).collect()
+    }
+
+    /// Each failed dependency, and whether its failure is retryable.
+    fn failed_dependencies(&mut self) -> Vec<(Dependency, bool)> {
+        let failures = std::iter::from_fn(|| self.engine.poll_dependency_failure());
+        failures.map(|(dependency, failure)| (dependency, failure.is_retryable())).collect()
     }
 
     fn sync_outcome(&mut self) -> SyncOutcome {
@@ -810,4 +857,191 @@ fn a_tab_without_streams_reports_an_absent_identity_and_the_leader_rejects_it() 
     world.engine = leader;
     world.advance(35_000);
     assert_eq!(now(rejections(&world.store, &group(1))).expect("a store")[0].1, RejectionReason::InvalidReference);
+}
+
+/// STR-075. The last two dependencies share a query.
+#[test]
+fn a_refused_dependency_is_named_and_its_nine_siblings_proceed() {
+    for denied in [1, 9, 10] {
+        let mut world = World::new(&[1, 2, 3, 4, 5, 6, 7, 8, 9, 10]);
+        world.denied = Some(identity(denied));
+        (1..=10).for_each(|number| world.backend.publish(identity(number), b"update", 0, 0));
+        (1..=10).for_each(|number| world.backend.publish(group(number), &payload(number, &[b'N', number]), 0, 0));
+        world.advance(1_000);
+        let failed = Dependency { topic: identity(denied), through: place(denied.into()) };
+        assert_eq!(world.failed_dependencies(), [(failed, false)]);
+        assert_eq!(world.delivered().len(), 9);
+        assert_eq!(world.most_calls_in_flight, MAX_DEPENDENCY_REQUESTS);
+    }
+}
+
+/// STR-075.
+#[test]
+fn an_unreachable_dependency_is_named_as_retryable() {
+    let mut world = World::new(&[1]);
+    world.are_queries_down = true;
+    world.backend.publish(group(1), &payload(1, b"N\x01"), 5, 0);
+    world.advance(1_000);
+    assert_eq!(world.failed_dependencies(), [(Dependency { topic: identity(1), through: place(1) }, true)]);
+    world.advance(1_000);
+    assert!(world.failed_dependencies().is_empty(), "not every retry is reported");
+}
+
+/// STR-076. The engine of such a sync ends with it, so the sync must outlast the wait.
+#[test]
+fn one_sync_without_a_stream_rejects_an_absent_identity_after_its_wait() {
+    for has_later_update in [false, true] {
+        let mut world = World::new(&[1]);
+        if has_later_update {
+            world.backend.publish(identity(1), b"update", 2, 0);
+        }
+        world.backend.publish(group(1), &payload(1, b"N\x01"), 5, 0);
+        world.sync_without_streams(group(1));
+        world.advance(29_000);
+        assert!(world.rejected(group(1)).is_empty());
+        world.advance(8_000);
+        assert_eq!(world.sync_outcome(), SyncOutcome::Complete);
+        assert_eq!(world.rejected(group(1)), [RejectionReason::InvalidReference]);
+        assert_eq!(world.backend.opened, 0);
+        world.queries = 0;
+        world.advance(6_000);
+        assert_eq!(world.queries, 0);
+    }
+}
+
+/// STR-076. Queries fail for 25 seconds, and then hang for 25 seconds.
+#[test]
+fn an_outage_does_not_count_without_a_stream() {
+    let mut world = World::new(&[1]);
+    world.backend.publish(group(1), &payload(1, b"N\x01"), 5, 0);
+    now(unfollow(&world.store, &[group(1)])).expect("a store");
+    world.engine.sync([group(1)], None, 0);
+    world.advance(6_000);
+    world.are_queries_down = true;
+    world.advance(25_000);
+    world.are_queries_down = false;
+    world.advance(1_000);
+    for _ in 0..100 {
+        world.now_ms += 250;
+        world.work();
+    }
+    world.advance(20_000);
+    assert!(world.rejected(group(1)).is_empty());
+    world.advance(5_000);
+    assert_eq!(world.rejected(group(1)), [RejectionReason::InvalidReference]);
+    assert_eq!(world.backend.opened, 0);
+}
+
+#[test]
+fn a_sync_without_a_stream_does_not_wait_for_a_refused_identity() {
+    let mut world = World::new(&[1]);
+    world.denied = Some(identity(2));
+    world.backend.publish(group(1), &payload(1, b"N\x02"), 5, 0);
+    world.sync_without_streams(group(1));
+    world.advance(1_000);
+    let SyncOutcome::Incomplete(left) = world.sync_outcome() else { panic!("the group is blocked") };
+    assert!(matches!(left[0].cause, Cause::Blocked(Block::Identity(_))));
+}
+
+/// STR-074, STR-076.
+#[test]
+fn a_blocked_identity_rejects_no_message() {
+    let mut world = World::new(&[1]);
+    world.backend.publish(identity(1), b"?", 0, 0);
+    world.backend.publish(group(1), &payload(1, b"N\x01"), 0, 0);
+    world.advance(60_000);
+    assert_eq!(world.engine.catch_up().summary().blocked, 1);
+    assert!(world.rejected(group(1)).is_empty());
+}
+
+/// STR-076. One update exists, two are absent, and one would come after its welcome.
+#[test]
+fn each_welcome_gets_its_identity_or_is_rejected() {
+    let mut world = World::new(&[]);
+    world.backend.publish(identity(1), b"update", 0, 0);
+    for number in [1, 2, 3, 99] {
+        world.backend.publish(welcome(), &[b'N', number], 5, 0);
+    }
+    now(follow(&world.store, &[welcome()])).expect("a store");
+    world.advance(29_000);
+    assert!(world.engine.catch_up().topics().contains_key(&group(1)));
+    assert_eq!(world.rejected(welcome()), [RejectionReason::InvalidReference]);
+    world.advance(3_000);
+    assert_eq!(world.rejected(welcome()), [RejectionReason::InvalidReference; 3]);
+}
+
+/// STR-081.
+#[test]
+fn a_sync_resolves_pointers_and_the_processor_judges_each_pointee() {
+    let mut world = World::new(&[]);
+    world.backend.publish(group(3), &payload(3, b"hello"), 0, 0);
+    for number in 1..=20 {
+        let letter = if number == 3 { b'j' } else { b'r' };
+        world.backend.publish(topic(TopicKind::Welcome, number), &[letter, number], 0, 0);
+        world.backend.publish(welcome(), &[b'>', number], 0, 0);
+    }
+    world.sync_without_streams(welcome());
+    world.advance(2_000);
+    assert_eq!(world.sync_outcome(), SyncOutcome::Complete);
+    assert_eq!(world.of(3), ["hello"]);
+    assert_eq!(world.rejected(welcome()), [RejectionReason::Validation(1); 19]);
+    assert!(world.most_calls_in_flight <= MAX_DEPENDENCY_REQUESTS);
+}
+
+/// STR-075, STR-081.
+#[test]
+fn an_empty_or_refused_destination_is_queried_again() {
+    let mut world = World::new(&[]);
+    let destination = topic(TopicKind::Welcome, 3);
+    world.denied = Some(destination);
+    world.backend.publish(welcome(), b">\x03", 0, 0);
+    now(follow(&world.store, &[welcome()])).expect("a store");
+    world.advance(1_000);
+    assert_eq!(world.failed_dependencies(), [(Dependency { topic: destination, through: place(0) }, false)]);
+    world.denied = None;
+    world.engine.sync([welcome()], None, world.now_ms);
+    world.advance(1_000);
+    let SyncOutcome::Incomplete(left) = world.sync_outcome() else { panic!("the destination is empty") };
+    assert_eq!(left[0].cause, Cause::Blocked(Block::UnresolvedPointer));
+    world.advance(40_000);
+    assert!((5..10).contains(&world.queries), "{} queries", world.queries);
+
+    world.backend.publish(destination, b"j\x03", 0, world.now_ms);
+    world.engine.sync([welcome()], None, world.now_ms);
+    world.advance(2_000);
+    assert_eq!(world.sync_outcome(), SyncOutcome::Complete, "a sync ends the pause");
+    assert!(world.engine.catch_up().topics().contains_key(&group(3)));
+}
+
+/// STR-081.
+#[test]
+fn a_destination_is_queried_until_a_deadline_that_no_restart_extends() {
+    let mut world = World::new(&[]);
+    world.backend.publish(welcome(), b">\x03", 0, 0);
+    world.backend.publish(welcome(), b">\x04", 0, 0);
+    now(follow(&world.store, &[welcome()])).expect("a store");
+    world.advance(1_000);
+    world.now_ms = WELCOME_RETENTION_MS - 10_000;
+    world.kill();
+    world.advance(2_000);
+    world.backend.publish(topic(TopicKind::Welcome, 4), b"j\x04", 0, world.now_ms);
+    world.advance(7_000);
+    assert!(world.engine.catch_up().topics().contains_key(&group(4)));
+    assert!(world.rejected(welcome()).is_empty());
+    world.advance(2_000);
+    assert_eq!(world.rejected(welcome()), [RejectionReason::Expired]);
+    world.queries = 0;
+    world.advance(61_000);
+    assert_eq!(world.queries, 0);
+}
+
+#[test]
+fn the_sends_of_all_groups_count_as_queued_until_they_are_confirmed() {
+    let mut world = World::new(&[1, 2]);
+    for (number, text) in [(1, b"one"), (1, b"two"), (2, b"one")] {
+        now(enqueue(&world.store, &group(number), text)).expect("a store");
+    }
+    assert_eq!(now(count_queued(&world.store)), Ok(3));
+    world.advance(5_000);
+    assert_eq!(now(count_queued(&world.store)), Ok(0));
 }

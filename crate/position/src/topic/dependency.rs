@@ -12,7 +12,7 @@ use super::processor::{Block, IdentityReference};
 pub struct Dependency {
     /// Whose rows.
     pub topic: Topic,
-    /// Through which place.
+    /// Through which place. It is 0 for a welcome pointer's destination, whose first row is needed.
     pub through: SequenceId,
 }
 

@@ -21,7 +21,7 @@
 //! | [`interest`] | STR-022, STR-085: what the database follows |
 //! | [`obligation`] | STR-013, STR-043: when a fixed target is reached |
 //! | [`limits`] | STR-066, STR-079: the internal limits and timers |
-//! | [`store`], [`memory`], [`suite`] | what a disk does: ordered rows, snapshots, compare and write |
+//! | [`store`], [`memory`], `suite` | what a disk does: ordered rows, snapshots, compare and write |
 //!
 //! Every commit compares what it was planned from and writes everything or nothing. Whoever was overtaken plans again from
 //! what is there: several tabs and workers may do this at once (STR-070).

@@ -237,31 +237,17 @@ async fn attempt(
         true => own_attempt(transaction, store, topic, &pending.envelope).await?,
         false => None,
     };
-    let mut identities = Vec::new();
-    let outcome = loop {
-        let attempt = Attempt {
-            topic: *topic,
-            sequence_id,
-            envelope: &pending.envelope,
-            message_hash: &pending.message_hash.0,
-            // What the envelope before it left, if that is of this commit too.
-            state: transaction.get(&Key::state(topic)).or(before.state.as_deref()),
-            identities: &identities,
-            own: own.as_ref().map(OwnAttempt::staged),
-        };
-        match processor.process(&attempt) {
-            Outcome::Blocked(Block::Identity(reference)) => {
-                if reference.at >= sequence_id || invalid.contains(&reference) {
-                    break Outcome::Rejected(RejectionReason::InvalidReference);
-                }
-                match snapshot(transaction, store, &reference).await? {
-                    Some(state) if identities.len() < MAX_IDENTITY_REFERENCES => identities.push((reference, state)),
-                    _ => break Outcome::Blocked(Block::Identity(reference)),
-                }
-            }
-            outcome => break outcome,
-        }
+    let attempt = Attempt {
+        topic: *topic,
+        sequence_id,
+        envelope: &pending.envelope,
+        message_hash: &pending.message_hash.0,
+        // What the envelope before it left, if that is of this commit too.
+        state: transaction.get(&Key::state(topic)).or(before.state.as_deref()),
+        identities: &[],
+        own: own.as_ref().map(OwnAttempt::staged),
     };
+    let outcome = process_with_identities(transaction, store, processor, attempt, invalid).await?;
     let mut row = transaction.topic(topic)?;
     let is_interim = matches!(outcome, Outcome::Interim(_));
     if let Outcome::RejectedWithState(_, state) = &outcome {
@@ -292,6 +278,28 @@ async fn attempt(
         Outcome::Blocked(block) => Ok(Step::Blocked { sequence_id, block }.into()),
         // A join is no answer to anything but a welcome.
         Outcome::Retry | Outcome::Joined(_) => Ok(Step::Retry { sequence_id }.into()),
+    }
+}
+
+/// Calls the processor, and calls it again with each stored identity state that it asks for (STR-076).
+pub(super) async fn process_with_identities(
+    transaction: &Transaction,
+    store: &impl TopicStore,
+    processor: &impl Processor,
+    attempt: Attempt<'_>,
+    invalid: &BTreeSet<IdentityReference>,
+) -> Result<Outcome, StoreError> {
+    let mut identities = Vec::new();
+    loop {
+        let outcome = processor.process(&Attempt { identities: &identities, ..attempt });
+        let Outcome::Blocked(Block::Identity(reference)) = outcome else { return Ok(outcome) };
+        if reference.at >= attempt.sequence_id || invalid.contains(&reference) {
+            return Ok(Outcome::Rejected(RejectionReason::InvalidReference));
+        }
+        match snapshot(transaction, store, &reference).await? {
+            Some(state) if identities.len() < MAX_IDENTITY_REFERENCES => identities.push((reference, state)),
+            _ => return Ok(outcome),
+        }
     }
 }
 

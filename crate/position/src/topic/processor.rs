@@ -121,7 +121,7 @@ pub enum Block {
     MissingState,
     /// It is of a version that is not supported here.
     Unsupported,
-    /// A welcome pointer whose destination has nothing yet (STR-081).
+    /// A welcome pointer whose destination has nothing yet (STR-081). [`Processor::destination`] names that topic.
     UnresolvedPointer,
 }
 
@@ -221,6 +221,20 @@ pub trait Processor {
     fn rejoin(&self, _join: &Join, _stored: &[u8]) -> Option<Result<Vec<u8>, RejectionReason>> {
         None
     }
+
+    /// The topic that a welcome pointer points to. It is called directly after `process` returns [`Block::UnresolvedPointer`].
+    ///
+    /// The client queries that topic until it has an envelope or the welcome expires (STR-081). `None` queries nothing.
+    fn destination(&self, _pointer: &Attempt<'_>) -> Option<Topic> {
+        None
+    }
+
+    /// Judges a welcome pointer together with the first envelope of its destination. The outcome is the pointer's.
+    ///
+    /// Anyone may have published `pointee`, so authenticate it. Reject a pointee that is another pointer.
+    fn process_pointee(&self, _pointer: &Attempt<'_>, _pointee: &Attempt<'_>) -> Outcome {
+        Outcome::Blocked(Block::Unsupported)
+    }
 }
 
 impl Processor for Rc<dyn Processor> {
@@ -242,5 +256,13 @@ impl Processor for Rc<dyn Processor> {
 
     fn rejoin(&self, join: &Join, stored: &[u8]) -> Option<Result<Vec<u8>, RejectionReason>> {
         self.as_ref().rejoin(join, stored)
+    }
+
+    fn destination(&self, pointer: &Attempt<'_>) -> Option<Topic> {
+        self.as_ref().destination(pointer)
+    }
+
+    fn process_pointee(&self, pointer: &Attempt<'_>, pointee: &Attempt<'_>) -> Outcome {
+        self.as_ref().process_pointee(pointer, pointee)
     }
 }

@@ -207,6 +207,19 @@ pub async fn open_sends(store: &impl TopicStore) -> Result<Vec<Topic>, StoreErro
     Ok(open)
 }
 
+/// Counts the queued sends of all groups. It reads no encrypted row, so a cancelled send counts until the queue passes it.
+///
+/// # Errors
+/// [`StoreError`].
+pub async fn count_queued(store: &impl TopicStore) -> Result<usize, StoreError> {
+    let mut count = 0_u64;
+    for (_, value) in store.read(&[KeyRange::all_sending()]).await?.into_iter().flatten() {
+        let sending: SendingRow = decode(&value)?;
+        count = count.saturating_add(sending.next.saturating_sub(sending.first));
+    }
+    usize::try_from(count).map_err(|_| StoreError::Corrupt)
+}
+
 /// The first open send of a group, prepared under the state that the group has now where it was not yet (STR-110).
 ///
 /// # Errors

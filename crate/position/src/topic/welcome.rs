@@ -1,6 +1,6 @@
 //! Welcomes: independent of each other, and joins that never rewind a group (STR-080 to STR-086, STR-115).
 
-use alloc::collections::BTreeMap;
+use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use core::ops::RangeInclusive;
 
@@ -12,7 +12,7 @@ use super::interest::mark_changed;
 use super::key::{Key, KeyRange};
 use super::limits::{MAX_ADMISSION, WELCOME_RETENTION_MS};
 use super::message::{load_numbers, number_messages, NewMessage};
-use super::processing::Step;
+use super::processing::{process_with_identities, Step};
 use super::processor::{Attempt, Block, Join, JoinAnchor, Outcome, Processor, RejectionReason};
 use super::rewind::record_rewind;
 use super::row::{decode, PendingRow, Phase, RejectedRow, TopicRow};
@@ -129,7 +129,7 @@ async fn attempt(
     for (key, value) in transaction.load(store, &keys, &[range]).await?.into_iter().flatten() {
         let sequence_id = SequenceId::of_row(key.last_number().unwrap_or_default()).map_err(|_| StoreError::Corrupt)?;
         let pending: PendingRow = decode(&value)?;
-        let outcome = processor.process(&Attempt {
+        let attempt = Attempt {
             topic: *topic,
             sequence_id,
             envelope: &pending.envelope,
@@ -137,7 +137,8 @@ async fn attempt(
             state: transaction.get(&Key::state(topic)),
             identities: &[],
             own: None,
-        });
+        };
+        let outcome = process_with_identities(&transaction, store, processor, attempt, &BTreeSet::new()).await?;
         judged.push((Welcome { topic, sequence_id, key, pending, heads }, outcome));
     }
     // Two reads serve all the joins.

@@ -2,6 +2,7 @@
 
 use futures_channel::mpsc::{unbounded, UnboundedReceiver};
 use futures_util::StreamExt;
+use remuda_position::topic::sending::count_queued;
 use remuda_position::StoreError;
 use remuda_web::IdbStore;
 use remuda_wire::Remedy;
@@ -39,13 +40,17 @@ impl Remuda {
         }
     }
 
-    /// Counts the appends that [`Self::sign_out`] would delete. Failed ones are included.
+    /// Counts the appends and the queued sends of topics that [`Self::sign_out`] would delete.
+    ///
+    /// Failed appends count, but refused sends do not. A cancelled send counts until its group's queue passes it.
     ///
     /// # Errors
     /// A `store/…`.
     pub async fn count_unsent(&self) -> Result<usize, Failure> {
         if let Storage::Durable { database, user, .. } = self.storage() {
-            return Ok(IdbStore::unsent_lanes(database, user).await?.len());
+            let appends = IdbStore::unsent_lanes(database, user).await?.len();
+            let topics = IdbStore::open_sources(database, Some(user)).await?;
+            return Ok(appends + count_queued(&topics).await?);
         }
         let client = self.client();
         Ok(super::succession::unsent(client, &client.outbox()?).await?.len())

@@ -5,7 +5,7 @@ use std::rc::Rc;
 
 use futures_channel::oneshot;
 use futures_util::lock::Mutex;
-use remuda_client::topic_engine::TopicEvent;
+use remuda_client::topic_engine::{CallFailure, TopicEvent};
 use remuda_position::topic::message::found;
 use remuda_position::StoreError;
 use remuda_session::ApiMisuse;
@@ -20,11 +20,12 @@ use super::consumer::Lease;
 use super::events::Listeners;
 use super::grpc::GrpcBackend;
 use super::store::{self, Store};
-use super::{ConnectionState, Event, Processor, TopicsStatus};
+use super::{ConnectionState, Dependency, Event, Processor, TopicsStatus};
 use crate::{closed, random, Failure};
 
 type Driver = TopicsDriver<Store, Rc<dyn Processor>>;
 type Observer = Box<dyn Fn(&Topics, &TopicEvent)>;
+type DependencyObserver = Box<dyn Fn(&Topics, Dependency, &CallFailure)>;
 
 /// The arguments of [`Topics::from_parts`].
 pub struct Parts {
@@ -38,6 +39,8 @@ pub struct Parts {
     pub processor: Rc<dyn Processor>,
     /// Receives each event of the engine.
     pub observer: Observer,
+    /// Receives each dependency whose query failed.
+    pub dependency_observer: DependencyObserver,
 }
 
 /// One user's topics on one backend. They close when the last clone and the last stream of messages are dropped.
@@ -63,6 +66,7 @@ pub(super) struct Shared {
     pub last_send: Cell<Option<oneshot::Receiver<()>>>,
     pub is_running: Cell<bool>,
     observer: Observer,
+    dependency_observer: DependencyObserver,
     connection: RefCell<Connection>,
     /// The backend's latest permanent refusal of the subscription.
     refusal: RefCell<Option<Failure>>,
@@ -117,6 +121,7 @@ impl Topics {
             last_send: Cell::default(),
             is_running: Cell::default(),
             observer: parts.observer,
+            dependency_observer: parts.dependency_observer,
             refusal: RefCell::default(),
             ended: RefCell::default(),
         };
@@ -150,9 +155,16 @@ impl Topics {
     pub async fn run(&self) -> Result<(), Failure> {
         let driver = self.shared.connection.borrow_mut().driver.take().ok_or(ApiMisuse::AlreadyStarted)?;
         self.shared.is_running.set(true);
-        let outcome = driver.run(|event| self.observe(event)).await;
+        let outcome = self.observe_dependencies(driver).run(|event| self.observe(event)).await;
         self.shared.is_running.set(false);
         outcome
+    }
+
+    pub(super) fn observe_dependencies(&self, driver: Driver) -> Driver {
+        let topics = self.clone();
+        driver.on_dependency_failure(move |dependency, failure| {
+            (topics.shared.dependency_observer)(&topics, dependency, failure);
+        })
     }
 
     pub(super) fn observe(&self, event: &TopicEvent) {

@@ -9,12 +9,12 @@ use futures_util::future::select;
 use futures_util::stream::{self, LocalBoxStream};
 use futures_util::StreamExt;
 use remuda_client::receiver::StreamEnd;
-use remuda_client::topic_engine::TopicEvent;
+use remuda_client::topic_engine::{CallFailure, TopicEvent};
 use remuda_position::topic::limits::ACTIVE_DATABASE_POLL_INTERVAL_MS;
 use remuda_streaming::GrpcCode;
 use remuda_web::clock::{now_ms, sleep_until};
 
-use super::{Delivery, Topics, TopicsStatus};
+use super::{Delivery, Dependency, Topics, TopicsStatus};
 use crate::Failure;
 
 /// An item of [`Topics::events`].
@@ -25,6 +25,8 @@ pub enum Event {
     Status(TopicsStatus),
     /// A request, the token or the storage failed. The client repeats whatever can still succeed.
     Failure(Failure),
+    /// The query for a blocked envelope's dependency failed. The envelope stays blocked, and the query is repeated.
+    DependencyFailed(Dependency, Failure),
 }
 
 #[derive(Default)]
@@ -80,6 +82,10 @@ impl Topics {
                 }
             }
         }
+    }
+
+    pub(super) fn notify_dependency(&self, dependency: Dependency, failure: &CallFailure) {
+        self.shared.listeners.emit(&Event::DependencyFailed(dependency, failure.into()));
     }
 
     /// Repeats `check` until it finds a value or the topics end. The poll finds other tabs' writes (STR-078).

@@ -45,6 +45,7 @@ pub use remuda_client::receiver::{Cause, Unfinished};
 pub use remuda_client::topic_engine::{CatchUp, ConnectionState, Processing, Summary, TopicStatus};
 pub use remuda_position::retention::{Retention, Usage};
 pub use remuda_position::topic::consumer::{Delivery, DeliveryCursor, Scope};
+pub use remuda_position::topic::dependency::Dependency;
 pub use remuda_position::topic::message::{Message, MessageKind, NewMessage};
 pub use remuda_position::topic::obligation::Obligation;
 pub use remuda_position::topic::outbox::{Stage, Unsent};

@@ -62,6 +62,7 @@ impl Topics {
             backend,
             processor: Rc::new(processor),
             observer: Box::new(Self::notify),
+            dependency_observer: Box::new(Self::notify_dependency),
         };
         let topics = Self::new(parts, listeners, consumer_lock).await?;
         #[cfg(feature = "access")]

@@ -124,6 +124,6 @@ impl Topics {
         let driver =
             TopicsDriver::for_syncs(Rc::clone(&shared.store), Rc::clone(&shared.processor), Rc::clone(&shared.backend));
         driver.commands().send(command);
-        driver.run_until(outcome, |event| self.observe(event)).await
+        self.observe_dependencies(driver).run_until(outcome, |event| self.observe(event)).await
     }
 }

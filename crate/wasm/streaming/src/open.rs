@@ -17,12 +17,16 @@ pub async fn parts(options: &JsValue) -> Result<Parts, JsValue> {
     let backend = backend(options)?;
     let processor = Rc::new(JsProcessor::new(options)?);
     let on_event = function(options, "onEvent")?;
+    let on_failure = on_event.clone();
     Ok(Parts {
         rows: store(options).await?,
         storage_key: storage_key(options).await?,
         backend,
         processor,
         observer: Box::new(move |topics, event| tell(&on_event, &to_js::event(topics, event))),
+        dependency_observer: Box::new(move |_, dependency, failure| {
+            tell(&on_failure, &to_js::dependency_event(dependency, failure));
+        }),
     })
 }
 

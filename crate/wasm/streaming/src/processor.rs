@@ -1,5 +1,7 @@
 //! The application's own functions as a processor: called inside the attempt, in the worker, and answered at once.
 
+use std::cell::Cell;
+
 use js_sys::{Array, Function};
 use remuda_client::Failure;
 use remuda_position::topic::processor::{
@@ -7,9 +9,9 @@ use remuda_position::topic::processor::{
     Processor, RejectionReason,
 };
 use remuda_position::topic::sending::MAX_FOLLOW_UP;
-use remuda_streaming::SequenceId;
+use remuda_streaming::{SequenceId, Topic};
 use remuda_wasm_js::object::{Builder, ToJs};
-use remuda_wasm_js::options::{bytes, flag, function, member, optional, text, unsigned};
+use remuda_wasm_js::options::{bytes, flag, function, member, optional, optional_text, text, unsigned};
 use remuda_wasm_js::source::{failure_event, tell};
 use remuda_wasm_js::thrown::bad_argument;
 use remuda_wire::{Bytes32, Remedy};
@@ -26,6 +28,8 @@ pub struct JsProcessor {
     /// `holds` and `rejoin` of a strict processor.
     strict: Option<(Function, Function)>,
     on_event: Function,
+    /// The `destination` of the latest unresolved pointer.
+    destination: Cell<Option<Topic>>,
 }
 
 impl JsProcessor {
@@ -35,7 +39,13 @@ impl JsProcessor {
         let strict = optional(options, "strict")
             .map(|strict| Ok::<_, JsValue>((function(&strict, "holds")?, function(&strict, "rejoin")?)))
             .transpose()?;
-        Ok(Self { process: function(options, "process")?, prepare, strict, on_event: function(options, "onEvent")? })
+        Ok(Self {
+            process: function(options, "process")?,
+            prepare,
+            strict,
+            on_event: function(options, "onEvent")?,
+            destination: Cell::new(None),
+        })
     }
 
     /// What it threw, or answered that is no answer: the envelope waits, and somebody is told.
@@ -48,33 +58,35 @@ impl JsProcessor {
         let failure = Failure { code, remedy: Remedy::Retry, rule: "STR-074".to_owned(), meaning };
         tell(&self.on_event, &failure_event(&failure));
     }
-}
 
-impl Processor for JsProcessor {
-    fn process(&self, attempt: &Attempt<'_>) -> Outcome {
-        let identity = |(reference, state): &(IdentityReference, Vec<u8>)| {
-            Builder::new()
-                .with("inbox", &hexadecimal(&reference.inbox))
-                .with("at", &reference.at.get())
-                .with("state", state.as_slice())
-                .build()
-        };
-        let asked = Builder::new()
-            .with("topic", &hexadecimal(&attempt.topic))
-            .with("kind", attempt.topic.kind().name())
-            .with("sequenceId", &attempt.sequence_id.get())
-            .with_value("payload", &attempt.payload().map_or(JsValue::NULL, |payload| payload.to_js()))
-            .with("envelope", attempt.envelope)
-            .with("messageHash", &Bytes32(*attempt.message_hash))
-            .with_value("state", &attempt.state.map_or(JsValue::NULL, ToJs::to_js))
-            .with_value("own", &attempt.own.map_or(JsValue::NULL, ToJs::to_js))
-            .with_value("identities", &attempt.identities.iter().map(identity).collect::<Array>())
-            .build();
-        let answered = self.process.call1(&JsValue::UNDEFINED, &asked).and_then(|answer| outcome(&answer, attempt));
+    fn call_process(&self, envelope: Builder, attempt: &Attempt<'_>) -> Outcome {
+        let answered = self.process.call1(&JsValue::UNDEFINED, &envelope.build()).and_then(|answer| {
+            let outcome = outcome(&answer, attempt)?;
+            if matches!(outcome, Outcome::Blocked(Block::UnresolvedPointer)) {
+                let destination = optional_text(&answer, "destination")?;
+                self.destination.set(destination.as_deref().map(topic).transpose()?);
+            }
+            Ok(outcome)
+        });
         answered.unwrap_or_else(|thrown| {
             self.failed(&thrown);
             Outcome::Retry
         })
+    }
+}
+
+impl Processor for JsProcessor {
+    fn process(&self, attempt: &Attempt<'_>) -> Outcome {
+        self.call_process(to_envelope(attempt), attempt)
+    }
+
+    fn destination(&self, _pointer: &Attempt<'_>) -> Option<Topic> {
+        self.destination.take()
+    }
+
+    fn process_pointee(&self, pointer: &Attempt<'_>, pointee: &Attempt<'_>) -> Outcome {
+        let envelope = to_envelope(pointer).with_value("pointee", &to_envelope(pointee).build());
+        self.call_process(envelope, pointer)
     }
 
     fn prepare(&self, preparation: &Preparation<'_>) -> Result<Prepared, PrepareRefused> {
@@ -107,6 +119,26 @@ impl Processor for JsProcessor {
             None => Ok(js_sys::Uint8Array::new(&answer).to_vec()),
         })
     }
+}
+
+fn to_envelope(attempt: &Attempt<'_>) -> Builder {
+    let identity = |(reference, state): &(IdentityReference, Vec<u8>)| {
+        Builder::new()
+            .with("inbox", &hexadecimal(&reference.inbox))
+            .with("at", &reference.at.get())
+            .with("state", state.as_slice())
+            .build()
+    };
+    Builder::new()
+        .with("topic", &hexadecimal(&attempt.topic))
+        .with("kind", attempt.topic.kind().name())
+        .with("sequenceId", &attempt.sequence_id.get())
+        .with_value("payload", &attempt.payload().map_or(JsValue::NULL, |payload| payload.to_js()))
+        .with("envelope", attempt.envelope)
+        .with("messageHash", &Bytes32(*attempt.message_hash))
+        .with_value("state", &attempt.state.map_or(JsValue::NULL, ToJs::to_js))
+        .with_value("own", &attempt.own.map_or(JsValue::NULL, ToJs::to_js))
+        .with_value("identities", &attempt.identities.iter().map(identity).collect::<Array>())
 }
 
 fn to_preparation(preparation: &Preparation<'_>) -> JsValue {

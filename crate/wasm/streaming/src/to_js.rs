@@ -2,7 +2,7 @@
 
 use js_sys::Array;
 use remuda::topics::binding::failure_of;
-use remuda::topics::Topics;
+use remuda::topics::{Dependency, Topics};
 use remuda_client::receiver::{CallFailure, Cause, StreamEnd, Unfinished};
 use remuda_client::topic_engine::{CatchUp, ConnectionState, Processing, TopicEvent, TopicStatus};
 use remuda_client::Failure;
@@ -146,7 +146,9 @@ pub fn event(topics: &Topics, event: &TopicEvent) -> JsValue {
         }
         TopicEvent::StreamEnded(StreamEnd::Status(status))
         | TopicEvent::StreamFailed(status)
-        | TopicEvent::CallFailed(CallFailure::Status(status)) => status_event(status),
+        | TopicEvent::CallFailed(CallFailure::Status(status)) => {
+            detailed_failure_event(&status.into(), grpc_details(status))
+        }
         event => match failure_of(event) {
             Some(failure) => failure_event(&failure),
             None => Builder::new().with("type", "status").with_value("status", &status(topics)).build(),
@@ -154,8 +156,19 @@ pub fn event(topics: &Topics, event: &TopicEvent) -> JsValue {
     }
 }
 
-/// A failure event whose `grpc` member has the decoded status.
-fn status_event(status: &GrpcStatus) -> JsValue {
+/// A failure event whose `dependency` member names the rows that could not be fetched.
+pub fn dependency_event(dependency: Dependency, failure: &CallFailure) -> JsValue {
+    let named =
+        Builder::new().with("topic", &hexadecimal(&dependency.topic)).with("through", &dependency.through.get());
+    let details = match failure {
+        CallFailure::Status(status) => grpc_details(status),
+        _ => Builder::new(),
+    };
+    detailed_failure_event(&failure.into(), details.with_value("dependency", &named.build()))
+}
+
+/// An object whose `grpc` member has the decoded status.
+fn grpc_details(status: &GrpcStatus) -> Builder {
     let grpc = Builder::new()
         .with("code", &status.code().name())
         .with("reason", &status.details.reason)
@@ -165,9 +178,12 @@ fn status_event(status: &GrpcStatus) -> JsValue {
             &status.details.retry_after_ms.map_or(JsValue::NULL, |ms| number(u32::try_from(ms).unwrap_or(u32::MAX))),
         )
         .build();
-    let failure = js_sys::Object::from(failure_object(&status.into(), now_ms()));
-    let failure =
-        js_sys::Object::assign(&failure, &js_sys::Object::from(Builder::new().with_value("grpc", &grpc).build()));
+    Builder::new().with_value("grpc", &grpc)
+}
+
+fn detailed_failure_event(failure: &Failure, details: Builder) -> JsValue {
+    let failure = js_sys::Object::from(failure_object(failure, now_ms()));
+    let failure = js_sys::Object::assign(&failure, &js_sys::Object::from(details.build()));
     Builder::new().with("type", "failure").with_value("failure", &failure).build()
 }
 

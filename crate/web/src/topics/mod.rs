@@ -24,6 +24,7 @@ use remuda_client::topic_engine::{
     CallFailure, CallId, CatchUp, ConnectionState, Request, Summary, SyncId, TopicEngine, TopicEvent,
 };
 use remuda_client::Failure;
+use remuda_position::topic::dependency::Dependency;
 use remuda_position::topic::processor::Processor;
 use remuda_position::topic::store::TopicStore;
 use remuda_session::entropy::Entropy;
@@ -88,6 +89,8 @@ pub struct TopicsStatus {
     pub summary: Summary,
 }
 
+type DependencyObserver = Box<dyn Fn(Dependency, &CallFailure)>;
+
 /// Drives the topics of one database.
 pub struct TopicsDriver<S, P> {
     engine: TopicEngine<S, P>,
@@ -100,6 +103,7 @@ pub struct TopicsDriver<S, P> {
     status: Rc<RefCell<TopicsStatus>>,
     /// When a change may be told; `None`: nothing changed.
     tell_at_ms: Option<u64>,
+    dependency_observer: Option<DependencyObserver>,
 }
 
 impl<S: TopicStore, P: Processor> TopicsDriver<S, P> {
@@ -127,7 +131,15 @@ impl<S: TopicStore, P: Processor> TopicsDriver<S, P> {
             syncs: BTreeMap::new(),
             status: Rc::default(),
             tell_at_ms: None,
+            dependency_observer: None,
         }
+    }
+
+    /// Passes each result of [`TopicEngine::poll_dependency_failure`] to `observe`.
+    #[must_use]
+    pub fn on_dependency_failure(mut self, observe: impl Fn(Dependency, &CallFailure) + 'static) -> Self {
+        self.dependency_observer = Some(Box::new(observe));
+        self
     }
 
     /// The way to command it.
@@ -204,6 +216,11 @@ impl<S: TopicStore, P: Processor> TopicsDriver<S, P> {
                     }
                 }
                 event => observe(&event),
+            }
+        }
+        while let Some((dependency, failure)) = self.engine.poll_dependency_failure() {
+            if let Some(observe) = &self.dependency_observer {
+                observe(dependency, &failure);
             }
         }
         let is_idle = self.engine.wake_at() > now_ms();
