@@ -40,12 +40,12 @@ impl Authors {
         Ok(Some(Self { source, stream_id, holder, verifier, fetched: RefCell::default() }))
     }
 
-    pub fn own_id(&self) -> Result<CertificateId, Failure> {
-        Ok(certificate(&self.source.authors()["certificates"][0])?.id(&self.stream_id))
+    pub fn own(&self) -> Result<Certificate, Failure> {
+        certificate(&self.source.authors()["certificates"][0])
     }
 
     pub fn sign(&self, lane_id: Bytes32, message_id: Bytes32, content: &[u8]) -> Result<Vec<u8>, Failure> {
-        let own = self.own_id()?;
+        let own = self.own()?.id(&self.stream_id);
         let sign = |message: &[u8]| Signature(self.holder.sign(message).to_bytes());
         Ok(signed_payload(&self.stream_id, &Binding { lane_id, message_id }, own, content, sign))
     }

@@ -11,6 +11,7 @@ mod client;
 mod config;
 mod connection;
 mod earlier;
+mod earlier_key;
 mod group_commit;
 mod item;
 mod members;
@@ -23,6 +24,7 @@ pub use access::{connect, sign_out, Access, DATABASE};
 pub use client::{Client, Notice, Outcome};
 pub use config::{Config, Credentials, KeyStream, Signer, Storage};
 pub use connection::{Remuda, Ticket};
+pub use earlier_key::needs_new_signatures;
 pub use item::{Item, Record};
 pub use publication::{KeyBatch, KeyTail};
 pub use remuda_client::{

@@ -1,4 +1,4 @@
-/** An earlier stream may have stored an append whose answer was lost. Its copy is then a verified record of the successor. */
+/** The provider may have stored an append whose answer was lost. Its stream, or the successor, then has a verified record of it. */
 
 import type { Remuda } from "../cbqs/remuda.js";
 import type { DurableAppend, Status } from "../cbqs/types.js";
@@ -9,7 +9,7 @@ import { hasCode } from "../common/failure.js";
 const SEARCH = { pages: 40, records: 250, pauseMs: 3_000 };
 const BAD_ANSWERS = ["client/range-read", "decode/*", "verify/*", "protocol/*", "evidence/*"];
 
-/** Opens a client of the successor in memory, so that a search leaves the application's subscriptions alone. */
+/** Opens a second client in memory, so that a search leaves the application's subscriptions alone. */
 export type OpenReader = () => Promise<Remuda>;
 
 type Copy = [messageId: string, DurableAppend];

@@ -5,7 +5,6 @@ import { isName } from "../common/arguments.js";
 import { oldestFirst } from "./cache.js";
 import { DEFAULT_LANE } from "./carry-appends.js";
 import type { Former } from "./carry-subscription.js";
-import type { OpenReader } from "./find-copies.js";
 import { inheritLanes, successorLane } from "./lineage.js";
 import { origins } from "./origin.js";
 import type { Moves } from "./place-map.js";
@@ -15,19 +14,15 @@ import type { Settler, Settling } from "./settler.js";
 import { type Earlier, Successor } from "./succession.js";
 import type { AccessAnswer } from "./types.js";
 
+export { CopySearch } from "./copy-search.js";
 export { importDisputes, setAside } from "./set-aside.js";
 
 /** Nothing moves without the owner's signature. A client without a `settler` moves no stored data at all. */
-export async function follow(
-  remuda: Remuda,
-  answer: AccessAnswer,
-  settler: Settler | undefined,
-  openReader: OpenReader,
-): Promise<void> {
+export async function follow(remuda: Remuda, answer: AccessAnswer, settler: Settler | undefined): Promise<void> {
   const predecessors = answer.redirection?.predecessors ?? [];
   const earlier = settler ? await verifyEarlier(settler.settling) : [];
   const verified = earlier.flatMap(({ old, moves }) => (moves ? old : []));
-  const successor = settler && new Successor(settler, earlier, openReader);
+  const successor = settler && new Successor(settler, earlier);
   remuda.session.extend({
     redirection: answer.redirection,
     originOf: origins(answer.streamId, answer.redirection),

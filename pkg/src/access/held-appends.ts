@@ -14,8 +14,6 @@ export type Content = Pick<HeldEntry, "lane" | "payload" | "sealed" | "signedAtM
 export interface MovedEntries {
   /** Opens the entries that are still sealed for an earlier stream. */
   open(entries: HeldEntry[]): Promise<Map<bigint, Content>>;
-  /** By entry, the results of the searches that have ended. Null says that the stream has no copy. */
-  readonly copies: ReadonlyMap<bigint, DurableAppend | null>;
 }
 
 export interface Verdicts {
@@ -23,6 +21,8 @@ export interface Verdicts {
   /** The endpoint has just given this client its keys, so a missing one will not come. */
   hasAllKeys?: boolean;
   moved?: MovedEntries | undefined;
+  /** By entry, the results of the searches that have ended. Null says that the stream has no copy. */
+  copies?: ReadonlyMap<bigint, DurableAppend | null>;
 }
 
 export function heldEntries(remuda: Remuda): Promise<HeldEntry[]> {
@@ -43,23 +43,23 @@ export async function decideAppends(remuda: Remuda, verdicts: Verdicts): Promise
     const isReadable = hold.streamId === remuda.session.streamId && (held.payload || hasAllKeys);
     const content = action === "release" && isReadable ? held : opened?.get(entry);
     if (content || action !== "keep")
-      decisions.push({ entry, messageId, action, ...(content && rewrite(held, content, moved)) });
+      decisions.push({ entry, messageId, action, ...(content && rewrite(held, content, verdicts)) });
   }
   const port: Port<"decideHeld"> = remuda.port;
   await port.call("decideHeld", [decisions]);
   return decisions.length > 0 ? heldEntries(remuda) : entries;
 }
 
-function actionFor({ entry, hold, failure }: HeldEntry, { actionOf, moved }: Verdicts): HeldAction {
+function actionFor({ entry, hold, failure }: HeldEntry, { actionOf, copies }: Verdicts): HeldAction {
   if (hold.page) return actionOf(hold.page);
-  const isCertain = hold.reason === "moved" || failure || moved?.copies.has(entry);
+  const isCertain = hold.reason === "moved" || failure || copies?.has(entry);
   return isCertain && hold.reason !== "behind" ? "release" : "keep";
 }
 
-function rewrite(held: HeldEntry, content: Content, moved?: MovedEntries): Partial<HeldDecision> {
+function rewrite(held: HeldEntry, content: Content, { copies }: Verdicts): Partial<HeldDecision> {
   const { entry, messageId, createdAtMs, expiresAtMs } = held;
   const { lane, payload, sealed, signedAtMs = createdAtMs } = content;
   if (!payload) return { failure: { code: `${sealed}`, meaning: UNREADABLE } };
   const record = { lane, payload, messageId, createdAtMs, expiresAtMs, signedAtMs };
-  return { record, failure: content.failure ?? null, copy: moved?.copies.get(entry) };
+  return { record, failure: content.failure ?? null, copy: copies?.get(entry) };
 }

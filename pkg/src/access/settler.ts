@@ -6,14 +6,18 @@
 import type { HeldAction, HeldEntry } from "../cbqs/held.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import type { Changes } from "../cbqs/session.js";
+import type { DurableAppend } from "../cbqs/types.js";
 import { limited } from "../common/scheduling.js";
 import { disputedError } from "../documents/error.js";
 import type { AccessCache } from "./cache.js";
+import type { CopySearch } from "./copy-search.js";
 import { isAuthor } from "./disputes.js";
+import type { OpenReader } from "./find-copies.js";
 import { decideAppends, heldEntries, type MovedEntries } from "./held-appends.js";
 import { type HeldPage, isSetAside, type ListedPage } from "./held-pages.js";
 import { HeldRows } from "./held-rows.js";
 import { importRows } from "./import-appends.js";
+import { loadFollow } from "./load-follow.js";
 import type { AccessAnswer, AccessOptions } from "./types.js";
 
 export interface Settling {
@@ -23,6 +27,7 @@ export interface Settling {
   cache: AccessCache;
   options: AccessOptions;
   openOffline(answer: AccessAnswer): Promise<Remuda>;
+  openReader: OpenReader;
   report(thrown: unknown): void;
 }
 
@@ -30,8 +35,6 @@ export interface Settling {
 export interface Succession extends MovedEntries {
   /** Moves the edits and files of earlier streams. */
   carryRows(): Promise<void>;
-  /** Starts to look for the copies of uncertain entries. */
-  search(entries: HeldEntry[]): void;
 }
 
 interface Question {
@@ -45,6 +48,9 @@ export class Settler {
   succession: Succession | undefined;
   /** The answers for the endpoint's earlier streams. */
   formers: AccessAnswer[] = [];
+  /** The results of the searches for uncertain entries. */
+  readonly copies: Map<bigint, DurableAppend | null> = new Map();
+  #search: CopySearch | undefined;
   /** The pages whose author a fresh answer has left unknown. */
   readonly #disputed = new Set<string>();
   /** Open pages whose changes so far are the user's. That is not stored, because another user may make the next ones. */
@@ -141,7 +147,7 @@ export class Settler {
 
   async #apply(hasAllKeys: boolean): Promise<void> {
     const { remuda } = this.settling;
-    const { succession } = this;
+    const { succession, copies } = this;
     const cleared = this.#cleared;
     this.#cleared = new Set();
     const pages = await this.pages();
@@ -164,10 +170,20 @@ export class Settler {
       await succession?.carryRows();
       remuda.dispatchEvent(new Event("settled"));
     }
-    const held = await decideAppends(remuda, { actionOf, hasAllKeys, moved: succession });
-    succession?.search(held);
+    const held = await decideAppends(remuda, { actionOf, hasAllKeys, copies, moved: succession });
+    await this.#searchCopies(held);
     await this.#deleteSettled(pages, held);
     await this.#restoreRows(held.filter(({ hold }) => hold.page && pages.every(({ page }) => page !== hold.page)));
+  }
+
+  async #searchCopies(held: HeldEntry[]): Promise<void> {
+    const { answer, options } = this.settling;
+    const uncertain = held.filter(
+      ({ entry, hold }) => hold.reason === "uncertain" && hold.streamId === answer.streamId && !this.copies.has(entry),
+    );
+    if (uncertain.length === 0 || options.offline) return;
+    this.#search ??= new (await loadFollow()).CopySearch(this);
+    this.#search.start(uncertain);
   }
 
   async #deleteSettled(pages: ListedPage[], held: HeldEntry[]): Promise<void> {

@@ -11,6 +11,7 @@ import { AccessCache, setLastUser } from "./cache.js";
 import { requestAccess, TIMEOUT_MS } from "./endpoint.js";
 import type { FirstAnswer } from "./first-answer.js";
 import { isSetAside, type ListedPage } from "./held-pages.js";
+import { loadFollow } from "./load-follow.js";
 import { type Opener, readNoChain, storeOf, userOf } from "./opener.js";
 import { renewalTagOf } from "./own-grant.js";
 import { Renewal, storeAnswer } from "./renewal.js";
@@ -36,16 +37,6 @@ interface Given extends FirstAnswer {
   pageStart: PageStart;
   firstRead: FirstRead | undefined;
   guard: StartGuard | undefined;
-}
-
-/**
- * Only `connect` itself runs this large module, so it downloads with the client and not before the first text.
- * A start waits for it only if it must, because Rollup 4.30 deadlocks when a top-level `await connect()` does.
- */
-function loadFollow(): Promise<typeof import("./follow.js")> {
-  return import("./follow.js").catch((thrown: unknown) => {
-    throw RemudaError.client("client/no-worker", String(thrown), thrown);
-  });
 }
 
 export class Start {
@@ -141,6 +132,8 @@ export class Start {
     const renewed = (name: "grant" | "keyGrant") => async (): Promise<Uint8Array> =>
       hexToBytes((await this.#renewal.renew(await this.#opening))[name] ?? "");
     const more: Partial<ConnectOptions> = { hold, renewGrant: renewed("grant"), answeredAtMs: Date.now() };
+    // Storage that the application has named has its own keys, and may hold the appends of several users.
+    if (this.#cache && this.#options.user === undefined) more.certificate = answer.authors?.certificates[0];
     if (onDisputed || answer.cookies?.[0]?.isSession) more.askUser = (changes) => onDisputed?.(changes);
     if (answer.keyGrant && !answer.hasAllKeys)
       more.keyStream = { memberKey, grant: hexToBytes(answer.keyGrant), renewGrant: renewed("keyGrant") };
@@ -184,8 +177,9 @@ export class Start {
     const { answer, plan, pageStart } = this.given;
     const { openOffline, options } = this.opener;
     const cache = this.#cache;
+    const openReader = (): Promise<Remuda> => this.opener.openReader(remuda, answer);
     const settler = cache
-      ? new Settler({ remuda, answer, cache, options, openOffline, report: this.#report })
+      ? new Settler({ remuda, answer, cache, options, openOffline, openReader, report: this.#report })
       : undefined;
     if (cache && plan === "endpoint") await this.#storeAnswer(remuda, cache);
     const hasFollowed = await this.#follow(remuda, options.offline ? undefined : settler);
@@ -216,8 +210,7 @@ export class Start {
       settler?.settling.cache.get(slot).catch(this.#report);
     const [previous, disputed] = await Promise.all([read("previous"), read("disputed")]);
     const hasMoved = Boolean(answer.redirection || previous);
-    const openReader = (): Promise<Remuda> => this.opener.openReader(remuda, answer);
-    if (hasMoved) await (await loadFollow()).follow(remuda, answer, settler, openReader);
+    if (hasMoved) await (await loadFollow()).follow(remuda, answer, settler);
     if (settler && disputed)
       await loadFollow()
         .then((it) => it.importDisputes(settler.settling))

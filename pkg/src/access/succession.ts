@@ -3,14 +3,12 @@
 import type { HeldEntry } from "../cbqs/held.js";
 import type { Port } from "../cbqs/port.js";
 import type { Remuda } from "../cbqs/remuda.js";
-import type { DurableAppend } from "../cbqs/types.js";
 import { RemudaError } from "../common/error.js";
 import { hasCode } from "../common/failure.js";
 import { AccessCache, oldestFirst } from "./cache.js";
 import { appendedLanes, carrySent, type LaneOf, movedContent, takeOverOutbox, unsentAppends } from "./carry-appends.js";
 import { StoredDocuments } from "./carry-documents.js";
 import { carryFiles } from "./carry-files.js";
-import { lookUp, type OpenReader } from "./find-copies.js";
 import { type Content, heldEntries } from "./held-appends.js";
 import { derivedNonce, laneId, successorLane, successorNonce } from "./lineage.js";
 import type { Moves } from "./place-map.js";
@@ -27,16 +25,13 @@ export interface Earlier {
 }
 
 export class Successor implements Succession {
-  readonly copies: Map<bigint, DurableAppend | null> = new Map();
   readonly #settling: Settling;
   readonly #verified: FormerAnswer[];
-  readonly #searchedLanes = new Set<string>();
 
   /** `earlier` is oldest first. */
   constructor(
     private readonly settler: Settler,
     private readonly earlier: Earlier[],
-    private readonly openReader: OpenReader,
   ) {
     this.#settling = settler.settling;
     this.#verified = earlier.filter(({ moves }) => moves).map(({ old }) => old);
@@ -81,25 +76,6 @@ export class Successor implements Succession {
       });
     }
     return contents;
-  }
-
-  search(entries: HeldEntry[]): void {
-    const { answer, report } = this.#settling;
-    const uncertain = entries.filter(
-      ({ entry, hold }) => hold.reason === "uncertain" && hold.streamId === answer.streamId && !this.copies.has(entry),
-    );
-    for (const { lane } of uncertain)
-      if (!this.#searchedLanes.has(lane)) this.#searchLane(lane, uncertain).catch(report);
-  }
-
-  async #searchLane(lane: string, uncertain: HeldEntry[]): Promise<void> {
-    const entries = uncertain.filter((it) => it.lane === lane);
-    const ids = entries.map(({ messageId }) => messageId);
-    this.#searchedLanes.add(lane);
-    const searching = lookUp(this.#settling.remuda, this.openReader, lane, ids);
-    const found = new Map(await searching.finally(() => this.#searchedLanes.delete(lane)));
-    for (const { entry, messageId } of entries) this.copies.set(entry, found.get(messageId) ?? null);
-    await this.settler.apply();
   }
 
   /** A client of another endpoint may have verified the succession, and taken the outbox over. */

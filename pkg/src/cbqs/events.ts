@@ -44,6 +44,8 @@ export type ClientEvent =
   | { type: "received-key"; dataKey: DataKey }
   /** A tab has changed held entries of the outbox. */
   | { type: "outbox" }
+  /** The leader has held the appends of an earlier key. */
+  | { type: "held" }
   /** A call has failed with evidence. This event goes only to the worker's own page. */
   | { type: "evidence"; failure: Failure }
   /** A reply of the presence relay. */

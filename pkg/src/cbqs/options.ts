@@ -1,6 +1,7 @@
 /** What a stream's worker opens with. */
 import type { MemberKey } from "../keys/agreement.js";
 import type { ServiceOptions } from "../runtime/service.js";
+import type { AuthorCertificate } from "./author-types.js";
 import type { GroupSpec } from "./group-types.js";
 import type { FollowSpec } from "./store/types.js";
 import type { DataKey, OwnerFacts, Status, SubscriptionSpec, TailSpec } from "./types.js";
@@ -25,6 +26,7 @@ export interface WorkerOptions extends ServiceOptions {
   readsEarly?: boolean | undefined;
   transport?: string | undefined;
   facts?: OwnerFacts | undefined;
+  certificate?: AuthorCertificate | undefined;
   /** Whether the client has had a worker before. It may then have missed a grant or a key. */
   isRestart?: boolean;
   /** Whether the page has started before the endpoint had confirmed its user. */

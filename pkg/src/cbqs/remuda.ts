@@ -507,6 +507,7 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
       case "floor":
       case "presence":
       case "outbox":
+      case "held":
         this.dispatchEvent(new CustomEvent(event.type, { detail: event }));
         return;
       case "grant":

@@ -99,6 +99,7 @@ export class StreamService implements Service {
   /** Whether the signer is a key, and not a function of the page. */
   readonly #hasKey: boolean;
   readonly #isUnconfirmed: boolean | undefined;
+  readonly #certificate: WorkerOptions["certificate"];
   /** The tabs that have sent presence messages through this one. */
   readonly #present = new Set<string>();
   #status: Status;
@@ -129,6 +130,7 @@ export class StreamService implements Service {
     this.appends = new OwnAppends(client, context, expectsKeys ? this.keyWait : null, settlesHolds);
     this.held = new HeldEntries(client, context, this.appends, this.names);
     this.#isUnconfirmed = options.isUnconfirmed;
+    this.#certificate = options.certificate;
     this.dataKeys = new SharedKeys(client, environment, context, options);
     const renew = async (): Promise<void> => this.useGrant(await askOwner(client, context));
     this.storeAccess = {
@@ -150,7 +152,7 @@ export class StreamService implements Service {
     this.subscriptions.announce();
     await this.names.restore();
     while (this.context.isLeader) {
-      const fence = await this.client.claim().catch((thrown: unknown) => this.#awaitSpace(thrown));
+      const fence = await this.#claim().catch((thrown: unknown) => this.#awaitSpace(thrown));
       if (fence === undefined) continue;
       // The previous leader may have stored results that it could no longer announce.
       this.poll().catch((thrown: unknown) => this.context.report(thrown));
@@ -318,6 +320,13 @@ export class StreamService implements Service {
   /** Dates a record by the provider's clock. */
   dated({ ageMs = 0, ...record }: AppendRecord): AppendRecord & { createdAtMs: bigint } {
     return { ...record, createdAtMs: BigInt(Date.now() + this.#status.clockOffsetMs - ageMs) };
+  }
+
+  /** Stops the previous leader's writes, and returns the new fence. */
+  async #claim(): Promise<bigint> {
+    const fence = await this.client.claim();
+    if (this.#certificate && (await this.client.holdOutdated(this.#certificate))) this.#share({ type: "held" });
+    return fence;
   }
 
   #setStatus(status: Status): void {

@@ -47,6 +47,7 @@ export class Setup {
       transport: given.transport,
       readsEarly: given.readsEarly,
       facts: given.facts,
+      certificate: given.certificate,
       keyName: given.keyName,
       route: given.route,
       isUnconfirmed: Boolean(given.hold),

@@ -1,6 +1,6 @@
 /** What an application sees of a stream. Every u64 is a `bigint`, every id 64 lower-case hex digits, every time in milliseconds. */
 import type { Changes, Hold } from "./session.js";
-import type { AuthorFields } from "./author-types.js";
+import type { AuthorCertificate, AuthorFields } from "./author-types.js";
 import type { Profile, StoragePath } from "../common/profile.js";
 import type { MemberKey } from "../keys/agreement.js";
 
@@ -475,6 +475,8 @@ export interface ConnectOptions {
   facts?: OwnerFacts | undefined;
   /** @internal The name of the keys. Signing it out ends a client in memory. */
   keyName?: string;
+  /** @internal The signer's certificate. The leader holds the appends of other keys, and a page signs them again. */
+  certificate?: AuthorCertificate | undefined;
   /** @internal See `ServiceOptions`. */
   route?: string[];
   /** @internal Added to `user` for everything but documents and files. */

@@ -1,8 +1,7 @@
 /** One browser in which a user has signed in by cookie, and a teammate who reads what arrives. */
 import type { AccessOptions, OutboxEntry, Remuda } from "remuda";
 import type { Device, Tab } from "./device.js";
-import { follow, openDocument, type Page, put, startTeam, type Team } from "./team.js";
-import { expect } from "./test.js";
+import { openDocument, type Page, put, startTeam, type Team } from "./team.js";
 import type { World } from "./world.js";
 
 export interface Visit {
@@ -42,15 +41,20 @@ export class BrowserUser {
     team.admin = (await team.server.imports.admin.recoverStream({ ...team.owner, confirm: () => true })).stream;
   }
 
-  /** The document's text, and then the messages after "first". */
+  /** The document's text, and then the messages after "first". A refused message shows as its verdict. */
   async read(): Promise<string[]> {
     await using carol = await this.team.join("carol");
     const end = `end ${this.world.now}`;
     await put(carol, end);
-    const { texts } = follow(carol, "chat", { from: "start" });
+    const texts: string[] = [];
+    for await (const item of carol.subscribe({ lanes: ["chat"], from: "start" })) {
+      if (item.record !== "application") continue;
+      const { authorship = "verified", sealed, payload } = item;
+      texts.push(sealed ?? (authorship === "verified" ? new TextDecoder().decode(payload) : authorship));
+      if (texts.includes(end)) break;
+    }
     const page = this.team.open(carol);
     await page.whenSynced;
-    await this.world.eventually(() => expect(texts).toContain(end));
     return [page.text, ...texts.slice(1).filter((text) => !text.startsWith("end "))];
   }
 }

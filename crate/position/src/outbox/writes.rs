@@ -202,12 +202,17 @@ impl Address {
     pub async fn hold_open(&self, rows: impl Transaction) -> Result<(), StoreError> {
         let mut head = self.head(&rows).await?;
         let mut holds = self.holds(&rows).await?;
-        let entries = self.entries(&rows, HEAD, u64::MAX, usize::MAX).await?;
-        let open = entries.into_iter().filter(|entry| !entry.state.is_ended());
-        for held in open.filter_map(|entry| HeldEntry::moved(None, entry)) {
-            head.close(&held.entry);
-            holds.barriers.holds(&held, self.stream_id);
-            rows.delete(&self.entry_key(held.entry.number))?;
+        for (hold, entry) in self.list(&rows, HEAD, usize::MAX).await? {
+            let is_ordinary = hold.is_none();
+            if entry.state.is_ended() {
+                continue;
+            }
+            let Some(held) = HeldEntry::moved(hold, entry) else { continue };
+            if is_ordinary {
+                head.close(&held.entry);
+                holds.barriers.holds(&held, self.stream_id);
+                rows.delete(&self.entry_key(held.entry.number))?;
+            }
             rows.put(&self.held_key(held.entry.number), &held.to_bytes())?;
         }
         self.put_head(&rows, &head)?;

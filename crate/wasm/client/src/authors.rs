@@ -82,7 +82,7 @@ fn decode(given: &JsValue, name: &str) -> Result<Vec<u8>, JsValue> {
     hex::decode(text(given, name)?).map_err(|_| thrown(&invalid_certificate()))
 }
 
-fn certificate(given: &JsValue) -> Result<Certificate, JsValue> {
+pub(crate) fn certificate(given: &JsValue) -> Result<Certificate, JsValue> {
     Ok(Certificate {
         user: text(given, "user")?,
         key: digest(&text(given, "key")?, "key")?,

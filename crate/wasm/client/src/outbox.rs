@@ -5,7 +5,7 @@ use remuda_client::Failure;
 use remuda_position::outbox::hold::{Action, Decision, HeldEntry, Hold, PageId};
 use remuda_position::outbox::rows::Address;
 use remuda_position::outbox::writes::NewEntry;
-use remuda_position::outbox::{AppendFailure, AppendOrder, DurableAppend, OutboxEntry, OutboxState};
+use remuda_position::outbox::{AppendFailure, AppendOrder, DurableAppend, OutboxEntry, OutboxState, HEAD};
 use remuda_position::StoreError;
 use remuda_web::store::AnyOutboxes;
 use remuda_web::IdbStore;
@@ -18,7 +18,7 @@ use crate::client::Client;
 use crate::object::{Builder, ToJs};
 use crate::options::{self, digest, optional, optional_text, text, unsigned};
 use crate::thrown::{bad_argument, store_error, thrown};
-use crate::{group, to_js};
+use crate::{authors, group, to_js};
 
 #[wasm_bindgen]
 impl Client {
@@ -84,6 +84,25 @@ impl Client {
         }
         let result = Builder::new().with("hasChanged", &decided.has_changed).with("isPassed", &decided.is_passed);
         Ok(result.with_value("events", &events).build())
+    }
+
+    /// Holds the open entries if another key than that of `certificate` has signed one. Resolves to whether it did.
+    /// Call it between [`Client::claim`] and [`Client::run`].
+    ///
+    /// # Errors
+    /// Throws `misuse/argument` or a `store/…`.
+    #[wasm_bindgen(js_name = holdOutdated)]
+    pub async fn hold_outdated(&self, certificate: JsValue) -> Result<bool, JsValue> {
+        let own = authors::certificate(&certificate)?;
+        let (outbox, rows) = self.open_outbox(false)?;
+        let listed = stored(outbox.list(&rows, HEAD, usize::MAX).await)?;
+        drop(rows);
+        let is_outdated = remuda::needs_new_signatures(&listed, self.0.keyring().as_deref(), &own);
+        if is_outdated {
+            let (outbox, rows) = self.open_outbox(true)?;
+            stored(outbox.hold_open(rows).await)?;
+        }
+        Ok(is_outdated)
     }
 
     /// The argument with which a successor's client takes this outbox over.

@@ -3,6 +3,23 @@ import type { Regression } from "./regression.js";
 
 export const AUTHORS_REGRESSIONS: Regression[] = [
   {
+    title: "readers refuse a message whose key a colleague's sign-out has replaced",
+    symptom: "delivery/durable-message-lost",
+    seed: 1,
+    setup: "standard authors",
+    steps: [
+      "send a1 +3000",
+      "cut a provider 3000 +500",
+      "send a1 +500",
+      "close a1 +0",
+      "close a2 +3000",
+      "signIn a bob +100",
+      "open a1 acme start +3000",
+      "signOut a1 unnamed +5000",
+      "changeRole acme command bob viewer +5000",
+    ],
+  },
+  {
     title: "an editor repeats another member's message under a new date",
     symptom: "access/wrong-date",
     seed: 31,
