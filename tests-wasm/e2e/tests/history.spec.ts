@@ -77,6 +77,8 @@ for (const engine of ENGINES) {
       return expect.poll(() => seen?.place === place && seen.role === "owner" && seen.last > before + more, { message: `${place} goes on`, timeout: 30_000 }).toBe(true);
     };
     try {
+      // A browser's first start with a new profile must not count against the page.
+      await expect.poll(() => seen, { message: "the page connects", timeout: 90_000 }).not.toBeNull();
       await until("/here", 10);
       next = "/there";
       await until("/there", 10);
