@@ -1,4 +1,4 @@
-/** What one topic message costs in IndexedDB. */
+/** What one topic message costs in IndexedDB, and writes that compete there. */
 import { group, openTopics, type TopicsWindow } from "../support/backend.js";
 import { expect, test } from "../support/topic-test.js";
 
@@ -55,4 +55,49 @@ test("a message takes at most 12 transactions, and leaves only its id", async ({
   // The send, its attempt, and the positions of receipt, processing and delivery.
   expect(strict / MESSAGES).toBeGreaterThanOrEqual(5);
   expect((await page.evaluate(rowsAfterPruning)) - rows).toBe(MESSAGES);
+});
+
+test("competing writes all succeed", async ({ page, site, startBackend }) => {
+  await openTopics(page, site, (await startBackend("our backend")).endpoint, []);
+  const groups = Array.from({ length: 20 }, (_, at) => group(at + 1));
+  const failures = await page.evaluate(async (groups) => {
+    const { topics } = window;
+    const content = new Uint8Array(4);
+    const failuresOf = async (write) => {
+      const outcomes = await Promise.allSettled(groups.map(write));
+      return outcomes.flatMap((it) => (it.status === "rejected" ? it.reason.code : []));
+    };
+    // A send waits until its group is installed.
+    const waiting = await Promise.all(groups.map((topic) => topics.send(topic, content)));
+    const cancelling = failuresOf((topic, at) => topics.cancel(topic, waiting[at].number));
+    return {
+      send: await failuresOf((topic) => topics.send(topic, content)),
+      cancel: await cancelling,
+      follow: await failuresOf((topic) => topics.follow([topic])),
+      unfollow: await failuresOf((topic) => topics.unfollow([topic])),
+      create: await failuresOf((topic) => topics.createGroup(topic, { state: content })),
+      again: await failuresOf((topic) => topics.createGroup(topic, { state: content })),
+    };
+  }, groups);
+  const again = groups.map(() => "store/conflict");
+  expect(failures).toEqual({ send: [], cancel: [], follow: [], unfollow: [], create: [], again });
+});
+
+test("a burst of sends does not stop the engine that stores an answer", async ({ page, site, startBackend }) => {
+  await openTopics(page, site, (await startBackend("our backend")).endpoint, [1]);
+  await page.route("**/Publish", async (route) => {
+    await page.evaluate((topic) => {
+      const send = (_, at) => window.topics.send(topic, Uint8Array.of(1, at));
+      globalThis.burst ??= Promise.all(Array.from({ length: 100 }, send));
+    }, group(1));
+    await route.continue();
+  });
+  const outcome = await page.evaluate(async (topic) => {
+    const { topics, failures } = window;
+    const first = await topics.send(topic, Uint8Array.of(0));
+    await topics.confirmed(topic, first.number);
+    return { queued: (await globalThis.burst).length, failures };
+  }, group(1));
+  await page.unrouteAll({ behavior: "wait" });
+  expect(outcome).toEqual({ queued: 100, failures: [] });
 });

@@ -446,13 +446,14 @@ pub async fn handle_refused(
     .await
 }
 
+/// Stores the backend's answer. Each new send of the group conflicts with this write, so its attempts have no limit.
 async fn settle(
     store: &impl TopicStore,
     group: &Topic,
     sent: &ToPublish,
     change: impl Fn(&mut Transaction, SendingRow, SendRow),
 ) -> Result<(), StoreError> {
-    for _ in 0..ATTEMPTS {
+    loop {
         let mut transaction = Transaction::default();
         let open = match first(&mut transaction, store, group).await {
             Err(StoreError::Conflict) => continue,
@@ -474,7 +475,6 @@ async fn settle(
             committed => return committed,
         }
     }
-    Err(StoreError::Conflict)
 }
 
 /// What became of a send. The row of a confirmed send is deleted, and the row of a refused one stays.

@@ -62,8 +62,8 @@ pub(super) struct Shared {
     pub lease: Mutex<Option<Lease>>,
     /// The name of the Web Lock that the consumer of a durable database holds.
     pub consumer_lock: Option<String>,
-    /// Resolves when the latest call of `send` has ended.
-    pub last_send: Cell<Option<oneshot::Receiver<()>>>,
+    /// Resolves when the latest call of `write` has ended.
+    pub last_write: Cell<Option<oneshot::Receiver<()>>>,
     pub is_running: Cell<bool>,
     observer: Observer,
     dependency_observer: DependencyObserver,
@@ -118,7 +118,7 @@ impl Topics {
             listeners,
             lease: Mutex::default(),
             consumer_lock,
-            last_send: Cell::default(),
+            last_write: Cell::default(),
             is_running: Cell::default(),
             observer: parts.observer,
             dependency_observer: parts.dependency_observer,

@@ -33,18 +33,24 @@ impl Topics {
     /// # Errors
     /// `store/conflict` if the group is already stored.
     pub async fn create_group(&self, group: Topic, created: Applied) -> Result<(), Failure> {
-        self.written(install_created_group(&self.shared.store, &group, created).await.map(drop))
+        let store = &self.shared.store;
+        let install = async || match install_created_group(store, &group, created.clone()).await {
+            Err(StoreError::Conflict) if read_state(store, &group).await?.state.is_some() => Ok(false),
+            outcome => outcome.map(|_| true),
+        };
+        let is_new = self.write(install).await?;
+        self.written(if is_new { Ok(()) } else { Err(StoreError::Conflict) })
     }
 
     /// Receives these topics in every tab, also after a reload.
     /// A group's envelopes are processed only after [`Self::join`], [`Self::create_group`] or a welcome.
     pub async fn follow(&self, topics: &[Topic]) -> Result<(), Failure> {
-        self.written(follow(&self.shared.store, topics).await)
+        self.written(self.write(async || follow(&self.shared.store, topics).await).await)
     }
 
     /// Stops receiving these topics. Their positions and messages stay stored.
     pub async fn unfollow(&self, topics: &[Topic]) -> Result<(), Failure> {
-        self.written(unfollow(&self.shared.store, topics).await)
+        self.written(self.write(async || unfollow(&self.shared.store, topics).await).await)
     }
 
     /// Every group that was created or joined.

@@ -67,14 +67,14 @@ impl Topics {
 
     /// Makes the messages of an accepted history deliverable. Returns how many were new.
     pub async fn import_messages(&self, messages: &[NewMessage]) -> Result<usize, Failure> {
-        let count = import(&self.shared.store, messages).await?;
+        let count = self.write(async || import(&self.shared.store, messages).await).await?;
         self.wake();
         Ok(count)
     }
 
     /// Deletes a message. No reader gets it any more, and no copy of it comes back.
     pub async fn delete_message(&self, stable_id: Bytes32) -> Result<(), Failure> {
-        Ok(delete(&self.shared.store, &stable_id).await?)
+        Ok(self.write(async || delete(&self.shared.store, &stable_id).await).await?)
     }
 
     /// Deletes the oldest messages, acknowledged or not, and returns their count.

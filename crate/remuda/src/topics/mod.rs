@@ -35,6 +35,7 @@ mod queries;
 mod sends;
 mod store;
 mod token;
+mod writes;
 
 pub use client::Topics;
 pub use events::Event;

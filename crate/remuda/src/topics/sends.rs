@@ -1,6 +1,5 @@
 //! Sends. Each is stored first, then published until its outcome is known.
 
-use futures_channel::oneshot;
 use remuda_position::topic::outbox::{cancel, outbox};
 use remuda_position::topic::recent::Recent;
 use remuda_position::topic::sending::{dismiss, enqueue, outcome, SendOutcome, SendRefused};
@@ -16,12 +15,7 @@ impl Topics {
     /// A send to a group that is not joined waits for the join.
     pub async fn send(&self, group: Topic, content: &[u8]) -> Result<u64, Failure> {
         self.check_open()?;
-        // Concurrent sends would compete for the same number, so each waits for the one before it.
-        let (_turn, ended) = oneshot::channel();
-        if let Some(earlier) = self.shared.last_send.replace(Some(ended)) {
-            let (Ok(()) | Err(oneshot::Canceled)) = earlier.await;
-        }
-        let number = enqueue(&Recent(&self.shared.store), &group, content).await?;
+        let number = self.write(async || enqueue(&Recent(&self.shared.store), &group, content).await).await?;
         self.wake();
         Ok(number)
     }
@@ -71,13 +65,13 @@ impl Topics {
 
     /// Cancels a send that is not prepared yet. Returns false for any other, because the backend may have it.
     pub async fn cancel(&self, group: Topic, number: u64) -> Result<bool, Failure> {
-        let is_cancelled = cancel(&self.shared.store, &group, number).await?;
+        let is_cancelled = self.write(async || cancel(&self.shared.store, &group, number).await).await?;
         self.wake();
         Ok(is_cancelled)
     }
 
     /// Deletes the content of a refused send.
     pub async fn dismiss(&self, group: Topic, number: u64) -> Result<(), Failure> {
-        Ok(dismiss(&self.shared.store, &group, number).await?)
+        Ok(self.write(async || dismiss(&self.shared.store, &group, number).await).await?)
     }
 }
