@@ -9,12 +9,13 @@ export default defineConfig({
   // Each test has its own provider and browser context, and spends much of its time waiting.
   fullyParallel: true,
   workers: Math.min(availableParallelism() + 1, 8),
-  timeout: 120_000,
+  // This limit only ends a hang. Speed is measured by the benchmarks.
+  timeout: 600_000,
   retries: 0,
   expect: { timeout: 30_000 },
   projects: [
-    // The default tier must pass on a machine of any speed, so its time limits only end a test that hangs.
-    { name: "quick", grep: /@quick/, timeout: 600_000, expect: { timeout: 180_000 } },
+    // The default tier must pass on a machine of any speed.
+    { name: "quick", grep: /@quick/, expect: { timeout: 180_000 } },
     { name: "full", grepInvert: /@quick/ },
   ],
   forbidOnly: true,

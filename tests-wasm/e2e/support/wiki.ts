@@ -128,6 +128,8 @@ export class Member {
     await this.part("members").click();
     await row.getByTestId("remove-member").click();
     await this.part("accept").click();
+    // The list can show the stored removal earlier. The question closes once every space has its new key.
+    await expect(this.part("accept")).toBeHidden();
     await expect(row).toContainText("until");
     await this.page.keyboard.press("Escape");
   }

@@ -113,7 +113,6 @@ test("a fork in a damaged file of a folder is shown and exported", async ({ page
 });
 
 test("every lie of a fast stream is caught", async ({ page, provide }) => {
-  test.slow();
   const provider = await provide({ control: true, lie: "inject-record", batchMs: 50 });
   await openRecorder(page, provider);
   for (const lie of [
@@ -130,7 +129,6 @@ test("every lie of a fast stream is caught", async ({ page, provide }) => {
 });
 
 test("every lie of a standard replay or floor is caught", async ({ page, provide }) => {
-  test.slow();
   const provider = await provide(quiet("standard"));
   await write(provider, "a record", 10);
   await openRecorder(page, provider);
@@ -160,7 +158,6 @@ test("every lie of a standard replay or floor is caught", async ({ page, provide
 
 test("every lie about a group or its dead letters is caught", async ({ page, provide }) => {
   test.skip(!FULL, "runs with --full");
-  test.slow();
   const provider = await provide(quiet("standard"));
   const lane = (await infoOf(provider)).lanes[0].id;
   const client = await connect(provider.url);
@@ -231,7 +228,6 @@ for (const kind of CLASSES) {
     provide,
   }) => {
     test.skip(kind === "fast" && !FULL, "runs with --full");
-    test.slow();
     const [left, right] = [await provide(quiet(kind)), await provide(quiet(kind))];
     await copyData(left, right);
     const other = await browser.newPage();

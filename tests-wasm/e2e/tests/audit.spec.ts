@@ -72,7 +72,6 @@ test("an honest file: the verdict in words, the history, the lane map, and what 
 
 test("every sample is judged as it should be, and names its rule", async ({ page, provide }) => {
   test.skip(!FULL, "runs with --full");
-  test.setTimeout(180_000);
   const provider = await provide({ writer: 0 });
   await open(page, provider);
   const verdicts = { honest: "consistent", lie: "violations", contradiction: "violations", damaged: "undecodable" };
@@ -153,7 +152,6 @@ test("files of evidence of feeds and broadcasts are judged by their own rules", 
 
 test("a file of 100 MB has progress, is cancelled at once, and keeps the page free", async ({ page, provide }, info) => {
   test.skip(!FULL, "runs with --full");
-  test.setTimeout(240_000);
   const provider = await provide({ writer: 0 });
   await open(page, provider);
   const large = info.outputPath("large.audit");
@@ -190,7 +188,6 @@ test("a file of 100 MB has progress, is cancelled at once, and keeps the page fr
 });
 
 test("a provider is recorded and audited", async ({ page, provide }) => {
-  test.setTimeout(90_000);
   const provider = await provide({ writer: 40 });
   await open(page, provider);
   await part(page, "record-toggle").click();
@@ -203,7 +200,6 @@ test("a provider is recorded and audited", async ({ page, provide }) => {
 });
 
 test("a provider that lies is recorded, and its lie is in the recording", async ({ page, provide }) => {
-  test.setTimeout(90_000);
   const provider = await provide({ writer: 40, lie: "withhold-record", lieAfter: 12 });
   await open(page, provider);
   await part(page, "record-toggle").click();
@@ -258,7 +254,6 @@ test("it is used by the keyboard alone", async ({ page, provide }) => {
 for (const scheme of ["light", "dark"] as const) {
   test(`nothing is in the way of anybody, ${scheme}, wide and on a phone`, async ({ browser, provide, watch }) => {
     test.skip(!FULL, "runs with --full");
-    test.setTimeout(180_000);
     const provider = await provide({ writer: 0 });
     for (const viewport of VIEWPORTS) {
       const context = await browser.newContext({ viewport, colorScheme: scheme, reducedMotion: "reduce" });

@@ -100,7 +100,6 @@ test("other topics than the derived ones are not signed for", async ({ page, pro
 });
 
 test("a broker that goes away is come back to, under another challenge and the next index", async ({ page, provide }) => {
-  test.setTimeout(120_000);
   const provider = await provide({ writer: 0 });
   await open(page, provider, { transport: "direct" });
   await publish(page, "before");

@@ -17,7 +17,6 @@ const FORGET_HEADS = `DELETE FROM remuda_rows
 
 test("readers on any node miss no change, and wake no idle stream", async ({ programs }) => {
   test.skip(!FULL, "runs with --full");
-  test.setTimeout(400_000);
   const cluster = new Cluster(programs, await Postgres.start(programs), await freePort()).writeKey();
   await Promise.all([
     cluster.balance(),

@@ -197,7 +197,6 @@ for (const [name, entry] of Object.entries({ "a feed": "watchtower", BPS: "bps" 
   });
 
 test("BPS: a leader whose signer hangs gives way", async ({ programs, context }) => {
-  test.setTimeout(240_000);
   const { openTab } = await startSite(programs, context, PROTOCOLS.BPS);
   await openTab("", (kit) =>
     kit.evaluate(async (it) => {
@@ -216,6 +215,5 @@ test("BPS: a leader whose signer hangs gives way", async ({ programs, context })
 for (const [name, protocol] of Object.entries(PROTOCOLS))
   for (const [rule, check] of Object.entries(RULES))
     test(`${name}: ${rule}`, async ({ programs, context }) => {
-      test.setTimeout(240_000);
       await check(await startSite(programs, context, protocol));
     });

@@ -20,7 +20,6 @@ test("the board example has at most 170 lines", () => {
 
 test("the board example goes through a role change, a removal and a year", async ({ browser, programs }) => {
   test.skip(!FULL, "runs with --full");
-  test.setTimeout(300_000);
   const [port, hostPort] = [await freePort(), await freePort()];
   const origin = `http://127.0.0.1:${port}`;
   await programs.run([...REMUDA, "keygen"]);

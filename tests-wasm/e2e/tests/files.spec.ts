@@ -74,7 +74,6 @@ async function tab(context: BrowserContext, url: string): Promise<Page> {
 
 test("100 MB move in flat memory in Node", async ({ programs }) => {
   test.skip(!FULL, "runs with --full");
-  test.slow();
   const [team, path, hash] = [await startHosted(programs), join(programs.folder, "large"), createHash("sha256")];
   for (let written = 0; written < 100; written++) {
     const bytes = randomBytes(1_000_000);
@@ -104,7 +103,6 @@ test("100 MB move in flat memory in Node", async ({ programs }) => {
 
 test("100 MB move in flat memory in a browser", async ({ playwright, programs }) => {
   test.skip(!FULL, "runs with --full");
-  test.slow();
   const [team, path] = [await startHosted(programs), join(programs.folder, "large")];
   for (let written = 0; written < 100; written++) appendFileSync(path, randomBytes(1_000_000));
   const args = [...(SHELL_OPTIONS.args ?? []), "--js-flags=--expose-gc", "--enable-precise-memory-info"];

@@ -78,7 +78,6 @@ async function append(page: Page, text: string): Promise<string> {
 const came = (page: Page) => page.evaluate(() => window.live.came);
 
 test("records are painted at once, then confirmed; what a void took is withdrawn, and the application has it sent again", async ({ page, provide }) => {
-  test.setTimeout(120_000);
   const provider = await provide({ writer: 0, batchMs: 1_000, pages: join(ROOT, "pkg") });
   await open(page, provider);
   // The tail opens when it does, and what is durable by then is not painted: so until one is.

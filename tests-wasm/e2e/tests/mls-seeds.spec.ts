@@ -12,7 +12,6 @@ for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
     startGroup,
     connect,
   }) => {
-    test.setTimeout(300_000);
     const random = randomness(seed);
     const pick = <T>(items: T[]): T => items[Math.floor(random() * items.length)];
     const [group, ...members] = await startGroup("alice", "bob", "carol");

@@ -123,7 +123,6 @@ test("small records fill the files only in proportion to the limit", async ({ pr
 });
 
 test("the provider raises its limit on open files, and drops a silent connection", async ({ programs }) => {
-  test.setTimeout(90_000);
   const port = await freePort();
   const command = [PRODUCTION, "--data", "data", "--listen", `127.0.0.1:${port}`];
   const host = await programs.start(["sh", "-c", 'ulimit -Sn 256; exec "$@"', "sh", ...command]);

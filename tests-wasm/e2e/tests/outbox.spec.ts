@@ -11,7 +11,6 @@ const LOCAL_STORAGE_MS = 8_000;
 
 test("what is queued offline outlives the browser and becomes one record each, in order", async ({ provide, watch }) => {
   test.skip(!FULL, "runs with --full");
-  test.setTimeout(240_000);
   const pages = await provide({ writer: 0 });
   const node = await provide({ writer: 0, batchMs: 200 });
   const profile = mkdtempSync(join(tmpdir(), "remuda-profile-"));

@@ -47,7 +47,6 @@ for (const release of releasesWith("queued-files")) {
 
 for (const release of releasesWith("tenants/backup/owner-state.gz")) {
   test(`${release}: a backup and the key file restore the tenants and their owner's state`, async ({ deploy }) => {
-    test.slow();
     const deployment = await deploy({ pages: PAGES, from: join(FIXTURES, release, "tenants"), hasHost: true });
     const { programs, providerUrl, state } = deployment;
     for (const lost of ["provider", state]) rmSync(join(programs.folder, lost), { recursive: true });
@@ -112,7 +111,6 @@ for (const release of releasesWith("wiki-blocks")) {
 for (const release of releasesWith("large-documents")) {
   for (const name of SHAPE_NAMES) {
     test(`${release}: the large document "${name}" opens whole, and grows`, async ({ deploy }) => {
-      test.slow();
       const from = join(FIXTURES, release, "large-documents");
       const expected = readManifest<LargeDocumentsExpected>(from).expected[name];
       const deployment = await deploy({ pages: PAGES, from, hasHost: true });

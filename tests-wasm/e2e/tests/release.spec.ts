@@ -53,7 +53,6 @@ test("c33c22d: a wiki opens whole after a key change and after its records expir
   page,
   provide,
 }) => {
-  test.setTimeout(120_000);
   const { provider } = await restoreFixture(join(FIXTURES, "c33c22d", "wiki-expired"), page, provide, WIKI);
   const member = new Member(context, page);
   // The second database is empty, so it shows what a new browser receives.

@@ -15,7 +15,6 @@ const LIVES_MS = 2_500;
 
 test("the browser is killed repeatedly: nothing lost, nothing repeated", async ({ provide, watch }) => {
   test.skip(!FULL, "runs with --full");
-  test.setTimeout(300_000);
   const seed = Number(process.env["REMUDA_SEED"] ?? Math.floor(Math.random() * 2 ** 32));
   console.log(`kill -9 of the browser, REMUDA_SEED=${seed}`);
   const random = randomness(seed);
@@ -85,7 +84,6 @@ test("the provider is killed: its void is verified and shown, the suffix is disc
 });
 
 test("a writing provider is killed and ended several times: each change is right, no durable record is lost", async ({ page, provide }) => {
-  test.setTimeout(120_000);
   const provider = await provide({ writer: 60 });
   const lanes = await Lanes.open(page, provider);
   for (const [index, signal] of (["SIGKILL", "SIGTERM", "SIGKILL", "SIGTERM"] as const).entries()) {

@@ -24,7 +24,6 @@ const isDown = (url: string) =>
   );
 
 test("the starter restores its own provider, and refuses to guess about a separate one", async ({ programs }) => {
-  test.setTimeout(300_000);
   cpSync(join(ROOT, "pkg/template"), programs.folder, { recursive: true });
   cpSync(join(programs.folder, "web"), join(programs.folder, "dist"), { recursive: true });
   symlinkSync(join(ROOT, "node_modules"), join(programs.folder, "node_modules"));
@@ -69,7 +68,6 @@ test("the starter restores its own provider, and refuses to guess about a separa
 });
 
 test("the wiki backs up while it runs, and restores its pages and members", async ({ programs, visit }) => {
-  test.setTimeout(400_000);
   const port = await freePort();
   const flags = ["--port", `${await freePort()}`, "--provider-port", `${port}`, "--provider-program", PRODUCTION];
   const command = [process.execPath, join(ROOT, "www/server/main.mjs"), "--data", "disk", ...flags];

@@ -58,7 +58,6 @@ const refused = (reason: string) => ({ code: 3, stderr: expect.stringContaining(
 
 for (const place of ["a folder", "PostgreSQL"]) {
   test(`the manual restores the provider and the state in ${place}`, async ({ programs }) => {
-    test.setTimeout(300_000);
     expect(MANUAL.match(/^\d+\. /gm).length).toBeLessThanOrEqual(4);
     const database = place === "PostgreSQL" ? await Postgres.start(programs) : undefined;
     const { host, owner, path, type, visit, get } = await startSite(programs, database);
@@ -87,7 +86,6 @@ for (const place of ["a folder", "PostgreSQL"]) {
 }
 
 test("the manual's drill leaves a live system alone", async ({ programs }) => {
-  test.setTimeout(300_000);
   const { owner, path, type, visit } = await startSite(programs);
   const readState = () => readdirSync(owner.state).map((name) => readFileSync(join(owner.state, name), "utf8"));
   const before = readState();
@@ -110,7 +108,6 @@ test("the manual's drill leaves a live system alone", async ({ programs }) => {
 });
 
 test("after a lost disk, the right backup can follow an older one", async ({ programs }) => {
-  test.setTimeout(300_000);
   const { backup, host, path, type, visit } = await startSite(programs);
   await type("npx remuda stream remove-member acme bob");
   await visit("acme", "newer");
@@ -129,7 +126,6 @@ test("after a lost disk, the right backup can follow an older one", async ({ pro
 });
 
 test("the command, verify-backup and the metrics report a backup that cannot be restored", async ({ programs }) => {
-  test.setTimeout(300_000);
   const { path, type, get } = await startSite(programs);
   await type("cp -R .remuda-state outdated; npx remuda stream remove-member acme bob");
   for (const [REMUDA_STATE, expected] of Object.entries({ missing: 1, outdated: 1, ".remuda-state": 0 })) {
@@ -147,7 +143,6 @@ test("the command, verify-backup and the metrics report a backup that cannot be 
 });
 
 test("a provider on an unmarked backup of an earlier release says so until the restore", async ({ programs }) => {
-  test.setTimeout(300_000);
   const { host, owner, type, visit, get } = await startSite(programs);
   await host.end("SIGTERM");
   await type("cd data; sha256sum provider.redb > SHA256SUMS");

@@ -31,7 +31,6 @@ const status = (page: Page) => page.evaluate(() => window.topics.status);
 
 test("topics are caught up, and a killed browser goes on without a loss or a repetition", async ({ site, provide, watch }) => {
   test.skip(!FULL, "runs with --full");
-  test.setTimeout(180_000);
   const provider = await provide({ writer: 0, more: ["--backend-gap", "5"] });
   const profile = mkdtempSync(join(tmpdir(), "remuda-profile-"));
   let browser: MortalBrowser | null = null;
@@ -249,7 +248,6 @@ const FAULTS: Record<string, string> = {
 
 test("every fault of a stream is told, survived, and loses nothing", async ({ page, site, provide }) => {
   test.skip(!FULL, "runs with --full");
-  test.setTimeout(120_000);
   for (const [fault, code] of Object.entries(FAULTS)) {
     const provider = await provide({ writer: 0, more: ["--backend-fault", fault, "--backend-faulty-streams", "1", "--backend-keepalive-ms", "300"] });
     await publish(provider.url, 1, texts(fault, 6));

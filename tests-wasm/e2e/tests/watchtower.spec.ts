@@ -41,7 +41,6 @@ test("a feed is followed, across a new key and a reload", { tag: "@quick" }, asy
 
 test("a backlog of 10,000 is pulled, verified and stored in at most 20 calls", async ({ page, provide }) => {
   test.skip(!FULL, "runs with --full");
-  test.setTimeout(180_000);
   const provider = await provide({ writer: 0, more: ["--feed-backlog", "10000"] });
   let calls = 0;
   page.on("request", (request) => {

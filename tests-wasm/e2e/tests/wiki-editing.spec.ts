@@ -37,8 +37,6 @@ if (tide)
 
 const file = (name: string, buffer: Buffer, mimeType = "text/markdown") => ({ name, buffer, mimeType });
 
-test.describe.configure({ timeout: 120_000 });
-
 test("formatted text survives paste, export, import and a reload", async ({ team }) => {
   const ada = await team.join("Ada", team.ownerLink);
   const { editor, page } = ada;

@@ -56,7 +56,6 @@ class Writer {
 
 for (const engine of ENGINES.filter((name) => name !== "chromium")) {
   test(`in ${engine}, through whatever the provider does, nothing that two members wrote is lost, and the badge says how it stands`, async ({ provide }) => {
-    test.setTimeout(180_000);
     const provider = await provide(WIKI);
     const line = await Line.open(provider.url);
     const downloads = mkdtempSync(join(tmpdir(), "remuda-downloads-"));

@@ -23,7 +23,6 @@ test("evidence saved after a lie has stopped is judged by file://", async ({
   visit,
 }) => {
   test.skip(!FULL, "runs with --full");
-  test.setTimeout(400_000);
   const succeed = async (...command: string[]): Promise<string> => {
     const { code, stdout, stderr } = await programs.run(command, { npm_config_cache: join(programs.folder, "cache") });
     expect(code, stderr).toBe(0);

@@ -9,8 +9,6 @@ import { expect } from "../support/test.js";
 import { type Member, WIKI } from "../support/wiki.js";
 import { test } from "../support/wiki-team.js";
 
-test.describe.configure({ timeout: 180_000 });
-
 const SCRIPT = '<script>if (origin != "null") localStorage.setItem("ran", "yes")</script>';
 const svg = (width: number): string =>
   `<svg xmlns="http://www.w3.org/2000/svg" width="${width}" height="40"><rect width="100%" height="40" fill="teal"/>${SCRIPT}</svg>`;

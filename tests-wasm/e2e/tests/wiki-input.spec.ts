@@ -40,8 +40,6 @@ const PASTES: [string, string][] = [
   ],
 ];
 
-test.describe.configure({ timeout: 120_000 });
-
 test("an import, pastes and comments lose nothing, and signing out clears every tab", async ({ team }) => {
   const ada = await team.join("Ada", team.ownerLink);
   const { editor, page } = ada;

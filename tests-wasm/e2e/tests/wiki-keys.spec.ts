@@ -4,8 +4,6 @@ import { expect } from "../support/test.js";
 import type { Member } from "../support/wiki.js";
 import { test } from "../support/wiki-team.js";
 
-test.describe.configure({ timeout: 600_000 });
-
 /** Without the names on the carets. */
 const textOf = ({ editor }: Member) => editor.evaluate((host: Host) => host.editor?.state.doc.textContent);
 const caretOf = ({ editor }: Member) => editor.evaluate((host: Host) => host.editor?.state.selection.head);

@@ -22,7 +22,6 @@ const test = withTeam.extend<{ people: Record<"ada" | "ben" | "cy", Member> }>({
   },
 });
 
-test.describe.configure({ timeout: 600_000 });
 test.use({ actionTimeout: 60_000 });
 
 test("a teammate types through a move, and an outsider keeps a half-written comment", async ({ people }) => {

@@ -4,7 +4,6 @@ import { look } from "../support/look.js";
 import { expect } from "../support/test.js";
 import { test } from "../support/wiki-team.js";
 
-test.describe.configure({ timeout: 240_000 });
 test.skip(!FULL, "runs with --full");
 
 test("the open page shows first and the others follow with progress, after at most 1.5 MB of files", async ({

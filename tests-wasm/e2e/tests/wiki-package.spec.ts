@@ -12,8 +12,6 @@ const test = mergeTests(withPrograms, withMembers);
 
 test("npx starts the wiki from its tarball, and exports it", async ({ programs, visit }) => {
   test.skip(!FULL, "runs with --full");
-  // Packing and unpacking take two minutes of a processor that other tests share.
-  test.setTimeout(600_000);
   const succeed = async (command: string[], env = {}): Promise<string> => {
     const { code, stdout, stderr } = await programs.run(command, env);
     expect(code, stderr).toBe(0);

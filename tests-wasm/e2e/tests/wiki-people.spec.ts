@@ -11,8 +11,6 @@ import { expect } from "../support/test.js";
 import type { Member } from "../support/wiki.js";
 import { test } from "../support/wiki-team.js";
 
-test.describe.configure({ timeout: 180_000 });
-
 async function clearSiteData({ context, page }: Member): Promise<void> {
   const { origin } = new URL(page.url());
   await page.goto("about:blank");

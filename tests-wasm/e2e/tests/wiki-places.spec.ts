@@ -5,7 +5,6 @@ import { expect } from "../support/test.js";
 import { type Member, WIKI } from "../support/wiki.js";
 import { test } from "../support/wiki-team.js";
 
-test.describe.configure({ timeout: 240_000 });
 test.skip(!FULL, "runs with --full");
 
 const FILLER = "Some words.\n\n".repeat(50);

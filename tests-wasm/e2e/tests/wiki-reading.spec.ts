@@ -4,7 +4,6 @@ import { look } from "../support/look.js";
 import { expect } from "../support/test.js";
 import { test } from "../support/wiki-team.js";
 
-test.describe.configure({ timeout: 240_000 });
 test.skip(!FULL, "runs with --full");
 
 const ARABIC = "نستخدم Linux في المكتب.";
