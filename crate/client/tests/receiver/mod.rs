@@ -1,7 +1,10 @@
 //! The receiver against a model backend, in virtual time.
 
 mod backend;
+mod dependencies;
 mod engine;
+mod letters;
 mod simulation;
 mod streams;
 mod syncs;
+mod world;
