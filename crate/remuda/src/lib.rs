@@ -18,6 +18,8 @@ mod members;
 mod publication;
 #[cfg(feature = "topics")]
 pub mod topics;
+#[cfg(any(feature = "access", feature = "topics"))]
+mod turns;
 
 #[cfg(feature = "access")]
 pub use access::{connect, sign_out, Access, DATABASE};

@@ -11,12 +11,16 @@ const POLL_MS = 250;
 /** Runs in the worker. */
 function countTransactions(): void {
   const { transaction } = IDBDatabase.prototype;
-  const counts = { all: 0, strict: 0 };
+  const counts = { all: 0, strict: 0, open: 0, mostOpen: 0 };
   Object.assign(globalThis, { counts });
   IDBDatabase.prototype.transaction = function (...args) {
     counts.all += 1;
     if (args[2]?.durability === "strict") counts.strict += 1;
-    return transaction.apply(this, args);
+    const started = transaction.apply(this, args);
+    counts.open += 1;
+    counts.mostOpen = Math.max(counts.mostOpen, counts.open);
+    for (const end of ["complete", "abort"]) started.addEventListener(end, () => counts.open--);
+    return started;
   };
 }
 
@@ -100,4 +104,27 @@ test("a burst of sends does not stop the engine that stores an answer", async ({
   }, group(1));
   await page.unrouteAll({ behavior: "wait" });
   expect(outcome).toEqual({ queued: 100, failures: [] });
+});
+
+test("many waits for confirmation in a second tab do not starve the engine", async ({ page, site, startBackend }) => {
+  const { endpoint } = await startBackend("our backend");
+  const follower = await page.context().newPage();
+  for (const tab of [page, follower]) await openTopics(tab, site, endpoint, [1]);
+  const [worker] = follower.workers();
+  await worker.evaluate(countTransactions);
+  await follower.evaluate(async (topic) => {
+    const send = async (_, at) => {
+      const { number } = await window.topics.send(topic, Uint8Array.of(1, at));
+      await window.topics.confirmed(topic, number);
+    };
+    await Promise.all(Array.from({ length: 40 }, send));
+  }, group(1));
+  // Each commit of the leader waits for the open transactions of this tab.
+  expect(await worker.evaluate(() => globalThis.counts.mostOpen)).toBeLessThanOrEqual(6);
+});
+
+test("creating a group twice names the cause", async ({ page, site, startBackend }) => {
+  await openTopics(page, site, (await startBackend("our backend")).endpoint, [1]);
+  const again = page.evaluate((topic) => window.topics.createGroup(topic, { state: new Uint8Array(4) }), group(1));
+  await expect(again).rejects.toThrow("This group is already stored");
 });

@@ -3,7 +3,6 @@
 use std::cell::Cell;
 use std::rc::Rc;
 
-use futures_channel::oneshot;
 use remuda_client::Append;
 use remuda_position::outbox::hold::Hold;
 use remuda_position::outbox::writes::NewEntry;
@@ -11,6 +10,7 @@ use remuda_position::outbox::AppendOrder;
 
 use super::Source;
 use crate::authors::Authors;
+use crate::turns::Turns;
 use crate::{Client, Failure};
 
 pub struct Member {
@@ -20,21 +20,18 @@ pub struct Member {
     pub has_formers: bool,
     /// Whether moved appends may still be held. New appends then wait behind those of their lane.
     pub is_settling: Cell<bool>,
-    /// Ends when the latest append has stored its lane's name.
-    turn: Cell<Option<oneshot::Receiver<()>>>,
+    /// An append's turn ends when it has stored its lane's name.
+    appends: Turns,
 }
 
 impl Member {
     pub fn new(source: Rc<Source>, authors: Option<Authors>, has_formers: bool) -> Self {
-        Self { source, authors, has_formers, is_settling: Cell::new(true), turn: Cell::new(None) }
+        Self { source, authors, has_formers, is_settling: Cell::new(true), appends: Turns::default() }
     }
 
     /// Stores the lane's name before the append. Concurrent calls keep their order.
     pub async fn enqueue(&self, client: &Client, append: Append, order: AppendOrder) -> Result<u64, Failure> {
-        let (own_turn, next) = oneshot::channel();
-        if let Some(earlier) = self.turn.replace(Some(next)) {
-            let (Ok(()) | Err(oneshot::Canceled)) = earlier.await;
-        }
+        let own_turn = self.appends.take().await;
         self.source.save_lanes(client).await?;
         drop(own_turn);
         let mut entry = NewEntry::new(client.seal_for_outbox(append, false)?, order);

@@ -3,7 +3,6 @@
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 
-use futures_channel::oneshot;
 use futures_util::lock::Mutex;
 use remuda_client::topic_engine::{CallFailure, TopicEvent};
 use remuda_position::topic::message::found;
@@ -21,6 +20,7 @@ use super::events::Listeners;
 use super::grpc::GrpcBackend;
 use super::store::{self, Store};
 use super::{ConnectionState, Dependency, Event, Processor, TopicsStatus};
+use crate::turns::Turns;
 use crate::{closed, random, Failure};
 
 type Driver = TopicsDriver<Store, Rc<dyn Processor>>;
@@ -62,8 +62,8 @@ pub(super) struct Shared {
     pub lease: Mutex<Option<Lease>>,
     /// The name of the Web Lock that the consumer of a durable database holds.
     pub consumer_lock: Option<String>,
-    /// Resolves when the latest call of `write` has ended.
-    pub last_write: Cell<Option<oneshot::Receiver<()>>>,
+    pub writes: Turns,
+    pub confirmations: Turns,
     pub is_running: Cell<bool>,
     observer: Observer,
     dependency_observer: DependencyObserver,
@@ -118,7 +118,8 @@ impl Topics {
             listeners,
             lease: Mutex::default(),
             consumer_lock,
-            last_write: Cell::default(),
+            writes: Turns::default(),
+            confirmations: Turns::default(),
             is_running: Cell::default(),
             observer: parts.observer,
             dependency_observer: parts.dependency_observer,

@@ -39,7 +39,12 @@ impl Topics {
             outcome => outcome.map(|_| true),
         };
         let is_new = self.write(install).await?;
-        self.written(if is_new { Ok(()) } else { Err(StoreError::Conflict) })
+        if !is_new {
+            let meaning = "This group is already stored. Use it, or choose another id.".to_owned();
+            return Err(Failure { meaning, ..StoreError::Conflict.into() });
+        }
+        self.wake();
+        Ok(())
     }
 
     /// Receives these topics in every tab, also after a reload.

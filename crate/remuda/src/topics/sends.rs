@@ -37,6 +37,8 @@ impl Topics {
     /// One check of [`Self::confirmed`]. With `is_final`, an open send is an error.
     #[doc(hidden)]
     pub async fn is_confirmed(&self, group: Topic, number: u64, is_final: bool) -> Result<bool, Failure> {
+        // A commit waits for all earlier reads, so a read for each waiting send would starve the engine.
+        let _turn = self.shared.confirmations.take().await;
         let store = &self.shared.store;
         // A running engine reads the disk at each poll, so the recent rows show other tabs' writes too (STR-078).
         if self.shared.is_running.get() && !is_final {

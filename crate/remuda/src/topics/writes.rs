@@ -1,6 +1,5 @@
 //! The application's writes. They compete with each other, with the engine and with other tabs.
 
-use futures_channel::oneshot;
 use remuda_position::StoreError;
 
 use super::Topics;
@@ -10,10 +9,7 @@ impl Topics {
     ///
     /// The repeats need no limit, because each conflict means that another write has succeeded.
     pub(super) async fn write<T>(&self, attempt: impl AsyncFn() -> Result<T, StoreError>) -> Result<T, StoreError> {
-        let (_turn, ended) = oneshot::channel();
-        if let Some(earlier) = self.shared.last_write.replace(Some(ended)) {
-            let (Ok(()) | Err(oneshot::Canceled)) = earlier.await;
-        }
+        let _turn = self.shared.writes.take().await;
         loop {
             match attempt().await {
                 Err(StoreError::Conflict) => {}
