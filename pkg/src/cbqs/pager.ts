@@ -206,17 +206,22 @@ export class Pager implements ItemSource {
 
   /** Waits for a status. With a `key`, it throws the failure that ends that subscription. */
   async #until(key: string | null, signal: AbortSignal | undefined, isDone: () => boolean): Promise<void> {
-    while (!isDone()) {
-      signal?.throwIfAborted();
-      const failure = key && this.failure(key);
-      if (failure) throw RemudaError.fromFailure(failure);
-      if (this.client.status.connection === "closed") throw RemudaError.client("client/closed");
-      const end = new AbortController();
-      await new Promise((resolve) => {
-        this.client.addEventListener("status", resolve, { signal: end.signal });
-        signal?.addEventListener("abort", resolve, { signal: end.signal });
-      });
-      end.abort();
+    let wake = (): void => undefined;
+    const onChange = (): void => wake();
+    // Each status wakes every waiting subscription, so the listeners are added only once.
+    this.client.addEventListener("status", onChange);
+    signal?.addEventListener("abort", onChange);
+    try {
+      while (!isDone()) {
+        signal?.throwIfAborted();
+        const failure = key && this.failure(key);
+        if (failure) throw RemudaError.fromFailure(failure);
+        if (this.client.status.connection === "closed") throw RemudaError.client("client/closed");
+        await new Promise<void>((resolve) => (wake = resolve));
+      }
+    } finally {
+      this.client.removeEventListener("status", onChange);
+      signal?.removeEventListener("abort", onChange);
     }
   }
 }

@@ -4,6 +4,7 @@ import type { DeadLetter } from "./dead-letter.js";
 import { abortable } from "../common/abort.js";
 import { RemudaError } from "../common/error.js";
 import { authorTimeMs } from "../common/message-id.js";
+import { share } from "../common/scheduling.js";
 import { enqueue } from "./enqueue.js";
 import type { ClientEvent, SignedEvent } from "./events.js";
 import { EvidenceStore } from "./evidence.js";
@@ -140,6 +141,7 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
   /** @internal Use `connect`. */
   constructor(spawn: Spawn, options: ConnectOptions, wasm: () => Promise<WebAssembly.Module>) {
     super();
+    share(this);
     const { onVoid = null } = options;
     this.setup = new Setup(options, wasm, (generation) =>
       this.#emit("key", { type: "key", state: "opened", generation, lastReadable: null, failure: null }),

@@ -52,7 +52,6 @@ export class Hub extends Stream implements Links {
     super(remuda);
     this.store = RowStore.of(remuda);
     hubs.set(remuda, this);
-    share(remuda);
     remuda.addEventListener("status", () => this.#onStatus());
     // Another page's held edits have become the user's own.
     remuda.addEventListener("settled", () => this.#connection && this.#sendStoredEdits(this.#connection.end.signal));
