@@ -48,13 +48,16 @@ export function toRange({ from, after, through }: Record<"from" | "after" | "thr
   };
 }
 
+/** `prepare` runs before a reader opens, and gives the items that precede the reader's own. */
 export async function* readRange(
   remuda: Remuda,
   open: Open,
   { after, through }: Range,
   signal: AbortSignal,
+  prepare?: (signal: AbortSignal) => Promise<Item[]>,
 ): AsyncGenerator<Item> {
   if (through === null || (through && after && isThrough(through, after))) return;
+  if (prepare) yield* await prepare(signal);
   for await (const item of after ? readAfter(remuda, open, after, signal) : open().items) {
     const position = through && positionIn(remuda, item);
     const isEnd = position && isThrough(through, position);
@@ -112,11 +115,11 @@ async function findUnread(
 }
 
 /** Loads an earlier page. Like an iterator, it waits through an outage. */
-async function patiently(
+export async function patiently(
   remuda: Remuda,
   subscription: Subscription,
   count: number,
-  options: { before: bigint; signal: AbortSignal },
+  options: { before?: bigint; signal: AbortSignal },
 ): Promise<Item[]> {
   const backoff = new Backoff({ firstMs: 1_000, longestMs: 2_000 }, remuda);
   for (; ; await backoff.wait(options)) {

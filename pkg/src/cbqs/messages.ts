@@ -4,6 +4,7 @@ import { RemudaError } from "../common/error.js";
 import type { ItemIterator } from "../runtime/items.js";
 import type { Decodable, Message, Parse, Skipped } from "./message.js";
 import { decodeItem, decodeRecord, encodeData } from "./message.js";
+import { prepareLatest } from "./message-latest.js";
 import { type ListedMessages, listMessages } from "./message-list.js";
 import { NEAR_END, type Reader, readRange, toRange } from "./message-range.js";
 import type { HistoryOptions } from "./pager.js";
@@ -87,11 +88,15 @@ export function openMessages<T>(
     const goal = source.caughtUp({ signal }).then((isCaughtUp) => () => isCaughtUp);
     return source.iterateTowards({ goal, onReached: onCaughtUp });
   };
+  const catchUp = (signal: AbortSignal): AsyncIterable<Item> =>
+    readItems(remuda, remuda.subscribe({ ...spec, from: start }), itemsOf, null, signal);
+  const isLatest = through === "now" && typeof from === "object" && from !== null && !afterItem;
+  const prepare = isLatest ? prepareLatest(remuda, subscription, from.last, catchUp) : undefined;
   return {
     subscription,
     append: async (data, { signal, ...record } = {}) =>
       remuda.append({ ...record, lane, payload: encodeData(data, parse) }, signal && { signal }),
-    loadEarlier: pageBackwards(remuda, subscription, toMessages),
+    loadEarlier: pageBackwards(remuda, subscription, toMessages, prepare),
     ...(range.after && {
       loadEarlier: () =>
         Promise.reject(RemudaError.client("client/invalid-argument", "a position has no `loadEarlier`")),
@@ -115,7 +120,7 @@ export function openMessages<T>(
         const bounds = { afterItem, through: range.through, isNearEnd: from === NEAR_END };
         return { subscription: source, items: untilPassed(remuda, source, read, bounds, signal) };
       };
-      return iterate(remuda, readRange(remuda, open, range, signal), end, toMessages);
+      return iterate(remuda, readRange(remuda, open, range, signal, prepare), end, toMessages);
     },
   };
 }
@@ -219,11 +224,13 @@ function pageBackwards<T>(
   remuda: Remuda,
   subscription: Subscription,
   toMessages: (item: Item) => Message<T>[],
+  prepare?: (signal?: AbortSignal) => Promise<unknown>,
 ): Messages<T>["loadEarlier"] {
   /** The subscription gives each item once, so the messages of a call that failed wait for the next. */
   const found: Message<T>[] = [];
   let turn: Promise<unknown> = Promise.resolve();
   const load = async (count: number, signal: AbortSignal | undefined): Promise<Message<T>[]> => {
+    if (prepare) await prepare(signal);
     try {
       for (let isFull = true; isFull && (found.length === 0 || found.length < count); ) {
         const missing = found.length > 0 ? count - found.length : count;

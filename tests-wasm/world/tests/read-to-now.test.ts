@@ -44,6 +44,25 @@ for (const kind of process.env.REMUDA_FULL ? (["fast", "standard"] as const) : (
     expect(await refusal(readNow(ben, { from: "now" }))).toMatch(/invalid-argument/);
   });
 
+  test(`the latest messages of a ${kind} lane through now do not depend on earlier reads`, async (world) => {
+    const team = await startTeam(world, { class: kind, encrypted: true, authors: true });
+    const ada = await team.join("ada");
+    const ben = await team.join("ben");
+    for (const payload of "1234") await put(ada, payload);
+    expect(await readNow(ben, { from: { last: 1 } })).toEqual([4]);
+    for (const payload of "56") await put(ada, payload);
+    expect(await readNow(ben, { from: { last: 1 } })).toEqual([6]);
+
+    const chat = await ben.messages("chat", { from: { last: 4 }, through: "now" });
+    const pages = await Promise.all([chat.loadEarlier(1), collect(chat), collect(chat)]);
+    expect(pages.map((page) => page.map(({ data }) => data).join(""))).toEqual(["2", "3456", "3456"]);
+    expect(await readNow(ben, { from: { last: 50 } })).toEqual([1, 2, 3, 4, 5, 6]);
+
+    const cy = await team.join("cy");
+    const together = await Promise.all([1, 3].map((last) => readNow(cy, { from: { last } })));
+    expect(together).toEqual([[6], [4, 5, 6]]);
+  });
+
   test(`a read of a ${kind} lane through now waits for an open subscription that lags`, async (world) => {
     const team = await startTeam(world, { class: kind });
     let delayMs = 0;

@@ -1,0 +1,37 @@
+/** A read with `from: { last }` and `through: "now"`. Its result must not depend on what this device has read before. */
+import { abortable } from "../common/abort.js";
+import { patiently } from "./message-range.js";
+import type { Remuda } from "./remuda.js";
+import type { Subscription } from "./subscription.js";
+import type { Item } from "./types.js";
+
+/**
+ * A subscription starts with the latest stored records. Those can be old, and an earlier reader may have asked for fewer.
+ * The returned function must therefore resolve before `subscription` is used. It gives the records that precede that start.
+ * `catchUp` reads to the lane's end through another `Subscription`.
+ */
+export function prepareLatest(
+  remuda: Remuda,
+  subscription: Subscription,
+  count: number,
+  catchUp: (signal: AbortSignal) => AsyncIterable<Item>,
+): (signal?: AbortSignal) => Promise<Item[]> {
+  let earlier: Item[] | undefined;
+  let turn: Promise<unknown> = Promise.resolve();
+  const load = async (signal: AbortSignal): Promise<Item[]> => {
+    let stored = 0;
+    for await (const item of catchUp(signal)) {
+      if ("record" in item) stored++;
+    }
+    if (stored === 0 || stored >= count) return [];
+    return patiently(remuda, subscription, count - stored, { signal });
+  };
+  return (signal = new AbortController().signal) => {
+    const loaded = turn.then(async () => {
+      earlier ??= await load(signal);
+      return earlier;
+    });
+    turn = Promise.allSettled([loaded]);
+    return abortable({ signal }, () => loaded);
+  };
+}
