@@ -158,5 +158,5 @@ for (const kind of ["fast", "standard"] as const)
     expect(new Set(whole.list.map(({ messageId }) => messageId)).size).toBeLessThan(3);
     expect(whole.headline).toMatch("3 entries, 1 lane never used");
     const { notices } = await exported(imports, alice, { lanes, from: new Date(world.now) });
-    expect(notices.join(" ")).toMatch(/never had a record in "lgo"\..* no entry in "log"\./);
+    expect(notices.join(" ")).toMatch(/never had a record in "lgo"\..*--documents.* no entry in "log"\./);
   });

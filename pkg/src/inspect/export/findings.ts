@@ -130,6 +130,7 @@ function emptyLaneNotices(coverage: NonNullable<Verdict["coverage"]>, findings: 
     unused && `This ${isCopy(findings) ? "copy" : "stream"} has never had a record in ${unused}. Check the spelling.`,
     unused && isCopy(findings) && "The original may have had records there that expired, or were deleted or lost.",
     unknown && `The file has no entry in ${unknown}, and there may never have been one. Check the spelling.`,
+    (unused || unknown) && "To export a document, name it in `documents`, or in the command's `--documents`.",
     quietLanes.length > 0 && `The file has no entry in ${listed(quietLanes, lane)}.`,
   ];
 }
