@@ -37,6 +37,10 @@ export default defineConfig({
       "/api/": [{ text: "Entry points", items: itemsOf(read("api/index.md"), "/api/") }],
     },
     outline: [2, 3],
-    search: { provider: "local" },
+    search: {
+      provider: "local",
+      // The API reference has many short sections, which would outrank the guides.
+      options: { miniSearch: { searchOptions: { boostDocument: (id) => (id.startsWith("/api/") ? 0.2 : 1) } } },
+    },
   },
 });
