@@ -1,17 +1,7 @@
 // Runs the guides of the manual from the tarballs, outside the checkout.
 import assert from "node:assert/strict";
 import { execFile, execFileSync } from "node:child_process";
-import {
-  cpSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  renameSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from "node:fs";
+import { cpSync, existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -182,7 +172,17 @@ const PAGE_GUIDES = {
       await page.reload();
       const accessBody = (await request).postData();
       assert.equal((await ask()).status, 200);
+      const opened = page.waitForEvent("popup");
+      await page.evaluate(() => void open("/"));
+      const tab = await opened;
+      await tab.getByText("ada: Hello (confirmed)").waitFor();
+      await page.context().setOffline(true);
       await press("Sign out");
+      await page.getByText("You are still signed in.").waitFor();
+      await page.context().setOffline(false);
+      await Promise.all([page.waitForEvent("load"), press("Sign out")]);
+      await tab.getByLabel("Name").waitFor();
+      assert.equal(await tab.getByText("Say hello").isVisible(), false);
       await greetAs("ben");
       await page.getByText(/ada: Hello \(confirmed\)\s+ben: Hello \(confirmed\)/).waitFor();
       assert.equal((await ask()).status, 401);
@@ -207,7 +207,7 @@ export function pageGuide(name, ...tarballs) {
           await use(pages, visit);
           for (const url of [visit.url, pages[0].url()]) await expectNoSecrets(url, cwd);
           // A reader will try `vite dev`, even if the guide only builds.
-          if (readdirSync(cwd).some((file) => /^(vite\.config\.|\.remuda-keys)/.test(file))) await checkViteDev(cwd);
+          await checkViteDev(cwd);
         },
       });
     } finally {
