@@ -39,8 +39,8 @@ export default defineConfig({
     outline: [2, 3],
     search: {
       provider: "local",
-      // The API reference has many short sections, which would outrank the guides.
-      options: { miniSearch: { searchOptions: { boostDocument: (id) => (id.startsWith("/api/") ? 0.2 : 1) } } },
+      // The API reference and the changelog have many short sections, which would outrank the guides.
+      options: { miniSearch: { searchOptions: { boostDocument: (id) => (id.startsWith("/docs/") ? 1 : 0.2) } } },
     },
   },
 });
