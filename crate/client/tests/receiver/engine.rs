@@ -19,6 +19,7 @@ use remuda_position::topic::store::{Change, TopicStore};
 use remuda_streaming::method::Method;
 use remuda_streaming::{GrpcCode, GrpcStatus, SequenceId, Topic, TopicKind};
 use remuda_testkit::builder::rows::{group, prefix, topic};
+use remuda_testkit::topics::message;
 
 use super::letters::Letters;
 use super::simulation::{config, now};

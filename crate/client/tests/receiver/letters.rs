@@ -1,7 +1,6 @@
 //! A processor whose payloads name their own outcome.
 
 use remuda_position::topic::message::{MessageKind, NewMessage};
-use remuda_position::topic::processing::process;
 use remuda_position::topic::processor::{
     Applied, Attempt, Block, IdentityReference, Join, JoinAnchor, Outcome, Preparation, PrepareRefused, Prepared,
     Processor, RejectionReason,
