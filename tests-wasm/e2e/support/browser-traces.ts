@@ -8,7 +8,7 @@ export interface Wire {
   keys: Map<string, string[]>;
 }
 
-export function recordWire(page: Page): Wire {
+export async function recordWire(page: Page): Promise<Wire> {
   const wire: Wire = { received: [], frames: 0, keys: new Map() };
   const add = (bytes: Buffer): unknown => wire.received.push(bytes.toString(), bytes.toString("hex"));
   page.on("websocket", (socket) =>
@@ -24,14 +24,27 @@ export function recordWire(page: Page): Wire {
     wire.received.push(response.url());
     if (body.status === "rejected") return;
     add(body.value);
-    if (!response.ok() || !response.url().endsWith("/access")) return;
-    const { streamId, dataKeys } = JSON.parse(body.value.toString());
+  });
+  await page.exposeFunction("onAccess", (text: string) => {
+    add(Buffer.from(text));
+    const { streamId, dataKeys } = JSON.parse(text);
     wire.keys.set(
       streamId,
       dataKeys.map(({ key }) => key),
     );
   });
+  await page.addInitScript(reportAccess);
   return wire;
+}
+
+/** Runs in the page. Chromium sometimes has no body for Playwright although the request has succeeded. */
+function reportAccess(): void {
+  const { fetch } = globalThis;
+  globalThis.fetch = async (...args) => {
+    const response = await fetch(...args);
+    if (response.ok && response.url.endsWith("/access")) await globalThis.onAccess(await response.clone().text());
+    return response;
+  };
 }
 
 /** The names, keys and values of IndexedDB and local storage. */

@@ -62,7 +62,7 @@ test("an owner, two members and a guest go through a move, a removal, a revoked 
   };
   const enter = async (link: string, name?: string) => {
     const member = await visit("about:blank");
-    const wire = recordWire(member.page);
+    const wire = await recordWire(member.page);
     await member.page.goto(name ? link.replace("#", `?name=${name}#`) : link);
     if (name) await member.connected();
     return Object.assign(member, { wire });
