@@ -5,7 +5,7 @@
 import * as Y from "yjs";
 import * as rules from "../documents/find-conflict.js";
 import { encodeRanges, type Range } from "./footprint.js";
-import { YJS } from "./library.js";
+import * as YJS from "./library.js";
 import { encodeStruct } from "./rewrite.js";
 import { merge } from "./updates.js";
 

@@ -1,5 +1,8 @@
-/** The installed Yjs, for the rules that take it as an argument. */
-import {
+/**
+ * The installed Yjs, for the rules that take it as an argument.
+ * These are live bindings, because the CommonJS build chooses its copy of Yjs at the first read.
+ */
+export {
   applyUpdate,
   applyUpdateV2,
   ContentAny,
@@ -19,25 +22,3 @@ import {
   transact,
   UpdateEncoderV1,
 } from "yjs";
-import type { Yjs } from "../documents/update-rules.js";
-
-export const YJS: Yjs = {
-  ContentAny,
-  ContentDeleted,
-  ContentString,
-  ID,
-  Item,
-  UpdateEncoderV1,
-  applyUpdate,
-  applyUpdateV2,
-  compareIDs,
-  createID,
-  decodeUpdate,
-  diffUpdateV2,
-  encodeStateAsUpdate,
-  encodeStateVector,
-  getItem,
-  getState,
-  parseUpdateMetaV2,
-  transact,
-};

@@ -18,7 +18,7 @@ import { mergeSigners, type Range, SignerLog } from "./footprint.js";
 import { HeapBudget } from "./heap-budget.js";
 import { hasDeletedContent } from "./history-mark.js";
 import { LeftOut } from "./left-out.js";
-import { YJS } from "./library.js";
+import * as YJS from "./library.js";
 import { applyAll, encodeState, isUpdate } from "./updates.js";
 
 /** About what a row takes beside its entries. */

@@ -5,7 +5,7 @@ import { capacity } from "../documents/capacity.js";
 import { costOf } from "../documents/cost.js";
 import * as rules from "../documents/update-rules.js";
 import { MARK_CLIENT } from "./history-mark.js";
-import { YJS } from "./library.js";
+import * as YJS from "./library.js";
 
 export { hasOrphans } from "../documents/update-rules.js";
 export const applyAll = rules.applyAll.bind(null, YJS);
