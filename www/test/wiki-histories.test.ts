@@ -23,6 +23,8 @@ it.each([
   [131, "a tick follows a moved task"],
 ])("history %i of moves: %s", (seed) => playHistory(seed, "moves"));
 
+it("history 114 of cuts: a caret follows text that was cut across a table's edge", () => playHistory(114, "cuts"));
+
 it.each(Object.entries(SEEDS) as [Mix, string][])(
   "histories of %s keep every word, tick and caret in its place",
   { timeout: 3_600_000 },

@@ -1,6 +1,6 @@
 /** Finds the stored characters and blocks in the editor's document after an edit. It follows the edit's steps. */
 import type { Node } from "@tiptap/pm/model";
-import { isSame, type NewChar } from "./edit.js";
+import { groups, isSame, type NewChar } from "./edit.js";
 import { type Box, hasText, isWrapper, KINDS } from "./layout.js";
 import type { Steps } from "./steps.js";
 import { type Char, charsOf, OBJECT, type Segment } from "./stored.js";
@@ -61,6 +61,16 @@ export const charsIn = (block: Node): NewChar[] =>
 export const leavesOf = (targets: Target[]): Target[] =>
   targets.flatMap((it) => (it.children.length > 0 ? leavesOf(it.children) : it));
 
+/**
+ * The whole text of a block that loses it. A deletion across a table's edge pulls the rest of the block into or out of a cell.
+ * That rest is a separate text, so that `Moves` finds its copy.
+ */
+export function leavingTexts({ segments, start }: Box, { mapping }: Steps): Char[][] {
+  const chars = charsOf(segments.flatMap(({ runs }) => runs));
+  const pulled = new Set(chars.filter((_, offset) => !mapping.mapResult(start + offset, 1).deletedAfter));
+  return groups(chars, (left, right) => pulled.has(left) === pulled.has(right));
+}
+
 /** Matches the blocks of a page or a cell. Returns the blocks that are gone, and the text that the others have lost. */
 export function match(blocks: Box[], targets: Target[], steps: Steps): { removed: Box[]; deleted: Char[][] } {
   const leaves = leavesOf(targets);
@@ -94,7 +104,7 @@ export function match(blocks: Box[], targets: Target[], steps: Steps): { removed
     if (isFree && !hasLeft && KINDS[target.node.type.name] === KINDS[box.type]) {
       target.boxes.push(box);
       target.isUnchanged = target.node === steps.before.get(box.start);
-      deleted.push(charsOf(box.segments.flatMap(({ runs }) => runs)));
+      deleted.push(...leavingTexts(box, steps));
     } else removed.push(box);
   }
   return { removed, deleted };

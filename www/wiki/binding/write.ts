@@ -3,9 +3,9 @@ import type { Node } from "@tiptap/pm/model";
 import { type Edit, groups, isSame, type Side } from "./edit.js";
 import { formatText } from "./formats.js";
 import { type Box, blocksIn, hasText, KINDS, type Layout, runsIn } from "./layout.js";
-import { boxOf, charsIn, leavesOf, match, type Target, targetOf, targetsIn } from "./match.js";
+import { boxOf, charsIn, leavesOf, leavingTexts, match, type Target, targetOf, targetsIn } from "./match.js";
 import type { Steps } from "./steps.js";
-import { type Char, charsOf, type Fields, ROOT, type Segment } from "./stored.js";
+import { type Char, type Fields, ROOT, type Segment } from "./stored.js";
 import { writeGrid } from "./write-grid.js";
 
 export function writePage(edit: Edit, { root, textBlocks }: Layout, doc: Node, steps: Steps): void {
@@ -78,7 +78,7 @@ class FlowWriter {
   #remove(box: Box): void {
     const state = runsIn(box).length > 0 ? "removed" : "withdrawn";
     for (const child of box.children) this.#remove(child);
-    this.edit.delete(charsOf(box.segments.flatMap(({ runs }) => runs)));
+    for (const chars of leavingTexts(box, this.steps)) this.edit.delete(chars);
     for (const { id } of box.segments) this.edit.set(id, "state", state);
   }
 
