@@ -17,9 +17,17 @@ export interface ListedMessages<T> extends AsyncIterableIterator<readonly Listed
   loadEarlier(count?: number, options?: Abortable): Promise<number>;
 }
 
+/** What a list learns from its iterator, besides the messages. */
+export interface ListListener<T> {
+  /** The iterator has given the messages that the provider had when the subscription opened. */
+  onCaughtUp(): void;
+  /** These messages precede the iterator's first. */
+  onEarlier(earlier: Message<T>[]): void;
+}
+
 export function listMessages<T>(
   remuda: Remuda,
-  open: (onCaughtUp: () => void) => Messages<T>,
+  open: (listener: ListListener<T>) => Messages<T>,
   unsent: UnsentMessages<T>,
 ): ListedMessages<T> {
   let isCaughtUp = false;
@@ -33,7 +41,11 @@ export function listMessages<T>(
     isCaughtUp = true;
     announceCatchUp();
   };
-  const source = open(markCaughtUp);
+  const prepend = (earlier: Message<T>[]): void => {
+    messages.unshift(...earlier);
+    changed();
+  };
+  const source = open({ onCaughtUp: markCaughtUp, onEarlier: prepend });
   const [end, reader] = [new AbortController(), source[Symbol.asyncIterator]()];
   const messages: Message<T>[] = [];
   const failures: unknown[] = [];
@@ -97,8 +109,7 @@ export function listMessages<T>(
     },
     async loadEarlier(count?: number, options?: Abortable): Promise<number> {
       const earlier = await source.loadEarlier(count, options);
-      messages.unshift(...earlier);
-      changed();
+      prepend(earlier);
       return earlier.length;
     },
   });

@@ -5,7 +5,7 @@ import type { ItemIterator } from "../runtime/items.js";
 import type { Decodable, Message, Parse, Skipped } from "./message.js";
 import { decodeItem, decodeRecord, encodeData } from "./message.js";
 import { prepareLatest } from "./message-latest.js";
-import { type ListedMessages, listMessages } from "./message-list.js";
+import { type ListedMessages, type ListListener, listMessages } from "./message-list.js";
 import { NEAR_END, type Reader, readRange, toRange } from "./message-range.js";
 import type { HistoryOptions } from "./pager.js";
 import type { Port } from "./port.js";
@@ -55,12 +55,11 @@ const KEY_WAIT_MS = 5_000;
 const RECALLED_ITEMS = 1_024n;
 const RECALL_PAGE_BYTES = 1 << 18;
 
-/** An iterator calls `onCaughtUp` once it has given the messages that the provider had when the subscription opened. */
 export function openMessages<T>(
   remuda: Remuda,
   lane: string,
   options?: MessagesOptions<T>,
-  onCaughtUp?: () => void,
+  listener?: ListListener<T>,
 ): Messages<T> {
   const { parse, onSkip, from, after, through, onGap = "accept", ...rest } = options ?? {};
   for (const [name, value] of Object.entries({ parse, onSkip }))
@@ -84,9 +83,11 @@ export function openMessages<T>(
       const items: ItemIterator = source.iterateTowards({ goal, onReached: () => void items.return() });
       return items;
     }
-    if (!onCaughtUp) return source[Symbol.asyncIterator]();
-    const goal = source.caughtUp({ signal }).then((isCaughtUp) => () => isCaughtUp);
-    return source.iterateTowards({ goal, onReached: onCaughtUp });
+    if (!listener) return source[Symbol.asyncIterator]();
+    const prepend = (earlier: Item[]): void => listener.onEarlier(earlier.flatMap(toMessages));
+    const caughtUp = range.after || range.through ? source.caughtUp({ signal }) : source.fillList(prepend, signal);
+    const goal = caughtUp.then((isCaughtUp) => () => isCaughtUp);
+    return source.iterateTowards({ goal, onReached: listener.onCaughtUp });
   };
   const catchUp = (signal: AbortSignal): AsyncIterable<Item> =>
     readItems(remuda, remuda.subscribe({ ...spec, from: start }), itemsOf, null, signal);
@@ -102,7 +103,7 @@ export function openMessages<T>(
         Promise.reject(RemudaError.client("client/invalid-argument", "a position has no `loadEarlier`")),
     }),
     list() {
-      const open = (onListed: () => void): Messages<T> => openMessages(remuda, lane, options, onListed);
+      const open = (list: ListListener<T>): Messages<T> => openMessages(remuda, lane, options, list);
       return listMessages(remuda, open, new UnsentMessages(remuda, lane, parse));
     },
     decode(record) {

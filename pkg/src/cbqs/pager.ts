@@ -45,6 +45,8 @@ export class Pager implements ItemSource {
   #oldest: bigint | undefined;
   /** A gap of a recovery has the number of the item before it. The first page before that gap includes that item. */
   #gapItem: bigint | undefined;
+  /** How many records the start of `from: { last }` lacks. It is 0 once the application pages backwards itself. */
+  #shortfall: number | undefined;
   #turn: Promise<unknown> = Promise.resolve();
 
   constructor(
@@ -106,6 +108,29 @@ export class Pager implements ItemSource {
 
   loadEarlier(key: string, count: number, before: bigint | undefined, signal?: AbortSignal): Promise<Item[]> {
     if (!Number.isInteger(count) || count < 1 || count > MAX_COUNT) throw invalid("count", "1 to 10,000", count);
+    this.#shortfall = 0;
+    return this.#loadPage(key, count, before, signal);
+  }
+
+  /**
+   * Readers with `from: { last }` share their stored items, and the first may have asked for fewer. This gives the rest.
+   * A failure gives no items, and a later call tries again.
+   */
+  async loadShortfall(key: string, signal?: AbortSignal): Promise<Item[]> {
+    if ((await this.#findStart(key)) === undefined || !this.#shortfall) return [];
+    try {
+      const found = await this.#loadPage(key, this.#shortfall, undefined, signal);
+      this.#shortfall = Math.max(0, this.#shortfall - countRecords(found));
+      return found;
+    } catch (thrown) {
+      signal?.throwIfAborted();
+      // An error with evidence is reported already, and the status shows a lost connection.
+      if (this.client.status.connection === "open" && !(thrown as RemudaError).evidence) this.client.report(thrown);
+      return [];
+    }
+  }
+
+  #loadPage(key: string, count: number, before: bigint | undefined, signal?: AbortSignal): Promise<Item[]> {
     // Calls take turns, so that two of them never give the same items.
     const loaded = this.#turn.then(async () => {
       if ((await this.#findStart(key)) === undefined) await this.caughtUp(key, signal);
@@ -141,8 +166,9 @@ export class Pager implements ItemSource {
       this.#isNew ??= !boundary;
       if (this.#isNew && !isComplete) return undefined;
       const end = (boundary?.lastItem ?? 0n) + 1n;
-      const [first] = await this.#storedBefore(key, end, from.last);
-      this.#start ??= (first?.item ?? end) - 1n;
+      const stored = await this.#storedBefore(key, end, from.last);
+      this.#start ??= (stored[0]?.item ?? end) - 1n;
+      this.#shortfall ??= stored.length > 0 ? from.last - countRecords(stored) : 0;
     }
     return this.#start;
   }

@@ -83,6 +83,24 @@ export class Subscription implements AsyncIterable<Item> {
   }
 
   /**
+   * @internal `caughtUp` for a list. It first gives `prepend` the records that the start of `from: { last }` lacks.
+   * An iterator cannot give them, because `after` does not take their item numbers.
+   */
+  fillList(prepend: (earlier: Item[]) => void, signal: AbortSignal): Promise<boolean> {
+    return this.#held(signal, async (key) => {
+      const fill = async (): Promise<void> => {
+        const earlier = await this.#source.loadShortfall(key, signal);
+        if (earlier.length > 0) prepend(earlier);
+      };
+      // Stored records show without a connection.
+      await fill();
+      const isCaughtUp = await this.#source.caughtUp(key, signal);
+      await fill();
+      return isCaughtUp;
+    });
+  }
+
+  /**
    * Resolves to true once the subscription has stored all that the provider had when it opened. It waits while offline.
    * Resolves to false if the provider has no range reads and so cannot tell. Throws the failure that ends the subscription, or `client/closed`.
    */

@@ -99,7 +99,13 @@ class ItemList {
       this.#open = { subscription, signal, changed };
       remuda.addEventListener("status", () => remuda.hasLostUser && show(), { signal });
       const onError = (thrown: unknown): unknown => remuda.status.connection === "closed" || fail(thrown);
-      subscription.caughtUp({ signal }).then((caughtUp) => show({ caughtUp }), onError);
+      const prepend = (earlier: Item[]): void => {
+        const items = [...this.#state.items, ...fresh];
+        // A full list may have dropped its first items, and would get a hole.
+        if (this.#state.items.length < this.limit) show({ items: [...earlier, ...items] });
+        else show({ hasEarlier: true });
+      };
+      subscription.fillList(prepend, signal).then((caughtUp) => show({ caughtUp }), onError);
       for await (const item of subscription) if (fresh.push(item) === 1) setTimeout(show);
     } catch (thrown) {
       fail(thrown);
@@ -121,9 +127,10 @@ class ItemList {
         if (signal.aborted) return;
         const { items, error } = this.#state;
         const { after = 0n } = this.options;
-        const earlier = loaded.filter(({ item }) => (!after || item > after) && item < (items[0]?.item ?? item + 1n));
+        const wanted = loaded.filter(({ item }) => !after || item > after);
+        const earlier = wanted.filter(({ item }) => item < (items[0]?.item ?? item + 1n));
         if (isBeyondLimit) this.#extra = Math.max(this.#extra, items.length + earlier.length - this.limit);
-        const hasEarlier = earlier.length >= count || this.remuda?.status.connection !== "open";
+        const hasEarlier = wanted.length >= count || this.remuda?.status.connection !== "open";
         this.#show({ items: [...earlier, ...items], hasEarlier, error: error?.remedy === "retry" ? null : error });
       } catch (thrown) {
         const error = RemudaError.from(thrown);
