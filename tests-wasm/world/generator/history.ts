@@ -143,6 +143,8 @@ export function generate(seed: number): History {
   if (rare.chance(RARE_SHARE)) probes.push(stepOf(rare.pick(possible.filter((kind) => STEPS[kind].isRare)), 200));
   const last = random.pick(possible.filter((kind) => STEPS[kind].isFinal));
   if (random.chance(0.35)) probes.push(stepOf(last, 200));
+  // A later edit or reload repairs a lost edit, so the crash also comes as the last fault.
+  if (enabled.includes("pasteAndCrash")) steps.push(stepOf("pasteAndCrash", 3_000));
   return { seed, setup: [streamClass, ...features].join(" "), steps: [...steps, `${CALM} +0`, ...probes] };
 }
 

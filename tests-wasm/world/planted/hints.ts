@@ -27,7 +27,7 @@ const HINTS: Record<string, [seed: number, words: string]> = {
   "`list()` mixes lanes": [5, "list"],
   "a second tab's append never wakes the leader": [72, "send sendMany"],
   "`documentHeads` misses edits": [85, "heads"],
-  "large edits are not sent again after a crash": [61, "pasteAndCrash provider"],
+  "large edits are not sent again after a crash": [72, "pasteAndCrash provider"],
   "a 401 halts the client": [16, "expire 401"],
   "`history: false` gives old keys": [21, "encrypted withoutHistory"],
   "queued files do not move to a successor": [62, "carryFiles"],
