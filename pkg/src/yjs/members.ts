@@ -78,13 +78,8 @@ export class Members {
       this.#announce({ ...this.#shared.own(), state: null });
     };
     globalThis.addEventListener?.("pagehide", leave, { signal });
-    // The stored edits, and those from before the connection or its confirmation.
-    // Another tab would otherwise show them as a stranger's, and call them saved.
-    const shareEarlier = (): void => {
-      for (const edit of document.edits.unsaved) if (!isRelayed(edit)) this.shareWithTabs(edit.row.bytes);
-    };
-    void document.until(() => isOpened(document.state)).then(() => signal.aborted || shareEarlier());
-    remuda.addEventListener("confirmed", shareEarlier, { signal });
+    void document.until(() => isOpened(document.state)).then(() => signal.aborted || this.#shareUnsaved());
+    remuda.addEventListener("confirmed", () => this.#shareUnsaved(), { signal });
     if (link.awareness) this.#renew(link.awareness.lane).catch(this.#report);
   }
 
@@ -113,7 +108,21 @@ export class Members {
     this.#hasAsked = needsRepair;
   }
 
-  shareWithTabs(update: Uint8Array): void {
+  /** While the document opens, an edit can build on earlier ones that the other tabs lack. */
+  shareEdit(update: Uint8Array): void {
+    if (isOpened(this.link.document.state)) this.#shareWithTabs(update);
+    else this.#shareUnsaved();
+  }
+
+  /**
+   * Includes the stored edits, and those from before the connection or its confirmation.
+   * Another tab would otherwise show them as a stranger's, and call them saved.
+   */
+  #shareUnsaved(): void {
+    for (const edit of this.link.document.edits.unsaved) if (!isRelayed(edit)) this.#shareWithTabs(edit.row.bytes);
+  }
+
+  #shareWithTabs(update: Uint8Array): void {
     const message = encode(UPDATE, [], update);
     const page = this.hub.store.holder;
     this.#tabs?.postMessage((page ? { unconfirmed: message, page } : message) satisfies TabMessage);
@@ -169,7 +178,7 @@ export class Members {
     if (isGreeting) this.#hasAsked = false;
     // A tab that crashed may not have stored its last edit, so a new tab learns of it only here.
     for (const { source, row } of isGreeting && isTab ? this.link.document.edits.all : [])
-      if (source === "tab") this.shareWithTabs(row.bytes);
+      if (source === "tab") this.#shareWithTabs(row.bytes);
     if (isGreeting || usedLane !== this.#usesLane) this.#announce();
   }
 

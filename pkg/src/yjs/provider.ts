@@ -113,7 +113,7 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
       wantsEveryBatch: () => this.hasListener("durable"),
       edited: (row) => {
         this.#begin();
-        this.#members?.shareWithTabs(row.bytes);
+        this.#members?.shareEdit(row.bytes);
         if (document.link) return;
         this.#safetyNet?.add(row);
         this.#preview.storeEdit?.(row);
