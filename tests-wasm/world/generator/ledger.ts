@@ -8,6 +8,7 @@ import { integer } from "../lies/layout.js";
 import type { Link, Network } from "../support/network.js";
 import type { Provider } from "../support/provider.js";
 import { type Item, type Model, TEXTS } from "./model.js";
+import { completedBy, type Part, partIn } from "./parts.js";
 
 await sodium.ready;
 
@@ -27,6 +28,7 @@ export interface LogRecord {
   /** Bytes by which it can be found on the disk. */
   mark: Buffer;
   items: Item[];
+  part?: Part;
   receivedAtMs: number;
   /** When it reached the disk, and the provider's date then. */
   atMs?: number;
@@ -39,11 +41,14 @@ export interface LogRecord {
 
 export const isRequest = (frame: Buffer): boolean => frame[1] === REQUEST_TAG && frame.length >= APPEND.stream;
 
-/** The texts that a key shows in a record. Encrypting a ciphertext under its nonce gives the plaintext, without the tag's check. */
-export function textsUnder(key: Uint8Array, { payload, nonce }: LogRecord): string[] {
-  const plain = sodium.crypto_aead_xchacha20poly1305_ietf_encrypt(payload, null, null, nonce, key);
-  return Buffer.from(plain).toString("latin1").match(TEXTS) ?? [];
-}
+/** Encrypting a ciphertext under its nonce gives the plaintext, without the tag's check. */
+const decrypt = (key: Uint8Array, { payload, nonce }: LogRecord): Buffer =>
+  Buffer.from(sodium.crypto_aead_xchacha20poly1305_ietf_encrypt(payload, null, null, nonce, key));
+
+const textsIn = (plaintext: Buffer): string[] => plaintext.toString("latin1").match(TEXTS) ?? [];
+
+/** The texts that a key shows in a record. */
+export const textsUnder = (key: Uint8Array, record: LogRecord): string[] => textsIn(decrypt(key, record));
 
 /** Whether a stream's log has `first` before `second`. It looks at the first copy of each. */
 export function logsBefore(first: Item, second: Item): boolean {
@@ -53,7 +58,7 @@ export function logsBefore(first: Item, second: Item): boolean {
 }
 
 export class Ledger {
-  /** The records that have an item, in the order of their writing. */
+  /** The records that have an item or a part of an update, in the order of their writing. */
   readonly records: LogRecord[] = [];
   /** The accepted snapshots. */
   readonly snapshots: { from: string; atMs: number }[] = [];
@@ -116,11 +121,11 @@ export class Ledger {
       ...{ mark: this.root ? payload.subarray(-16) : field(APPEND.messageId, 32), items: [] },
       receivedAtMs: provider.clock.now,
     };
-    const texts = this.root
-      ? textsUnder(this.#dataKey(stream, frame.readBigUInt64BE(APPEND.generation)), record)
-      : payload.toString("latin1").match(TEXTS);
-    record.items = [...new Set(texts)].flatMap((text) => this.model.items.get(text) ?? []);
-    if (record.items.length === 0) return;
+    const key = this.root && this.#dataKey(stream, frame.readBigUInt64BE(APPEND.generation));
+    const plaintext = key ? decrypt(key, record) : payload;
+    record.items = [...new Set(textsIn(plaintext))].flatMap((text) => this.model.items.get(text) ?? []);
+    record.part = partIn(plaintext);
+    if (record.items.length === 0 && !record.part) return;
     this.#unwritten.add(record);
     this.#unanswered.set(field(REQUEST.id, 32).toString("hex"), record);
     for (const item of record.items) {
@@ -151,8 +156,8 @@ export class Ledger {
       this.#unwritten.delete(record);
       Object.assign(record, { atMs: provider.clock.now, dateMs: provider.clock.now + provider.skewMs });
       this.records.push(record);
-      for (const item of record.items) {
-        item.records.push(record);
+      for (const item of record.items) item.records.push(record);
+      for (const item of completedBy(record, this.records)) {
         item.durableAtMs ??= record.atMs;
         if (item.loss === "lost-in-restore") item.loss = undefined;
       }

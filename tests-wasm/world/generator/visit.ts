@@ -169,7 +169,8 @@ export class Visit {
     this.stage.model.note("tab-change", this.device);
     if (!isTold) {
       this.#startLease();
-      // A frozen follower keeps its place in the queue, so its lease can also start later. Other locks have a suffix.
+      // The lease can also start later: when a frozen follower gets its turn, or when a frozen leader gets its first follower.
+      // Other locks have a suffix.
       this.tab.device.locks.onPausedHolder = (name) => name.endsWith("]") && this.#startLease();
     }
     await this.tab.freeze(isTold);

@@ -38,7 +38,8 @@ export class Channels {
 
 export class Locks {
   readonly #locks = new ThreadLocks();
-  /** Called when a paused realm gets an exclusive lock that it had queued for. */
+  readonly #holders = new Map<string, Realm>();
+  /** Called when a paused realm gets an exclusive lock that it had queued for, or has one that another realm requests. */
   onPausedHolder?: (name: string) => void;
 
   /** The `navigator.locks` of a realm. Each grant is a task of that realm, and its end releases what it holds. */
@@ -51,9 +52,17 @@ export class Locks {
       request: async (name: string, ...rest) => {
         const [options, whileHeld] = rest.length === 1 ? [{}, rest[0]] : rest;
         await turn();
+        const holder = this.#holders.get(name);
+        if (holder?.isPaused && !holder.isEnded && !options.steal) this.onPausedHolder?.(name);
+        const release = (): boolean => this.#holders.get(name) === realm && this.#holders.delete(name);
         const granted = (lock) => {
           if (realm.isPaused && options.mode !== "shared") this.onPausedHolder?.(name);
-          return turn().then(() => whileHeld(lock));
+          const held = turn().then(() => whileHeld(lock));
+          if (lock && options.mode !== "shared") {
+            this.#holders.set(name, realm);
+            held.then(release, release);
+          }
+          return held;
         };
         return locks.request(name, options, granted).finally(turn);
       },

@@ -45,8 +45,8 @@ function causesOf({ device, user, tenant }: Visit): [Cause, subject: string, Spa
     ["lie", "owner", "call", [UNREACHABLE]],
     ["stale-owner", "owner", "call", [UNREACHABLE]],
     ["lie", device, "call", [ANY]],
-    // A document that has stored a false checkpoint later takes the true one for a rollback.
-    ["lie", device, "ever", [ACCUSATION, /^client\/stream-rolled-back$/]],
+    // A reader that has stored a false checkpoint or transition later takes the true history for a rollback.
+    ["lie", device, "ever", [ACCUSATION, anyOf("client/stream-rolled-back", "provider/not-checkpoint-boundary")]],
     ["fork", device, "ever", [ANY]],
     ["breakdown", device, "call", [UNREACHABLE, HANDOVER, /^store\/|^client\/(unexpected|trap|\w+-(store|cache))$/]],
     ["clock", device, "call", [UNREACHABLE, /^client\/clock/]],

@@ -131,4 +131,18 @@ export const DOCUMENTS_REGRESSIONS: Regression[] = [
     setup: "fast",
     steps: ["edit a1 +1500", "edit a2 +1500", "freeze a2 untold +1500", "calm +0", "open a1 acme last +200"],
   },
+  {
+    title: "a tab that crashes while it opens gives another tab only its second edit",
+    symptom: "calls/unexplained:document:client/not-an-update",
+    seed: 7300156,
+    setup: "fast tokens",
+    steps: ["send a2 +1657", "visitOffline a crash atOnce plain +528"],
+  },
+  {
+    title: "the lease of a frozen leader starts with its first follower",
+    symptom: "calls/unexplained:document:client/no-progress",
+    seed: 7300110,
+    setup: "fast",
+    steps: ["open a1 globex start +923", "freeze a1 untold +19", "calm +0", "heads a1 +200"],
+  },
 ];

@@ -103,4 +103,11 @@ export const READING_REGRESSIONS: Regression[] = [
     setup: "standard polling",
     steps: ["send b1 +3000", "kill SIGTERM 300 +8000", "calm +10000", "send b1 +1000"],
   },
+  {
+    title: "a reader halts after a range read gave it a fork's transition",
+    symptom: "calls/unexplained:event:provider/not-checkpoint-boundary",
+    seed: 7300078,
+    setup: "fast cold",
+    steps: ["open b2 acme last +497", "fork copy +4525", "split b reads always +433", "calm +0", "tail b2 tail +200"],
+  },
 ];
