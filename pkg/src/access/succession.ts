@@ -39,10 +39,11 @@ export class Successor implements Succession {
 
   /** Data that cannot be moved is reported and stays. The next start tries again. */
   async takeOver(): Promise<void> {
-    const { remuda, report } = this.#settling;
+    const { remuda, answer, cache, report } = this.#settling;
     for (const old of this.#verified) await this.#carryDocuments(old).catch(report);
     const port: Port<"reopenOutbox"> = remuda.port;
-    await port.call("reopenOutbox", []);
+    // Another tab may have followed this stream to its successor since this one read the cached answer.
+    if (!(await cache.hasLeft(answer.streamId))) await port.call("reopenOutbox", []);
     // The latest outbox has the earlier ones' entries already, unless a tab of an earlier release has added more since.
     for (const earlier of [...this.earlier].reverse())
       if (!earlier.old.isDrained && !remuda.ended) await this.#drain(earlier).catch(report);

@@ -163,4 +163,19 @@ export const MOVED_WORK_REGRESSIONS: Regression[] = [
       "recover acme +1758",
     ],
   },
+  {
+    title: "a tab that starts from an outdated answer reopens the old stream's outbox",
+    symptom: "delivery/hole",
+    seed: 7300280,
+    setup: "standard encrypted authors tokens cold patient queues",
+    steps: [
+      "post b1 +1225",
+      "recover acme +3898",
+      "recover acme +2307",
+      "visitOffline b close atOnce retract +980",
+      "loseAnswer b1 12000 +65",
+      "calm +0",
+      "carryFiles +200",
+    ],
+  },
 ];
