@@ -113,6 +113,9 @@ export class Takeover {
     follower.holdCalls(true);
     follower.hurryLeader();
     await new Promise((resolve) => setTimeout(resolve, RETRY_MS + performance.now() - startMs));
+    // The leader may have recovered and then met a new fault, which this tab has not checked.
+    const isUnchecked = this.#isDue && this.#has(leader, name);
+    if (isUnchecked && !(await follower.canPass(name, this.#obstacles[name]))) return;
     if (this.#has(leader, name)) await follower.takeLock();
   }
 
