@@ -400,3 +400,21 @@ for (const [streamClass, isReloaded, obstacle] of [
     expect(await reader.read(await team.join("bob"), "last")).toEqual(["first", "once", "unsent", ...later, "last"]);
   });
 }
+
+test("a client follows a migration whose source was restored before it closed", async (world) => {
+  const team = await startTeam(world, { encrypted: true });
+  const { createStream, migrateStream } = team.server.imports.admin;
+  const tab = team.device("ada").open();
+  const client = await tab.imports.remuda.connect("/access");
+  await send(client, "before");
+  tab.device.setOnline(false);
+  const backup = team.provider.folder.copy();
+  const to = await createStream({ ...team.owner, encrypted: true, node: world.provider().url, name: "moved" });
+  const redirect = () => {
+    team.admin = to;
+    team.provider.restart(backup);
+  };
+  await migrateStream({ from: team.admin, to, redirect });
+  tab.device.setOnline(true);
+  await world.eventually(() => expect(client.status.halted?.code).toBe("client/stream-changed"));
+});

@@ -5,7 +5,7 @@ import type { Abortable } from "../../common/abort.js";
 import { abortable } from "../../common/abort.js";
 import { invalid } from "../../common/arguments.js";
 import { inheritAdminKey } from "../members/admin-key.js";
-import { revoke } from "../members/revocation.js";
+import { revoke, submitAccounted } from "../members/revocation.js";
 import { inheritAuthors } from "../owner/authors.js";
 import { deleteBeforeCopy } from "../owner/deleted-documents.js";
 import { announceSuccessor } from "../provider/heads.js";
@@ -106,11 +106,23 @@ async function runSteps(options: MigrateOptions): Promise<MigrationResult> {
     await advance("close");
   }
   if (progress.step === "close") {
-    if (!isClosed((await from.read()).stream)) await from.submit({ type: "CloseStream", streamId: from.streamId });
+    await closeSource(from);
     await inheritAdminKey(from.owner, to.owner);
     await advance("done");
   }
   return progress.result;
+}
+
+/** A restore of the source may have revived its grants. Only a client whose grant is refused asks for the successor. */
+async function closeSource(from: StreamAdmin): Promise<void> {
+  const { streamId } = from;
+  const { generation = 0 } = await from.state.load();
+  const { stream } = await from.read();
+  if (isClosed(stream)) return;
+  const revocation = { type: "UpdateStream", streamId, bumpAuthorizationGeneration: true } as const;
+  for (let lost = generation - Number(stream.authorizationGeneration); lost > 0; lost--)
+    await from.state.exclusive((change) => submitAccounted(from.owner, change, revocation));
+  await from.submit({ type: "CloseStream", streamId });
 }
 
 /** Lets clients back into a stream whose migration failed while copying. */
