@@ -15,6 +15,8 @@ import type { Stage } from "./stage.js";
 const RELOAD_MS = 5_000;
 /** Another tab has replaced a silent leader by then. */
 const TAKEOVER_MS = 15_000;
+/** A slow proof is reported this long after its start. */
+const PROOF_PATIENCE_MS = 30_000;
 /** A newcomer downloads the client for this long, so its first reader hears each lie before the client does. */
 export const DOWNLOAD_MS = 300;
 /** With this many further documents, a client proves them all by the stream's outline. */
@@ -223,7 +225,8 @@ export class Visit {
     this.failures.push(code);
     if (evidence) this.withEvidence.add(code);
     else if (source === "event") checkLackOfEvidence(this.stage, this, code);
-    checkError(this.stage, this, source, code, startMs);
+    const isSlowProof = code === "client/no-progress" && message?.includes("proof");
+    checkError(this.stage, this, source, code, isSlowProof ? startMs - PROOF_PATIENCE_MS : startMs);
   }
 
   async #start(client: Remuda): Promise<boolean> {
