@@ -104,7 +104,9 @@ export class OutboxCopy {
     const { remuda, archive } = this.stream;
     const updates = edits.own.filter((edit) => !(archive.hasAuthors && isRelayed(edit))).map(({ row }) => row.bytes);
     this.#copiedNumber = edits.count;
-    if (updates.reduce((sum, { length }) => sum + length, 0) > PART_BYTES) return;
+    // The copy may build on edits of other tabs. If those are too large for a copy, it would arrive without them.
+    const bases = edits.all.filter(({ source }) => source === "tab").map(({ row }) => row.bytes);
+    if (updates.length > 0 && [...updates, ...bases].reduce((sum, { length }) => sum + length, 0) > PART_BYTES) return;
     const replaced = this.#entries.splice(0);
     try {
       if (updates.length > 0) {
