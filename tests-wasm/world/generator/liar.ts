@@ -102,7 +102,9 @@ export class Liar {
     if (victim === "pruner") return;
     if (lie.isOnce) this.lies.delete(lie);
     // An answer that is refused or missing says nothing, and so excuses no more than a bad network does.
-    model.note(manner === "refuse" || manner === "withhold" ? "outage" : "lie", victim);
+    const isSilent = manner === "refuse" || manner === "withhold";
+    model.note(isSilent ? "outage" : "lie", victim);
+    if (route === "range" && !isSilent) model.note("false-range", victim);
     if (route === "session" && manner === "fork") model.note("fork", victim);
     model.happened.add(`${manner} to ${victim.split("-")[0]}`);
     this.coverage.countLie(manner, route);

@@ -116,6 +116,8 @@ export type Cause =
   | "outage"
   /** Of a machine or `owner`: it got a false answer. */
   | "lie"
+  /** Of a machine: a range read got a false answer, which can end before any record. */
+  | "false-range"
   /** Of a machine or `owner`: its session was with the second history. */
   | "fork"
   /** Of a device: a tab ended or was suspended, so another may take over the connection. */

@@ -73,7 +73,10 @@ function checkCompleteness({ model }: Stage, visit: Visit, lacking: Item[]): voi
   if (page.completeness !== "proven") return;
   const end = visit.place;
   if (!end && earlier && edits.size === 0)
-    report("assurances/proven-unread", "has read nothing, and is proven", earlier);
+    if (model.had("false-range", device, visit.openedAtMs))
+      // A provider that withholds every batch, also from the proof, looks like a new stream.
+      model.excuse("reader-deceived", earlier);
+    else report("assurances/proven-unread", "has read nothing, and is proven", earlier);
   const covered = end && lacking.find(({ place }) => place && covers(end, place));
   if (covered && !model.falseCheckpoints.has(page.evidence))
     report("assurances/proven-without-edit", "is proven", covered);
