@@ -23,3 +23,18 @@ test.each([true, false])("a follower checks an obstacle that ends and returns (i
   expect(follower.report).not.toHaveBeenCalled();
   end.abort();
 });
+
+test("a second check that hangs does not hold the follower's calls", async () => {
+  const end = new AbortController();
+  const hanging = new Promise(() => {});
+  const canPass = vi.fn().mockResolvedValueOnce(true).mockReturnValue(hanging);
+  const follower = { canPass, hurryLeader: vi.fn(), holdCalls: vi.fn(), takeLock: vi.fn(), report: vi.fn() };
+  const takeover = new Takeover(follower, end.signal);
+  for (const obstacles of [{ access: null }, {}, { access: null }]) {
+    takeover.heard("leader", obstacles);
+    await vi.advanceTimersByTimeAsync(500);
+  }
+  await vi.advanceTimersByTimeAsync(3_000);
+  expect(follower.holdCalls).toHaveBeenLastCalledWith(false);
+  end.abort();
+});

@@ -105,18 +105,24 @@ export class Takeover {
     const { follower } = this;
     const leader = this.#leader;
     const startMs = performance.now();
-    follower.holdCalls(true);
-    const checking = this.#findPassable();
-    if (!(await endsWithin(checking, CHECK_MS))) follower.holdCalls(false);
-    const name = await checking;
+    const name = await this.#holdCallsFor(this.#findPassable());
     if (name === undefined || !this.#has(leader, name)) return;
-    follower.holdCalls(true);
     follower.hurryLeader();
     await new Promise((resolve) => setTimeout(resolve, RETRY_MS + performance.now() - startMs));
     // The leader may have recovered and then met a new fault, which this tab has not checked.
     const isUnchecked = this.#isDue && this.#has(leader, name);
-    if (isUnchecked && !(await follower.canPass(name, this.#obstacles[name]))) return;
+    if (isUnchecked && !(await this.#holdCallsFor(follower.canPass(name, this.#obstacles[name])))) return;
     if (this.#has(leader, name)) await follower.takeLock();
+  }
+
+  /** Calls go on during a slow check. They are held again if it finds an alternative. */
+  async #holdCallsFor<T>(checking: Promise<T>): Promise<T> {
+    const { follower } = this;
+    follower.holdCalls(true);
+    if (!(await endsWithin(checking, CHECK_MS))) follower.holdCalls(false);
+    const found = await checking;
+    if (found) follower.holdCalls(true);
+    return found;
   }
 
   async #findPassable(): Promise<string | undefined> {
