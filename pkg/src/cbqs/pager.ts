@@ -140,7 +140,7 @@ export class Pager implements ItemSource {
       await this.#addEarlier(key, found, from, count, signal);
       // A caller who has given up gets no items, so the next call must.
       signal?.throwIfAborted();
-      this.#gapItem = undefined;
+      if (found.length > 0) this.#gapItem = undefined;
       if (before === undefined) this.#oldest = found[0]?.item ?? from;
       return found;
     });
