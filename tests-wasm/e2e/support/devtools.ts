@@ -57,7 +57,14 @@ const KEEP_MEMORIES = `
       memories.push((made.instance ?? made).exports.memory);
       return made;
     };
-  }`;
+  }
+  WebAssembly.Instance = new Proxy(WebAssembly.Instance, {
+    construct(Instance, all) {
+      const made = new Instance(...all);
+      memories.push(made.exports.memory);
+      return made;
+    },
+  });`;
 
 /** A browser with a profile of its own, on the disk as long as it runs. */
 export class Devtools {
@@ -208,6 +215,7 @@ export class DevtoolsPage {
     const { usedSize } = await this.browser.ask<{ usedSize: number }>("Runtime.getHeapUsage", {}, worker);
     const expression = "memories.reduce((sum, { buffer }) => sum + buffer.byteLength, 0)";
     const { result } = await this.browser.ask<{ result: { value: number } }>("Runtime.evaluate", { expression }, worker);
+    if (!result.value) throw new Error("KEEP_MEMORIES has seen no WebAssembly memory in the worker.");
     return { heap: usedSize, wasm: result.value };
   }
 
