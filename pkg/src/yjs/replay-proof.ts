@@ -12,7 +12,7 @@ import { type Entry, Joiner, PART } from "../documents/message.js";
 import { placeOf, pointOf, readPoint } from "../documents/proof-mark.js";
 import type { Link, Links } from "./link.js";
 import { authorProblem, readableEntries } from "./records.js";
-import { updateEntry } from "./replica.js";
+import type { Replica } from "./replica.js";
 import { contains, isUpdate } from "./updates.js";
 
 /** One document's part of a replay. */
@@ -160,24 +160,27 @@ function take({ link, evidence, joiner, ahead }: Task, batch: FollowedEvent): vo
   }
   if (entries.length < records.length) evidence.unreadable.push(pointOf(batch.end));
   const isPart = ([payload]: Entry): boolean => payload[0] === PART;
-  const missing = entries.flatMap((entry): Entry[] => {
+  const earlierParts = joiner.unfinished();
+  const missing = new Map<Entry, Uint8Array>();
+  for (const entry of entries) {
     const update = joiner.take(...entry);
-    if (!update) return [];
-    if (!isUpdate(update)) {
-      if (costOf(update).verdict === "excessive") document.addVerified([updateEntry(update)]);
-      return [];
-    }
-    if (contains(replica.doc, update)) return [];
-    return [isPart(entry) ? updateEntry(update) : entry];
-  });
-  // The other parts of an update may lie outside this replay, so the replica joins them.
-  if (entries.some(isPart)) document.addVerified(entries.filter(isPart));
+    if (update && lacks(replica, update)) missing.set(entry, update);
+  }
+  // The replica joins the parts itself: its rules need their signers, and other parts may lie outside this replay.
+  const offered = entries.filter((entry) => isPart(entry) || missing.has(entry));
+  // It may have dropped the parts of earlier batches as abandoned.
+  if ([...missing.keys()].some(isPart)) offered.unshift(...earlierParts);
+  if (offered.length > 0) document.addVerified(offered);
   replica.joiner.expire(Number(batch.committedAtMs));
-  if (missing.length > 0) document.addVerified(missing);
   // An update that builds on nothing, or that every reader refuses, always seems to be missing.
-  if (!missing.some(([payload]) => contains(replica.doc, payload.subarray(1)))) return;
+  if (![...missing.values()].some((update) => isUpdate(update) && contains(replica.doc, update))) return;
   link.publisher.replace();
   void omission(link, batch, [...ahead]).then((error) => document.report(error));
+}
+
+/** An update above the limits counts, so that the replica records it as left out. A malformed one does not. */
+function lacks(replica: Replica, update: Uint8Array): boolean {
+  return isUpdate(update) ? !contains(replica.doc, update) : costOf(update).verdict === "excessive";
 }
 
 /** Without a false claim, nothing that is signed shows whether the provider or a snapshot's author left edits out. */

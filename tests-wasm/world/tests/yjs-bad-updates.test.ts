@@ -45,6 +45,31 @@ for (const [story, earlier, junk] of [
       expect([carol.authorOf(item)?.user, pages[0].error]).toEqual(["alice", null]);
     });
 
+for (const count of [1, 2])
+  test(`a proof does not add an update that readers refused for its taken id, in ${count} record(s)`, async (world) => {
+    const team = await startOwned(world, { encrypted: true, authors: true });
+    const { Y, yjs } = team.node.imports;
+    const mallory = await team.load(await team.join("mallory"));
+    await mallory.type("Mine.").whenDurable();
+    await mallory.remuda.close();
+    const scratch = new Y.Doc();
+    scratch.clientID = mallory.doc.clientID;
+    scratch.getText().insert(0, "Alice's longer text.");
+    const update = Y.encodeStateAsUpdate(scratch);
+    const parts = [update.slice(0, 9), update.slice(9)].map((bytes, index) => encode(PART, [1, index, 2], bytes));
+    const alice = await team.join("alice");
+    const { document: lane } = await yjs.lanesOf(alice, "plan");
+    for (const payload of count === 1 ? [encode(UPDATE, [], update)] : parts)
+      await (await alice.append({ lane, payload })).durable;
+
+    const carol = await team.load(await team.join("carol"));
+    const codes = [];
+    carol.on("connection-error", ({ code }) => codes.push(code));
+    await carol.whenProven();
+    expect(carol.text).toBe("Mine.");
+    expect(codes).not.toContain("client/index-incomplete");
+  });
+
 /** Updates for clocks that Alice has not reached. Her id has "One." at the clocks 0 to 3. */
 const AHEAD: Record<string, (text: Y.Text, take: () => Uint8Array) => Uint8Array> = {
   "deletes her next edits": (text, take) => {
