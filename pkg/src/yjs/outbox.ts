@@ -8,8 +8,9 @@ import { hasCode } from "../common/failure.js";
 import { placeKey } from "../common/place.js";
 import { Alarm, serialized } from "../common/scheduling.js";
 import { decode, type Entry, encode, Joiner, PART_BYTES, UPDATE } from "../documents/message.js";
+import { withBases } from "./bases.js";
 import type { Document } from "./document.js";
-import { isRelayed } from "./edits.js";
+import { type Edit, isRelayed } from "./edits.js";
 import { isAttached } from "./state.js";
 import type { Stream } from "./stream.js";
 import { isUpdate, merge } from "./updates.js";
@@ -102,11 +103,12 @@ export class OutboxCopy {
   readonly write = serialized(async () => {
     const { edits } = this.document;
     const { remuda, archive } = this.stream;
-    const updates = edits.own.filter((edit) => !(archive.hasAuthors && isRelayed(edit))).map(({ row }) => row.bytes);
+    const own = edits.own.filter((edit) => !(archive.hasAuthors && isRelayed(edit)));
     this.#copiedNumber = edits.count;
-    // The copy may build on edits of other tabs. If those are too large for a copy, it would arrive without them.
-    const bases = edits.all.filter(({ source }) => source === "tab").map(({ row }) => row.bytes);
-    if (updates.length > 0 && [...updates, ...bases].reduce((sum, { length }) => sum + length, 0) > PART_BYTES) return;
+    // Large edits are not decoded again for each keystroke.
+    const copied = fitsOneRecord(own) ? withBases(own, edits.all) : own;
+    if (!fitsOneRecord(copied)) return;
+    const updates = copied.map(({ row }) => row.bytes);
     const replaced = this.#entries.splice(0);
     try {
       if (updates.length > 0) {
@@ -120,6 +122,10 @@ export class OutboxCopy {
         this.document.report(thrown);
     }
   });
+}
+
+function fitsOneRecord(edits: Edit[]): boolean {
+  return edits.reduce((sum, { row }) => sum + row.bytes.length, 0) <= PART_BYTES;
 }
 
 /** The entries that are not durable yet. */

@@ -7,6 +7,7 @@ import { Alarm, type Failures, oneMore, serialized } from "../common/scheduling.
 import { costOf } from "../documents/cost.js";
 import { tooLargeError } from "../documents/error.js";
 import { ABANDONED_MS, PART_BYTES, split } from "../documents/message.js";
+import { withBases } from "./bases.js";
 import type { Document } from "./document.js";
 import { isRelayed, type Sent } from "./edits.js";
 import { RelayCheck } from "./relay-check.js";
@@ -128,7 +129,8 @@ export class Sender {
     const candidates = (this.stream.canAppend ? edits.all : edits.unsaved).filter(({ sent }) => !sent);
     const unsent = this.#relays.filter(candidates, isCaughtUp);
     const nowMs = performance.now();
-    const ready = unsent.filter(({ dueMs }) => dueMs <= nowMs);
+    const waited = unsent.filter(({ dueMs }) => dueMs <= nowMs);
+    const ready = withBases(waited, unsent);
     const relays = this.stream.archive.hasAuthors && ready.some(isRelayed);
     const due = relays ? ready.filter(isRelayed) : ready;
     for (const { dueMs } of unsent) if (dueMs > nowMs) this.#alarm.within(dueMs - nowMs);
