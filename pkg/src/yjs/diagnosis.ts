@@ -27,9 +27,11 @@ export class Diagnosis {
   }
 
   private constructor(private readonly remuda: Remuda) {
-    let wasOpen = false;
+    let wasOpen = remuda.status.connection === "open";
     remuda.addEventListener("status", ({ detail: { connection } }) => {
       if (connection === "open" && !wasOpen) this.#failure = this.#probe = null;
+      // A failure that the connection has outlived does not explain its end.
+      if (wasOpen && !fresh(this.#failure)) this.#failure = null;
       wasOpen = connection === "open";
     });
     // The connection stays open while a sign-in expires and is renewed.

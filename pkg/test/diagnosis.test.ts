@@ -1,0 +1,34 @@
+/** Which failure of its client explains why a document waits. */
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { Diagnosis } from "../src/yjs/diagnosis.js";
+
+beforeEach(() => void vi.useFakeTimers({ toFake: ["performance"] }));
+afterEach(() => void vi.useRealTimers());
+
+/** A following tab keeps its connection when its own worker fails. */
+function failWhileOpen() {
+  const client = Object.assign(new EventTarget(), { status: { connection: "open" }, session: { nodes: [] } });
+  const diagnosis = Diagnosis.of(client as never);
+  const failure = { code: "client/unexpected", remedy: "surface", meaning: "Out of memory" };
+  client.dispatchEvent(new CustomEvent("failure", { detail: { failure } }));
+  const disconnect = () => {
+    client.status = { connection: "connecting" };
+    client.dispatchEvent(new CustomEvent("status", { detail: client.status }));
+  };
+  return { diagnosis, disconnect };
+}
+
+test("a failure that ends the connection explains the whole outage", async () => {
+  const { diagnosis, disconnect } = failWhileOpen();
+  disconnect();
+  vi.advanceTimersByTime(60_000);
+  disconnect();
+  expect((await diagnosis.cause())?.code).toBe("client/unexpected");
+});
+
+test("a failure that the connection has outlived does not explain a later outage", async () => {
+  const { diagnosis, disconnect } = failWhileOpen();
+  vi.advanceTimersByTime(60_000);
+  disconnect();
+  expect(await diagnosis.cause()).toBeNull();
+});
