@@ -63,8 +63,20 @@ function reasonOf({ model }: Stage, visit: Visit, item: Item): string | undefine
   return isSkipped && model.had("lie", device, item.madeAtMs) ? "reader-deceived" : undefined;
 }
 
+/**
+ * Yjs holds an edit back until it has the text beside it. A restore can lose that text until its browser returns.
+ * The reader must have the edit among its waiting content.
+ */
+export function waitsForLostText({ model }: Stage, { page }: Visit, item: Item): boolean {
+  const waiting = page?.doc.store.pendingStructs?.update;
+  if (!waiting || !Buffer.from(waiting).includes(item.text)) return false;
+  const isLostBase = ({ madeAtMs, durableAtMs, records }: Item): boolean =>
+    madeAtMs <= item.madeAtMs && durableAtMs === undefined && records.some(({ isLost }) => isLost);
+  return model.of(item.tenant, "edit").some(isLostBase) && model.excuse("waits-for-lost-text", item);
+}
+
 /** Whether a reader that lacks a promised item is excused. */
 export function mayLack(stage: Stage, visit: Visit, item: Item): boolean {
   const reason = lossOf(stage, item) ?? (item.kind === "edit" ? undefined : reasonOf(stage, visit, item));
-  return reason !== undefined && stage.model.excuse(reason, item);
+  return reason === undefined ? waitsForLostText(stage, visit, item) : stage.model.excuse(reason, item);
 }

@@ -1,5 +1,5 @@
 /** Check 2: `synced`, `proven` and "Saved" are true at every moment at which a page can read them. */
-import { isOwed, mayBeAnothers, mustBeAbsent } from "../excuses.js";
+import { isOwed, mayBeAnothers, mustBeAbsent, waitsForLostText } from "../excuses.js";
 import { describe, type Item, type Place } from "../model.js";
 import type { Stage } from "../stage.js";
 import type { Visit } from "../visit.js";
@@ -23,7 +23,7 @@ export function checkDocument(stage: Stage, visit: Visit): void {
   for (const item of model.of(tenant, "edit")) {
     if (mustBeAbsent(item)) continue;
     if (!reflects(edits, item)) {
-      if (item.durableAtMs && isOwed(stage, item)) lacking.push(item);
+      if (item.durableAtMs && isOwed(stage, item) && !waitsForLostText(stage, visit, item)) lacking.push(item);
       continue;
     }
     if (isSaved && !item.isConfirmed && item.device === device && item.user === visit.user)
