@@ -207,7 +207,8 @@ export class Renewal {
         return this.answer;
       } catch (thrown) {
         const error = RemudaError.from(thrown);
-        if (remuda.status.connection === "closed") throw error;
+        // A halt names the way out, so its error comes first.
+        if (remuda.status.connection === "closed") throw remuda.ended ?? error;
         // After a 401 the user can still sign in again, for instance in another tab.
         if (isFinal(error)) throw await this.#halt(remuda, error);
         remuda.report(error);

@@ -170,3 +170,15 @@ test("new rights reach every tab, by a refusal or by renew()", async (world) => 
   const { texts } = follow(await team.join("bob"), "private");
   await world.eventually(() => expect(texts).toEqual(["invited"]));
 });
+
+test("renew() rejects with the cause of a halt that comes before its answer", async (world) => {
+  const team = await startTeam(world, KIND);
+  const { tab, client } = await openTab(world.device());
+  world.network.wrap(team.url, (server) => ({
+    fetch: (request, from) => world.timer(4_000).then(() => server.fetch(request, from)),
+  }));
+  const renewal = outcome(client.renew());
+  await world.sleep(2_000);
+  await tab.imports.remuda.signOut();
+  expect(await renewal).toBe("client/signed-out");
+});
