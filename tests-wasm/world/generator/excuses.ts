@@ -5,6 +5,7 @@
 import { DAY_MS, type Item } from "./model.js";
 import type { Stage } from "./stage.js";
 import type { Visit } from "./visit.js";
+import { includes, missingBases } from "./yjs-ids.js";
 
 /** The failures that tell a page that its provider may be dishonest. */
 export const ACCUSATION =
@@ -65,14 +66,16 @@ function reasonOf({ model }: Stage, visit: Visit, item: Item): string | undefine
 
 /**
  * Yjs holds an edit back until it has the text beside it. A restore can lose that text until its browser returns.
- * The reader must have the edit among its waiting content.
+ * The reader must have the edit among its waiting content, and lack only lost text for it.
  */
-export function waitsForLostText({ model }: Stage, { page }: Visit, item: Item): boolean {
-  const waiting = page?.doc.store.pendingStructs?.update;
-  if (!waiting || !Buffer.from(waiting).includes(item.text)) return false;
-  const isLostBase = ({ madeAtMs, durableAtMs, records }: Item): boolean =>
-    madeAtMs <= item.madeAtMs && durableAtMs === undefined && records.some(({ isLost }) => isLost);
-  return model.of(item.tenant, "edit").some(isLostBase) && model.excuse("waits-for-lost-text", item);
+export function waitsForLostText({ model }: Stage, visit: Visit, item: Item): boolean {
+  const bases = item.ids ? missingBases(visit, item.ids) : [];
+  if (bases.length === 0) return false;
+  const isLost = ({ durableAtMs, records }: Item): boolean =>
+    durableAtMs === undefined && records.some((record) => record.isLost);
+  const lost = model.of(item.tenant, "edit").filter(isLost);
+  const lacksOnlyLost = bases.every((base) => lost.some(({ ids }) => ids && includes(ids, base)));
+  return lacksOnlyLost && model.excuse("waits-for-lost-text", item);
 }
 
 /** Whether a reader that lacks a promised item is excused. */

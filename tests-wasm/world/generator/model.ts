@@ -1,6 +1,7 @@
 /** What is true in a history: who wrote what, what the provider has logged, what was promised, and what has happened. */
 import type { Clock } from "../support/clock.js";
 import type { LogRecord } from "./ledger.js";
+import type { IdRange } from "./yjs-ids.js";
 
 /** Every text starts with this. The provider of an encrypted stream must never see it. */
 export const SECRET = "secret#";
@@ -29,6 +30,8 @@ export interface Item {
   refusal?: string;
   /** Of an edit: a checkpoint that covers it. */
   place?: Place;
+  /** Of an edit in a page: the Yjs ids of what it has inserted. */
+  ids?: IdRange;
   /** Of an edit that deletes a word or brings it back: that word, and which of the two it does. */
   reversal?: { word: string; isDeletion: boolean };
   /** Of an edit: a later edit has reversed it. */

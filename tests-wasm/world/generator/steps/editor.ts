@@ -3,6 +3,7 @@ import { confirmDurable } from "../checks/log.js";
 import { type Item, TEXTS } from "../model.js";
 import type { Stage } from "../stage.js";
 import type { Visit } from "../visit.js";
+import { insertedBy } from "../yjs-ids.js";
 import { type Action, CHOICES, chosen, inTab, make, type StepKind, TABS } from "./step.js";
 
 /** More than one record takes. */
@@ -20,7 +21,7 @@ async function save(stage: Stage, { page, device }: Visit, item: Item): Promise<
 
 export function edit(stage: Stage, visit: Visit): Promise<void> {
   const item = make(stage, visit, "edit");
-  visit.page.doc.getMap().set(item.text, true);
+  item.ids = insertedBy(visit, () => visit.page.doc.getMap().set(item.text, true));
   return save(stage, visit, item);
 }
 
@@ -31,7 +32,8 @@ const wordsOf = ({ page }: Visit): RegExpExecArray[] => [...page.doc.getText("te
 export function type(stage: Stage, visit: Visit, choice: string, filler = ""): Promise<void> {
   const item = make(stage, visit, "edit");
   const ends = wordsOf(visit).map((word) => word.index + word[0].length);
-  visit.page.doc.getText("text").insert(chosen([0, ...ends], choice), filler + item.text);
+  const index = chosen([0, ...ends], choice);
+  item.ids = insertedBy(visit, () => visit.page.doc.getText("text").insert(index, filler + item.text));
   visit.undoable.push(item);
   return save(stage, visit, item);
 }
@@ -66,7 +68,7 @@ const undo: Action = async (stage, visit) => {
   );
   if (isMoved) return;
   const item = reverse(stage, visit, visit.undoable.pop());
-  visit.undoManager.undo();
+  item.ids = insertedBy(visit, () => visit.undoManager.undo());
   await save(stage, visit, item);
 };
 
