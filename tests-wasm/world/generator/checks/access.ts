@@ -23,6 +23,7 @@ function mayBeUncertified({ model, site }: Stage, item: Item): boolean {
 
 export function checkAccess(stage: Stage, visit: Visit): void {
   const { model, features } = stage;
+  const uncertifiedVerdict = features.has("fast") ? "unknown-key" : "relayed";
   for (const { data, author, createdAt, record } of visit.messages) {
     const item = model.items.get(data);
     // Without authors or encryption, a provider can invent a record.
@@ -39,7 +40,7 @@ export function checkAccess(stage: Stage, visit: Visit): void {
       item.page &&
       !item.isRepeated &&
       !lacksCertificate &&
-      !(record.authorship === "relayed" && mayBeUncertified(stage, item)) &&
+      !(record.authorship === uncertifiedVerdict && mayBeUncertified(stage, item)) &&
       !model.had("lie", visit.device)
     )
       model.report("access/author-missing", `${visit} shows ${describe(item)} without its author`);

@@ -74,4 +74,11 @@ export const AUTHORS_REGRESSIONS: Regression[] = [
       "open b1 acme start +3000",
     ],
   },
+  {
+    title: "a fast stream's copy names no author for a certificate that both backups lack",
+    symptom: "access/author-missing",
+    seed: 132239185,
+    setup: "fast authors",
+    steps: ["send b1 +3000", "restore both byName 1 1 +0", "send b1 +5000"],
+  },
 ];
