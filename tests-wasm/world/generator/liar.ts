@@ -58,6 +58,8 @@ export class Liar {
   readonly lies = new Set<Lie>();
   /** The second history. */
   fork: (Provider & { isFrozen?: boolean }) | undefined;
+  /** Whether only the second history has received one of the owner's instructions. */
+  hasForkedInstruction = false;
   /** Whether the feature `cold` is in force. */
   isCold = false;
   /** By device, URL and size of a request: when it was first requested. */
@@ -134,6 +136,7 @@ export class Liar {
     // A stream that only the second history has is lost with it. The step `restore` covers lost streams.
     const isCreating = Object.values(this.stage.model.tenants).some((it) => it.isRequested && !it.exists);
     if (isCreating && route === "instructions") return undefined;
+    this.hasForkedInstruction ||= route === "instructions" && lie.victim === "owner";
     this.#told(lie, route);
     return this.fork;
   }

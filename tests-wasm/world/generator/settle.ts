@@ -12,6 +12,7 @@ import { isOwed, isPromised, mayLack, mustBeAbsent, noteExpiredRetries } from ".
 import { describe, type Item, type Tenant } from "./model.js";
 import type { Stage } from "./stage.js";
 import { edit } from "./steps/editor.js";
+import { OPERATOR_STEPS } from "./steps/operator.js";
 import { work } from "./steps/queue.js";
 import { send } from "./steps/user.js";
 import type { Visit } from "./visit.js";
@@ -40,6 +41,8 @@ export async function calm(stage: Stage): Promise<boolean> {
   for (const lie of liar.lies) if (lie.share) liar.lies.delete(lie);
   liar.isCold = false;
   if (isFlaky) await world.sleep(IN_FLIGHT_MS);
+  // A provider that lacks a revocation gives `admin/rolled-back` at the next renewal. That error names this way out.
+  if (liar.hasForkedInstruction) void OPERATOR_STEPS.recover.run(stage, ...Object.keys(model.tenants));
   const isCalm = await rest(stage);
   model.calmAtMs = world.now + 1;
   await world.sleep(1);

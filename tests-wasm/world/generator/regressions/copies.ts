@@ -173,4 +173,11 @@ export const COPIES_REGRESSIONS: Regression[] = [
     setup: "fast kept",
     steps: ["restore both again 2 0 +7013", "open a1 globex last +5354", "calm +0", "export a1 +200"],
   },
+  {
+    title: "a recovery enforces a removal that only a second history has received",
+    symptom: "convergence/removed-member-goes-on:silent",
+    seed: 132239134,
+    setup: "fast kept",
+    steps: ["send b1 +2000", "fork frozen +632", "split owner all 12000 +1", "remove acme command bob +3000"],
+  },
 ];

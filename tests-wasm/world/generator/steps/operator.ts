@@ -336,8 +336,8 @@ export const OPERATOR_STEPS: Record<string, StepKind> = {
     args: [TENANTS],
     isProbe: true,
     needs: ["loseAnswer", "silence"],
-    run: procedure("recover", async (stage, name) => {
-      const tenants = [stage.model.tenants[name]];
+    run: procedure("recover", async (stage, ...names) => {
+      const tenants = names.map((name) => stage.model.tenants[name]);
       await copying(stage, tenants, () => forTenants(stage, "recover", (...args) => recover(stage, ...args), tenants));
       if (!stage.site.isPending("restore")) backUp(stage.site);
     }),
