@@ -116,6 +116,33 @@ test("a damaged snapshot and record are named and left out, and deleted text can
   );
 });
 
+for (const call of ["readDocumentAt", "restoreDocument"])
+  test(`${call} succeeds although a member replaces a snapshot that it has listed`, async (world) => {
+    const team = await startOwned(world);
+    const page = await team.load(await team.join("author"));
+    await page.whenSynced;
+    await page.type("one").whenArchived();
+    await page.type(" two").whenArchived();
+    let listings = 0;
+    world.network.wrap(team.provider.url, (server) => ({
+      async fetch(request, from) {
+        const response = await server.fetch(request, from);
+        if (request.url.endsWith("/versions") && ++listings === 1) await page.type(" three").whenArchived();
+        return response;
+      },
+    }));
+
+    const { readDocumentAt, restoreDocument } = team.server.imports.keeper;
+    if (call === "readDocumentAt") {
+      const { doc, hasGap } = await readDocumentAt(team.admin, "plan", world.now);
+      expect([doc.getText().toJSON(), hasGap]).toEqual(["one two", false]);
+    } else {
+      expect(await restoreDocument(team.admin, "plan")).toMatchObject({ appendedBytes: 0, hasGap: false });
+    }
+    expect(listings).toBe(2);
+    expect(await team.newcomerText()).toBe("one two three");
+  });
+
 test("a document whose history has passed is not reported as whole", async (world) => {
   const team = await startOwned(world, { config: { retentionMs: 1_000 } }, ["--history-ms", "0"]);
   const [author, mallory] = await Promise.all([team.join("author"), team.join("mallory")]);

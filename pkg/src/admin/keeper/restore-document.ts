@@ -140,15 +140,34 @@ async function restore(remuda: Remuda, archive: LaneArchive, partBytes: number):
   whole.coverage.distrust();
   // If the snapshot admits a gap, members who have more of the document append it.
   await archive.publish(whole.encode(summary.hasGap), end);
-  const current = await openVersion(archive);
+  const file = await archive.file();
+  if (!file) throw RemudaError.client("client/snapshot-store", "it lacks the restored snapshot; try again");
+  const current = await openSnapshot(archive, file);
   if (typeof current === "string" || !covers(Y.snapshot(readerOf(current).doc), restored))
     throw adminError("admin/not-stored", "a member has replaced the restored snapshot");
   return { ...summary, appendedBytes: missing?.length ?? 0 };
 }
 
+/** A member's new snapshot can delete a listed one. The read then starts again. */
 async function readHistory(archive: LaneArchive, untilMs = Infinity): Promise<KeptHistory> {
-  // The versions are listed first, so none is ahead of the records.
-  const versions = (await archive.versions()).filter(({ storedAtMs }) => storedAtMs <= untilMs);
+  let retries: number | undefined;
+  do {
+    // The versions are listed first, so none is ahead of the records.
+    const versions = (await archive.versions()).filter(({ storedAtMs }) => storedAtMs <= untilMs);
+    const history = await mergeVersions(archive, versions, untilMs);
+    if (history) return history;
+    // The past gains no versions, so a read of it needs at most one retry for each.
+    retries ??= versions.length;
+  } while (retries-- > 0);
+  throw RemudaError.client("client/snapshot-store", "a snapshot was replaced while it was read; try again");
+}
+
+/** Returns null if one of the versions is gone. */
+async function mergeVersions(
+  archive: LaneArchive,
+  versions: SnapshotVersion[],
+  untilMs: number,
+): Promise<KeptHistory | null> {
   const { checkpoint: end } = await archive.index();
   const { batches: all, expired } = await readLane(archive, end, null);
   // It throws for a record that only lacks its key, and so is not damaged.
@@ -161,7 +180,9 @@ async function readHistory(archive: LaneArchive, untilMs = Infinity): Promise<Ke
   let snapshots = 0;
   let current: OpenedSnapshot | null = null;
   for (const version of versions) {
-    const snapshot = await openVersion(archive, version, history);
+    const file = await archive.file(version.number);
+    if (!file) return null;
+    const snapshot = await openSnapshot(archive, file, history);
     current = typeof snapshot === "string" ? null : snapshot;
     if (typeof snapshot === "string") {
       unreadable.push({ kind: "snapshot", atMs: version.storedAtMs, code: snapshot });
@@ -176,14 +197,12 @@ async function readHistory(archive: LaneArchive, untilMs = Infinity): Promise<Ke
   return { whole: history.whole, missing, end, snapshots, records, unreadable, hasGap };
 }
 
-/** Returns the code of the error if the snapshot cannot be used. Without `version` it opens the current one. */
-async function openVersion(
+/** Returns the code of the error if the snapshot cannot be used. */
+async function openSnapshot(
   archive: LaneArchive,
-  version?: SnapshotVersion,
+  file: Uint8Array,
   history?: MergedHistory,
 ): Promise<OpenedSnapshot | string> {
-  const file = await archive.file(version?.number);
-  if (!file) throw RemudaError.client("client/snapshot-store", "a snapshot was replaced while it was read; try again");
   const snapshot = await archive.open(file);
   if (snapshot instanceof RemudaError) return snapshot.code;
   if (isContent(snapshot.content)) return snapshot;
