@@ -48,6 +48,8 @@ export class Member {
   async write(text: string): Promise<void> {
     // A remote cursor's redraw can undo Control+End, so the click already aims at the end.
     const last = this.editor.locator("> *").last();
+    // A hidden block has no size.
+    await last.waitFor({ state: "visible" });
     const position = await last.evaluate((it) => ({ x: it.clientWidth - 2, y: it.clientHeight - 2 }));
     await last.click({ position });
     await this.page.keyboard.press("Control+End");
