@@ -38,6 +38,8 @@ const PRESENCE = Buffer.from("PR");
 /** The tag of the instruction, after its version. */
 const CREATE_STREAM = 4;
 const COLD_MS = 2_000;
+/** The default of `request_timeout_ms` in the session's configuration. */
+const REQUEST_TIMEOUT_MS = 60_000;
 const CHECKPOINT = "cbqs/checkpoint-receipt/v1";
 
 const victimOf = ({ name }: Link): string => (/^(server|command)/.test(name) ? "owner" : name);
@@ -118,6 +120,9 @@ export class Liar {
     const lie = [...this.lies].find(({ victim, about }) => victim === victimOf(from) && METHODS[about] === method);
     if (!lie) return false;
     this.#told(lie, lie.about);
+    // An answer is being withheld for as long as the client waits for it.
+    if (lie.manner === "withhold")
+      this.stage.stalledUntilMs = Math.max(this.stage.stalledUntilMs, this.stage.world.now + REQUEST_TIMEOUT_MS);
     const id = frame.subarray(REQUEST.id, REQUEST.id + 32);
     const code = integer(lie.random.pick(REFUSALS), 2);
     if (lie.manner === "refuse")

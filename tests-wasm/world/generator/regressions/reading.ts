@@ -110,4 +110,11 @@ export const READING_REGRESSIONS: Regression[] = [
     setup: "fast cold",
     steps: ["open b2 acme last +497", "fork copy +4525", "split b reads always +433", "calm +0", "tail b2 tail +200"],
   },
+  {
+    title: "a withheld answer times out after its reader has caught up",
+    symptom: "calls/unexplained:event:transport/timeout",
+    seed: 256261036,
+    setup: "fast cold",
+    steps: ["open b2 acme last +591", "deny b subscribe withhold +3309"],
+  },
 ];
