@@ -14,7 +14,7 @@ import type { Spawn } from "../runtime/supervisor.js";
 import { Supervisor } from "../runtime/supervisor.js";
 import { AccessCache, lastUser, partitionsOf } from "./cache.js";
 import { forgetPageUser, pageUser } from "./page-user.js";
-import { starts, subjects } from "./start-guard.js";
+import { announceSignOut, starts, subjects } from "./start-guard.js";
 import { type Account, countWork, type UnsentCounts, type UnsentLanes } from "./unsent-count.js";
 
 /** How long open clients get to end. A frozen tab never answers, and its fence is deleted with the data. */
@@ -43,7 +43,7 @@ export async function signOut(
   const target = await findTarget(name, database, unsentLanes);
   if (!target) return;
   const { user, keyName, last = user, typists } = target;
-  for (const start of starts) if (start.database === database) start.signedOut(user);
+  announceSignOut(database, user);
   await removeUser(user, database, removeRows, typists);
   // Another user who has signed in since still needs the keys, and must not be taken for this page's.
   if (last !== user) return;

@@ -2,7 +2,7 @@
 
 import { RemudaError } from "../common/error.js";
 import { endsWithin } from "../common/scheduling.js";
-import { hold, untilAborted, userLocks } from "../runtime/locks.js";
+import { hold, lockName, untilAborted, userLocks } from "../runtime/locks.js";
 import { setLastUser } from "./cache.js";
 import { credentialOf } from "./credential.js";
 import type { Refusal } from "./endpoint.js";
@@ -18,6 +18,16 @@ const TOKEN_MS = 3_000;
 export const starts: Set<StartGuard> = new Set();
 /** By database, the subject of this page's latest token. Edits are filed under it before a client is open. */
 export const subjects: Map<string, Promise<string | undefined>> = new Map();
+
+const signOutChannel = (database: string): BroadcastChannel => new BroadcastChannel(lockName(database, "sign-outs"));
+
+/** Tells the starts of every tab. A start that does not know its user yet holds none of that user's locks. */
+export function announceSignOut(database: string, user: string): void {
+  const channel = signOutChannel(database);
+  channel.postMessage(user);
+  channel.close();
+  for (const start of starts) if (start.database === database) start.signedOut(user);
+}
 
 export class StartGuard {
   readonly database: string;
@@ -50,6 +60,8 @@ export class StartGuard {
       options.onToken?.(token);
     };
     starts.add(this);
+    // A browser that refuses the channel also refuses storage, and the start reports that.
+    void Promise.allSettled([this.#watchOtherTabs()]);
     const watching = this.watch(this.keyName);
     if (typeof user === "string") this.name(user);
     try {
@@ -61,6 +73,13 @@ export class StartGuard {
       this.#answered.abort();
       void Promise.resolve(this.#writes).then(() => this.#done.abort());
     }
+  }
+
+  async #watchOtherTabs(): Promise<void> {
+    const channel = signOutChannel(this.database);
+    channel.onmessage = ({ data }: MessageEvent<string>): void => this.signedOut(data);
+    await untilAborted(this.#done.signal);
+    channel.close();
   }
 
   /** Notices a sign-out of this user, and makes it wait for this start's writes. */

@@ -118,6 +118,33 @@ for (const name of [undefined, "alice"])
     }
   });
 
+for (const [name, result] of [
+  [undefined, "client/signed-out"],
+  ["alice", "client/signed-out"],
+  ["bob", "connected"],
+])
+  test(`a tab that waits for alice's first answer gets ${result} after another's signOut(${name ?? ""})`, async (world) => {
+    const team = await startTeam(world);
+    const device = team.device("alice");
+    const [waiting, leaving] = [device.open(), device.open()];
+    team.delay = world.timer(3_000);
+    const starting = waiting.imports.remuda.connect("/access").then(
+      () => "connected",
+      ({ code }) => code,
+    );
+    await world.eventually(() => expect(team.requests).toBe(1));
+    team.delay = null;
+    await leaving.imports.remuda.connect("/access");
+    device.cookie = "";
+    await leaving.imports.remuda.signOut(name);
+    expect(await starting).toBe(result);
+    expect((await storedText(waiting)).includes("alice")).toBe(result === "connected");
+
+    device.cookie = team.signIn("alice");
+    const again = await waiting.imports.remuda.connect("/access");
+    expect(await again.access()).toMatchObject({ user: "alice" });
+  });
+
 test("a sign-out leaves the text that another user has typed before connecting", async (world) => {
   const user = await BrowserUser.start(world);
   user.team.delay = new Promise(() => null);

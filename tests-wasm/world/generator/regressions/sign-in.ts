@@ -193,4 +193,11 @@ export const SIGN_IN_REGRESSIONS: Regression[] = [
     setup: "standard",
     steps: ["send b1 +3000", "loseAnswer b1 always +0", "send b1 +1000", "changeRole acme command bob viewer +5000"],
   },
+  {
+    title: "a tab that waits for its first answer misses a sign-out in another tab",
+    symptom: "deletion/message-outlives-sign-out",
+    seed: 256261174,
+    setup: "standard slow",
+    steps: ["send b1 +1342", "signOut a2 named +431", "expire a1 redirect 45000 +591"],
+  },
 ];
