@@ -143,6 +143,25 @@ for (const call of ["readDocumentAt", "restoreDocument"])
     expect(await team.newcomerText()).toBe("one two three");
   });
 
+test("restoreDocument succeeds although a member replaces a snapshot during every read of the records", async (world) => {
+  const team = await startOwned(world);
+  const page = await team.load(await team.join("author"));
+  await page.whenSynced;
+  await page.type("one").whenArchived();
+  await page.type(" two").whenArchived();
+  world.network.wrap(team.provider.url, (server) => ({
+    async fetch(request, from) {
+      if (from.name === "server" && request.url.endsWith("/range")) await page.type(" more").whenArchived();
+      return server.fetch(request, from);
+    },
+  }));
+
+  const { restoreDocument } = team.server.imports.keeper;
+  expect(await restoreDocument(team.admin, "plan")).toMatchObject({ appendedBytes: 0, hasGap: false });
+  expect(page.text).toContain("one two more");
+  expect(await team.newcomerText()).toBe(page.text);
+});
+
 test("a document whose history has passed is not reported as whole", async (world) => {
   const team = await startOwned(world, { config: { retentionMs: 1_000 } }, ["--history-ms", "0"]);
   const [author, mallory] = await Promise.all([team.join("author"), team.join("mallory")]);

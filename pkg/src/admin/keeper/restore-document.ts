@@ -16,7 +16,7 @@ import type { Owner } from "../owner/owner.js";
 import { storeRequest } from "../owner/store-request.js";
 import { TIMEOUT_MS } from "../provider/chain.js";
 import { reopenLanes } from "../provider/operator.js";
-import { LaneArchive, type SnapshotVersion } from "../records/archive.js";
+import { LaneArchive } from "../records/archive.js";
 import { readLane, recordsOf } from "../records/read-lane.js";
 import { migrationOf } from "../state/life-cycle.js";
 import type { StreamAdmin } from "../streams/stream.js";
@@ -148,26 +148,9 @@ async function restore(remuda: Remuda, archive: LaneArchive, partBytes: number):
   return { ...summary, appendedBytes: missing?.length ?? 0 };
 }
 
-/** A member's new snapshot can delete a listed one. The read then starts again. */
 async function readHistory(archive: LaneArchive, untilMs = Infinity): Promise<KeptHistory> {
-  let retries: number | undefined;
-  do {
-    // The versions are listed first, so none is ahead of the records.
-    const versions = (await archive.versions()).filter(({ storedAtMs }) => storedAtMs <= untilMs);
-    const history = await mergeVersions(archive, versions, untilMs);
-    if (history) return history;
-    // The past gains no versions, so a read of it needs at most one retry for each.
-    retries ??= versions.length;
-  } while (retries-- > 0);
-  throw RemudaError.client("client/snapshot-store", "a snapshot was replaced while it was read; try again");
-}
-
-/** Returns null if one of the versions is gone. */
-async function mergeVersions(
-  archive: LaneArchive,
-  versions: SnapshotVersion[],
-  untilMs: number,
-): Promise<KeptHistory | null> {
+  // The snapshots are read first, so none is ahead of the records.
+  const versions = await archive.keptFiles(untilMs);
   const { checkpoint: end } = await archive.index();
   const { batches: all, expired } = await readLane(archive, end, null);
   // It throws for a record that only lacks its key, and so is not damaged.
@@ -180,9 +163,7 @@ async function mergeVersions(
   let snapshots = 0;
   let current: OpenedSnapshot | null = null;
   for (const version of versions) {
-    const file = await archive.file(version.number);
-    if (!file) return null;
-    const snapshot = await openSnapshot(archive, file, history);
+    const snapshot = await openSnapshot(archive, version.file, history);
     current = typeof snapshot === "string" ? null : snapshot;
     if (typeof snapshot === "string") {
       unreadable.push({ kind: "snapshot", atMs: version.storedAtMs, code: snapshot });

@@ -16,7 +16,7 @@ import { adminError } from "../base/error.js";
 const SIGNER_RETRIES = 7;
 
 /** One kept snapshot, by the provider's unsigned word. */
-export interface SnapshotVersion {
+interface SnapshotVersion {
   number: number;
   place: PlaceKey;
   storedAtMs: number;
@@ -104,6 +104,10 @@ export class LaneStore {
   }
 }
 
+interface KeptFile extends SnapshotVersion {
+  file: Uint8Array;
+}
+
 /** Adds the earlier snapshots. `request` posts to a route of the store with the owner's own signature. */
 export class LaneArchive extends LaneStore {
   constructor(
@@ -119,6 +123,27 @@ export class LaneArchive extends LaneStore {
     const versions = jsonObject(await this.request(`${this.lane}/versions`, ""))?.versions;
     if (!Array.isArray(versions)) throw RemudaError.client("client/snapshot-store", "its answer lists no versions");
     return versions;
+  }
+
+  /** The versions up to a time, oldest first. A member's upload can delete a listed one, and they are then listed again. */
+  async keptFiles(untilMs: number): Promise<KeptFile[]> {
+    const files = new Map<number, Uint8Array>();
+    let retries: number | undefined;
+    do {
+      const versions = (await this.versions()).filter(({ storedAtMs }) => storedAtMs <= untilMs);
+      const kept: KeptFile[] = [];
+      // The newest versions are replaced soonest.
+      for (const version of versions.reverse()) {
+        const file = files.get(version.number) ?? (await this.file(version.number));
+        if (!file) continue;
+        files.set(version.number, file);
+        kept.unshift({ ...version, file });
+      }
+      if (kept.length === versions.length) return kept;
+      // The past gains no versions, so a read of it needs at most one retry for each.
+      retries ??= versions.length;
+    } while (retries-- > 0);
+    throw RemudaError.client("client/snapshot-store", "a snapshot was replaced while it was read; try again");
   }
 
   /** The file of a version, by default the current one. Null if there is none. */
