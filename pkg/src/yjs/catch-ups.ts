@@ -111,6 +111,7 @@ export class CatchUps {
         await link.history.catchUp(heads, signal, bundle?.contents[wanted.indexOf(link)]);
       } catch (thrown) {
         if (!isWanted()) return;
+        if (link.document.state.kind === "waiting") link.document.edits.requeueProvisional();
         // Edits still flow without the store, but nothing shows that the document is complete.
         link.document.apply("catch-up", NEVER);
         link.document.miss(RemudaError.from(thrown));

@@ -222,10 +222,17 @@ export class Edits {
     );
   }
 
+  /** Sends the user's provisional edits again, when it is unknown whether the provider has restarted and lost them. */
+  requeueProvisional(): void {
+    this.requeue((place, edit) => place !== NEVER && !isRelayed(edit));
+  }
+
   /** Schedules the edits whose provisional record was lost (CIP-39 §12.1) to be sent again. */
-  requeue(isLost: (place: PlaceKey) => boolean): void {
-    for (const edit of this.all) {
-      if (!edit.sent || !isLost(edit.sent.place)) continue;
+  requeue(isLost: (place: PlaceKey, edit: Edit) => boolean): void {
+    const lost = this.all.filter((edit) => edit.sent && isLost(edit.sent.place, edit));
+    // An update that is still being sent may build on the user's lost edits, and must not overtake them.
+    const unanswered = lost.every(isRelayed) ? [] : this.all.filter(({ sent }) => sent?.place === NEVER);
+    for (const edit of new Set([...lost, ...unanswered])) {
       edit.sent = null;
       edit.dueMs = edit.source === "own" ? 0 : afterAuthor(edit.row.bytes);
     }

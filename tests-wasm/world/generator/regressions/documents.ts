@@ -170,4 +170,21 @@ export const DOCUMENTS_REGRESSIONS: Regression[] = [
       "open b1 globex start +796",
     ],
   },
+  {
+    title: "a paste overtakes an edit that a restarted provider has lost",
+    symptom: "calls/unexplained:document:client/not-an-update",
+    seed: 252794453,
+    setup: "fast old asks rotating assigned slow flaky queues wiki typed claims",
+    steps: [
+      "pageBack b2 +65",
+      "pageBack a2 +216",
+      "upload a1 small +7320",
+      "pageBack a1 +1664",
+      "open a2 globex start +374",
+      "edit a2 +1360",
+      "send a1 +1180",
+      "pasteAndCrash b2 provider +74",
+      "pasteAndCrash b2 tab +7086",
+    ],
+  },
 ];
