@@ -168,6 +168,8 @@ const trueDateOf = ({ receivedAtMs, dateMs, atMs }: LogRecord): number =>
   Math.max(receivedAtMs, Math.min(dateMs, atMs));
 
 export class Model {
+  /** The target of each migration that has not redirected its clients, by the id of its source. */
+  readonly unfinishedCopies = new Map<string, string>();
   readonly tenants = { acme: new Tenant("acme"), globex: new Tenant("globex") };
   readonly items = new Map<string, Item>();
   readonly violations = new Map<string, Violation>();

@@ -180,4 +180,19 @@ export const COPIES_REGRESSIONS: Regression[] = [
     setup: "fast kept",
     steps: ["send b1 +2000", "fork frozen +632", "split owner all 12000 +1", "remove acme command bob +3000"],
   },
+  {
+    title: "a restore loses messages that an unfinished migration has copied",
+    symptom: "delivery/hole",
+    seed: 149269893,
+    setup: "fast encrypted tokens",
+    steps: [
+      "visitOffline b freeze loaded plain +3093",
+      "type b2 3 +1626",
+      "visitOffline b freeze loaded file +5961",
+      "migrate copyFirst +1556",
+      "restore provider byName 2 2 +745",
+      "open b2 acme start +5",
+      "list b1 +937",
+    ],
+  },
 ];

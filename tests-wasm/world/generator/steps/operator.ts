@@ -1,5 +1,5 @@
 /** The operator's procedures, as the manual gives them. Two may run at once, and a command that fails is repeated. */
-import type { Tenant } from "../model.js";
+import type { Item, Tenant } from "../model.js";
 import { type Backup, type Owner, type Site, USERS } from "../site.js";
 import type { Stage } from "../stage.js";
 import { DURATIONS, type StepKind, TENANTS } from "./step.js";
@@ -131,10 +131,21 @@ function rollBack({ model, ledger }: Stage, { provider, records, atMs }: Backup)
       item.records.length > 0 && !item.reversal ? item.records.some(({ isLost }) => !isLost) : item.durableAtMs < atMs;
     // A file that was queued during an earlier restore is confirmed without a time.
     const wasDurable = item.durableAtMs !== undefined || (item.kind === "file" && item.isConfirmed);
-    if (isKept || !wasDurable) continue;
-    item.durableAtMs = undefined;
-    if (item.kind !== "edit" || item.storedAtMs === undefined) item.loss ??= "lost-in-restore";
+    if (wasDurable && !isKept) loseInRestore(item);
   }
+}
+
+function loseInRestore(item: Item): void {
+  item.durableAtMs = undefined;
+  if (item.kind !== "edit" || item.storedAtMs === undefined) item.loss ??= "lost-in-restore";
+}
+
+/** A migration of a recovered stream starts again with an empty target. No member reads its earlier copy. */
+function abandonCopy({ ledger }: Stage, target: string): void {
+  const records = ledger.records.filter(({ stream }) => stream === target);
+  for (const record of records) record.isLost = true;
+  for (const item of records.flatMap(({ items }) => items))
+    if (item.records.every(({ isLost }) => isLost)) loseInRestore(item);
 }
 
 /** Puts the owner's state back. Returns the users whom the operator must remove again. */
@@ -167,6 +178,7 @@ async function restore(
   const stateBackup = takeBackup(shelf.state, what === "provider" ? "0" : stateAge);
   const knownUntilMs = what === "both" ? Math.max(backup.atMs, stateBackup.atMs) : Infinity;
   const span = { fromMs: world.now, toMs: Infinity, knownUntilMs };
+  const interrupted = what === "state" ? [] : [...model.unfinishedCopies];
   site.stopServers();
   model.begin("outage", "owner");
   for (const tenant of tenants) {
@@ -184,6 +196,7 @@ async function restore(
   await copying(stage, tenants, () =>
     site.call("recover all", "command", (owner) => recoverAll(stage, owner, backup, what, remove, finish)),
   );
+  for (const [source, target] of interrupted) if (model.unfinishedCopies.delete(source)) abandonCopy(stage, target);
   for (const repeat of repeats) await repeat();
   span.toMs = world.now;
   for (const tenant of tenants) model.end("restore", tenant.name);
@@ -238,6 +251,7 @@ async function migrate(stage: Stage, order: string): Promise<void> {
   const { site, model, world } = stage;
   const [old, { url }, tenants] = [site.provider.url, site.addProvider(), Object.values(model.tenants)];
   const unborn = tenants.filter(({ exists }) => !exists);
+  const redirected = new Set<string>();
   for (const tenant of unborn) tenant.node = url;
   // The manual creates the targets before the servers switch, so that a server without the state cannot.
   const reserve = async ({ admin, options }: Owner, tenant: Tenant): Promise<void> => {
@@ -255,7 +269,13 @@ async function migrate(stage: Stage, order: string): Promise<void> {
     if (!from) return;
     const to = await admin.createStream(options(tenant, url));
     if (from.streamId === to.streamId) return;
-    const redirect = (): unknown => Object.assign(tenant, { node: url });
+    const source = from.streamId;
+    if (!redirected.has(source)) model.unfinishedCopies.set(source, to.streamId);
+    const redirect = (): void => {
+      redirected.add(source);
+      model.unfinishedCopies.delete(source);
+      tenant.node = url;
+    };
     noteCopy(stage, tenant, startMs, await admin.migrateStream({ from, to, redirect }));
   };
   await copying(stage, tenants, async () => {
