@@ -117,4 +117,23 @@ export const READING_REGRESSIONS: Regression[] = [
     setup: "fast cold",
     steps: ["open b2 acme last +591", "deny b subscribe withhold +3309"],
   },
+  {
+    title: "a live view starts on a slow link that has fallen back to long-poll",
+    symptom: "delivery/live-misses",
+    seed: 149270418,
+    setup: "fast slow",
+    steps: [
+      "loseAnswer a1 3000 +57",
+      "pageBack a2 +603",
+      "wait +1487",
+      "silence b all withhold always 1 +67",
+      "wait +55",
+      "loseAnswer a2 45000 +861",
+      "silence b range withhold always 6 +2486",
+      "calm +0",
+      "unread a1 +200",
+      "narrowRights +200",
+      "tail a2 live +200",
+    ],
+  },
 ];

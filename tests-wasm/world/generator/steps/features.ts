@@ -4,6 +4,7 @@ import { confirmDurable } from "../checks/log.js";
 import { describe, type Item, SECRET } from "../model.js";
 import { rawClient } from "../raw-client.js";
 import type { Stage } from "../stage.js";
+import type { Visit } from "../visit.js";
 import { type Action, CHOICES, chosen, inTab, make, type StepKind, TABS } from "./step.js";
 import { send, track } from "./user.js";
 
@@ -12,6 +13,14 @@ const pack: Action = (stage, visit) => {
   const items = [1, 2, 3].map((): Item => make(stage, visit, "packed"));
   return Promise.all(items.map((item) => track(stage, item, packer.append(item.text))));
 };
+
+/** A long-poll client starts a new session for a new reader, and then sends one request at a time. */
+const POLLS_TO_START = 16;
+
+function timeToStartMs({ client, tab }: Visit): number {
+  const roundTripMs = 2 * tab.device.link.latencyMs[1];
+  return Math.max(3_000, client.status.transport === "long-poll" ? POLLS_TO_START * roundTripMs : 0);
+}
 
 /** A tail that has had time to start paints the page's next message. A live view also confirms it. */
 const tail: Action = async (stage, visit, view = "tail") => {
@@ -22,7 +31,7 @@ const tail: Action = async (stage, visit, view = "tail") => {
       if (payload && (view === "tail" || kind === "record")) painted.push(Buffer.from(payload).toString());
   };
   const write = async (): Promise<void> => {
-    await world.timer(3_000);
+    await world.timer(timeToStartMs(visit));
     if (!visit.isOpen || visit.isAway) return;
     const item = make(stage, visit, "message");
     await send(stage, visit, item);
