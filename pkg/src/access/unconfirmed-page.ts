@@ -71,6 +71,7 @@ export class UnconfirmedPage {
     await halt();
     await Promise.allSettled(hold.writes);
     await settler.apply();
+    announceHeld(settler.settling.remuda);
   }
 
   /** Whether the confirmed user has made the changes that this page holds or shows. If the credentials do not say, the user must. */

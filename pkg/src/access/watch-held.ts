@@ -1,5 +1,6 @@
 /** Lets a running client settle the changes that other pages hold after its own start. */
 
+import type { Port } from "../cbqs/port.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import { Backoff } from "../common/backoff.js";
 import { RemudaError } from "../common/error.js";
@@ -82,6 +83,9 @@ export function watchHeld(settler: Settler, renewal: Renewal): void {
   tabs.onmessage = ({ data }: MessageEvent<string>) => {
     if (!settler.isOfTenant(data)) return;
     haltIfMoved();
+    // A halted page can release entries, but its worker no longer reaches the leader.
+    const port: Port<"wakeLeader"> = remuda.port;
+    port.call("wakeLeader", []).catch(report);
     check();
   };
   let wasCut = false;

@@ -54,7 +54,7 @@ export function streamMethods(service: StreamService) {
       ...bind(service, "announce", "shareAccess"),
       key: (spec: AnySpec): string => client.key(names.resolve(spec)),
       ...bind(subscriptions, "unsubscribe", "want"),
-      ...bind(appends, "watch"),
+      ...bind(appends, "watch", "wakeLeader"),
       subscribe(spec: AnySpec): string {
         const key = subscriptions.subscribe(names.resolve(spec));
         service.requireLeaderFor(spec);

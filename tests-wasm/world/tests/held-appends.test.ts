@@ -156,6 +156,20 @@ test("a tab with a token sends nothing of an open page whose cookie is another u
   expect(await user.read()).toEqual(["Online.", "by Alice"]);
 });
 
+for (const delayMs of [0, 50, 200])
+  test(`the leader sends what waited behind a page that halts as another user's, after ${delayMs} ms`, async (world) => {
+    const user = await BrowserUser.start(world, SIGNED);
+    const leader = await user.open({ token: "alice" });
+    user.device.cookie = user.team.signIn("bob");
+    user.team.portal = 503;
+    await say(await user.open(), "by Bob");
+    const ticket = await say(leader, "by Alice");
+    await world.sleep(delayMs);
+    user.team.portal = 0;
+    await ticket.durable;
+    expect(await user.read()).toEqual(["Online.", "by Alice"]);
+  });
+
 test("an unordered append does not wait for held ones", async (world) => {
   const user = await BrowserUser.start(world);
   const running = await user.open();
