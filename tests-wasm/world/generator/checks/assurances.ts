@@ -42,14 +42,18 @@ function notePlaces(visit: Visit, items: Item[]): void {
   for (const item of items) if (verified.has(item.text)) item.place = visit.place;
 }
 
+/** A verified edit can still wait for another member's text that it builds on. */
+function hasVerified({ page: { durableDoc } }: Visit, { text }: Item): boolean {
+  if (durableDoc.getMap().has(text) || durableDoc.getText("text").toString().includes(text)) return true;
+  return Buffer.from(durableDoc.store.pendingStructs?.update ?? []).includes(text);
+}
+
 /** A page says "Saved", and shows an edit of its user and device that no page has called durable yet. */
 function checkSaved(stage: Stage, visit: Visit, item: Item): void {
   const [{ model }, { device, page }] = [stage, visit];
   const isOwn = item.page === visit;
   if (!isOwn && (item.reversal || item.isReversed)) return;
-  const { durableDoc } = page;
-  if (isOwn || durableDoc.getMap().has(item.text) || durableDoc.getText("text").toString().includes(item.text))
-    confirmDurable(stage, device, item);
+  if (isOwn || hasVerified(visit, item)) confirmDurable(stage, device, item);
   else if (model.had("lie", device, item.madeAtMs)) model.excuse("writer-deceived", item);
   // The edit's page started as the device's last user, so this page gets the edit as that user's record.
   else if (mayBeAnothers(stage, item) && (item.page as Visit).client?.session.user !== page.remuda.session.user)

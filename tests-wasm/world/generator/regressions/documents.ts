@@ -187,4 +187,18 @@ export const DOCUMENTS_REGRESSIONS: Regression[] = [
       "pasteAndCrash b2 tab +7086",
     ],
   },
+  {
+    title: "another tab's saved paste waits for text that a restart has lost",
+    symptom: "assurances/saved-without-other-tab",
+    seed: 149270033,
+    setup: "fast",
+    steps: [
+      "edit b1 +411",
+      "sendMany a1 +40",
+      "loseAnswer a2 300 +1338",
+      "edit b2 +670",
+      "type a1 7 +27",
+      "pasteAndCrash b2 provider +3000",
+    ],
+  },
 ];
