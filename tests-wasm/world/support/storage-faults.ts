@@ -11,8 +11,8 @@ export const deleteDatabase = ({ realm }: Tab, name: string): Promise<unknown> =
  */
 export const STORAGE_FAULTS = ["throws", "closes", "aborts", "hangs", "hides-commits"] as const;
 
-/** Kills the device's open connections. New ones work. */
-export function killConnections({ realm }: Tab, fault: (typeof STORAGE_FAULTS)[number]): void {
+/** Kills the device's open connections. New ones work, and call `onReopened` for each transaction. */
+export function killConnections({ realm }: Tab, fault: (typeof STORAGE_FAULTS)[number], onReopened?: () => void): void {
   const { IDBDatabase, IDBFactory, IDBVersionChangeEvent, setTimeout } = realm.scope;
   const fresh = new WeakSet<object>();
   const [{ open }, { transaction }] = [IDBFactory.prototype, IDBDatabase.prototype];
@@ -22,7 +22,10 @@ export function killConnections({ realm }: Tab, fault: (typeof STORAGE_FAULTS)[n
     return request;
   };
   IDBDatabase.prototype.transaction = function (...args: unknown[]): IDBTransaction {
-    if (fresh.has(this)) return transaction.apply(this, args);
+    if (fresh.has(this)) {
+      onReopened?.();
+      return transaction.apply(this, args);
+    }
     // fake-indexeddb dispatches only its own events, and exports only this class of them.
     if (fault === "closes") setTimeout(() => this.dispatchEvent(new IDBVersionChangeEvent("close")));
     if (fault === "throws" || fault === "closes")

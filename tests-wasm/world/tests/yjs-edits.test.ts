@@ -73,9 +73,10 @@ test("a database that is reopened during a write gets every waiting edit", async
   const { member, page } = await startDocument(world);
   page.disconnect();
   for (const letter of "ab") {
-    killConnections(member.tab, "closes");
+    const reopened = new Promise<void>((resolve) => killConnections(member.tab, "closes", resolve));
     page.type(letter);
-    await world.sleep(1);
+    // The next fault then comes during the repeated write. One that also ends its connection is reported as an error.
+    await reopened;
   }
   await page.whenStored();
   expect(await member.reopen()).toBe("ab");
