@@ -13,6 +13,9 @@ export interface Cost {
 /** The next clock that a document expects of a client. */
 export type ClockOf = (client: number) => number;
 
+/** Gets the clocks `from` to `to`, exclusive, of a client. */
+export type OnRange = (kind: "inserted" | "deleted", client: number, from: number, to: number) => void;
+
 /** Content of any size may have this many objects. Larger content may have more, because ordinary edits take several bytes for each. */
 const BASE_OBJECTS = 2_000_000;
 const BYTES_PER_OBJECT = 4;
@@ -93,12 +96,19 @@ export class Meter {
   readonly #rivals = new Map<number, number>();
   readonly #roots = new Set<number>();
   #hash = 0;
+  #onRange: OnRange | undefined;
 
   constructor(private readonly clockOf: ClockOf = () => 0) {}
 
   measure(updates: Uint8Array[]): Cost {
     for (const update of updates) if (this.#cost.verdict === "within-limits") this.#add(update);
     return this.#cost;
+  }
+
+  /** Reports the ids in one update. Returns false if it could not read them all. */
+  scan(update: Uint8Array, onRange: OnRange): boolean {
+    this.#onRange = onRange;
+    return this.measure([update]).verdict === "within-limits" && this.#at === update.length;
   }
 
   #add(update: Uint8Array): void {
@@ -164,7 +174,9 @@ export class Meter {
       const info = this.#byte();
       isContinuous &&= (info & 31) !== SKIP;
       cost.heapBytes += idBytes(client);
-      clock += this.#struct(info);
+      const length = this.#struct(info);
+      if ((info & 31) !== SKIP) this.#onRange?.("inserted", client, clock, clock + length);
+      clock += length;
       if (clock <= known) cost.repeatedBytes += cost.heapBytes - before;
       boundaries.push(clock);
       this.#stopIfFull();
@@ -187,6 +199,7 @@ export class Meter {
     for (let ranges = this.#count(2); ranges > 0; ranges--) {
       const from = this.#number();
       const to = from + this.#number();
+      this.#onRange?.("deleted", client, from, to);
       const end = ends.get(client) ?? 0;
       if (from < end) this.#repeated();
       ends.set(client, Math.max(end, to));

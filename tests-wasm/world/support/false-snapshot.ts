@@ -4,13 +4,15 @@ import { pack } from "../../../pkg/src/documents/content.js";
 import { type Entry, encode, UPDATE } from "../../../pkg/src/documents/message.js";
 import { markEntries, readPoint } from "../../../pkg/src/documents/proof-mark.js";
 
-/** Publishes an empty document at the stream's head. With `provenThrough`, its mark names that point. */
-export async function publishSnapshot({ worker }: Remuda, lane: string, provenThrough?: string): Promise<void> {
+/** Publishes a document at the stream's head, by default an empty one. With `provenThrough`, its mark names that point. */
+export async function publishSnapshot(
+  { worker }: Remuda,
+  lane: string,
+  provenThrough?: string,
+  update: Uint8Array = Uint8Array.of(0, 0),
+): Promise<void> {
   const unproven = provenThrough === undefined ? null : { after: readPoint(provenThrough) };
-  const entries: Entry[] = [
-    [encode(UPDATE, [], Uint8Array.of(0, 0)), 0],
-    ...markEntries({ unproven, isUnprovable: false }),
-  ];
+  const entries: Entry[] = [[encode(UPDATE, [], update), 0], ...markEntries({ unproven, isUnprovable: false })];
   const { checkpoint, generation } = await worker.call("heads", [{ lanes: [] }]);
   const file = await worker.call("sealSnapshot", [lane, checkpoint.receipt, pack(entries), generation]);
   await worker.call("putSnapshot", [lane, file]);

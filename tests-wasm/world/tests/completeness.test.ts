@@ -5,7 +5,7 @@ import { open } from "../lies/answers.js";
 import { errorsOf, fill } from "../support/author-and-reader.js";
 import { publishSnapshot } from "../support/false-snapshot.js";
 import type { Provider } from "../support/provider.js";
-import { openDocument, type Page, put, refusal, startTeam, type Team } from "../support/team.js";
+import { follow, openDocument, type Page, put, refusal, startTeam, type Team } from "../support/team.js";
 import { expect, test } from "../support/test.js";
 import type { World } from "../support/world.js";
 
@@ -369,6 +369,33 @@ for (const [name, copy] of Object.entries(COPIES)) {
     end();
     await team.server.imports.admin.cancelMigration(team.admin);
     await write(team, "dave", "still open");
+  });
+}
+
+for (const [size, secret] of [
+  ["small", "salary"],
+  ["large", "salary".repeat(20_000)],
+]) {
+  test(`a move leaves out a ${size} text that an unproven snapshot has deleted, and keeps the edit that it lacks`, async (world) => {
+    const team = await startTeam(world, KIND);
+    const alice = team.open(await team.join("alice"), "page", { presence: false, ...NO_SNAPSHOTS });
+    await alice.type(`kept ${secret}`).whenDurable();
+    alice.doc.getText().delete(4, alice.text.length - 4);
+    await alice.whenDurable();
+    const content = team.node.imports.Y.encodeStateAsUpdate(alice.doc);
+    await alice.remuda.close();
+    await write(team, "dave", "left out by the index", NO_SNAPSHOTS);
+    const deceived = await team.join("erin");
+    await put(deceived, "later");
+    await publishSnapshot(deceived, await laneOf(team, deceived), "", content);
+
+    await COPIES.move(team);
+    const bob = await read(team, "bob");
+    expect([await bob.whenProven(), bob.text]).toEqual(["proven", "kept"]);
+    expect([keysOf(bob), authorsOf(bob)]).toEqual([["left out by the index"], ["dave"]]);
+    const { texts } = follow(bob.remuda, await laneOf(team, bob.remuda), { from: "start" });
+    await world.eventually(() => expect(texts.join()).toContain("left out by the index"));
+    expect(texts.join().includes("salary")).toBe(false);
   });
 }
 

@@ -4,23 +4,24 @@ import { storeClient } from "../../cbqs/store/client.js";
 import type { DurableAppend } from "../../cbqs/types.js";
 import { type Abortable, abortable } from "../../common/abort.js";
 import { invalid } from "../../common/arguments.js";
-import { earlier, type PlaceKey, placeKey } from "../../common/place.js";
+import { placeKey } from "../../common/place.js";
 import { isTable } from "../../documents/author-table.js";
 import { documentError } from "../../documents/error.js";
-import { encode, Joiner, UPDATE } from "../../documents/message.js";
-import { readMarks, UNPROVABLE } from "../../documents/proof-mark.js";
+import { encode, UPDATE } from "../../documents/message.js";
+import { UNPROVABLE } from "../../documents/proof-mark.js";
 import { type Lanes, laneNonce, lanesOf } from "../../yjs/lanes.js";
 import type { Room } from "../../yjs/types.js";
 import { adminError } from "../base/error.js";
 import { TIMEOUT_MS } from "../provider/chain.js";
 import { whenOpen } from "../provider/session.js";
-import { LaneStore, type Snapshot } from "../records/archive.js";
+import { LaneStore } from "../records/archive.js";
 import { type Copy, copiesOf } from "../records/copy-authors.js";
 import { closeOnce } from "../records/copy-lanes.js";
 import { markEnd } from "../records/end-place.js";
 import { type Goal, readLane, recordsOf } from "../records/read-lane.js";
 import { Tally } from "../records/tally.js";
 import { EMPTY_UPDATE, ensureSnapshot, firstBatch, marksOf, snapshotRecords } from "./copy-snapshot.js";
+import { hasDeletions, recordsBeside } from "./deleted-text.js";
 
 /** Appends that await their receipt together. */
 const WINDOW = 32;
@@ -71,9 +72,9 @@ export function moveDocument(options: MoveDocumentOptions): Promise<MovedDocumen
       const { hasAuthors } = target.client;
       const base = await snapshotRecords(snapshot?.entries ?? [], hasAuthors);
       const included = await snapshotRecords(include ? [[encode(UPDATE, [], include), 0]] : [], hasAuthors);
-      const hidden = hiddenBy(snapshot);
-      const kept = batches.filter(({ end }) => end.place > hidden);
-      const records = copiesOf(recordsOf(source, kept)).map(({ messageId: _, ...record }) => record);
+      const standIn = snapshot && hasDeletions(snapshot) ? snapshot : null;
+      const kept = standIn ? recordsBeside(standIn, source, batches) : recordsOf(source, batches);
+      const records = copiesOf(kept).map(({ messageId: _, ...record }) => record);
 
       const nonce = await laneNonce(as, "document");
       if (nonce && !(await hasLane(to, lane))) await to.createLane({ laneNonce: nonce });
@@ -89,7 +90,7 @@ export function moveDocument(options: MoveDocumentOptions): Promise<MovedDocumen
       }
       // The first record with some content names its author. Only the snapshot knows the authors of the records that are left out.
       await appendLacking(to, target, [
-        ...(floor || hidden ? [...base, ...records] : [...records, ...base]),
+        ...(floor || standIn ? [...base, ...records] : [...records, ...base]),
         ...included,
       ]);
     };
@@ -104,18 +105,6 @@ export function moveDocument(options: MoveDocumentOptions): Promise<MovedDocumen
     await copy(closed?.place);
     return { lane };
   });
-}
-
-/**
- * The place through which a snapshot stands in for the records. They would show its deleted text to the new readers.
- * A snapshot that has deleted nothing stands in for none, so that the copy keeps their signatures and any edit that it lacks.
- */
-function hiddenBy(snapshot: Snapshot | null): PlaceKey {
-  const joiner = new Joiner();
-  // A Yjs update ends with its deletions. Its last byte is zero only if it has none.
-  if (!snapshot?.entries.some((entry) => joiner.take(...entry)?.at(-1))) return "";
-  const { unproven } = readMarks(snapshot.entries);
-  return unproven ? earlier(snapshot.end.place, unproven.after?.place ?? "") : snapshot.end.place;
 }
 
 /**
