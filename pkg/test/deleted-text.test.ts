@@ -1,4 +1,4 @@
-/** Which records a move copies beside an unproven snapshot. */
+/** Which records a move copies beside a snapshot. */
 import { expect, test } from "vitest";
 import * as Y from "yjs";
 import { lackedBy } from "../src/admin/copies/deleted-text.js";
@@ -21,8 +21,8 @@ function typeAndDelete() {
 
 test("the edits that a snapshot has are left out", () => {
   const { typed, deleted, state } = typeAndDelete();
-  expect(lackedBy([recordOf(state)], [recordOf(typed), recordOf(deleted)], [])).toEqual([]);
-  expect(lackedBy([recordOf(state)], partsOf(typed), [])).toEqual([]);
+  expect(lackedBy([recordOf(state)], [recordOf(typed), recordOf(deleted)])).toEqual([]);
+  expect(lackedBy([recordOf(state)], partsOf(typed))).toEqual([]);
 });
 
 test("an insertion or a deletion that it lacks is copied", () => {
@@ -30,26 +30,25 @@ test("an insertion or a deletion that it lacks is copied", () => {
   doc.getText().insert(0, "more ");
   doc.getText().delete(5, 1);
   const lacked = updates.slice(2).map(recordOf);
-  expect(lackedBy([recordOf(state)], [recordOf(typed), ...lacked], [])).toEqual(lacked);
+  expect(lackedBy([recordOf(state)], [recordOf(typed), ...lacked])).toEqual(lacked);
 });
 
-test("the parts of a lacked edit are copied, wherever its other parts are", () => {
+test("the parts of a lacked edit are copied, also if the snapshot has the first", () => {
   const snapshot = [recordOf(typeAndDelete().state)];
   const [first, second, third] = partsOf(typeAndDelete().typed);
-  expect(lackedBy(snapshot, [first, second, third], [])).toEqual([first, second, third]);
-  expect(lackedBy(snapshot, [first, second], [third])).toEqual([first, second]);
-  expect(lackedBy([...snapshot, first], [second, third], [])).toEqual([second, third]);
+  expect(lackedBy(snapshot, [first, second, third])).toEqual([first, second, third]);
+  expect(lackedBy([...snapshot, first], [second, third])).toEqual([second, third]);
 });
 
 test("the parts of an attempt that its writer gave up are left out", () => {
   const { typed, state } = typeAndDelete();
-  expect(lackedBy([recordOf(state)], [...partsOf(typed, 1).slice(0, 2), ...partsOf(typed, 2)], [])).toEqual([]);
+  expect(lackedBy([recordOf(state)], [...partsOf(typed, 1).slice(0, 2), ...partsOf(typed, 2)])).toEqual([]);
 });
 
 test("a record that cannot be compared is copied", () => {
   const { typed, state } = typeAndDelete();
   const records = [recordOf(typed.subarray(0, -1)), [Uint8Array.of(200, 1), 1]];
-  expect(lackedBy([recordOf(state)], records, [])).toEqual(records);
+  expect(lackedBy([recordOf(state)], records)).toEqual(records);
 });
 
 test("an id set agrees with Yjs about every edit and state of a session", () => {

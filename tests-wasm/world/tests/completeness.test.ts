@@ -320,9 +320,9 @@ for (const isExpired of [false, true])
   });
 
 /** Returns the call that moves the document to a new stream, and the owner's client of the old one. */
-async function prepareMove(team: Team) {
+async function prepareMove(team: Team, name = "next") {
   const { createStream, moveDocument } = team.server.imports.admin;
-  const next = await createStream({ ...team.owner, ...KIND, name: "next" });
+  const next = await createStream({ ...team.owner, ...KIND, name });
   const [from, to] = [await team.admin.connect(), await next.connect()];
   const move = (redirect: () => unknown = () => (team.admin = next)) =>
     moveDocument({ from, to, document: "page", redirect });
@@ -372,6 +372,13 @@ for (const [name, copy] of Object.entries(COPIES)) {
   });
 }
 
+/** The document's records as text, once they have `last`. */
+async function recordsThrough(world: World, team: Team, { remuda }: Page, last: string): Promise<string> {
+  const { texts } = follow(remuda, await laneOf(team, remuda), { from: "start" });
+  await world.eventually(() => expect(texts.join()).toContain(last));
+  return texts.join();
+}
+
 for (const [size, secret] of [
   ["small", "salary"],
   ["large", "salary".repeat(20_000)],
@@ -393,11 +400,26 @@ for (const [size, secret] of [
     const bob = await read(team, "bob");
     expect([await bob.whenProven(), bob.text]).toEqual(["proven", "kept"]);
     expect([keysOf(bob), authorsOf(bob)]).toEqual([["left out by the index"], ["dave"]]);
-    const { texts } = follow(bob.remuda, await laneOf(team, bob.remuda), { from: "start" });
-    await world.eventually(() => expect(texts.join()).toContain("left out by the index"));
-    expect(texts.join().includes("salary")).toBe(false);
+    expect(await recordsThrough(world, team, bob, "left out by the index")).not.toContain("salary");
   });
 }
+
+test("a move after a migration leaves out the text that the migrated snapshot has deleted", async (world) => {
+  const team = await startTeam(world, KIND);
+  const alice = await read(team, "alice");
+  await alice.type("kept salary").whenDurable();
+  alice.doc.getText().delete(4, 7);
+  await alice.whenArchived();
+  await alice.remuda.close();
+  await write(team, "dave", "after the snapshot", NO_SNAPSHOTS);
+  await migrate(team);
+
+  await (await prepareMove(team, "third")).move();
+  const bob = await read(team, "bob");
+  expect([await bob.whenProven(), bob.text, authorsOf(bob)]).toEqual(["proven", "kept", ["dave"]]);
+  expect(bob.authorOf(bob.doc.getText()._start.id)?.user).toBe("alice");
+  expect(await recordsThrough(world, team, bob, "after the snapshot")).not.toContain("salary");
+});
 
 test("a move refuses a replay of a second history, and leaves the original open", async (world) => {
   const team = await startTeam(world, KIND);

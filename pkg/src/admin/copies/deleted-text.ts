@@ -1,5 +1,6 @@
-/** Chooses the records that a move copies. Those before a snapshot would show its deleted text to the new readers. */
+/** Chooses the records that a move copies. Those that a snapshot already has would show its deleted text to the new readers. */
 import type { Batch } from "../../cbqs/store/types.js";
+import { earlier } from "../../common/place.js";
 import { updatesOf } from "../../documents/content.js";
 import { IdSet } from "../../documents/id-set.js";
 import { decode, type Entry, Joiner, PART, UPDATE } from "../../documents/message.js";
@@ -15,28 +16,24 @@ export function hasDeletions({ entries }: Snapshot): boolean {
 }
 
 /**
- * The records that a copy of `snapshot` needs too: all later ones, and those that its unproven part lacks.
- * The snapshot's author took that part from the provider's index, which may have left edits out.
+ * The records that a copy of `snapshot` needs too. A place decides only for the snapshot's proven part.
+ * Its unproven part may lack edits that the index hid, and a migration puts it before edits that it already has.
  */
 export function recordsBeside(snapshot: Snapshot, source: LaneStore, batches: Batch[]): Entry[] {
-  const { place } = snapshot.end;
-  const laterBatches = batches.filter(({ end }) => end.place > place);
-  const later = recordsOf(source, laterBatches);
   const { unproven } = readMarks(snapshot.entries);
-  if (!unproven) return later;
-
-  const provenPlace = unproven.after?.place ?? "";
-  const unprovenBatches = batches.filter(({ end }) => end.place > provenPlace && end.place <= place);
-  return [...lackedBy(snapshot.entries, recordsOf(source, unprovenBatches), later), ...later];
+  const { place } = snapshot.end;
+  const provenPlace = unproven ? earlier(place, unproven.after?.place ?? "") : place;
+  const others = batches.filter(({ end }) => end.place > provenPlace);
+  return lackedBy(snapshot.entries, recordsOf(source, others));
 }
 
-/** Those of `records` that add to a snapshot. The parts of an update may start in the snapshot, or end in `later`. */
-export function lackedBy(snapshot: Entry[], records: Entry[], later: Entry[]): Entry[] {
+/** Those of `records` that add to a snapshot. The snapshot may have the first parts of an update. */
+export function lackedBy(snapshot: Entry[], records: Entry[]): Entry[] {
   const ids = new IdSet(updatesOf(snapshot));
   const joiner = new Joiner();
   const lacked = new Set<Entry | string>();
   for (const entry of snapshot) joiner.take(...entry);
-  for (const entry of [...records, ...later]) {
+  for (const entry of records) {
     const update = joiner.take(...entry);
     if (update && !ids.covers(update)) lacked.add(updateKey(entry));
   }

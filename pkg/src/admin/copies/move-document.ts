@@ -36,7 +36,10 @@ export interface MoveDocumentOptions extends Abortable {
   document: Room;
   /** Its name in the other stream. Defaults to the same name. A document that has this name is merged with it. */
   as?: string;
-  /** A Yjs update to move too, such as `Y.encodeStateAsUpdate(doc)` of an open copy. It also stands in for lost history. */
+  /**
+   * A Yjs update to move too, such as `Y.encodeStateAsUpdate(doc)` of an open copy. It also stands in for lost history.
+   * It is copied unchanged. An undo manager keeps deleted text in `doc`, so apply the update to a new `Y.Doc` and encode that.
+   */
   include?: Uint8Array;
   /** Sends members to the copy. It runs after the copy is verified and before the original is closed, maybe more than once. */
   redirect?(moved: MovedDocument): unknown;
