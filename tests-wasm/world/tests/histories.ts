@@ -1,6 +1,7 @@
 /**
  * Generated histories against every check. The default tier plays fixed seeds.
- * `--full` plays new ones for `REMUDA_MINUTES`, by default 20. `REMUDA_SEED` sets the first seed.
+ * `--full` plays new ones for `REMUDA_MINUTES`, by default 20, and then until every kind of step and lie has happened.
+ * `REMUDA_SEED` sets the first seed.
  */
 import { execFileSync } from "node:child_process";
 import { afterAll, expect, test } from "vitest";
@@ -12,6 +13,8 @@ import { STEPS } from "../generator/steps/index.js";
 
 const FIXED_SEEDS = 8;
 const MAX_SKIP = 1_000;
+/** A kind of step or lie that this many histories lack is out of the generator's reach. */
+const HISTORIES_TO_COVER = 200;
 const MINUTES = Number(process.env.REMUDA_MINUTES ?? (process.env.REMUDA_FULL ? 20 : 0));
 /** Of the items, and of the tabs. */
 const MAX_EXCUSED_SHARE = 0.1;
@@ -63,7 +66,8 @@ export function testSeeds(half: "even" | "odd"): void {
     test(`${half} seeds from ${first}, for ${MINUTES} minutes`, async () => {
       process.stdout.write(`The ${half} seeds start at ${first}.\n`);
       const [endMs, failures] = [Date.now() + MINUTES * 60_000, []];
-      for (let seed = first; Date.now() < endMs; seed = nextSeed(seed, coverage))
+      const needsMore = (): boolean => coverage.missing.length > 0 && coverage.histories < HISTORIES_TO_COVER;
+      for (let seed = first; Date.now() < endMs || needsMore(); seed = nextSeed(seed, coverage))
         failures.push(...(await failuresOf(seed, coverage)));
       expect(failures.join("\n")).toBe("");
       expect(coverage.missing, "Every kind of step and lie must happen.").toEqual([]);
