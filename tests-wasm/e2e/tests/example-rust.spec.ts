@@ -74,6 +74,20 @@ async function showsTopic(page: Page, before: number, messages: number): Promise
   await expect(page.locator("#topic li")).toHaveText(lines);
 }
 
+/** Runs in the page, because Chromium's network events can lack a body that the page has read as a stream. */
+function recordDownloads(): void {
+  const { fetch } = globalThis;
+  globalThis.downloaded = "";
+  globalThis.fetch = async (...request) => {
+    const response = await fetch(...request);
+    if (response.url.includes("/cbqs")) {
+      const body = await response.clone().text();
+      globalThis.downloaded += body;
+    }
+    return response;
+  };
+}
+
 test("rust-page: a git dependency reads a stream and a topic, and resumes both", async ({
   browser,
   page,
@@ -103,17 +117,12 @@ test("rust-page: a git dependency reads a stream and a topic, and resumes both",
   await other.reload();
   await showsStream(other, [started], 3);
   await showsTopic(other, 2, 1);
-  let downloaded = "";
-  page.on("requestfinished", async (request) => {
-    if (request.url().includes("/cbqs")) {
-      const [body] = await Promise.allSettled([request.response().then((response) => response.body())]);
-      if (body.status === "fulfilled") downloaded += body.value.toString("latin1");
-    }
-  });
+  await page.addInitScript(recordDownloads);
   await page.goto(server.url);
   await showsStream(page, [started], 4);
   await showsTopic(page, 2, 2);
-  await expect.poll(() => downloaded.split(GREETING).length - 1, "only the new records are downloaded").toBe(2);
+  const downloaded = await page.evaluate<string>("downloaded");
+  expect(downloaded.split(GREETING).length - 1, "only the new records are downloaded").toBe(2);
 
   await server.end();
   await server.start();
