@@ -404,22 +404,29 @@ for (const [size, secret] of [
   });
 }
 
-test("a move after a migration leaves out the text that the migrated snapshot has deleted", async (world) => {
-  const team = await startTeam(world, KIND);
-  const alice = await read(team, "alice");
-  await alice.type("kept salary").whenDurable();
-  alice.doc.getText().delete(4, 7);
-  await alice.whenArchived();
-  await alice.remuda.close();
-  await write(team, "dave", "after the snapshot", NO_SNAPSHOTS);
-  await migrate(team);
+const REWRITES = {
+  migration: migrate,
+  recovery: (team: Team) => team.server.imports.admin.recoverStream({ ...team.owner, confirm: () => true }),
+};
 
-  await (await prepareMove(team, "third")).move();
-  const bob = await read(team, "bob");
-  expect([await bob.whenProven(), bob.text, authorsOf(bob)]).toEqual(["proven", "kept", ["dave"]]);
-  expect(bob.authorOf(bob.doc.getText()._start.id)?.user).toBe("alice");
-  expect(await recordsThrough(world, team, bob, "after the snapshot")).not.toContain("salary");
-});
+for (const [name, rewrite] of Object.entries(REWRITES)) {
+  test(`a move after a ${name} leaves out the text that the copied snapshot has deleted`, async (world) => {
+    const team = await startTeam(world, KIND);
+    const alice = await read(team, "alice");
+    await alice.type("kept salary").whenDurable();
+    alice.doc.getText().delete(4, 7);
+    await alice.whenArchived();
+    await alice.remuda.close();
+    await write(team, "dave", "after the snapshot", NO_SNAPSHOTS);
+    await rewrite(team);
+
+    await (await prepareMove(team, "third")).move();
+    const bob = await read(team, "bob");
+    expect([await bob.whenProven(), bob.text, authorsOf(bob)]).toEqual(["proven", "kept", ["dave"]]);
+    expect(bob.authorOf(bob.doc.getText()._start.id)?.user).toBe("alice");
+    expect(await recordsThrough(world, team, bob, "after the snapshot")).not.toContain("salary");
+  });
+}
 
 test("a move refuses a replay of a second history, and leaves the original open", async (world) => {
   const team = await startTeam(world, KIND);
