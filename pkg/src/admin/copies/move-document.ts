@@ -54,7 +54,7 @@ export interface MovedDocument {
 /**
  * Copies a document, verifies the copy, calls `redirect`, and closes the original. After any failure, call it again.
  * Members of the old stream can still read the text up to the move. The copy lacks the text that was deleted before the last snapshot.
- * Throws `admin/no-document`, and `client/history-missing` if part of the document is lost and `include` is not given.
+ * Without `include`, it throws `admin/no-document` for a missing or deleted document, and `client/history-missing` if a part is lost.
  */
 export function moveDocument(options: MoveDocumentOptions): Promise<MovedDocument> {
   return abortable({ ...options }, async () => {
@@ -67,7 +67,9 @@ export function moveDocument(options: MoveDocumentOptions): Promise<MovedDocumen
     if (!exists && !include) throw adminError("admin/no-document", JSON.stringify(document));
     const [source, target] = [new LaneStore(storeClient(from), oldLane), new LaneStore(storeClient(to), lane)];
     const copy = async (closedAt: string | undefined): Promise<void> => {
-      const snapshot = await source.snapshot(await source.index());
+      const index = await source.index();
+      if (index.deleted && !include) throw adminError("admin/no-document", "it was deleted");
+      const snapshot = await source.snapshot(index);
       const { goal, isSigned } = await endOf(from, source, oldLanes, closedAt);
       const { batches, floor, lastLost, mark } = await readLane(source, goal, snapshot);
       if (lastLost > (snapshot?.end.place ?? "") && !include)
@@ -77,7 +79,8 @@ export function moveDocument(options: MoveDocumentOptions): Promise<MovedDocumen
       const included = await snapshotRecords(include ? [[encode(UPDATE, [], include), 0]] : [], hasAuthors);
       const standIn = snapshot && hasDeletions(snapshot) ? snapshot : null;
       const kept = standIn ? recordsBeside(standIn, source, batches) : recordsOf(source, batches);
-      const records = copiesOf(kept).map(({ messageId: _, ...record }) => record);
+      // The stream keeps a deleted document's records until they expire.
+      const records = copiesOf(index.deleted ? [] : kept).map(({ messageId: _, ...record }) => record);
 
       const nonce = await laneNonce(as, "document");
       if (nonce && !(await hasLane(to, lane))) await to.createLane({ laneNonce: nonce });
@@ -85,7 +88,7 @@ export function moveDocument(options: MoveDocumentOptions): Promise<MovedDocumen
       await target.client.heads({ lanes: [], documents: [lane] });
       // A member cannot sign for others, and can only vouch for them in a snapshot.
       const tables = hasAuthors ? (snapshot?.entries.filter(isTable) ?? []) : [];
-      const marks = [...marksOf(snapshot, isSigned ? mark : UNPROVABLE), ...tables];
+      const marks = [...marksOf(snapshot, isSigned && !index.deleted ? mark : UNPROVABLE), ...tables];
       if (marks.length > 0) {
         // The snapshot needs a checkpoint before the copied records.
         await appendLacking(to, target, [{ payload: EMPTY_UPDATE, signAs: null }]);
