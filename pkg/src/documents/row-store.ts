@@ -42,6 +42,8 @@ export interface Row {
   isCarried?: boolean;
   /** The Yjs id under which this device has made the edit. */
   client?: number | undefined;
+  /** The `Y.Doc` had the earlier clocks of `client` before it got its provider. The stream may have them without an author. */
+  firstClock?: number;
   /** Creates the lane of an edit. */
   laneNonce?: string | undefined;
   /** The state rows together hold everything through the latest `end`. */

@@ -55,7 +55,7 @@ export interface DocumentObserver {
 export class Document {
   readonly #end = new AbortController();
   readonly signal = this.#end.signal;
-  readonly edits = new Edits();
+  readonly edits: Edits;
   readonly unaccepted = new Unaccepted();
   readonly replica: Replica;
   state: State = { kind: "opening" };
@@ -89,6 +89,7 @@ export class Document {
     gc: boolean | undefined = view?.gc,
   ) {
     this.replica = new Replica(gc, view ? 2 : 1);
+    this.edits = new Edits(view ? Y.createID(view.clientID, Y.getState(view.store, view.clientID)) : undefined);
   }
 
   /** The number of appends that this user's edits still need or await. */

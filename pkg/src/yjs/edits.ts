@@ -39,6 +39,9 @@ export class Edits {
   /** The Yjs id of the latest local edit. */
   client: number | undefined;
 
+  /** `firstId` is the id of the view's next insertion at the time when it got its provider. */
+  constructor(private readonly firstId?: Y.ID) {}
+
   get own(): Edit[] {
     return this.all.filter(({ source }) => source === "own");
   }
@@ -65,6 +68,7 @@ export class Edits {
   add(bytes: Uint8Array, source: Edit["source"], more: Partial<Edit> = {}): Edit {
     const row: Row = { id: rowId(), kind: "edit", bytes, isPainted: source === "painted", laneNonce: this.laneNonce };
     if (source === "own") row.client = this.client;
+    if (this.firstId?.clock && this.firstId.client === row.client) row.firstClock = this.firstId.clock;
     const dueMs = source === "own" ? 0 : afterAuthor(bytes) + (source === "tab" ? 2_000 : 0);
     const edit = { row, source, number: ++this.count, needsStoring: source === "own", sent: null, dueMs, ...more };
     this.all.push(edit);
@@ -158,10 +162,10 @@ export class Edits {
     origin: unknown,
     withoutUnaccepted = (update: Uint8Array): Uint8Array => update,
   ): Uint8Array[] {
-    const conflictOf = ({ bytes, client, isLost }: Row): Y.ID | null => {
+    const conflictOf = ({ bytes, client, firstClock = 0, isLost }: Row): Y.ID | null => {
       if (user === undefined || client === undefined || isLost) return findConflict(doc, bytes, undefined, isLost);
       const isForeign = (id: Y.ID): boolean =>
-        id.client === client && attribution.authorOf(client, id.clock)?.user !== user;
+        id.client === client && id.clock >= firstClock && attribution.authorOf(client, id.clock)?.user !== user;
       return findConflict(doc, bytes, isForeign) ?? this.#deletedUnseen(doc, bytes, client, isForeign);
     };
     const [changed, shown] = [new Set<Edit>(), new Set<number>()];
@@ -242,7 +246,9 @@ export class Edits {
 function movedRow(row: Row, move: Move): Row {
   const bytes = move.update(row.bytes);
   if (bytes === row.bytes) return row;
-  return { ...row, id: rowId(), bytes, client: row.client === move.from.client ? move.to : row.client };
+  if (row.client !== move.from.client) return { ...row, id: rowId(), bytes };
+  const firstClock = Math.max(0, (row.firstClock ?? 0) - move.from.clock);
+  return { ...row, id: rowId(), bytes, client: move.to, firstClock };
 }
 
 /** The author of an update gets time to send it first. The others wait for different times, so that one is enough. */

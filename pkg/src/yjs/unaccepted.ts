@@ -9,7 +9,7 @@ import { findConflict } from "./conflicts.js";
 import { footprintOf, mergeFootprints } from "./footprint.js";
 import type { Replica } from "./replica.js";
 import { divide, MissingContent } from "./rewrite.js";
-import { contains, encodeState, hasOrphans, isEqual, merge } from "./updates.js";
+import { contains, encodeCollected, encodeState, hasOrphans, isEqual, merge } from "./updates.js";
 
 interface Item {
   row: Row;
@@ -56,7 +56,7 @@ export class Unaccepted {
     byView.set(view, rooms.set(room, this));
     if (view.store.clients.size === 0) return null;
     for (const update of inherited) this.add(update);
-    return this.removeFrom(encodeState(view));
+    return this.removeFrom(encodeCollected(view));
   }
 
   /** For an update that was encoded from the view. */

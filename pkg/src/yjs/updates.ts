@@ -4,7 +4,7 @@ import * as Y from "yjs";
 import { capacity } from "../documents/capacity.js";
 import { costOf } from "../documents/cost.js";
 import * as rules from "../documents/update-rules.js";
-import { MARK_CLIENT } from "./history-mark.js";
+import { hasDeletedContent, MARK_CLIENT } from "./history-mark.js";
 import * as YJS from "./library.js";
 
 export { hasOrphans } from "../documents/update-rules.js";
@@ -16,6 +16,15 @@ export const isWellFormed = rules.isWellFormed.bind(null, YJS);
 export function isUpdate(bytes: Uint8Array): boolean {
   const { verdict, heapBytes } = costOf(bytes);
   return verdict === "within-limits" && heapBytes <= capacity() && isWellFormed(bytes);
+}
+
+/** The whole state of `doc`, without the deleted content that only an undo manager keeps there. */
+export function encodeCollected(doc: Y.Doc): Uint8Array {
+  const state = encodeState(doc);
+  if (!doc.gc || !hasDeletedContent(state)) return state;
+  const copy = new Y.Doc({ gcFilter: doc.gcFilter });
+  const failed = applyAll(copy, [state]);
+  return failed.length > 0 ? state : encodeState(copy);
 }
 
 /** A struct that a document lacked of an update. A large unsaved edit is then not decoded again for each batch. */
