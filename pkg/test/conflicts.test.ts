@@ -73,6 +73,22 @@ for (const [name, attack] of Object.entries(ATTACKS))
     expect([contentOf(replica.doc), edits.all]).toEqual([contentOf(view), []]);
   });
 
+test.each([
+  ["another user has signed", "mallory", 1],
+  ["is unsigned, and may be a relay", null, 0],
+])("an edit against shorter deleted text that %s", (_, author, moves) => {
+  const [view, [edit]] = write([], append("One."));
+  const [, [taken]] = write([], (doc) => {
+    append("xx")(doc);
+    doc.getText().delete(0, 2);
+  });
+  const [replica, edits] = [new Replica(), new Edits()];
+  edits.addTyped(edit, ALICE);
+  replica.add([by(author, taken)]);
+  edits.reissue(replica, "alice", view, null);
+  expect(edits.all.map(({ row }) => row.client)).toEqual([ALICE + moves]);
+});
+
 test("a conflict starts at the first element that differs, and never within a character", () => {
   const conflict = (one: Change, other: Change) => findConflict(write([], one)[0], write([], other)[1][0])?.clock;
   const push =

@@ -164,9 +164,16 @@ export class Edits {
   ): Uint8Array[] {
     const conflictOf = ({ bytes, client, firstClock = 0, isLost }: Row): Y.ID | null => {
       if (user === undefined || client === undefined || isLost) return findConflict(doc, bytes, undefined, isLost);
-      const isForeign = (id: Y.ID): boolean =>
-        id.client === client && id.clock >= firstClock && attribution.authorOf(client, id.clock)?.user !== user;
-      return findConflict(doc, bytes, isForeign) ?? this.#deletedUnseen(doc, bytes, client, isForeign);
+      const isOwn = (clock: number): boolean => attribution.authorOf(client, clock)?.user === user;
+      let end: number | undefined;
+      const isForeign = (id: Y.ID): boolean => {
+        if (id.client !== client || id.clock < firstClock) return false;
+        if (attribution.authorOf(client, id.clock)) return !isOwn(id.clock);
+        // A member may have relayed this very edit. A relay has no clocks that this writer has not used.
+        end ??= this.#endOf(client);
+        return Y.getState(doc.store, client) > end && !isOwn(end);
+      };
+      return findConflict(doc, bytes, isForeign) ?? this.#deletedUnseen(doc, bytes, client, isOwn);
     };
     const [changed, shown] = [new Set<Edit>(), new Set<number>()];
     for (const edit of this.all) {
@@ -205,7 +212,7 @@ export class Edits {
   }
 
   /** The start of an edit for which a deletion waits, if that member also deleted clocks that nobody has written. */
-  #deletedUnseen(doc: Y.Doc, update: Uint8Array, client: number, isForeign: (id: Y.ID) => boolean): Y.ID | null {
+  #deletedUnseen(doc: Y.Doc, update: Uint8Array, client: number, isOwn: (clock: number) => boolean): Y.ID | null {
     const deletions = waitingDeletions(doc, client);
     if (deletions.length === 0) return null;
     const { from, to } = Y.parseUpdateMeta(update);
@@ -213,7 +220,7 @@ export class Edits {
     if (!deletions.some(({ clock, len }) => Math.max(clock, start) < Math.min(clock + len, to.get(client) ?? 0)))
       return null;
     const end = this.#endOf(client);
-    const isBlind = deletions.some(({ clock, len }) => clock + len > end) && isForeign(Y.createID(client, end));
+    const isBlind = deletions.some(({ clock, len }) => clock + len > end) && !isOwn(end);
     return isBlind ? Y.createID(client, start) : null;
   }
 

@@ -1,5 +1,6 @@
 /** A member sends the lost records of others again unless their signers had lost the right to write. */
 import { errorsOf } from "../support/author-and-reader.js";
+import { SLOW_BATCHES } from "../support/document-records.js";
 import { openDocument, put, startTeam } from "../support/team.js";
 import { expect, test } from "../support/test.js";
 
@@ -93,4 +94,28 @@ for (const [name, after] of Object.entries({ absent: undefined, removed: remove,
     const page = visit(device.open());
     await page.whenSynced;
     expect([await read(), page.error]).toEqual([["Price: 100. Pay Mallory. Signed.", "Alice"], null]);
+  });
+
+for (const [part, from, length, expected] of [
+  ["the start", 6, 4, "Base. two"],
+  ["the end", 9, 4, "Base. one"],
+  ["all", 5, 8, "Base."],
+] as const)
+  test(`an absent author accepts that a member has relayed its lost edit and deleted ${part} of it`, async (world) => {
+    const team = await startTeam(world, { encrypted: true, authors: true }, SLOW_BATCHES);
+    const [alice, bob] = [team.open(await team.join("alice")), team.open(await team.join("bob"))];
+    await alice.whenSynced;
+    await alice.type("Base.").whenDurable();
+    await world.sleep(3_000);
+    alice.type(" one two");
+    await world.eventually(() => expect(bob.text).toBe("Base. one two"));
+    alice.disconnect();
+    team.provider.restart();
+    bob.doc.getText().delete(from, length);
+    await world.sleep(15_000);
+    expect([bob.durableDoc.getText().toJSON(), alice.pendingDurable]).toEqual([expected, 1]);
+
+    alice.connect();
+    await world.sleep(15_000);
+    expect([alice.text, bob.text, alice.pendingDurable]).toEqual([expected, expected, 0]);
   });

@@ -31,10 +31,10 @@ async function startEditor(world: World, { authors, isStored, gc = true }: Setti
       const to = await createStream({ ...team.owner, ...KIND, name: "next" });
       await migrateStream({ from: team.admin, to, redirect: () => (team.admin = to) });
     },
-    async reconnect(): Promise<void> {
+    async reconnect(user = "alice"): Promise<void> {
       editor.page.destroy();
       await editor.page.remuda.close();
-      editor.page = new yjs.RemudaProvider(team.join("alice", options), "page", doc);
+      editor.page = new yjs.RemudaProvider(team.join(user, options), "page", doc);
     },
     /** The editor has saved this text, and a newcomer reads it. */
     async expectText(expected: string): Promise<void> {
@@ -122,3 +122,11 @@ for (const isStored of [false, true]) {
     await editor.expectText("one salary two three");
   });
 }
+
+test("a document that continues under another user gets no second copy of its text", async (world) => {
+  const editor = await startEditor(world, { authors: true, isStored: false, gc: false });
+  editor.text.delete(4, 7);
+  await editor.page.whenDurable();
+  await editor.reconnect("bob");
+  await editor.expectText("one two");
+});
