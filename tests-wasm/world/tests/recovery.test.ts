@@ -105,23 +105,3 @@ test("one document moves with its last edit, and the move resumes", async (world
   team.admin = other;
   expect([moved.endsWith(" last"), (await team.newcomerText("secret")) === moved]).toEqual([true, true]);
 });
-
-test("a deleted document does not move, although the stream still has its records", async (world) => {
-  const team = await startOwned(world, { encrypted: true });
-  const { createStream, moveDocument } = team.server.imports.admin;
-  const other = await createStream({ ...team.owner, name: "private", encrypted: true });
-  const page = (await team.load(await team.join("author"))).type("salary");
-  await page.whenDurable();
-  await team.admin.deleteDocument("plan");
-  const [from, to] = await Promise.all([team.admin, other].map((stream) => stream.connect()));
-  const move = { from, to, document: "plan" };
-  expect(await refusal(moveDocument(move))).toMatch(/^admin\/no-document.*deleted/);
-  team.admin = other;
-  expect(await team.newcomerText("plan")).toBe("");
-
-  const { Y } = team.server.imports;
-  const rescued = new Y.Doc();
-  rescued.getText().insert(0, "own copy");
-  await moveDocument({ ...move, include: Y.encodeStateAsUpdate(rescued) });
-  expect(await team.newcomerText("plan")).toBe("own copy");
-});

@@ -40,6 +40,15 @@ export function lackedBy(snapshot: Entry[], records: Entry[]): Entry[] {
   return records.filter((entry) => !isEdit(entry) || lacked.has(updateKey(entry)));
 }
 
+/** The edits among `records` whose Yjs ids the document in `target` lacks. */
+export async function editsLackedBy(target: LaneStore, records: Entry[]): Promise<Entry[]> {
+  const index = await target.index();
+  const snapshot = await target.snapshot(index);
+  const { batches } = await target.batches(index, "");
+  const present = [...(snapshot?.entries ?? []), ...recordsOf(target, batches)];
+  return lackedBy(present, records).filter(isEdit);
+}
+
 function isEdit([payload]: Entry): boolean {
   return payload[0] === UPDATE || payload[0] === PART;
 }

@@ -4,9 +4,10 @@ import { storeClient } from "../../cbqs/store/client.js";
 import type { DurableAppend } from "../../cbqs/types.js";
 import { type Abortable, abortable } from "../../common/abort.js";
 import { invalid } from "../../common/arguments.js";
+import type { RemudaError } from "../../common/error.js";
 import { placeKey } from "../../common/place.js";
 import { isTable } from "../../documents/author-table.js";
-import { documentError } from "../../documents/error.js";
+import { deletedError, documentError } from "../../documents/error.js";
 import { encode, UPDATE } from "../../documents/message.js";
 import { UNPROVABLE } from "../../documents/proof-mark.js";
 import { type Lanes, laneNonce, lanesOf } from "../../yjs/lanes.js";
@@ -14,14 +15,14 @@ import type { Room } from "../../yjs/types.js";
 import { adminError } from "../base/error.js";
 import { TIMEOUT_MS } from "../provider/chain.js";
 import { whenOpen } from "../provider/session.js";
-import { LaneStore } from "../records/archive.js";
+import { type LaneIndex, LaneStore } from "../records/archive.js";
 import { type Copy, copiesOf } from "../records/copy-authors.js";
 import { closeOnce } from "../records/copy-lanes.js";
 import { markEnd } from "../records/end-place.js";
 import { type Goal, readLane, recordsOf } from "../records/read-lane.js";
 import { Tally } from "../records/tally.js";
 import { EMPTY_UPDATE, ensureSnapshot, firstBatch, marksOf, snapshotRecords } from "./copy-snapshot.js";
-import { hasDeletions, recordsBeside } from "./deleted-text.js";
+import { editsLackedBy, hasDeletions, recordsBeside } from "./deleted-text.js";
 
 /** Appends that await their receipt together. */
 const WINDOW = 32;
@@ -54,7 +55,7 @@ export interface MovedDocument {
 /**
  * Copies a document, verifies the copy, calls `redirect`, and closes the original. After any failure, call it again.
  * Members of the old stream can still read the text up to the move. The copy lacks the text that was deleted before the last snapshot.
- * Without `include`, it throws `admin/no-document` for a missing or deleted document, and `client/history-missing` if a part is lost.
+ * Without `include`, it throws `admin/no-document`, and `client/history-missing` if a part is lost or was deleted before it was copied.
  */
 export function moveDocument(options: MoveDocumentOptions): Promise<MovedDocument> {
   return abortable({ ...options }, async () => {
@@ -66,21 +67,25 @@ export function moveDocument(options: MoveDocumentOptions): Promise<MovedDocumen
     const exists = await hasLane(from, oldLane);
     if (!exists && !include) throw adminError("admin/no-document", JSON.stringify(document));
     const [source, target] = [new LaneStore(storeClient(from), oldLane), new LaneStore(storeClient(to), lane)];
+    let wasDeletedAtStart: boolean | undefined;
     const copy = async (closedAt: string | undefined): Promise<void> => {
       const index = await source.index();
-      if (index.deleted && !include) throw adminError("admin/no-document", "it was deleted");
+      wasDeletedAtStart ??= Boolean(index.deleted);
       const snapshot = await source.snapshot(index);
       const { goal, isSigned } = await endOf(from, source, oldLanes, closedAt);
       const { batches, floor, lastLost, mark } = await readLane(source, goal, snapshot);
-      if (lastLost > (snapshot?.end.place ?? "") && !include)
-        throw documentError("client/history-missing", "restore the document first, or pass a copy as `include`");
+      if (lastLost > (snapshot?.end.place ?? "") && !include) throw lossError(index);
       const { hasAuthors } = target.client;
       const base = await snapshotRecords(snapshot?.entries ?? [], hasAuthors);
       const included = await snapshotRecords(include ? [[encode(UPDATE, [], include), 0]] : [], hasAuthors);
       const standIn = snapshot && hasDeletions(snapshot) ? snapshot : null;
       const kept = standIn ? recordsBeside(standIn, source, batches) : recordsOf(source, batches);
-      // The stream keeps a deleted document's records until they expire.
-      const records = copiesOf(index.deleted ? [] : kept).map(({ messageId: _, ...record }) => record);
+      // A deleted document has lost its snapshot, but the stream keeps its records until they expire.
+      const needed = index.deleted ? await editsLackedBy(target, kept) : kept;
+      // A move that has copied the document can be repeated after its deletion.
+      const isWithheld = wasDeletedAtStart && (needed.length > 0 || !(await hasLane(to, lane)));
+      if (isWithheld && !include) throw deletedError();
+      const records = copiesOf(isWithheld ? [] : needed).map(({ messageId: _, ...record }) => record);
 
       const nonce = await laneNonce(as, "document");
       if (nonce && !(await hasLane(to, lane))) await to.createLane({ laneNonce: nonce });
@@ -88,7 +93,7 @@ export function moveDocument(options: MoveDocumentOptions): Promise<MovedDocumen
       await target.client.heads({ lanes: [], documents: [lane] });
       // A member cannot sign for others, and can only vouch for them in a snapshot.
       const tables = hasAuthors ? (snapshot?.entries.filter(isTable) ?? []) : [];
-      const marks = [...marksOf(snapshot, isSigned && !index.deleted ? mark : UNPROVABLE), ...tables];
+      const marks = [...marksOf(snapshot, isSigned && !isWithheld ? mark : UNPROVABLE), ...tables];
       if (marks.length > 0) {
         // The snapshot needs a checkpoint before the copied records.
         await appendLacking(to, target, [{ payload: EMPTY_UPDATE, signAs: null }]);
@@ -111,6 +116,11 @@ export function moveDocument(options: MoveDocumentOptions): Promise<MovedDocumen
     await copy(closed?.place);
     return { lane };
   });
+}
+
+function lossError({ deleted }: LaneIndex): RemudaError {
+  if (deleted) return deletedError();
+  return documentError("client/history-missing", "restore the document first, or pass a copy as `include`");
 }
 
 /**
