@@ -42,7 +42,7 @@ export interface Row {
   isCarried?: boolean;
   /** The Yjs id under which this device has made the edit. */
   client?: number | undefined;
-  /** The `Y.Doc` had the earlier clocks of `client` before it got its provider. The stream may have them without an author. */
+  /** The `Y.Doc` had the earlier clocks of `client` before it got its provider. Another client or user may have sent those. */
   firstClock?: number;
   /** Creates the lane of an edit. */
   laneNonce?: string | undefined;

@@ -24,6 +24,7 @@ export function encodeCollected(doc: Y.Doc): Uint8Array {
   if (!doc.gc || !hasDeletedContent(state)) return state;
   const copy = new Y.Doc({ gcFilter: doc.gcFilter });
   const failed = applyAll(copy, [state]);
+  // Yjs cannot collect very deeply nested types. The state is then complete, but keeps that content.
   return failed.length > 0 ? state : encodeState(copy);
 }
 
