@@ -158,6 +158,8 @@ export class Ledger {
       this.records.push(record);
       for (const item of record.items) item.records.push(record);
       for (const item of completedBy(record, this.records)) {
+        // Readers may skip this record. The writer then sends the edit again, under a new id (`spec/AUTHORS.md`).
+        if (this.model.hasTakenIds(item) && !item.isConfirmed) continue;
         item.durableAtMs ??= record.atMs;
         if (item.loss === "lost-in-restore") item.loss = undefined;
       }

@@ -22,7 +22,10 @@ export interface Item {
   readonly records: LogRecord[];
   /** When the page was told that it survives a reload. */
   storedAtMs?: number;
-  /** When the provider logged it. Of a file or a reversal, which no record names: when its call succeeded. */
+  /**
+   * When the provider logged it. Of a file or a reversal, which no record names: when its call succeeded.
+   * An edit with taken Yjs ids has this time only once a page has called it durable.
+   */
   durableAtMs?: number;
   /** A page has called it durable. */
   isConfirmed?: boolean;
@@ -168,6 +171,8 @@ const trueDateOf = ({ receivedAtMs, dateMs, atMs }: LogRecord): number =>
   Math.max(receivedAtMs, Math.min(dateMs, atMs));
 
 export class Model {
+  /** The first Yjs id of each write that a dishonest member has made under another's client id. */
+  readonly takenIds: { client: number; clock: number }[] = [];
   /** The target of each migration that has not redirected its clients, by the id of its source. */
   readonly unfinishedCopies = new Map<string, string>();
   readonly tenants = { acme: new Tenant("acme"), globex: new Tenant("globex") };
@@ -195,6 +200,11 @@ export class Model {
 
   of(tenant: Tenant, kind?: Item["kind"]): Item[] {
     return [...this.items.values()].filter((item) => item.tenant === tenant && (!kind || item.kind === kind));
+  }
+
+  /** Whether a dishonest member has written under the Yjs id of an edit, before the edit's end. */
+  hasTakenIds({ ids }: Item): boolean {
+    return this.takenIds.some(({ client, clock }) => client === ids?.id.client && clock < ids.id.clock + ids.length);
   }
 
   /** Opens an interval of a cause. Each call needs one of `end`, unless the cause lasts for good. */

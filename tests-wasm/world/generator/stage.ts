@@ -32,8 +32,6 @@ export class Stage {
   readonly handledJobs = new Set<string>();
   /** The jobs that a living worker is handling, or has acknowledged. */
   readonly claimedJobs = new Map<string, { workerStartMs: number }>();
-  /** The first Yjs id of each write that a dishonest member has made under another's client id. */
-  readonly takenIds: { client: number; clock: number }[] = [];
   /** Aborts when the faults end. */
   readonly calm = new AbortController();
   readonly devices = new Map<string, Device>();

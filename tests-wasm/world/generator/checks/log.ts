@@ -15,6 +15,7 @@ export function confirmDurable({ model, world }: Stage, device: string, item: It
     if (!isDeceived && !model.had("restore", item.tenant.name, item.madeAtMs)) item.durableAtMs ??= world.now;
     return;
   }
+  if (model.hasTakenIds(item)) item.durableAtMs ??= item.records.findLast(({ isLost }) => !isLost)?.atMs;
   // Yjs drops the text of a word that is deleted before it is sent.
   if (item.records.length > 0 || item.isReversed) return;
   if (isDeceived) model.excuse("writer-deceived", item);

@@ -34,6 +34,21 @@ export const AUTHORS_REGRESSIONS: Regression[] = [
     steps: ["edit a1 +1500", "offline a 3000 +10", "takeId m +1500", "edit a1 +3000"],
   },
   {
+    title: "an edit under a taken Yjs id is logged, and its writer leaves before it can send the edit again",
+    symptom: "convergence/lacks-edit:silent",
+    seed: 1,
+    setup: "fast authors",
+    steps: [
+      "edit a1 +1500",
+      "edit b1 +1500",
+      "stall a down 12000 +10",
+      "takeId m +3000",
+      "edit a1 +500",
+      "close a1 +3000",
+      "open b2 acme start +3000",
+    ],
+  },
+  {
     title: "readers show the message of a viewer",
     symptom: "access/unauthorized-write",
     seed: 1,

@@ -63,7 +63,7 @@ const undo: Action = async (stage, visit) => {
   if (!last || last.isReversed) return;
   // An edit whose ids were taken has new ones, which the application's `UndoManager` does not know (`MECHANISMS.md`).
   const sets = visit.undoManager.undoStack.slice(-1).flatMap((it) => [it.insertions, it.deletions]);
-  const isMoved = stage.takenIds.some(({ client, clock }) =>
+  const isMoved = stage.model.takenIds.some(({ client, clock }) =>
     sets.some(({ clients }) => clients.get(client)?.some((it) => it.clock + it.len > clock)),
   );
   if (isMoved) return;

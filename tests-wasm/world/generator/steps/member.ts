@@ -156,7 +156,7 @@ export const MEMBER_STEPS: Record<string, StepKind> = {
       await page.whenSynced;
       visit.isSpoiled = true;
       const client = victim.page.doc.clientID;
-      stage.takenIds.push({ client, clock: visit.tab.imports.Y.getState(page.doc.store, client) });
+      stage.model.takenIds.push({ client, clock: visit.tab.imports.Y.getState(page.doc.store, client) });
       page.doc.clientID = client;
       page.doc.getText("unused").insert(0, "x".repeat(20));
       await page.whenDurable();
