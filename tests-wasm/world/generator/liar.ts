@@ -40,6 +40,8 @@ const CREATE_STREAM = 4;
 const COLD_MS = 2_000;
 /** The default of `request_timeout_ms` in the session's configuration. */
 const REQUEST_TIMEOUT_MS = 60_000;
+/** The slowest upload that a session allows for, by `crate/session/src/slow_link.rs`. */
+const UPLOAD_BYTES_PER_SECOND = 1_024;
 const CHECKPOINT = "cbqs/checkpoint-receipt/v1";
 
 const victimOf = ({ name }: Link): string => (/^(server|command)/.test(name) ? "owner" : name);
@@ -120,14 +122,20 @@ export class Liar {
     const lie = [...this.lies].find(({ victim, about }) => victim === victimOf(from) && METHODS[about] === method);
     if (!lie) return false;
     this.#told(lie, lie.about);
-    // An answer is being withheld for as long as the client waits for it.
-    if (lie.manner === "withhold")
-      this.stage.stalledUntilMs = Math.max(this.stage.stalledUntilMs, this.stage.world.now + REQUEST_TIMEOUT_MS);
+    if (lie.manner === "withhold") this.#withhold(frame, lie.victim);
     const id = frame.subarray(REQUEST.id, REQUEST.id + 32);
     const code = integer(lie.random.pick(REFUSALS), 2);
     if (lie.manner === "refuse")
       client.send(Buffer.concat([Buffer.of(1, 7, 1), id, Buffer.of(0), code, Buffer.alloc(8)]));
     return true;
+  }
+
+  /** An answer is being withheld for as long as the client waits for it. The wait starts after the time for the upload. */
+  #withhold(request: Buffer, victim: string): void {
+    const { stage } = this;
+    const uploadMs = Math.floor(request.length / UPLOAD_BYTES_PER_SECOND) * 1_000;
+    if (uploadMs > 0) void stage.model.during("outage", victim, stage.world.timer(uploadMs));
+    stage.stalledUntilMs = Math.max(stage.stalledUntilMs, stage.world.now + uploadMs + REQUEST_TIMEOUT_MS);
   }
 
   #overhear(bytes: Uint8Array, from: Link): void {

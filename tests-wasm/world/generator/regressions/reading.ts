@@ -118,6 +118,13 @@ export const READING_REGRESSIONS: Regression[] = [
     steps: ["open b2 acme last +591", "deny b subscribe withhold +3309"],
   },
   {
+    title: "the withheld answer to a large append times out after the time for its upload",
+    symptom: "calls/unexplained:event:transport/timeout",
+    seed: 1,
+    setup: "fast",
+    steps: ["edit a1 +1500", "deny a append withhold +10", "paste a1 8 +1500"],
+  },
+  {
     title: "a live view starts on a slow link that has fallen back to long-poll",
     symptom: "delivery/live-misses",
     seed: 149270418,
