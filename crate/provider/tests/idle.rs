@@ -1,6 +1,10 @@
 //! A data folder whose streams are opened on demand.
 
+use std::sync::{mpsc, Arc, OnceLock, Weak};
+use std::thread;
+
 use anyhow::Result;
+use remuda_broker::clock::Clock;
 use remuda_provider::registry::{Backups, Figures, Options, Registry, SPARE_STREAMS};
 use remuda_store::conformance::{FaultyVolume, Harness};
 use remuda_store::embedded::Volume;
@@ -117,6 +121,57 @@ async fn a_session_keeps_its_stream_open_and_its_counts_outlast_the_closing() {
         world.rest().await;
         assert_eq!(world.figures_of(id).totals.appends, appends);
     }
+}
+
+/// The appends in the metrics and the record bytes in the list of streams. `None` while the stream is open.
+fn closed_figures(world: &World) -> Option<(Option<u64>, Option<u64>)> {
+    if !world.registry.loaded().is_empty() {
+        return None;
+    }
+    let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
+    thread::scope(|scope| {
+        let appends = scope.spawn(|| world.registry.figures().first().map(|stream| stream.totals.appends));
+        let (_, list) = runtime.block_on(world.get("/admin/streams"));
+        Some((appends.join().unwrap(), list["streams"][0]["recordBytes"].as_u64()))
+    })
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_stream_has_its_latest_figures_at_each_step_of_its_closing() {
+    let mut world = World::new();
+    world.stop().await;
+    let observed = Arc::new(OnceLock::<Weak<World>>::new());
+    let (report, reports) = mpsc::channel();
+    let (clock, target, provider_thread) = (world.clock.clone(), Arc::clone(&observed), thread::current().id());
+    // Each time the provider reads the clock, an operator asks for the figures.
+    world.clock = Clock::Virtual(Arc::new(move || {
+        if let Some(world) = target.get().and_then(Weak::upgrade).filter(|_| thread::current().id() == provider_thread)
+        {
+            let (running, ended) = mpsc::channel::<()>();
+            let operator = thread::spawn(move || {
+                let _running = running;
+                closed_figures(&world)
+            });
+            // The operator may have to wait for the provider, so the provider goes on after a moment.
+            assert!(ended.recv_timeout(Duration::from_millis(50)).is_err());
+            report.send(operator).unwrap();
+        }
+        clock.now_ms()
+    }));
+    world.start_on_demand();
+    let world = Arc::new(world);
+    let id = world.create(1, Standard).await;
+    world.rest().await;
+    world.touch(id).await;
+    Peer::connect(&world, &world.exchange(id), LaneScope::Any).await.append(Bytes32::ZERO).await;
+    let expected = (Some(1), Some(world.record_bytes(id)));
+
+    observed.set(Arc::downgrade(&world)).unwrap();
+    world.rest().await;
+
+    let mut seen: Vec<_> = reports.try_iter().filter_map(|operator| operator.join().unwrap()).collect();
+    seen.dedup();
+    assert_eq!(seen, [expected]);
 }
 
 #[tokio::test(start_paused = true)]

@@ -9,7 +9,6 @@ use remuda_wire::chain::DeliveryClass;
 use remuda_wire::Bytes32;
 use serde::{Deserialize, Serialize};
 
-use super::notes::Note;
 use super::{Entry, Registry, Report, Serving};
 
 /// What a stream has done since the process started, or in a cluster since it was opened.
@@ -105,7 +104,7 @@ impl Registry {
     /// `all` has the open streams in the order of their ids.
     fn add_closed(&self, all: &mut Vec<Figures>) -> Result<()> {
         let open = all.len();
-        for row in Note::all(&*self.root) {
+        for row in self.latest_notes() {
             let (id, note) = row?;
             let Some(report) = note.report.filter(|_| all[..open].binary_search_by_key(&id, |it| it.id).is_err())
             else {

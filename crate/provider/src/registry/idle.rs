@@ -37,6 +37,8 @@ pub(super) struct Idle {
     pub run: u64,
     /// True once the registry closes. It is read while a stream is opened or closed, before that stream's lock.
     is_frozen: RwLock<bool>,
+    /// It is read from the removal of a stream until its note is stored, after that stream's lock.
+    closing: RwLock<()>,
     /// The streams to open once, because they may be damaged or their notes may be out of date.
     unchecked: Mutex<Vec<Bytes32>>,
     /// Their number, including the one that is being opened.
@@ -46,7 +48,13 @@ pub(super) struct Idle {
 impl Idle {
     pub fn new() -> Result<Self> {
         let run = random32()?.0.iter().take(6).fold(0, |run, byte| run << 8 | u64::from(*byte));
-        Ok(Self { run, is_frozen: RwLock::default(), unchecked: Mutex::default(), remaining: AtomicUsize::default() })
+        Ok(Self {
+            run,
+            is_frozen: RwLock::default(),
+            closing: RwLock::default(),
+            unchecked: Mutex::default(),
+            remaining: AtomicUsize::default(),
+        })
     }
 
     /// Waits for the streams that are being opened or closed, and lets no other start.
@@ -134,6 +142,12 @@ impl Registry {
         Ok((note.run == Some(self.idle.run)).then_some(note.totals))
     }
 
+    /// All notes, once the streams that are closing have stored theirs. Read the open streams first, so that none is missed.
+    pub(super) fn latest_notes(&self) -> impl Iterator<Item = Result<(Bytes32, Note)>> + '_ {
+        drop(self.idle.closing.write().unwrap_or_else(PoisonError::into_inner));
+        Note::all(&*self.root)
+    }
+
     fn is_idle(&self, serving: &Serving) -> bool {
         let Some(idle_ms) = self.options.idle_ms else { return false };
         self.may_unload(serving, Unloading::Idle(idle_ms))
@@ -180,6 +194,7 @@ impl Registry {
     fn suspend(&self, id: &Bytes32, serving: &Arc<Serving>, may_close: impl Fn(&Serving) -> bool) -> Result<()> {
         let exchange = &serving.stream.exchange;
         exchange.collect(None)?;
+        let closing = self.idle.closing.read().unwrap_or_else(PoisonError::into_inner);
         {
             let mut streams = self.streams.write().unwrap_or_else(PoisonError::into_inner);
             if !may_close(serving) {
@@ -188,7 +203,9 @@ impl Registry {
             streams.remove(id);
         }
         // The note comes first, because a suspended broker cannot continue.
-        let is_suspended = self.store_note(id, serving).and_then(|()| exchange.broker.suspend());
+        let stored = self.store_note(id, serving);
+        drop(closing);
+        let is_suspended = stored.and_then(|()| exchange.broker.suspend());
         if !matches!(is_suspended, Ok(true)) {
             self.set(id, Some(Entry::Serving(Arc::clone(serving))));
             return is_suspended.map(drop);

@@ -15,7 +15,6 @@ use remuda_wire::{Bytes32, Canonical};
 use serde::{Deserialize, Serialize};
 use serde_json::{json, Value};
 
-use super::notes::Note;
 use super::restored::LAST_START;
 use super::{certificates, changes, Entry, Registry, Status};
 use crate::http::bytes32;
@@ -76,10 +75,17 @@ impl Report {
 impl Registry {
     /// The state of every stream. One that is not open here has its last stored report.
     fn list(&self) -> anyhow::Result<Vec<Value>> {
-        let mut notes: HashMap<_, _> = Note::all(&*self.root).collect::<anyhow::Result<_>>()?;
+        let existing = self.index.existing()?;
+        let mut open = HashMap::new();
+        for id in existing.keys() {
+            if let Some((entry, _held)) = self.hold(id) {
+                open.insert(*id, Report::of(id, entry));
+            }
+        }
+        let mut notes: HashMap<_, _> = self.latest_notes().collect::<anyhow::Result<_>>()?;
         let report = |(id, status): (Bytes32, Status)| {
-            if let Some((entry, _held)) = self.hold(&id) {
-                return Ok(serde_json::to_value(Report::of(&id, entry))?);
+            if let Some(report) = open.remove(&id) {
+                return Ok(serde_json::to_value(report)?);
             }
             let unopened =
                 || serde_json::to_value(Report { stream_id: id.to_string(), status: "active", ..Report::default() });
@@ -89,7 +95,7 @@ impl Registry {
             }
             Ok(report)
         };
-        self.index.existing()?.into_iter().map(report).collect()
+        existing.into_iter().map(report).collect()
     }
 
     fn main_stream(&self, id: &str) -> Result<(Bytes32, Entry), Problem> {
