@@ -66,6 +66,12 @@ async function feed(provider: Provider, { events }: Watcher): Promise<void> {
   }).toPass(POLL);
 }
 
+/** The epoch of each range of records that the watcher has saved. */
+function epochsOf({ events }: Watcher): (string | null)[] {
+  const covered = events.flatMap((event) => (event.type === "recording" ? event.report.covered : []));
+  return covered.map(({ epoch }) => epoch);
+}
+
 test("a fast watch survives its own kill and an outage without missing a record", async ({
   provide,
   start,
@@ -86,6 +92,9 @@ test("a fast watch survives its own kill and an outage without missing a record"
   await second.saw("recovered");
   second.events.length = 0;
   await feed(provider, second);
+  // Those parts may hold only records from before the outage.
+  const [oldEpoch] = epochsOf(first);
+  await expect.poll(() => epochsOf(second).at(-1), POLL).not.toBe(oldEpoch);
   expect(await second.end("SIGINT")).toBe(0);
   expect(second.events.at(-1)).toMatchObject({ result: "verified" });
 
