@@ -39,6 +39,8 @@ export class Stage {
   readonly firstUses = new Map<Device, number>();
   /** By device: when it last loaded a page. */
   readonly lastLoadsMs = new Map<string, number>();
+  /** By device: the user whom the endpoint last admitted. */
+  readonly lastUsers = new Map<string, string>();
   stalledUntilMs = 0;
 
   constructor(

@@ -86,6 +86,8 @@ export class Visit {
   hasNews = false;
   /** Resolves when the tab has ended, or has frozen for good. */
   readonly gone: Promise<void>;
+  /** The device's last user when the page opened, unless a token names another. */
+  readonly #storedUser: string | undefined;
   #leave: () => void;
   #isDisconnected = false;
 
@@ -99,6 +101,8 @@ export class Visit {
     ({ user: this.user, tenant: this.tenant } = options);
     [this.device, this.tab, this.openedAtMs] = [device.link.name, device.open(), stage.world.now];
     this.firstSeenAtMs = stage.firstUses.get(device);
+    const hasFixedToken = stage.features.has("tokens") && !stage.features.has("rotating");
+    this.#storedUser = hasFixedToken ? undefined : stage.lastUsers.get(this.device);
     const { remuda, yjs, Y } = this.tab.imports;
     this.tab.realm.scope.addEventListener("pagehide", ({ persisted }: PageTransitionEvent) => {
       this.isClosing = !persisted;
@@ -132,6 +136,11 @@ export class Visit {
 
   get isOpen(): boolean {
     return !this.tab.realm.isEnded && !this.#isDisconnected;
+  }
+
+  /** The user whose data the page shows. A page that starts offline cannot know who has signed in since. */
+  get shownUser(): string {
+    return this.isConfirmed ? this.user : (this.#storedUser ?? this.user);
   }
 
   /** The checkpoint through which the document is complete. */
@@ -213,7 +222,9 @@ export class Visit {
       const response = await fetch(input, init);
       if (!response.url.endsWith(`/${this.tenant.name}`) || !(response.ok || response.status === 403)) return response;
       // The answer to a request for certificates confirms nobody.
-      if (!this.isConfirmed && !String(init?.body).includes("authorIds")) [this.user, this.isConfirmed] = [user, true];
+      const confirms = !String(init?.body).includes("authorIds");
+      if (confirms && !this.isConfirmed) [this.user, this.isConfirmed] = [user, true];
+      if (confirms && response.ok) stage.lastUsers.set(this.device, user);
       stage.setCookie(this.device);
       return response;
     };

@@ -36,7 +36,7 @@ const ANY = /./;
 type Span = "call" | "page" | "ever";
 
 /** The codes that each cause can give. */
-function causesOf({ device, user, tenant }: Visit): [Cause, subject: string, Span, codes: RegExp[]][] {
+function causesOf({ device, user, shownUser, tenant }: Visit): [Cause, subject: string, Span, codes: RegExp[]][] {
   return [
     ["outage", device, "call", [UNREACHABLE]],
     ["tab-change", device, "call", [HANDOVER]],
@@ -54,6 +54,7 @@ function causesOf({ device, user, tenant }: Visit): [Cause, subject: string, Spa
     ["sign-in", device, "ever", [/^client\/(user-changed|changes-disputed|access-denied|snapshot-refused)$/]],
     ["expired-sign-in", device, "call", [UNREACHABLE, HANDOVER, DENIED, /^client\/access-denied$/]],
     ["sign-out", `${user} on ${device}`, "page", [/^client\/signed-out$/]],
+    ["sign-out", `${shownUser} on ${device}`, "page", [/^client\/signed-out$/]],
     ["removal", tenant.member(user), "page", [UNREACHABLE, DENIED, /^client\/access-denied$/]],
     ["demotion", tenant.member(user), "page", [DENIED]],
     ["revocation", tenant.name, "call", [UNREACHABLE, REVOKED]],

@@ -200,4 +200,18 @@ export const SIGN_IN_REGRESSIONS: Regression[] = [
     setup: "standard slow",
     steps: ["send b1 +1342", "signOut a2 named +431", "expire a1 redirect 45000 +591"],
   },
+  {
+    title: "a page that starts offline signs out the last user, although a colleague has signed in",
+    symptom: "calls/unexplained:halt:client/signed-out",
+    seed: 1,
+    setup: "fast",
+    steps: [
+      "send b1 +2000",
+      "offline b always +100",
+      "send b1 +500",
+      "signIn b alice +100",
+      "open b2 acme start +2000",
+      "signOut b2 unnamed +3000",
+    ],
+  },
 ];

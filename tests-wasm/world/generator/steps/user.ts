@@ -59,7 +59,7 @@ export async function pageBack(stage: Stage, visit: Visit): Promise<void> {
 }
 
 async function signOut(stage: Stage, visit: Visit, naming: string): Promise<void> {
-  const [{ model, world }, { user, device, tab }] = [stage, visit];
+  const [{ model, world }, { shownUser: user, device, tab }] = [stage, visit];
   const [subject, startMs, earlier] = [`${user} on ${device}`, world.now, [...model.items.values()]];
   const signingOut = tab.imports.remuda.signOut(...(naming === "named" ? [user] : []));
   await model.during("sign-out", subject, Promise.race([signingOut, visit.gone]));
