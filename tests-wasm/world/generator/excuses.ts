@@ -48,6 +48,23 @@ export async function noteExpiredRetries({ model, world }: Stage, { client, erro
   }
 }
 
+/**
+ * A lane waits for the checkpoint of an acknowledged append, and none comes for an append of a second history.
+ * The later appends must still be queued. They go out after a recovery, which `tests/recovery-clients.test.ts` shows.
+ */
+export async function noteForkedLanes({ model }: Stage, { client, error, device }: Visit): Promise<void> {
+  if (!client || error || !model.had("fork", device)) return;
+  const epochs = client.status.subscriptions.flatMap(({ boundary }) => boundary?.brokerEpoch ?? []);
+  const forkedLanes = new Set<string>();
+  for await (const { state, record, lane, payload } of client.outbox()) {
+    const isAhead = state === "provisional" && epochs.some((epoch) => epoch < record.brokerEpoch);
+    if (isAhead) forkedLanes.add(lane);
+    if (state !== "queued" || !forkedLanes.has(lane)) continue;
+    for (const item of model.items.values())
+      if (Buffer.from(payload ?? []).includes(item.text)) item.loss ??= "queued-behind-second-history";
+  }
+}
+
 /** Whether every entitled reader must get the item in the end. */
 export const isOwed = (stage: Stage, item: Item): boolean => isPromised(item) && !lossOf(stage, item);
 

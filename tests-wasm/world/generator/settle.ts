@@ -8,7 +8,7 @@ import { checkLog } from "./checks/log.js";
 import { checkFailedAppends } from "./checks/outbox.js";
 import { checkDecisions, reportUnfinished } from "./checks/owner-calls.js";
 import { type Coverage, count } from "./coverage.js";
-import { isOwed, isPromised, mayLack, mustBeAbsent, noteExpiredRetries } from "./excuses.js";
+import { isOwed, isPromised, mayLack, mustBeAbsent, noteExpiredRetries, noteForkedLanes } from "./excuses.js";
 import { describe, type Item, type Tenant } from "./model.js";
 import type { Stage } from "./stage.js";
 import { edit } from "./steps/editor.js";
@@ -138,7 +138,9 @@ async function deliver(stage: Stage, tenant: Tenant): Promise<Item[]> {
     if (stage.users[device] !== user) stage.signIn(device, user);
     await stage.load(`${device} again`, { tenant, user, from: "start" });
     const isSent = await waitFor(stage, () => !unsent().some((it) => it.device === device && it.user === user));
-    if (!isSent) await noteExpiredRetries(stage, stage.tabs.get(`${device} again`));
+    if (isSent) continue;
+    await noteExpiredRetries(stage, stage.tabs.get(`${device} again`));
+    await noteForkedLanes(stage, stage.tabs.get(`${device} again`));
   }
   await waitFor(stage, () => awaited().length === 0, unsent().length > 0 ? 10_000 : PATIENCE_MS);
   const unreadable = await unreadableFiles(stage, newcomer);

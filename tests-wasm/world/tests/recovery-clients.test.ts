@@ -5,7 +5,7 @@ import { join } from "node:path";
 import type { Subscription } from "remuda";
 import { routeOf } from "../lies/answers.js";
 import { Folder } from "../support/folder.js";
-import { put, startTeam } from "../support/team.js";
+import { follow, put, startTeam } from "../support/team.js";
 import { expect, test } from "../support/test.js";
 import type { World } from "../support/world.js";
 
@@ -417,4 +417,31 @@ test("a client follows a migration whose source was restored before it closed", 
   await migrateStream({ from: team.admin, to, redirect });
   tab.device.setOnline(true);
   await world.eventually(() => expect(client.status.halted?.code).toBe("client/stream-changed"));
+});
+
+test("appends that wait behind one of a lost history go out in order after a recovery", async (world) => {
+  const team = await start(world, { config: { fastBatchMaxMs: 1_000 } });
+  const { provider } = team;
+  await put(await team.join("bot"), "before");
+  const snapshot = provider.folder.copy();
+  provider.restart();
+  provider.restart();
+  let writer = await team.stored("writer");
+  await writer.append({ lane: "chat", payload: "acknowledged" });
+  await world.eventually(() => expect(writer.status.outbox.provisional).toBe(1));
+  provider.kill();
+  await writer.close();
+  provider.restart(snapshot);
+
+  writer = await team.stored("writer");
+  await writer.subscribe({ lanes: ["chat"], from: "start" }).caughtUp();
+  await writer.append({ lane: "chat", payload: "queued" });
+  await world.sleep(60_000);
+  expect(writer.status.outbox).toMatchObject({ provisional: 1, queued: 1, failed: 0 });
+
+  await writer.close();
+  await team.recover();
+  await team.stored("writer");
+  const { texts } = follow(await team.join("reader"), "chat", { from: "start" });
+  await world.eventually(() => expect(texts).toEqual(["before", "acknowledged", "queued"]));
 });

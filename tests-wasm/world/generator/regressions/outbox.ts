@@ -23,4 +23,18 @@ export const OUTBOX_REGRESSIONS: Regression[] = [
     setup: "fast",
     steps: ["send a1 +1500", "stall a up 12000 +10", "send a1 +1000", "open a1 acme start +13000"],
   },
+  {
+    title: "a message stays queued behind one that a second history has acknowledged",
+    symptom: "delivery/stored-message-lost",
+    seed: 137756282,
+    setup: "fast authors flaky cold polling",
+    steps: [
+      "fork pruned +4",
+      "edit b2 +1",
+      "split b all always +559",
+      "sendMany b1 +451",
+      "visitOffline b freeze loaded retract +3389",
+      "send b1 +200",
+    ],
+  },
 ];
