@@ -10,7 +10,8 @@ export async function rawClient({ site }: Stage, { tab, device }: Visit): Promis
   return remuda.connect({
     ...{ node, context, streamId, class: answer.class, grant: bytes(grant), storage: "memory", allowLoopback: true },
     signer: (await remuda.holderKey()).privateKey,
-    endpoint: endpoint.replace("http", "ws"),
+    // The answer has no endpoint if the provider has hidden its long-poll address from the owner.
+    ...(endpoint && { endpoint: endpoint.replace("http", "ws") }),
     dataKeys: dataKeys?.map(({ generation, key }) => ({ generation: BigInt(generation), key: bytes(key) })),
   });
 }

@@ -96,4 +96,11 @@ export const AUTHORS_REGRESSIONS: Regression[] = [
     setup: "fast authors",
     steps: ["send b1 +3000", "restore both byName 1 1 +0", "send b1 +5000"],
   },
+  {
+    title: "a member's own client starts from an answer that has no endpoint",
+    symptom: "crash/Cannot read properties of undefined (reading 'replace')",
+    seed: 2,
+    setup: "fast",
+    steps: ["edit a1 +1500", "rearrange owner broker-state entries 12000 6 +5", "litter m other unsigned +3000"],
+  },
 ];
