@@ -24,6 +24,17 @@ export const isPromised = (item: Item): boolean =>
 export const mayBeAnothers = ({ model }: Stage, { isHeld, device }: Item): boolean =>
   Boolean(isHeld) && model.had("sign-in", device);
 
+/** `MECHANISMS.md`: both backups are from before the device's first visit to the stream, and it wrote before the recovery. */
+export function isUncertified({ model, site }: Stage, { tenant, records, device, user }: Item): boolean {
+  const seat = `${user} on ${device}`;
+  return tenant.restores.some(({ fromMs, toMs, knownUntilMs }) => {
+    const written = records.filter(({ from, atMs }) => from === device && fromMs <= atMs && atMs <= toMs);
+    // A sign-out deletes the device's key.
+    const hasNewKey = model.had("sign-out", seat, knownUntilMs);
+    return written.some(({ stream }) => hasNewKey || site.firstAnswersMs.get(`${seat}/${stream}`) >= knownUntilMs);
+  });
+}
+
 /** Why a promised item may reach no reader at all. */
 export function lossOf(stage: Stage, item: Item): string | undefined {
   if (item.loss || item.durableAtMs !== undefined) return item.loss;

@@ -72,7 +72,7 @@ export class Site {
   readonly outages = new Map<string, ResponseInit>();
   /** By machine: whether its expired sign-in gets a `401` from the endpoint, or a `redirect` to the sign-in page. */
   readonly expiredSignIns = new Map<string, string>();
-  /** By `USER on DEVICE/TENANT`: when the endpoint first admitted it. */
+  /** By `USER on DEVICE/STREAM`: when the endpoint first admitted it. Each stream has its own certificates. */
   readonly firstAnswersMs = new Map<string, number>();
   /** By machine and tenant: the endpoint's last answer. */
   readonly answers = new Map<string, AccessAnswer>();
@@ -323,7 +323,7 @@ export class Site {
     if (!response.ok || request.url.endsWith("/unread")) return response;
     const [answer, user] = [await response.json(), userOf(request.headers)];
     this.answers.set(from.name + new URL(request.url).pathname, answer);
-    const seat = `${user} on ${from.name}${new URL(request.url).pathname}`;
+    const seat = `${user} on ${from.name}/${answer.streamId}`;
     if (!this.firstAnswersMs.has(seat)) this.firstAnswersMs.set(seat, this.world.now);
     const keys = answer.dataKeys?.map(({ key }) => key) ?? [];
     this.keysGiven.set(user, new Set([...(this.keysGiven.get(user) ?? []), ...keys]));

@@ -1,5 +1,5 @@
 /** Check 3: nobody reads or writes as another user or in another tenant. A removed member reads nothing later. */
-import { mayBeAnothers } from "../excuses.js";
+import { isUncertified, mayBeAnothers } from "../excuses.js";
 import { describe, type Item } from "../model.js";
 import type { Stage } from "../stage.js";
 import type { Visit } from "../visit.js";
@@ -9,17 +9,8 @@ import { follows } from "./log.js";
 /** A page's clock and the date of its message may differ by the time that an append takes. */
 const DATE_TOLERANCE_MS = 1_000;
 
-/** `MECHANISMS.md`: both backups are from before the device's first visit, and its open page wrote before the recovery. */
-function mayBeUncertified({ model, site }: Stage, item: Item): boolean {
-  const { tenant, records, device, user } = item;
-  const firstVisitMs = site.firstAnswersMs.get(`${user} on ${device}/${tenant.name}`);
-  const isUncertified = tenant.restores.some(({ fromMs, toMs, knownUntilMs }) => {
-    // A sign-out deletes the device's key.
-    const isNew = firstVisitMs >= knownUntilMs || model.had("sign-out", `${user} on ${device}`, knownUntilMs);
-    return isNew && records.some(({ from, atMs }) => from === device && fromMs <= atMs && atMs <= toMs);
-  });
-  return isUncertified && model.excuse("certificate-in-no-backup", item);
-}
+const mayLackAuthor = (stage: Stage, item: Item): boolean =>
+  isUncertified(stage, item) && stage.model.excuse("certificate-in-no-backup", item);
 
 export function checkAccess(stage: Stage, visit: Visit): void {
   const { model, features } = stage;
@@ -40,7 +31,7 @@ export function checkAccess(stage: Stage, visit: Visit): void {
       item.page &&
       !item.isRepeated &&
       !lacksCertificate &&
-      !(record.authorship === uncertifiedVerdict && mayBeUncertified(stage, item)) &&
+      !(record.authorship === uncertifiedVerdict && mayLackAuthor(stage, item)) &&
       !model.had("lie", visit.device)
     )
       model.report("access/author-missing", `${visit} shows ${describe(item)} without its author`);

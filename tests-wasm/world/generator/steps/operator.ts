@@ -1,4 +1,5 @@
 /** The operator's procedures, as the manual gives them. Two may run at once, and a command that fails is repeated. */
+import { isUncertified } from "../excuses.js";
 import type { Item, Tenant } from "../model.js";
 import { type Backup, type Owner, type Site, USERS } from "../site.js";
 import type { Stage } from "../stage.js";
@@ -140,6 +141,16 @@ function loseInRestore(item: Item): void {
   if (item.kind !== "edit" || item.storedAtMs === undefined) item.loss ??= "lost-in-restore";
 }
 
+/** Readers skip an edit whose certificate is lost. It is still owed once its browser returns. */
+function loseUncertifiedEdits(stage: Stage, sinceMs: number): void {
+  for (const item of stage.model.items.values()) {
+    const isSkipped = item.kind === "edit" && item.durableAtMs >= sinceMs && isUncertified(stage, item);
+    if (!isSkipped) continue;
+    for (const record of item.records) record.isLost = true;
+    loseInRestore(item);
+  }
+}
+
 /** A migration of a recovered stream starts again with an empty target. No member reads its earlier copy. */
 function abandonCopy({ ledger }: Stage, target: string): void {
   const records = ledger.records.filter(({ stream }) => stream === target);
@@ -197,6 +208,7 @@ async function restore(
     site.call("recover all", "command", (owner) => recoverAll(stage, owner, backup, what, remove, finish)),
   );
   for (const [source, target] of interrupted) if (model.unfinishedCopies.delete(source)) abandonCopy(stage, target);
+  if (stage.features.has("authors")) loseUncertifiedEdits(stage, span.fromMs);
   for (const repeat of repeats) await repeat();
   span.toMs = world.now;
   for (const tenant of tenants) model.end("restore", tenant.name);
