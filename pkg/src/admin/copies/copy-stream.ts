@@ -2,6 +2,7 @@
 import { storeClient } from "../../cbqs/store/client.js";
 import { abortable } from "../../common/abort.js";
 import { RemudaError } from "../../common/error.js";
+import { recallDeletions } from "../owner/deleted-documents.js";
 import { provenPlaces } from "../owner/removal-place.js";
 import { copyLanes, finishLanes } from "../records/copy-lanes.js";
 import { PlaceRecorder } from "../records/copy-places.js";
@@ -67,11 +68,11 @@ async function copyContent(from: Side, to: Side | null, progress: Progress, purp
   const [source, target] = [from.remuda, to?.remuda ?? null];
   const { stream } = await from.admin.read();
   const { deliveryClass, config } = to ? (await to.admin.read()).stream : stream;
-  const { deletedLanes, authors } = await from.admin.state.load();
-  const deleted = new Set(deletedLanes);
-  const lanes = (await copyLanes(source, target)).map((lane) =>
-    lane.isClosed && deleted.has(lane.from) ? { ...lane, isDeleted: true } : lane,
-  );
+  const { authors } = await from.admin.state.load();
+  const listed = await copyLanes(source, target);
+  const closed = listed.filter(({ isClosed }) => isClosed).map((lane) => lane.from);
+  const deleted = await recallDeletions(from.admin.owner, closed, to === null);
+  const lanes = listed.map((lane) => (lane.isClosed && deleted.has(lane.from) ? { ...lane, isDeleted: true } : lane));
   const end = target && (await markEnd(source, deliveryClass));
   const places = new PlaceRecorder();
   // A recovery has no `copy` option that could read them instead.

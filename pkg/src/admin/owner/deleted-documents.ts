@@ -7,6 +7,7 @@ import { migrationOf } from "../state/life-cycle.js";
 import type { StreamState } from "../state/state.js";
 import { requireLocated } from "./lost-lineage.js";
 import type { Owner } from "./owner.js";
+import { findDeletions } from "./stored-deletions.js";
 
 /** The provider's limit. */
 const LANES_PER_REQUEST = 64;
@@ -83,6 +84,20 @@ export async function deleteBeforeCopy(source: Owner, current: Owner): Promise<v
   }
   // A stream that has lost commits takes no change. Its successor deletes the lanes.
   await deleteAll(source, lanes).catch(nullFor("admin/stream-quarantined"));
+}
+
+/**
+ * The deleted lanes, with those of `closedLanes` that were deleted with another state.
+ * The state gets those deletions too, unless this is a dry run.
+ */
+export async function recallDeletions(owner: Owner, closedLanes: string[], isDryRun: boolean): Promise<Set<string>> {
+  const known = new Set((await owner.state.load()).deletedLanes);
+  const unknown = closedLanes.filter((lane) => !known.has(lane));
+  const deletions = await findDeletions(owner, unknown);
+  const lanes = deletions.flatMap((deletion) => deletion.lanes);
+  const names = deletions.flatMap((deletion) => deletion.names);
+  if (deletions.length > 0 && !isDryRun) await owner.state.change((state) => markDeleted(state, lanes, names));
+  return new Set([...known, ...lanes]);
 }
 
 async function documentNonces(owner: Owner, { deletedDocuments = [] }: StreamState): Promise<string[]> {

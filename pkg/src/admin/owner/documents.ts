@@ -12,6 +12,7 @@ import { isClosed, requireCurrent } from "../state/generation.js";
 import { requireArrived, requireInCharge } from "../state/standing.js";
 import { markDeleted, noncesOf, noteApplied, settleDeletions } from "./deleted-documents.js";
 import type { Owner } from "./owner.js";
+import { storeDeletion } from "./stored-deletions.js";
 
 const NOW_DELETES_HISTORY =
   "`now` would also delete every earlier record of this stream, whose retention is over a day. Shorten retentionMs first, or delete without `now` and then migrate the stream.";
@@ -74,14 +75,16 @@ export async function deleteDocument(
   await settleDeletions(owner, await owner.state.load());
   const { lane, existing } = await owner.withClient((remuda) => findDocument(owner, remuda, document));
   const lanes = [...new Set([lane, ...existing.map((entry) => entry.lane)])];
+  const names = typeof document === "string" ? [document] : [];
   const { count, wasSettled } = await owner.state.change((state) => {
     requireInCharge(state);
     const wasSettled = !state.deletedLanes?.length || state.appliedDeletions !== undefined;
-    markDeleted(state, lanes, typeof document === "string" ? [document] : []);
+    markDeleted(state, lanes, names);
     // `now` prunes the stream through the document's last record.
     if (now) allowExpiry(state, 0);
     return { count: state.deletedLanes?.length ?? 0, wasSettled };
   });
+  await storeDeletion(owner, lane, { lanes, names });
   const goneAtMs = await deleteLanes(owner, lanes, now);
   if (wasSettled) await noteApplied(owner, count);
   return { lanes, goneAtMs: Number.isSafeInteger(goneAtMs) ? goneAtMs : Infinity };

@@ -1,5 +1,5 @@
 /**
- * Encrypted copies of a stream's certificates and links at Remuda's provider. With them, a server verifies the authors
+ * Encrypted copies of a stream's certificates, links and deletions at Remuda's provider. With them, a server verifies the authors
  * whom a copy of its state has admitted, and those that it has lost.
  * The provider can withhold a copy, but not read or forge one.
  */

@@ -195,4 +195,17 @@ export const COPIES_REGRESSIONS: Regression[] = [
       "list b1 +937",
     ],
   },
+  {
+    title: "a migration brings back a document that a server without the state has deleted",
+    symptom: "deletion/document-served",
+    seed: 1,
+    setup: "fast authors",
+    steps: [
+      "edit a1 +3000",
+      "loseState server1 +450",
+      "deleteDocument acme server1 +3000",
+      "calm +0",
+      "migrate serversFirst +200",
+    ],
+  },
 ];
