@@ -149,7 +149,8 @@ async function askUntilAnswered<T>(remuda: Remuda, ask: () => Promise<T>, signal
 }
 
 function notInLaneError(): RemudaError {
-  const details = "the provider has no record of this lane at `through`; pass no position of another lane or stream";
+  const details =
+    "the provider has no record of this lane at `through`; pass no position of another lane or stream, and take a new one after a restore";
   return RemudaError.client("client/invalid-argument", details);
 }
 

@@ -208,4 +208,20 @@ export const COPIES_REGRESSIONS: Regression[] = [
       "migrate serversFirst +200",
     ],
   },
+  {
+    title: "a read through a position of a successor that both backups lack is refused",
+    symptom: "calls/unexplained:readThrough:client/invalid-argument",
+    seed: 1,
+    setup: "standard",
+    steps: [
+      "send a1 +3000",
+      "backUp +100",
+      "restore both again 0 0 +12000",
+      "open b1 acme start +2000",
+      "send b1 +3000",
+      "restore both again 1 1 +15000",
+      "calm +0",
+      "readThrough +200",
+    ],
+  },
 ];

@@ -71,7 +71,10 @@ async function readThrough({ stage, tenant, stream, check }: Probe): Promise<voi
     const read = await collect(chat);
     if (!mayBeGone) check("through", read.at(-1)?.data, item.text);
   } catch (thrown) {
-    if (!mayBeGone || thrown.code !== "client/stream-rolled-back") throw thrown;
+    // A restore can lose a whole successor. A client cannot tell its positions from those of another tenant.
+    const isOfLostStream = item.records.some((it) => it.isLost && it.stream !== client.session.streamId);
+    const codes = ["client/stream-rolled-back", ...(isOfLostStream ? ["client/invalid-argument"] : [])];
+    if (!mayBeGone || !codes.includes(thrown.code)) throw thrown;
   }
   // No later record ends the read of an empty lane. It may end with a proof or a gap, or be refused.
   const ending = await codeOf(async () => collect(await client.messages("unused", { through: last.position })));
