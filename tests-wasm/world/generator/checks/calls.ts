@@ -97,6 +97,9 @@ export function checkError(stage: Stage, visit: Visit, source: string, code: str
   if (code === "provider/idempotency-expired" && stage.world.now - startMs > DAY_MS) return;
   // The checkpoint of an append may have expired before its writer could read it.
   if (code === "outbox/unverified" && tenant.mayHaveGap && stage.world.now - startMs > tenant.retentionMs) return;
+  // A reader that a false range has halted follows no later checkpoint.
+  const hasAccused = visit.failures.some((it) => ACCUSATION.test(it));
+  if (code === "outbox/unverified" && hasAccused && model.had("false-range", visit.device)) return;
   if (tenant.deletion && [ENDED, UNREACHABLE, DENIED, REVOKED].some((codes) => codes.test(code))) return;
   if ((tenant.documentDeletion || tenant.documentMove) && CLOSED.test(code)) return;
   if (!visit.hasConnected && code === "client/no-session" && source === "burst") return;

@@ -37,4 +37,23 @@ export const OUTBOX_REGRESSIONS: Regression[] = [
       "send b1 +200",
     ],
   },
+  {
+    title: "an append stays unverified on a page that a range of a second history has halted",
+    symptom: "calls/unexplained:send:outbox/unverified",
+    seed: 1,
+    setup: "fast",
+    steps: [
+      "send a1 +2000",
+      "send b1 +2000",
+      "cut b provider 12000 +10",
+      "burst a2 +3000",
+      "visitOffline b crash loaded plain +4",
+      "fork frozen +1728",
+      "split b reads 12000 +5000",
+      "type a1 6 +5387",
+      "sendMany b1 +4000",
+      "calm +0",
+      "pack b1 +200",
+    ],
+  },
 ];
