@@ -179,6 +179,8 @@ export class Document {
     link.journal.save();
     await link.journal.load((states, edits) => {
       const updates = this.replica.restore(states);
+      // The rows do not say whether they have batches after their end.
+      this.replica.ahead = this.replica.last;
       for (const row of edits) (row.isUnaccepted ? this.unaccepted : this.edits).restore(row);
       this.#reissue();
       // The tab that saw the rollback has deleted rows that another tab's later rows may build on.

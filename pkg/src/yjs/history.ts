@@ -5,12 +5,13 @@ import { hasCode, isDamage } from "../common/failure.js";
 import { later, placeKey, recordsBetween } from "../common/place.js";
 import { Alarm } from "../common/scheduling.js";
 import type { Contents } from "../documents/bundle.js";
-import { unpack } from "../documents/content.js";
+import { entriesOf, unpack } from "../documents/content.js";
 import { markAfter } from "../documents/coverage.js";
 import { deletedError, documentError } from "../documents/error.js";
 import type { Entry } from "../documents/message.js";
 import { readMarks } from "../documents/proof-mark.js";
 import type { Document } from "./document.js";
+import { LogOrder } from "./log-order.js";
 import type { Publisher } from "./publisher.js";
 import { authorProblem, readableEntries } from "./records.js";
 import { GAP_ACCEPTED } from "./replica.js";
@@ -45,6 +46,7 @@ export class History {
   #missingAt: string | null = null;
   /** Whether the last records did not fit into this process. */
   #isFull = false;
+  readonly #order = new LogOrder();
   readonly #alarm: Alarm;
 
   constructor(
@@ -141,7 +143,9 @@ export class History {
 
   /** Takes a batch of the subscription, which has no batch between the place `after` and this one. */
   follow(batch: Batch, after: PlaceKey): void {
+    const { revision } = this.#order;
     const unreadable = this.#take([batch], after <= this.document.replica.place);
+    if (this.#order.revision !== revision) return;
     this.seen = later(this.seen, batch.end.place);
     if (unreadable && !this.document.state.setback?.problem) this.document.miss(unreadable);
   }
@@ -152,8 +156,10 @@ export class History {
     const target = heads.checkpoint?.place ?? "";
     if (state.kind === "waiting") this.#missingAt = null;
     const usable = contents?.after === replica.place ? contents : undefined;
+    const { revision } = this.#order;
     const problem = await this.#fetch(heads, signal, usable).then(() => null, RemudaError.from);
     if (signal.aborted) return;
+    if (this.#order.revision !== revision) return this.catchUp(heads, signal);
     this.seen = later(this.seen, problem ? target : replica.place);
     this.document.apply("catch-up", target);
     if (problem) this.document.miss(problem, problem.code === "client/history-missing");
@@ -174,8 +180,10 @@ export class History {
     const canReplay = (): boolean => !isRetry() && !acceptsGap && replica.place >= heads.replayFrom;
     const needsMore = isRetry() || (!canReplay() && head.last > replica.place);
     const mayHaveNewer = options.snapshots ? head.last : head.snapshot > (replica.isExact ? "" : replica.place);
+    const { revision } = this.#order;
     const unusable = needsMore && mayHaveNewer ? await this.#hydrate(contents?.snapshot) : null;
     signal.throwIfAborted();
+    if (this.#order.revision !== revision) return;
     // The bundled page starts after the bundled snapshot.
     let page = unusable ? undefined : contents?.page;
     if (canReplay()) return page && this.#replay(page);
@@ -196,6 +204,7 @@ export class History {
       if (end <= after || (!problem && isMissing(expired)))
         throw RemudaError.client("client/snapshot-store", "its history does not match its index");
       const unreadable = this.#take(batches, !problem);
+      if (this.#order.revision !== revision) return;
       problem ??= unreadable;
       after = end;
     }
@@ -222,6 +231,7 @@ export class History {
     if (!batches.every((batch, index) => markAfter(batches[index - 1]?.end ?? end, batch))) return;
     const unreadable = this.#take(batches, true);
     if (unreadable) throw unreadable;
+    if (replica.rollbacks !== rollbacks) return;
     // Batches without a record of the lane write no row, so the next start would download them again.
     if (recordsBetween(replica.storedPlace, replica.place) < STORED_AFTER_RECORDS) return;
     replica.storeEnd();
@@ -236,6 +246,7 @@ export class History {
       const file = bundled ?? (await publisher.withStore((store) => store.get(lane)));
       if (!file) return null;
       const { end, generation, content } = await stream.archive.openSnapshot(lane, file);
+      if (this.#restartIfMisordered(() => entriesOf(content) ?? [])) return null;
       const updates = replica.hydrate(content, end);
       stream.noteGeneration(Number(generation));
       publisher.noteSnapshot(end.place, Number(generation), readMarks(unpack(content)).unproven !== null);
@@ -258,6 +269,13 @@ export class History {
     }
   }
 
+  /** Clears the replica if it has decided a conflict against these earlier entries. Content that loses is sent again under a new id. */
+  #restartIfMisordered(entries: () => Entry[]): boolean {
+    const isMisordered = this.stream.remuda.session.authors && this.#order.isBrokenBy(this.document.replica, entries);
+    if (isMisordered) this.rebase();
+    return Boolean(isMisordered);
+  }
+
   /** Returns why a record is unreadable. The replica's end never passes such a record. */
   #take(batches: Batch[], isContinuous: boolean): RemudaError | null {
     const { replica } = this.document;
@@ -268,6 +286,7 @@ export class History {
     const refusal = replica.admit(fresh.flatMap(readableEntries));
     if (fresh.some(({ records }) => records.length > 0)) this.#isFull = refusal !== null;
     if (refusal) return refusal;
+    if (isContinuous && this.#restartIfMisordered(() => fresh.flatMap(readableEntries))) return null;
     for (const batch of fresh) {
       for (const record of batch.records) {
         const { payload, sealed, generation } = record;
@@ -281,9 +300,12 @@ export class History {
           unreadable = new RemudaError({ code: sealed ?? "verify/aead", remedy: "surface", meaning });
         }
       }
-      if (!isContinuous || unreadable) continue;
-      replica.coverage.advance(batch);
-      complete = batch;
+      if (isContinuous && !unreadable) {
+        replica.coverage.advance(batch);
+        complete = batch;
+      } else if (batch.records.length > 0) {
+        replica.ahead = later(replica.ahead, batch.end.place);
+      }
     }
     if (entries.length > 0) {
       this.document.addVerified(entries);

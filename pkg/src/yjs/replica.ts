@@ -40,6 +40,8 @@ export class Replica {
   readonly coverage = new Coverage();
   /** The last batch known to have records of the document. */
   last: PlaceKey = "";
+  /** The last batch whose records it may have taken before those of an earlier one. */
+  ahead: PlaceKey = "";
   /** The place through which an imported subscription had the document; null if none was imported. */
   imported: PlaceKey | null = null;
   hasAcceptedGap = false;
@@ -189,7 +191,7 @@ export class Replica {
     this.attribution = new Attribution();
     this.rollbacks += 1;
     this.rows = [];
-    this.last = this.imported = "";
+    this.last = this.ahead = this.imported = "";
     this.coverage.clear();
     if (this.lacksContent) this.compact();
     return content;

@@ -133,4 +133,22 @@ export const AUTHORS_REGRESSIONS: Regression[] = [
       "open a2 acme start +5000",
     ],
   },
+  {
+    title: "a page that lacks an earlier batch keeps its edit under a taken id",
+    symptom: "convergence/tabs-differ",
+    seed: 129143124,
+    setup: "fast authors rotating cold",
+    steps: [
+      "sendMany a2 +963",
+      "edit a1 +5",
+      "open a1 acme start +442",
+      "pageBack b1 +23",
+      "edit b2 +9639",
+      "pasteAndCrash b1 provider +503",
+      "pasteAndCrash b1 provider +1246",
+      "takeId m +28",
+      "smuggle viewer chat +23",
+      "pasteAndCrash a2 provider +1352",
+    ],
+  },
 ];

@@ -16,6 +16,8 @@ async function save(stage: Stage, { page, device }: Visit, item: Item): Promise<
   item.storedAtMs = stage.world.now;
   item.page.onStored?.();
   await page.whenDurable();
+  // Such a page may lack the record that took the id (`MECHANISMS.md`). The edit counts once the page says "Saved".
+  if (stage.model.hasTakenIds(item) && !page.synced) return;
   confirmDurable(stage, device, item);
 }
 
