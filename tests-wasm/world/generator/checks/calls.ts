@@ -93,6 +93,10 @@ export function checkError(stage: Stage, visit: Visit, source: string, code: str
   // After a change of the network, the client gives up a poll that stays silent.
   if (source === "event" && code === "transport/timeout" && model.had("outage", visit.device, startMs - PROBE_MS))
     return;
+  // A client that waits for a chain read reports a refused range only afterwards, perhaps after the calm.
+  const mayBeLate =
+    source === "event" && code === "client/range-read" && visit.failures.includes("verify/key-unresolved");
+  if (mayBeLate && model.had("outage", visit.device, startMs - AFTERMATH_MS)) return;
   // The provider recognises a retry for a day.
   if (code === "provider/idempotency-expired" && stage.world.now - startMs > DAY_MS) return;
   // The checkpoint of an append may have expired before its writer could read it.
