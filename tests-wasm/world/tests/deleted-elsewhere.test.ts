@@ -38,6 +38,16 @@ for (const age of ["an empty", "a copied"]) {
   });
 }
 
+test("the target of a migration with its own `copy` inherits a deletion that was made elsewhere", async (world) => {
+  const site = await deleteElsewhere(world, "an empty");
+  const { url: node } = world.provider();
+  const from = await site.streams.get("acme");
+  const to = await site.admin.createStream({ ...site.owner, node, name: "acme" });
+  await site.admin.migrateStream({ from, to, redirect: () => {}, copy: async () => {} });
+  site.streams = site.admin.streamSet({ ...site.owner, node });
+  expect(await refusal(site.type("acme", "plan", "again"))).toMatch(/^admin\/no-document.*deleted/);
+});
+
 test("a dry run counts no record of a document that was deleted elsewhere, and leaves the state unchanged", async (world) => {
   const site = await deleteElsewhere(world, "an empty");
   const from = await site.streams.get("acme");

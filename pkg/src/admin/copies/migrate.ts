@@ -7,7 +7,7 @@ import { invalid } from "../../common/arguments.js";
 import { inheritAdminKey } from "../members/admin-key.js";
 import { revoke, submitAccounted } from "../members/revocation.js";
 import { inheritAuthors } from "../owner/authors.js";
-import { deleteBeforeCopy } from "../owner/deleted-documents.js";
+import { deleteBeforeCopy, recallDeletions } from "../owner/deleted-documents.js";
 import { announceSuccessor } from "../provider/heads.js";
 import { UNKNOWN_PLACES } from "../records/copy-places.js";
 import type { CopyOptions } from "../records/copy-progress.js";
@@ -149,12 +149,19 @@ async function checkOptions({ from, to, redirect, copy, dryRun = false, signal }
     throw invalid("copy", "a function for streams of different classes", copy);
 }
 
+async function closedLanes(remuda: Remuda): Promise<string[]> {
+  const closed: string[] = [];
+  for await (const { lane, status } of remuda.lanes()) if (status === "closed") closed.push(lane);
+  return closed;
+}
+
 async function copyData(options: MigrateOptions): Promise<Copied> {
   const { from, to, copy } = options;
   if (!copy) return copyStream(from, to, "migration", options);
   {
     await using source = inheritLanes(await from.owner.connect(undefined, true), await from.owner.predecessors());
     await using target = await to.owner.connect(undefined, true);
+    await abortable(options, async () => recallDeletions(from.owner, await closedLanes(source), false));
     await abortable(options, () => copy(source, target));
   }
   const result = { records: 0, hasGap: false, lanes: {} };
