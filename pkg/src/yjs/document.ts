@@ -78,6 +78,7 @@ export class Document {
   /** The ids of the state rows that the view got before `load`. */
   readonly #previewed = new Set<string>();
   #hasReportedLeftOut = false;
+  #base: Uint8Array | null | undefined;
   /** Whether the replica has changed since it was compared with the unaccepted content. */
   #needsJudging = false;
 
@@ -180,7 +181,7 @@ export class Document {
     await link.journal.load((states, edits) => {
       const updates = this.replica.restore(states);
       // The rows do not say whether they have batches after their end.
-      this.replica.ahead = this.replica.last;
+      this.replica.noteAhead(this.replica.last);
       for (const row of edits) (row.isUnaccepted ? this.unaccepted : this.edits).restore(row);
       this.#reissue();
       // The tab that saw the rollback has deleted rows that another tab's later rows may build on.
@@ -190,12 +191,18 @@ export class Document {
       this.#show([...(isShown ? [] : updates), ...unaccepted, ...this.edits.all.map(({ row }) => row.bytes)]);
     });
     for (const { row } of recent) this.adopt(row.bytes, "tab");
-    const base = await this.options.base;
-    if (base && !(isUpdate(base) && contains(this.replica.doc, base))) this.addVerified([updateEntry(base)]);
+    this.#base = await this.options.base;
+    this.addBase();
     await importMore();
     this.epoch = this.replica.end && Number(this.replica.end.brokerEpoch);
     this.isLoaded = true;
     this.showVerified([]);
+  }
+
+  /** Gives the replica the content that every member starts from. The log does not have it. */
+  addBase(): void {
+    const base = this.#base;
+    if (base && !(isUpdate(base) && contains(this.replica.doc, base))) this.addVerified([updateEntry(base)]);
   }
 
   /** Takes a local update. Its write starts before this task ends. */

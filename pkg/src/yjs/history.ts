@@ -271,9 +271,10 @@ export class History {
 
   /** Clears the replica if it has decided a conflict against these earlier entries. Content that loses is sent again under a new id. */
   #restartIfMisordered(entries: () => Entry[]): boolean {
-    const isMisordered = this.stream.remuda.session.authors && this.#order.isBrokenBy(this.document.replica, entries);
-    if (isMisordered) this.rebase();
-    return Boolean(isMisordered);
+    if (!this.stream.remuda.session.authors || !this.#order.isBrokenBy(this.document.replica, entries)) return false;
+    this.rebase();
+    this.document.addBase();
+    return true;
   }
 
   /** Returns why a record is unreadable. The replica's end never passes such a record. */
@@ -304,7 +305,7 @@ export class History {
         replica.coverage.advance(batch);
         complete = batch;
       } else if (batch.records.length > 0) {
-        replica.ahead = later(replica.ahead, batch.end.place);
+        replica.noteAhead(batch.end.place);
       }
     }
     if (entries.length > 0) {

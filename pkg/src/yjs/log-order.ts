@@ -2,6 +2,7 @@
  * Yjs keeps the first content of each id, so all readers must decide a conflict by the order of the log.
  * A replica leaves that order when it takes new batches while earlier ones are missing.
  */
+import type * as Y from "yjs";
 import { updatesOf } from "../documents/content.js";
 import type { Entry } from "../documents/message.js";
 import { screen } from "../documents/update-rules.js";
@@ -22,11 +23,18 @@ export class LogOrder {
   isBrokenBy(replica: Replica, entries: () => Entry[]): boolean {
     if (replica.ahead <= replica.place) return false;
     const { revision } = this;
-    const updates = updatesOf([...replica.joiner.unfinished(), ...entries()]);
-    for (const update of screen(YJS, updates).wellFormed) {
-      const id = findConflict(replica.doc, update);
-      if (id) this.#settled.add(`${id.client} ${id.clock}`);
-    }
+    const all = [...replica.joiner.unfinished(), ...entries()];
+    const signed = all.filter(([, , record]) => record?.author);
+    const others = all.filter(([, , record]) => !record?.author);
+    // Two versions of a `base` conflict too, but neither has an author.
+    const hasAuthor = ({ client, clock }: Y.ID): boolean => replica.attribution.authorOf(client, clock) !== null;
+    const conflicts = [...conflictsOf(replica, signed), ...conflictsOf(replica, others).filter(hasAuthor)];
+    for (const { client, clock } of conflicts) this.#settled.add(`${client} ${clock}`);
     return this.revision > revision;
   }
+}
+
+function conflictsOf({ doc }: Replica, entries: Entry[]): Y.ID[] {
+  const { wellFormed } = screen(YJS, updatesOf(entries));
+  return wellFormed.flatMap((update) => findConflict(doc, update) ?? []);
 }

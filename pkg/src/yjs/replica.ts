@@ -112,6 +112,10 @@ export class Replica {
     this.imported ??= imported;
   }
 
+  noteAhead(place: PlaceKey): void {
+    this.ahead = later(place, this.ahead);
+  }
+
   /** Returns an error if this process lacks the memory for these records. They must then be neither taken nor skipped. */
   admit(entries: Entry[]): RemudaError | null {
     if (entries.length === 0) return null;

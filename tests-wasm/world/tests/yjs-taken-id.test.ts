@@ -1,19 +1,27 @@
 /** Two members write under one Yjs id, and a page gets the later record first. All pages still agree, and keep the honest edit. */
 import { encode, UPDATE } from "../../../pkg/src/documents/message.js";
-import { openDocument, type Page, put, startTeam } from "../support/team.js";
+import { openDocument, type Page, put, startTeam, type Team } from "../support/team.js";
 import { expect, test } from "../support/test.js";
 import { APP, type World } from "../support/world.js";
 
 const HONEST = "the honest edit";
 const OPTIONS = { presence: false };
 
-async function start(world: World) {
+function baseOf({ node }: Team, template: string): Uint8Array {
+  const { Y } = node.imports;
+  const doc = Object.assign(new Y.Doc(), { clientID: 0 });
+  doc.getText().insert(0, template);
+  return Y.encodeStateAsUpdate(doc);
+}
+
+async function start(world: World, template = "") {
   const team = await startTeam(world, { authors: true });
+  const options = { ...OPTIONS, base: template ? baseOf(team, template) : null };
   const mallory = await team.join("mallory");
   const device = team.device("alice");
 
   async function open(user: string): Promise<Page> {
-    const page = team.open(await team.join(user), "page", OPTIONS);
+    const page = team.open(await team.join(user), "page", options);
     await page.whenSynced;
     return page;
   }
@@ -46,7 +54,7 @@ async function start(world: World) {
     },
     async openAsAlice() {
       const tab = device.open();
-      const page = openDocument(tab.imports, await tab.imports.remuda.connect(APP), "page", OPTIONS);
+      const page = openDocument(tab.imports, await tab.imports.remuda.connect(APP), "page", options);
       await page.whenSynced;
       return { tab, page };
     },
@@ -67,7 +75,7 @@ async function start(world: World) {
         synced,
         pendingDurable,
       ];
-      expect(stateOf(newcomer)).toEqual([HONEST, expect.any(String), true, 0]);
+      expect(stateOf(newcomer)).toEqual([template + HONEST, expect.any(String), true, 0]);
       for (const page of pages) expect(stateOf(page)).toEqual(stateOf(newcomer));
     },
   };
@@ -90,6 +98,41 @@ test("a reader that gets a later use of an id first still shows the honest edit"
   const { open, hideFromAlice, openAsAlice, takeId, expectAgreement } = await start(world);
   const { page } = await openAsAlice();
   const bob = await open("bob");
+  const reveal = await hideFromAlice(() => bob.type(HONEST).whenDurable());
+  await takeId(bob.doc.clientID);
+  await world.eventually(() => expect(`${page.doc.getText("other")}`).toBe("taken"));
+  reveal(false);
+  await expectAgreement([page, bob]);
+});
+
+test("a page with another `base` duplicates nothing when the earlier content arrives", async (world) => {
+  const team = await startTeam(world, { authors: true });
+  const open = async (user: string, template: string): Promise<Page> =>
+    team.open(await team.join(user), "page", { ...OPTIONS, base: baseOf(team, template) });
+  const alice = await open("alice", "Agenda 2026. ");
+  await alice.whenSynced;
+  await alice.type("one ").whenArchived();
+  team.provider.restart();
+  await alice.type("two ").whenArchived();
+  team.provider.restart();
+
+  const unwrap = world.network.wrap(team.provider.url, (server) => ({
+    fetch: async (request, from) =>
+      /\/(open|history|get)$/.test(request.url) ? new Response(null, { status: 503 }) : server.fetch(request, from),
+  }));
+  const bob = await open("bob", "Agenda 2027. ");
+  await world.sleep(10_000);
+  await alice.type("three").whenDurable();
+  await world.sleep(10_000);
+  unwrap();
+  await world.sleep(60_000);
+  expect([alice.text, bob.text]).toEqual(["Agenda 2026. one two three", "Agenda 2027. one two three"]);
+});
+
+test("a page that is read again keeps its `base`", async (world) => {
+  const { open, hideFromAlice, openAsAlice, takeId, expectAgreement } = await start(world, "Plan: ");
+  const bob = await open("bob");
+  const { page } = await openAsAlice();
   const reveal = await hideFromAlice(() => bob.type(HONEST).whenDurable());
   await takeId(bob.doc.clientID);
   await world.eventually(() => expect(`${page.doc.getText("other")}`).toBe("taken"));
