@@ -10,6 +10,7 @@ import { deleteHolderKey } from "../keys/holder-key.js";
 import { deleteMemberKey } from "../keys/member-key.js";
 import { UserStore } from "../keys/user-store.js";
 import { userLocks } from "../runtime/locks.js";
+import { type RequireLock, withSignOutLock } from "../runtime/sign-out-lock.js";
 import type { Spawn } from "../runtime/supervisor.js";
 import { Supervisor } from "../runtime/supervisor.js";
 import { AccessCache, lastUser, partitionsOf } from "./cache.js";
@@ -19,11 +20,15 @@ import { type Account, countWork, type UnsentCounts, type UnsentLanes } from "./
 
 /** How long open clients get to end. A frozen tab never answers, and its fence is deleted with the data. */
 const GRACE_MS = 3_000;
+const POLL_MS = 20;
 /** How long a user without unsent work waits for the endpoint to name them. */
 const ANSWER_MS = 3_000;
 
-/** Deletes a user's records, and returns the streams that the user had adopted from database version 2. */
-type RemoveRows = (user: string) => Promise<string[]>;
+/**
+ * Deletes a user's records, and returns the streams that the user had adopted from database version 2.
+ * It calls `requireLock` once its code has loaded.
+ */
+type RemoveRows = (user: string, requireLock: RequireLock) => Promise<string[]>;
 
 interface Target extends Account {
   keyName: string;
@@ -46,7 +51,8 @@ export async function signOut(
   announceSignOut(database, user);
   await removeUser(user, database, removeRows, typists);
   // Another user who has signed in since still needs the keys, and must not be taken for this page's.
-  if (last !== user) return;
+  const latest = await lastUser(new UserStore({ database, user: keyName }));
+  if (last !== user || (latest && latest.user !== user)) return;
   if (user !== keyName) await removeUser(keyName, database, removeRows, typists);
   const shared = new UserStore({ database, user: "default" });
   const next = (await lastUser(shared))?.user;
@@ -120,23 +126,49 @@ async function cachedSubjects(store: UserStore): Promise<string[]> {
   return answers.flatMap((it) => (it.status === "fulfilled" && it.value?.credential?.[1]) || []);
 }
 
-async function removeUser(user: string, database: string, removeRows: RemoveRows, typists: Typists): Promise<void> {
+/** `requireOuter` checks the lock of the user whose partition this is. */
+function removeUser(
+  user: string,
+  database: string,
+  removeRows: RemoveRows,
+  typists: Typists,
+  requireOuter?: RequireLock,
+): Promise<void> {
   const store = new UserStore({ database, user });
-  for (const partition of await partitionsOf(store).names())
-    await removeUser(user + partition, database, removeRows, typists);
   const { session, presence } = userLocks(database, user);
-  const remove = async (): Promise<void> => {
-    await Promise.allSettled([
-      navigator.locks.request(presence, { signal: AbortSignal.timeout(GRACE_MS) }, () => undefined),
-    ]);
-    await store.clear((await removeRows(user)).map((streamId) => `${database}:${streamId}`));
-    await deleteDocuments(store);
-    await earlyEdits(await documentTable.keys([UNCLAIMED]), typists).remove();
-    await deleteMemberKey(user);
-    await deleteHolderKey(user);
-  };
-  // Two tabs that sign out at once must not steal from each other.
-  await navigator.locks.request(`${session}:sign-out`, () => navigator.locks.request(session, { steal: true }, remove));
+  return withSignOutLock(session, async (requireOwn) => {
+    const requireLock = async (): Promise<void> => {
+      await requireOuter?.();
+      await requireOwn();
+    };
+    for (const partition of await partitionsOf(store).names()) {
+      await requireLock();
+      await removeUser(user + partition, database, removeRows, typists, requireLock);
+    }
+    await untilClientsEnd(presence);
+    const adopted = await removeRows(user, requireLock);
+    const deletions = [
+      () => store.clear(adopted.map((streamId) => `${database}:${streamId}`)),
+      () => deleteDocuments(store),
+      async () => earlyEdits(await documentTable.keys([UNCLAIMED]), typists).remove(),
+      () => deleteMemberKey(user),
+      () => deleteHolderKey(user),
+    ];
+    for (const deletion of deletions) {
+      await requireLock();
+      await deletion();
+    }
+  });
+}
+
+/** It does not queue for the lock, because nobody could remove that request if this tab froze. */
+async function untilClientsEnd(presence: string): Promise<void> {
+  const grace = AbortSignal.timeout(GRACE_MS);
+  while (!grace.aborted) {
+    const { held = [] } = await navigator.locks.query();
+    if (!held.some(({ name }) => name === presence)) return;
+    await new Promise((resolve) => setTimeout(resolve, POLL_MS));
+  }
 }
 
 /** Calls a method on a user's rows in a worker. That works after a deploy, because the page retains the worker's files. */

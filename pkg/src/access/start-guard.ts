@@ -3,6 +3,7 @@
 import { RemudaError } from "../common/error.js";
 import { endsWithin } from "../common/scheduling.js";
 import { hold, lockName, untilAborted, userLocks } from "../runtime/locks.js";
+import { endFrozenSignOut } from "../runtime/sign-out-lock.js";
 import { setLastUser } from "./cache.js";
 import { credentialOf } from "./credential.js";
 import type { Refusal } from "./endpoint.js";
@@ -62,7 +63,7 @@ export class StartGuard {
     starts.add(this);
     // A browser that refuses the channel also refuses storage, and the start reports that.
     void Promise.allSettled([this.#watchOtherTabs()]);
-    const watching = this.watch(this.keyName);
+    const watching = this.#join(this.keyName);
     if (typeof user === "string") this.name(user);
     try {
       await watching;
@@ -95,13 +96,20 @@ export class StartGuard {
     void Promise.allSettled([lock(presence)]);
   }
 
+  /** As {@link watch}, for a user whose data this start needs. A frozen sign-out of another user may still finish. */
+  #join(user: string): Promise<void> {
+    const watching = this.watch(user);
+    void Promise.allSettled([endFrozenSignOut(navigator.locks, userLocks(this.database, user).session)]);
+    return watching;
+  }
+
   /** The start is this user's. Throws if they have signed out meanwhile. */
   name(user: string): void {
     this.#user = user;
     if (this.#watched.get(user)) this.signedOut(user);
     this.#end.signal.throwIfAborted();
     setPageUser(this.database, [this.keyName, user], storeOf(this.options, user));
-    void this.watch(user).then(() => {
+    void this.#join(user).then(() => {
       this.#asked.abort();
       this.#answered.abort();
     });

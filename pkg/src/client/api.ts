@@ -64,7 +64,8 @@ export interface ClientApi {
    * `client/signed-out`, in every tab. Other users are untouched. Without `user`, it is the user of this tab's latest `connect`.
    * After a refusal that names nobody, it deletes no unsent work.
    *
-   * Throws `RemudaError`: a `store/…` code, `client/key-store`, what `init` throws; or the reason of `signal`. Call it again to finish.
+   * Throws `RemudaError`: a `store/…` code, `client/key-store`, what `init` throws; `client/owner-replaced` if this tab froze, and the user
+   * has connected in another; or the reason of `signal`. Call it again to finish.
    */
   signOut(user?: string, options?: { database?: string } & KeyOptions): Promise<void>;
 
@@ -102,12 +103,12 @@ export function clientApi(wasm: (() => WasmSource | Promise<WasmSource>) | null,
     await client.default({ module_or_path: await shared.load() });
     return client;
   };
-  const onRows = (method: keyof RemovalMethods, database: string) => (user: string): Promise<string[]> =>
-    software().then(
-      ({ Client }) => Client[method](database, user),
-      // A browser remembers a failed import until the page reloads. A failure of the WebAssembly itself recurs in the worker.
-      () => callInWorker(takeWorker, () => shared.load(), method, database, user),
-    );
+  const onRows = (method: keyof RemovalMethods, database: string) => async (user: string, beforeCall?: () => Promise<void>): Promise<string[]> => {
+    // A browser remembers a failed import until the page reloads. A failure of the WebAssembly itself recurs in the worker.
+    const client = await software().catch(() => undefined);
+    await beforeCall?.();
+    return client ? client.Client[method](database, user) : callInWorker(takeWorker, () => shared.load(), method, database, user);
+  };
   const api: ClientApi = {
     init: (source, options = {}) => abortable(options, async () => void (await shared.load(source))),
     async connect(target: ConnectOptions | string | URL, options: AccessOptions = {}) {

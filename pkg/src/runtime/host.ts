@@ -22,6 +22,7 @@ import type {
   WorkerMessage,
 } from "./service.js";
 import { EVICTED } from "./service.js";
+import { endFrozenSignOut } from "./sign-out-lock.js";
 import type { Obstacle } from "./takeover.js";
 
 /** How long the network gets to close. */
@@ -187,9 +188,18 @@ export class Host implements ServiceContext {
         throw WorkerError.client("client/no-locks", String(thrown), thrown);
       });
     const hasSession = isDurable(options) && user !== null;
-    if (hasSession) for (const name of Object.values(userLocks(database, user))) await holdForLife(name);
-    else if (isBrowser)
-      for (const name of [user, keyName]) if (name) await holdForLife(userLocks(database, name).session);
+    const joinSession = (name: string): Promise<unknown> => {
+      const { session } = userLocks(database, name);
+      const joined = holdForLife(session);
+      if (isBrowser) void Promise.allSettled([endFrozenSignOut(locks, session)]);
+      return joined;
+    };
+    if (hasSession) {
+      await joinSession(user);
+      await holdForLife(userLocks(database, user).presence);
+    } else if (isBrowser) {
+      for (const name of [user, keyName]) if (name) await joinSession(name);
+    }
     if (route) {
       const [stream = "", ...parts] = route;
       const prefix = lockName(database, user, stream, "route");

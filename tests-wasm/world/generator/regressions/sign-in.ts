@@ -214,4 +214,17 @@ export const SIGN_IN_REGRESSIONS: Regression[] = [
       "signOut b2 unnamed +3000",
     ],
   },
+  {
+    title: "a tab that freezes during its sign-out keeps the user's later pages from connecting",
+    symptom: "convergence/lacks-message:client/no-progress",
+    seed: 1,
+    setup: "fast",
+    steps: [
+      "send a1 +1500",
+      "freeze a1 untold +500",
+      "signOut a2 unnamed +1000",
+      "freeze a2 untold +4000",
+      "open a1 acme start +1000",
+    ],
+  },
 ];
