@@ -26,6 +26,8 @@ export class Stall {
   readonly #tick: Alarm;
   #wait: Wait | null = null;
   #ticks = 0;
+  /** How long the connection has been open during this wait. */
+  #openTicks = 0;
 
   constructor(
     private readonly document: Document,
@@ -40,7 +42,7 @@ export class Stall {
     const remuda = this.client();
     if (remuda && this.#wait) Diagnosis.of(remuda).noteProgress(this.#wait[0]);
     this.#wait = wait;
-    this.#ticks = 0;
+    this.#ticks = this.#openTicks = 0;
     this.error = null;
     if (wait) this.#tick.postpone(TICK_MS);
     else this.#tick.cancel();
@@ -49,7 +51,9 @@ export class Stall {
   async #check(): Promise<void> {
     const [wait, remuda] = [this.#wait as Wait, this.client()];
     const diagnosis = remuda && Diagnosis.of(remuda);
-    const isOffline = wait[0] === "sync" && remuda?.status.connection !== "open";
+    const isOpen = remuda?.status.connection === "open";
+    const isOffline = wait[0] === "sync" && !isOpen;
+    this.#openTicks = isOpen ? this.#openTicks + 1 : 0;
     // A client with many documents serves them in turn.
     const isBehindOthers = (diagnosis?.progressMs[wait[0]] ?? -Infinity) > performance.now() - 2 * TICK_MS;
     const isQueued = this.document.link?.stream.isQueued(this.document.edits.laneNonce);
@@ -57,7 +61,10 @@ export class Stall {
     this.#tick.within(TICK_MS);
     if (this.#ticks < (isOffline ? OFFLINE_TICKS : SILENT_TICKS)) return;
     const awaited = isOffline ? "a connection to the provider" : AWAITED[wait[0]];
-    const error = (await diagnosis?.cause()) ?? noProgressError(awaited);
+    const cause = await diagnosis?.cause();
+    // The error of an outage stays until the new connection has had its time.
+    if (!cause && this.error && isOpen && this.#openTicks < SILENT_TICKS) return;
+    const error = cause ?? noProgressError(awaited);
     if (wait !== this.#wait || error.message === this.error?.message) return;
     this.error = error;
     this.document.changed();

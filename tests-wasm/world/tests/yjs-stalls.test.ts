@@ -1,4 +1,5 @@
 /** A document says why it cannot start. */
+import { BrowserUser } from "../support/browser-user.js";
 import { startTeam } from "../support/team.js";
 import { expect, test } from "../support/test.js";
 
@@ -13,3 +14,28 @@ test("a document syncs once its access endpoint is back", async (world) => {
   await provider.whenDurable();
   expect([provider.durableDoc.getText().toJSON(), provider.error]).toEqual(["early", null]);
 });
+
+for (const [delayMs, codes] of [
+  [2_000, ["transport/offline"]],
+  [10_000, ["transport/offline", "client/no-progress"]],
+]) {
+  test(`a document that syncs ${delayMs} ms after an outage reports ${codes}`, async (world) => {
+    const user = await BrowserUser.start(world);
+    const { url } = user.team.provider;
+    user.device.link.cut(url);
+    const { page } = await user.open();
+    const reported = [];
+    page.on("connection-error", ({ code }) => reported.push(code));
+    await world.sleep(20_000);
+    const remove = world.network.wrap(url, (server) => ({
+      fetch: async (request, from) => {
+        if (request.url.includes("/snapshots/")) await world.timer(delayMs);
+        return server.fetch(request, from);
+      },
+    }));
+    user.device.link.restore();
+    await page.whenSynced;
+    remove();
+    expect([[...new Set(reported)], page.error]).toEqual([codes, null]);
+  });
+}
