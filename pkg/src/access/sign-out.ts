@@ -10,7 +10,7 @@ import { deleteHolderKey } from "../keys/holder-key.js";
 import { deleteMemberKey } from "../keys/member-key.js";
 import { UserStore } from "../keys/user-store.js";
 import { userLocks } from "../runtime/locks.js";
-import { type RequireLock, withSignOutLock } from "../runtime/sign-out-lock.js";
+import { pollUntil, type RequirePermit, withSignOutLock } from "../runtime/sign-out-lock.js";
 import type { Spawn } from "../runtime/supervisor.js";
 import { Supervisor } from "../runtime/supervisor.js";
 import { AccessCache, lastUser, partitionsOf } from "./cache.js";
@@ -20,15 +20,14 @@ import { type Account, countWork, type UnsentCounts, type UnsentLanes } from "./
 
 /** How long open clients get to end. A frozen tab never answers, and its fence is deleted with the data. */
 const GRACE_MS = 3_000;
-const POLL_MS = 20;
 /** How long a user without unsent work waits for the endpoint to name them. */
 const ANSWER_MS = 3_000;
 
 /**
  * Deletes a user's records, and returns the streams that the user had adopted from database version 2.
- * It calls `requireLock` once its code has loaded.
+ * It calls `requirePermit` once its code has loaded.
  */
-type RemoveRows = (user: string, requireLock: RequireLock) => Promise<string[]>;
+type RemoveRows = (user: string, requirePermit: RequirePermit) => Promise<string[]>;
 
 interface Target extends Account {
   keyName: string;
@@ -47,13 +46,19 @@ export async function signOut(
 ): Promise<void> {
   const target = await findTarget(name, database, unsentLanes);
   if (!target) return;
-  const { user, keyName, last = user, typists } = target;
-  announceSignOut(database, user);
-  await removeUser(user, database, removeRows, typists);
+  announceSignOut(database, target.user);
+  const removal = { database, removeRows, typists: target.typists };
+  await removeUser(target.user, removal, (inner) => removeKeys(target, inner));
+}
+
+/** Deletes what the users of one set of keys share. */
+async function removeKeys({ user, keyName, last = user }: Target, removal: Removal): Promise<void> {
+  const { database } = removal;
   // Another user who has signed in since still needs the keys, and must not be taken for this page's.
   const latest = await lastUser(new UserStore({ database, user: keyName }));
   if (last !== user || (latest && latest.user !== user)) return;
-  if (user !== keyName) await removeUser(keyName, database, removeRows, typists);
+  await removal.requirePermit?.();
+  if (user !== keyName) await removeUser(keyName, removal);
   const shared = new UserStore({ database, user: "default" });
   const next = (await lastUser(shared))?.user;
   if (next === user) await shared.table().delete("user");
@@ -126,27 +131,32 @@ async function cachedSubjects(store: UserStore): Promise<string[]> {
   return answers.flatMap((it) => (it.status === "fulfilled" && it.value?.credential?.[1]) || []);
 }
 
-/** `requireOuter` checks the lock of the user whose partition this is. */
-function removeUser(
-  user: string,
-  database: string,
-  removeRows: RemoveRows,
-  typists: Typists,
-  requireOuter?: RequireLock,
-): Promise<void> {
+interface Removal {
+  database: string;
+  removeRows: RemoveRows;
+  typists: Typists;
+  /** Checks the permits of the removals that this one is a part of. */
+  requirePermit?: RequirePermit;
+}
+
+/** `next` runs while the user's clients are still kept out. */
+function removeUser(user: string, outer: Removal, next?: (removal: Removal) => Promise<void>): Promise<void> {
+  const { database, removeRows, typists } = outer;
   const store = new UserStore({ database, user });
   const { session, presence } = userLocks(database, user);
+  const requireOuter = outer.requirePermit;
   return withSignOutLock(session, async (requireOwn) => {
-    const requireLock = async (): Promise<void> => {
+    const requirePermit = async (): Promise<void> => {
       await requireOuter?.();
       await requireOwn();
     };
+    const removal = { ...outer, requirePermit };
     for (const partition of await partitionsOf(store).names()) {
-      await requireLock();
-      await removeUser(user + partition, database, removeRows, typists, requireLock);
+      await requirePermit();
+      await removeUser(user + partition, removal);
     }
     await untilClientsEnd(presence);
-    const adopted = await removeRows(user, requireLock);
+    const adopted = await removeRows(user, requirePermit);
     const deletions = [
       () => store.clear(adopted.map((streamId) => `${database}:${streamId}`)),
       () => deleteDocuments(store),
@@ -155,20 +165,19 @@ function removeUser(
       () => deleteHolderKey(user),
     ];
     for (const deletion of deletions) {
-      await requireLock();
+      await requirePermit();
       await deletion();
     }
+    await next?.(removal);
   });
 }
 
-/** It does not queue for the lock, because nobody could remove that request if this tab froze. */
-async function untilClientsEnd(presence: string): Promise<void> {
+function untilClientsEnd(presence: string): Promise<void> {
   const grace = AbortSignal.timeout(GRACE_MS);
-  while (!grace.aborted) {
+  return pollUntil(async () => {
     const { held = [] } = await navigator.locks.query();
-    if (!held.some(({ name }) => name === presence)) return;
-    await new Promise((resolve) => setTimeout(resolve, POLL_MS));
-  }
+    return grace.aborted || !held.some(({ name }) => name === presence);
+  });
 }
 
 /** Calls a method on a user's rows in a worker. That works after a deploy, because the page retains the worker's files. */

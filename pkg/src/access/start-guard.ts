@@ -1,9 +1,10 @@
 /** Ties a `connect(url)` in progress to `signOut`. The client has no worker yet, which would hold its user's locks. */
 
+import { abortable } from "../common/abort.js";
 import { RemudaError } from "../common/error.js";
 import { endsWithin } from "../common/scheduling.js";
 import { hold, lockName, untilAborted, userLocks } from "../runtime/locks.js";
-import { endFrozenSignOut } from "../runtime/sign-out-lock.js";
+import { outlastSignOuts } from "../runtime/sign-out-lock.js";
 import { setLastUser } from "./cache.js";
 import { credentialOf } from "./credential.js";
 import type { Refusal } from "./endpoint.js";
@@ -63,10 +64,10 @@ export class StartGuard {
     starts.add(this);
     // A browser that refuses the channel also refuses storage, and the start reports that.
     void Promise.allSettled([this.#watchOtherTabs()]);
-    const watching = this.#join(this.keyName);
+    const watching = Promise.all([this.watch(this.keyName), this.#outlastSignOuts(this.keyName)]);
     if (typeof user === "string") this.name(user);
     try {
-      await watching;
+      await abortable({ signal: this.#end.signal }, () => watching);
       return await start({ ...options, onToken, signal: this.#end.signal });
     } finally {
       starts.delete(this);
@@ -96,11 +97,9 @@ export class StartGuard {
     void Promise.allSettled([lock(presence)]);
   }
 
-  /** As {@link watch}, for a user whose data this start needs. A frozen sign-out of another user may still finish. */
-  #join(user: string): Promise<void> {
-    const watching = this.watch(user);
-    void Promise.allSettled([endFrozenSignOut(navigator.locks, userLocks(this.database, user).session)]);
-    return watching;
+  /** Call it only for a user whose data this start needs. A frozen sign-out of another user may still finish. */
+  #outlastSignOuts(user: string): Promise<unknown> {
+    return Promise.allSettled([outlastSignOuts(navigator.locks, userLocks(this.database, user).session)]);
   }
 
   /** The start is this user's. Throws if they have signed out meanwhile. */
@@ -109,7 +108,8 @@ export class StartGuard {
     if (this.#watched.get(user)) this.signedOut(user);
     this.#end.signal.throwIfAborted();
     setPageUser(this.database, [this.keyName, user], storeOf(this.options, user));
-    void this.#join(user).then(() => {
+    if (user !== this.keyName) void this.#outlastSignOuts(user);
+    void this.watch(user).then(() => {
       this.#asked.abort();
       this.#answered.abort();
     });

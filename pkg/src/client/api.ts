@@ -64,8 +64,8 @@ export interface ClientApi {
    * `client/signed-out`, in every tab. Other users are untouched. Without `user`, it is the user of this tab's latest `connect`.
    * After a refusal that names nobody, it deletes no unsent work.
    *
-   * Throws `RemudaError`: a `store/…` code, `client/key-store`, what `init` throws; `client/owner-replaced` if this tab froze, and the user
-   * has connected in another; or the reason of `signal`. Call it again to finish.
+   * Throws `RemudaError`: a `store/…` code, `client/key-store`, what `init` throws; or the reason of `signal`. Call it again to finish.
+   * After `client/owner-replaced`, ask the user first: this tab was frozen, and they may be working in another.
    */
   signOut(user?: string, options?: { database?: string } & KeyOptions): Promise<void>;
 

@@ -22,7 +22,7 @@ import type {
   WorkerMessage,
 } from "./service.js";
 import { EVICTED } from "./service.js";
-import { endFrozenSignOut } from "./sign-out-lock.js";
+import { outlastSignOuts } from "./sign-out-lock.js";
 import type { Obstacle } from "./takeover.js";
 
 /** How long the network gets to close. */
@@ -190,9 +190,8 @@ export class Host implements ServiceContext {
     const hasSession = isDurable(options) && user !== null;
     const joinSession = (name: string): Promise<unknown> => {
       const { session } = userLocks(database, name);
-      const joined = holdForLife(session);
-      if (isBrowser) void Promise.allSettled([endFrozenSignOut(locks, session)]);
-      return joined;
+      // The request for the lock reports why locks are refused.
+      return Promise.all([holdForLife(session), isBrowser && Promise.allSettled([outlastSignOuts(locks, session)])]);
     };
     if (hasSession) {
       await joinSession(user);

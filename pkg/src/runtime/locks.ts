@@ -7,7 +7,14 @@ export interface Locks {
     options: { mode?: "shared"; ifAvailable?: boolean; steal?: boolean; signal?: AbortSignal },
     whileHeld: (lock: object | null) => Promise<void>,
   ): Promise<void>;
-  query(): Promise<{ pending?: { name?: string }[]; held?: { name?: string }[] }>;
+  query(): Promise<{ pending?: { name?: string }[]; held?: HeldLock[] }>;
+}
+
+export interface HeldLock {
+  name?: string;
+  mode?: string;
+  /** The page or worker that holds it. */
+  clientId?: string;
 }
 
 /** Parts are JSON-encoded, so no database or user name can collide with another. */

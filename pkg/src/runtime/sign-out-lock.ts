@@ -1,84 +1,96 @@
 /**
  * A sign-out keeps its user's clients out, by holding their `session` lock alone. A frozen tab never releases a lock.
- * So those who wait ask whether the sign-out still runs, and take the locks from a silent one. It then deletes nothing more.
+ * Each sign-out therefore also holds a permit, a lock of its own. Those who wait for it ask whether it still runs,
+ * and take the permit and the other locks from a silent one. A sign-out of 0.6.0 has no permit, and is never interrupted.
  */
+import { endsWithin } from "../common/scheduling.js";
 import { WorkerError } from "../common/worker-error.js";
-import type { Locks } from "./locks.js";
+import type { HeldLock, Locks } from "./locks.js";
 
+const POLL_MS = 20;
 const QUESTION_MS = 1_000;
 /** Questions are counted, so that the time in which the asking tab is frozen does not count. */
 const MAX_UNANSWERED = 10;
 
-/** Throws `client/owner-replaced` if another tab has taken the locks. */
-export type RequireLock = () => Promise<void>;
+/** Throws `client/owner-replaced` if another tab has taken the permit. */
+export type RequirePermit = () => Promise<void>;
 
-/** Two sign-outs take turns by this lock, so that neither steals from the other. Their channel has the same name. */
+/** Two sign-outs take turns by this lock, so that neither steals from the other. */
 const turnOf = (session: string): string => `${session}:sign-out`;
+const permitPrefix = (session: string): string => `${session}:permit:`;
 
-/** Ends the clients that hold `session`, and lets none start during `work`. It must call `requireLock` before each deletion. */
+const release = async (): Promise<void> => undefined;
+
+async function exclusiveLocks(locks: Locks): Promise<HeldLock[]> {
+  const { held = [] } = await locks.query();
+  return held.filter(({ mode }) => mode === "exclusive");
+}
+
+/** A sign-out never queues for a lock, because nobody could remove that request if its tab froze. */
+export async function pollUntil(isDone: () => Promise<boolean>): Promise<void> {
+  while (!(await isDone())) await new Promise((resolve) => setTimeout(resolve, POLL_MS));
+}
+
+/** Ends the clients that hold `session`, and lets none start during `work`. It must call `requirePermit` before each deletion. */
 export async function withSignOutLock(
   session: string,
-  work: (requireLock: RequireLock) => Promise<void>,
+  work: (requirePermit: RequirePermit) => Promise<void>,
 ): Promise<void> {
   const { locks } = navigator;
-  const turn = turnOf(session);
-  const channel = new BroadcastChannel(turn);
-  let isOver = false;
-  const requireLock = async (): Promise<void> => {
-    // A tab that wakes may run its timers before it hears of the theft.
-    const { held = [] } = await locks.query();
-    if (isOver || !held.some(({ name }) => name === turn)) throw WorkerError.client("client/owner-replaced");
+  const permit = permitPrefix(session) + crypto.randomUUID();
+  const channel = new BroadcastChannel(permit);
+  channel.onmessage = ({ data }): void => {
+    if (data === "question") channel.postMessage("answer");
   };
-  const inTurn = async (): Promise<void> => {
-    await requireLock();
-    channel.onmessage = ({ data }): void => {
-      if (data === "question") channel.postMessage("answer");
-    };
-    await locks.request(session, { steal: true }, () => work(requireLock));
+  // A tab that wakes may run its timers before it hears of the theft.
+  const requirePermit = async (): Promise<void> => {
+    const held = await exclusiveLocks(locks);
+    if (!held.some(({ name }) => name === permit)) throw WorkerError.client("client/owner-replaced");
+  };
+  const inTurn = async (turn: Lock | null): Promise<boolean> => {
+    await requirePermit();
+    if (turn) await locks.request(session, { steal: true }, () => work(requirePermit));
+    return turn !== null;
   };
   try {
-    const signingOut = locks.request(turn, inTurn);
-    void Promise.allSettled([endFrozenSignOut(locks, session)]);
-    await signingOut;
+    await locks.request(permit, async () => {
+      void Promise.allSettled([outlastSignOuts(locks, session, permit)]);
+      await pollUntil(async () => locks.request(turnOf(session), { ifAvailable: true }, inTurn));
+    });
   } catch (thrown) {
     throw (thrown as Error | null)?.name === "AbortError" ? WorkerError.client("client/owner-replaced") : thrown;
   } finally {
-    isOver = true;
     channel.close();
   }
 }
 
-/** Call it after a request for `session`, which reports any refusal of locks. It runs for as long as somebody waits. */
-export async function endFrozenSignOut(locks: Locks, session: string): Promise<void> {
-  const turn = turnOf(session);
-  const isAwaited = async (...names: unknown[]): Promise<boolean> => {
-    const { pending = [] } = await locks.query();
-    return pending.some(({ name }) => names.includes(name));
-  };
-  if (!(await isAwaited(session, turn))) return;
-  const channel = new BroadcastChannel(turn);
+/** Resolves once the present sign-outs of a session have ended, apart from the one with the permit `own`. */
+export async function outlastSignOuts(locks: Locks, session: string, own?: string): Promise<void> {
+  const held = await exclusiveLocks(locks);
+  const permits = held.filter(({ name }) => name !== own && name?.startsWith(permitPrefix(session)));
+  await Promise.all(permits.map((permit) => outlast(locks, session, permit)));
+}
+
+async function outlast(locks: Locks, session: string, { name: permit = "", clientId }: HeldLock): Promise<void> {
+  const ended = Promise.allSettled([locks.request(permit, { mode: "shared" }, release)]);
+  const channel = new BroadcastChannel(permit);
   let unanswered = 0;
   channel.onmessage = ({ data }): void => {
     if (data === "answer") unanswered = 0;
   };
-  const freeSession = async (): Promise<void> => {
-    // Once nobody waits, the holders are clients, and a theft would sign them out.
-    if (await isAwaited(session)) await locks.request(session, { steal: true }, async () => undefined);
-  };
-  const free = async (lock: object | null): Promise<void> => {
-    if (!lock || !(await isAwaited(session, turn)) || unanswered < MAX_UNANSWERED) return;
-    // The next sign-out gets the full time too.
-    channel.postMessage("answer");
-    unanswered = 0;
-    await locks.request(turn, { steal: true }, freeSession);
+  const interrupt = async (isFirst: object | null): Promise<void> => {
+    if (!isFirst) return;
+    const held = await exclusiveLocks(locks);
+    const taken = held.filter((lock) => lock.clientId === clientId).map((lock) => lock.name);
+    const names = [permit, session, turnOf(session)].filter((name) => taken.includes(name));
+    await Promise.all(names.map((name) => locks.request(name, { steal: true }, release)));
   };
   try {
-    do {
-      if (unanswered >= MAX_UNANSWERED) await locks.request(`${turn}:end`, { ifAvailable: true }, free);
-      unanswered += 1;
+    while (!(await endsWithin(ended, QUESTION_MS))) {
       channel.postMessage("question");
-      await new Promise((resolve) => setTimeout(resolve, QUESTION_MS));
-    } while (await isAwaited(session, turn));
+      // Only one tab may steal. A second theft of `session` would sign out the clients that the first has let in.
+      if (++unanswered >= MAX_UNANSWERED) await locks.request(`${session}:interrupt`, { ifAvailable: true }, interrupt);
+    }
   } finally {
     channel.close();
   }

@@ -71,9 +71,40 @@ test("a page waits for a slow sign-out that still runs", async (world) => {
   const { locks } = tab.realm.scope.navigator;
   const { query } = locks;
   locks.query = () => world.timer(4_000).then(query);
-  const signingOut = tab.imports.remuda.signOut();
+  const signingOut = tab.imports.remuda.signOut("alice");
   await world.sleep(8_000);
   const [, later] = await Promise.all([signingOut, user.open()]);
   await later.page.type(" Later.").whenDurable();
   expect(await user.read()).toEqual(["Online. Later."]);
+});
+
+test("a sign-out that freezes while it waits for another keeps the work of later pages", async (world) => {
+  const user = await BrowserUser.start(world);
+  const { tab } = await user.open();
+  const first = await startSignOut(world, user);
+  const second = outcome(tab.imports.remuda.signOut("alice"));
+  await world.sleep(500);
+  await tab.freeze(false);
+  expect(await first.signingOut).toBe("ok");
+  const later = await user.open();
+  user.device.setOnline(false);
+  await world.sleep(1_000);
+  await later.page.type(" Later.").whenStored();
+  tab.back();
+  expect(await second).toBe("client/owner-replaced");
+  user.device.setOnline(true);
+  await later.page.whenDurable();
+  expect(await user.read()).toEqual(["Online. Later."]);
+});
+
+test("a page never interrupts a sign-out of 0.6.0, which would go on deleting", async (world) => {
+  const user = await BrowserUser.start(world);
+  const { locks } = user.device.open().realm.scope.navigator;
+  const session = 'remuda:["remuda","alice","session"]';
+  const remove = () => locks.request(session, { steal: true }, () => world.timer(25_000));
+  const signingOut = outcome(locks.request(`${session}:sign-out`, remove));
+  await world.sleep(1_000);
+  const later = await user.open();
+  await later.page.type(" Later.").whenDurable();
+  expect(await signingOut).toBe("ok");
 });

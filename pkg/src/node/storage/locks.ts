@@ -1,5 +1,5 @@
 /** Web Locks within one thread. Node 20 has none, and those of later versions are shared by all storage folders. */
-import type { Locks } from "../../runtime/locks.js";
+import type { HeldLock, Locks } from "../../runtime/locks.js";
 
 type Options = Parameters<Locks["request"]>[1];
 type WhileHeld = (lock: object | null) => unknown;
@@ -7,6 +7,7 @@ type WhileHeld = (lock: object | null) => unknown;
 interface Claim {
   name: string;
   isShared: boolean;
+  clientId: string;
   grant(): void;
   reject(thrown: unknown): void;
 }
@@ -14,27 +15,29 @@ interface Claim {
 export class ThreadLocks {
   readonly #held = new Set<Claim>();
   readonly #pending = new Set<Claim>();
+  #clients = 0;
 
   request(name: string, ...rest: [WhileHeld] | [Options, WhileHeld]): Promise<void> {
     const [options, whileHeld] = rest.length === 1 ? [{}, rest[0]] : rest;
-    return this.#request(name, options, whileHeld);
+    return this.#request(name, options, whileHeld, "thread");
   }
 
-  async query(): Promise<Record<"pending" | "held", { name: string }[]>> {
-    const names = (claims: Set<Claim>): { name: string }[] => [...claims].map(({ name }) => ({ name }));
-    return { pending: names(this.#pending), held: names(this.#held) };
+  async query(): Promise<Record<"pending" | "held", HeldLock[]>> {
+    return { pending: [...this.#pending].map(describe), held: [...this.#held].map(describe) };
   }
 
   /** Locks that are released when `ended` resolves, as a browser releases those of a worker that ends. */
   until(ended: Promise<void>): Locks {
+    const clientId = String(++this.#clients);
     return {
       request: (name, options, whileHeld) =>
-        this.#request(name, options, (lock) => Promise.race([whileHeld(lock), ended])),
+        this.#request(name, options, (lock) => Promise.race([whileHeld(lock), ended]), clientId),
       query: () => this.query(),
     };
   }
 
-  #request(name: string, { mode, ifAvailable, steal, signal }: Options, whileHeld: WhileHeld): Promise<void> {
+  #request(name: string, options: Options, whileHeld: WhileHeld, clientId: string): Promise<void> {
+    const { mode, ifAvailable, steal, signal } = options;
     return new Promise((resolve, reject) => {
       signal?.throwIfAborted();
       const run = (lock: object | null): void => {
@@ -50,6 +53,7 @@ export class ThreadLocks {
       const claim: Claim = {
         name,
         isShared: mode === "shared",
+        clientId,
         reject,
         grant: () => {
           signal?.removeEventListener("abort", abort);
@@ -84,6 +88,10 @@ export class ThreadLocks {
       next.grant();
     }
   }
+}
+
+function describe({ name, isShared, clientId }: Claim): HeldLock {
+  return { name, mode: isShared ? "shared" : "exclusive", clientId };
 }
 
 function named(claims: Set<Claim>, name: string): Claim[] {
