@@ -129,6 +129,8 @@ test("a tab that settles a frozen page does not vouch for what that page writes 
   const frozen = await user.open();
   await say(frozen, "by Alice");
   await frozen.tab.freeze(true);
+  // The page's own request must fail, or its answer would confirm the page.
+  await world.sleep(1_000);
   user.team.portal = 0;
   await world.sleep(40_000);
   user.device.cookie = user.team.signIn("bob");
