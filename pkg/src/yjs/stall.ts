@@ -28,6 +28,8 @@ export class Stall {
   #ticks = 0;
   /** How long the connection has been open during this wait. */
   #openTicks = 0;
+  /** Whether this wait has ended the backoff of the connection. */
+  #hasRetried = false;
 
   constructor(
     private readonly document: Document,
@@ -43,6 +45,7 @@ export class Stall {
     if (remuda && this.#wait) Diagnosis.of(remuda).noteProgress(this.#wait[0]);
     this.#wait = wait;
     this.#ticks = this.#openTicks = 0;
+    this.#hasRetried = false;
     this.error = null;
     if (wait) this.#tick.postpone(TICK_MS);
     else this.#tick.cancel();
@@ -62,6 +65,14 @@ export class Stall {
     if (this.#ticks < (isOffline ? OFFLINE_TICKS : SILENT_TICKS)) return;
     const awaited = isOffline ? "a connection to the provider" : AWAITED[wait[0]];
     const cause = await diagnosis?.cause();
+    // A tab that opened during a backoff has seen no failure. A new attempt either connects or names the cause.
+    const isInBackoff = isOffline && remuda?.status.connection === "waiting";
+    if (!cause && isInBackoff && !this.#hasRetried && wait === this.#wait) {
+      this.#hasRetried = true;
+      this.#ticks = 0;
+      remuda.port.online(false);
+      return;
+    }
     // The error of an outage stays until the new connection has had its time.
     if (!cause && this.error && isOpen && this.#openTicks < SILENT_TICKS) return;
     const error = cause ?? noProgressError(awaited);

@@ -39,3 +39,19 @@ for (const [delayMs, codes] of [
     expect([[...new Set(reported)], page.error]).toEqual([codes, null]);
   });
 }
+
+for (const outageMs of [17_000, 60_000]) {
+  test(`a tab that opens at the end of an outage of ${outageMs} ms syncs without an error`, async (world) => {
+    const user = await BrowserUser.start(world);
+    await (await user.open()).page.whenSynced;
+    user.device.link.cut(user.team.provider.url);
+    await world.sleep(outageMs);
+    const { page } = await user.open();
+    const reported = [];
+    page.on("connection-error", ({ code }) => reported.push(code));
+    user.device.link.restore();
+    const start = world.now;
+    await page.whenSynced;
+    expect([reported, world.now - start < 8_000]).toEqual([[], true]);
+  });
+}
