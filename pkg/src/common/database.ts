@@ -66,7 +66,7 @@ export class Database {
         timer = setInterval(() => {
           if (++ticks < limit) return;
           this.#ticks = Math.min(2 * limit, MAX_TICKS);
-          fail(new Error(`IndexedDB did not answer in ${limit} s`));
+          fail(new Error(`IndexedDB did not answer in ${limit} s. Close any tab of this site that hangs`));
         }, TICK_MS);
         const run = (connection: IDBDatabase): void => {
           if (isOver) return;

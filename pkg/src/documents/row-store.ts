@@ -7,6 +7,7 @@ import { RemudaError } from "../common/error.js";
 import { transferKey } from "../keys/member-vault.js";
 import { unwrap, type Wrapped, wrap } from "../keys/wrapping.js";
 import { isSameUser } from "./database.js";
+import { deleteLateRowsOnSignOut } from "./late-rows.js";
 import type { ProofState } from "./proof-mark.js";
 import { type Change, documentTableOf, type RowKey, type Table } from "./table.js";
 
@@ -97,6 +98,7 @@ export class RowStore {
   static confirmed(remuda: Remuda, scope?: string, isEncrypted: boolean = remuda.session.isEncrypted): RowStore {
     const { store, context, streamId } = remuda.session;
     if (!store.isDurable) return RowStore.inMemory();
+    deleteLateRowsOnSignOut(remuda);
     const owner = store.id + (scope ?? `${context}:${streamId}`);
     return new RowStore(documentTableOf(store.profile), owner, isEncrypted, remuda);
   }

@@ -71,6 +71,12 @@ export class UserStore {
     return this.use((store) => store.get(SIGN_OUT));
   }
 
+  /** Whether a sign-out has deleted this user's tables, and no later session has written to them. */
+  async isSignedOut(): Promise<boolean> {
+    const [signOut, names] = await Promise.all([this.lastSignOut(), this.table().names()]);
+    return signOut !== undefined && names.length === 0;
+  }
+
   /** Reaches this user's other tabs. Null if they cannot see this client's data. */
   channel(name: string): BroadcastChannel | null {
     return this.isDurable ? new BroadcastChannel(name) : null;

@@ -21,6 +21,12 @@ const permitPrefix = (session: string): string => `${session}:permit:`;
 
 const release = async (): Promise<void> => undefined;
 
+function interrupted(): WorkerError {
+  const meaning =
+    "Another tab interrupted this sign-out while it was frozen. Check for new unsent work before you sign out again.";
+  return new WorkerError({ code: "client/owner-replaced", remedy: "surface", meaning });
+}
+
 async function exclusiveLocks(locks: Locks): Promise<HeldLock[]> {
   const { held = [] } = await locks.query();
   return held.filter(({ mode }) => mode === "exclusive");
@@ -45,7 +51,7 @@ export async function withSignOutLock(
   // A tab that wakes may run its timers before it hears of the theft.
   const requirePermit = async (): Promise<void> => {
     const held = await exclusiveLocks(locks);
-    if (!held.some(({ name }) => name === permit)) throw WorkerError.client("client/owner-replaced");
+    if (!held.some(({ name }) => name === permit)) throw interrupted();
   };
   const inTurn = async (turn: Lock | null): Promise<boolean> => {
     await requirePermit();
@@ -58,7 +64,7 @@ export async function withSignOutLock(
       await pollUntil(async () => locks.request(turnOf(session), { ifAvailable: true }, inTurn));
     });
   } catch (thrown) {
-    throw (thrown as Error | null)?.name === "AbortError" ? WorkerError.client("client/owner-replaced") : thrown;
+    throw (thrown as Error | null)?.name === "AbortError" ? interrupted() : thrown;
   } finally {
     channel.close();
   }

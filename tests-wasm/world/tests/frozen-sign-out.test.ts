@@ -108,3 +108,48 @@ test("a page never interrupts a sign-out of 0.6.0, which would go on deleting", 
   await later.page.type(" Later.").whenDurable();
   expect(await signingOut).toBe("ok");
 });
+
+test("an interrupted sign-out does not advise a blind repeat", async (world) => {
+  const user = await BrowserUser.start(world);
+  const [other, { tab }] = [await user.open(), await user.open()];
+  await other.tab.freeze(false);
+  const signingOut = tab.imports.remuda.signOut().catch((error) => error);
+  await world.sleep(1_000);
+  await tab.freeze(false);
+  await user.open();
+  tab.back();
+  expect(await signingOut).toMatchObject({ remedy: "surface", message: expect.stringContaining("unsent work") });
+});
+
+for (const encrypted of [false, true]) {
+  test(`an edit of a tab that wakes after a sign-out is not stored, with encrypted: ${encrypted}`, async (world) => {
+    const user = await BrowserUser.start(world, { encrypted });
+    const { tab, page } = await user.open();
+    await tab.freeze(false);
+    const other = user.device.open();
+    await other.imports.remuda.signOut();
+    tab.back();
+    page.type(" Too late.");
+    await world.sleep(5_000);
+    expect(await other.imports.remuda.countUnsent("alice")).toEqual({ appends: 0, documents: 0, files: 0 });
+    expect(await storedText(other)).not.toContain("Too late.");
+  });
+}
+
+test("a tab that wakes after a sign-out keeps the unsent work of the next session", async (world) => {
+  const user = await BrowserUser.start(world);
+  const { tab } = await user.open();
+  await tab.freeze(false);
+  await user.device.open().imports.remuda.signOut();
+  const later = await user.open();
+  await later.page.whenSynced;
+  user.device.setOnline(false);
+  await world.sleep(1_000);
+  await later.page.type(" Later.").whenStored();
+  await later.tab.close();
+  tab.back();
+  await world.sleep(5_000);
+  user.device.setOnline(true);
+  await (await user.open()).page.whenDurable();
+  expect(await user.read()).toEqual(["Online. Later."]);
+});
