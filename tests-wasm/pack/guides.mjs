@@ -183,7 +183,9 @@ const PAGE_GUIDES = {
       await Promise.all([page.waitForEvent("load"), press("Sign out")]);
       await tab.getByLabel("Name").waitFor();
       assert.equal(await tab.getByText("Say hello").isVisible(), false);
+      const nextRequest = page.waitForRequest(`${url}access`);
       await greetAs("ben");
+      assert.notEqual((await nextRequest).postDataJSON().memberKey, JSON.parse(accessBody).memberKey);
       await page.getByText(/ada: Hello \(confirmed\)\s+ben: Hello \(confirmed\)/).waitFor();
       assert.equal((await ask()).status, 401);
     },

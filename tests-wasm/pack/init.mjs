@@ -168,7 +168,10 @@ async function visit(browser, url) {
   await expect(carol.locator("#saved")).toHaveText("Saved");
   await screenshots(alice, "init");
   for (const page of [alice, carol]) await expect(page.getByRole("alert")).toBeEmpty();
+  const uncaught = [];
+  carol.on("pageerror", (error) => uncaught.push(error.message));
   await carol.getByRole("button", { name: "Sign out" }).click();
   await expect(carol.getByRole("button", { name: "Sign in" })).toBeVisible();
+  assert.deepEqual(uncaught, []);
   await context.close();
 }

@@ -91,7 +91,10 @@ async function showSpace({ user, token }) {
   $("#earlier").onclick = () => lists.loadEarlier(50);
   $("#sign-out").onclick = () => leave(user);
   $("main").ariaBusy = null;
-  await showMessages(remuda, lists, $("[role=log]"));
+  await showMessages(remuda, lists, $("[role=log]")).catch((error) => {
+    // `showFailures` reports a sign-out.
+    if (error.code !== "client/signed-out") throw error;
+  });
 }
 
 onSubmit("#sign-in", async ({ user }) => {
