@@ -53,8 +53,9 @@ export class Cluster {
     const server = createServer(async (near) => {
       this.programs.cleanups.push(() => near.destroy());
       near.setNoDelay().on("error", () => near.destroy());
-      for (const _ of this.nodes) {
-        const far = connect(Number(new URL(this.nodes[turn++ % this.nodes.length].url).port), "127.0.0.1");
+      const first = turn++ % this.nodes.length;
+      for (const { url } of [...this.nodes.slice(first), ...this.nodes.slice(0, first)]) {
+        const far = connect(Number(new URL(url).port), "127.0.0.1");
         const [{ status }] = await Promise.allSettled([once(far, "connect")]);
         if (status === "rejected") continue;
         far.setNoDelay().on("error", () => near.destroy());
