@@ -87,6 +87,25 @@ test("an overwritten, encrypted document is restored for members who loaded it e
   });
 });
 
+test("a document is restored for a member who loaded a false snapshot that its writer has replaced", async (world) => {
+  const team = await startOwned(world);
+  const [author, mallory] = await Promise.all([team.join("author"), team.join("mallory")]);
+  const [{ Y }, { keeper }] = [team.node.imports, team.server.imports];
+  const original = await team.load(author);
+  await original.type("a year of work").whenArchived();
+  await chatter(mallory);
+  await overwrite(world, team, mallory, contentOf(Y.encodeStateAsUpdate(new Y.Doc())));
+  const misled = await team.load(await team.join("misled"));
+  await misled.whenSynced;
+  await overwrite(world, team, mallory, contentOf(Y.encodeStateAsUpdate(original.doc)));
+  expect([misled.text, await team.newcomerText()]).toEqual(["", "a year of work"]);
+
+  await team.admin.removeMember("mallory");
+  expect(await keeper.restoreDocument(team.admin, "plan")).toMatchObject({ unreadable: [], hasGap: false });
+  await world.eventually(() => expect(misled.text).toBe("a year of work"));
+  expect(await keeper.restoreDocument(team.admin, "plan")).toMatchObject({ appendedBytes: 0 });
+});
+
 test("a damaged snapshot and record are named and left out, and deleted text can be read", async (world) => {
   const team = await startOwned(world);
   const [author, mallory] = await Promise.all([team.join("author"), team.join("mallory")]);
@@ -137,7 +156,7 @@ for (const call of ["readDocumentAt", "restoreDocument"])
       const { doc, hasGap } = await readDocumentAt(team.admin, "plan", world.now);
       expect([doc.getText().toJSON(), hasGap]).toEqual(["one two", false]);
     } else {
-      expect(await restoreDocument(team.admin, "plan")).toMatchObject({ appendedBytes: 0, hasGap: false });
+      expect(await restoreDocument(team.admin, "plan")).toMatchObject({ unreadable: [], hasGap: false });
     }
     expect(listings).toBe(2);
     expect(await team.newcomerText()).toBe("one two three");

@@ -21,6 +21,8 @@ export class MergedHistory {
   /** The content of the last snapshot that exceeds the limits. */
   #excessive: Uint8Array | undefined;
   #mergedThrough: PlaceKey = "";
+  /** No deleted snapshot had a later place. */
+  #deletedThrough: PlaceKey = "";
 
   /** `batches` are all kept batches of the lane, in order. */
   constructor(private readonly batches: Batch[]) {}
@@ -38,6 +40,11 @@ export class MergedHistory {
       this.#noteReader(reader, earlier);
     }
     this.whole.hydrate(content, end);
+  }
+
+  /** The provider has deleted a snapshot from this place or before it. A member may have started from it, and it may have been empty. */
+  noteDeleted(place: PlaceKey): void {
+    this.#deletedThrough = later(this.#deletedThrough, place);
   }
 
   /** Takes content that has failed `isContent`. */
@@ -58,6 +65,7 @@ export class MergedHistory {
     this.#mergeThrough(NEVER);
     const whole = Y.snapshot(this.whole.doc);
     this.#noteReader(newcomer, whole);
+    if (this.#deletedThrough) this.#noteReader(new Replica(true), whole, this.#deletedThrough);
     if (this.#behind.length === 0) return null;
     const common = [...whole.sv.keys()].map((client): [number, number] => [
       client,
@@ -81,8 +89,8 @@ export class MergedHistory {
   }
 
   /** Gives a reader the records after its snapshot, and remembers it if it then lacks part of `expected`. */
-  #noteReader(reader: Replica, expected: Y.Snapshot): void {
-    addBatches(reader, this.#between(reader.place, NEVER));
+  #noteReader(reader: Replica, expected: Y.Snapshot, place: PlaceKey = reader.place): void {
+    addBatches(reader, this.#between(place, NEVER));
     const state = Y.snapshot(reader.doc);
     if (!covers(state, expected)) this.#behind.push(state);
   }

@@ -44,7 +44,7 @@ export interface RestoredDocument {
   snapshots: number;
   /** How many kept records were merged. */
   records: number;
-  /** The size of the update that was appended. Zero if the live document lacked nothing that is kept. */
+  /** The size of the update that was appended. Zero if the history shows that no member lacks anything that is kept. */
   appendedBytes: number;
   unreadable: Unreadable[];
   /** True if content may be lost: records are gone that no complete, readable snapshot covers. */
@@ -162,7 +162,10 @@ async function readHistory(archive: LaneArchive, untilMs = Infinity): Promise<Ke
   const { records, unreadable, lastSealed } = checkRecords(batches);
   let snapshots = 0;
   let current: OpenedSnapshot | null = null;
-  for (const version of versions) {
+  for (const [index, version] of versions.entries()) {
+    // An upload deletes its member's previous snapshot, which leaves a gap in the numbers.
+    const previous = versions[index - 1];
+    if (previous && version.number > previous.number + 1) history.noteDeleted(version.place);
     const snapshot = await openSnapshot(archive, version.file, history);
     current = typeof snapshot === "string" ? null : snapshot;
     if (typeof snapshot === "string") {
