@@ -63,9 +63,11 @@ function checkSaved(stage: Stage, visit: Visit, item: Item): void {
 
 function checkCompleteness({ model }: Stage, visit: Visit, lacking: Item[]): void {
   const { page, tenant, edits, device } = visit;
+  // Until it has synced, a page shows the stored copy. An earlier page may have taken that from a false snapshot.
+  const loadedAtMs = page.synced ? visit.openedAtMs : visit.firstSeenAtMs;
   const report = (symptom: string, state: string, item: Item): void => {
     if (model.had("fork", device)) model.excuse("reader-forked", item);
-    else if (model.had("overwrite", tenant.name, visit.openedAtMs)) model.excuse("false-snapshot", item);
+    else if (model.had("overwrite", tenant.name, loadedAtMs)) model.excuse("false-snapshot", item);
     else model.report(symptom, `${visit} ${state} without ${describe(item)}`);
   };
   const earlier = lacking.find((item) => item.durableAtMs < visit.openedAtMs);
