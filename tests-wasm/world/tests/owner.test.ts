@@ -106,6 +106,23 @@ test("a document is restored for a member who loaded a false snapshot that its w
   expect(await keeper.restoreDocument(team.admin, "plan")).toMatchObject({ appendedBytes: 0 });
 });
 
+test("a restore that exceeds the budget names the quota, and succeeds once that is raised", async (world) => {
+  const team = await startOwned(world, { config: { retainedBytesLimit: 1 << 20 } });
+  const [author, editor] = await Promise.all([team.join("author"), team.join("editor")]);
+  const [{ Y }, { keeper }] = [team.node.imports, team.server.imports];
+  const text = "word ".repeat(120_000);
+  const page = await team.load(author);
+  await page.type(text).whenArchived();
+  const content = contentOf(Y.encodeStateAsUpdate(page.doc));
+  for (const member of [author, editor, editor]) await overwrite(world, team, member, content);
+
+  expect(await refusal(keeper.restoreDocument(team.admin, "plan"))).toMatch(/^admin\/not-stored.*quota/);
+  await team.admin.configure({ retainedBytesLimit: 4 << 20 });
+  expect(await keeper.restoreDocument(team.admin, "plan")).toMatchObject({ unreadable: [], hasGap: false });
+  await page.type("end").whenDurable();
+  expect(await team.newcomerText()).toBe(`${text}end`);
+});
+
 test("a damaged snapshot and record are named and left out, and deleted text can be read", async (world) => {
   const team = await startOwned(world);
   const [author, mallory] = await Promise.all([team.join("author"), team.join("mallory")]);
