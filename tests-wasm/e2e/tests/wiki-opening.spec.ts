@@ -17,6 +17,8 @@ test("the open page shows first and the others follow with progress, after at mo
   await chooser.setFiles(Array.from({ length: 12 }, (_, n) => file(10 + n)));
   await expect(ada.part("note")).toContainText("Imported 12 pages");
   await ada.verified();
+  const items = await ada.part("tree").getByRole("treeitem").all();
+  const otherLanes = await Promise.all(items.slice(1).map((item) => item.getAttribute("data-lane")));
 
   const context = await browser.newContext();
   const files = new Map<string, number>();
@@ -26,9 +28,9 @@ test("the open page shows first and the others follow with progress, after at mo
   });
   let release: () => void;
   const released = new Promise<void>((resolve) => (release = resolve));
-  // Only a request for many documents asks for a compact answer.
   await context.route(/\/open$/, async (route) => {
-    if (route.request().postDataBuffer().includes('"compact":true')) await released;
+    const body = route.request().postDataBuffer();
+    if (otherLanes.some((lane) => body.includes(lane))) await released;
     await route.continue();
   });
   const page = await context.newPage();
@@ -37,8 +39,7 @@ test("the open page shows first and the others follow with progress, after at mo
   await page.keyboard.press("Enter");
   await expect(page.getByTestId("editor")).toContainText("Text 10.");
   const sizes = [...files];
-  // The held request has at least nine pages. Another page may have been ready earlier, and asked alone.
-  await expect(page.getByTestId("loading")).toHaveText(/^\s*Loading pages: [1-3] of 12\s*$/);
+  await expect(page.getByTestId("loading")).toHaveText(/^\s*Loading pages: 1 of 12\s*$/);
   await page.getByTestId("open-side").dispatchEvent("click");
   await look(page, "loading");
   release();
