@@ -45,6 +45,8 @@ function causesOf({ device, user, shownUser, tenant }: Visit): [Cause, subject: 
     ["lie", "owner", "call", [UNREACHABLE]],
     ["stale-owner", "owner", "call", [UNREACHABLE]],
     ["lie", device, "call", [ANY]],
+    // A malformed answer halts a document, and each later edit throws that error.
+    ["lie", device, "page", [/^decode\//]],
     // A reader that has stored a false checkpoint or transition later takes the true history for a rollback.
     ["lie", device, "ever", [ACCUSATION, anyOf("client/stream-rolled-back", "provider/not-checkpoint-boundary")]],
     ["fork", device, "ever", [ANY]],
