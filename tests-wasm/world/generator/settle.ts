@@ -23,8 +23,8 @@ const PATIENCE_MS = 150_000;
 const IN_FLIGHT_MS = 2_000;
 /** A flaky provider goes on for this long, so that it meets the devices that return. */
 const FLAKY_MS = 8_000;
-/** A handshake that gets no answer has ended after this long. */
-const HANDSHAKE_MS = 60_000;
+/** A back-off, or a handshake that gets no answer, has ended after this long. */
+const RECONNECT_MS = 60_000;
 
 export async function waitFor({ world }: Stage, holds: () => unknown, limitMs = PATIENCE_MS): Promise<boolean> {
   for (const startMs = world.now; !holds(); await world.sleep(50 + Math.floor((world.now - startMs) / 10)))
@@ -46,10 +46,10 @@ export async function calm(stage: Stage): Promise<boolean> {
   // A provider that lacks a revocation gives `admin/rolled-back` at the next renewal. That error names this way out.
   if (liar.hasForkedInstruction) void OPERATOR_STEPS.recover.run(stage, ...Object.keys(model.tenants));
   const isCalm = await rest(stage);
-  // `rest` does not wait for a halted page. It may still lead its device, in a handshake whose answer a lie has dropped.
-  const mayAwaitHandshake = ({ error, device, client }: Visit): boolean =>
-    Boolean(error) && model.had("lie", device) && ["waiting", "connecting"].includes(`${client?.status.connection}`);
-  await waitFor(stage, () => !stage.visits.some(mayAwaitHandshake), HANDSHAKE_MS);
+  // `rest` does not wait for a page that a lie has halted or excused. It may still be in a back-off or a handshake.
+  const isReconnecting = ({ device, client }: Visit): boolean =>
+    model.had("lie", device) && ["waiting", "connecting"].includes(`${client?.status.connection}`);
+  await waitFor(stage, () => !stage.visits.some(isReconnecting), RECONNECT_MS);
   model.calmAtMs = world.now + 1;
   await world.sleep(1);
   return isCalm;

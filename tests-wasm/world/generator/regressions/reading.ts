@@ -198,4 +198,19 @@ export const READING_REGRESSIONS: Regression[] = [
       "trespass b2 +200",
     ],
   },
+  {
+    title: "a page whose chain reads were refused is still in its back-off when the faults end",
+    symptom: "calls/unexplained:documentHeads:client/no-session",
+    seed: 241592175,
+    setup: "fast",
+    steps: [
+      "fork frozen +109",
+      "split b broker-state always +20",
+      "open b1 acme last +637",
+      "open b2 globex last +1934",
+      "loseAnswer a2 3000 +5145",
+      "calm +0",
+      "heads b2 +200",
+    ],
+  },
 ];
