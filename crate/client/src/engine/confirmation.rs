@@ -16,7 +16,6 @@ use super::follow::boundary_after;
 use super::outbox::{follows, verifies};
 use super::Engine;
 use crate::event::{Connection, Event};
-use crate::start::Start;
 use crate::subscription::{Load, Subscription, SubscriptionSpec, SubscriptionState};
 
 /// Internal subscriptions at a time. They count against the provider's limit per session.
@@ -107,7 +106,7 @@ impl Engine {
     /// Whether nothing follows the lane although the grant allows it.
     fn needs_subscription(&self, lane: &Bytes32) -> bool {
         let grant = &self.config.grant;
-        let counts = |it: &Subscription| it.is_internal() || it.state != SubscriptionState::Failed && !starts_later(it);
+        let counts = |it: &Subscription| it.is_internal() || it.state != SubscriptionState::Failed && !lacks_start(it);
         grant.verbs.contains(Verb::Consume)
             && grant.lane_scope.contains(lane)
             && !self.subscriptions.values().any(|it| follows(it, lane) && counts(it))
@@ -139,10 +138,10 @@ impl Engine {
     }
 }
 
-/// Whether a subscription could not read where it starts. Appends do not wait for it, so it may start after them.
-fn starts_later(it: &Subscription) -> bool {
-    it.start != Start::First
-        && it.state != SubscriptionState::Live
+/// Whether a subscription could not read where it starts. Appends do not wait for it, so it may start after them,
+/// or be closed before it has seen them.
+fn lacks_start(it: &Subscription) -> bool {
+    it.state != SubscriptionState::Live
         && it.boundary.point().is_none()
         && it.failure().is_some_and(|(failure, _)| failure.is_range_read())
 }

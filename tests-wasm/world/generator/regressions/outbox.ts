@@ -56,4 +56,11 @@ export const OUTBOX_REGRESSIONS: Regression[] = [
       "pack b1 +200",
     ],
   },
+  {
+    title: "an append fails as unverified while the subscription that would confirm it retries its first read",
+    symptom: "calls/unexplained:send:outbox/unverified",
+    seed: 231511975,
+    setup: "fast tokens flaky cold wiki",
+    steps: ["sendMany b2 +639", "edit a2 +1294", "open b1 acme last +410", "sendMany b1 +2"],
+  },
 ];
