@@ -78,6 +78,8 @@ export interface Decision {
 }
 
 export class Tenant {
+  /** The provider that still has the tenant's data, after the servers have switched to a migration's empty target. */
+  sourceNode: string | undefined;
   exists = false;
   /** A server has been asked for it. */
   isRequested = false;

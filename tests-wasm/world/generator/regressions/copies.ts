@@ -224,4 +224,11 @@ export const COPIES_REGRESSIONS: Regression[] = [
       "readThrough +200",
     ],
   },
+  {
+    title: "the state is restored before a migration has moved a tenant that the backup lacks",
+    symptom: "owner-calls/never-succeeds:migrate:admin/state-stale",
+    seed: 152764441,
+    setup: "standard",
+    steps: ["open a2 globex last +1291", "migrate serversFirst +797", "restore state again 1 1 +628"],
+  },
 ];

@@ -118,7 +118,7 @@ async function recoverAll(
       await owner.set(tenant.node).get(tenant.name).catch(deleted);
     } else if (outcome ? outcome.error && !tenant.deletion : true) {
       const add = USERS.filter((user) => what !== "provider" && !tenant.removals.has(user) && !remove.includes(user));
-      await recover(stage, owner, tenant, { ...corrections, add });
+      await recover(stage, owner, tenant, { ...corrections, add, node: tenant.sourceNode ?? tenant.node });
     }
   }
 }
@@ -267,7 +267,10 @@ async function migrate(stage: Stage, order: string): Promise<void> {
   for (const tenant of unborn) tenant.node = url;
   // The manual creates the targets before the servers switch, so that a server without the state cannot.
   const reserve = async ({ admin, options }: Owner, tenant: Tenant): Promise<void> => {
-    if (!unborn.includes(tenant)) await admin.createStream(options(tenant, url));
+    if (!unborn.includes(tenant)) {
+      await admin.createStream(options(tenant, url));
+      tenant.sourceNode = old;
+    }
     tenant.node = url;
   };
   const move = async ({ admin, options }: Owner, tenant: Tenant): Promise<void> => {
@@ -287,12 +290,14 @@ async function migrate(stage: Stage, order: string): Promise<void> {
       redirected.add(source);
       model.unfinishedCopies.delete(source);
       tenant.node = url;
+      tenant.sourceNode = undefined;
     };
     noteCopy(stage, tenant, startMs, await admin.migrateStream({ from, to, redirect }));
   };
   await copying(stage, tenants, async () => {
     if (order === "serversFirst") await forTenants(stage, "migrate", reserve);
     await forTenants(stage, "migrate", move);
+    for (const tenant of tenants) tenant.sourceNode = undefined;
   });
   backUp(site, false);
 }
