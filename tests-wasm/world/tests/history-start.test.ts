@@ -115,3 +115,16 @@ test("messages become durable while their chat cannot read its last ones", async
   ranges.lie = null;
   await world.eventually(() => expect(shown).toEqual(["three"]));
 });
+
+test("messages become durable while their chat cannot read its first ones", async (world) => {
+  const team = await startTeam(world, { class: "fast" });
+  await say(team, "alice", "hello");
+  const ranges = watchRanges(world, team);
+  ranges.lie = LIES["status 503"];
+  const { chat, shown } = await readChat(await team.join("bob"));
+  await world.sleep(1_000);
+  for (const text of ["one", "two"]) await (await chat.append(text)).durable;
+  expect(shown).toEqual([]);
+  ranges.lie = null;
+  await world.eventually(() => expect(shown).toEqual(["hello", "one", "two"]));
+});
