@@ -9,13 +9,16 @@ afterEach(() => void vi.useRealTimers());
 function failWhileOpen() {
   const client = Object.assign(new EventTarget(), { status: { connection: "open" }, session: { nodes: [] } });
   const diagnosis = Diagnosis.of(client as never);
-  const failure = { code: "client/unexpected", remedy: "surface", meaning: "Out of memory" };
-  client.dispatchEvent(new CustomEvent("failure", { detail: { failure } }));
+  const fail = (code) => {
+    const failure = { code, remedy: "surface", meaning: code };
+    client.dispatchEvent(new CustomEvent("failure", { detail: { failure } }));
+  };
+  fail("client/unexpected");
   const disconnect = () => {
     client.status = { connection: "connecting" };
     client.dispatchEvent(new CustomEvent("status", { detail: client.status }));
   };
-  return { diagnosis, disconnect };
+  return { diagnosis, disconnect, fail };
 }
 
 test("a failure that ends the connection explains the whole outage", async () => {
@@ -31,4 +34,22 @@ test("a failure that the connection has outlived does not explain a later outage
   vi.advanceTimersByTime(60_000);
   disconnect();
   expect(await diagnosis.cause()).toBeNull();
+});
+
+test("a failure of the last connection gives way to a failed attempt while the device sleeps", async () => {
+  const { diagnosis, disconnect, fail } = failWhileOpen();
+  disconnect();
+  fail("transport/offline");
+  expect((await diagnosis.cause())?.code).toBe("client/unexpected");
+  vi.advanceTimersByTime(3_600_000);
+  expect((await diagnosis.cause())?.code).toBe("transport/offline");
+});
+
+test("the cause of a failed attempt lasts through a long backoff", async () => {
+  const { diagnosis, disconnect, fail } = failWhileOpen();
+  disconnect();
+  fail("provider/invalid-grant");
+  fail("transport/closed");
+  vi.advanceTimersByTime(30_000);
+  expect((await diagnosis.cause())?.code).toBe("provider/invalid-grant");
 });

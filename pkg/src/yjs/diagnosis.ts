@@ -18,6 +18,9 @@ export class Diagnosis {
   /** When a document of the client last made progress in each stage, by `performance.now()`. */
   readonly progressMs: Partial<Record<Stage, number>> = {};
   #failure: Dated<RemudaError> | null = null;
+  #wasOpenAtFailure = false;
+  /** The last vague failure that `#failure` has hidden. */
+  #hidden: RemudaError | null = null;
   #probe: Dated<Promise<RemudaError | null>> | null = null;
 
   static of(remuda: Remuda): Diagnosis {
@@ -39,10 +42,26 @@ export class Diagnosis {
       if (this.#failure && hasCode(this.#failure[0], ["client/access-*"])) this.#failure = null;
     });
     remuda.addEventListener("failure", ({ detail: { key, failure } }) => {
-      const known = fresh(this.#failure);
-      if (key || (known && !hasCode(known, VAGUE) && hasCode(failure, VAGUE))) return;
-      this.#failure = [RemudaError.fromFailure(failure), performance.now()];
+      if (!key) this.#noteFailure(RemudaError.fromFailure(failure));
     });
+  }
+
+  #noteFailure(error: RemudaError): void {
+    const known = fresh(this.#failure);
+    if (known && !hasCode(known, VAGUE) && hasCode(error, VAGUE)) {
+      this.#hidden = error;
+      return;
+    }
+    this.#failure = [error, performance.now()];
+    this.#wasOpenAtFailure = this.remuda.status.connection === "open";
+    this.#hidden = null;
+  }
+
+  /** A stale failure of the last connection gives way to a later one. A sleeping device makes no attempt that replaces it. */
+  #failureOfOutage(): RemudaError | null {
+    if (!this.#failure) return null;
+    const isOutdated = this.#wasOpenAtFailure && !fresh(this.#failure);
+    return isOutdated && this.#hidden ? this.#hidden : this.#failure[0];
   }
 
   noteProgress(stage: Stage): void {
@@ -52,7 +71,7 @@ export class Diagnosis {
   /** Null if nothing has failed. */
   async cause(): Promise<RemudaError | null> {
     if (this.remuda.status.connection === "open") return fresh(this.#failure);
-    const failure = this.#failure?.[0] ?? null;
+    const failure = this.#failureOfOutage();
     const { nodes, streamId } = this.remuda.session;
     if (!nodes[0] || (failure && !hasCode(failure, VAGUE))) return failure;
     if (!fresh(this.#probe)) this.#probe = [probe(nodes[0], streamId), performance.now()];

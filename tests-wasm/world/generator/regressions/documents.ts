@@ -201,4 +201,11 @@ export const DOCUMENTS_REGRESSIONS: Regression[] = [
       "pasteAndCrash b2 provider +3000",
     ],
   },
+  {
+    title: "a document blames an outage on an error from before the device slept",
+    symptom: "calls/unexplained:document:client/unexpected",
+    seed: 180202800,
+    setup: "fast",
+    steps: ["send b1 +507", "sendMany b2 +1505", "loseWorker b1 +678", "loseAnswer b2 always +3061", "skip grant +30"],
+  },
 ];
