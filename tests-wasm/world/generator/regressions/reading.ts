@@ -213,4 +213,23 @@ export const READING_REGRESSIONS: Regression[] = [
       "heads b2 +200",
     ],
   },
+  {
+    title: "a document that a malformed answer has halted throws that error days later",
+    symptom: "calls/unexplained:edit:decode/proof-shape",
+    seed: 26880913,
+    setup: "fast encrypted old",
+    steps: [
+      "upload b1 large +983",
+      "send b2 +51",
+      "edit a1 +2",
+      "edit b2 +76",
+      "edit a2 +1967",
+      "visitOffline a crash loaded retract +8243",
+      "visitOffline b freeze loaded retract +68",
+      "rearrange b session entries always 1 +4",
+      "wait +20",
+      "skip retention +2700",
+      "pasteAndCrash b1 tab +3",
+    ],
+  },
 ];
