@@ -45,8 +45,12 @@ export async function withSignOutLock(
   const { locks } = navigator;
   const permit = permitPrefix(session) + crypto.randomUUID();
   const channel = new BroadcastChannel(permit);
-  channel.onmessage = ({ data }): void => {
-    if (data === "question") channel.postMessage("answer");
+  let isRunning = true;
+  channel.onmessage = async ({ data }): Promise<void> => {
+    if (data !== "question") return;
+    // Chromium delivers messages to a frozen page, but no answers about locks.
+    await Promise.allSettled([locks.query()]);
+    if (isRunning) channel.postMessage("answer");
   };
   // A tab that wakes may run its timers before it hears of the theft.
   const requirePermit = async (): Promise<void> => {
@@ -66,6 +70,7 @@ export async function withSignOutLock(
   } catch (thrown) {
     throw (thrown as Error | null)?.name === "AbortError" ? interrupted() : thrown;
   } finally {
+    isRunning = false;
     channel.close();
   }
 }

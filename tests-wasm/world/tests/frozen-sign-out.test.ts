@@ -153,3 +153,18 @@ test("a tab that wakes after a sign-out keeps the unsent work of the next sessio
   await (await user.open()).page.whenDurable();
   expect(await user.read()).toEqual(["Online. Later."]);
 });
+
+test("a page outlasts a frozen sign-out that still hears its channels, as in Chromium", async (world) => {
+  const user = await BrowserUser.start(world);
+  const { tab, signingOut } = await startSignOut(world, user);
+  const { locks } = tab.realm.scope.navigator;
+  const { query } = locks;
+  let wake: () => void;
+  const woken = new Promise((resolve) => (wake = resolve));
+  locks.query = () => woken.then(query);
+  const later = await user.open();
+  wake();
+  expect(await signingOut).toBe("client/owner-replaced");
+  await later.page.type(" Later.").whenDurable();
+  expect(await user.read()).toEqual(["Online. Later."]);
+});
