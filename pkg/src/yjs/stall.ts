@@ -28,6 +28,8 @@ export class Stall {
   #ticks = 0;
   /** How long the connection has been open during this wait. */
   #openTicks = 0;
+  /** How long nothing has explained this wait. */
+  #unexplainedTicks = 0;
   /** Whether this wait has ended the backoff of the connection. */
   #hasRetried = false;
 
@@ -44,7 +46,7 @@ export class Stall {
     const remuda = this.client();
     if (remuda && this.#wait) Diagnosis.of(remuda).noteProgress(this.#wait[0]);
     this.#wait = wait;
-    this.#ticks = this.#openTicks = 0;
+    this.#ticks = this.#openTicks = this.#unexplainedTicks = 0;
     this.#hasRetried = false;
     this.error = null;
     if (wait) this.#tick.postpone(TICK_MS);
@@ -65,6 +67,7 @@ export class Stall {
     if (this.#ticks < (isOffline ? OFFLINE_TICKS : SILENT_TICKS)) return;
     const awaited = isOffline ? "a connection to the provider" : AWAITED[wait[0]];
     const cause = await diagnosis?.cause();
+    this.#unexplainedTicks = cause ? 0 : this.#unexplainedTicks + 1;
     // A tab that opened during a backoff has seen no failure. A new attempt either connects or names the cause.
     const isInBackoff = isOffline && remuda?.status.connection === "waiting";
     if (!cause && isInBackoff && !this.#hasRetried && wait === this.#wait) {
@@ -73,8 +76,9 @@ export class Stall {
       remuda.port.online(false);
       return;
     }
-    // The error of an outage stays until the new connection has had its time.
-    if (!cause && this.error && isOpen && this.#openTicks < SILENT_TICKS) return;
+    // The error of an outage stays until the new connection has had its time, to open and then to deliver.
+    const recoveryTicks = isOpen ? this.#openTicks : this.#unexplainedTicks;
+    if (!cause && this.error && recoveryTicks < SILENT_TICKS) return;
     const error = cause ?? noProgressError(awaited);
     if (wait !== this.#wait || error.message === this.error?.message) return;
     this.error = error;

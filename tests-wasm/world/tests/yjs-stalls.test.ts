@@ -55,3 +55,18 @@ for (const outageMs of [17_000, 60_000]) {
     expect([reported, world.now - start < 8_000]).toEqual([[], true]);
   });
 }
+
+test("a document keeps the error of its endpoint's outage until a slow connection opens", async (world) => {
+  const user = await BrowserUser.start(world);
+  user.team.portal = 503;
+  user.device.link.cut(user.team.provider.url);
+  const { page } = await user.open();
+  const reported = [];
+  page.on("connection-error", ({ code }) => reported.push(code));
+  await world.sleep(45_000);
+  user.device.link.latencyMs = [400, 400];
+  user.team.portal = 0;
+  user.device.link.restore();
+  await page.whenSynced;
+  expect([...new Set(reported)]).toEqual(["client/access-unreachable"]);
+});
