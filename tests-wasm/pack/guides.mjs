@@ -188,6 +188,16 @@ const PAGE_GUIDES = {
       assert.notEqual((await nextRequest).postDataJSON().memberKey, JSON.parse(accessBody).memberKey);
       await page.getByText(/ada: Hello \(confirmed\)\s+ben: Hello \(confirmed\)/).waitFor();
       assert.equal((await ask()).status, 401);
+
+      // Ben's session expires, and Cy signs in beside his open tab.
+      await page.context().clearCookies();
+      await tab.getByLabel("Name").fill("cy");
+      await tab.getByRole("button", { name: "Sign in" }).click();
+      await tab.getByText("ben: Hello (confirmed)").waitFor();
+      await Promise.all([page.waitForEvent("load"), press("Sign out")]);
+      await page.getByText("ben: Hello (confirmed)").waitFor();
+      await Promise.all([page.waitForEvent("load"), press("Sign out")]);
+      await tab.getByLabel("Name").waitFor();
     },
   },
 };
