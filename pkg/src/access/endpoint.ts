@@ -22,11 +22,22 @@ const REQUIRED = {
   grant: HEX,
 };
 
-/** The `cause` of `client/access-denied`. The endpoint names a signed-in user who is no member. */
+/** The `cause` of an HTTP refusal. The endpoint names a signed-in user who is no member, or whom it has failed to serve. */
 export type Refusal = Response & { user?: string };
 
 function withUser(response: Response, user: unknown): Refusal {
   return typeof user === "string" ? Object.assign(response, { user }) : response;
+}
+
+/** The signed-in user whom a refusal names. */
+export function refusedUser(error: RemudaError | undefined): string | undefined {
+  return (error?.cause as Refusal | undefined)?.user;
+}
+
+/** Whether the endpoint has failed to serve another user than the one of `answer`. */
+export function hasFailedOther(error: RemudaError, answer: AccessAnswer | null): boolean {
+  const [named, known] = [refusedUser(error), answer?.user];
+  return error.code === "client/access-unreachable" && named !== undefined && known !== undefined && named !== known;
 }
 
 /** The pause that a refusal asks for, or zero. */
@@ -65,7 +76,7 @@ export async function requestAccess(
   if (status === 410 && body?.code === "stream-deleted")
     throw RemudaError.client("client/stream-deleted", placeOf(url), response);
   if (status >= 500 || [403, 408, 429].includes(status))
-    throw RemudaError.client("client/access-unreachable", details, response);
+    throw RemudaError.client("client/access-unreachable", details, withUser(response, body?.user));
   const wrong = Object.entries(REQUIRED).find(([name, pattern]) => !pattern.test(String(body?.[name] ?? "")))?.[0];
   const dataKeys = body?.dataKeys ?? [];
   const hasValidKeys =

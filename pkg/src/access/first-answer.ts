@@ -5,7 +5,7 @@ import { RemudaError } from "../common/error.js";
 import { endsWithin } from "../common/scheduling.js";
 import type { AccessCache } from "./cache.js";
 import { credentialOf, hasToken } from "./credential.js";
-import { requestAccess, retryAfterMs, TIMEOUT_MS } from "./endpoint.js";
+import { hasFailedOther, requestAccess, retryAfterMs, TIMEOUT_MS } from "./endpoint.js";
 import { HIDDEN_TARGET } from "./post.js";
 import { requireNoRollback } from "./renewal.js";
 import { type Plan, planStart, type Reply, type StoredAccess, usesCookie } from "./start-plan.js";
@@ -74,7 +74,7 @@ export async function firstAnswer(
     if (usesCache(plan)) return { answer: cached, plan };
   }
   return asked.catch(async (error: RemudaError) => {
-    const stored = await describe(cached, token, options);
+    const stored = hasFailedOther(error, cached) ? null : await describe(cached, token, options);
     // The caller gets the refusal even if it cannot be stored.
     if (stored && stored.owner !== "foreign") await Promise.allSettled([cache?.noteRefusal(error)]);
     const plan = planStart(replyOf(error), stored, unconfirmed);

@@ -7,7 +7,7 @@ import { hold, lockName, untilAborted, userLocks } from "../runtime/locks.js";
 import { outlastSignOuts } from "../runtime/sign-out-lock.js";
 import { setLastUser } from "./cache.js";
 import { credentialOf } from "./credential.js";
-import type { Refusal } from "./endpoint.js";
+import { type Refusal, refusedUser } from "./endpoint.js";
 import { storeOf, userOf } from "./opener.js";
 import { hasClient, pageUser, setPageUser } from "./page-user.js";
 import type { LastVisit } from "./start.js";
@@ -141,7 +141,7 @@ export class StartGuard {
     const refusal = isDenied ? (error.cause as Refusal | undefined) : undefined;
     const subject = await this.#subject;
     const hasLastToken = subject && subject === last.answer?.credential?.[1];
-    const named = refusal?.user ?? (hasLastToken ? last.user : undefined);
+    const named = refusedUser(error) ?? (hasLastToken ? last.user : undefined);
     const isForbidden = refusal?.status === 403;
     const [, earlier = null] = pageUser(this.database) ?? [];
     if (named) this.setPageUser(named);
@@ -149,7 +149,7 @@ export class StartGuard {
     else if (isForbidden || subject) this.setPageUser(earlier, true);
     else if (isDenied && !earlier) this.setPageUser(null);
     // The caller gets the refusal even if this cannot be stored.
-    if (isForbidden && named !== last.user)
+    if ((isForbidden || named) && named !== last.user)
       await Promise.allSettled([setLastUser(storeOf(this.options, this.keyName), last.user, true)]);
   }
 }

@@ -8,7 +8,7 @@ import { RemudaError } from "../common/error.js";
 import { hexToBytes } from "../common/hex.js";
 import { isDurable } from "../keys/user-store.js";
 import { AccessCache, setLastUser } from "./cache.js";
-import { requestAccess, TIMEOUT_MS } from "./endpoint.js";
+import { hasFailedOther, requestAccess, TIMEOUT_MS } from "./endpoint.js";
 import type { FirstAnswer } from "./first-answer.js";
 import { isSetAside, type ListedPage } from "./held-pages.js";
 import { loadFollow } from "./load-follow.js";
@@ -105,8 +105,9 @@ export class Start {
     const body = { ...keys.publicKeys, renews: renewalTagOf(answer.grant), ...more };
     const fresh = await requestAccess(url, body, options, timeoutMs, this.#renewal.answer).catch(async (error) => {
       await this.#cache?.noteRefusal(error).catch(this.#report);
-      if (isUnconfirmed) await guard?.refused(error, last, true);
-      throw error;
+      if (!isUnconfirmed) throw error;
+      await guard?.refused(error, last, true);
+      throw hasFailedOther(error, answer) ? RemudaError.client("client/user-changed") : error;
     });
     if (isUnconfirmed && fresh.user !== answer.user) guard?.setPageUser(userOf(options, fresh));
     return fresh;

@@ -1,6 +1,5 @@
 /** The server side of `connect(url)`. */
 
-import type { AccessAnswer } from "../../access/types.js";
 import { invalid } from "../../common/arguments.js";
 import { RemudaError } from "../../common/error.js";
 import { jsonObject, readBounded } from "../../common/http.js";
@@ -52,25 +51,30 @@ export type EndpointOptions = Pick<AccessHandlerOptions, "origins" | "onError">;
 
 export type Reply = [status: number, body: object];
 
+/** What is known of the visitor. A failure's answer repeats it, because the page must know whose data to show and to delete. */
+interface Visitor {
+  user?: string | undefined;
+}
+
 /** A `Request` to `Response` function for Hono, Next.js, SvelteKit and similar servers. */
 export function accessHandler(options: AccessHandlerOptions): (request: Request) => Promise<Response> {
   if (typeof options.authorize !== "function") throw invalid("authorize", "a function", options.authorize);
   const served: Served = new Map();
-  return jsonEndpoint(options, "connect", (request) => reply(options, request, served));
+  return jsonEndpoint(options, "connect", (request, visitor) => reply(options, request, served, visitor));
 }
 
 /** Handles CORS, the method, the type of the body and failures. `caller` is the page's function. */
 export function jsonEndpoint(
   { origins = [], onError = console.error }: EndpointOptions,
   caller: string,
-  answer: (request: Request) => Promise<Reply>,
+  answer: (request: Request, visitor: Visitor) => Promise<Reply>,
 ): (request: Request) => Promise<Response> {
-  const checked = async (request: Request): Promise<Reply> => {
+  const checked = async (request: Request, visitor: Visitor): Promise<Reply> => {
     if (request.method !== "POST") return refusal(405, "method", `Pass this URL to ${caller}(), which uses POST.`);
     // A form on another site cannot send this type, so it cannot add a device under the user's cookie.
     if (!request.headers.get("content-type")?.startsWith("application/json"))
       return refusal(415, "content-type", "Send application/json.");
-    return answer(request);
+    return answer(request, visitor);
   };
   const isAllowed = originMatcher(origins);
   return async (request) => {
@@ -85,25 +89,36 @@ export function jsonEndpoint(
       }),
     };
     if (request.method === "OPTIONS") return new Response(null, { status: 204, headers });
-    const [status, body] = await checked(request).catch((thrown: unknown): Reply => {
+    const visitor: Visitor = {};
+    const [status, body] = await checked(request, visitor).catch((thrown: unknown): Reply => {
       if (request.signal.aborted) return refusal(408, "aborted", "The request was aborted.");
-      const error = RemudaError.from(thrown);
-      const { code, remedy } = error;
-      if (isDeletion(error)) return refusal(410, "stream-deleted", "The stream was deleted.");
-      if (NON_MEMBERS[code]) return [403, NON_MEMBERS[code]];
-      if (code === "admin/migrating") return refusal(503, "migrating", "The stream is moving. Try again shortly.");
-      onError(thrown);
-      return refusal(remedy === "retry" ? 503 : 500, "failed", `The access endpoint failed with ${code}. See its log.`);
+      const [failed, reason] = failureReply(thrown, onError);
+      return [failed, { ...reason, ...visitor }];
     });
     return Response.json(body, { status, headers });
   };
+}
+
+function failureReply(thrown: unknown, onError: (error: unknown) => void): Reply {
+  const error = RemudaError.from(thrown);
+  const { code, remedy } = error;
+  if (isDeletion(error)) return refusal(410, "stream-deleted", "The stream was deleted.");
+  if (NON_MEMBERS[code]) return [403, NON_MEMBERS[code]];
+  if (code === "admin/migrating") return refusal(503, "migrating", "The stream is moving. Try again shortly.");
+  onError(thrown);
+  return refusal(remedy === "retry" ? 503 : 500, "failed", `The access endpoint failed with ${code}. See its log.`);
 }
 
 export function refusal(status: number, code: string, message: string): Reply {
   return [status, { code, message }];
 }
 
-async function reply(options: AccessHandlerOptions, request: Request, served: Served): Promise<Reply> {
+async function reply(
+  options: AccessHandlerOptions,
+  request: Request,
+  served: Served,
+  visitor: Visitor,
+): Promise<Reply> {
   const bytes = await readBounded(request, MAX_BODY_BYTES);
   if (!bytes) return refusal(413, "too-large", `The body exceeds ${MAX_BODY_BYTES} bytes.`);
   // `authorize` may decide just before a revocation. A grant that is signed after it would keep the revoked rights.
@@ -124,7 +139,7 @@ async function reply(options: AccessHandlerOptions, request: Request, served: Se
     };
     const run = (): Promise<Reply> => {
       startMs = Date.now();
-      return ownRevocations.run(own, () => admit(options, request, jsonObject(bytes), served, checkAge));
+      return ownRevocations.run(own, () => admit(options, request, jsonObject(bytes), served, visitor, checkAge));
     };
     try {
       return await (hasRevoked ? oneAtATime(run) : run());
@@ -145,8 +160,11 @@ async function admit(
   request: Request,
   body: ReturnType<typeof jsonObject>,
   served: Served,
+  visitor: Visitor,
   checkAge: (revokedAtMs: number, decidedAtMs: number) => void,
 ): Promise<Reply> {
+  // An earlier run for this request may have named somebody.
+  visitor.user = undefined;
   const admission = await authorize(request);
   const decidedAtMs = Date.now();
   if (admission === "forbidden") return refusal(403, "forbidden", "You have no access to this stream.");
@@ -157,6 +175,7 @@ async function admit(
     if (latest?.streamId === streamId) await requireNotRemoved(latest, tag);
     return refusal(401, "unauthorized", "The token or cookie is missing or was not accepted.");
   }
+  visitor.user = admission.user;
   request.signal.throwIfAborted();
   const admin = await (typeof stream === "function" ? stream(request, admission) : stream);
   if (served.size >= MAX_SERVED) served.clear();
@@ -182,15 +201,7 @@ async function admit(
     signal: request.signal,
     checkAge: (revokedAtMs) => checkAge(revokedAtMs, decidedAtMs),
   };
-  let answer: AccessAnswer;
-  try {
-    answer = await admin.access(asked);
-  } catch (thrown) {
-    const reason = NON_MEMBERS[RemudaError.from(thrown).code];
-    // The page's `signOut()` must know whose data to delete.
-    if (reason) return [403, { ...reason, user: admission.user }];
-    throw thrown;
-  }
+  const answer = await admin.access(asked);
   served.set(answer.streamId, new WeakRef(admin));
   // A page reaches a `node` of its own origin whatever its `connect-src` is, which need not hold for the provider's `--url`.
   const { node } = admin.owner.chain;
