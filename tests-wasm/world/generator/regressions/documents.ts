@@ -208,4 +208,11 @@ export const DOCUMENTS_REGRESSIONS: Regression[] = [
     setup: "fast",
     steps: ["send b1 +507", "sendMany b2 +1505", "loseWorker b1 +678", "loseAnswer b2 always +3061", "skip grant +30"],
   },
+  {
+    title: "a crashed author's last record becomes durable during a keeper's first round",
+    symptom: "results/keepDocuments",
+    seed: 35643144,
+    setup: "fast cold",
+    steps: ["expire a1 redirect 300 +1765", "calm +0", "keep +200"],
+  },
 ];

@@ -104,6 +104,8 @@ async function keep({ stage, owner, stream, check, guest }: Probe): Promise<void
   page.doc.getText().insert(0, "left behind");
   await page.whenDurable();
   tab.crash();
+  // The page may have sent a record as it crashed. A keeper's first round covers only what is durable by then.
+  await stage.world.sleep(1_000);
   const server = await stream.connect();
   const { document } = await yjs.lanesOf(server, name);
   const isArchived = async (): Promise<boolean> => (await yjs.documentHeads(server, [document]))[0].isArchived;
