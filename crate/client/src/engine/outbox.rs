@@ -23,6 +23,7 @@ use crate::event::Event;
 use crate::failure::Failure;
 use crate::key_book::KeyBook;
 use crate::outbox::{Reading, Reconciliation, Rules, Sharing, StalePolicy, Writer};
+use crate::start::Start;
 use crate::subscription::{Subscription, SubscriptionSpec, SubscriptionState};
 use crate::watermarks::Watermarks;
 use crate::work::Waiting;
@@ -445,10 +446,20 @@ fn reconciliation(
     // What has come and is not judged yet may be it.
     let live_since_ms = live.map(|it| it.live_since_ms).min().filter(|_| is_idle);
     let following = subscriptions.values().filter(|it| it.state != SubscriptionState::Failed && follows(it, lane_id));
-    let verified_to = following.clone().filter_map(|it| it.boundary.checkpoint().and(it.boundary.point())).min();
+    let verified_to = following.clone().filter_map(verifies_from).min();
     let seen_until_ms = following.map(|it| it.seen.until_ms()).max().unwrap_or(0);
     let batch_ms = u64::from(stream.config.fast_batch_max_ms);
     Some(Reconciliation { batch_ms, live_since_ms, seen_until_ms, verified_to })
+}
+
+/// The point from which a subscription has yet to verify every record, if that is known.
+fn verifies_from(subscription: &Subscription) -> Option<StreamPoint> {
+    let Subscription { boundary, start, state, .. } = subscription;
+    if boundary.checkpoint().is_some() {
+        return boundary.point();
+    }
+    let awaits_first = *start == Start::First && *state != SubscriptionState::Live;
+    awaits_first.then_some(StreamPoint { broker_epoch: 0, next_sequence: 0 })
 }
 
 /// Whether a subscription verifies every record of a lane of a fast stream.

@@ -176,7 +176,7 @@ pub(crate) struct Reconciliation {
     pub(crate) live_since_ms: Option<u64>,
     /// Up to when nothing that was taken can have escaped one of them.
     pub(crate) seen_until_ms: u64,
-    /// Up to where the first of those subscriptions has verified; `None` before the first checkpoint of any.
+    /// Up to where the first of those subscriptions has verified; `None` if none of them knows where it starts.
     pub(crate) verified_to: Option<StreamPoint>,
 }
 

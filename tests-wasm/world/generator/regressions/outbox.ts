@@ -63,4 +63,11 @@ export const OUTBOX_REGRESSIONS: Regression[] = [
     setup: "fast tokens flaky cold wiki",
     steps: ["sendMany b2 +639", "edit a2 +1294", "open b1 acme last +410", "sendMany b1 +2"],
   },
+  {
+    title: "an append whose answer was lost fails as unverified before the subscription from the start has read it",
+    symptom: "calls/unexplained:send:outbox/unverified",
+    seed: 35642733,
+    setup: "fast assigned flaky cold wiki",
+    steps: ["loseAnswer a1 3000 +8503", "wait +4", "type a1 1 +199", "loseAnswer b2 3000 +7966"],
+  },
 ];
