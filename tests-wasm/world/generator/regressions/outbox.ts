@@ -70,4 +70,19 @@ export const OUTBOX_REGRESSIONS: Regression[] = [
     setup: "fast assigned flaky cold wiki",
     steps: ["loseAnswer a1 3000 +8503", "wait +4", "type a1 1 +199", "loseAnswer b2 3000 +7966"],
   },
+  {
+    title: "an append stays queued on a client that a forked provider has halted",
+    symptom: "outbox/failed-append-gone",
+    seed: 35642290,
+    setup: "fast flaky",
+    steps: [
+      "pageBack a2 +21",
+      "fork copy +1452",
+      "split a session 3000 +69",
+      "falsify a session field 3000 2 +1565",
+      "loseAnswer a2 12000 +483",
+      "calm +0",
+      "pageBack a1 +200",
+    ],
+  },
 ];

@@ -17,7 +17,7 @@ const BURST_STEP_MS = 2_000;
 const PAGE_MESSAGES = 8;
 /** After these codes the append stays in the outbox, for the next client. */
 const STAYS_QUEUED =
-  /^client\/(?!outcome-forgotten|clock-window)|^store\/|^provider\/((stream|authorization|encryption)-|invalid-grant)/;
+  /^client\/(?!outcome-forgotten|clock-window)|^store\/|^provider\/((stream|authorization|encryption)-|invalid-grant|not-checkpoint-boundary)/;
 
 /** Follows an append from the outbox to the provider's log. */
 export async function track(stage: Stage, item: Item, appending: Promise<AppendTicket>): Promise<void> {
