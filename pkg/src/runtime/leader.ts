@@ -240,7 +240,9 @@ export class Election {
       this.#taken(call.id);
       this.#calls.reject(WorkerError.client("client/owner-unreachable"), (other) => other === call);
     };
-    this.#untaken.set(call.id, setTimeout(giveUp, TAKE_MS));
+    // A tab that wakes may run its timers before it hears that the call was taken, so the last second has its own timer.
+    const waitOnceMore = (): unknown => this.#untaken.set(call.id, setTimeout(giveUp, HEARTBEAT_MS));
+    this.#untaken.set(call.id, setTimeout(waitOnceMore, TAKE_MS - HEARTBEAT_MS));
     if (this.#held) this.#held.add(call);
     else if (this.#leader) this.#post(call, this.#leader);
   }

@@ -215,4 +215,17 @@ export const DOCUMENTS_REGRESSIONS: Regression[] = [
     setup: "fast cold",
     steps: ["expire a1 redirect 300 +1765", "calm +0", "keep +200"],
   },
+  {
+    title: "a device falls asleep while a tab's call is on its way to the leader",
+    symptom: "calls/unexplained:document:client/owner-unreachable",
+    seed: 35642733,
+    setup: "fast",
+    steps: [
+      "expire b2 401 3000 +2471",
+      "loseAnswer b2 3000 +2873",
+      "type b2 1 +730",
+      "sendMany b1 +950",
+      "skip hours +466",
+    ],
+  },
 ];
