@@ -1,10 +1,23 @@
 /** A first visit to a team wiki: what it downloads, and in which order. `yjs-many.test.ts` of the world counts the pages' bytes. */
+import type { Page, Response } from "@playwright/test";
 import { FULL } from "../../support/machine.mjs";
 import { look } from "../support/look.js";
 import { expect } from "../support/test.js";
 import { test } from "../support/wiki-team.js";
 
 test.skip(!FULL, "runs with --full");
+
+/** Makes the page record when its editor first shows the text. The test itself can notice that much later. */
+async function markWhenShown(page: Page, text: string): Promise<void> {
+  await page.addInitScript((wanted) => {
+    const observer = new MutationObserver(() => {
+      if (!document.querySelector("[data-testid=editor]")?.textContent.includes(wanted)) return;
+      observer.disconnect();
+      document.body.dataset.shownAt = String(Date.now());
+    });
+    observer.observe(document, { subtree: true, childList: true, characterData: true });
+  }, text);
+}
 
 test("the open page shows first and the others follow with progress, after at most 1.5 MB of files", async ({
   team,
@@ -21,10 +34,9 @@ test("the open page shows first and the others follow with progress, after at mo
   const otherLanes = await Promise.all(items.slice(1).map((item) => item.getAttribute("data-lane")));
 
   const context = await browser.newContext();
-  const files = new Map<string, number>();
+  const responses: Response[] = [];
   context.on("response", (response) => {
-    if (response.url().startsWith(team.url))
-      files.set(response.url(), Number(response.headers()["content-length"] ?? 0));
+    if (response.url().startsWith(team.url)) responses.push(response);
   });
   let release: () => void;
   const released = new Promise<void>((resolve) => (release = resolve));
@@ -34,11 +46,12 @@ test("the open page shows first and the others follow with progress, after at mo
     await route.continue();
   });
   const page = await context.newPage();
+  await markWhenShown(page, "Text 10.");
   await page.goto(await ada.invite());
   await page.getByTestId("my-name").fill("Ben");
   await page.keyboard.press("Enter");
   await expect(page.getByTestId("editor")).toContainText("Text 10.");
-  const sizes = [...files];
+  const shownAt = Number(await page.locator("body").getAttribute("data-shown-at"));
   await expect(page.getByTestId("loading")).toHaveText(/^\s*Loading pages: 1 of 12\s*$/);
   await page.getByTestId("open-side").dispatchEvent("click");
   await look(page, "loading");
@@ -52,6 +65,9 @@ test("the open page shows first and the others follow with progress, after at mo
   }).toPass();
   await context.close();
 
+  // The service worker downloads the files for offline use as soon as the page has shown.
+  const early = responses.filter((response) => response.request().timing().startTime <= shownAt);
+  const sizes = [...new Map(early.map((it) => [it.url(), Number(it.headers()["content-length"] ?? 0)]))];
   const [, wasm] = sizes.find(([url]) => url.includes("remuda_client_bg"));
   const total = sizes.reduce((sum, [, bytes]) => sum + bytes, 0);
   console.info(`Before the first page: ${total} bytes, of which ${wasm} are the client's module`);
