@@ -5,6 +5,7 @@ import { freePort } from "../support/ports.js";
 import { PRODUCTION } from "../support/programs.js";
 import { ROOT } from "../support/root.js";
 import { expect } from "../support/test.js";
+import { markTextShown } from "../support/text-shown.js";
 import type { Member } from "../support/wiki.js";
 import { addPageIn, call, createSpace } from "../support/wiki-spaces.js";
 import { test } from "../support/wiki-team.js";
@@ -52,13 +53,7 @@ test("wiki spaces", async ({ programs, visit }) => {
     await member.choose(member.part("first-import"), files);
     await expect(member.part("note")).toContainText("Imported", WAIT);
     await expect(member.part("badge-text")).toHaveText("Saved", WAIT);
-    await member.page.addInitScript(() =>
-      new MutationObserver((_, observer) => {
-        if (!document.querySelector("[data-testid=editor]")?.textContent) return;
-        performance.mark("text-shown");
-        observer.disconnect();
-      }).observe(document, { childList: true, subtree: true }),
-    );
+    await markTextShown(member.page, "Some text.");
     return member;
   };
   const plain = await startWiki("plain");

@@ -1,23 +1,12 @@
 /** A first visit to a team wiki: what it downloads, and in which order. `yjs-many.test.ts` of the world counts the pages' bytes. */
-import type { Page, Response } from "@playwright/test";
+import type { Response } from "@playwright/test";
 import { FULL } from "../../support/machine.mjs";
 import { look } from "../support/look.js";
 import { expect } from "../support/test.js";
+import { markTextShown } from "../support/text-shown.js";
 import { test } from "../support/wiki-team.js";
 
 test.skip(!FULL, "runs with --full");
-
-/** Makes the page record when its editor first shows the text. The test itself can notice that much later. */
-async function markWhenShown(page: Page, text: string): Promise<void> {
-  await page.addInitScript((wanted) => {
-    const observer = new MutationObserver(() => {
-      if (!document.querySelector("[data-testid=editor]")?.textContent.includes(wanted)) return;
-      observer.disconnect();
-      document.body.dataset.shownAt = String(Date.now());
-    });
-    observer.observe(document, { subtree: true, childList: true, characterData: true });
-  }, text);
-}
 
 test("the open page shows first and the others follow with progress, after at most 1.5 MB of files", async ({
   team,
@@ -46,12 +35,14 @@ test("the open page shows first and the others follow with progress, after at mo
     await route.continue();
   });
   const page = await context.newPage();
-  await markWhenShown(page, "Text 10.");
+  await markTextShown(page, "Text 10.");
   await page.goto(await ada.invite());
   await page.getByTestId("my-name").fill("Ben");
   await page.keyboard.press("Enter");
   await expect(page.getByTestId("editor")).toContainText("Text 10.");
-  const shownAt = Number(await page.locator("body").getAttribute("data-shown-at"));
+  const shownAt = await page.evaluate(
+    () => performance.timeOrigin + performance.getEntriesByName("text-shown")[0].startTime,
+  );
   await expect(page.getByTestId("loading")).toHaveText(/^\s*Loading pages: 1 of 12\s*$/);
   await page.getByTestId("open-side").dispatchEvent("click");
   await look(page, "loading");
