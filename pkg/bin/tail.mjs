@@ -7,7 +7,6 @@ import { openStream } from "../dist/monitor/access.js";
 import { connect } from "../dist/node.js";
 import { withVerifier } from "../dist/verify/load-node.js";
 import { positive } from "./audit-input.mjs";
-import { demoAccess } from "./demo-access.mjs";
 import { ACCESS_OPTIONS, ACCESS_USAGE, streamAccess } from "./stream-access.mjs";
 
 export const USAGE = `remuda tail [URL] [--unverified] [--count N] [--json]
@@ -29,12 +28,7 @@ export async function run(args) {
   let left = positive("count", values.count) ?? Infinity;
   const access = await streamAccess(values);
   const { signal } = access;
-  const open = (credentials) => withVerifier((verifier) => openStream(connect, verifier, url, { ...access, ...credentials }));
-  const { remuda, spec } = await open({}).catch(async (error) => {
-    const credentials = error.code === "client/access-invalid" && (await demoAccess(url, signal));
-    if (!credentials) throw error;
-    return open(credentials);
-  });
+  const { remuda, spec } = await withVerifier((verifier) => openStream(connect, verifier, url, access));
   logOutages(remuda, values.endpoint ?? url);
   try {
     // A standard record arrives with its receipt, so there is nothing to print earlier.

@@ -69,7 +69,7 @@ const subjectOf = ({ payload, place, isSnapshot }) => ({
   messageId: isSnapshot ? NO_MESSAGE_ID : messageId,
 });
 const signerOf = async ({ remuda, verifier }) =>
-  new Signer(remuda, verifier.source, {
+  new Signer(remuda, {
     key: await signingKey(file.signerSeed),
     certificateId: async () => file.certificates[0].id,
     stamp: async () => null,
@@ -86,7 +86,8 @@ test("the owner's certificates and a member's payloads have the bytes of the vec
     expect(await certificateId(streamId, certificate)).toBe(certificate.id);
     expect(bytesToHex(await sign(key, certificateMessage(streamId, certificate)))).toBe(certificate.signature);
   }
-  const record = { lane, messageId, payload: new TextEncoder().encode("hello") };
+  // The vector has no date.
+  const record = { lane, messageId, payload: new TextEncoder().encode("hello"), signedAtMs: null };
   const signed = (await signerOf(reader())).record(record, async ({ payload }) => bytesToHex(payload));
   record.payload.fill(0);
   expect(await signed).toBe(file.vectors[0].payload);

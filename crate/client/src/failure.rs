@@ -188,7 +188,7 @@ impl Failure {
     pub fn behind_restarts(refused: Self) -> Self {
         Self {
             rule: "CIP-39 §12.2.2".into(),
-            meaning: "The provider restarted twice or more since this position, and serves no range reads for it. Upgrade the provider to read the retained records, or accept the gap.".into(),
+            meaning: "The provider restarted twice or more since this position, and serves no range reads for it. Only a provider with range reads can return the retained records. Otherwise accept the gap.".into(),
             ..refused
         }
     }

@@ -23,7 +23,7 @@ pub const MAX_PAGE_BYTES: u32 = 4 << 20;
 pub const MAX_ENCODED_PAGE_BYTES: usize = 16 << 20;
 /// The most records that [`RangeStart::Last`] may ask for.
 pub const MAX_LAST_RECORDS: u32 = 10_000;
-/// The query string of a reader that accepts [`RangeEntry::Skip`]. A provider that predates it ignores it.
+/// The query string of a reader that accepts [`RangeEntry::Skip`]. A provider without this extension ignores it.
 pub const SKIP_QUERY: &str = "skip";
 /// The query string of a reader that asks for [`RangeEntry::Predecessor`].
 pub const PREDECESSORS_QUERY: &str = "predecessors";

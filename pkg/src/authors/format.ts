@@ -32,7 +32,7 @@ const DATE_DIGITS = " \t\n\r";
 const DATE_END = "\r\t\r \r\r\t\n";
 const DATE = new RegExp(`^[${DATE_DIGITS}]{24}${DATE_END}$`);
 const DATE_BYTES = 32;
-/** WebKitGTK crashes when it signs 64 KiB. Smaller content is signed directly, so that readers of release 0.3.0 can check it. */
+/** WebKitGTK crashes when it signs 64 KiB. Larger content is therefore signed by its digest. */
 const MAX_DIRECTLY_SIGNED_BYTES = 60 << 10;
 
 const utf8 = (text: string): Uint8Array => new TextEncoder().encode(text);

@@ -47,7 +47,7 @@ export class AuthorLayer implements Layer {
     this.#link = port.use(this);
     this.#call = this.#link.call as Supervisor<StreamMethods>["send"];
     remuda.session.extend({ authors: this });
-    this.#signer = new Signer(remuda, source, identity);
+    this.#signer = new Signer(remuda, identity);
     this.verifier = new Verifier(remuda, source);
     this.#recall = new Recall(remuda, this.#link, this.verifier);
     this.#documents = new DocumentChecks(remuda, source, this.verifier);

@@ -6,7 +6,6 @@ import { concatenate } from "../common/concatenate.js";
 import { bytesToHex, hexToBytes } from "../common/hex.js";
 import { authorTimeMs, datedId, isDatedId } from "../common/message-id.js";
 import { pack } from "../documents/content.js";
-import type { CertificateSource } from "./directory.js";
 import {
   endsWithDate,
   NO_MESSAGE_ID,
@@ -39,7 +38,6 @@ export class Signer {
 
   constructor(
     private readonly remuda: Remuda,
-    private readonly source: Pick<CertificateSource, "current">,
     private readonly identity: Identity,
   ) {}
 
@@ -61,7 +59,7 @@ export class Signer {
       if (isRelayed) return this.#sign(record.lane, messageId, { kind: RELAYED, content }, signAs ?? undefined);
       const lacksDate = signedAtMs !== null && !isDatedId(messageId);
       // Readers would cut off an end that looks like a date.
-      const addsDate = endsWithDate(content) || (lacksDate && (await this.#mayAddDate(content)));
+      const addsDate = endsWithDate(content) || lacksDate;
       const unsigned = { kind: RECORD, content: addsDate ? withDate(content, signedAtMs ?? nowMs) : content };
       return this.#sign(record.lane, messageId, { ...unsigned, isHeld }, signAs ?? undefined);
     };
@@ -80,12 +78,6 @@ export class Signer {
     return this.#sign(lane, NO_MESSAGE_ID, { kind: SNAPSHOT, content });
   }
 
-  /** Readers of earlier releases take the date for content. That changes the meaning of any content but JSON. */
-  async #mayAddDate(content: Uint8Array): Promise<boolean> {
-    const { format = 1 } = await this.source.current();
-    return format > 2 || (format === 2 && isJson(content));
-  }
-
   async #sign(
     lane: string,
     messageId: string,
@@ -102,14 +94,5 @@ export class Signer {
     const id = this.#lanes.get(lane) ?? (await this.remuda.lane(lane));
     this.#lanes.set(lane, id);
     return id;
-  }
-}
-
-function isJson(content: Uint8Array): boolean {
-  try {
-    JSON.parse(new TextDecoder().decode(content));
-    return true;
-  } catch {
-    return false;
   }
 }

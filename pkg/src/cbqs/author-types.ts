@@ -55,7 +55,7 @@ export interface AuthorsAnswer {
   authority: string;
   /** Whether the stream has had authors since its first record. */
   isStrict: boolean;
-  /** From 2 on, writers stamp their snapshots and sign a date for all JSON. From 3 on, they sign a date for any content. */
+  /** Present if writers stamp their snapshots. */
   format?: number;
   /** Counts removals and revocations. A certificate that was fetched under a lower number may have ended since. */
   revision: number;

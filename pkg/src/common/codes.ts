@@ -241,7 +241,6 @@ export type FailureCode =
   | "admin/stream-exists"
   | "admin/stream-lost"
   | "admin/stream-quarantined"
-  | "admin/too-many-devices"
   | "admin/unreachable"
   | "admin/wrong-key"
   | "backend/no-token"

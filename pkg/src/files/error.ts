@@ -32,7 +32,7 @@ const CODES = {
   ],
   "client/file-unsupported": [
     "fix-request",
-    "The node does not serve files for this stream. Upgrade the provider, and check that the proxy forwards /snapshots with bodies of 1 MiB.",
+    "The node does not serve files for this stream. Use Remuda's provider, and check that the proxy forwards /snapshots with bodies of 1 MiB.",
   ],
 } as const;
 

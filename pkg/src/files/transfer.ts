@@ -50,7 +50,7 @@ const MAX_ROUNDS = 3;
 /** The body of a 410 for a deleted file (`spec/FILES.md`). */
 const DELETED = "the file was deleted";
 
-/** Refusals that a repetition does not change. An earlier provider answers 400 or 404, and a proxy 413. */
+/** Refusals that a repetition does not change. A provider without files answers 400 or 404, and a proxy 413. */
 const REFUSALS: Record<number, FileErrorCode> = {
   400: "client/file-unsupported",
   403: "client/file-denied",

@@ -43,7 +43,7 @@ export class Link {
     this.#follow();
   }
 
-  /** Whether a WebSocket is open and carries presence. An earlier provider would close it at the first message. */
+  /** Whether a WebSocket is open and carries presence. A foreign provider would close it at the first message. */
   async isUsable(): Promise<boolean> {
     const socket = this.#socket;
     if (!socket) return false;

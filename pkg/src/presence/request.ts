@@ -9,7 +9,7 @@ import { Link } from "./link.js";
 const CODES = {
   "client/presence-denied": [
     "fix-request",
-    "The provider refused presence in this lane. The grant must cover the lane, with CONSUME. An earlier provider also needs APPEND to set a state.",
+    "The provider refused presence in this lane. The grant must cover the lane, with CONSUME.",
   ],
   "client/presence-full": [
     "surface",

@@ -155,7 +155,7 @@ export class ProviderProcess extends Provider {
     if (!this.#run.isRunning) return;
     const { ask, lies } = this.#met;
     try {
-      lies.add((await readInfo(ask)).lieRecord ?? {});
+      lies.add((await readInfo(ask)).lieRecord);
     } catch (thrown) {
       // A test without lies may have replaced `fetch`.
       if (lies.hasUntold) throw thrown;

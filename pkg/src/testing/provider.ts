@@ -19,8 +19,7 @@ interface Info {
   keyStreamId: string | null;
   rotationSeed: string | null;
   lanes: Lane[];
-  /** Missing in providers up to release 0.4.0. */
-  lieRecord?: LieRecord;
+  lieRecord: LieRecord;
 }
 
 const ALL_VERBS = ["APPEND", "CONSUME", "ACKNOWLEDGE", "REPLAY", "GROUP_ADMIN", "REDRIVE", "LANE_ADMIN"] as const;
@@ -84,7 +83,7 @@ export class Provider {
     const named = [lies].flat();
     checkLies(named, { class: this.#info.class, encrypted: this.#info.keyStreamId !== null });
     await this.#control("lies", { lies: named, after });
-    if (this.#info.lieRecord) this.#lies.name(named);
+    this.#lies.name(named);
   }
 
   /** Has something go wrong, or mends it. */
@@ -155,7 +154,7 @@ export interface Met {
 export async function meet(ask: Ask, connect: Partial<ConnectOptions>): Promise<Met> {
   const info = await readInfo(ask);
   const lies = new LieLedger();
-  lies.add(info.lieRecord ?? {});
+  lies.add(info.lieRecord);
   return { ask, info, connect, lies, options: await member(ask, info, connect, {}) };
 }
 

@@ -21,7 +21,7 @@ export class CatchUps {
   readonly #states = new Map<Link, "running" | "outdated" | "done">();
   /** The replicas whose last batch was compared with the provider's in this connection. */
   readonly #compared = new WeakSet<Replica>();
-  /** Whether the provider has failed to answer the route `open` in this connection. Earlier releases lack it. */
+  /** Whether the provider has failed to answer the route `open` in this connection. A foreign provider lacks it. */
   #lacksBundles = false;
 
   constructor(

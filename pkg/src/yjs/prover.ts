@@ -23,7 +23,7 @@ const SHORT_RECORDS = 512;
 const MAX_LANES = 32;
 /** Documents that open within these times share a replay, or a pass over the outline. */
 const [REPLAY_DELAY_MS, OUTLINE_DELAY_MS] = [1_000, 100];
-/** After this many failures in a row, the connection does without the outline. Earlier providers lack it. */
+/** After this many failures in a row, the connection does without the outline. A foreign provider lacks it. */
 const MAX_FAILURES = 3;
 /** A proof is reported if it gains fewer batches than this in as many seconds. */
 const PATIENCE = 30;

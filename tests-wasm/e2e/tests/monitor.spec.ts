@@ -3,7 +3,6 @@ import { spawn } from "node:child_process";
 import { generateKeyPairSync } from "node:crypto";
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
-import { createServer, request } from "node:http";
 import { createInterface } from "node:readline";
 import type { WatchEvent } from "remuda/monitor";
 import type { JointReport } from "remuda/verify";
@@ -162,20 +161,4 @@ test("tail takes a scoped grant with a DER key, and refuses another stream", asy
     out: "",
     err: expect.stringContaining("stream-mismatch"),
   });
-});
-
-test("tail follows a provider that has only the released demo routes", async ({ provide }) => {
-  const provider = await provide({ writer: 20 });
-  const released = createServer((incoming, outgoing) => {
-    const { url, method, headers } = incoming;
-    if (url === "/access") return void outgoing.writeHead(404).end();
-    const forwarded = request(provider.url + url, { method, headers }, (answer) =>
-      answer.pipe(outgoing.writeHead(answer.statusCode, answer.headers)),
-    );
-    incoming.pipe(forwarded).on("error", () => outgoing.destroy());
-  });
-  await once(released.listen(0, "127.0.0.1").unref(), "listening");
-  const { code, out, err } = await remuda(["tail", `http://127.0.0.1:${released.address().port}`, "--count", "3"]);
-  released.close();
-  expect([code, out], err).toEqual([0, expect.stringContaining(" full-batch ")]);
 });

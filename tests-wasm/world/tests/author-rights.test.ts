@@ -262,8 +262,8 @@ test("an editor whom the endpoint now calls a viewer gets no stamp", async (worl
   expect(await refusal(page.type("a").whenArchived())).toMatch(/^client\/snapshot-refused.*no stamp/s);
 });
 
-/** Appends a record with a chosen message id. Returns its content as release 0.4.0 reads it. */
-async function asReleased(team: Team, payload: string): Promise<string> {
+/** Appends a record with a chosen message id. Returns its signed content. */
+async function signedContent(team: Team, payload: string): Promise<string> {
   const messageId = (++lastId).toString(16).padStart(64, "0");
   await (await (await team.join("alice")).append({ lane: "chat", payload, messageId })).durable;
   expect((await history(await team.join("alice"))).at(-1)).toBe(`alice: ${payload}`);
@@ -274,17 +274,15 @@ async function asReleased(team: Team, payload: string): Promise<string> {
   return signed.toString("utf8", 84);
 }
 
-test("an earlier release reads the records of a new stream", async (world) => {
+test("a record with the application's message id ends with a signed date", async (world) => {
   const team = await start(world, "standard");
-  expect(await asReleased(team, '{"a":1}')).toMatch(/^{"a":1}\s{32}$/);
-  expect(await asReleased(team, "text")).toBe("text");
-  await team.admin.upgradeAuthors();
-  expect(await asReleased(team, "text")).toMatch(/^text\s{32}$/);
-  await asReleased(team, `like a date${" ".repeat(24)}\r\t\r \r\r\t\n`);
+  expect(await signedContent(team, '{"a":1}')).toMatch(/^{"a":1}\s{32}$/);
+  expect(await signedContent(team, "text")).toMatch(/^text\s{32}$/);
+  await signedContent(team, `like a date${" ".repeat(24)}\r\t\r \r\r\t\n`);
 });
 
 for (const copy of ["migration", "recovery"])
-  test(`a ${copy} keeps the format of its source`, async (world) => {
+  test(`a ${copy} of a stream without stamps has stamps`, async (world) => {
     const team = await start(world, "standard");
     const { createStream, migrateStream, recoverStream } = team.server.imports.admin;
     async function formatOfCopy(name: string): Promise<number | undefined> {
@@ -297,9 +295,8 @@ for (const copy of ["migration", "recovery"])
     }
     await team.admin.state.change(({ authors }) => delete authors.format2After);
     await put(await team.join("alice"), "hello");
-    expect(await formatOfCopy("second")).toBeUndefined();
-    await team.admin.upgradeAuthors();
-    expect(await formatOfCopy("third")).toBe(3);
+    expect(await formatOfCopy("second")).toBe(3);
+    expect(await history(await team.join("bob"))).toEqual(["alice: hello"]);
   });
 
 for (const kind of ["fast", "standard"] as const)
@@ -323,10 +320,9 @@ test("a stream of an earlier release keeps its format and its snapshots until th
   await team.admin.state.change(({ authors }) => delete authors.format2After);
   await (await team.load(await team.join("alice"))).type("true").whenArchived();
   const released = await forgedSnapshot(team, "bob", "released");
-  expect(await asReleased(team, "{}")).toBe("{}");
+  expect(await signedContent(team, "text")).toMatch(/^text\s{32}$/);
 
   await team.admin.upgradeAuthors();
-  expect(await asReleased(team, "{}")).toMatch(/^{}\s{32}$/);
   const forged = await forgedSnapshot(team, "mallory", "false");
   for (const user of ["bob", "mallory"]) await team.admin.removeMember(user);
   await moveOn(team);

@@ -60,10 +60,6 @@ const CODES = {
     "surface",
     "The provider cannot read the stream's files. Restore them from a backup, or delete the stream.",
   ],
-  "admin/too-many-devices": [
-    "retry",
-    "A server of release 0.5.0 has refused a user's new device. Upgrade that server, or try again in an hour.",
-  ],
   "admin/unreachable": ["retry", "The provider did not answer. Check `node`, and that the provider is running."],
   "admin/wrong-key": ["fix-request", "A key is not the one that the stream names. Use the keys that created it."],
 } as const;

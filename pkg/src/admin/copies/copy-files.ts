@@ -27,7 +27,8 @@ export async function copyFiles(
 ): Promise<number> {
   const source = new Transfer(from.remuda, { signal });
   // A proxy may also answer 404 while its provider is down, so that answer counts only after the provider has answered.
-  const files = (await listSource(source)) ?? (await from.admin.read().then(() => listSource(source))) ?? [];
+  const files = (await listSource(source)) ?? (await from.admin.read().then(() => listSource(source)));
+  if (!files) return 0;
   if (to) await copyDeletions(source, new Transfer(to.remuda, { signal }));
   if (files.length === 0 || !to) return files.length;
   const target = new Transfer(to.remuda, { signal });
@@ -55,13 +56,8 @@ export async function copyFiles(
 
 /** Without them, a reader of the new stream would take a deleted file for one that is still queued. */
 async function copyDeletions(source: Transfer, target: Transfer): Promise<void> {
-  try {
-    const hashes = await source.request("files/deleted", new Uint8Array(), MAX_DELETIONS_BYTES);
-    if (hashes.length > 0) await target.request("files/deleted", hashes, MAX_DELETIONS_BYTES);
-  } catch (thrown) {
-    // A provider of release 0.6.0 or earlier remembers no deletions.
-    if (!hasCode(thrown, "client/file-unsupported")) throw thrown;
-  }
+  const hashes = await source.request("files/deleted", new Uint8Array(), MAX_DELETIONS_BYTES);
+  if (hashes.length > 0) await target.request("files/deleted", hashes, MAX_DELETIONS_BYTES);
 }
 
 /** Returns null for a node without a file store. */

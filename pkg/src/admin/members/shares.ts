@@ -11,8 +11,8 @@ export async function freeShares(owner: Owner): Promise<void> {
   if (chain.isIndependent) return;
   const removed = (await owner.state.load()).members.filter(({ isRemoved }) => isRemoved).slice(-MAX_REMOVED);
   const members = await Promise.all(removed.map(({ user }) => owner.memberTag(user)));
-  // An earlier provider lacks the route, and a server may lack the token. The next revocation sends the whole list again.
+  // A server may lack the token. The next revocation sends the whole list again.
   await chain
     .operate("POST", `/streams/${streamId}/removed-members`, { members })
-    .catch(nullFor("admin/refused", "admin/operator-token"));
+    .catch(nullFor("admin/operator-token"));
 }

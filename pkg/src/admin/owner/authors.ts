@@ -63,16 +63,14 @@ export async function enableAuthors(file: StateFile): Promise<void> {
   });
 }
 
-/** A copy has the clients of its source, so it takes that stream's format. Only `upgradeAuthors` raises it. */
+/** The owner stamps every snapshot of a copy, so a copy never has format 1. */
 export async function inheritAuthors(source: AuthorsState | undefined, target: StateFile): Promise<void> {
   if (!source) return;
   await target.change((state) => {
     state.authors ??= { isStrict: true, removals: [], format2After: 0 };
     // The copy has the unsigned records that the source's documents skip.
     state.authors.isStrict ||= source.isStrict;
-    if (source.isUpgraded) state.authors.isUpgraded = true;
-    if (state.authors.isUpgraded) state.authors.format2After ??= 0;
-    else if (source.format2After === undefined) delete state.authors.format2After;
+    state.authors.format2After ??= 0;
   });
 }
 
@@ -242,7 +240,7 @@ export class Certificates {
     return {
       authority: this.authority.publicKey,
       isStrict,
-      ...(state.format2After !== undefined && { format: state.isUpgraded ? 3 : 2 }),
+      ...(state.format2After !== undefined && { format: 3 }),
       revision: removals.filter(({ until }) => until !== null).length + revocations.length,
       certificates: await Promise.all(stored.map(certify)),
     };

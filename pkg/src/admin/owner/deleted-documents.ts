@@ -34,7 +34,7 @@ export function markDeleted(state: StreamState, lanes: string[], names: string[]
 
 /** Stores how many deleted lanes the provider has, once it has deleted all `count` of the state's. */
 export async function noteApplied(owner: Owner, count: number): Promise<void> {
-  const { deletedLanes = 0 } = await readUsage(owner);
+  const { deletedLanes } = await readUsage(owner);
   await owner.state.change((state) => {
     if (state.deletedLanes?.length === count) state.appliedDeletions = deletedLanes;
   });
@@ -44,7 +44,7 @@ export async function noteApplied(owner: Owner, count: number): Promise<void> {
 export async function settleDeletions(owner: Owner, state: StreamState): Promise<void> {
   const { deletedLanes = [], appliedDeletions } = state;
   if (deletedLanes.length === 0) return;
-  if (appliedDeletions !== undefined && ((await readUsage(owner)).deletedLanes ?? Infinity) >= appliedDeletions) return;
+  if (appliedDeletions !== undefined && (await readUsage(owner)).deletedLanes >= appliedDeletions) return;
   await createLanes(owner, await documentNonces(owner, state));
   await deleteAll(owner, deletedLanes);
   await noteApplied(owner, deletedLanes.length);

@@ -1,8 +1,6 @@
 /** The owner's record of what a provider has removed: before this state knew the stream, or by a mishap. */
 
 import { invalid } from "../../common/arguments.js";
-import { RemudaError } from "../../common/error.js";
-import { hasCode } from "../../common/failure.js";
 import { jsonObject } from "../../common/http.js";
 import { adminError } from "../base/error.js";
 import type { StreamRecord } from "../base/types.js";
@@ -16,11 +14,7 @@ export async function pinExpiry(owner: Owner, stream: StreamRecord): Promise<voi
   const { facts, expiry, creations } = await owner.state.load();
   // A state in memory would not learn that another process has shortened the retention.
   if (!facts || expiry?.hasPredecessors || stream.status !== "active" || !(owner.state.isDurable || creations)) return;
-  const answer = await storeRequest(owner, null, "expiry", "").then(jsonObject, (thrown: unknown) => {
-    // An earlier provider lacks the route. The stream works without it, and the next start asks again.
-    if (!hasCode(RemudaError.from(thrown), ["client/snapshot-store", "client/snapshot-refused"])) throw thrown;
-  });
-  const { removedBeforeMs, undatedFloor } = answer ?? {};
+  const { removedBeforeMs, undatedFloor } = jsonObject(await storeRequest(owner, null, "expiry", "")) ?? {};
   if (!isCount(removedBeforeMs) || !isCount(undatedFloor)) return;
   await owner.state.change((state) => {
     const expiry = state.expiry ?? { createdAtMs: 0, removedBeforeMs: 0 };
@@ -47,7 +41,7 @@ export async function readGap(owner: Owner): Promise<Gap | null> {
   const { floor, removedBeforeMs } = jsonObject(await storeRequest(owner, null, "expiry", "")) ?? {};
   if (floor === "") return null;
   if (typeof floor !== "string" || !/^[\da-f]{32}$/.test(floor) || !isCount(removedBeforeMs))
-    throw adminError("admin/refused", `${owner.chain.node} does not name its floor; upgrade the provider`);
+    throw adminError("admin/refused", `${owner.chain.node} does not name its floor`);
   return { floor: `${BigInt(`0x${floor.slice(0, 16)}`)}:${BigInt(`0x${floor.slice(16)}`)}`, beforeMs: removedBeforeMs };
 }
 

@@ -11,7 +11,7 @@ import type { Owner } from "./owner.js";
 const IV_BYTES = 12;
 /** Hides the length of the user's id. */
 const PADDING = 128;
-/** A provider may lack the route or refuse a large copy, and a server may lack the token. The state alone has the value then. */
+/** A provider or its proxy may refuse a large copy, and a server may lack the token. The state alone has the value then. */
 const nullIfUnavailable = nullFor("admin/refused", "admin/operator-token");
 
 export class SealedCopies<T> {

@@ -2,7 +2,7 @@
 import { origins } from "../../access/origin.js";
 import { positionOf } from "../../cbqs/position.js";
 import { isName, toId } from "../../common/arguments.js";
-import { adminError, nullFor } from "../base/error.js";
+import { adminError } from "../base/error.js";
 import type { StoredStream } from "../state/standing.js";
 import type { Chain } from "./chain.js";
 import type { StreamUsage, Target } from "./operator.js";
@@ -17,7 +17,7 @@ export interface Head {
   /** The lane's last application record, if the provider has seen one. */
   last?: { place: string; messageId: string; committedAtMs: number } | null;
   isDocument?: boolean;
-  /** The stream's authorization generation. Absent for the first one, and from release 0.5.0. */
+  /** The stream's authorization generation. Absent for the first one. */
   generation?: number;
 }
 
@@ -56,13 +56,13 @@ export async function readHeads(
   throw adminError("admin/unreachable", `${chain.node} answered with a malformed list of heads`);
 }
 
-/** Adds the authorization generations of one owner's streams, without opening them. An older provider adds none. */
+/** Adds the authorization generations of one owner's streams, without opening them. */
 export async function addGenerations(chain: Chain, owner: string, streams: StreamUsage[]): Promise<void> {
   for (let from = 0; from < streams.length; from += HEADS_PER_REQUEST) {
     const part = streams.slice(from, from + HEADS_PER_REQUEST);
     const lanes = part.map(({ streamId }): [string, string] => [streamId, "0".repeat(64)]);
-    const heads = await readHeads(chain, owner, lanes).catch(nullFor("admin/refused"));
-    for (const [index, stream] of part.entries()) if (heads?.[index]) stream.generation = heads[index].generation ?? 1;
+    const heads = await readHeads(chain, owner, lanes);
+    for (const [index, stream] of part.entries()) if (heads[index]) stream.generation = heads[index].generation ?? 1;
   }
 }
 
@@ -71,9 +71,9 @@ export async function announce({ chain, streamId }: Target): Promise<void> {
   await chain.operate("POST", `/streams/${streamId}/announce`);
 }
 
-/** Readers of the log have skipped a copy's changes until it replaced its source. An older provider has no log. */
+/** Readers of the log have skipped a copy's changes until it replaced its source. A foreign provider has no log. */
 export async function announceSuccessor(successor: Target): Promise<void> {
-  if (!successor.chain.isIndependent) await announce(successor).catch(nullFor("admin/refused"));
+  if (!successor.chain.isIndependent) await announce(successor);
 }
 
 /** Returns a function that gives the position of a lane's last record. */

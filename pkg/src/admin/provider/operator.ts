@@ -30,8 +30,8 @@ export interface StreamUsage {
   /** The size of the stream's database files. */
   diskBytes: number;
   lanes: number;
-  /** @internal Absent on a provider of release 0.4.0. */
-  deletedLanes?: number;
+  /** @internal */
+  deletedLanes: number;
   /** @internal See `generationsOf`. */
   generation?: number;
   sessions: number;
@@ -85,13 +85,13 @@ export async function reopenLanes({ chain, streamId }: Target, lanes: string[]):
 export async function lastStart(chain: Chain): Promise<number | undefined> {
   const answer = chain.isIndependent
     ? null
-    : await chain.operate("GET", "/last-start").catch(nullFor("admin/refused", "admin/operator-token"));
+    : await chain.operate("GET", "/last-start").catch(nullFor("admin/operator-token"));
   return typeof answer?.id === "number" ? answer.id : undefined;
 }
 
-/** Makes the log of changes name a deleted stream, even if the provider has no trace of it. An older provider lacks the route. */
+/** Makes the log of changes name a deleted stream, even if the provider has no trace of it. */
 export async function announceDeletion({ chain, streamId }: Target, owner: string): Promise<void> {
-  await chain.operate("POST", "/announce-deletion", { owner, stream: streamId }).catch(nullFor("admin/refused"));
+  await chain.operate("POST", "/announce-deletion", { owner, stream: streamId });
 }
 
 export async function backUp(chain: Chain, { sealedState, withoutState }: ChainOptions): Promise<Backup> {

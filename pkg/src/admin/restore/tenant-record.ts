@@ -117,7 +117,7 @@ function hasDecisions(later: StreamState, earlier: StreamState): boolean {
     life.phase === "deleted",
     wasClosed(life),
     authors,
-    authors?.isUpgraded,
+    authors?.format2After !== undefined,
     !isStale,
   ];
   const reached = marks(later);

@@ -137,8 +137,6 @@ export interface AuthorsState {
   lacksRevocationPlace?: true;
   /** The last authorization generation whose clients wrote format 1. Absent while they still do. */
   format2After?: number;
-  /** The owner has said that no client of release 0.4.0 or earlier is left. The stream has format 3. */
-  isUpgraded?: true;
 }
 
 /** Every grant before `generation` was void at `place`. */
@@ -175,7 +173,7 @@ export interface MigrationResult {
    * The provider says which jobs are finished. No signature proves it.
    */
   groups?: { count: number; waiting: number; deadLetters: number };
-  /** What the old provider could not export. Absent if nothing. */
+  /** What the source's provider could not export. Absent if nothing. */
   leftOut?: "groups"[];
   /** The records that readers refuse and the copy therefore lacks, by their `authorship`. `deleted` counts those of deleted documents. Absent if there is none. */
   dropped?: Partial<Record<"forged" | "repeated" | "removed" | "deleted", number>>;

@@ -222,9 +222,8 @@ export class StreamAdmin {
   }
 
   /**
-   * Switches on the protections of `authors` that release 0.4.0 and earlier cannot read, and revokes every grant.
-   * Call it once no page, bot or server runs such a release. A new stream lacks only one of them: a signed date for
-   * a record that has your own `messageId` and is not JSON.
+   * Makes snapshots need the owner's stamp in a stream that got `authors` in release 0.4.0 or earlier, and revokes
+   * every grant. Until then, a former member can forge a snapshot there. Other streams need no call.
    */
   upgradeAuthors(options: Abortable = {}): Promise<void> {
     return this.#changeMembers(options, (owner, change) =>
@@ -232,7 +231,6 @@ export class StreamAdmin {
         requireInCharge(state);
         if (!state.authors) throw invalid("authors", "true where the stream is opened", false);
         state.authors.format2After ??= state.generation ?? 0;
-        state.authors.isUpgraded = true;
       }),
     );
   }

@@ -97,7 +97,6 @@ export async function earlierDecisions(owner: Owner): Promise<Partial<StreamStat
       authors: authors && {
         isStrict: true,
         removals: [],
-        isUpgraded: authors.isUpgraded,
         format2After: authors.format2After && 0,
       },
       expiry: expiry && { createdAtMs: expiry.createdAtMs, removedBeforeMs: expiry.removedBeforeMs },
