@@ -68,7 +68,7 @@ const subjectOf = ({ payload, place, isSnapshot }) => ({
   ...{ lane, place, carrier: isSnapshot ? "snapshot" : "record", payload: hexToBytes(payload) },
   messageId: isSnapshot ? NO_MESSAGE_ID : messageId,
 });
-const signerOf = async ({ remuda, verifier }) =>
+const signerOf = async ({ remuda }) =>
   new Signer(remuda, {
     key: await signingKey(file.signerSeed),
     certificateId: async () => file.certificates[0].id,

@@ -1,4 +1,4 @@
-/** The life cycle in memory, against the fields that release 0.6.0 reads and writes in a shared state. */
+/** The life cycle, from each combination of the fields that version 1 of the state had for it. */
 import { expect, test } from "vitest";
 import {
   awaitTenant,
@@ -11,7 +11,7 @@ import {
   replaceBy,
   stopAwaiting,
 } from "../src/admin/state/life-cycle.js";
-import { isBlank, StateFile } from "../src/admin/state/state.js";
+import { isBlank, StateFile, type StreamState } from "../src/admin/state/state.js";
 import { decodeState } from "../src/admin/state/stored-format.js";
 
 const BLANK = { version: 1, members: [], published: 0, generation: 1 };
@@ -28,21 +28,20 @@ const VALUES = {
 
 /** Every combination of the stored fields. */
 function storedEntries(): object[] {
-  let entries: object[] = [{ ...BLANK, ofLaterRelease: 1 }];
+  let entries: object[] = [{ ...BLANK, unknown: 1 }];
   for (const [field, values] of Object.entries(VALUES))
     entries = entries.flatMap((entry) => [entry, ...values.map((value) => ({ [field]: value, ...entry }))]);
   return entries;
 }
 
-async function textAfter(entry: object, transition: (life: Life) => Life): Promise<string> {
-  const store = new Map([["stream", JSON.stringify(entry)]]);
-  const life = await new StateFile(store, "stream").change((state) => {
+/** Stores the entry, reads it as another process does, and applies the transition. */
+async function stateAfter(entry: object, transition: (life: Life) => Life): Promise<StreamState> {
+  const file = new StateFile(new Map([["stream", JSON.stringify(entry)]]), "stream");
+  await file.migrate();
+  await file.change((state) => {
     state.life = transition(state.life);
-    return state.life;
   });
-  const text = store.get("stream") as string;
-  expect(decodeState(text).life, "another process reads the same phase").toEqual(life);
-  return text;
+  return file.load();
 }
 
 test.each<[object, Life["phase"], string | undefined, boolean]>([
@@ -61,8 +60,11 @@ test.each<[object, Life["phase"], string | undefined, boolean]>([
   expect([state.life.phase, nextStream(state.life), isBlank(state)]).toEqual([phase, next, blank]);
 });
 
-test("an unchanged entry keeps its text", async () => {
-  for (const entry of storedEntries()) expect(await textAfter(entry, (life) => life)).toBe(JSON.stringify(entry));
+test("an entry keeps its unknown fields, and no field of version 1", async () => {
+  for (const entry of storedEntries()) {
+    const { life, ...rest } = await stateAfter(entry, (life) => life);
+    expect(rest).toEqual({ ...BLANK, version: 2, unknown: 1 });
+  }
 });
 
 test.each<[string, (life: Life) => Life, object]>([
@@ -73,7 +75,7 @@ test.each<[string, (life: Life) => Life, object]>([
   ["replaceBy", (life) => replaceBy(life, "other"), { successor: "other" }],
   ["markClosed", markClosed, { isClosed: true }],
   ["markTenantDeleted", markTenantDeleted, { isDeleted: true }],
-])("%s changes one stored field in every phase", async (_, transition, change) => {
+])("%s changes one fact in every phase", async (_, transition, change) => {
   for (const entry of storedEntries())
-    expect(JSON.parse(await textAfter(entry, transition))).toEqual({ ...entry, ...change });
+    expect(await stateAfter(entry, transition)).toEqual(decodeState(JSON.stringify({ ...entry, ...change })));
 });

@@ -172,7 +172,8 @@ test("the cache takes a file of its own size, and no larger one", async () => {
 test("a server certifies any number of an editor's new devices", async () => {
   const { privateKey } = (await crypto.subtle.generateKey("Ed25519", false, ["sign"])) as CryptoKeyPair;
   const [key, state] = ["00".repeat(32), { isStrict: true, removals: [] }];
-  const entries = { entry: async () => null, changeEntry: async () => ({ user: "", key, tenure: 0 }) };
+  const stored = { user: "", key, tenure: 0, rights: { spans: [], generation: 1 } };
+  const entries = { entry: async () => null, changeEntry: async () => stored };
   const chain = { platform: { use: async () => ({ verbs: ["APPEND"], laneScope: "all" }) } };
   const certificates = new Certificates({ streamId: key, state: entries, chain } as never, {
     publicKey: key,

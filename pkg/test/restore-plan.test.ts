@@ -187,7 +187,7 @@ test("a stream set keeps the names and removals of both states", async () => {
   for (const user of ["erin", "fred"]) await setOf(backup).setRemoved(user, true);
   await setOf(backup).setRemoved("erin", false);
   const joined = setOf((await plan(surviving, { backup })).entries);
-  expect(await joined.namesOf("alice")).toEqual(["young", "acme"]);
+  expect(await joined.directory.namesOf("alice").all()).toEqual(["young", "acme"]);
   const removals = await Promise.all(["dave", "erin", "fred"].map((user) => joined.removalOf(user)));
   expect(removals.map(({ isRemoved }) => isRemoved)).toEqual([true, false, true]);
 });

@@ -50,8 +50,7 @@ export async function backUp(flags: Flags): Promise<boolean> {
     );
   else if (backup.hasState) console.error("The backup has the owner's state.");
   else if (part.isEmpty) console.error("The backup lacks the owner's state, because there is no tenant yet.");
-  else
-    console.error(`The backup lacks the owner's state, without which no tenant can be restored. ${PASS_STATE}`);
+  else console.error(`The backup lacks the owner's state, without which no tenant can be restored. ${PASS_STATE}`);
   console.error(
     `The key file ${JSON.stringify(flags.keys)} is not in it. Keep a copy apart, because a restore needs it.`,
   );

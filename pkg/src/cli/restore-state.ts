@@ -2,7 +2,8 @@
 /** The owner's part of `remuda stream restore`: reading the surviving state, and changing it as one step. */
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { type Entries, isOwnKey } from "../admin/restore/tenant-record.js";
+import type { Entries } from "../admin/restore/tenant-record.js";
+import { isOwnKey } from "../admin/state/directory.js";
 import { jsonObject } from "../common/http.js";
 import { isDatabase, stateEntries, stateStore } from "../platform/node/state.js";
 import { STATE_FOLDER } from "./owner.js";

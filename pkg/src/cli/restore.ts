@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { checkOwnerKeys, randomHex } from "../admin/base/keys.js";
 import { planRestore, type RestorePlan } from "../admin/restore/plan.js";
 import { checkUsers } from "../admin/state/members.js";
+import { migrateEntries } from "../admin/state/migration.js";
 import type { ChainOptions, StreamUsage } from "../admin.js";
 import { isDatabase } from "../platform/node/state.js";
 import { shownUrl } from "./address.js";
@@ -35,6 +36,7 @@ export async function restoreBackup(flags: Flags, folder: string): Promise<boole
   const target = await targetOf(flags, folder);
   const surviving = await readSurviving(flags.state);
   requireReadable(flags, surviving, backup);
+  for (const entries of [backup, surviving.entries]) await migrateEntries(entries, keys.owner);
   const serving = await findServing(surviving.entries, target.isAt);
   for (const problem of await readProblems(folder)) console.error(problem);
   try {

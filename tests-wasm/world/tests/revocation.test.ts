@@ -193,7 +193,7 @@ test("the devices of release 0.4.0 get envelopes until the endpoint serves their
     { user: "bot", memberKeys: keysOf(bot), isRemoved: false },
   ];
   state.firstKeys = { [keysOf(phone)[0]]: 0 };
-  team.owner.state.rows.set(team.admin.streamId, JSON.stringify(state));
+  team.owner.state.rows.set(team.admin.streamId, JSON.stringify({ ...state, version: 1, life: undefined }));
   await team.admin.revokeGrants();
   expect(await ask(team, "alice", phone, false)).toMatchObject({ dataKeys: { length: 2 }, hasAllKeys: true });
   await team.admin.revokeGrants();

@@ -155,17 +155,16 @@ export class Access {
     memberKey: string | null,
   ): Promise<StreamState> {
     const known = seen.members.find((member) => member.user === user);
-    const isStored = known && seen.generation !== undefined;
-    if (isStored && (!memberKey || admittedDevice(known, memberKey, history))) return seen;
+    if (known && (!memberKey || admittedDevice(known, memberKey, history))) return seen;
     if (memberKey) await this.owner.chain.platform.use((wasm) => wasm.checkMemberKey(memberKey));
-    if (!this.#newDevices.take(user) && isStored) return seen;
+    if (!this.#newDevices.take(user) && known) return seen;
     return this.file.change((state) => {
       signal?.throwIfAborted();
       check(state, stream, user);
       account(state, stream);
       const member = memberOf(state, user);
       const needs = { history, envelopes: envelopes !== false };
-      if (memberKey) admitDevice(state, member, memberKey, Number(stream.encryptionGeneration), needs);
+      if (memberKey) admitDevice(member, memberKey, Number(stream.encryptionGeneration), needs);
       return state;
     });
   }

@@ -11,23 +11,23 @@ const MAX_DEVICES = 16;
 
 /** The member keys that a rotation encrypts the new data key to. */
 export function enrolledKeys({ members }: StreamState): string[] {
-  return members.flatMap(({ memberKeys, devices }) => memberKeys.filter((key) => !devices || devices[key]?.isEnrolled));
+  return members.flatMap(({ memberKeys, devices }) => memberKeys.filter((key) => devices?.[key]?.isEnrolled));
 }
 
 export function enrolDevice(member: StoredMember, memberKey: string): void {
-  member.devices ??= Object.fromEntries(member.memberKeys.map((key) => [key, { isEnrolled: true }]));
+  for (const device of Object.values(member.devices ?? {})) delete device.isPresumed;
   addDevice(member, memberKey, { isEnrolled: true });
 }
 
 /** The entry of a device that the endpoint can answer without a write, or null. */
 export function admittedDevice(member: StoredMember | undefined, memberKey: string, history: boolean): Device | null {
-  const device = member?.devices && member.memberKeys.includes(memberKey) ? (member.devices[memberKey] ?? {}) : null;
+  const device = member?.memberKeys.includes(memberKey) ? (member.devices?.[memberKey] ?? {}) : null;
+  if (device?.isPresumed) return null;
   return history || device?.firstKey !== undefined ? device : null;
 }
 
 /** Stores a device that the endpoint admits while `generation` is the active key generation. */
 export function admitDevice(
-  state: StreamState,
   member: StoredMember,
   memberKey: string,
   generation: number,
@@ -35,9 +35,14 @@ export function admitDevice(
 ): void {
   const isKnown = member.memberKeys.includes(memberKey);
   const served: Device = generation > 0 ? { lastEnvelope: generation } : {};
-  // The endpoint serves this member, so the devices that an earlier release has stored must be admitted again too.
-  member.devices ??= Object.fromEntries(member.memberKeys.map((key) => [key, served]));
-  const firstKey = isKnown ? (member.devices[memberKey]?.firstKey ?? state.firstKeys?.[memberKey]) : generation;
+  // The endpoint serves this member, so its other devices must be admitted again too.
+  for (const device of Object.values(member.devices ?? {})) {
+    if (!device.isPresumed) continue;
+    delete device.isPresumed;
+    delete device.isEnrolled;
+    Object.assign(device, served);
+  }
+  const firstKey = isKnown ? member.devices?.[memberKey]?.firstKey : generation;
   addDevice(member, memberKey, {
     ...(!isKnown && envelopes && served),
     ...(!history && (firstKey === undefined ? { firstKey: generation, hasEarlierKeys: true } : { firstKey })),
@@ -47,16 +52,15 @@ export function admitDevice(
 /** Whether a rotation has left out this stored device. */
 export function lacksEnvelope({ members }: StreamState, memberKey: string, generation: number): boolean {
   return members.some(({ memberKeys, devices }) => {
-    if (!devices || !memberKeys.includes(memberKey)) return false;
-    const { isEnrolled, lastEnvelope = 0 } = devices[memberKey] ?? {};
+    if (!memberKeys.includes(memberKey)) return false;
+    const { isEnrolled, lastEnvelope = 0 } = devices?.[memberKey] ?? {};
     return !isEnrolled && lastEnvelope < generation;
   });
 }
 
 export function noteEnvelope({ members }: StreamState, memberKey: string, generation: number): void {
   for (const member of members)
-    if (member.devices && member.memberKeys.includes(memberKey))
-      addDevice(member, memberKey, { lastEnvelope: generation });
+    if (member.memberKeys.includes(memberKey)) addDevice(member, memberKey, { lastEnvelope: generation });
 }
 
 function addDevice(member: StoredMember, memberKey: string, fields: Device): void {

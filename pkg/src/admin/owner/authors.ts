@@ -19,6 +19,7 @@ import type { PlaceKey } from "../../common/place.js";
 import { HourlyLimit } from "../base/hourly-limit.js";
 import type { StreamRecord } from "../base/types.js";
 import type { AuthorsState, StateFile } from "../state/state.js";
+import { STATE_VERSION } from "../state/stored-format.js";
 import type { Owner } from "./owner.js";
 import { headPlace } from "./removal-place.js";
 import { SealedCopies } from "./sealed-copies.js";
@@ -36,10 +37,12 @@ import {
   withGrant,
 } from "./write-rights.js";
 
-/** An earlier release stored no `rights`. */
 interface StoredCertificate extends Statement {
-  rights?: WriteRights;
+  rights: WriteRights;
 }
+
+/** The owner's own certificates have no `rights`, and neither have those of release 0.4.0 or earlier. */
+type CertificateEntry = Statement & Partial<StoredCertificate>;
 
 /** The key that signs a stream's certificates, and the owner's own records. */
 export interface Authority {
@@ -78,7 +81,7 @@ export async function inheritAuthors(source: AuthorsState | undefined, target: S
 const NEW_VIEWERS_PER_HOUR = 256;
 
 export class Certificates {
-  readonly #copies: SealedCopies<StoredCertificate>;
+  readonly #copies: SealedCopies<CertificateEntry>;
   readonly #newViewers = new HourlyLimit(NEW_VIEWERS_PER_HOUR);
 
   constructor(
@@ -143,7 +146,7 @@ export class Certificates {
     const id = await certificateId(this.owner.streamId, statement);
     if (await this.#entry(id)) return id;
     await this.#copies.store(id, statement);
-    await this.owner.state.changeEntry(this.#entryKey(id), async () => ({ version: 1, ...statement }));
+    await this.owner.state.changeEntry(this.#entryKey(id), async () => ({ version: STATE_VERSION, ...statement }));
     return id;
   }
 
@@ -156,17 +159,17 @@ export class Certificates {
     stream: StreamRecord,
   ): Promise<StoredCertificate> {
     const known = await this.#entry(id);
-    if (known?.rights && hasRecorded(known.rights, granted)) return known;
+    if (known && hasRecorded(known.rights, granted)) return known;
     // Only its presence needs a viewer's certificate, so a flood of devices is served without growing the state.
     if (!known && granted.lanes.length === 0 && !this.#newViewers.take(statement.user))
       return { ...statement, rights: { spans: [], generation: granted.generation } };
     // The copy has the rights that a lost or restored state lacks. It can add nothing to those of a new editor.
-    const [copy] = known || granted.lanes !== "all" ? await this.#copies.find([id]) : [];
+    const [copy] = known || granted.lanes !== "all" ? await this.#findCopies([id]) : [];
     const isReadmitted = !known && (await this.#ofDevice(statement, 0, statement.tenure, state)).length > 0;
     const readmittedAt = isReadmitted && (await headPlace(this.owner, stream, state));
     let head: Promise<PlaceKey> | undefined;
     return this.owner.state.changeEntry<StoredCertificate>(this.#entryKey(id), async (entry) => {
-      const earlier = joined(entry, copy)?.rights ?? ((entry ?? copy) && UNRECORDED);
+      const earlier = joined(withRights(entry), copy)?.rights;
       const rights = earlier
         ? await withGrant(earlier, granted, state, () => (head ??= headPlace(this.owner, stream, state)))
         : {
@@ -176,17 +179,16 @@ export class Certificates {
             ...(readmittedAt && { readmittedAt }),
           };
       await this.#copies.store(id, { ...statement, rights });
-      return { version: 1, ...statement, rights };
+      return { version: STATE_VERSION, ...statement, rights };
     });
   }
 
   async #find(ids: readonly string[], state: AuthorsState): Promise<StoredCertificate[]> {
     const entries = await Promise.all(ids.map((id) => this.#entry(id)));
     const mayLack = (entry?: StoredCertificate | null): boolean =>
-      !entry || (entry.tenure !== COPY_TENURE && !isUnlimited(entry.rights ?? UNRECORDED, state));
+      !entry || (entry.tenure !== COPY_TENURE && !isUnlimited(entry.rights, state));
     const wanted = ids.filter((_, index) => mayLack(entries[index]));
-    // A member chooses the ids, and may name the copy of the stream's links.
-    const copies = (await this.#copies.find(wanted)).map((copy) => (copy?.key ? copy : null));
+    const copies = await this.#findCopies(wanted);
     return ids.flatMap((id, index) => joined(entries[index], copies[wanted.indexOf(id)]) ?? []);
   }
 
@@ -202,8 +204,13 @@ export class Certificates {
     return this.#find(await Promise.all(Array.from({ length }, (_, index) => idOf(to - 1 - index))), state);
   }
 
-  #entry(id: string): Promise<StoredCertificate | null> {
-    return this.owner.state.entry(this.#entryKey(id));
+  async #entry(id: string): Promise<StoredCertificate | null> {
+    return withRights(await this.owner.state.entry(this.#entryKey(id)));
+  }
+
+  async #findCopies(ids: readonly string[]): Promise<(StoredCertificate | null)[]> {
+    // A member chooses the ids, and may name the copy of the stream's links.
+    return (await this.#copies.find(ids)).map((copy) => (copy?.key ? withRights(copy) : null));
   }
 
   /** 64 hexadecimal digits, like every other key of the store. */
@@ -219,18 +226,13 @@ export class Certificates {
 
   async #signed(state: AuthorsState, stored: StoredCertificate[]): Promise<AuthorsAnswer> {
     const { isStrict, removals, revocations = [] } = state;
-    const certify = async ({
-      user,
-      key,
-      tenure,
-      rights = UNRECORDED,
-    }: StoredCertificate): Promise<AuthorCertificate> => {
+    const certify = async ({ user, key, tenure, rights }: StoredCertificate): Promise<AuthorCertificate> => {
       const message = certificateMessage(this.owner.streamId, { user, key, tenure });
       const signature = bytesToHex(await sign(this.authority.privateKey, message));
       const own = removals.filter((removal) => removal.user === user);
       const until = own[tenure]?.until ?? null;
       const successors = until ? await this.#ofDevice({ user, key, tenure }, tenure + 1, own.length + 1, state) : [];
-      const regained = successors.flatMap((it) => spansAfterRemoval(it.rights ?? UNRECORDED, until ?? ""));
+      const regained = successors.flatMap((it) => spansAfterRemoval(it.rights, until ?? ""));
       const spans = [...rights.spans, ...regained];
       const limits = tenure !== COPY_TENURE && { rights: encodeRights({ ...rights, spans }, state) };
       const revokedAtMs = limits && lostRightAtMs(spans, state);
@@ -247,7 +249,12 @@ export class Certificates {
   }
 }
 
+/** The provider's copies are outside the state, so no migration reaches them. */
+function withRights(entry: CertificateEntry | null): StoredCertificate | null {
+  return entry && { rights: UNRECORDED, ...entry };
+}
+
 function joined(entry?: StoredCertificate | null, copy?: StoredCertificate | null): StoredCertificate | undefined {
   if (!entry || !copy) return entry ?? copy ?? undefined;
-  return { ...entry, rights: joinRights(entry.rights ?? UNRECORDED, copy.rights ?? UNRECORDED) };
+  return { ...entry, rights: joinRights(entry.rights, copy.rights) };
 }

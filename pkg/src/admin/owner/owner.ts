@@ -18,6 +18,7 @@ import { Directory } from "../state/directory.js";
 import { expiredBeforeMs, type PinnedFacts, pin, requireFacts } from "../state/facts.js";
 import { isClosed } from "../state/generation.js";
 import { migrationOf } from "../state/life-cycle.js";
+import { migrateOpened, migrateState } from "../state/migration.js";
 import { unknownStream } from "../state/standing.js";
 import { isBlank, type StateFile, type StateStore, type StreamState, scratchStore, toStore } from "../state/state.js";
 import { Certificates } from "./authors.js";
@@ -85,6 +86,8 @@ export class Owner {
     if (this.#isRegistered && !isGone) return false;
     if (mayHaveLinks(stream)) await recallMissedLinks(this, stream);
     await this.pin(stream);
+    await migrateOpened(this.state, stream);
+    await migrateState(this.directory);
     await this.opening?.record(this, stream);
     if (!isClosed(stream)) await storeMissingLinks(this, stream);
     this.#isRegistered = true;

@@ -109,8 +109,8 @@ export async function applyDeclared(
   const actual = { ...toNumbers(stream.config), ...stored };
   const latest = pick(changed, (field, value) => !overridden?.[field]?.includes(value));
   const differences = differing(latest, actual);
-  // Releases up to 0.4.0 stored no record of the code, so their first start cannot tell whether the code has changed.
-  // A state in memory never has one. There, a field that has its default is known not to come from `configure`.
+  // A state that has not seen the stream's code, as after a loss, cannot tell whether that code has changed.
+  // A state in memory never has. There, a field that has its default is known not to come from `configure`.
   const defaults = toNumbers(defaultConfig(stream.deliveryClass));
   const isFromCode = (field: string): boolean =>
     Boolean(declared ?? awaitedBy(life)) || (!owner.state.isDurable && actual[field] === defaults[field]);

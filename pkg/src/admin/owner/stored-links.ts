@@ -63,7 +63,7 @@ export async function storeRedirection(owner: Owner): Promise<void> {
   });
 }
 
-/** Releases up to 0.6.0 stored no copy. A provider that cannot store one must still serve its readers. */
+/** Stores a copy that is still missing. A provider that cannot store one must still serve its readers. */
 export async function storeMissingLinks(owner: Owner, stream: StreamRecord): Promise<void> {
   const state = await owner.state.load();
   // The predecessors that a lost state has found again may be incomplete.

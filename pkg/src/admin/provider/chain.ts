@@ -165,7 +165,10 @@ export class Chain {
     if (status === 204 || (status === 200 && answer)) return answer;
     if (answer?.code === "no-stream") throw adminError("admin/no-stream", String(answer.message));
     if ((status >= 200 && status < 300) || status === 404 || status === 405)
-      throw adminError("admin/refused", `${this.node} has no route ${method} /admin${path}; check that a proxy forwards it`);
+      throw adminError(
+        "admin/refused",
+        `${this.node} has no route ${method} /admin${path}; check that a proxy forwards it`,
+      );
     throw this.#refusal(status, body);
   }
 

@@ -1,14 +1,13 @@
 /** Joins the entries of two states beside the tenants' records: certificates, and a stream set's removals, lists and summary. */
 import type { WriteRights } from "../owner/write-rights.js";
-import { Directory, type Summary } from "../state/directory.js";
+import { Directory, isOwnKey, type Summary } from "../state/directory.js";
 import { decisionCount } from "../state/members.js";
 import type { Removal } from "../state/set-state.js";
 import type { StateList } from "../state/state-list.js";
-import { type Entries, isOwnKey } from "./tenant-record.js";
+import type { Entries } from "./tenant-record.js";
 
-type Shared = Omit<Summary, "life"> & {
+type Shared = Summary & {
   removal?: Removal;
-  names?: string[];
   items?: string[];
   fullPages?: number;
   rights?: WriteRights;
@@ -51,7 +50,6 @@ function joinEntry(own: Shared, saved: Shared): Shared {
   if (saved.items) return isLonger(saved, own) ? saved : own;
   if (saved.rights) return saved.rights.generation > (own.rights?.generation ?? 0) ? saved : own;
   if (saved.removal) own.removal = laterRemoval(own.removal, saved.removal);
-  if (saved.names) own.names = union(own.names, saved.names);
   if (saved.earlierOwners) own.earlierOwners = union(own.earlierOwners, saved.earlierOwners);
   if (saved.restore) own.restore = joinRestores(own.restore ?? saved.restore, saved.restore);
   for (const [field, starts] of Object.entries(saved.deployed ?? {})) {

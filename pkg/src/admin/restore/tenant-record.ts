@@ -1,11 +1,10 @@
 /** One tenant's entries in a copy of the owner's state, and the order of two such records. */
-import { Directory } from "../state/directory.js";
+import { Directory, isOwnKey } from "../state/directory.js";
 import { successorOf, wasClosed } from "../state/life-cycle.js";
 import { decisionCount } from "../state/members.js";
-import type { NameEntry, NameState } from "../state/names.js";
+import type { NameEntry } from "../state/names.js";
 import { findCurrent, type StoredStream } from "../state/standing.js";
 import { isBlank, type StreamState } from "../state/state.js";
-import type { StoredState } from "../state/stored-format.js";
 
 /** A whole state in memory. */
 export type Entries = Map<string, string>;
@@ -22,11 +21,6 @@ export interface TenantRecord extends StoredStream {
 
 /** How a surviving record relates to the backup's. Each of two `diverged` records has a decision that the other lacks. */
 export type Relation = "missing" | "older" | "equal" | "newer" | "diverged" | "unrelated";
-
-/** Remuda's own keys are digests. An application may store entries of its own beside them. */
-export function isOwnKey(key: string): boolean {
-  return /^[0-9a-f]{64}$/.test(key);
-}
 
 /** `key` is that of a name's entry. Without such an entry, the record starts at the stream `otherwise`. */
 export async function readRecord(entries: Entries, key: string, otherwise = key): Promise<TenantRecord | undefined> {
@@ -53,7 +47,7 @@ export async function readRecord(entries: Entries, key: string, otherwise = key)
 export async function readRecords(entries: Entries): Promise<Map<string, TenantRecord>> {
   const parsed = [...entries]
     .filter(([key]) => isOwnKey(key))
-    .map(([key, text]): [string, StoredState & NameState] => [key, JSON.parse(text)]);
+    .map(([key, text]): [string, NameEntry] => [key, JSON.parse(text)]);
   const names = parsed.filter(([, entry]) => entry.streams);
   const unnamed = parsed.filter(([, entry]) => entry.facts && entry.name === undefined && !entry.creations);
   const records = new Map<string, TenantRecord>();

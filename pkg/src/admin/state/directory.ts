@@ -4,14 +4,11 @@ import { NameRecord } from "./names.js";
 import { StateFile, type StateStore, type StreamState } from "./state.js";
 import { StateList } from "./state-list.js";
 
-/** Release 0.4.0 spread the names of a stream set over this many entries. */
-const RELEASED_SHARDS = 64;
-
 export type Summary = StreamState & {
   /** The addresses of the keys from which streams were migrated to these keys, newest first. */
   earlierOwners?: string[];
-  /** Whether the members of the streams of release 0.4.0 are in the users' lists. */
-  isIndexed?: true;
+  /** `migrateState` has rewritten every listed tenant. */
+  isMigrated?: true;
   /** The id of a recovery of all tenants that has not reached its end. */
   recoveryRun?: string;
   /** The provider's start and the options of that recovery. Only a call with the same ones continues it. */
@@ -22,15 +19,20 @@ export type Summary = StreamState & {
   deployed?: Record<string, { value: number; atMs: number }[]>;
 };
 
+/** Remuda's own keys are digests. An application may store entries of its own beside them. */
+export function isOwnKey(key: string): boolean {
+  return /^[0-9a-f]{64}$/.test(key);
+}
+
 export class Directory {
-  /** Every name that has had a stream, except those of {@link releasedNames}. */
+  /** Every name that has had a stream. */
   readonly names: StateList;
 
   constructor(
     private readonly store: StateStore | undefined,
     readonly address: string,
   ) {
-    this.names = new StateList((page) => this.#file("tenants", page));
+    this.names = new StateList((page) => this.file("tenants", page));
   }
 
   stream(streamId: string): StateFile {
@@ -43,26 +45,17 @@ export class Directory {
   }
 
   summary(): Promise<StateFile> {
-    return this.#file("summary", "");
+    return this.file("summary", "");
   }
 
   /** The entry with a stream set's removal of the user. */
   user(user: string): Promise<StateFile> {
-    return this.#file("user", user);
+    return this.file("user", user);
   }
 
   /** The names in a stream set whose member list has had the user. */
   namesOf(user: string): StateList {
-    return new StateList((page) => this.#file("memberships", `${page}\n${user}`));
-  }
-
-  async releasedNames(): Promise<string[]> {
-    const all: string[] = [];
-    for (let shard = 0; shard < RELEASED_SHARDS; shard++) {
-      const { names = [] }: StreamState & { names?: string[] } = await (await this.#file("names", shard)).load();
-      all.push(...names);
-    }
-    return all;
+    return new StateList((page) => this.file("memberships", `${page}\n${user}`));
   }
 
   /** The directories of the keys that these keys have replaced, newest first. */
@@ -100,7 +93,7 @@ export class Directory {
     await this.indexMembers(file, state);
   }
 
-  async #file(kind: string, id: string | number): Promise<StateFile> {
+  async file(kind: string, id: string | number): Promise<StateFile> {
     return new StateFile(this.store, await sha256Hex(`remuda/stream-set/v1\n${this.address}\n${kind}\n${id}`));
   }
 }

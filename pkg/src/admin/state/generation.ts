@@ -16,7 +16,7 @@ export function isClosed({ status }: StreamRecord): boolean {
 export function isStale(state: StreamState, stream: Generations): boolean {
   if (state.isStale) return true;
   const hasUnknownKey = stream.encryptionGeneration > state.published;
-  // State of release 0.2.0 accounts only for key generations.
+  // A backup or restore also judges an entry of release 0.2.0 that has never been opened since.
   if (state.generation === undefined) return hasUnknownKey;
   // In doubt, an instruction of unknown outcome must not explain the difference.
   const accounted = state.generation + (state.isDoubted ? 0 : (state.submitted ?? 0));

@@ -1,5 +1,5 @@
 /**
- * A stream's place in its tenant, as one value with named transitions. `stored-format.ts` reads and writes it.
+ * A stream's place in its tenant, as one value with named transitions. It is part of the stored format.
  *
  * ```text
  * awaiting ──▶ active ◀──▶ copying ──▶ moved or recovered
@@ -45,7 +45,10 @@ export function awaitTenant(life: Life, awaited: string): Life {
 }
 
 export function stopAwaiting(life: Life): Life {
-  return advance(life, (open) => ("migration" in open ? { ...open, awaited: undefined } : ACTIVE));
+  return advance(life, (open) => {
+    if (open.phase === "active" || open.phase === "awaiting") return ACTIVE;
+    return { ...open, awaited: undefined };
+  });
 }
 
 /** Starts a copy of the stream, or records its next step. */

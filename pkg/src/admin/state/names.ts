@@ -56,6 +56,7 @@ export type NameEntry = StreamState & NameState;
 
 interface NameFile {
   load(): Promise<NameEntry>;
+  migrate(): Promise<NameEntry | null>;
   change<T>(mutate: (entry: NameEntry) => T): Promise<T>;
 }
 

@@ -4,7 +4,7 @@
  * An admission stores its member, adds the name to the user's list and then reads the user's entry. A removal writes
  * that entry and then reads the list. One of the two therefore sees the other, in any process.
  */
-import type { Directory, Summary } from "./directory.js";
+import type { Directory } from "./directory.js";
 import { withoutClosing } from "./life-cycle.js";
 import { markAdmitted, markRemoved, type Standing } from "./members.js";
 import type { StateFile, StreamState } from "./state.js";
@@ -23,21 +23,6 @@ const union = (one: string[], other: string[]): string[] => [...new Set([...one,
 
 export class SetState {
   constructor(readonly directory: Directory) {}
-
-  /** The names that have had the user. The first call indexes the streams of release 0.4.0. */
-  async namesOf(user: string): Promise<string[]> {
-    const { directory } = this;
-    const file = await directory.summary();
-    const { isIndexed }: Summary = await file.load();
-    if (!isIndexed) {
-      for (const name of await directory.releasedNames())
-        for (const stream of await this.#streamsOf(name)) await directory.enlist(stream.file, name);
-      await file.change((summary: Summary) => {
-        summary.isIndexed = true;
-      });
-    }
-    return directory.namesOf(user).all();
-  }
 
   /** Until these keys have decided about the user, the decision of the keys before them holds. */
   async removalOf(user: string): Promise<Removal> {

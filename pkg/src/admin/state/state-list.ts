@@ -31,6 +31,11 @@ export class StateList {
     }
   }
 
+  /** Stores the open page in today's version. A release that cannot read it can add no item. */
+  async rewrite(): Promise<void> {
+    await (await this.fileOf("open")).change(() => undefined);
+  }
+
   async isEmpty(): Promise<boolean> {
     const { items }: Page = await (await this.fileOf("open")).load();
     return items === undefined;

@@ -7,7 +7,7 @@ import { describe } from "../../common/common-error.js";
 import { adminError } from "../base/error.js";
 import type { PinnedFacts } from "./facts.js";
 import { ACTIVE, type Life } from "./life-cycle.js";
-import { decodeState, encodeState, isUnchanged } from "./stored-format.js";
+import { decodeState, encodeState, STATE_VERSION, versionOf } from "./stored-format.js";
 
 /** Where a copy has put the records of its source. */
 export type Places = Omit<PlaceMap, "streamId">;
@@ -38,6 +38,8 @@ export interface Member {
 export interface Device {
   /** The owner has passed it to `addMember`, so each rotation encrypts the new key to it on the key stream. */
   isEnrolled?: true;
+  /** Release 0.4.0 enrolled every device. The member's next device shows whether the access endpoint serves them. */
+  isPresumed?: true;
   /** The last key generation that it has an envelope for, or was first admitted in. Absent means zero. */
   lastEnvelope?: number;
   /** The first key generation that the endpoint gives it, if it gets no history. */
@@ -47,17 +49,17 @@ export interface Device {
 }
 
 export interface StoredMember extends Member {
-  /** By member key, unless there is nothing to record. Release 0.4.0 had no such field, and enrolled every device. */
+  /** By member key, unless there is nothing to record. */
   devices?: Record<string, Device>;
   /** How many removals the owner has undone. It orders the decisions of two states. Release 0.6.0 did not count. */
   readmissions?: number;
 }
 
 export interface StreamState {
-  version: 1;
+  version: typeof STATE_VERSION;
   life: Life;
   members: StoredMember[];
-  /** The tenant's name, in its normal form. Release 0.4.0 did not store it. */
+  /** The tenant's name, in its normal form. A stream that was only opened by its id has none. */
   name?: string;
   /** How many instructions to create the stream were submitted and not refused. It goes when the stream is opened. */
   creations?: number;
@@ -67,7 +69,7 @@ export interface StreamState {
   facts?: PinnedFacts;
   /** The highest key generation for which a batch may have been published. */
   published: number;
-  /** The stream's authorization generation that this state accounts for. Release 0.2.0 did not store it. */
+  /** The stream's authorization generation that this state accounts for. An entry of release 0.2.0 gets it when the stream is opened. */
   generation?: number;
   /** How many instructions that raise the authorization generation were submitted since it was stored. */
   submitted?: number;
@@ -81,8 +83,6 @@ export interface StreamState {
   isDoubted?: true;
   /** Only users in `members` are admitted. */
   isListOnly?: true;
-  /** By member key: the `firstKey` of a device that an earlier release has admitted. */
-  firstKeys?: Record<string, number>;
   /** The stream whose records are copied into this one. It is set once this one is known to hold no others. */
   copiedFrom?: string;
   /** Held by the call that is migrating or recovering the stream. */
@@ -224,6 +224,8 @@ export class StateFile {
   readonly #tasks = new Queue();
   readonly #entries = new Queue();
   readonly isDurable: boolean;
+  /** Whether a change is safe beside any other writer. */
+  readonly isAtomic: boolean;
 
   constructor(
     store: StateStore | undefined,
@@ -233,10 +235,19 @@ export class StateFile {
       throw invalid("state", "a string, or an object with `get` and `compareAndSet`", `this ${typeof store}`);
     this.#store = store ?? new Map<string, string>();
     this.isDurable = store !== undefined;
+    this.isAtomic = store?.compareAndSet !== undefined;
   }
 
   async load(): Promise<StreamState> {
     return parse(await this.#get());
+  }
+
+  /** Stores an entry of an earlier version in today's. Returns the state, or null if the entry is missing or damaged. */
+  async migrate(): Promise<StreamState | null> {
+    const text = await this.#get();
+    const version = text === null ? null : versionOf(text);
+    if (version === null) return null;
+    return version < STATE_VERSION ? this.change((state) => state) : parse(text);
   }
 
   /** Reads another entry of the same store. */
@@ -275,7 +286,7 @@ export class StateFile {
         const state = parse(expected);
         result = mutate(state);
         const value = encodeState(state);
-        return isUnchanged(expected, value) || this.#swap(this.key, expected, value);
+        return value === expected || this.#swap(this.key, expected, value);
       });
       return result as T;
     });
@@ -321,7 +332,7 @@ class Queue {
 
 function parse(text: string | null): StreamState {
   if (text !== null) return decodeState(text);
-  return { version: 1, life: ACTIVE, members: [], published: 0, generation: FIRST_GENERATION };
+  return { version: STATE_VERSION, life: ACTIVE, members: [], published: 0, generation: FIRST_GENERATION };
 }
 
 function guarded<T>(task: () => Promise<T>): Promise<T> {

@@ -9,7 +9,6 @@ import { CURSOR, type LogEntry, type LogPage, positionsIn, readLog, resolveLane 
 import type { Directory } from "../state/directory.js";
 import { awaitedBy } from "../state/life-cycle.js";
 import { findCurrentOf, type StoredStream } from "../state/standing.js";
-import { isBlank, type StreamState } from "../state/state.js";
 
 /** The pause between two requests while nothing changes. */
 const POLL_MS = 1_000;
@@ -55,11 +54,21 @@ export type ChangePages = AsyncIterableIterator<{ changes: TenantChange[]; curso
 /** A lane that a name stands for. Presence lanes are no changes. */
 type Named = { name: string; kind: "document" | "awareness" | "lane" };
 
-export async function* followChanges(chain: Chain, directory: Directory, options: ChangesOptions = {}): ChangePages {
+/** `migrate` resolves once the state has the name of each stream. */
+export async function* followChanges(
+  chain: Chain,
+  directory: Directory,
+  migrate: () => Promise<void>,
+  options: ChangesOptions = {},
+): ChangePages {
   let { cursor = null } = checkOptions(options);
   const reader = new ChangeReader(chain, directory, options.names);
+  const read = async (): Promise<LogPage> => {
+    await migrate();
+    return readLog(chain, directory.address, cursor);
+  };
   for (;;) {
-    const page = await nextPage(() => readLog(chain, directory.address, cursor), options);
+    const page = await nextPage(read, options);
     const changes = await abortable(options, () => reader.interpret(page.changes));
     const hasMoved = page.cursor !== cursor;
     cursor = page.cursor;
@@ -101,9 +110,6 @@ async function pause(ms: number, options: Abortable): Promise<void> {
 }
 
 class ChangeReader {
-  /** By stream id. Release 0.4.0 stored no name with a stream. */
-  #releasedNames: Map<string, string> | undefined;
-
   constructor(
     private readonly chain: Chain,
     private readonly directory: Directory,
@@ -120,8 +126,8 @@ class ChangeReader {
   }
 
   async #ofStream(streamId: string, entries: LogEntry[]): Promise<TenantChange[]> {
-    const state = await this.directory.stream(streamId).load();
-    const name = state.name ?? (await this.#releasedName(streamId, state));
+    const { name } = await this.directory.stream(streamId).load();
+    // A stream without a record belongs to another state, and an unfinished copy has no name yet.
     if (name === undefined) return [];
     const { spelling: tenant = name, streams = [] } = await (await this.directory.record(name)).file.load();
     const current = await findCurrentOf(this.directory, streams);
@@ -161,18 +167,5 @@ class ChangeReader {
       if (isName(name)) named.set(await resolveLane(this.chain.platform, streamId, name), { name, kind: "lane" });
     }
     return named;
-  }
-
-  /** A stream without a record belongs to another state, and an unfinished copy has no name yet. */
-  async #releasedName(streamId: string, state: StreamState): Promise<string | undefined> {
-    if (isBlank(state) || (state.copiedFrom && !state.redirection)) return undefined;
-    if (!this.#releasedNames) {
-      this.#releasedNames = new Map();
-      for (const name of await this.directory.releasedNames()) {
-        const { streams = [] } = await (await this.directory.record(name)).file.load();
-        for (const stream of streams) this.#releasedNames.set(stream.streamId, name.normalize());
-      }
-    }
-    return this.#releasedNames.get(streamId);
   }
 }

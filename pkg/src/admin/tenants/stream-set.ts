@@ -14,6 +14,7 @@ import { noteDeployment } from "../state/deployments.js";
 import { Directory, type Summary } from "../state/directory.js";
 import { isClosed } from "../state/generation.js";
 import { checkUser } from "../state/members.js";
+import { hasOldTenants, migrateState } from "../state/migration.js";
 import { SetState } from "../state/set-state.js";
 import { findCurrent, requireInCharge, unknownStream } from "../state/standing.js";
 import { isBlank, type StateStore, toStore } from "../state/state.js";
@@ -71,12 +72,29 @@ export function streamSet(platform: Platform, given: StreamSetOptions): StreamSe
   /** Least recently used first. */
   const streams = new Map<string, Promise<StreamAdmin>>();
 
-  const note = async (): Promise<void> =>
-    noteDeployment(
-      state.directory,
-      settingsOf({ deliveryClass: options.class ?? "fast" }, options.config),
-      startedAtMs,
-    );
+  let migrating: Promise<void> | undefined;
+
+  /** Calls share one migration, and the next call repeats a failed one. */
+  function migrate(): Promise<void> {
+    migrating ??= migrateTenants().catch((thrown: unknown) => {
+      migrating = undefined;
+      throw thrown;
+    });
+    return migrating;
+  }
+
+  async function migrateTenants(): Promise<void> {
+    if (!(await hasOldTenants(state.directory))) return;
+    // A server that cannot use its provider must not stop those of an earlier release.
+    await new Chain(platform, options).context();
+    await migrateState(state.directory);
+  }
+
+  async function note(): Promise<void> {
+    const settings = settingsOf({ deliveryClass: options.class ?? "fast" }, options.config);
+    await migrate();
+    await noteDeployment(state.directory, settings, startedAtMs);
+  }
   let noted = note();
   // Each opening repeats it after a failure, and throws its own.
   void Promise.allSettled([noted]);
@@ -118,8 +136,7 @@ export function streamSet(platform: Platform, given: StreamSetOptions): StreamSe
   /** A removal in a state without tenants would reach nobody. That is a mistake if the provider has streams of these keys. */
   async function requireOwnState(): Promise<void> {
     const [{ directory }, chain] = [state, new Chain(platform, options)];
-    if (chain.isIndependent || !(await directory.names.isEmpty()) || (await directory.releasedNames()).length > 0)
-      return;
+    if (chain.isIndependent || !(await directory.names.isEmpty())) return;
     for (const { streamId } of await listStreams(chain)) {
       const isOwn = (await chain.find(streamId).catch(nullIfLost))?.stream.owner === address;
       if (isOwn && isBlank(await directory.stream(streamId).load())) throw unknownStream(streamId);
@@ -128,11 +145,12 @@ export function streamSet(platform: Platform, given: StreamSetOptions): StreamSe
 
   /** Every intent is stored before the provider is asked, so a stream's next access request can finish its part. */
   async function removeMember(user: string, { onOpenPlace }: RevocationOptions): Promise<string[]> {
+    await migrate();
     await requireOwnState();
     await state.setRemoved(user, true);
     const involved: string[] = [];
     const check = async (name: string): Promise<unknown> => (await state.involves(name, user)) && involved.push(name);
-    await each(await state.namesOf(user), PARALLEL_READS, check);
+    await each(await state.directory.namesOf(user).all(), PARALLEL_READS, check);
     if (involved.length > 0) await state.startRemoval(involved, user);
     const { unfinished, removedFrom } = await state.removalOf(user);
     await each(unfinished, PARALLEL_CHANGES, async (name) => {
@@ -143,6 +161,7 @@ export function streamSet(platform: Platform, given: StreamSetOptions): StreamSe
   }
 
   async function addMember(user: string): Promise<void> {
+    await migrate();
     await state.setRemoved(user, false);
     await (await state.directory.summary()).change(({ restore }: Summary) => {
       if (restore) restore.removed = restore.removed.filter((it) => it !== user);
@@ -160,7 +179,7 @@ export function streamSet(platform: Platform, given: StreamSetOptions): StreamSe
       abortable(options, () => state.exclusive(checkUser(user), () => removeMember(user, options))),
     addMember: (member) =>
       abortable({ ...member }, () => state.exclusive(checkUser(member?.user), () => addMember(member.user))),
-    changes: (given) => followChanges(new Chain(platform, options), state.directory, given),
+    changes: (given) => followChanges(new Chain(platform, options), state.directory, migrate, given),
     unreadHandler: (given) => unreadHandler(new Chain(platform, options), state, given),
   };
 }

@@ -5,8 +5,9 @@ import { checkOwnerKeys, type OwnerKeys } from "../base/keys.js";
 import type { Platform } from "../provider/platform.js";
 import { Directory } from "../state/directory.js";
 import type { Life } from "../state/life-cycle.js";
+import { isMigrated, listShardedTenants } from "../state/migration.js";
 import { findCurrentOf } from "../state/standing.js";
-import { isBlank, type StateStore, toStore } from "../state/state.js";
+import { isBlank, type StateStore, scratchStore, toStore } from "../state/state.js";
 
 /** Options of `listTenants`. */
 export interface ListTenantsOptions extends Abortable {
@@ -44,7 +45,13 @@ const STATUSES: Record<Life["phase"], Tenant["status"]> = {
 
 export async function listTenants(platform: Platform, options: ListTenantsOptions): Promise<Tenant[]> {
   if (options.state === undefined) throw invalid("state", "set, because only it has the names", undefined);
-  return tenantsOf(new Directory(toStore(platform, options.state), checkOwnerKeys(options.keys).owner), options);
+  const { owner } = checkOwnerKeys(options.keys);
+  const stored = new Directory(toStore(platform, options.state), owner);
+  if (await isMigrated(stored)) return tenantsOf(stored, options);
+  // A listing, a backup or a dry run must not stop the servers of an earlier release.
+  const draft = new Directory(scratchStore(platform, options.state), owner);
+  await listShardedTenants(draft);
+  return tenantsOf(draft, options);
 }
 
 export async function tenantsOf(
@@ -53,7 +60,7 @@ export async function tenantsOf(
 ): Promise<Tenant[]> {
   const wanted = options.streamId === undefined ? undefined : toId(options.streamId, "streamId");
   const known = options.only ?? (wanted && (await directory.stream(wanted).load()).name);
-  const names = known ? [known] : new Set([...(await directory.names.all()), ...(await directory.releasedNames())]);
+  const names = known ? [known] : await directory.names.all();
   const tenants: Tenant[] = [];
   for (const name of [...names].sort()) {
     options.signal?.throwIfAborted();

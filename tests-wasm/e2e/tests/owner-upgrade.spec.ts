@@ -1,0 +1,147 @@
+/** Servers and commands of the last release beside today's, on one owner's state. */
+import { generateKeyPairSync } from "node:crypto";
+import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { pathToFileURL } from "node:url";
+import * as today from "remuda/admin";
+import { lastReleasePackage } from "../../support/last-release.mjs";
+import { refusal } from "../support/hosted.js";
+import { Postgres } from "../support/postgres.js";
+import { expect, type Programs, REMUDA, TOKEN, test } from "../support/programs.js";
+import { ROOT } from "../support/root.js";
+
+const NEWER = /^admin\/state: .*version 2 needs a newer release/s;
+
+function device() {
+  const hex = ({ publicKey }) => publicKey.export({ format: "der", type: "spki" }).subarray(-32).toString("hex");
+  return { holderKey: hex(generateKeyPairSync("ed25519")), memberKey: hex(generateKeyPairSync("x25519")) };
+}
+
+/** A running stream set of the last release. Alice is in both tenants, and Bob was removed from the set. */
+async function startOldSite(programs: Programs, database?: Postgres) {
+  const folder = lastReleasePackage();
+  const old: typeof today = await import(pathToFileURL(join(folder, "dist/admin-node.js")).href);
+  const host = await programs.host(["--backups", "backups"]);
+  const state = database?.url ?? join(programs.folder, "state");
+  const owner = { node: host.url, token: TOKEN, keys: today.generateOwnerKeys(), state };
+  writeFileSync(join(programs.folder, ".remuda-keys.json"), JSON.stringify(owner.keys));
+  const options = { ...owner, encrypted: true, authors: true };
+  const oldSet = old.streamSet(options);
+  for (const name of ["acme", "idle"])
+    for (const user of ["alice", "bob"]) await (await oldSet.get(name)).access({ user, ...device() });
+  await oldSet.removeMember("bob");
+  const run = (program: string[], line: string) =>
+    programs.run([...program, "stream", ...line.split(" ")], { REMUDA_URL: host.url, REMUDA_STATE: state });
+  return {
+    old,
+    host,
+    owner,
+    options,
+    oldSet,
+    oldCommand: (line: string) => run([process.execPath, join(folder, "bin/remuda.mjs")], line),
+    command: (line: string) => run(REMUDA, line),
+    readState: async () =>
+      database
+        ? database.sql("SELECT key, value FROM remuda_state ORDER BY key")
+        : readdirSync(state).map((name) => [name, readFileSync(join(state, name), "utf8")]),
+  };
+}
+
+async function expectMembers(streams: today.StreamSet): Promise<void> {
+  for (const name of ["acme", "idle"]) {
+    const stream = await streams.get(name);
+    expect(await refusal(stream.access({ user: "alice", ...device() }))).toBe("accepted");
+    expect(await refusal(stream.access({ user: "bob", ...device() }))).toMatch(/^admin\/member-removed/);
+  }
+}
+
+for (const place of ["a folder", "PostgreSQL"])
+  test(`a new server stops the last release on a state in ${place}`, async ({ programs }) => {
+    const database = place === "PostgreSQL" ? await Postgres.start(programs) : undefined;
+    const { old, owner, options, oldSet, oldCommand, command, readState } = await startOldSite(programs, database);
+    const [idle, untouched] = [await oldSet.get("idle"), await readState()];
+    for (const line of ["list", "backup", "recover --all --dry-run"])
+      expect(await command(line), line).toMatchObject({ code: 0 });
+    expect(await readState(), "a command that only reads changes nothing").toEqual(untouched);
+
+    const [streams, second] = [today.streamSet(options), today.streamSet(options)];
+    await Promise.all([streams.get("acme"), second.get("acme")]);
+    const [migrated, before] = [await readState(), await today.listStreams(owner)];
+    const calls = {
+      "admit to an idle tenant": () => idle.access({ user: "carol", ...device() }),
+      renew: () => idle.access({ user: "alice", ...device() }),
+      configure: () => idle.configure({ retentionMs: 60_000 }),
+      delete: () => idle.deleteStream(),
+      "create a tenant": () => oldSet.get("young"),
+      "create a stream": () => old.createStream({ ...owner, name: "single" }),
+      "open a tenant": () => old.streamSet(options).get("idle"),
+      remove: () => oldSet.removeMember("alice"),
+      readmit: () => oldSet.addMember({ user: "bob" }),
+      list: () => old.listTenants(owner),
+      recover: () => old.recoverStream({ ...owner, name: "idle", confirm: () => true }),
+    };
+    for (const [name, call] of Object.entries(calls)) expect(await refusal(call()), name).toMatch(NEWER);
+    for (const line of [
+      "remove-member idle alice",
+      "confirm-members idle bob --yes",
+      "recover --all --yes",
+      "backup",
+    ]) {
+      const { code, stderr } = await oldCommand(line);
+      expect([code === 0, stderr], line).toEqual([false, expect.stringContaining("needs a newer release")]);
+    }
+    expect(await readState()).toEqual(migrated);
+    expect(await today.listStreams(owner)).toHaveLength(before.length);
+
+    await expectMembers(streams);
+    expect(await streams.removeMember("alice")).toEqual(["acme", "idle"]);
+  });
+
+for (const state of ["lost", "old", "migrated"])
+  test(`a backup of the last release restores over a state that is ${state}`, async ({ programs }) => {
+    const { host, owner, options, oldCommand, command } = await startOldSite(programs);
+    const backup = resolve(programs.folder, JSON.parse((await oldCommand("backup")).stdout).folder);
+    if (state === "migrated") await today.streamSet(options).get("acme");
+    await host.end("SIGTERM");
+    if (state === "lost") rmSync(owner.state, { recursive: true });
+    const restore = `restore ${backup} --data data --yes`;
+    const outcome = state === "lost" ? "state is restored" : "state is kept";
+    expect(await command(restore)).toMatchObject({ code: 0, stderr: expect.stringContaining(outcome) });
+    expect(await oldCommand(restore)).toMatchObject({ code: 3, stderr: expect.stringContaining("a newer release") });
+    await host.start();
+    await expectMembers(today.streamSet(options));
+  });
+
+test("the last release does not restore a newer backup", async ({ programs }) => {
+  const { host, owner, options, oldCommand, command } = await startOldSite(programs);
+  await today.streamSet(options).get("acme");
+  const backup = resolve(programs.folder, JSON.parse((await command("backup")).stdout).folder);
+  await host.end("SIGTERM");
+  rmSync(owner.state, { recursive: true });
+  expect(await oldCommand(`restore ${backup} --data data --yes`)).toMatchObject({
+    code: 3,
+    stderr: expect.stringContaining("needs a newer release"),
+  });
+});
+
+test("a new tab stops the last release on a state in IndexedDB", async ({ programs, page, context }) => {
+  const { url } = await programs.dev();
+  const folders = { old: lastReleasePackage(), today: join(ROOT, "pkg") };
+  await context.route(`${url}/packages/**`, (route) => {
+    const [, , release, ...path] = new URL(route.request().url()).pathname.split("/");
+    return route.fulfill(release ? { path: join(folders[release], ...path) } : { contentType: "text/html", body: "" });
+  });
+  await page.goto(`${url}/packages/`);
+  const [error, members] = await page.evaluate(async () => {
+    const [old, today] = await Promise.all(["old", "today"].map((it) => import(`/packages/${it}/dist/admin.js`)));
+    const owner = { node: location.origin, keys: old.generateOwnerKeys(), state: "owner" };
+    const idle = await old.createStream({ ...owner, name: "idle" });
+    await idle.addMember({ user: "alice" });
+    await old.createStream({ ...owner, name: "acme" });
+    await today.createStream({ ...owner, name: "acme" });
+    const error = await idle.addMember({ user: "bob" }).catch(({ message }) => message);
+    return [error, await (await today.openStream({ ...owner, name: "idle" })).members()];
+  });
+  expect(error).toMatch(NEWER);
+  expect(members).toEqual([{ user: "alice", memberKeys: [], isRemoved: false }]);
+});
