@@ -7,8 +7,8 @@ import { accessHandler, createStream } from "remuda/admin";
 const stream = await createStream({
   node: process.env.REMUDA_URL ?? "http://127.0.0.1:8339",
   token: process.env.REMUDA_OPERATOR_TOKEN,
-  keys: JSON.parse(readFileSync(".remuda-keys.json", "utf8")),
-  state: ".remuda-state",
+  keys: JSON.parse(readFileSync(".remuda-private/.env.keys.json", "utf8")),
+  state: ".remuda-private/.git/state",
   name: "team",
   encrypted: true,
   authors: true,

@@ -10,8 +10,8 @@ const secret = process.env.REMUDA_TOPICS_SECRET ?? "";
 const stream = await createStream({
   node: provider,
   token: process.env.REMUDA_OPERATOR_TOKEN,
-  keys: JSON.parse(readFileSync(".remuda-keys.json", "utf8")),
-  state: ".remuda-state",
+  keys: JSON.parse(readFileSync(".remuda-private/.env.keys.json", "utf8")),
+  state: ".remuda-private/.git/state",
   name: "greetings",
   class: "standard",
   authors: true,

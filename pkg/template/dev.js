@@ -5,8 +5,8 @@ import { createServer } from "vite";
 import { runProvider, storedSecret } from "./provider.js";
 import { createApp } from "./server.js";
 
-const keys = JSON.parse(storedSecret(".remuda-keys.json", () => JSON.stringify(generateOwnerKeys())));
-const app = createApp({ ...(await runProvider(["dev"])), keys, state: ".remuda-state" });
+const keys = JSON.parse(storedSecret(".remuda-private/.env.keys.json", () => JSON.stringify(generateOwnerKeys())));
+const app = createApp({ ...(await runProvider(["dev"])), keys, state: ".remuda-private/.git/state" });
 const api = getRequestListener(app.fetch, { overrideGlobalObjects: false });
 const vite = await createServer({
   plugins: [

@@ -41,6 +41,6 @@ export default defineConfig({
   build: { outDir: "../dist", emptyOutDir: true },
   // Remuda finds its worker and its WebAssembly beside its own files.
   optimizeDeps: { exclude: ["remuda"] },
-  // By default Vite would serve the whole project, with the owner's keys.
+  // By default Vite would serve the whole project, with the server's code and a DATA_DIR in it.
   server: { host: "127.0.0.1", fs: { allow: [".", "../node_modules", remuda] } },
 });

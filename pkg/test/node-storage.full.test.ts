@@ -126,7 +126,9 @@ test("a killed client starts again without a network, and a second process is re
   expect(await bot.line()).toBe("queued");
   await bot.kill();
 
-  const files = readdirSync(storage.path).map((name) => join(storage.path, name));
+  const files = readdirSync(storage.path)
+    .filter((name) => name !== ".gitignore")
+    .map((name) => join(storage.path, name));
   expect(new Set(files.map((file) => statSync(file).mode & 0o777))).toEqual(new Set([0o600]));
   expect(statSync(storage.path).mode & 0o777).toBe(0o700);
   expect(files.filter((file) => readFileSync(file).includes("unsent"))).toEqual([]);

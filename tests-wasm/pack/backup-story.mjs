@@ -10,8 +10,8 @@ import { freePort, Shell } from "./guide-runner.mjs";
 const MEMBER = `
   import { readFileSync } from "node:fs";
   import { createStream } from "remuda/admin";
-  const keys = JSON.parse(readFileSync(".remuda-keys.json", "utf8"));
-  const owner = { node: process.env.REMUDA_URL, token: process.env.REMUDA_OPERATOR_TOKEN, keys, state: ".remuda-state" };
+  const keys = JSON.parse(readFileSync(".remuda-private/.env.keys.json", "utf8"));
+  const owner = { node: process.env.REMUDA_URL, token: process.env.REMUDA_OPERATOR_TOKEN, keys, state: ".remuda-private/.git/state" };
   const stream = await createStream({ ...owner, name: "team", class: "standard", encrypted: true });
   const remuda = await stream.connect();
   await (await remuda.append({ lane: "chat", payload: process.argv[2] })).durable;
@@ -50,7 +50,7 @@ export async function backupStory(root, cwd) {
     await shell.type("npx remuda keygen; node member.mjs saved");
     const [folder] = (await shell.type(backUp)).match(/(?<="folder": )".*"/g);
     await shell.type(`node member.mjs lost; kill $!; wait; BACKUP=${folder}`);
-    await shell.type(`mv "$BACKUP" saved; BACKUP=saved; rm -r .remuda-state service\n${restore}`);
+    await shell.type(`mv "$BACKUP" saved; BACKUP=saved; rm -r .remuda-private/.git/state service\n${restore}`);
     await shell.type(start);
     await shell.type(backUp);
     assert.equal(await shell.type("node member.mjs later"), "saved\nlater\n");

@@ -261,7 +261,7 @@ export function viteSetting(tarball) {
     const [, config] = /^## Vite$.*?^```js\n(.*?)^```/ms.exec(readPage(tarball, "install"));
     symlinkSync(MODULES, join(cwd, "node_modules"));
     writeFileSync(join(cwd, "index.html"), "<!doctype html>");
-    await assert.rejects(checkViteDev(cwd), /serves a secret/);
+    await checkViteDev(cwd);
     writeFileSync(join(cwd, "vite.config.mjs"), config);
     await checkViteDev(cwd);
   });

@@ -37,7 +37,7 @@ export async function init(...tarballs) {
     await expect.poll(() => shell.output).toMatch(/Open http\S+\n/);
     const [url] = /(?<=Open )http\S+/.exec(shell.output);
     await visit(browser, url);
-    await expectNoSecrets(url, join(cwd, "remuda-app"));
+    await expectNoSecrets(url, join(cwd, "remuda-app"), [".remuda-production"]);
     // The server has only the repository.
     await shell.type(`rm ../*.tgz
       git init -q && git add . && git checkout-index --all --prefix=../server/app/

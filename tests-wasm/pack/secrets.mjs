@@ -5,12 +5,12 @@ import { existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { freePort, Shell } from "./guide-runner.mjs";
 
-const KEYS = ".remuda-keys.json";
-const FOLDERS = [".remuda", ".remuda-state", ".remuda-host", ".remuda-backups", ".remuda-production", ".remuda-bot"];
+const KEYS = ".remuda-private/.env.keys.json";
+const FOLDERS = ["state", "dev", "host", "backups", "bot"].map((name) => `.remuda-private/.git/${name}`);
 
-/** Puts a marked file in each secret place of `folder`, and removes it afterwards. @type {(url: string, folder: string) => Promise<void>} */
-export async function expectNoSecrets(url, folder) {
-  const names = [KEYS, ...FOLDERS.map((name) => `${name}/${randomUUID()}.json`)];
+/** Puts a marked file in each default place of `folder` and in its `others`, and removes it afterwards. @type {(url: string, folder: string, others?: string[]) => Promise<void>} */
+export async function expectNoSecrets(url, folder, others = []) {
+  const names = [KEYS, ...[...FOLDERS, ...others].map((name) => `${name}/${randomUUID()}.json`)];
   const planted = [];
   try {
     for (const name of names) {
@@ -40,7 +40,8 @@ export async function checkViteDev(cwd, ...others) {
     assert.equal(page.status, 200, shell.output);
     for (const [, script] of (await page.text()).matchAll(/<script [^>]*src="(.*?)"/g))
       assert.equal((await fetch(new URL(script.replaceAll("&amp;", "&"), url))).status, 200, shell.output);
-    for (const folder of [cwd, ...others]) await expectNoSecrets(url, folder);
+    await expectNoSecrets(url, cwd);
+    for (const folder of others) await expectNoSecrets(url, folder, ["data"]);
   } finally {
     await shell.close();
   }

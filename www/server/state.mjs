@@ -5,6 +5,7 @@ import {
   fsyncSync,
   mkdirSync,
   openSync,
+  readdirSync,
   readFileSync,
   renameSync,
   writeFileSync,
@@ -16,6 +17,8 @@ import { join } from "node:path";
 /** @type {(folder: string) => State} A crash leaves the old value or the new one. */
 export function openState(folder) {
   mkdirSync(folder, { recursive: true, mode: 0o700 });
+  // The folder has the root key. One that has other files may be a project, which git must not ignore.
+  if (readdirSync(folder).length === 0) writeFileSync(join(folder, ".gitignore"), "*\n");
   /** @type {(key: string) => string} */
   const path = (key) => join(folder, `${encodeURIComponent(key)}.json`);
   return {

@@ -1,16 +1,12 @@
 /// <reference types="node" />
 /** The address that a command connects to, and its place in connection errors. */
 import type { Remuda } from "../cbqs/remuda.js";
+import { variable } from "../node/defaults.js";
 
 const UNREACHABLE = ["admin/unreachable", "client/access-unreachable", "verify/key-unresolved"];
 
-/** An empty variable counts as unset. */
-export function environmentUrl(): string | undefined {
-  return process.env.REMUDA_URL?.trim() || undefined;
-}
-
 /** The command's only positional argument, or else `REMUDA_URL`. */
-export function urlArgument([url = environmentUrl(), ...surplus]: string[], usage: string): string {
+export function urlArgument([url = variable("REMUDA_URL"), ...surplus]: string[], usage: string): string {
   if (surplus.length > 0) throw new TypeError(`usage: ${usage}`);
   if (!url) throw new TypeError(`Pass a URL, or set REMUDA_URL.\nusage: ${usage}`);
   return url;
@@ -41,7 +37,7 @@ export function logOutages(remuda: Remuda, url: string): void {
 export function addressAdvice({ code = "", message }: Error & { code?: string }): string | undefined {
   if (UNREACHABLE.includes(code))
     return "Start the provider, or correct its address. An address on the command line wins over REMUDA_URL.";
-  const url = environmentUrl();
+  const url = variable("REMUDA_URL");
   if (url && code === "client/invalid-argument" && message.includes(`not ${url.slice(0, 80)}`))
     return "Correct REMUDA_URL, or give the address on the command line.";
   return undefined;

@@ -3,10 +3,11 @@
 import { createHash } from "node:crypto";
 import { createReadStream, existsSync } from "node:fs";
 import { mkdir, readdir, readFile, stat, writeFile } from "node:fs/promises";
-import { dirname, join, relative, sep } from "node:path";
+import { basename, dirname, join, relative, sep } from "node:path";
 import { invalid } from "../common/arguments.js";
+import { EARLIER, KEYS_FILE, PRIVATE_FOLDER, STATE_FOLDER } from "../node/defaults.js";
+import { createPrivateFolder, GIT_IGNORE } from "../node/private-files.js";
 import { isDatabase, stateEntries } from "../platform/node/state.js";
-import { KEYS_FILE, STATE_FOLDER } from "./owner.js";
 
 export const CHECKSUMS = "SHA256SUMS";
 export const ROOT_FILE = "provider.redb";
@@ -29,13 +30,15 @@ export async function backUpOwner(
   const key = await readFile(keys).catch(({ code }: NodeJS.ErrnoException) => {
     throw invalid("--keys", "a readable file from `remuda keygen`", `${keys} (${code})`);
   });
-  const files = new Map([[KEYS_FILE, key]]);
+  // The copy has the layout of the project, so that copying it back restores both.
+  const places = basename(keys) === EARLIER.keys ? EARLIER : { keys: KEYS_FILE, state: STATE_FOLDER };
+  const files = new Map<string, Buffer>([[places.keys, key]]);
   const entries = await stateEntries(state).catch((thrown: Error) => {
     if (!isDatabase(state)) throw thrown;
     console.error(`The state in PostgreSQL cannot be read, so only the keys are copied: ${thrown.message}`);
     return [];
   });
-  for (const [name, value] of entries) files.set(`${STATE_FOLDER}/${name}.json`, Buffer.from(value));
+  for (const [name, value] of entries) files.set(`${places.state}/${name}.json`, Buffer.from(value));
   const states = files.size - 1;
   if (states === 0 && !isDatabase(state))
     throw invalid("--state", "the folder that your servers use as `state`", state);
@@ -43,6 +46,8 @@ export async function backUpOwner(
   const lines = [...files].map(([name, bytes]) => `${createHash("sha256").update(bytes).digest("hex")}  ${name}\n`);
   files.set(CHECKSUMS, Buffer.from(lines.join("")));
   const folder = join(parent, `owner-${Date.now()}`);
+  createPrivateFolder(folder);
+  if (places !== EARLIER) createPrivateFolder(join(folder, PRIVATE_FOLDER));
   for (const [name, bytes] of files) {
     await mkdir(dirname(join(folder, name)), { recursive: true, mode: 0o700 });
     await writeFile(join(folder, name), bytes, { flag: "wx", mode: 0o600, flush: true });
@@ -75,9 +80,9 @@ export async function verifyBackup(folder: string): Promise<Verification> {
   return { ...result, missing: [...listed.keys()] };
 }
 
-/** Whether a file manager has added this file to a folder that it has shown or copied. */
+/** Whether this file is no data: a `.gitignore`, or a file that a file manager adds to the folders that it shows. */
 export function isStray(name: string): boolean {
-  return /^(\.DS_Store|\._.+|Thumbs\.db|desktop\.ini)$/i.test(name);
+  return name === GIT_IGNORE || /^(\.DS_Store|\._.+|Thumbs\.db|desktop\.ini)$/i.test(name);
 }
 
 export async function readProblems(backup: string): Promise<string[]> {

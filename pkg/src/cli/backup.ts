@@ -7,16 +7,7 @@ import { coverageOf, type OpenStream } from "../admin/restore/coverage.js";
 import { backUpProvider, listTenants } from "../admin.js";
 import { stateEntries } from "../platform/node/state.js";
 import { ROOT_FILE, readProblems, verifyBackup } from "./backup-files.js";
-import {
-  hasKeyFile,
-  KEYS_FILE,
-  type OwnerValues,
-  providerOf,
-  readOwner,
-  report,
-  STATE_FOLDER,
-  tenantsById,
-} from "./owner.js";
+import { hasKeyFile, isDefaultPlace, type OwnerValues, providerOf, readOwner, report, tenantsById } from "./owner.js";
 import { readStreams } from "./provider-streams.js";
 import { readBackupState, STATE_FILE, sealState } from "./sealed-state.js";
 
@@ -66,7 +57,7 @@ export async function backUp(flags: Flags): Promise<boolean> {
 
 async function readOwnerPart(flags: Flags): Promise<OwnerPart> {
   // A provider's operator need not be an owner, and then neither names nor has an owner's files.
-  const namesNothing = flags.keys === KEYS_FILE && flags.state === STATE_FOLDER;
+  const namesNothing = isDefaultPlace(flags.keys) && isDefaultPlace(flags.state);
   if (namesNothing && !existsSync(flags.state) && !(await hasKeyFile(flags))) return {};
   const keys = checkOwnerKeys((await readOwner(flags)).keys);
   // The state is read after the streams, so it has every creation and revocation that they show.
@@ -101,13 +92,13 @@ export async function verify(flags: Flags, folder: string): Promise<boolean> {
   const problems = await readProblems(folder);
   const hasState = existsSync(join(folder, STATE_FILE));
   let entry: string | undefined;
-  if (hasState && faults.length === 0 && (flags.entry || flags.keys !== KEYS_FILE || (await hasKeyFile(flags)))) {
+  if (hasState && faults.length === 0 && (flags.entry || !isDefaultPlace(flags.keys) || (await hasKeyFile(flags)))) {
     try {
       const entries = await readBackupState(folder, (await readOwner(flags)).keys);
       entry = flags.entry && entries.get(flags.entry);
     } catch (thrown) {
       // The key file that happens to be in this folder may be another system's.
-      const isNamed = flags.keys !== KEYS_FILE;
+      const isNamed = !isDefaultPlace(flags.keys);
       // The machine that keeps the backups should not have the keys.
       const [owner] = await Promise.allSettled([readOwner(flags)]);
       if (flags.entry || (isNamed && owner.status === "fulfilled")) problems.push((thrown as Error).message);

@@ -3,6 +3,7 @@ import { existsSync } from "node:fs";
 import { parseArgs } from "node:util";
 import { invalid } from "../common/arguments.js";
 import { isLoopback } from "../common/http.js";
+import { DEV_FOLDER, defaultDevFolder, EARLIER } from "../node/defaults.js";
 import { onLauncherExit } from "./launcher.js";
 
 export const USAGE = `remuda dev [OPTIONS]
@@ -10,7 +11,7 @@ export const USAGE = `remuda dev [OPTIONS]
 
   --port PORT           default 8339; 0 takes a free port
   --listen HOST:PORT    default 127.0.0.1:8339
-  --data FOLDER         default .remuda
+  --data FOLDER         default ${DEV_FOLDER}, or ${EARLIER.dev} if that exists
   --pages FOLDER        static files; default the current folder, if it has an index.html
   --class fast|standard the class of a new data folder's stream; default fast
   --encrypted           encrypts a new data folder's stream
@@ -22,7 +23,7 @@ export const USAGE = `remuda dev [OPTIONS]
 const OPTIONS = {
   port: { type: "string" },
   listen: { type: "string", default: "127.0.0.1:8339" },
-  data: { type: "string", default: ".remuda" },
+  data: { type: "string" },
   pages: { type: "string" },
   "stop-on-stdin-close": { type: "boolean" },
 } as const;
@@ -54,9 +55,10 @@ export async function run(args: string[]): Promise<never> {
     );
   }
 
+  const data = values.data ?? (await defaultDevFolder());
   const { startDevServer } = await import("../dev/server.js");
   const forwarded = args.filter((_, index) => !own.includes(index));
-  const server = await startDevServer({ hostname, port: Number(port), data: values.data, pages, arguments: forwarded });
+  const server = await startDevServer({ hostname, port: Number(port), data, pages, arguments: forwarded });
   const stopped = new Promise<unknown>((resolve) => {
     process.once("SIGINT", resolve).once("SIGTERM", resolve);
     onLauncherExit(() => resolve(null));
@@ -64,11 +66,11 @@ export async function run(args: string[]): Promise<never> {
   });
   const stream = `${server.isEncrypted ? "an encrypted" : "an unencrypted"} ${server.class} stream`;
   if ((all.class ?? server.class) !== server.class || (all.encrypted && !server.isEncrypted)) {
-    console.error(`remuda: ${values.data} already holds ${stream}. Pass another --data to start a different one.`);
+    console.error(`remuda: ${data} already holds ${stream}. Pass another --data to start a different one.`);
     await server.stop();
     process.exit(3);
   }
-  console.log(`remuda dev listening on ${server.url}\nIt serves ${stream} from ${values.data}. Press Ctrl-C to stop.`);
+  console.log(`remuda dev listening on ${server.url}\nIt serves ${stream} from ${data}. Press Ctrl-C to stop.`);
   try {
     await Promise.race([stopped, server.ended]);
     await server.stop();

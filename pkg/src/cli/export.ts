@@ -7,7 +7,7 @@ import { openStream } from "../admin.js";
 import { connect } from "../index.js";
 import { type ExportReport, exportEntries } from "../inspect.js";
 import { toPublicKey } from "../verify/bytes.js";
-import { OWNER_OPTIONS, OWNER_USAGE, ownerOptions } from "./owner.js";
+import { OWNER_OPTIONS, OWNER_USAGE, ownerOptions, withOwnerFiles } from "./owner.js";
 
 export const USAGE = `remuda export STREAM|URL --out FILE [--lanes LANE,...] [--documents NAME,...] [--all] [--from DATE | --after FILE] [--to DATE] [--files]
   Exports entries for an outside auditor, with proof that none is missing. Anyone who has the file can read them.
@@ -64,7 +64,7 @@ export async function run(args: string[]): Promise<number> {
   const yjs = files ? await optionalYjs() : undefined;
   const remuda = /^https?:\/\//i.test(source)
     ? await connect(source, token ? { token } : {})
-    : await (await openStream(await ownerOptions(values, source))).connect();
+    : await (await openStream(await ownerOptions(await withOwnerFiles(values), source))).connect();
   // A failed export must not replace an earlier one.
   const [partial, end] = [`${out}.${process.pid}.partial`, new AbortController()];
   for (const name of ["SIGINT", "SIGTERM"]) process.once(name, () => end.abort());

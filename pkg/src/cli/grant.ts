@@ -5,7 +5,8 @@ import type { Verb } from "../admin.js";
 import { decodeGrant, openStream, readStream, verifyGrant } from "../admin.js";
 import { invalid, toHex } from "../common/arguments.js";
 import { bytesToHex, hexToBytes } from "../common/hex.js";
-import { OWNER_OPTIONS, OWNER_USAGE, ownerOptions, printJson, readText } from "./owner.js";
+import { readText } from "../node/defaults.js";
+import { OWNER_OPTIONS, OWNER_USAGE, ownerOptions, printJson, withOwnerFiles } from "./owner.js";
 
 export const USAGE = `remuda grant ACTION ... [OPTIONS]
   Issues, decodes and verifies grants.
@@ -36,7 +37,7 @@ export async function run(args: string[]): Promise<number> {
   if (action === "issue") {
     const { holder, "member-key": memberKey, verbs, lane: lanes, group, "ttl-ms": ttlMs } = values;
     if (!holder) throw invalid("--holder", "the client's public key", holder);
-    const admin = await openStream(await ownerOptions(values, subject));
+    const admin = await openStream(await ownerOptions(await withOwnerFiles(values), subject));
     const grant = await admin.issueGrant({
       holderKey: holder,
       ...(memberKey !== undefined && { memberKey }),

@@ -3,11 +3,13 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { constants } from "node:os";
 import { findProgram, installAdvice } from "../node/platform-package.js";
+import { DEFAULTS_USAGE, preparePlaces } from "./host-places.js";
 import { onLauncherExit } from "./launcher.js";
 
-export const USAGE = `remuda host --data FOLDER [OPTIONS]
+export const USAGE = `remuda host [--data FOLDER] [OPTIONS]
 remuda host --database URL --key-file FILE [OPTIONS]
-  Starts the provider for real data. It takes the options of remuda-provider, and needs REMUDA_OPERATOR_TOKEN.`;
+  Starts the provider for real data. It takes the options of remuda-provider, and needs REMUDA_OPERATOR_TOKEN.
+  ${DEFAULTS_USAGE}`;
 
 const STOP_FLAG = "--stop-on-stdin-close";
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT", "SIGUSR1", "SIGUSR2"] as const;
@@ -17,13 +19,22 @@ const missing = (): string =>
 
 /** Prints the provider's own help, or else how to install the provider. */
 export async function help(args: string[]): Promise<number> {
-  if (findProgram("remuda-provider")) return run(args);
+  if (findProgram("remuda-provider")) {
+    const code = await runProvider(args);
+    console.log(`\n${DEFAULTS_USAGE}`);
+    return code;
+  }
   console.log(`usage: ${USAGE}\n\n${missing()}`);
   return 0;
 }
 
 /** Resolves to the provider's exit code. If a signal ended the provider, the same signal ends this process. */
 export async function run(args: string[]): Promise<number> {
+  if (!findProgram("remuda-provider")) throw new Error(missing());
+  return runProvider([...preparePlaces(args), ...args]);
+}
+
+async function runProvider(args: string[]): Promise<number> {
   const program = findProgram("remuda-provider");
   if (!program) throw new Error(missing());
   // The provider announces itself, so the launcher must be known before it starts.

@@ -5,8 +5,8 @@ import { dirname } from "node:path";
 import type { OwnerKeys } from "../admin/base/keys.js";
 import { invalid } from "../common/arguments.js";
 import { jsonObject } from "../common/http.js";
+import { readText } from "../node/defaults.js";
 import { type FileLock, lockFile } from "../node/file-lock.js";
-import { readText } from "./owner.js";
 
 const LOCK_WAIT_MS = 15_000;
 

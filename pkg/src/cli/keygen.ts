@@ -2,7 +2,8 @@
 import { writeFile } from "node:fs/promises";
 import { parseArgs } from "node:util";
 import { generateOwnerKeys } from "../admin/base/keys.js";
-import { KEYS_FILE } from "./owner.js";
+import { KEYS_FILE, PRIVATE_FOLDER, projectKeyFile } from "../node/defaults.js";
+import { createPrivateFolder, ignoreFile } from "../node/private-files.js";
 
 export const USAGE = `remuda keygen [--out FILE]
   Writes the secrets of a stream owner. It never overwrites a file.
@@ -10,17 +11,18 @@ export const USAGE = `remuda keygen [--out FILE]
   --out FILE            default ${KEYS_FILE}; - prints them`;
 
 export async function run(args: string[]): Promise<number> {
-  const { out } = parseArgs({ args, options: { out: { type: "string", default: KEYS_FILE } } }).values;
+  const { values } = parseArgs({ args, options: { out: { type: "string" } } });
+  const out = values.out ?? (await projectKeyFile());
   const json = JSON.stringify(generateOwnerKeys(), null, 2);
-  if (out !== "-") {
-    await writeFile(out, `${json}\n`, { flag: "wx", mode: 0o600, flush: true }).catch(
-      (error: NodeJS.ErrnoException) => {
-        throw error.code === "EEXIST"
-          ? new Error(`${out} exists, and its streams need it. Pass another --out.`)
-          : error;
-      },
-    );
+  if (out === "-") {
+    console.log(json);
+    return 0;
   }
-  console.log(out === "-" ? json : `Wrote ${out}. Back it up, and keep it out of version control.`);
+  if (out === KEYS_FILE) createPrivateFolder(PRIVATE_FOLDER);
+  await writeFile(out, `${json}\n`, { flag: "wx", mode: 0o600, flush: true }).catch((error: NodeJS.ErrnoException) => {
+    throw error.code === "EEXIST" ? new Error(`${out} exists, and its streams need it. Pass another --out.`) : error;
+  });
+  ignoreFile(out);
+  console.log(`Wrote ${out}. Back it up.`);
   return 0;
 }

@@ -1,36 +1,51 @@
 /// <reference types="node" />
 /** The options that `remuda stream` and `remuda grant` share. */
-import { readFile, stat } from "node:fs/promises";
+import { stat } from "node:fs/promises";
 import type { ChainOptions, OpenStreamOptions, OwnerKeys, OwnerOptions, Tenant } from "../admin.js";
 import { listTenants } from "../admin.js";
 import { invalid, isName } from "../common/arguments.js";
 import { jsonObject } from "../common/http.js";
-import { environmentUrl } from "./address.js";
+import {
+  DEFAULT_URL,
+  defaultKeyFile,
+  defaultState,
+  defaultToken,
+  defaultUrl,
+  EARLIER,
+  KEYS_FILE,
+  readText,
+  STATE_FOLDER,
+} from "../node/defaults.js";
 
-export const KEYS_FILE = ".remuda-keys.json";
-export const STATE_FOLDER = ".remuda-state";
-
-export const OWNER_USAGE = `  --node URL            the provider; default REMUDA_URL, then http://127.0.0.1:8339
+export const OWNER_USAGE = `  --node URL            the provider; default REMUDA_URL, then ${DEFAULT_URL}
   --provider-key HEX    refuses a provider with another key
   --keys FILE           default REMUDA_KEYS_FILE, then ${KEYS_FILE}
   --state FOLDER        the member list, in a folder or at a postgres:// URL; default REMUDA_STATE, then ${STATE_FOLDER}
 
+  A project that has ${EARLIER.keys} and ${EARLIER.state} uses those.
   A self-hosted provider needs its token in REMUDA_OPERATOR_TOKEN.`;
 
 export const OWNER_OPTIONS = {
-  node: { type: "string", default: environmentUrl() ?? "http://127.0.0.1:8339" },
+  node: { type: "string", default: defaultUrl() },
   "provider-key": { type: "string" },
-  keys: { type: "string", default: process.env.REMUDA_KEYS_FILE?.trim() || KEYS_FILE },
-  state: { type: "string", default: process.env.REMUDA_STATE?.trim() || STATE_FOLDER },
+  keys: { type: "string" },
+  state: { type: "string" },
 } as const;
 
-export type OwnerValues = Record<"node" | "keys" | "state", string> & { "provider-key"?: string };
+type Files = Record<"keys" | "state", string>;
 
-/** Reads text as editors and shells save it: UTF-8, or UTF-16 with a byte order mark. */
-export async function readText(path: string): Promise<string> {
-  const bytes = await readFile(path);
-  const encoding = { fffe: "utf-16le", feff: "utf-16be" }[bytes.toString("hex", 0, 2)];
-  return new TextDecoder(encoding).decode(bytes);
+export type OwnerValues = Files & { node: string; "provider-key"?: string };
+
+/** The defaults of `--keys` and `--state` depend on the files that exist. */
+export async function withOwnerFiles<T extends { keys?: string | undefined; state?: string | undefined }>(
+  values: T,
+): Promise<T & Files> {
+  return { ...values, keys: values.keys ?? (await defaultKeyFile()), state: values.state ?? (await defaultState()) };
+}
+
+/** Whether a command would find this key file or state without a flag or a variable. */
+export function isDefaultPlace(path: string): boolean {
+  return [KEYS_FILE, STATE_FOLDER, EARLIER.keys, EARLIER.state].includes(path);
 }
 
 /** `stream` is a name or an id. */
@@ -39,7 +54,7 @@ export async function ownerOptions(values: OwnerValues, stream: string): Promise
 }
 
 export function providerOf(values: OwnerValues): ChainOptions {
-  return { node: values.node, providerKey: values["provider-key"], token: process.env.REMUDA_OPERATOR_TOKEN };
+  return { node: values.node, providerKey: values["provider-key"], token: defaultToken() };
 }
 
 export function hasKeyFile({ keys }: OwnerValues): Promise<boolean> {
@@ -67,7 +82,7 @@ export async function readOwner(values: OwnerValues): Promise<OwnerOptions & { s
     state,
     providerKey,
     keys,
-    token: process.env.REMUDA_OPERATOR_TOKEN,
+    token: defaultToken(),
   };
 }
 

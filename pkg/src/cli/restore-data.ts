@@ -5,6 +5,8 @@ import { chmod, cp, lchown, mkdir, readdir, readFile, realpath, rename, rm, stat
 import { basename, dirname, join, resolve, sep } from "node:path";
 import { sha256Hex } from "../admin/base/keys.js";
 import type { ChainOptions } from "../admin.js";
+import { UNSERVED_FOLDER } from "../node/defaults.js";
+import { createPrivateFolder } from "../node/private-files.js";
 import { shownUrl } from "./address.js";
 import { CHECKSUMS, folderBytes, isStray, PROBLEMS_FILE, ROOT_FILE, streamIdsIn } from "./backup-files.js";
 import { importFolder, providerProgram, withProvider } from "./private-provider.js";
@@ -76,7 +78,7 @@ export async function folderTarget(
 /** The imported copy stays until every tenant is usable. With it, a repeated command recognises its own import. */
 export async function databaseTarget(source: Source, url: string, keyFile: string | undefined): Promise<Target> {
   const digest = await sha256Hex(url + (await readFile(join(source.backup, CHECKSUMS))));
-  const copy = resolve(`.remuda-restore-${digest.slice(0, 16)}`);
+  const copy = resolve(UNSERVED_FOLDER, `restore-${digest.slice(0, 16)}`);
   const draft = `${copy}.partial`;
   const variables = { REMUDA_PROVIDER_DATABASE: url, REMUDA_PROVIDER_KEY_FILE: keyFile };
   return {
@@ -168,7 +170,7 @@ function nearestExisting(path: string): string {
 /** A backup may be read-only. Its copy is writable and private. */
 async function copyBackup(backup: string, to: string): Promise<void> {
   const isData = (name: string): boolean => name !== STATE_FILE && name !== PROBLEMS_FILE && !isStray(name);
-  await mkdir(to, { mode: 0o700 });
+  createPrivateFolder(to);
   await cp(backup, to, { recursive: true, dereference: true, filter: (path) => isData(basename(path)) });
   for (const entry of await readdir(to, { recursive: true, withFileTypes: true }))
     await chmod(join(entry.parentPath, entry.name), entry.isDirectory() ? 0o700 : 0o600);

@@ -1,12 +1,13 @@
 /// <reference types="node" />
 /** The owner's part of `remuda stream restore`: reading the surviving state, and changing it as one step. */
-import { mkdir, writeFile } from "node:fs/promises";
+import { mkdir, realpath, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { Entries } from "../admin/restore/tenant-record.js";
 import { isOwnKey } from "../admin/state/directory.js";
 import { jsonObject } from "../common/http.js";
+import { STATE_FOLDER } from "../node/defaults.js";
+import { ignoreFolder } from "../node/private-files.js";
 import { isDatabase, stateEntries, stateStore } from "../platform/node/state.js";
-import { STATE_FOLDER } from "./owner.js";
 
 /** This entry lists the changes while they are written, and is "false" afterwards. Release 0.6.0 stored "true". */
 export const JOURNAL = "restoring";
@@ -39,7 +40,8 @@ export async function keepAside({ location, stored }: SurvivingState): Promise<s
   const name = `before-${Date.now()}`;
   // The folder may be a mount point, whose parent cannot be written.
   const folder = isDatabase(location) ? `${STATE_FOLDER}.${name}` : join(location, name);
-  await mkdir(folder, { mode: 0o700 });
+  await mkdir(folder, { recursive: true, mode: 0o700 });
+  ignoreFolder(await realpath(folder));
   for (const [key, value] of stored) await writeFile(join(folder, `${key}.json`), value, { mode: 0o600, flush: true });
   return folder;
 }

@@ -28,12 +28,14 @@ import {
   hasKeyFile,
   OWNER_OPTIONS,
   OWNER_USAGE,
+  type OwnerValues,
   ownerOptions,
   printJson,
   providerOf,
   readOwner,
   report,
   tenantsById,
+  withOwnerFiles,
 } from "./owner.js";
 import { recover, recoverAll } from "./recover.js";
 
@@ -121,7 +123,7 @@ const OPTIONS = {
 const INCOMPLETE = 1;
 const PARALLEL_CHANGES = 2;
 
-type Values = ReturnType<typeof parseArgs<{ options: typeof OPTIONS }>>["values"];
+type Values = ReturnType<typeof parseArgs<{ options: typeof OPTIONS }>>["values"] & OwnerValues;
 
 interface Action {
   /** The numbers of arguments that it accepts. */
@@ -299,7 +301,8 @@ export async function run(args: string[]): Promise<number> {
   );
   if (stray) throw new Error(`--${stray} does not apply to \`${name}\`.`);
   if (action.warning && !values.yes && !values["dry-run"]) throw new Error(`${action.warning} Add --yes.`);
-  return runAll ? runAll(values) : action.run(values, ...rest);
+  const complete = await withOwnerFiles(values);
+  return runAll ? runAll(complete) : action.run(complete, ...rest);
 }
 
 async function create(values: Values, name: string): Promise<number> {

@@ -2,6 +2,7 @@
 /** The files of the WebAssembly provider. Its database calls these synchronously, and syncs before it acknowledges. */
 import * as fs from "node:fs";
 import { dirname, join } from "node:path";
+import { createPrivateFolder, syncParent } from "../node/private-files.js";
 
 class DataFile {
   constructor(private readonly fd: number) {}
@@ -36,7 +37,7 @@ class DataFile {
 export class DataFolder {
   /** Creates the folder, and locks it for the life of this process. */
   constructor(private readonly path: string) {
-    if (fs.mkdirSync(path, { recursive: true, mode: 0o700 })) fs.writeFileSync(join(path, ".gitignore"), "*\n");
+    createPrivateFolder(path);
     // Each process announces itself before it looks, so of two that start at once at least one sees the other.
     const own = join(path, `${process.pid}.pid`);
     fs.writeFileSync(own, "");
@@ -83,17 +84,6 @@ export class DataFolder {
     const path = join(this.path, name);
     const entries = fs.existsSync(path) ? fs.readdirSync(path, { withFileTypes: true }) : [];
     return entries.filter((entry) => entry.isDirectory()).map((entry) => entry.name);
-  }
-}
-
-/** Windows cannot open a folder as a file, and journals changes to folders by itself. */
-function syncParent(path: string): void {
-  if (process.platform === "win32") return;
-  const fd = fs.openSync(dirname(path), "r");
-  try {
-    fs.fsyncSync(fd);
-  } finally {
-    fs.closeSync(fd);
   }
 }
 

@@ -22,21 +22,28 @@ for (const [name, environment] of Object.entries(ENVIRONMENTS)) {
     const dev = await programs.start([...REMUDA, "dev", "--port", "0", "--class", "standard"], undefined, env);
     await put(await programs.own(connect(dev.url)), "kept");
     const refused = async (...flags: string[]) => (await programs.run([...REMUDA, "dev", ...flags], env)).stderr;
-    expect(await refused("--port", "0")).toContain(`Process ${dev.child.pid} is using .remuda`);
+    expect(await refused("--port", "0")).toContain(`Process ${dev.child.pid} is using .remuda-private/.git/dev`);
     expect(await refused("--port", new URL(dev.url).port)).toContain("pass --port");
     const status = async (path: string, headers = {}) =>
       (await once(get(dev.url + path, { headers }), "response"))[0].resume().statusCode;
     const statuses = [
       status("/"),
-      status("/.remuda/provider.redb"),
-      status("/%2eremuda/provider.redb"),
+      status("/.remuda-private/.git/dev/provider.redb"),
+      status("/%2eremuda-private/%2egit/dev/provider.redb"),
       status("/", { host: "other.example" }),
     ];
     expect(await Promise.all(statuses)).toEqual([200, 404, 404, 403]);
     expect((await once(new WebSocket(`${dev.url}/cbqs`, { origin: "https://other.example" }), "close"))[0]).toBe(1008);
     await dev.end();
     expect(await refused("--port", "0", "--class", "fast")).toContain("already holds an unencrypted standard stream");
-    const native = await programs.start([PROVIDER, "serve", "--data", ".remuda", "--listen", "127.0.0.1:0"]);
+    const native = await programs.start([
+      PROVIDER,
+      "serve",
+      "--data",
+      ".remuda-private/.git/dev",
+      "--listen",
+      "127.0.0.1:0",
+    ]);
     const { texts } = follow(await programs.own(connect(native.url)));
     await expect.poll(() => texts).toEqual(["kept"]);
   });

@@ -156,7 +156,7 @@ test("keygen, stream and grant", async ({ programs }) => {
   const json = async (line: string) => JSON.parse((await remuda(line)).stdout);
   expect((await remuda("stream create jobs")).stderr).toContain("remuda keygen");
   expect([(await remuda("keygen")).code, (await remuda("keygen")).code]).toEqual([0, 3]);
-  const keys = join(programs.folder, ".remuda-keys.json");
+  const keys = join(programs.folder, ".remuda-private/.env.keys.json");
   expect(statSync(keys).mode & 0o777).toBe(0o600);
   writeFileSync(keys, `\ufeff${readFileSync(keys)}`, "utf16le");
   expect(await json("stream create jobs --class standard --set maxLanes=9")).toMatchObject({

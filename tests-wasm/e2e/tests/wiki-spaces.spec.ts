@@ -170,7 +170,7 @@ test("an owner, two members and a guest go through a move, a removal, a revoked 
     for (const name of readdirSync(data))
       if (name !== "backups" && name !== "owner-keys.json")
         rmSync(join(data, name), { recursive: true, maxRetries: 9 });
-    const backup = join(data, "backups", readdirSync(join(data, "backups"))[0]);
+    const backup = join(data, "backups", readdirSync(join(data, "backups")).at(-1));
     expect(await run("--restore", backup, "--yes")).toMatch(/space .*"Quorum"/);
     await server.start();
     await guest.page.goto(revoked);

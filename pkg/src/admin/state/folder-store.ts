@@ -1,8 +1,9 @@
 /// <reference types="node" />
 /** Stream state in a folder, shared safely by servers and the command line. */
-import { mkdir, open, readdir, readFile, rename, rm, rmdir, writeFile } from "node:fs/promises";
+import { mkdir, open, readdir, readFile, realpath, rename, rm, rmdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { lockFile } from "../../node/file-lock.js";
+import { ignoreFolder } from "../../node/private-files.js";
 import { adminError } from "../base/error.js";
 import type { StateStore } from "./state.js";
 
@@ -13,6 +14,12 @@ const MAX_PASSES = 4;
 export function folderStore(folder: string): Required<Omit<StateStore, "set">> {
   const file = (key: string): string => join(folder, `${key}.json`);
   const get = (key: string): Promise<string | null> => readFile(file(key), "utf8").catch(ifMissing(null));
+  let isIgnored = false;
+  async function createFolder(): Promise<void> {
+    const isNew = await mkdir(folder, { recursive: true });
+    if (isNew || !isIgnored) ignoreFolder(await realpath(folder));
+    isIgnored = true;
+  }
   return {
     get,
     /**
@@ -31,7 +38,7 @@ export function folderStore(folder: string): Required<Omit<StateStore, "set">> {
         await rename(join(drafts, draft), file(key));
         return true;
       };
-      await mkdir(folder, { recursive: true });
+      await createFolder();
       try {
         // Another writer has removed the draft or its folder.
         const isStored = await write().catch(ifMissing(false));
@@ -44,7 +51,7 @@ export function folderStore(folder: string): Required<Omit<StateStore, "set">> {
       }
     },
     async lock(key, task) {
-      const lock = await mkdir(folder, { recursive: true })
+      const lock = await createFolder()
         .then(() => lockFile(file(key), LOCK_WAIT_MS))
         .catch((thrown: unknown) => Promise.reject(adminError("admin/state", String(thrown), thrown)));
       try {

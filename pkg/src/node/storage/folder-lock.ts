@@ -1,8 +1,9 @@
 /// <reference types="node" />
 /** One thread of one process at a time may use a storage folder. The operating system holds the lock, so it ends with the process. */
-import { closeSync, fsyncSync, mkdirSync, openSync, readdirSync, realpathSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { readdirSync, realpathSync } from "node:fs";
+import { join } from "node:path";
 import { RemudaError } from "../../common/error.js";
+import { createPrivateFolder } from "../private-files.js";
 import type { Location } from "./sqlite.js";
 import { EXTENSION, openPrivate, toDomException } from "./sqlite.js";
 
@@ -12,15 +13,8 @@ const WAIT_MS = 200;
 /** Creates the folder if necessary, and returns its one true path. */
 export function prepareFolder(path: string): string {
   try {
-    const isNew = mkdirSync(path, { recursive: true, mode: 0o700 }) !== undefined;
-    const folder = realpathSync.native(path);
-    // SQLite syncs the folder, but not the entry that names it. Windows cannot open a folder.
-    if (isNew && process.platform !== "win32") {
-      const parent = openSync(dirname(folder), "r");
-      fsyncSync(parent);
-      closeSync(parent);
-    }
-    return folder;
+    createPrivateFolder(path);
+    return realpathSync.native(path);
   } catch (thrown) {
     throw explain(path, thrown);
   }
