@@ -60,11 +60,6 @@ test("the manual lists every page and entry point", () => {
   );
 });
 
-// The README and the unit file that earlier releases wrote into users' projects name these paths.
-test.each(["self-hosting", "backup"])("the earlier path of %s.md leads to the page", (name) => {
-  expect(read(`pkg/docs/${name}.md`)).toContain(`(operate/${name}.md)`);
-});
-
 test("the pack suite names every guide", () => {
   const runner = read("tests-wasm/pack/guides.mjs");
   const isRun = (page: string): boolean =>

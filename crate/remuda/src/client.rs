@@ -295,18 +295,10 @@ impl Client {
         Ok(())
     }
 
-    /// Publishes a key batch and returns its receipt.
+    /// Publishes a key batch after a known one, and returns its receipt. The default is the last that this client has read.
     ///
     /// # Errors
     /// `misuse/argument`, an `encryption/…`, a `provider/…` or a `verify/…`.
-    pub async fn publish_key_batch(&self, batch: KeyBatch) -> Result<KeyBatchReceipt, Failure> {
-        self.publish_key_batch_after(batch, None).await
-    }
-
-    /// Publishes a key batch after a known one. The default is the last that this client has read.
-    ///
-    /// # Errors
-    /// As [`Self::publish_key_batch`].
     pub async fn publish_key_batch_after(
         &self,
         batch: KeyBatch,

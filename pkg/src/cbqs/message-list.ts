@@ -9,7 +9,7 @@ import type { ListedMessage, UnsentMessages } from "./unsent.js";
 export interface ListedMessages<T> extends AsyncIterableIterator<readonly ListedMessage<T>[]> {
   /**
    * Whether the latest list has the messages that the provider had when the subscription opened. Until then, an empty list may still be loading.
-   * Once you have read it, a list is also yielded when it becomes true.
+   * A list is also yielded when it becomes true.
    * It stays false after an offline start until the client connects, and with a provider without range reads.
    */
   readonly caughtUp?: boolean;
@@ -32,14 +32,10 @@ export function listMessages<T>(
 ): ListedMessages<T> {
   let isCaughtUp = false;
   let isListCaughtUp = false;
-  let isWatched = false;
-  // A program that never reads `caughtUp` gets a list only after a change.
-  const announceCatchUp = (): void => {
-    if (isWatched && isCaughtUp && !isListCaughtUp) changed();
-  };
   const markCaughtUp = (): void => {
+    if (isCaughtUp) return;
     isCaughtUp = true;
-    announceCatchUp();
+    changed();
   };
   const prepend = (earlier: Message<T>[]): void => {
     messages.unshift(...earlier);
@@ -94,13 +90,7 @@ export function listMessages<T>(
   }
   const lists = generate();
   const finish = lists.return.bind(lists);
-  Object.defineProperty(lists, "caughtUp", {
-    get(): boolean {
-      isWatched = true;
-      announceCatchUp();
-      return isListCaughtUp;
-    },
-  });
+  Object.defineProperty(lists, "caughtUp", { get: (): boolean => isListCaughtUp });
   return Object.assign(lists, {
     // A generator would take `return` only after its next list.
     return() {

@@ -4,7 +4,7 @@ import type { Abortable } from "../common/abort.js";
 import { RemudaError } from "../common/error.js";
 import { hexToBytes } from "../common/hex.js";
 import type { Use } from "../common/lazy.js";
-import { allowProxy } from "../common/proxy.js";
+import { TypedEventTarget } from "../common/typed-event-target.js";
 import type { Verifier } from "../verify/audit-glue.js";
 import { base64, invalid, unbase64 } from "../verify/bytes.js";
 import { CHECKPOINT_PREFIX, objectBytes } from "../verify/objects.js";
@@ -59,7 +59,7 @@ const toText = (receipt: Receipt | undefined): string | null =>
   receipt ? CHECKPOINT_PREFIX + base64(receipt.bytes) : null;
 
 /** Remembers the checkpoints that a client verifies. On a standard stream, append receipts take their place. */
-export class CheckpointExchange extends EventTarget {
+export class CheckpointExchange extends TypedEventTarget<ExchangeEvents> {
   readonly #remuda: Remuda;
   readonly #use: Use<Verifier>;
   readonly #state: MonitorState | undefined;
@@ -77,7 +77,6 @@ export class CheckpointExchange extends EventTarget {
   /** @internal Use `checkpointExchange`. */
   constructor(remuda: Remuda, use: Use<Verifier>, { state }: ExchangeOptions) {
     super();
-    allowProxy(this);
     [this.#remuda, this.#use, this.#state] = [remuda, use, state];
     this.#stateKey = `checkpoints-${remuda.session.streamId}`;
     this.#restored = this.#restore().catch(this.#report);
@@ -117,16 +116,6 @@ export class CheckpointExchange extends EventTarget {
     this.#closed.abort();
     this.#store();
     await this.#stored;
-  }
-
-  override addEventListener<Name extends keyof ExchangeEvents>(
-    type: Name,
-    listener: (event: ExchangeEvents[Name]) => void,
-    options?: boolean | AddEventListenerOptions,
-  ): void;
-  override addEventListener(...args: Parameters<EventTarget["addEventListener"]>): void;
-  override addEventListener(type: string, listener: unknown, options?: boolean | AddEventListenerOptions): void {
-    super.addEventListener(type, listener as EventListener, options);
   }
 
   readonly #report = (thrown: unknown): void => {

@@ -85,11 +85,6 @@ impl Engine {
         self.outputs.push_back(Output::ReadOutbox { key: self.outbox.key(), after: self.outbox.last_number() });
     }
 
-    /// A page of the outbox was read; an empty one when there was no more.
-    pub fn handle_outbox(&mut self, entries: Vec<OutboxEntry>, now_ms: u64) {
-        self.handle_outbox_page(self.outbox_cursor(), entries, now_ms);
-    }
-
     /// The argument of [`remuda_position::Store::outbox_page`].
     pub fn outbox_cursor(&self) -> Cursor {
         self.outbox.cursor.clone()

@@ -1,10 +1,10 @@
-//! Dependencies outside the transaction: bounded requests, each with a result of its own (STR-073, STR-075, STR-076).
+//! Dependencies outside the transaction: what a blocked parent needs, and how long it has waited (STR-073, STR-075, STR-076).
 
-use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
+use alloc::collections::{BTreeMap, BTreeSet};
 
 use remuda_streaming::{SequenceId, Topic};
 
-use super::limits::{IDENTITY_REFERENCE_WAIT_MS, MAX_DEPENDENCY_REQUESTS};
+use super::limits::IDENTITY_REFERENCE_WAIT_MS;
 use super::processor::{Block, IdentityReference};
 
 /// Something that a blocked parent needs from the network: a topic, received and processed through a place.
@@ -24,72 +24,6 @@ impl Dependency {
             Block::GroupPrefix { group, through } => Some(Self { topic: group, through }),
             Block::MissingState | Block::Unsupported | Block::UnresolvedPointer => None,
         }
-    }
-}
-
-/// How one request ended. It says nothing of its siblings.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Resolution {
-    /// What was needed is there: the parent is attempted again.
-    Ready,
-    /// Not yet: asked again.
-    Retry,
-    /// Never.
-    Failed,
-}
-
-/// The requests of one process: at most [`MAX_DEPENDENCY_REQUESTS`] at once, in the order in which they were needed. Nothing
-/// of it is durable: after a restart the pending parents say again what they need.
-///
-/// It remains for programs of earlier releases. The client bounds its queries instead, so that no dependency waits for another.
-#[derive(Debug, Default)]
-pub struct DependencyRequests {
-    waiting: VecDeque<Dependency>,
-    in_flight: BTreeSet<Dependency>,
-    failed: BTreeSet<Dependency>,
-}
-
-impl DependencyRequests {
-    /// A parent needs it. Needed twice is needed once.
-    pub fn require(&mut self, dependency: Dependency) {
-        let known = self.in_flight.contains(&dependency) || self.failed.contains(&dependency);
-        if !known && !self.waiting.contains(&dependency) {
-            self.waiting.push_back(dependency);
-        }
-    }
-
-    /// The next request to send, while there is room for one.
-    pub fn poll_request(&mut self) -> Option<Dependency> {
-        if self.in_flight.len() >= MAX_DEPENDENCY_REQUESTS {
-            return None;
-        }
-        let next = self.waiting.pop_front()?;
-        self.in_flight.insert(next);
-        Some(next)
-    }
-
-    /// A request has ended; one that was not sent is ignored.
-    pub fn handle_resolution(&mut self, dependency: Dependency, resolution: Resolution) {
-        if !self.in_flight.remove(&dependency) {
-            return;
-        }
-        match resolution {
-            Resolution::Ready => {}
-            Resolution::Retry => self.waiting.push_back(dependency),
-            Resolution::Failed => {
-                self.failed.insert(dependency);
-            }
-        }
-    }
-
-    /// Whether it has failed for good.
-    pub fn has_failed(&self, dependency: &Dependency) -> bool {
-        self.failed.contains(dependency)
-    }
-
-    /// Requests in flight and waiting.
-    pub fn open(&self) -> usize {
-        self.in_flight.len() + self.waiting.len()
     }
 }
 
