@@ -19,8 +19,6 @@ class Origin {
   readonly channels = new Set<Channel>();
   /** The type of the messages that are lost between tabs. */
   loses = "";
-  /** Whether heartbeats are those of release 0.6.0. */
-  isOld = false;
   readonly rows: bigint[] = [];
   readonly sources: FakeSource[] = [];
 
@@ -47,7 +45,6 @@ class Origin {
     const channel: Channel = {
       onmessage: null,
       postMessage: (data) => {
-        if (this.isOld && data.type === "alive") delete data.obstacles;
         for (const other of this.channels) if (other !== channel && data.type !== this.loses) queueMicrotask(() => other.onmessage?.({ data }));
       },
       close: () => this.channels.delete(channel),
@@ -298,15 +295,6 @@ describe("a leader that cannot go on", () => {
     origin.sources[0]!.tell("following");
     await vi.advanceTimersByTimeAsync(30_000);
     expect(feeds.map(({ role }) => role)).toEqual(["owner", "follower"]);
-  });
-
-  test("is assumed of an earlier release, by a tab with a token", async () => {
-    vi.useFakeTimers();
-    const origin = new Origin();
-    origin.isOld = true;
-    const feeds = [await origin.feed(), await origin.feed(), await origin.feed({ authorization: "Bearer new" })];
-    // WebCrypto hashes the token in real time, so no amount of virtual time is sure to be enough.
-    await vi.waitFor(() => expect(feeds.map(({ role }) => role)).toEqual(["follower", "follower", "owner"]), { timeout: 60_000 });
   });
 
   test("cannot remove the items of the tab that replaced it", async () => {

@@ -161,7 +161,7 @@ pub enum Output {
     },
     /// Commit; answer with [`Engine::handle_committed`] or [`Engine::handle_store_error`]. One at a time.
     Commit(Admission),
-    /// Read a page of the outbox; answer with [`Engine::handle_outbox`] or [`Engine::handle_outbox_failed`].
+    /// Read a page of the outbox; answer with [`Engine::handle_outbox_page`] or [`Engine::handle_outbox_failed`].
     ReadOutbox {
         /// Which.
         key: OutboxKey,

@@ -90,7 +90,9 @@ impl StoreError {
                 "store/corrupt",
                 "A stored value cannot be decoded. Remove the subscription, or use another `database`.",
             ),
-            Self::NewerVersion => ("store/newer-version", "A newer release wrote this database. Reload the page."),
+            Self::NewerVersion => {
+                ("store/newer-version", "A newer release wrote this database. Reload the page, or upgrade the program.")
+            }
             Self::Unavailable => (
                 "store/unavailable",
                 "IndexedDB is unavailable. Allow site storage, or use `storage: \"memory\"` without persistence.",

@@ -408,7 +408,7 @@ fn class(object: &Value) -> DeliveryClass {
     }
 }
 
-/// An endpoint of a release before 0.4.0 states no facts.
+/// An endpoint on a real chain states no facts.
 fn note_facts(client: &Client, answer: &Value) {
     let facts = &answer["facts"];
     client.note_expiry(

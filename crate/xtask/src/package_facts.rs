@@ -1,5 +1,5 @@
-//! What the npm package states and others decide: the codes of `spec/VERDICTS.md` and of the client's sources, and the
-//! bounds of `wire`. Written into its sources and checked in.
+//! What the npm package states and others decide: the codes of `spec/VERDICTS.md` and of the client's sources, the
+//! bounds of `wire`, and the database's version. Written into its sources and checked in.
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -13,6 +13,8 @@ use crate::{error_codes, stamp};
 
 const VERDICTS: &str = "spec/VERDICTS.md";
 const BOUNDS: &str = "crate/wire/src/bound.rs";
+const SCHEMA: &str = "crate/web/src/database/schema.rs";
+const DATABASE_VERSION_OUT: &str = "pkg/src/runtime/database-version.ts";
 const CODES_OUT: &str = "pkg/src/common/codes.ts";
 const LIMITS_OUT: &str = "pkg/src/cbqs/limits.ts";
 const ERRORS_PAGE: &str = "pkg/docs/reference/errors.md";
@@ -28,6 +30,7 @@ pub fn run(workspace: &Workspace, check: bool) -> Result<()> {
     let made = [
         (CODES_OUT, codes(&table, &others)?),
         (LIMITS_OUT, limits_source(&limits)),
+        (DATABASE_VERSION_OUT, database_version(&read(&workspace.root, SCHEMA)?)?),
         (ERRORS_PAGE, errors_page(&table, &others)),
     ];
     for (path, text) in made {
@@ -46,6 +49,15 @@ pub fn run(workspace: &Workspace, check: bool) -> Result<()> {
 
 fn read(root: &Path, path: &str) -> Result<String> {
     fs::read_to_string(root.join(path)).with_context(|| path.to_owned())
+}
+
+fn database_version(schema: &str) -> Result<String> {
+    let declared = schema.lines().find_map(|line| line.strip_prefix("const VERSION: u32 = "));
+    let version = declared.with_context(|| format!("{SCHEMA} declares no VERSION"))?;
+    Ok(format!(
+        "// Written by `cargo xtask codegen` from {SCHEMA}. Do not edit.\n\n\
+         export const DATABASE_VERSION: number = {version}\n"
+    ))
 }
 
 fn codes(table: &str, others: &BTreeMap<String, String>) -> Result<String> {

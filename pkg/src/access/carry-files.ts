@@ -5,6 +5,11 @@ import { jsonObject } from "../common/http.js";
 import { RowStore } from "../documents/row-store.js";
 import type { LaneOf } from "./carry-appends.js";
 
+/** The ids of the streams for which the user has queued files. */
+export function streamsWithFiles(remuda: Remuda): Promise<string[]> {
+  return RowStore.confirmed(remuda, "files").lanesWithEdits();
+}
+
 /** A file whose lane has no known successor moves too, so that the queue shows its refusal. */
 export async function carryFiles(old: Remuda, remuda: Remuda, laneOf: LaneOf): Promise<void> {
   const [source, target] = [RowStore.confirmed(old, "files"), RowStore.confirmed(remuda, "files")];

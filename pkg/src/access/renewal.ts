@@ -158,7 +158,7 @@ export class Renewal {
     if (!this.hasToken || !this.#isConfirmed || remuda.role === "owner" || !isTokenFault(error)) return undefined;
     const port: Port<"askForTab"> = remuda.port;
     const signal = AbortSignal.timeout(authorIds ? LOOKUP_TIMEOUT_MS : CHECK_TIMEOUT_MS);
-    // The caller reports its own error. A leader of release 0.6.0 or earlier lacks the method.
+    // The caller reports its own error.
     return port.call("askForTab", [authorIds], signal).catch(() => undefined);
   }
 

@@ -237,7 +237,7 @@ export class Start {
 async function remember(cache: AccessCache, answer: AccessAnswer): Promise<void> {
   const current = await cache.get("current");
   if (current && current.streamId !== answer.streamId) {
-    const former: FormerAnswer = { ...current, leftAtMs: Date.now(), before: await cache.get("previous") };
+    const former: FormerAnswer = { ...current, before: await cache.get("previous") };
     await cache.put("previous", former);
   }
   await storeAnswer(cache, answer);

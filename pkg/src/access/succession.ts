@@ -8,15 +8,12 @@ import { hasCode } from "../common/failure.js";
 import { AccessCache, oldestFirst } from "./cache.js";
 import { appendedLanes, carrySent, type LaneOf, movedContent, takeOverOutbox, unsentAppends } from "./carry-appends.js";
 import { StoredDocuments } from "./carry-documents.js";
-import { carryFiles } from "./carry-files.js";
+import { carryFiles, streamsWithFiles } from "./carry-files.js";
 import { type Content, heldEntries } from "./held-appends.js";
 import { derivedNonce, laneId, successorLane, successorNonce } from "./lineage.js";
 import type { Moves } from "./place-map.js";
 import type { Settler, Settling, Succession } from "./settler.js";
 import type { AccessAnswer, FormerAnswer } from "./types.js";
-
-/** A tab of an earlier release can append to the old outbox until its grant ends, which takes at most a day. */
-const LONGEST_GRANT_MS = 86_400_000;
 
 /** An earlier stream. Without `moves`, the owner has not signed that the current one succeeds it. */
 export interface Earlier {
@@ -44,9 +41,13 @@ export class Successor implements Succession {
     const port: Port<"reopenOutbox"> = remuda.port;
     // Another tab may have followed this stream to its successor since this one read the cached answer.
     if (!(await cache.hasLeft(answer.streamId))) await port.call("reopenOutbox", []);
-    // The latest outbox has the earlier ones' entries already, unless a tab of an earlier release has added more since.
-    for (const earlier of [...this.earlier].reverse())
-      if (!earlier.old.isDrained && !remuda.ended) await this.#drain(earlier).catch(report);
+    // A tab that is still on an earlier stream appends to this outbox, but queues its files under that stream.
+    const withFiles = await streamsWithFiles(remuda);
+    // The latest outbox has the earlier ones' entries already, unless an earlier release has added more since.
+    for (const earlier of [...this.earlier].reverse()) {
+      const hasWork = !earlier.old.isDrained || withFiles.includes(earlier.old.streamId);
+      if (hasWork && !remuda.ended) await this.#drain(earlier).catch(report);
+    }
   }
 
   async carryRows(): Promise<void> {
@@ -119,8 +120,7 @@ export class Successor implements Succession {
       const count = left.length + (moves ? 0 : (await heldEntries(source)).length);
       if (count > 0) throw RemudaError.client("client/stream-changed", `${count} appends were not moved`);
       const hasPages = (await this.settler.pages()).some(({ row }) => row.streamId === old.streamId);
-      const hasExpired = Date.now() > (old.leftAtMs ?? 0) + LONGEST_GRANT_MS;
-      if (hasExpired && !hasPages) await this.#note(old, { isDrained: true });
+      if (!hasPages && !old.isDrained) await this.#note(old, { isDrained: true });
     });
   }
 

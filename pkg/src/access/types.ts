@@ -107,7 +107,7 @@ export interface AccessAnswer {
   redirection?: Redirection;
   /** Present if the stream has verified authors. */
   authors?: AuthorsAnswer;
-  /** Absent on a real chain, and in the answers of releases before 0.4.0. */
+  /** Absent on a real chain, and in answers that a release before 0.4.0 has cached. */
   facts?: OwnerFacts;
   /** @internal The cookies that obtained this answer. Absent with a token, and before release 0.5.0. */
   cookies?: CookieDigest[] | undefined;
@@ -179,7 +179,6 @@ export interface SentMethods {
 
 /** @internal The stored answer for a stream that the endpoint has left. */
 export interface FormerAnswer extends AccessAnswer {
-  leftAtMs?: number;
   /** Its outbox is empty for good. */
   isDrained?: boolean;
   /** The message ids that it knew have moved. */

@@ -4,9 +4,6 @@ import type { Client } from "../../generated/client/remuda_client.js";
 /** A count of leases, and the last lease that the asker has seen. Leases on their way to it are part of the count. */
 export type Wanted = [count: number, last: string];
 
-/** A tab of version 0.2.0 states no demand, and takes every lease. */
-const UNSTATED: Wanted = [0xffff, ""];
-
 interface Tab {
   count: number;
   /** The leases that were sent after the tab's `last`. */
@@ -23,7 +20,7 @@ export class Demand {
     this.#client = client;
   }
 
-  set(key: string, tab: string, [count, last]: Wanted = UNSTATED): void {
+  set(key: string, tab: string, [count, last]: Wanted): void {
     const group = this.#groups.get(key) ?? { last: "", tabs: new Map() };
     const unseen = group.tabs.get(tab)?.unseen ?? [];
     group.tabs.set(tab, { count, unseen: unseen.slice(unseen.indexOf(last) + 1) });

@@ -99,7 +99,7 @@ export interface Enqueued {
 /** A message may be lost. Followers also poll the database, and repeat their subscriptions to every new leader. */
 export type TabMessage =
   | ClientEvent
-  | { type: "subscribe"; spec: AnySpec; wanted?: Wanted }
+  | { type: "subscribe"; spec: AnySpec; wanted: Wanted }
   | { type: "demand"; key: string; wanted: Wanted }
   | { type: "unsubscribe"; key: string }
   | { type: "enqueued" }

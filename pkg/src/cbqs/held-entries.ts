@@ -21,8 +21,6 @@ const WRITES = [
 ];
 
 export class HeldEntries {
-  /** Whether this tab must replace a leader of an earlier release. */
-  hasPassedEntries = false;
   #confirmation: Promise<void> | undefined;
 
   constructor(
@@ -58,9 +56,6 @@ export class HeldEntries {
 
   async #decide(decisions: HeldDecision[]): Promise<Decided> {
     const decided: Decided = await this.client.decideHeld(decisions);
-    this.hasPassedEntries ||= decided.isPassed;
-    // That leader would send the entries behind its position, and skip the ones before it.
-    if (decided.isPassed) await this.context.replaceOldLeader();
     if (decided.hasChanged) {
       this.context.broadcast({ type: "decided", events: decided.events } satisfies TabMessage);
       this.appends.decided(decided.events);

@@ -32,8 +32,6 @@ export interface HeldDecision extends Pick<OutboxEntry, "entry" | "messageId">, 
 
 export interface Decided {
   hasChanged: boolean;
-  /** A running leader of an earlier release would never read the released entries. */
-  isPassed: boolean;
   /** For the entries that have ended. */
   events: AppendEvent[];
 }

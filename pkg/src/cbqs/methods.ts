@@ -57,7 +57,6 @@ export function streamMethods(service: StreamService) {
       ...bind(appends, "watch", "wakeLeader"),
       subscribe(spec: AnySpec): string {
         const key = subscriptions.subscribe(names.resolve(spec));
-        service.requireLeaderFor(spec);
         // A late subscriber learns what has already failed.
         setTimeout(() => service.emitStatus());
         return key;

@@ -8,14 +8,14 @@ import { isDurable } from "../keys/user-store.js";
 import { COUNTS } from "../runtime/batching.js";
 import type { MethodTable, OpenService, Service, ServiceContext } from "../runtime/service.js";
 import { awaitCallback, EVICTED, pageReader, pageSigner, tryPage, watchesCallbacks } from "../runtime/service.js";
-import { type Alternative, UNSTATED } from "../runtime/takeover.js";
+import type { Alternative } from "../runtime/takeover.js";
 import type { Environment } from "./environment.js";
 import type { ClientEvent, TabMessage } from "./events.js";
 import { HeldEntries } from "./held-entries.js";
 import { KeyWait } from "./key-wait.js";
 import { streamMethods } from "./methods.js";
 import { Names } from "./names.js";
-import type { AnySpec, WorkerOptions } from "./options.js";
+import type { WorkerOptions } from "./options.js";
 import { UNKNOWN } from "./options.js";
 import { OwnAppends } from "./own-appends.js";
 import { askOwner } from "./owner-answer.js";
@@ -106,8 +106,6 @@ export class StreamService implements Service {
   /** The latest grant, once it has replaced the one that this worker opened with. */
   #grant: Uint8Array | undefined;
   #hasMissedAccess: boolean | undefined;
-  /** A leader of release 0.6.0 or earlier ignores `prove: false`, so it would store the items under another key. */
-  #needsNewLeader = false;
 
   constructor(
     readonly client: Client,
@@ -224,13 +222,6 @@ export class StreamService implements Service {
     this.subscriptions.announce();
   }
 
-  /** Replaces a leader that cannot serve this subscription. `alternative` covers one that is heard later. */
-  requireLeaderFor(spec: AnySpec): void {
-    if (!("prove" in spec) || spec.prove !== false) return;
-    this.#needsNewLeader = true;
-    this.context.replaceOldLeader().catch((thrown: unknown) => this.context.report(thrown));
-  }
-
   /** A leader without a connection fails the call, or lets it wait, by itself. */
   beforeForwarding(method: string): Promise<void> | undefined {
     return this.#isUnconfirmed && this.#status.connection !== "waiting"
@@ -239,7 +230,6 @@ export class StreamService implements Service {
   }
 
   async alternative(name: string, request: unknown): Promise<Alternative | null> {
-    if (name === UNSTATED) return this.held.hasPassedEntries || this.#needsNewLeader ? {} : null;
     if (name === "sign" && this.#hasKey) return {};
     if (["readChain", "renewGrant", "renewKeyGrant", "sign"].includes(name))
       return tryPage(this.context, name, request);

@@ -65,7 +65,7 @@ export class SharedSubscriptions {
     for (const own of this.#own.values()) this.#request(own);
   }
 
-  open(spec: AnySpec, tab: string, wanted?: Wanted): void {
+  open(spec: AnySpec, tab: string, wanted: Wanted): void {
     const key = "after" in spec ? spec.id : this.#client.key(spec);
     const isHydrating = [...(this.#holders.get(key) ?? [])].some((holder) => typeof holder === "symbol");
     this.#hold(key, tab);

@@ -73,7 +73,7 @@ export class Link {
         settle(unanswered("no answer in time"));
       };
       const expire = (): void => {
-        // A tab of an earlier release may hold the connection.
+        // The probe passed over HTTP, so the connection itself may still carry no presence.
         if (!socket.hasReplied) socket.probe = Promise.resolve(false);
         cancel();
       };

@@ -6,6 +6,7 @@ import { restartsWorker } from "../common/failure.js";
 import { errorData, WorkerError } from "../common/worker-error.js";
 import { isDurable } from "../keys/user-store.js";
 import { type AfterTurn, batchTurns } from "./batching.js";
+import { DATABASE_VERSION } from "./database-version.js";
 import type { Channel, Origin } from "./leader.js";
 import { Election } from "./leader.js";
 import { hold, lockName, userLocks } from "./locks.js";
@@ -98,10 +99,6 @@ export class Host implements ServiceContext {
 
   callPage<T>(name: string, ...args: unknown[]): Promise<T> {
     return this.#page.call(name, args);
-  }
-
-  async replaceOldLeader(): Promise<void> {
-    await this.#election?.replaceOldLeader();
   }
 
   async callLeader<T>(name: string, ...args: unknown[]): Promise<T> {
@@ -218,7 +215,9 @@ export class Host implements ServiceContext {
     if (!isDurable(options)) {
       this.#lead(service);
     } else {
-      this.#election = new Election(this.#origin, lockName(database, user, service.key), {
+      // An idle leader of another release may not have noticed yet that it has lost the database.
+      const election = lockName(database, user, service.key, `${DATABASE_VERSION}`);
+      this.#election = new Election(this.#origin, election, {
         tab: this.tab,
         service,
         elected: () => this.#lead(service),

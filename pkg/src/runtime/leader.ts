@@ -12,7 +12,7 @@ import { hold, untilAborted } from "./locks.js";
 import type { Call, Reply } from "./rpc.js";
 import { Caller, respond } from "./rpc.js";
 import type { Service } from "./service.js";
-import { type Obstacles, Takeover, TOKEN } from "./takeover.js";
+import { type Obstacles, Takeover } from "./takeover.js";
 
 const HEARTBEAT_MS = 1_000;
 /** How long a leader may be silent. */
@@ -24,7 +24,7 @@ export const TAKE_MS = 30_000;
 
 type Payload =
   | { type: "hello" }
-  | { type: "alive"; obstacles?: Obstacles }
+  | { type: "alive"; obstacles: Obstacles }
   | { type: "online"; isChanged: boolean }
   | { type: "service"; message: object }
   | { type: "taken"; id: number }
@@ -82,8 +82,6 @@ export class Election {
   #leader: string | undefined;
   /** Counted in ticks, so that this tab's own sleep is not held against the leader. */
   #silentMs = 0;
-  /** How long this leader's token has been refused. */
-  #refusedMs = 0;
   #isPolling = false;
   /** Whether any other tab was heard. A follower greets each leader, so a leader that has heard nobody has no listener. */
   #hasHeard = false;
@@ -146,10 +144,6 @@ export class Election {
     if (this.#leader && !this.#isLeader) this.#post({ type: "online", isChanged }, this.#leader);
   }
 
-  async replaceOldLeader(): Promise<void> {
-    if (!this.#isLeader && this.#takeover.hasFollowedOldTab) await this.#takeLock();
-  }
-
   /** Throws `client/owner-unreachable` if no leader took the call, and `client/owner-lost` if one ended before it replied. */
   callLeader<T>(name: string, args: unknown[]): Promise<T> {
     return this.#calls.call(name, args);
@@ -200,10 +194,7 @@ export class Election {
 
   async #beat(): Promise<void> {
     this.#postAlive();
-    this.#refusedMs = TOKEN in this.#candidate.obstacles() ? this.#refusedMs + HEARTBEAT_MS : 0;
-    // A tab of an earlier release never takes the lock back by itself.
-    const owesTurn = this.#takeover.hasFollowedOldTab && this.#refusedMs >= LEASE_MS;
-    if (!(this.#candidate.isBlocked() || owesTurn) || !(await this.hasPeers())) return;
+    if (!this.#candidate.isBlocked() || !(await this.hasPeers())) return;
     // The page cannot terminate this worker before its dialog closes.
     this.#candidate.service.close();
     this.#candidate.report(WorkerError.client("client/owner-replaced"));

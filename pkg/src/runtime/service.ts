@@ -75,8 +75,6 @@ export interface ServiceContext {
   broadcast(message: object, to?: string): void;
   callPage<T>(name: string, ...args: unknown[]): Promise<T>;
   callLeader<T>(name: string, ...args: unknown[]): Promise<T>;
-  /** Takes over at once from a leader of release 0.6.0 or earlier. */
-  replaceOldLeader(): Promise<void>;
   /** Reports an error to the page. A trap or a lost database restarts the worker. */
   report(thrown: unknown): void;
   /** Restarts the worker if this failure of its own means that the database is lost. Returns whether it did. */

@@ -1,7 +1,7 @@
 /**
  * A sign-out keeps its user's clients out, by holding their `session` lock alone. A frozen tab never releases a lock.
  * Each sign-out therefore also holds a permit, a lock of its own. Those who wait for it ask whether it still runs,
- * and take the permit and the other locks from a silent one. A sign-out of 0.6.0 has no permit, and is never interrupted.
+ * and take the permit and the other locks from a silent one.
  */
 import { endsWithin } from "../common/scheduling.js";
 import { WorkerError } from "../common/worker-error.js";

@@ -2,8 +2,10 @@
 import { tokenCache } from "../common/authorization.js";
 import { digest } from "../common/digest.js";
 import { type ServiceContext, tryPage } from "./service.js";
-import { type Alternative, TOKEN, UNSTATED } from "./takeover.js";
+import type { Alternative } from "./takeover.js";
 
+/** The obstacle of a refused token. */
+const TOKEN = "authorization";
 /** A server that refuses a token of this age would refuse another tab's too. */
 const FRESH_MS = 3_000;
 
@@ -65,8 +67,6 @@ export class SourceObstacles {
     if (name === TOKEN) return this.#ownToken(detail);
     if (name === "sign" && this.#options.secretKey) return {};
     if (name === "read" || name === "sign") return tryPage(this.#context, name, detail);
-    // An old tab never gives way by itself. Only a token or a key schedule can have gone stale in it.
-    if (name === UNSTATED) return this.token || this.#current ? this.#ownToken() : this.alternative("schedule", null);
     const value = this.#valueOf(name);
     return value === undefined || value === detail ? null : { value };
   }
@@ -74,7 +74,7 @@ export class SourceObstacles {
   readonly #ask = (): Promise<unknown> => this.#context.callPage("authorization");
 
   /** A function that fails offers no alternative. It is reported if this tab ever needs it. */
-  async #ownToken(refusedDigest?: unknown): Promise<Alternative | null> {
+  async #ownToken(refusedDigest: unknown): Promise<Alternative | null> {
     const value = this.token ? await tokenCache(this.#ask)().catch(() => undefined) : this.#current;
     return value === undefined || (await digest(value)) === refusedDigest ? null : { value };
   }

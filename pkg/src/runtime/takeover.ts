@@ -23,11 +23,6 @@ export type Alternative = Pick<Obstacle, "value">;
 /** The `detail` of each obstacle, by name. */
 export type Obstacles = Record<string, unknown>;
 
-/** Stands for the obstacles of a leader of release 0.6.0 or earlier, which names none. */
-export const UNSTATED = "unstated";
-/** The obstacle of a refused token. */
-export const TOKEN = "authorization";
-
 /** The time that a leader gets for its retry, beyond the time that the follower's check took. */
 const RETRY_MS = 2_000;
 /** A follower's calls wait at most this long for its check. */
@@ -63,18 +58,13 @@ export class Takeover {
   }
 
   /** Takes a heartbeat. */
-  heard(leader: string, obstacles: Obstacles = { [UNSTATED]: null }): void {
+  heard(leader: string, obstacles: Obstacles): void {
     const isNew = Object.keys(obstacles).some((name) => !this.#has(leader, name));
     this.#leader = leader;
     this.#obstacles = obstacles;
     if (!isNew) return;
     this.#backoff.reset();
     this.#start();
-  }
-
-  /** Whether the last leader that this tab has followed was of an earlier release. */
-  get hasFollowedOldTab(): boolean {
-    return UNSTATED in this.#obstacles;
   }
 
   #has(leader: string | undefined, name: string): boolean {

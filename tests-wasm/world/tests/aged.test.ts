@@ -202,29 +202,6 @@ test("a server's read does not wait for the outline of an aborted one", async (w
   expect(world.clock.now - startMs).toBeLessThan(2_000);
 });
 
-test("a tab with `prove: false` replaces each leader of an earlier release", async (world) => {
-  const { team, say } = await startAged(world);
-  const device = team.device("ada");
-  const connect = (): Promise<Remuda> => device.open().imports.remuda.connect("/access");
-  let isOld = false;
-  device.channels.loses = (message) => {
-    // The heartbeats of an earlier release name no obstacles.
-    if (isOld) Reflect.deleteProperty(message, "obstacles");
-    return false;
-  };
-  const first = await connect();
-  const second = await connect();
-  await say("log", "entry");
-  await readThrough(second, "log", "entry", { prove: false });
-  expect(second.role).toBe("follower");
-  isOld = true;
-  await world.sleep(10_000);
-  expect([first.role, second.role]).toEqual(["follower", "owner"]);
-  await readThrough(first, "log", "entry", { prove: false });
-  await world.sleep(500);
-  expect(first.role).toBe("owner");
-});
-
 test("heads and unread marks do not grow with the typing, and an export proves each batch", async (world) => {
   const { team, say, type } = await startAged(world);
   const device = team.device("ada");

@@ -97,18 +97,6 @@ test("a sign-out that freezes while it waits for another keeps the work of later
   expect(await user.read()).toEqual(["Online. Later."]);
 });
 
-test("a page never interrupts a sign-out of 0.6.0, which would go on deleting", async (world) => {
-  const user = await BrowserUser.start(world);
-  const { locks } = user.device.open().realm.scope.navigator;
-  const session = 'remuda:["remuda","alice","session"]';
-  const remove = () => locks.request(session, { steal: true }, () => world.timer(25_000));
-  const signingOut = outcome(locks.request(`${session}:sign-out`, remove));
-  await world.sleep(1_000);
-  const later = await user.open();
-  await later.page.type(" Later.").whenDurable();
-  expect(await signingOut).toBe("ok");
-});
-
 test("an interrupted sign-out does not advise a blind repeat", async (world) => {
   const user = await BrowserUser.start(world);
   const [other, { tab }] = [await user.open(), await user.open()];

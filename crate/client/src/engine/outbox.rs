@@ -90,7 +90,7 @@ impl Engine {
         self.outbox.cursor.clone()
     }
 
-    /// As [`Self::handle_outbox`], for a store that can hold entries.
+    /// A page of the outbox was read. It is empty at the outbox's end.
     pub fn handle_outbox_page(&mut self, cursor: Cursor, entries: Vec<OutboxEntry>, now_ms: u64) {
         if !matches!(self.outbox.reading, Reading::Asked { .. }) {
             return;

@@ -207,6 +207,4 @@ pub struct Decided {
     pub released: Vec<OutboxEntry>,
     /// The entries that were deleted.
     pub discarded: Vec<OutboxEntry>,
-    /// A released entry lies before an ordinary one. A running sender of release 0.6.0 has passed it, and never looks back.
-    pub is_passed: bool,
 }

@@ -6,8 +6,6 @@
 //! | n | The ordinary entry n |
 //! | 2⁶⁴ − 1, then 0 | [`Holds`] |
 //! | 2⁶⁴ − 1, then n | The held entry n |
-//!
-//! Releases through 0.6.0 read only the first two kinds. Their tabs can therefore share the database, and never send a held entry.
 
 use alloc::vec::Vec;
 

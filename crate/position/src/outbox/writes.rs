@@ -112,7 +112,7 @@ impl Address {
                 decided.has_changed = true;
             }
         }
-        decided.is_passed = outbox.release(&rows, &mut holds, &decided.released).await?;
+        outbox.release(&rows, &mut holds, &decided.released).await?;
         decided.has_changed |= !decided.released.is_empty() || !decided.discarded.is_empty();
         if decided.has_changed {
             outbox.put_holds(&rows, &holds)?;
@@ -121,14 +121,13 @@ impl Address {
         Ok(decided)
     }
 
-    /// Returns whether there was an ordinary entry behind the first one.
     async fn release(
         &self,
         rows: &impl Transaction,
         holds: &mut Holds,
         released: &[OutboxEntry],
-    ) -> Result<bool, StoreError> {
-        let Some(first) = released.first() else { return Ok(false) };
+    ) -> Result<(), StoreError> {
+        let Some(first) = released.first() else { return Ok(()) };
         let later = self.entries(rows, first.number, u64::MAX, usize::MAX).await?;
         let has_overtaken = |other: &&OutboxEntry| {
             released.iter().any(|entry| entry.number < other.number && entry.request.lane_id == other.request.lane_id)
@@ -141,7 +140,7 @@ impl Address {
             rows.put(&self.entry_key(entry.number), &entry.to_bytes())?;
         }
         holds.releases += 1;
-        Ok(!later.is_empty())
+        Ok(())
     }
 
     /// Continues the outbox of a stream that this one verifiably succeeds. Returns how many entries it has taken.

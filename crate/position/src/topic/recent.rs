@@ -2,9 +2,6 @@
 //!
 //! Every commit gives the database a new revision, and every read of the disk fetches it. The rows in memory are all of one
 //! revision, so they are a snapshot. Another tab may have written since, which the next read or commit shows.
-//!
-//! A tab of an earlier release writes no revision. Its sends raise a counter that every read fetches too, and any other
-//! write shows as a row that differs or as a conflict.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
@@ -53,10 +50,6 @@ impl Snapshot {
         let is_known = range.first == range.last && self.rows.contains_key(&range.first) || self.ranges.contains(range);
         let rows = is_known.then(|| self.rows.range(&range.first..=&range.last))?;
         Some(rows.filter_map(|(key, value)| Some((key.clone(), value.clone()?))).collect())
-    }
-
-    fn contradicts(&self, range: &KeyRange, rows: &[Entry]) -> bool {
-        self.read(range).is_some_and(|known| known != rows)
     }
 
     /// The methods that add rows return `None` once the snapshot is too large.
@@ -127,18 +120,15 @@ impl<S: TopicStore> TopicStore for CachingStore<S> {
         if ranges.is_empty() {
             return Ok(Vec::new());
         }
-        let asked = [ranges, &[Key::sends(), Key::revision()].map(KeyRange::one)[..]].concat();
+        let asked = [ranges, &[KeyRange::one(Key::revision())]].concat();
         let mut answers = self.inner.read(&asked).await?;
         let known = self.snapshot.take();
         if let Some((_, revision)) = answers.pop().and_then(|mut rows| rows.pop()) {
-            let read = || asked.iter().zip(&answers);
-            let is_current = |known: &Snapshot| !read().any(|(range, rows)| known.contradicts(range, rows));
-            let known = known.filter(|known| known.revision == revision).filter(is_current);
+            let known = known.filter(|known| known.revision == revision);
             let snapshot = known.unwrap_or(Snapshot { revision, ..Snapshot::default() });
-            self.snapshot
-                .replace(read().try_fold(snapshot, |snapshot, (range, rows)| snapshot.with_answer(range, rows)));
+            let mut read = ranges.iter().zip(&answers);
+            self.snapshot.replace(read.try_fold(snapshot, |snapshot, (range, rows)| snapshot.with_answer(range, rows)));
         }
-        answers.truncate(ranges.len());
         Ok(answers)
     }
 

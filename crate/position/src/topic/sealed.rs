@@ -86,7 +86,7 @@ impl<S: TopicStore, C: Cipher> SealedStore<S, C> {
         Ok([HEADER, &cipher.seal(key.as_bytes(), value).ok_or(StoreError::Unavailable)?].concat())
     }
 
-    /// A tab of an earlier release may still write plaintext after the migration.
+    /// A row without the header is plaintext. A store without a cipher writes such rows.
     fn unseal(&self, key: &Key, value: Vec<u8>) -> Result<Vec<u8>, StoreError> {
         let Some(sealed) = value.strip_prefix(HEADER) else { return Ok(value) };
         self.cipher.as_ref().and_then(|cipher| cipher.open(key.as_bytes(), sealed)).ok_or(StoreError::Corrupt)

@@ -38,16 +38,6 @@ fn any_read_of_the_disk_shows_the_writes_of_another_tab() {
 }
 
 #[test]
-fn the_send_of_a_tab_without_revisions_is_found() {
-    let [tab, _] = tabs();
-    send(&tab, 1);
-    assert_eq!(now(open_sends(&Recent(&tab))), Ok(vec![group(1)]));
-    send(tab.inner(), 2);
-    assert_eq!(now(outcome(&tab, &group(1), 1)), Ok(SendOutcome::Open(None)));
-    assert_eq!(now(open_sends(&Recent(&tab))), Ok(vec![group(1), group(2)]));
-}
-
-#[test]
 fn a_commit_of_unknown_outcome_is_read_from_the_disk() {
     let [tab, _] = tabs();
     let next = || now(next_send(&Recent(&tab), &Script::default(), &group(2)));

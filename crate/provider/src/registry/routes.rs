@@ -27,6 +27,9 @@ use crate::http::{bytes32, StateQuery};
 use crate::problem::Problem;
 use crate::stream::Stream;
 
+/// Rises when an owner needs something that earlier providers lack. An owner refuses a provider with a lower number.
+const PROTOCOL: u32 = 1;
+
 /// Above the largest instruction, a provider with eight endpoints.
 pub const MAX_INSTRUCTION_BYTES: usize = 32 << 10;
 
@@ -163,6 +166,7 @@ async fn describe(State(registry): State<Arc<Registry>>, uri: Uri) -> Result<Jso
         "context": hex::encode(registry.identity.context.to_bytes()),
         "provider": hex::encode(registry.identity.account().0),
         "providerKey": registry.provider_key().to_string(),
+        "protocol": PROTOCOL,
         "hasPredecessors": true,
     });
     if uri.query() != Some("streams=false") {

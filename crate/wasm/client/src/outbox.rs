@@ -66,7 +66,7 @@ impl Client {
         Ok(held.iter().map(|HeldEntry { hold, entry }| self.listed(Some(hold), entry)).collect())
     }
 
-    /// Applies decisions about held entries in one transaction. Resolves to `{ hasChanged, isPassed, events }`.
+    /// Applies decisions about held entries in one transaction. Resolves to `{ hasChanged, events }`.
     ///
     /// # Errors
     /// Throws `misuse/argument`, `encryption/no-key` or a `store/…`.
@@ -82,7 +82,7 @@ impl Client {
             let event = Builder::new().with("type", "append");
             events.push(&to_js::append_members(event, entry.number, entry.request.client_message_id, state).build());
         }
-        let result = Builder::new().with("hasChanged", &decided.has_changed).with("isPassed", &decided.is_passed);
+        let result = Builder::new().with("hasChanged", &decided.has_changed);
         Ok(result.with_value("events", &events).build())
     }
 

@@ -25,11 +25,13 @@ pub const ORDERED: &str = "ordered";
 /// The lanes of each position, by stream and position key.
 pub const CATALOG: &str = "catalog";
 
-/// The version that this library writes.
-const VERSION: u32 = 3;
+/// The version that this library writes. Raising it closes the connections of earlier releases, which then halt.
+///
+/// It therefore also covers the messages between tabs. `cargo xtask codegen` copies it to the package.
+const VERSION: u32 = 4;
 
 /// The object stores that each version adds. All pending migrations run in one transaction, so a kill leaves the old version whole.
-const MIGRATIONS: [(u32, &[&str]); 3] = [(1, &[META, POSITIONS, ROWS]), (2, &[OUTBOX, ORDERED]), (VERSION, &[CATALOG])];
+const MIGRATIONS: [(u32, &[&str]); 3] = [(1, &[META, POSITIONS, ROWS]), (2, &[OUTBOX, ORDERED]), (3, &[CATALOG])];
 
 /// A key that sorts by name and then by number.
 pub fn numbered_key(name: &Bytes32, number: u64) -> Vec<u8> {
