@@ -77,6 +77,15 @@ export class AccessCache {
     if (current) await this.put("current", { ...current, refusal: code });
   }
 
+  /** Whether `migration/` has converted all that earlier releases stored for this user and endpoint. */
+  async isMigrated(): Promise<boolean> {
+    return Boolean(await this.#answers.get("migrated"));
+  }
+
+  setMigrated(): Promise<void> {
+    return this.#answers.put("migrated", { version: 1 });
+  }
+
   delete(slot: Slot): Promise<void> {
     return this.#answers.delete(slot);
   }

@@ -6,6 +6,7 @@ import type { Remuda } from "../cbqs/remuda.js";
 import type { OutboxEntry } from "../cbqs/types.js";
 import { placeKey } from "../common/place.js";
 import type { Content } from "./held-appends.js";
+import type { IsCopied } from "./migration/copied-appends.js";
 import type { Moves } from "./place-map.js";
 import type { Sent, SentMethods } from "./types.js";
 import { announceHeld } from "./watch-held.js";
@@ -23,19 +24,13 @@ export async function appendedLanes(old: Remuda, successorOf: LaneOf): Promise<L
   return (lane) => names.get(lane) ?? successorOf(lane);
 }
 
-/** `moved` has the lane and message id of each entry that release 0.6.0 has copied, and could not delete. */
-export async function takeOverOutbox(old: Remuda, remuda: Remuda, laneOf: LaneOf, moved: string[]): Promise<void> {
-  const entries = await unsentAppends(old);
-  // That release may also have been interrupted.
-  const queued = new Set<string>();
-  for await (const { lane, messageId, state } of remuda.outbox()) if (state !== "failed") queued.add(lane + messageId);
+export async function takeOverOutbox(old: Remuda, remuda: Remuda, laneOf: LaneOf, isCopied: IsCopied): Promise<void> {
   const kept: bigint[] = [];
   const repeated: bigint[] = [];
-  for (const { entry, lane, messageId, payload } of entries) {
-    const successor = laneOf(lane);
-    if (!successor || !payload) kept.push(entry);
-    else if (moved.includes(lane + messageId) || queued.has((await remuda.lane(successor)) + messageId))
-      repeated.push(entry);
+  for (const unsent of await unsentAppends(old)) {
+    const successor = laneOf(unsent.lane);
+    if (!successor || !unsent.payload) kept.push(unsent.entry);
+    else if (await isCopied(unsent, successor)) repeated.push(unsent.entry);
   }
   const source: Port<"outboxAddress"> = old.port;
   const target: Port<"takeOverOutbox"> = remuda.port;

@@ -15,7 +15,6 @@ import { type Earlier, Successor } from "./succession.js";
 import type { AccessAnswer } from "./types.js";
 
 export { CopySearch } from "./copy-search.js";
-export { importDisputes, setAside } from "./set-aside.js";
 
 /** Nothing moves without the owner's signature. A client without a `settler` moves no stored data at all. */
 export async function follow(remuda: Remuda, answer: AccessAnswer, settler: Settler | undefined): Promise<void> {

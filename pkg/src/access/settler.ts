@@ -16,7 +16,6 @@ import type { OpenReader } from "./find-copies.js";
 import { decideAppends, heldEntries, type MovedEntries } from "./held-appends.js";
 import { type HeldPage, isSetAside, type ListedPage } from "./held-pages.js";
 import { HeldRows } from "./held-rows.js";
-import { importRows } from "./import-appends.js";
 import { loadFollow } from "./load-follow.js";
 import type { AccessAnswer, AccessOptions } from "./types.js";
 
@@ -173,7 +172,7 @@ export class Settler {
     const held = await decideAppends(remuda, { actionOf, hasAllKeys, copies, moved: succession });
     await this.#searchCopies(held);
     await this.#deleteSettled(pages, held);
-    await this.#restoreRows(held.filter(({ hold }) => hold.page && pages.every(({ page }) => page !== hold.page)));
+    await this.#adoptPages(held.filter(({ hold }) => hold.page && pages.every(({ page }) => page !== hold.page)));
   }
 
   async #searchCopies(held: HeldEntry[]): Promise<void> {
@@ -197,27 +196,13 @@ export class Settler {
     }
   }
 
-  /** A tab of 0.6.0 cannot see held entries, so it deletes the rows of their pages. */
-  async #restoreRows(entries: HeldEntry[]): Promise<void> {
+  /** A page of another endpoint may have started on a stream that this one never named. */
+  async #adoptPages(entries: HeldEntry[]): Promise<void> {
     if (entries.length === 0) return;
-    const { answer, cache } = this.settling;
-    const { streamId, user } = answer;
-    const stored = await cache.pages.list();
-    for (const [page, { hold, createdAtMs }] of new Map(entries.map((it) => [`${it.hold.page}`, it]))) {
-      const isAside = hold.reason === "set-aside";
-      const row = stored.find((it) => it.page === page)?.row ?? {
-        streamId: "",
-        user,
-        sinceMs: Number(createdAtMs),
-        isKnown: false,
-        credentials: { readable: [], confirmed: [] },
-        mayBeForeign: isAside,
-        isContested: isAside,
-      };
-      // A page of another endpoint may have started on a stream that this one never named.
-      const isUnknown = !this.isOfTenant(row.streamId) && hold.streamId === streamId;
-      if (isUnknown) await this.#put(page, { ...row, streamId });
-    }
+    const { streamId } = this.settling.answer;
+    const pages = entries.filter(({ hold }) => hold.streamId === streamId).map(({ hold }) => hold.page);
+    for (const { page, row } of await this.settling.cache.pages.list())
+      if (pages.includes(page) && !this.isOfTenant(row.streamId)) await this.#put(page, { ...row, streamId });
   }
 
   /** Another endpoint may store its appends in a partition, where this client cannot see them. */
@@ -232,17 +217,15 @@ export class Settler {
     await cache.pages.put(page, row, url);
   }
 
-  /** Runs `task` with a client of each stream, oldest first, once all changes of its pages are in today's form. */
+  /** Runs `task` with a client of each stream, oldest first, once all edits of its pages are in rows. */
   async #forEachStream(all: ListedPage[], task: (client: Remuda, pages: ListedPage[]) => Promise<void>): Promise<void> {
-    const { remuda, answer, cache, openOffline } = this.settling;
+    const { remuda, answer, openOffline } = this.settling;
     for (const stream of [...this.formers, answer]) {
       const pages = all.filter(({ row }) => row.streamId === stream.streamId);
       if (pages.length === 0) continue;
       const client = stream === answer ? remuda : await openOffline(stream);
       try {
         for (const { page } of pages) await new HeldRows(client, page).recoverUnloaded();
-        const closed = pages.filter((it) => !it.isOpen && this.#isOfEndpoint(it)).map(({ page }) => page);
-        await importRows(client, cache, closed);
         await task(client, pages);
       } finally {
         if (client !== remuda) await client.close();

@@ -12,6 +12,8 @@ import { hasFailedOther, requestAccess, TIMEOUT_MS } from "./endpoint.js";
 import type { FirstAnswer } from "./first-answer.js";
 import { isSetAside, type ListedPage } from "./held-pages.js";
 import { loadFollow } from "./load-follow.js";
+import { migrateHeldWork } from "./migration/migrate.js";
+import { setAside } from "./migration/set-aside.js";
 import { type Opener, readNoChain, storeOf, userOf } from "./opener.js";
 import { renewalTagOf } from "./own-grant.js";
 import { Renewal, storeAnswer } from "./renewal.js";
@@ -171,7 +173,7 @@ export class Start {
 
   async #setAside(cached: AccessAnswer, cache: AccessCache): Promise<void> {
     await this.#opening;
-    await (await loadFollow()).setAside(cached, cache, this.opener.openOffline);
+    await setAside(cached, cache, this.opener.openOffline);
   }
 
   async #takeOver(remuda: Remuda): Promise<UnconfirmedPage | undefined> {
@@ -185,6 +187,7 @@ export class Start {
     if (cache && plan === "endpoint") await this.#storeAnswer(remuda, cache);
     const hasFollowed = await this.#follow(remuda, options.offline ? undefined : settler);
     if (!settler) return undefined;
+    await migrateHeldWork(settler.settling).catch(this.#report);
     await this.#settle(settler, hasFollowed).catch(this.#report);
     options.signal?.throwIfAborted();
     const { hold } = remuda.session;
@@ -207,15 +210,9 @@ export class Start {
   /** Returns whether the endpoint has had another stream. */
   async #follow(remuda: Remuda, settler: Settler | undefined): Promise<boolean> {
     const { answer } = this.given;
-    const read = (slot: "previous" | "disputed"): Promise<unknown> | undefined =>
-      settler?.settling.cache.get(slot).catch(this.#report);
-    const [previous, disputed] = await Promise.all([read("previous"), read("disputed")]);
+    const previous = await settler?.settling.cache.get("previous").catch(this.#report);
     const hasMoved = Boolean(answer.redirection || previous);
     if (hasMoved) await (await loadFollow()).follow(remuda, answer, settler);
-    if (settler && disputed)
-      await loadFollow()
-        .then((it) => it.importDisputes(settler.settling))
-        .catch(this.#report);
     return hasMoved;
   }
 

@@ -11,6 +11,7 @@ import { StoredDocuments } from "./carry-documents.js";
 import { carryFiles, streamsWithFiles } from "./carry-files.js";
 import { type Content, heldEntries } from "./held-appends.js";
 import { derivedNonce, laneId, successorLane, successorNonce } from "./lineage.js";
+import { findCopies } from "./migration/copied-appends.js";
 import type { Moves } from "./place-map.js";
 import type { Settler, Settling, Succession } from "./settler.js";
 import type { AccessAnswer, FormerAnswer } from "./types.js";
@@ -106,7 +107,7 @@ export class Successor implements Succession {
     const { remuda } = this.#settling;
     return this.#withClient(old, async (source, laneOf) => {
       if (moves) {
-        await takeOverOutbox(source, remuda, laneOf, old.movedAppends ?? []);
+        await takeOverOutbox(source, remuda, laneOf, await findCopies(remuda, old));
         await carryFiles(source, remuda, laneOf);
       }
       if (moves && !old.isSentCarried) {

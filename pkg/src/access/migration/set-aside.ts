@@ -1,14 +1,14 @@
 /** Release 0.4.0 stored the changes of an unconfirmed page among the last user's own. */
 
-import type { Port } from "../cbqs/port.js";
-import type { Remuda } from "../cbqs/remuda.js";
-import { type Rescued, rescued } from "../documents/rescued-edits.js";
-import { type Row, RowStore, rowId } from "../documents/row-store.js";
-import { type AccessCache, oldestFirst } from "./cache.js";
-import { RELEASE_4 } from "./held-pages.js";
+import type { Port } from "../../cbqs/port.js";
+import type { Remuda } from "../../cbqs/remuda.js";
+import { type Rescued, rescued } from "../../documents/rescued-edits.js";
+import { type Row, RowStore, rowId } from "../../documents/row-store.js";
+import { type AccessCache, oldestFirst } from "../cache.js";
+import { RELEASE_4 } from "../held-pages.js";
 import { importAppends, type OldAppend } from "./import-appends.js";
-import type { Settling } from "./settler.js";
-import type { AccessAnswer, FormerAnswer } from "./types.js";
+import type { Settling } from "../settler.js";
+import type { AccessAnswer, FormerAnswer } from "../types.js";
 
 /** The changes that an earlier release has set aside, with their answer. The edits stay among their documents' rows. */
 interface Dispute extends FormerAnswer {
@@ -42,6 +42,7 @@ export async function setAside(cached: AccessAnswer, cache: AccessCache, openOff
 }
 
 export async function importDisputes({ remuda, cache, openOffline }: Settling): Promise<void> {
+  if (!(await cache.get("disputed"))) return;
   await remuda.session.store.profile.navigator.locks.request(`remuda/settle/${cache.id}`, async () => {
     for (const dispute of oldestFirst(await cache.get("disputed")) as Dispute[]) {
       const heldBy = await addPage(cache, dispute, dispute.unconfirmedAtMs);

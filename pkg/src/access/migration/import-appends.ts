@@ -1,13 +1,13 @@
 /** Releases 0.4.0 to 0.6.0 stored the appends of an unconfirmed page outside the outbox. This makes them held entries. */
 
-import type { Remuda } from "../cbqs/remuda.js";
-import type { AppendRecord } from "../cbqs/types.js";
-import { RemudaError } from "../common/error.js";
-import { hexToBytes } from "../common/hex.js";
-import { jsonObject } from "../common/http.js";
-import { type Row, RowStore } from "../documents/row-store.js";
-import type { AccessCache } from "./cache.js";
-import { heldEntries } from "./held-appends.js";
+import type { Remuda } from "../../cbqs/remuda.js";
+import type { AppendRecord } from "../../cbqs/types.js";
+import { RemudaError } from "../../common/error.js";
+import { hexToBytes } from "../../common/hex.js";
+import { jsonObject } from "../../common/http.js";
+import { type Row, RowStore } from "../../documents/row-store.js";
+import type { AccessCache } from "../cache.js";
+import { heldEntries } from "../held-appends.js";
 
 /** An append that is too large for one entry keeps its content in failed entries of this size. */
 const PART_BYTES = 1_000_000;
@@ -21,12 +21,10 @@ export interface OldAppend extends Pick<AppendRecord, "lane" | "ordered"> {
 
 type Imported = OldAppend & Pick<AppendRecord, "heldBy" | "ageMs">;
 
-/** Imports the rows of closed pages, oldest first. An open page of an earlier release still sends its own. */
-export async function importRows(remuda: Remuda, cache: AccessCache, closedPages: string[]): Promise<void> {
+/** Imports the rows of these pages, oldest first. */
+export async function importRows(remuda: Remuda, cache: AccessCache, pages: string[]): Promise<void> {
   const store = RowStore.confirmed(remuda);
-  const pages = (await store.lanesWith("append")).filter((page) => closedPages.includes(page));
-  if (pages.length === 0) return;
-  // A tab of 0.6.0 sends these rows under the same lock.
+  // Tabs take turns by this lock. A tab of 0.6.0 takes it too.
   await remuda.session.store.profile.navigator.locks.request(`remuda/settle/${cache.id}`, async () => {
     const rows: (Row & { page: string })[] = [];
     for (const page of pages) for (const row of await store.read(page, "append")) rows.push({ ...row, page });
