@@ -2,8 +2,8 @@
 import { cpSync } from "node:fs";
 import { join } from "node:path";
 import type { BrowserContext, Page } from "@playwright/test";
-import { readDocument } from "remuda/yjs/keeper";
 import { type FileReference, getFileBlob } from "remuda/files";
+import { readDocument } from "remuda/yjs/keeper";
 import { build } from "vite";
 import { lastReleasePackage } from "../../support/last-release.mjs";
 import type {} from "../pages/upgrade/main.js";

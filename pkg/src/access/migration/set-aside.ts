@@ -6,9 +6,9 @@ import { type Rescued, rescued } from "../../documents/rescued-edits.js";
 import { type Row, RowStore, rowId } from "../../documents/row-store.js";
 import { type AccessCache, oldestFirst } from "../cache.js";
 import { RELEASE_4 } from "../held-pages.js";
-import { importAppends, type OldAppend } from "./import-appends.js";
 import type { Settling } from "../settler.js";
 import type { AccessAnswer, FormerAnswer } from "../types.js";
+import { importAppends, type OldAppend } from "./import-appends.js";
 
 /** The changes that an earlier release has set aside, with their answer. The edits stay among their documents' rows. */
 interface Dispute extends FormerAnswer {
