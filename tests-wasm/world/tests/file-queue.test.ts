@@ -144,6 +144,21 @@ test("a file stays queued until `onUploaded` has succeeded", async (world) => {
   expect(calls).toBe(2);
 });
 
+test("a file that a tab queues for a stream that was replaced days ago moves to the successor", async (world) => {
+  const team = await startTeam(world, { encrypted: true, authors: true });
+  const device = team.device("ada");
+  await (await visit(device.open())).tab.close();
+  const stale = await visit(device.open(), { offline: true });
+  team.admin = (await team.server.imports.admin.recoverStream({ ...team.owner, confirm: () => true })).stream;
+  await (await visit(device.open())).tab.close();
+  await world.skip(2 * 86_400_000);
+  await (await visit(device.open())).tab.close();
+  const reference = await stale.queue.add("late", LANE);
+  await stale.tab.close();
+  await (await visit(device.open())).queue.whenUploaded();
+  expect(await (await visit(team.device("ben").open())).read(reference, { retryMs: 0 })).toBe("late");
+});
+
 test("a queued file follows a recovery, and stays out of another stream", async (world) => {
   const { team, device, page, uploaded } = await queueOffline(world);
   const { createStream, recoverStream } = team.server.imports.admin;

@@ -83,22 +83,53 @@ test("entries keep their numbers, order and failures through a recovery, also th
   expect([entries[0].lane, `${Buffer.from(entries[0].payload)}`]).toEqual([await fresh.remuda.lane("chat"), "expired"]);
 });
 
+/** Stores appends as an unconfirmed page of release 0.6.0 did, in a browser that no later release has migrated. */
+async function storeOldRows(world, { tab, remuda }, page, texts) {
+  const { store, context, streamId } = remuda.session;
+  const answers = store.table("access:");
+  for (const name of await answers.names()) if (name.endsWith(":migrated")) await answers.delete(name);
+  const opening = tab.realm.scope.indexedDB.open("remuda-documents");
+  await new Promise((resolve) => opening.addEventListener("success", resolve));
+  const transaction = opening.result.transaction("rows", "readwrite");
+  for (const [at, text] of texts.entries()) {
+    const id = `${Math.floor(world.now) + at}abc`;
+    const payload = Buffer.from(text).toString("hex");
+    const append = { lane: "chat", messageId: id.padEnd(64, "0"), payload, expiresAtMs: "0" };
+    const row = { version: 1, id, kind: "append", bytes: new TextEncoder().encode(JSON.stringify(append)) };
+    transaction.objectStore("rows").put(row, [`${store.id}${context}:${streamId}`, "append", page, id]);
+  }
+  await new Promise((resolve) => transaction.addEventListener("complete", resolve));
+}
+
+test("the rows of a page of release 0.6.0 are imported while it is still open", async (world) => {
+  const user = await BrowserUser.start(world);
+  user.device.setOnline(false);
+  const old = await user.open();
+  await storeOldRows(world, old, old.remuda.session.hold.page, ["early"]);
+  await old.tab.freeze(true);
+  user.device.setOnline(true);
+  await put((await user.open()).remuda, "new");
+  expect(await user.read()).toEqual(["Online.", "early", "new"]);
+});
+
+test("the rows of release 0.6.0 whose page is unknown are sent only if the user claims them", async (world) => {
+  const user = await BrowserUser.start(world);
+  const old = await user.open();
+  await storeOldRows(world, old, "forgotten", ["orphan"]);
+  await old.tab.close();
+  const undecided = await user.open({ onDisputed: () => undefined });
+  await put(undecided.remuda, "new");
+  expect(await user.read()).toEqual(["Online.", "new"]);
+  await undecided.tab.close();
+  await put((await user.open({ onDisputed: () => true })).remuda, "last");
+  expect(await user.read()).toEqual(["Online.", "new", "orphan", "last"]);
+});
+
 test("the held rows of release 0.6.0 are imported in order, and one that is too large fails with its content", async (world) => {
   const user = await BrowserUser.start(world);
   user.device.setOnline(false);
   const { tab, remuda } = await user.open();
-  const { store, context, streamId, hold } = remuda.session;
-  const opening = tab.realm.scope.indexedDB.open("remuda-documents");
-  await new Promise((resolve) => opening.addEventListener("success", resolve));
-  const transaction = opening.result.transaction("rows", "readwrite");
-  for (const [at, text] of ["before", "x".repeat(1_100_000), "after"].entries()) {
-    const id = `${Math.floor(world.now) + at}abc`;
-    const payload = Buffer.from(text).toString("hex");
-    const append = { lane: "chat", messageId: `${at}`.repeat(64), payload, expiresAtMs: "0" };
-    const row = { version: 1, id, kind: "append", bytes: new TextEncoder().encode(JSON.stringify(append)) };
-    transaction.objectStore("rows").put(row, [`${store.id}${context}:${streamId}`, "append", hold.page, id]);
-  }
-  await new Promise((resolve) => transaction.addEventListener("complete", resolve));
+  await storeOldRows(world, { tab, remuda }, remuda.session.hold.page, ["before", "x".repeat(1_100_000), "after"]);
   await tab.close();
   const next = await user.open();
   const ticket = await say(next, "new");

@@ -125,7 +125,7 @@ for (const kind of process.env.REMUDA_FULL ? (["fast", "standard"] as const) : (
   });
 }
 
-test("catching up yields a list only to a program that has read caughtUp", async (world) => {
+test("catching up yields a list, even an unchanged one", async (world) => {
   const team = await startTeam(world);
   const tab = team.device("ada").open();
   await put(await tab.imports.remuda.connect("/access"), "0", "other");
@@ -134,10 +134,7 @@ test("catching up yields a list only to a program that has read caughtUp", async
   const lists = (await remuda.messages("chat")).list();
   expect((await lists.next()).value).toEqual([]);
   tab.device.setOnline(true);
-  const next = lists.next();
-  expect(await Promise.race([next, world.sleep(10_000).then(() => "no list")])).toBe("no list");
-  expect(lists.caughtUp).toBe(false);
-  expect([(await next).value, lists.caughtUp]).toEqual([[], true]);
+  expect([(await lists.next()).value, lists.caughtUp]).toEqual([[], true]);
 });
 
 test("documentHeads takes names, also directly after a revocation", async (world) => {
