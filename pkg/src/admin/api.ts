@@ -32,6 +32,7 @@ export interface AdminApi {
    * - `admin/stream-lost` if `state` knows the stream and the provider lacks it.
    * - `admin/wrong-key` if `keys` or `providerKey` do not match the stream.
    * - `admin/refused` if the provider refuses to create it.
+   * - `admin/provider-outdated` if the provider is of an earlier release.
    * - `admin/operator-token` if `token` is refused, or `admin/unreachable`.
    */
   createStream(options: CreateStreamOptions & Abortable): Promise<StreamAdmin>;
@@ -41,6 +42,7 @@ export interface AdminApi {
    * Throws:
    * - `admin/no-stream` if the stream does not exist.
    * - `admin/stream-quarantined` if the provider cannot read its files.
+   * - `admin/provider-outdated` if the provider is of an earlier release.
    * - `admin/wrong-key` if `keys` or `providerKey` do not match the stream.
    * - `admin/operator-token` if `token` is refused, or `admin/unreachable`.
    */

@@ -232,6 +232,7 @@ export type FailureCode =
   | "admin/not-finalized"
   | "admin/not-stored"
   | "admin/operator-token"
+  | "admin/provider-outdated"
   | "admin/refused"
   | "admin/registry-mismatch"
   | "admin/rolled-back"

@@ -33,6 +33,10 @@ const CODES = {
     "The provider has not stored the document. Check the stream's quota and who is writing, then call it again.",
   ],
   "admin/operator-token": ["fix-request", "The provider refused the operator token. Pass it as `token`."],
+  "admin/provider-outdated": [
+    "surface",
+    "The provider is of an earlier release than this package. Upgrade the provider.",
+  ],
   "admin/refused": ["fix-request", "The provider refused the request, and changed nothing."],
   "admin/registry-mismatch": [
     "surface",

@@ -11,6 +11,8 @@ import type { BrokerState, Instruction } from "../base/types.js";
 import type { Platform } from "./platform.js";
 
 export const TIMEOUT_MS = 30_000;
+/** The lowest `protocol` of `GET /registry` that has every route that this package uses. */
+const MIN_PROTOCOL = 1;
 /** Half of the clock skew that a provider tolerates. */
 const NOTABLE_LAG_MS = 30_000;
 /** The usage of a stream takes about 300 bytes. */
@@ -63,6 +65,7 @@ export class Chain {
   providerOffsetMs = 0;
   readonly #options: ChainOptions;
   #context: string | undefined;
+  #hasReadRegistry = false;
   /** The provider's `--url` at the last chain read. It is unsigned, and chooses only where clients connect. */
   #publicUrl: string | null = null;
   /** Pinned by the caller, or else by the first read. */
@@ -95,14 +98,21 @@ export class Chain {
 
   async context(): Promise<string> {
     this.#context ||= (await this.registry()).context;
+    // A caller who has the context but no token may not read the registry, and so cannot check the provider.
+    if (!this.#hasReadRegistry && !this.isIndependent && this.#options.token) await this.registry();
     return this.#context;
   }
 
+  /** Throws `admin/provider-outdated` for a provider of an earlier release. */
   async registry(): Promise<Registry> {
     const registry = jsonObject(await this.#fetch("/registry?streams=false", { headers: bearer(this.#options.token) }));
     if (typeof registry?.providerKey !== "string")
       throw adminError("admin/unreachable", `${this.node} is not a Remuda provider`);
     this.#pin(registry.providerKey);
+    const protocol = typeof registry.protocol === "number" ? registry.protocol : 0;
+    if (protocol < MIN_PROTOCOL && !this.isIndependent)
+      throw adminError("admin/provider-outdated", `${this.node} has protocol ${protocol}, and needs ${MIN_PROTOCOL}`);
+    this.#hasReadRegistry = true;
     return registry as unknown as Registry;
   }
 

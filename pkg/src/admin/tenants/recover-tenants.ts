@@ -76,6 +76,8 @@ export async function recoverTenants(platform: Platform, options: RecoverTenants
   if (typeof lost !== "boolean") throw invalid("lost", "true or false", lost);
   const tenants = await listTenants(platform, { keys: options.keys, state: options.state });
   const [chain, remove] = [new Chain(platform, options), checkUsers(options.remove ?? [], "remove")];
+  // An outdated provider fails here once, and not as each tenant's own failure.
+  await chain.context();
   if (tenants.length === 0 && (chain.isIndependent || (await listStreams(chain)).length > 0))
     throw adminError("admin/state-stale", "it has no tenant of these keys");
   const directory = new Directory(toStore(platform, options.state), checkOwnerKeys(options.keys).owner);
