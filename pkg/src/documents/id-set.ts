@@ -32,6 +32,15 @@ export class IdSet {
     });
     return isRead && isCovered;
   }
+
+  /** The deleted parts of a client's clocks `from` to `to`, in order. */
+  deletedWithin(client: number, from: number, to: number): Range[] {
+    const ranges = this.#ranges.deleted.get(client) ?? [];
+    return ranges
+      .slice(firstAfter(ranges, from), firstAfter(ranges, to) + 1)
+      .map((range) => ({ from: Math.max(from, range.from), to: Math.min(to, range.to) }))
+      .filter((range) => range.from < range.to);
+  }
 }
 
 /** Extends the last range if `range` starts within it or at its end. */
@@ -47,16 +56,19 @@ function joined(ranges: Range[]): Range[] {
   return result;
 }
 
-/** A binary search of sorted and joined ranges. */
-function includes(ranges: Range[], { from, to }: Range): boolean {
+/** The index of the first of some sorted ranges that ends after `clock`. */
+export function firstAfter(ranges: Range[], clock: number): number {
   let low = 0;
   let high = ranges.length;
   while (low < high) {
     const middle = (low + high) >>> 1;
-    const range = ranges[middle] as Range;
-    if (from < range.from) high = middle;
-    else if (from >= range.to) low = middle + 1;
-    else return to <= range.to;
+    if ((ranges[middle] as Range).to > clock) high = middle;
+    else low = middle + 1;
   }
-  return false;
+  return low;
+}
+
+function includes(ranges: Range[], { from, to }: Range): boolean {
+  const range = ranges[firstAfter(ranges, from)];
+  return range !== undefined && range.from <= from && to <= range.to;
 }

@@ -13,8 +13,17 @@ export interface Cost {
 /** The next clock that a document expects of a client. */
 export type ClockOf = (client: number) => number;
 
-/** Gets the clocks `from` to `to`, exclusive, of a client. */
-export type OnRange = (kind: "inserted" | "deleted", client: number, from: number, to: number) => void;
+/**
+ * Gets the clocks `from` to `to`, exclusive, of a client.
+ * An insertion has the `offsets` of its struct, of its content, of each value in a list, and of its end.
+ */
+export type OnRange = (
+  kind: "inserted" | "deleted",
+  client: number,
+  from: number,
+  to: number,
+  offsets: number[],
+) => void;
 
 /** Content of any size may have this many objects. Larger content may have more, because ordinary edits take several bytes for each. */
 const BASE_OBJECTS = 2_000_000;
@@ -97,6 +106,8 @@ export class Meter {
   readonly #roots = new Set<number>();
   #hash = 0;
   #onRange: OnRange | undefined;
+  /** Those of the current struct, during a scan. */
+  #offsets: number[] | undefined;
 
   constructor(private readonly clockOf: ClockOf = () => 0) {}
 
@@ -171,11 +182,13 @@ export class Meter {
     let isContinuous = clock <= reached;
     for (let left = count; left > 0; left--) {
       const before = cost.heapBytes;
+      if (this.#onRange) this.#offsets = [this.#at];
       const info = this.#byte();
       isContinuous &&= (info & 31) !== SKIP;
       cost.heapBytes += idBytes(client);
       const length = this.#struct(info);
-      if ((info & 31) !== SKIP) this.#onRange?.("inserted", client, clock, clock + length);
+      if ((info & 31) !== SKIP)
+        this.#onRange?.("inserted", client, clock, clock + length, [...(this.#offsets ?? []), this.#at]);
       clock += length;
       if (clock <= known) cost.repeatedBytes += cost.heapBytes - before;
       boundaries.push(clock);
@@ -199,7 +212,7 @@ export class Meter {
     for (let ranges = this.#count(2); ranges > 0; ranges--) {
       const from = this.#number();
       const to = from + this.#number();
-      this.#onRange?.("deleted", client, from, to);
+      this.#onRange?.("deleted", client, from, to, []);
       const end = ends.get(client) ?? 0;
       if (from < end) this.#repeated();
       ends.set(client, Math.max(end, to));
@@ -214,14 +227,18 @@ export class Meter {
     const isPlaceholder = kind === GC || kind === SKIP;
     this.#cost.heapBytes += isPlaceholder ? HEAP.placeholder : HEAP.item;
     if (kind === SKIP) this.#cost.heapBytes += HEAP.hole;
+    if (!isPlaceholder) this.#position(info);
+    this.#offsets?.push(this.#at);
     if (isPlaceholder) return this.#number();
-    this.#position(info);
     if (kind === DELETED) return this.#number();
     if (kind === STRING) return this.#text();
     if (kind === JSONS || kind === VALUES) {
       const length = this.#count(1 / 16);
       this.#cost.heapBytes += HEAP.list;
-      for (let left = length; left > 0; left--) kind === JSONS ? this.#json() : this.#value();
+      for (let left = length; left > 0; left--) {
+        this.#offsets?.push(this.#at);
+        kind === JSONS ? this.#json() : this.#value();
+      }
       return length;
     }
     if (kind === BINARY) this.#buffer();

@@ -24,11 +24,16 @@ export async function snapshotRecords(entries: Entry[], hasAuthors: boolean, par
     const message = decode(payload);
     if (message?.kind === PART) payloads.push(payload);
     if (message?.kind !== UPDATE || isEqual(payload, EMPTY_UPDATE)) continue;
-    const id = new DataView(await crypto.subtle.digest("SHA-256", new Uint8Array(payload))).getUint32(0);
-    payloads.push(...split(message.bytes, partBytes, id));
+    payloads.push(...(await splitByDigest(message.bytes, partBytes)));
   }
   const tables = hasAuthors ? entries.filter(isTable).flatMap(([payload]) => tableRecords(payload, partBytes)) : [];
   return [...tables, ...payloads.map((payload) => ({ payload, signAs: null }))];
+}
+
+/** Splits an update into records in the same way each time. */
+export async function splitByDigest(update: Uint8Array, partBytes: number): Promise<Uint8Array[]> {
+  const digest = await crypto.subtle.digest("SHA-256", new Uint8Array(encode(UPDATE, [], update)));
+  return split(update, partBytes, new DataView(digest).getUint32(0));
 }
 
 /** The marks that a copy inherits. The target's checkpoints can never prove what the source's have not. */

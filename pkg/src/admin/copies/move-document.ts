@@ -22,7 +22,7 @@ import { markEnd } from "../records/end-place.js";
 import { type Goal, readLane, recordsOf } from "../records/read-lane.js";
 import { Tally } from "../records/tally.js";
 import { EMPTY_UPDATE, ensureSnapshot, firstBatch, marksOf, snapshotRecords } from "./copy-snapshot.js";
-import { editsLackedBy, hasDeletions, recordsBeside } from "./deleted-text.js";
+import { editsLackedBy, hasDeletions, recordsBeside, withoutDeleted } from "./deleted-text.js";
 
 /** Appends that await their receipt together. */
 const WINDOW = 32;
@@ -37,10 +37,7 @@ export interface MoveDocumentOptions extends Abortable {
   document: Room;
   /** Its name in the other stream. Defaults to the same name. A document that has this name is merged with it. */
   as?: string;
-  /**
-   * A Yjs update to move too, such as `Y.encodeStateAsUpdate(doc)` of an open copy. It also stands in for lost history.
-   * It is copied unchanged. An undo manager keeps deleted text in `doc`, so apply the update to a new `Y.Doc` and encode that.
-   */
+  /** A Yjs update to move too, such as `Y.encodeStateAsUpdate(doc)` of an open copy. It also stands in for lost history. */
   include?: Uint8Array;
   /** Sends members to the copy. It runs after the copy is verified and before the original is closed, maybe more than once. */
   redirect?(moved: MovedDocument): unknown;
@@ -54,7 +51,7 @@ export interface MovedDocument {
 
 /**
  * Copies a document, verifies the copy, calls `redirect`, and closes the original. After any failure, call it again.
- * Members of the old stream can still read the text up to the move. The copy lacks the text that was deleted before the last snapshot.
+ * Members of the old stream can still read the text up to the move. The copy lacks the text that was deleted before the move.
  * Without `include`, it throws `admin/no-document`, and `client/history-missing` if a part is lost or was deleted before it was copied.
  */
 export function moveDocument(options: MoveDocumentOptions): Promise<MovedDocument> {
@@ -76,8 +73,6 @@ export function moveDocument(options: MoveDocumentOptions): Promise<MovedDocumen
       const { batches, floor, lastLost, mark } = await readLane(source, goal, snapshot);
       if (lastLost > (snapshot?.end.place ?? "") && !include) throw lossError(index);
       const { hasAuthors } = target.client;
-      const base = await snapshotRecords(snapshot?.entries ?? [], hasAuthors);
-      const included = await snapshotRecords(include ? [[encode(UPDATE, [], include), 0]] : [], hasAuthors);
       const standIn = snapshot && hasDeletions(snapshot) ? snapshot : null;
       const kept = standIn ? recordsBeside(standIn, source, batches) : recordsOf(source, batches);
       // A deleted document has lost its snapshot, but the stream keeps its records until they expire.
@@ -85,7 +80,14 @@ export function moveDocument(options: MoveDocumentOptions): Promise<MovedDocumen
       // A move that has copied the document can be repeated after its deletion.
       const isWithheld = wasDeletedAtStart && (needed.length > 0 || !(await hasLane(to, lane)));
       if (isWithheld && !include) throw deletedError();
-      const records = copiesOf(isWithheld ? [] : needed).map(({ messageId: _, ...record }) => record);
+      const [stored = [], edits = [], given = []] = await withoutDeleted([
+        snapshot?.entries ?? [],
+        isWithheld ? [] : needed,
+        include ? [[encode(UPDATE, [], include), 0]] : [],
+      ]);
+      const base = await snapshotRecords(stored, hasAuthors);
+      const included = await snapshotRecords(given, hasAuthors);
+      const records = copiesOf(edits).map(({ messageId: _, ...record }) => record);
 
       const nonce = await laneNonce(as, "document");
       if (nonce && !(await hasLane(to, lane))) await to.createLane({ laneNonce: nonce });
