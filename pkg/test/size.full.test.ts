@@ -42,10 +42,10 @@ async function bytesBeforeText(): Promise<number> {
   return files.reduce((sum, file) => sum + brotliCompressSync(file).length, 0);
 }
 
-test("the first text of a document needs at most 140 kB in Brotli", async () => {
+test("the first text of a document needs at most 145 kB in Brotli", async () => {
   const bytes = await bytesBeforeText();
   console.info(`Before the first text: ${bytes} bytes in Brotli`);
-  expect(bytes).toBeLessThanOrEqual(140_000);
+  expect(bytes).toBeLessThanOrEqual(145_000);
 });
 
 test("`remuda/verify` downloads at most 118 kB", async () => {

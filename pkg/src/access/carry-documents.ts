@@ -30,7 +30,7 @@ export class StoredDocuments {
   async carry(lane: string, nonce: string): Promise<void> {
     const edits = await this.#old.read(lane, "edit");
     const states = await this.#old.read(lane, "state");
-    const unloaded = rescued(this.#old.owner + lane);
+    const unloaded = await rescued(this.#old.owner + lane);
     if (edits.length + states.length + unloaded.length === 0) return;
     const { user, grant } = this.remuda.session;
     const canAppend = rightsOf(user, grant).verbs.includes("APPEND");

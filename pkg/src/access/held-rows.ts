@@ -33,7 +33,7 @@ export class HeldRows {
   /** Stores the edits that the page left in localStorage when it unloaded. */
   async recoverUnloaded(): Promise<void> {
     const { page } = this;
-    for (const { name, bytes, remove } of rescued(this.#store.owner + page)) {
+    for (const { name, bytes, remove } of await rescued(this.#store.owner + page)) {
       await this.#store.write(name.slice(0, LANE_DIGITS), [{ id: rowId(), kind: "disputed", page, bytes }]);
       await remove();
     }

@@ -1,7 +1,7 @@
 /** Counts the work that a user would lose by signing out. */
 
 import { earlyEdits, type Typists } from "../documents/database.js";
-import { rescuedKeys } from "../documents/rescued-edits.js";
+import { rescuedIds } from "../documents/rescued-edits.js";
 import type { Row } from "../documents/row-store.js";
 import { documentTableOf } from "../documents/table.js";
 import type { UserStore } from "../keys/user-store.js";
@@ -43,7 +43,7 @@ export async function countWork({ user, typists, store }: Account, unsentLanes: 
     if (owner === `${store.id}files`) files += 1;
     else if (!edited.has(lane) && (await table.values<Row>(key)).some(isOwnEdit)) edited.add(lane);
   }
-  for (const key of rescuedKeys(store.id)) edited.add(/(\w{64})[\w-]{36}(@\d+)?$/.exec(key)?.[1] ?? key);
+  for (const key of rescuedIds(store.id)) edited.add(/(\w{64})[\w-]{36}(@\d+)?$/.exec(key)?.[1] ?? key);
   for (const partition of ["", ...(await partitionsOf(store).names())]) {
     const lanes = await unsentLanes(user + partition);
     // A document copies its offline edits to the outbox.

@@ -2,6 +2,8 @@ import { allowProxy } from "../common/proxy.js";
 import type { DeadLetterRecord, GroupName, Redrive, Redriven } from "./group-types.js";
 import type { ItemSource } from "../runtime/items.js";
 import { decodeReason } from "./reason.js";
+import { decryptReason } from "./reason-cipher.js";
+import type { Session } from "./session.js";
 
 type Redriving = (over: Redrive, options: { signal?: AbortSignal }) => Promise<Redriven>;
 
@@ -12,12 +14,14 @@ type Redriving = (over: Redrive, options: { signal?: AbortSignal }) => Promise<R
 export class DeadLetter {
   /** The record, and how it died. */
   readonly record: DeadLetterRecord;
+  readonly #reason: string | null;
   readonly #redrive: (options: { signal?: AbortSignal }) => Promise<Redriven>;
 
   /** @internal Use `Remuda.deadLetters`. */
-  constructor(record: DeadLetterRecord, redrive: (options: { signal?: AbortSignal }) => Promise<Redriven>) {
+  constructor(record: DeadLetterRecord, reason: string | null, redrive: (options: { signal?: AbortSignal }) => Promise<Redriven>) {
     allowProxy(this);
     this.record = record;
+    this.#reason = reason;
     this.#redrive = redrive;
   }
 
@@ -26,9 +30,9 @@ export class DeadLetter {
     return this.record.item;
   }
 
-  /** The text that `reject` was given, or null if it was given none or a hash. */
+  /** The text that `reject` was given, or null if it was given none or a hash. It is also null without the data key of that time. */
   get reasonText(): string | null {
-    return decodeReason(this.record.reason);
+    return decodeReason(this.#reason);
   }
 
   /**
@@ -48,15 +52,17 @@ export class DeadLetter {
 }
 
 /** What is stored of the dead letters of a group, each with its way back. */
-export function deadLetters(stored: ItemSource<DeadLetterRecord>, { lane, group }: GroupName, redrive: Redriving): ItemSource<DeadLetter> {
+export function deadLetters(session: Session, stored: ItemSource<DeadLetterRecord>, { lane, group }: GroupName, redrive: Redriving): ItemSource<DeadLetter> {
   return {
     ...stored,
     read: async (...page) => {
       const records = await stored.read(...page);
-      return records.map((record) => {
+      const toLetter = async (record: DeadLetterRecord): Promise<DeadLetter> => {
         const { sequence, cycle } = record;
-        return new DeadLetter(record, (options) => redrive({ lane, group, sequence, cycle }, options));
-      });
+        const reason = record.reason && (await decryptReason(session, sequence, record.reason));
+        return new DeadLetter(record, reason, (options) => redrive({ lane, group, sequence, cycle }, options));
+      };
+      return Promise.all(records.map(toLetter));
     },
   };
 }

@@ -76,7 +76,7 @@ export class Delivery {
 
   /**
    * Makes the record a dead letter. `reason` is a text, which `DeadLetter.reasonText` returns, or a hash of 64 hex digits.
-   * Only the first 32 bytes of a text are stored, and they are not encrypted.
+   * Only the first 32 bytes of a text are stored. An encrypted stream encrypts them.
    */
   async reject(reason: string = UNSPECIFIED, options: { signal?: AbortSignal } = {}): Promise<DeliveryState> {
     return this.#decide({ action: "reject", reason: encodeReason(reason) }, options.signal);

@@ -28,6 +28,7 @@ import type {
 } from "./group-types.js";
 import type { PushListener } from "../runtime/pushed.js";
 import { LiveIterator } from "./live.js";
+import { encryptingReasons } from "./reason-cipher.js";
 import { Requests } from "./requests.js";
 import { type Messages, type MessagesOptions, openMessages } from "./messages.js";
 import { type HistoryOptions, Pager } from "./pager.js";
@@ -380,7 +381,7 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
   deadLetters(options: GroupName & SubscribeOptions): ItemIterator<DeadLetter> {
     const { lane, group, after = 0n, signal } = toOptions(options);
     const stored = this.#items<DeadLetterRecord>({ lane, group, verification: "dead-letters" });
-    return new ItemIterator(deadLetters(stored, options, (over, more) => this.redrive(over, more)), after, signal);
+    return new ItemIterator(deadLetters(this.session, stored, options, (over, more) => this.redrive(over, more)), after, signal);
   }
 
   /**
@@ -558,7 +559,7 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
   #deliver({ type: _, key, leaseMs, receivedAtMs, ...record }: DeliveryEvent): void {
     const decide: ConstructorParameters<typeof Delivery>[1] = (decision, signal) =>
       this.worker.call("decide", [key, record.lease, decision], signal);
-    this.#groups.hand(key, new Delivery(record, decide, Number(leaseMs ?? Infinity), receivedAtMs));
+    this.#groups.hand(key, new Delivery(record, encryptingReasons(this.session, record.sequence, decide), Number(leaseMs ?? Infinity), receivedAtMs));
   }
 
   #endFailedGroups(): void {

@@ -2,7 +2,7 @@
 import { Database } from "../common/database.js";
 import { RemudaError } from "../common/error.js";
 import type { UserStore } from "../keys/user-store.js";
-import { rescuedKeys } from "./rescued-edits.js";
+import { removeRescued, rescuedIds } from "./rescued-edits.js";
 
 /** The owner of edits that were made before their connection said whose they are. */
 export const UNCLAIMED = "?";
@@ -29,7 +29,7 @@ export function isSameUser(one: string, other: string): boolean {
 
 /** Deletes a user's documents and files. */
 export function deleteDocuments({ id }: UserStore): Promise<void> {
-  for (const key of rescuedKeys(id)) localStorage.removeItem(key);
+  for (const each of rescuedIds(id)) removeRescued(each);
   return transact(documents, "readwrite", (store) => void store.delete(IDBKeyRange.bound([id], [`${id}\uffff`])));
 }
 
@@ -44,11 +44,11 @@ export function earlyEdits(keys: string[][], typists: Typists): { names: string[
     return typists.includes(typist);
   };
   const rows = keys.filter(([owner, , name]) => owner === UNCLAIMED && isOwn(name));
-  const unloaded = rescuedKeys(UNCLAIMED).filter(isOwn);
+  const unloaded = rescuedIds(UNCLAIMED).filter(isOwn);
   return {
     names: [...rows.map(([, , name]) => name), ...unloaded].map(nameIn),
     async remove() {
-      for (const key of unloaded) localStorage.removeItem(key);
+      for (const id of unloaded) removeRescued(id);
       if (rows.length > 0)
         await transact(documents, "readwrite", (store) => rows.map((key) => store.delete(key)).at(-1));
     },

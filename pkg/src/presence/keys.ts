@@ -1,11 +1,9 @@
 /** The keys of presence on an encrypted stream. Each derives from the data key of one generation. */
+import { pageKeys } from "../cbqs/page-keys.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import { renew } from "../cbqs/store/page-request.js";
 import { RemudaError } from "../common/error.js";
 import { hexToBytes } from "../common/hex.js";
-
-/** A stored key is its generation and 32 bytes. */
-const STORED_KEY_BYTES = 40;
 
 export class PresenceKeys {
   readonly #derived = new Map<number, CryptoKey>();
@@ -42,22 +40,11 @@ export class PresenceKeys {
   }
 }
 
-/** A copy of a data key, which the caller erases. The worker stores the keys from the key stream in the member's vault. */
+/** A copy of a data key, which the caller erases. */
 export async function dataKeyOf({ session }: Remuda, generation: number): Promise<Uint8Array<ArrayBuffer> | undefined> {
   const given = session.dataKeys?.find((it) => Number(it.generation) === generation)?.key;
   if (given) return new Uint8Array(given);
-  const vaults = await session.vaults();
-  const [key] = vaults.flatMap((content) => findStoredKey(content, generation) ?? []);
-  for (const content of vaults) content.fill(0);
-  return key;
-}
-
-/** A vault ends with a 32-bit count and that many keys (`client/src/member_keys/kept.rs`), so it is read from its end. */
-function findStoredKey(content: Uint8Array, generation: number): Uint8Array<ArrayBuffer> | undefined {
-  const view = new DataView(content.buffer, content.byteOffset, content.byteLength);
-  for (let [end, count] = [content.length, 0]; end >= STORED_KEY_BYTES + 4; end -= STORED_KEY_BYTES, count++) {
-    if (view.getUint32(end - 4) === count) return undefined;
-    if (view.getBigUint64(end - STORED_KEY_BYTES) === BigInt(generation)) return content.slice(end - 32, end);
-  }
-  return undefined;
+  const keys = await pageKeys(session);
+  for (const [other, key] of keys) if (other !== generation) key.fill(0);
+  return keys.get(generation);
 }

@@ -2,7 +2,8 @@ import type { Typist } from "../access/typist.js";
 import { Alarm } from "../common/scheduling.js";
 import { isSameUser, page, UNCLAIMED } from "../documents/database.js";
 import { disputedError } from "../documents/error.js";
-import { type Rescued, rescue, rescued } from "../documents/rescued-edits.js";
+import { RescueKey } from "../documents/rescue-key.js";
+import { encryptRescued, type Rescued, rescue, rescued } from "../documents/rescued-edits.js";
 import { type Row, RowStore, rowId } from "../documents/row-store.js";
 import { documentTable } from "../documents/table.js";
 import { hold, untilAborted } from "../runtime/locks.js";
@@ -39,6 +40,7 @@ export class SafetyNet {
   readonly #unwritten: Row[] = [];
   readonly #retry = new Alarm(this.#released.signal, () => this.#write(this.#unwritten.splice(0)));
   #hasFailed = false;
+  readonly #key = new RescueKey();
   readonly #writes: Promise<unknown>[] = [];
   /** The names whose edits this page may adopt. They are looked up while the worker starts. */
   readonly #sources: Promise<Source[]>;
@@ -60,6 +62,9 @@ export class SafetyNet {
     });
     const names = (): string[] => [...new Set([this.#name, this.#anonymous])].filter((name) => name !== null);
     this.#sources = this.#named.then(() => Promise.all(names().map(lookUp)));
+    // A database that fails is reported with the first edit. The key then has another place, and the next page tries again.
+    if (globalThis.window)
+      void Promise.allSettled([this.#key.prepare().then(() => encryptRescued(UNCLAIMED, this.#key))]);
     globalThis.addEventListener?.("pagehide", () => this.#rescue(), { signal: document.signal });
   }
 
@@ -99,9 +104,9 @@ export class SafetyNet {
     const { store } = link.journal;
     const { owner, table } = store;
     const neutral = [UNCLAIMED, RowStore.confirmed(link.stream.remuda, "files").owner];
-    const found: Found[] = rescued(owner + link.lane);
+    const found: Found[] = await rescued(owner + link.lane);
     for (const { name, mayHaveRows } of await this.#sources) {
-      const early: Found[] = rescued(UNCLAIMED + name);
+      const early: Found[] = await rescued(UNCLAIMED + name);
       if (early.length === 0 && !mayHaveRows) continue;
       // An edit may be of any tenant on this device, and without a typist also of any user.
       const isRival = ([other = ""]: string[]): boolean =>
@@ -157,12 +162,11 @@ export class SafetyNet {
   #rescue(): void {
     const { link, edits, isStored } = this.document;
     const store = link?.journal.store ?? unclaimed;
-    // WebCrypto is asynchronous, so nothing can be encrypted now.
-    if (isStored || (link && (store.isEncrypted || store.table !== documentTable || store.hasEnded))) return;
+    if (isStored || (link && (store.table !== documentTable || store.hasEnded))) return;
     const updates = edits.rows
-      .filter((row) => (link ? !link.journal.has(row) : !row.isPainted))
+      .filter((row) => !row.isPainted && !row.isUnaccepted && !link?.journal.has(row))
       .map(({ bytes }) => bytes);
     const name = link?.lane ?? this.#name;
-    if (name) rescue(store.owner + (store.holder ?? "") + name, merge(updates));
+    if (name) rescue(store.owner + (store.holder ?? "") + name, merge(updates), store.isEncrypted ? this.#key : null);
   }
 }

@@ -82,7 +82,7 @@ async function editsSince(
     [...lanes].map(async (lane) => ({
       lane,
       rows: (await store.read(lane, "edit")).filter(isRecent),
-      unloaded: rescued(store.owner + lane),
+      unloaded: await rescued(store.owner + lane),
     })),
   );
   return edits.filter(({ rows, unloaded }) => rows.length + unloaded.length > 0);

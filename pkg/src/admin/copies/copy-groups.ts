@@ -1,6 +1,7 @@
 /** Copies the groups of a standard stream, with their unfinished jobs and dead letters. It needs Remuda's provider. */
 import { copyAt, copyThrough } from "../../access/place-map.js";
 import type { Run } from "../../access/types.js";
+import { decryptReason, encryptReason } from "../../cbqs/reason-cipher.js";
 import { RemudaError } from "../../common/error.js";
 import { type PlaceKey, placeKey } from "../../common/place.js";
 import { adminError } from "../base/error.js";
@@ -56,9 +57,9 @@ export async function copyGroups(
       // An unreadable record has no copy.
       const copies = jobs.flatMap((job) => {
         const copy = copyAt(runs, placeKey(0, job.sequence));
-        return copy ? { ...job, sequence: sequenceOf(copy) } : [];
+        return copy ? { job, sequence: sequenceOf(copy) } : [];
       });
-      await send({ jobs: copies });
+      await send({ jobs: to ? await Promise.all(copies.map((copy) => withReason(from, to, copy))) : [] });
       after = last.sequence;
     }
     await send({ jobs: [], nextRecord: sequenceOf(copyThrough(runs, placeKey(0, Math.max(nextRecord - 1, 0)))) + 1 });
@@ -71,6 +72,12 @@ export async function copyGroups(
     groups.deadLetters += deadLetters;
   }
   return groups.count > 0 ? { groups } : {};
+}
+
+/** The job at its new `sequence`. The text of a rejection is encrypted for one stream and one sequence. */
+async function withReason(from: Side, to: Side, { job, sequence }: { job: Job; sequence: number }): Promise<Job> {
+  const clear = job.reason && (await decryptReason(from.remuda.session, BigInt(job.sequence), job.reason));
+  return { ...job, sequence, reason: clear && (await encryptReason(to.remuda.session, BigInt(sequence), clear)) };
 }
 
 /** Returns null for a provider that cannot list groups. */
