@@ -64,10 +64,26 @@ describe("in an Obsidian vault", () => {
     ["![[Rules]]", "Rules", "became a link"],
     ["$a_1 * b_2 * \\{c\\}$", "$a_1 * b_2 * \\{c\\}$", "Formulas"],
     ["> $$\n> a \\\\ b\n> $$", "$$a \\\\ b$$", "Formulas"],
-    ["%%[[Gone]]%%", "%%[[Gone]]%%", "visible text"],
+    ["a %%[[Gone]]%% b%%c%%", "a b", "Comments between %% were left out"],
+    ["a\n%%\nsecret\n\n- secret\n\n# secret\n%%\n\nb", "ab", "were left out"],
+    ["%%\n```\nsecret\n%%\n\na %%secret%% `%%b%%`", "a %%b%%", "were left out"],
+    ["> a %%secret\n> secret%% b", "a b", "were left out"],
+    ["| a |\n|-|\n| b %%secret | secret%% |", "ab", "were left out"],
+    [`a%%${"secret ".repeat(1_000)}%%`, "a", "were left out"],
+    ["a\n\n%% secret\n\nsecret", "a", "the rest of the file was left out"],
   ])("%j is reported", async (source, text, note) => {
     const wiki = await vault(source);
     expect([page(wiki, "Start")?.text, notes(wiki)]).toEqual([text, [expect.stringContaining(note)]]);
+  });
+
+  it("a %% in code, an escaped one and a single one in a line stay text", async () => {
+    const wiki = await vault("`%%a%%` \\%% b\n```\n%%c%%\n```\n100%% d");
+    expect([page(wiki, "Start")?.text, notes(wiki)]).toEqual(["%%a%% %% b%%c%%100%% d", []]);
+  });
+
+  it("a single note loses its comments too, also in its title", async () => {
+    const wiki = await new Wiki().import(folder({ "Note.md": "# Plan %%secret%%\n\na %%secret%% b" }));
+    expect([page(wiki, "Plan")?.text, String(wiki.report)]).toEqual(["a b", expect.stringContaining("left out")]);
   });
 
   it("code, escaped brackets and prices stay text", async () => {

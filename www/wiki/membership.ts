@@ -1,6 +1,7 @@
 /** This browser's membership of a wiki. */
 import { countUnsent, holderKey, memberKey, signOut } from "remuda";
 import { hex, randomHex, unhex } from "./bytes.js";
+import { deleteDraftKey, openDraftKey } from "./comments/draft-key.js";
 import { CommentDrafts } from "./comments/drafts.js";
 import { Directory } from "./directory.js";
 import { Outbox } from "./files/outbox.js";
@@ -38,6 +39,8 @@ export interface Applicant {
   keys: Keys;
 }
 
+const draftKeyName = ({ node, database }: Parameters): string => `${database} ${node} draft key`;
+
 export async function applicant({ node, database }: Parameters): Promise<Applicant> {
   const remembered = new Remembered(`${database} ${node}`);
   const info = await remembered.getOrLoad("wiki", () => new Service(node).info());
@@ -72,12 +75,13 @@ export class Membership extends EventTarget {
     { info, service, remembered, keys }: Applicant,
     readonly parameters: Parameters,
     public me: Member,
+    draftKey: Uint8Array | null,
   ) {
     super();
     [this.info, this.service, this.remembered, this.#keys] = [info, service, remembered, keys];
     this.spaces = remembered.get("spaces") ?? [];
     this.outbox = new Outbox(parameters.database);
-    this.drafts = new CommentDrafts(`${remembered.slot} draft `);
+    this.drafts = new CommentDrafts(`${remembered.slot} draft `, draftKey);
     this.directory = new Directory(service, remembered);
     this.directory.addEventListener("change", () => {
       this.me = this.directory.members.find(({ holderKey }) => holderKey === this.me.holderKey) ?? this.me;
@@ -92,12 +96,12 @@ export class Membership extends EventTarget {
 
   /** Needs the service only for a first visit, a link or a sign-in. */
   static async open(parameters: Parameters, { name, invite, code, answer }: Visitor): Promise<Membership> {
-    const browser = await applicant(parameters);
+    const [browser, draftKey] = await Promise.all([applicant(parameters), openDraftKey(draftKeyName(parameters))]);
     const { info, service, remembered, keys } = browser;
     const me = remembered.get("joined")?.member;
     // A team server knows a browser by its token, and the demo by its key.
     const isKnown = me && (info.kind === "team" || me.holderKey === keys.holderKey);
-    if (isKnown && !invite && !code && !answer) return new Membership(browser, parameters, me);
+    if (isKnown && !invite && !code && !answer) return new Membership(browser, parameters, me, draftKey);
     const join = async (): Promise<Session> => {
       if (answer) return service.finishSignIn(keys, answer);
       if (info.kind === "team" && !invite && !code) return service.session(remembered.get("receipt"));
@@ -105,7 +109,7 @@ export class Membership extends EventTarget {
       return service.join({ name: chosen, ...keys }, invite?.code ?? code);
     };
     const session = await join();
-    const membership = new Membership(browser, parameters, session.member);
+    const membership = new Membership(browser, parameters, session.member, draftKey);
     membership.#adopt(session);
     return membership;
   }
@@ -207,6 +211,7 @@ export class Membership extends EventTarget {
     for (const space of this.allSpaces) await space.forget();
     await forgetInterruptedImports(this.parameters.database);
     this.drafts.clear();
+    await deleteDraftKey(draftKeyName(this.parameters));
     this.remembered.delete("joined", "token", "members", "receipt", "spaces", "conflict");
   }
 }

@@ -1,30 +1,47 @@
-/** Unsent comments. They are in local storage, so they outlast a reload and all tabs share them. */
+/**
+ * Unsent comments. They are in local storage, so they outlast a reload and all tabs share them.
+ * Each keystroke is stored at once, so they are encrypted without WebCrypto, which is asynchronous.
+ */
+import { xchacha20poly1305 } from "@noble/ciphers/chacha.js";
+import { managedNonce } from "@noble/ciphers/utils.js";
+import { fromBase64, toBase64 } from "lib0/buffer";
+
+const cipher = managedNonce(xchacha20poly1305);
 
 export interface Draft {
   text: string;
   quote: string;
 }
 
+/** Releases through 0.7.0 stored the draft itself. */
+type Stored = Draft | { sealed: string };
+
 export class CommentDrafts {
   /** Drafts that the storage has refused. They last until the tab closes. */
   readonly #unstored = new Map<string, Draft>();
 
-  constructor(readonly prefix: string) {}
+  /** Without a `secret`, new drafts stay in memory. */
+  constructor(
+    readonly prefix: string,
+    private readonly secret: Uint8Array | null,
+  ) {
+    if (secret) this.#encryptClearDrafts();
+  }
 
   get stored(): boolean {
     return this.#unstored.size === 0;
   }
 
   get(key: string): Draft | null {
-    const stored = localStorage.getItem(this.prefix + key);
-    return this.#unstored.get(key) ?? (stored === null ? null : JSON.parse(stored));
+    const stored = this.#unstored.get(key) ?? this.#read(key);
+    return stored && "sealed" in stored ? this.#decrypt(stored.sealed) : stored;
   }
 
   /** Null deletes the draft. Throws if the storage is full, and then holds the draft in memory. */
   set(key: string, draft: Draft | null): void {
     this.#unstored.delete(key);
     try {
-      if (draft) localStorage.setItem(this.prefix + key, JSON.stringify(draft));
+      if (draft) localStorage.setItem(this.prefix + key, JSON.stringify(this.#encrypt(draft)));
       else localStorage.removeItem(this.prefix + key);
     } catch (cause) {
       if (draft) this.#unstored.set(key, draft);
@@ -33,9 +50,7 @@ export class CommentDrafts {
   }
 
   keys(start = ""): string[] {
-    const stored = Object.keys(localStorage).filter((key) => key.startsWith(this.prefix));
-    const keys = new Set([...stored.map((key) => key.slice(this.prefix.length)), ...this.#unstored.keys()]);
-    return [...keys].filter((key) => key.startsWith(start));
+    return this.#allKeys().filter((key) => key.startsWith(start) && this.get(key));
   }
 
   /** Gives a moved page the drafts of its former lane. */
@@ -49,6 +64,42 @@ export class CommentDrafts {
   }
 
   clear(): void {
-    for (const key of this.keys()) this.set(key, null);
+    for (const key of this.#allKeys()) this.set(key, null);
+  }
+
+  #allKeys(): string[] {
+    const stored = Object.keys(localStorage).filter((key) => key.startsWith(this.prefix));
+    return [...new Set([...stored.map((key) => key.slice(this.prefix.length)), ...this.#unstored.keys()])];
+  }
+
+  #read(key: string): Stored | null {
+    return JSON.parse(localStorage.getItem(this.prefix + key) ?? "null");
+  }
+
+  #encrypt(draft: Draft): Stored {
+    if (!this.secret) throw new Error("This browser stores no key.");
+    return { sealed: toBase64(cipher(this.secret).encrypt(new TextEncoder().encode(JSON.stringify(draft)))) };
+  }
+
+  /** Null if the browser has lost the draft's key. */
+  #decrypt(sealed: string): Draft | null {
+    if (!this.secret) return null;
+    try {
+      return JSON.parse(new TextDecoder().decode(cipher(this.secret).decrypt(fromBase64(sealed))));
+    } catch (error) {
+      console.warn("An unsent comment could not be decrypted.", error);
+      return null;
+    }
+  }
+
+  #encryptClearDrafts(): void {
+    for (const key of this.#allKeys()) {
+      try {
+        const stored = this.#read(key);
+        if (stored && "text" in stored) localStorage.setItem(this.prefix + key, JSON.stringify(this.#encrypt(stored)));
+      } catch (error) {
+        console.warn("An unsent comment of an earlier release could not be encrypted.", error);
+      }
+    }
   }
 }

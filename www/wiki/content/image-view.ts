@@ -1,4 +1,4 @@
-/** Shows the images that are files. The schema renders each as an `img` with `data-file` and no source. */
+/** Shows images. The schema renders each as an `img` without a source: a file with `data-file`, and any other with `data-src`. */
 import { Extension } from "@tiptap/core";
 import { DOMSerializer, type Node } from "@tiptap/pm/model";
 import { Plugin } from "@tiptap/pm/state";
@@ -8,15 +8,54 @@ import { toDataUrl } from "../files/data-url.js";
 import { whyUnreadable } from "../files/dialogs.js";
 import { type FileSource, MissingFile } from "../files/file-index.js";
 
-function placeholder(text: string): string {
-  const label = `<text x="110" y="37" text-anchor="middle" font-family="sans-serif" font-size="14" fill="#444">${text}</text>`;
-  const svg = `<svg xmlns="http://www.w3.org/2000/svg" width="220" height="64"><rect width="220" height="64" rx="8" fill="#e6e6e1"/>${label}</svg>`;
+/** The images of other sites that the reader has asked for since the page loaded. */
+const allowed = new Set<string>();
+const MAX_HOST_LENGTH = 28;
+
+function placeholder(...lines: string[]): string {
+  const label = (text: string, index: number): string =>
+    `<text x="110" y="${46 - 9 * lines.length + 18 * index}" text-anchor="middle" font-family="sans-serif" font-size="14" fill="#444">${text.replace(/[&<]/g, "?")}</text>`;
+  const svg = `<svg xmlns="http://www.w3.org/2000/svg" width="220" height="64"><rect width="220" height="64" rx="8" fill="#e6e6e1"/>${lines.map(label).join("")}</svg>`;
   return `data:image/svg+xml,${encodeURIComponent(svg)}`;
 }
 
-/** Loads every such image in `root`. One that fails is tried again until `signal` is aborted. */
+/** A request tells the other site who reads the page, and when. So the reader decides. */
+function offerRemote(image: HTMLImageElement, address: string): void {
+  const url = URL.canParse(address, location.href) ? new URL(address, location.href) : null;
+  if (!url || url.origin === location.origin || allowed.has(address)) {
+    image.src = address;
+    return;
+  }
+  const host = url.host || url.protocol;
+  const waiting = new AbortController();
+  const load = (event: Event): void => {
+    // The image may be a link, and the editor has its own use for the key.
+    event.preventDefault();
+    event.stopPropagation();
+    waiting.abort();
+    allowed.add(address);
+    for (const name of ["role", "tabindex", "aria-label", "data-state"]) image.removeAttribute(name);
+    image.src = address;
+  };
+  // The end of a name says whose it is.
+  image.src = placeholder(
+    "Click to load image from",
+    host.length > MAX_HOST_LENGTH ? `…${host.slice(1 - MAX_HOST_LENGTH)}` : host,
+  );
+  image.tabIndex = 0;
+  image.dataset.state = "remote";
+  image.setAttribute("role", "button");
+  image.setAttribute("aria-label", `Load image from ${host}${image.alt && `: ${image.alt}`}`);
+  image.addEventListener("click", load, { signal: waiting.signal });
+  image.addEventListener("keydown", (event) => ["Enter", " "].includes(event.key) && load(event), {
+    signal: waiting.signal,
+  });
+}
+
+/** Shows every image in `root`. A file that fails is tried again until `signal` is aborted. */
 export function loadImages(root: Element, store: FileSource, signal: AbortSignal): void {
   for (const image of [root, ...root.querySelectorAll("img")]) {
+    if (image instanceof HTMLImageElement && image.dataset.src) offerRemote(image, image.dataset.src);
     const file = image instanceof HTMLImageElement && parseFileAddress(image.dataset.file);
     if (!file) continue;
     const { title } = image;

@@ -11,6 +11,11 @@ import { parseFileAddress } from "../files/address.js";
 import { isUnsafe } from "./addresses.js";
 import { Anchors } from "./anchors.js";
 
+function sourceAttribute(src: unknown): string {
+  if (parseFileAddress(src)) return "data-file";
+  return /^data:/i.test(String(src)) ? "src" : "data-src";
+}
+
 /** Yjs stores marks only on text, so an image holds its link in attributes. */
 const LinkedImage = Image.extend({
   addAttributes() {
@@ -19,15 +24,16 @@ const LinkedImage = Image.extend({
       rendered: false,
       parseHTML: (image: HTMLElement) => image.closest("a")?.getAttribute(name) ?? null,
     });
-    // The browser cannot load the address of a file.
+    // The browser cannot load the address of a file, and must not load any other by itself. `image-view.ts` shows both.
     const src = {
       default: null,
-      parseHTML: (image: HTMLElement) => image.getAttribute("data-file") ?? image.getAttribute("src"),
-      renderHTML: ({ src }: Record<string, unknown>) => (parseFileAddress(src) ? { "data-file": src } : { src }),
+      parseHTML: (image: HTMLElement) =>
+        image.getAttribute("data-file") ?? image.getAttribute("src") ?? image.getAttribute("data-src"),
+      renderHTML: ({ src }: Record<string, unknown>) => ({ [sourceAttribute(src)]: src }),
     };
     return { ...this.parent?.(), src, href: ofLink("href"), linkTitle: ofLink("title") };
   },
-  parseHTML: () => [{ tag: "img[src]" }, { tag: "img[data-file]" }],
+  parseHTML: () => [{ tag: "img[src]" }, { tag: "img[data-file]" }, { tag: "img[data-src]" }],
   renderHTML({ node: { attrs }, HTMLAttributes }) {
     const image = ["img", { ...HTMLAttributes, referrerpolicy: "no-referrer" }] as const;
     const isLink = typeof attrs.href === "string" && !isUnsafe(attrs.href);

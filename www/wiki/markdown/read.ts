@@ -6,6 +6,7 @@ import { gfmFromMarkdown } from "mdast-util-gfm";
 import { gfm } from "micromark-extension-gfm";
 import { isUnsafe } from "../content/addresses.js";
 import { anchor, attachAnchors, inlineAnchorTags, isAnchoredHeading, withHeadingId } from "./anchors.js";
+import { withoutComments } from "./comments.js";
 import { escapeTablePipes, markCallout, quoteAsides, takeBlockId, withHighlights } from "./dialects.js";
 import { attributesOf, htmlBlocks, MARK_OF_TAG, namesInHtml, tagName } from "./html.js";
 import { EMPTY_LINK, type Mark } from "./marks.js";
@@ -25,6 +26,8 @@ export interface ReadOptions {
   dialect?: Dialect | undefined;
   /** Markdown joins the lines of a paragraph. In pasted text, such as an address, they are meant to stay apart. */
   keepsLines?: boolean;
+  /** Leaves out Obsidian's comments. That is the default for its dialect. */
+  hidesComments?: boolean | undefined;
 }
 
 export interface Markdown {
@@ -41,9 +44,14 @@ export function readMarkdown(markdown: string, options: ReadOptions = {}): Markd
   const extensions = dialect ? [gfm(), verbatimSyntax(dialect === "obsidian")] : [gfm()];
   const parse = (text: string): Md.Root =>
     fromMarkdown(text, { extensions, mdastExtensions: [gfmFromMarkdown(), VERBATIM_NODES] });
-  const written = dialect === "notion" ? quoteAsides(markdown) : markdown;
-  let [source, tree] = [written, parse(written)];
   const siteNotes = new Set<string>();
+  const isObsidian = dialect === "obsidian";
+  const visible =
+    (options.hidesComments ?? isObsidian)
+      ? withoutComments(markdown, { parse, notes: siteNotes, mayBeOpen: isObsidian })
+      : markdown;
+  const written = dialect === "notion" ? quoteAsides(visible) : visible;
+  let [source, tree] = [written, parse(written)];
   const ofSites = (tree: Md.Root, text: string): string => plainMarkdown(tree, text, siteNotes);
   for (const rewrite of dialect ? [ofSites, inlineAnchorTags, escapeTablePipes] : [inlineAnchorTags]) {
     const next = rewrite(tree, source);
@@ -264,8 +272,8 @@ class Reader {
 
   #verbatim({ kind, value }: Verbatim, marks: Mark[]): JSONContent[] {
     if (kind === "wikiLink") return [wikiLink(value, marks)];
-    this.notes.add(kind === "formula" ? "Formulas are kept as code." : "Comments between %% are kept as visible text.");
-    return this.#text(value, kind === "formula" ? withMark(marks, { type: "code" }) : marks);
+    this.notes.add("Formulas are kept as code.");
+    return this.#text(value, withMark(marks, { type: "code" }));
   }
 
   #target(node: Md.Link | Md.Image | Md.LinkReference | Md.ImageReference): Md.Resource {

@@ -1,9 +1,9 @@
-/** Parser extensions for the inline syntax of note-taking tools: wikilinks, and Obsidian's comments and formulas. */
+/** Parser extensions for the inline syntax of note-taking tools: wikilinks, and Obsidian's formulas. */
 import type * as Md from "mdast";
 import type { Handle, Extension as TreeExtension } from "mdast-util-from-markdown";
 import type { Construct, Extension, State } from "micromark-util-types";
 
-type Kind = "wikiLink" | "comment" | "formula";
+type Kind = "wikiLink" | "formula";
 
 /** Text between delimiters, in which Markdown has no meaning. `value` includes the delimiters. */
 export interface Verbatim extends Md.Literal {
@@ -50,7 +50,6 @@ const WIKI_LINKS: Rule[] = ["[[", "![["].map((open) => ({
 }));
 
 const OBSIDIAN: Rule[] = [
-  { kind: "comment", open: "%%", close: "%%" },
   { kind: "formula", open: "$$", close: "$$" },
   // Prices such as `$5 and $6` are no formula.
   {
@@ -119,6 +118,6 @@ const exit: Handle = function (token) {
 };
 
 export const VERBATIM_NODES: TreeExtension = {
-  enter: { wikiLink: enter, comment: enter, formula: enter },
-  exit: { wikiLink: exit, comment: exit, formula: exit },
+  enter: { wikiLink: enter, formula: enter },
+  exit: { wikiLink: exit, formula: exit },
 };

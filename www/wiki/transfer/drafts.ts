@@ -179,9 +179,11 @@ async function toDraft(draft: Draft, text: string, exported: Exported | undefine
     return { ...draft, blocks: [codeBlock(text.replace(/\r\n?/g, "\n"), null)] };
   }
   const dialect = origin.tool === "export" ? undefined : origin.tool === "github" ? "markdown" : origin.tool;
+  // A single note of a vault looks like any other Markdown.
+  const hidesComments = origin.isGuessed;
   const { notes, ...page } = isDatabase(path)
     ? readDatabase(path, text)
-    : readMarkdownFile(text, { dialect, keepsLines: origin.keepsLines });
+    : readMarkdownFile(text, { dialect, keepsLines: origin.keepsLines, hidesComments });
   for (const note of notes) report.note(path, note);
   return { ...draft, ...page, ...(exported && { rank: exported.rank }) };
 }
