@@ -1,5 +1,5 @@
 /** Writes `fixtures/$REMUDA_RELEASE` with the code of this checkout. See `fixtures/README.md`. */
-import { execFileSync, spawnSync } from "node:child_process";
+import { spawnSync } from "node:child_process";
 import { cpSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type {} from "../pages/release/main.js";
@@ -9,21 +9,22 @@ import { expect } from "../support/test.js";
 import { Member, WIKI } from "../support/wiki.js";
 import { captureChanges } from "./changes.js";
 import { captureCluster } from "./cluster.js";
-import { commandReport } from "./commands.js";
 import { test } from "./deployment.js";
 import { captureDev } from "./dev.js";
 import { captureExports } from "./exports.js";
 import { FIXTURES, restoreFixture, SCENARIOS, type ScenarioName, saveFixture, UPGRADES, WIKI_TEXT } from "./fixture.js";
-import { createFile } from "./folder.js";
+import { captureHeldAppends } from "./held-appends.js";
 import { captureHost } from "./host.js";
 import { captureLargeDocuments } from "./large-documents.js";
 import { useTestKeys } from "./profile.js";
 import { captureQueuedFiles } from "./queued-files.js";
+import { captureRust } from "./rust.js";
 import { captureTeamWiki } from "./team-wiki.js";
 import { captureTenants } from "./tenants.js";
 import { captureUptime } from "./uptime.js";
 import { captureWikiBlocks } from "./wiki-blocks.js";
 import { captureWikiMerge } from "./wiki-merge.js";
+import { captureWikiSpaces } from "./wiki-spaces.js";
 
 const release = process.env.REMUDA_RELEASE;
 if (!release) throw new Error("Set REMUDA_RELEASE to the name of the release to capture.");
@@ -92,11 +93,19 @@ test("changes in a folder", ({ deploy }) => captureChanges(join(FIXTURES, releas
 test("changes on PostgreSQL", ({ deploy }) =>
   captureChanges(join(FIXTURES, release, "changes-cluster"), deploy, "database"));
 
-test("wiki merge", ({ deploy }) => captureWikiMerge(join(FIXTURES, release, "wiki-merge"), deploy));
+test("wiki merge", ({ deploy }) => captureWikiMerge(join(FIXTURES, release, "wiki-merge"), deploy, "block"));
+
+test("wiki strays", ({ deploy }) => captureWikiMerge(join(FIXTURES, release, "wiki-strays"), deploy, "words"));
+
+test("wiki spaces", ({ deploy }) => captureWikiSpaces(join(FIXTURES, release, "wiki-spaces"), deploy));
 
 test("wiki blocks", ({ deploy }) => captureWikiBlocks(join(FIXTURES, release, "wiki-blocks"), deploy));
 
 test("queued files", ({ deploy }) => captureQueuedFiles(join(FIXTURES, release, "queued-files"), deploy));
+
+test("held appends", ({ deploy }) => captureHeldAppends(join(FIXTURES, release, "held-appends"), deploy));
+
+test("rust", ({ deploy }) => captureRust(join(FIXTURES, release, "rust"), deploy));
 
 test("exports", ({ deploy }) => captureExports(join(FIXTURES, release, "exports"), deploy));
 
@@ -110,15 +119,6 @@ test("large documents", ({ deploy }) => {
 test("dev", ({ deploy }) => captureDev(join(FIXTURES, release, "dev"), deploy));
 
 test("team wiki", ({ deploy }) => captureTeamWiki(join(FIXTURES, release, "team-wiki"), deploy));
-
-test("command report", async ({ programs }) => {
-  createFile(join(FIXTURES, release, "commands.txt"), `${(await commandReport(programs)).join("\n")}\n`);
-});
-
-test("API report", () => {
-  const report = execFileSync(process.execPath, ["pkg/scripts/api-report.mjs", "pkg"], { cwd: ROOT });
-  writeFileSync(join(FIXTURES, release, "api.txt"), report, { flag: "wx" });
-});
 
 test("audit and evidence files", () => {
   const honest = ["honest-fast", "honest-standard", "honest-group", "honest-snapshot"];

@@ -8,6 +8,7 @@ import { startDatabase } from "./cluster.js";
 import type { Deploy } from "./deployment.js";
 import { saveBrowser } from "./fixture.js";
 import { createFile } from "./folder.js";
+import { holdsIn } from "./holds.js";
 import { inStream, startAccessServer, stream } from "./host.js";
 import { acme, FILLER_RECORDS, globex, type Store, startTenantsProvider } from "./tenants.js";
 
@@ -83,5 +84,6 @@ export async function captureChanges(fixture: string, deploy: Deploy, store: Exc
   await provider.end("SIGTERM");
   if (postgres) createFile(join(fixture, "database.sql.gz"), gzipSync(await postgres.dump()));
   deployment.save(fixture, postgres ? ["owner"] : ["owner", "provider"], expected);
+  expect(holdsIn(fixture)).toContain("unconfirmed");
   return expected;
 }

@@ -8,6 +8,7 @@ import type { checked } from "../pages/release/checked.js";
 import type { kept } from "../pages/release/kept.js";
 import type { large } from "../pages/release/large.js";
 import type {} from "../pages/release/main.js";
+import type { polling } from "../pages/release/polling.js";
 import type { queued } from "../pages/release/queued.js";
 import type { signedActions } from "../pages/release/signed.js";
 import { freePort } from "../support/ports.js";
@@ -16,7 +17,7 @@ import { SECRET } from "../support/topics-host.js";
 import { readManifest, restoreBrowser, saveManifest } from "./fixture.js";
 import { restoreFolder, saveFolder } from "./folder.js";
 import type { Actions } from "./operator.mjs";
-import { shiftClock, useTestKeys } from "./profile.js";
+import { shiftClock, shiftNow, useTestKeys } from "./profile.js";
 
 type Access = typeof access;
 type Signed = ReturnType<typeof signedActions>;
@@ -109,7 +110,8 @@ export class Deployment {
   /** A page of an empty browser, which generates its own keys. */
   async otherBrowser(): Promise<Page> {
     const page = await this.#newPage();
-    if (this.#setup.from) await shiftClock(page, this.#setup.pages, this.offsetMs);
+    // The served workers have the shift already. Copying them again would break a page that is loading.
+    if (this.#setup.from) await page.addInitScript(shiftNow, this.offsetMs);
     return page;
   }
 
@@ -156,7 +158,7 @@ export class Deployment {
 
   async #inPage<T extends object>(
     page: Page,
-    part: "access" | "signed" | "kept" | "checked" | "queued" | "large",
+    part: "access" | "signed" | "kept" | "checked" | "queued" | "large" | "polling",
   ): Promise<T> {
     await page.goto(`${this.origin}/release.html`);
     return remote((name, args) =>
@@ -192,6 +194,11 @@ export class Deployment {
   /** The same for `pages/release/large.ts`. */
   large(page = this.page): Promise<typeof large> {
     return this.#inPage(page, "large");
+  }
+
+  /** The same for `pages/release/polling.ts`. */
+  polling(page = this.page): Promise<typeof polling> {
+    return this.#inPage(page, "polling");
   }
 
   /** Each action runs in a new Node process. */

@@ -55,13 +55,15 @@ export function useTestKeys(page: Page, pages: string): Promise<string> {
   return inject(page, pages, script, TEST_KEYS);
 }
 
+/** Runs in a page or a worker. */
+export function shiftNow(offsetMs: number): void {
+  const { now } = Date;
+  Date.now = () => now() + offsetMs;
+}
+
 /** Shifts `Date.now`, so that a fixture's grants and records do not expire with age. Returns the folder to serve. */
 export function shiftClock(page: Page, pages: string, offsetMs: number): Promise<string> {
-  const script = (offset: number) => {
-    const { now } = Date;
-    Date.now = () => now() + offset;
-  };
-  return inject(page, pages, script, offsetMs);
+  return inject(page, pages, shiftNow, offsetMs);
 }
 
 export function saveProfile(page: Page): Promise<Profile> {

@@ -4,6 +4,7 @@ import { expect } from "../support/programs.js";
 import { offline } from "./cluster.js";
 import type { Deploy } from "./deployment.js";
 import { saveBrowser } from "./fixture.js";
+import { holdsIn } from "./holds.js";
 import { startAccessServer, team } from "./host.js";
 import { createTeam } from "./team-stream.js";
 
@@ -35,5 +36,6 @@ export async function captureQueuedFiles(fixture: string, deploy: Deploy) {
   const expected = { alice, carol };
   await saveBrowser(fixture, page, origin);
   deployment.save(fixture, ["owner", "provider"], expected);
+  expect(holdsIn(fixture)).toEqual(HELD.map(() => "unconfirmed"));
   return expected;
 }

@@ -11,6 +11,7 @@ import { inDatabase, startDatabase, startProvider } from "./cluster.js";
 import type { Deploy, Deployment } from "./deployment.js";
 import { saveBrowser } from "./fixture.js";
 import { createFile } from "./folder.js";
+import { holdsIn } from "./holds.js";
 import { inStream, startAccessServer, stream } from "./host.js";
 
 export const [acme, globex] = [inStream("tenants/acme"), inStream("tenants/globex")];
@@ -163,5 +164,6 @@ export async function captureTenants(fixture: string, deploy: Deploy, store: Exc
   await provider.end("SIGTERM");
   if (postgres) createFile(join(fixture, "database.sql.gz"), gzipSync(await postgres.dump()));
   deployment.save(fixture, folders, expected);
+  expect(holdsIn(fixture)).toEqual(["unconfirmed"]);
   return expected;
 }

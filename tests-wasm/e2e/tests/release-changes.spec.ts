@@ -59,9 +59,12 @@ for (const release of releasesWith("changes")) {
       });
     });
   }
+}
 
-  test(`${release}: a wiki offers back the text that a merge removed`, async ({ deploy }) => {
-    const deployment = await deploy({ pages: DEMO_PAGES, from: join(FIXTURES, release, "wiki-merge"), hasHost: true });
+const merges = ["wiki-merge", "wiki-strays"].flatMap((name) => releasesWith(name).map((it) => `${it}/${name}`));
+for (const folder of merges) {
+  test(`${folder}: a wiki offers back the text that a merge removed`, async ({ deploy }) => {
+    const deployment = await deploy({ pages: DEMO_PAGES, from: join(FIXTURES, folder), hasHost: true });
     const { page, origin } = deployment;
     await deployment.host();
     await startWikiServer(deployment);

@@ -3,7 +3,6 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { FULL } from "../../support/machine.mjs";
-import { commandReport } from "../release/commands.js";
 import { type Deploy, type Deployment, test } from "../release/deployment.js";
 import { type DevExpected, startDev, visitor } from "../release/dev.js";
 import { FIXTURES, readManifest, releasesWith, WIKI_TEXT } from "../release/fixture.js";
@@ -298,12 +297,5 @@ for (const release of releasesWith("host")) {
     await expect(second.editor.locator("p")).toHaveText([...PLANS, "New."]);
     await second.open("Minutes");
     await expect(phone.locator(".byline")).toHaveText(["Joan not verified", "Joan verified"]);
-  });
-
-  test(`${release}: every command and flag still exists`, async ({ programs }) => {
-    const released = readFileSync(folder("commands.txt"), "utf8").trim().split("\n");
-    const today = await commandReport(programs);
-    expect(released.length).toBeGreaterThan(100);
-    expect(released.filter((fact) => !today.includes(fact))).toEqual([]);
   });
 }

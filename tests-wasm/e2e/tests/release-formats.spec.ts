@@ -1,12 +1,14 @@
-/** Each release's queued files, backed-up state, uptime, wiki blocks and large documents open whole. */
+/** Each release's queued files, held appends, backed-up state, uptime, wiki blocks and large documents open whole. */
 import { cpSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { offline } from "../release/cluster.js";
 import { test } from "../release/deployment.js";
 import { FIXTURES, readManifest, releasesWith } from "../release/fixture.js";
+import { DISPUTED, UNSENT } from "../release/held-appends.js";
 import { startAccessServer, stream, team } from "../release/host.js";
 import { type LargeDocumentsExpected, SHAPE_NAMES } from "../release/large-documents.js";
+import { interceptPolls } from "../release/network.js";
 import { HELD, QUEUED, type QueuedFilesExpected } from "../release/queued-files.js";
 import { joinWiki, startWikiServer } from "../release/team-wiki.js";
 import { acme, globex, LARGE, ledger, startTenantsProvider } from "../release/tenants.js";
@@ -42,6 +44,33 @@ for (const release of releasesWith("queued-files")) {
     const texts = [];
     for (const reference of [...alice, ...carol]) texts.push(await other.download(team("reader"), reference));
     expect(texts).toEqual([...QUEUED, ...HELD]);
+  });
+}
+
+for (const release of releasesWith("held-appends")) {
+  test(`${release}: appends that were held or set aside arrive once and in order`, async ({ deploy }) => {
+    const deployment = await deploy({ pages: PAGES, from: join(FIXTURES, release, "held-appends"), hasHost: true });
+    await deployment.host();
+    await startAccessServer(deployment);
+    const polling = await deployment.polling();
+    const [signed, kept] = [await deployment.signed(), await deployment.kept()];
+    const network = await interceptPolls(deployment.page, "down");
+    await polling.open(team("alice"));
+    expect(await polling.unsent()).toEqual(UNSENT);
+    await polling.close();
+    await network.end();
+
+    await signed.post(team("alice"), "new");
+    expect(await kept.claimDisputed(team("carol"), "notes")).toEqual([{ appends: 1, documents: 1 }]);
+    await signed.post(team("carol"), "last");
+    const other = await deployment.signed(await deployment.otherBrowser());
+    expect(await other.chat(team("reader"), "last")).toEqual([
+      ...["sent", ...UNSENT, "new"].map((text) => ["alice", text]),
+      ["carol", DISPUTED],
+      ["carol", "last"],
+    ]);
+    const runs = await other.runs(team("reader"), "notes");
+    expect(runs.map(([, text]) => text).join("")).toBe(`By Carol.${DISPUTED}`);
   });
 }
 

@@ -1,4 +1,4 @@
-/** What a user of an access endpoint does. Each call opens its own client. It may use only the API of 0.2.0. */
+/** What a user of an access endpoint does. Each call opens its own client. */
 import { type AccessAnswer, connect, holderKey, type Item, memberKey, type Remuda, RemudaError } from "remuda";
 import { httpSnapshotStore, lanesOf, RemudaProvider } from "remuda/yjs";
 import * as Y from "yjs";

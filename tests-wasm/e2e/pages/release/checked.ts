@@ -1,4 +1,4 @@
-/** What a user learns about snapshots and failed checks. It may use only the API of 0.5.0. */
+/** What a user learns about snapshots and failed checks. */
 import * as Y from "yjs";
 import { syncedText, type User, withClient, withDocument } from "./access.js";
 import { plain } from "./scenario.js";

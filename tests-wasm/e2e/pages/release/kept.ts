@@ -1,4 +1,4 @@
-/** What a user does with kept history, proofs, recordings and a shared device. It may use only the API of 0.4.0. */
+/** What a user does with kept history, proofs, recordings and a shared device. */
 import { connect, type Item, type Remuda } from "remuda";
 import type { RemudaProvider } from "remuda/yjs";
 import { addText, type User, withClient, withDocument } from "./access.js";

@@ -1,4 +1,4 @@
-/** Writes and reads large documents. It may use only the API of 0.6.0. */
+/** Writes and reads large documents. */
 import { type User, withClient, withDocument } from "./access.js";
 import { SHAPES, type ShapeName, summarize } from "./large-shapes.js";
 

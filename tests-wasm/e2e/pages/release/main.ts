@@ -4,6 +4,7 @@ import { kept } from "./kept.js";
 import { large } from "./large.js";
 import { mls } from "./mls.js";
 import { owner } from "./owner.js";
+import { polling } from "./polling.js";
 import { queued } from "./queued.js";
 import { plain } from "./scenario.js";
 import { signedActions } from "./signed.js";
@@ -22,6 +23,7 @@ const release = {
   kept,
   large,
   owner,
+  polling,
   queued,
   signed: signedActions(location.origin),
 };

@@ -1,4 +1,4 @@
-/** An owner in the browser, whose state is in IndexedDB. It may use only the API of 0.2.0. */
+/** An owner in the browser, whose state is in IndexedDB. */
 import { createStream, generateOwnerKeys, openStream } from "remuda/admin";
 import { addText, syncedText, withDocument } from "./access.js";
 

@@ -1,4 +1,4 @@
-/** A user's queue of files. It may use only the API of 0.6.0. */
+/** A user's queue of files. */
 import type { Remuda } from "remuda";
 import { type FileReference, fileQueue } from "remuda/files";
 import { type User, withClient } from "./access.js";

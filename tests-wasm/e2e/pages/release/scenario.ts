@@ -1,4 +1,4 @@
-/** A small application whose stored data must survive upgrades. It may use only the API of its oldest fixture. */
+/** A small application whose stored data must survive upgrades. */
 export interface Scenario {
   /** Stores data. Runs once, with the released code. */
   write(): Promise<void>;

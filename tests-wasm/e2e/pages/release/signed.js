@@ -1,4 +1,4 @@
-/** What a user does with authors, files and packed records, in a page or in Node. It may use only the API of 0.3.0. */
+/** What a user does with authors, files and packed records, in a page or in Node. */
 import { connect } from "remuda";
 import { getFileBlob, putFile } from "remuda/files";
 import { Packer, unpack } from "remuda/pack";
