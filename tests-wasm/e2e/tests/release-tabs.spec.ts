@@ -1,5 +1,5 @@
 /** A tab of the last release beside a tab of this one. The old tab halts, and the new one sends all that it has accepted. */
-import { cpSync } from "node:fs";
+import { cpSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { BrowserContext, Page } from "@playwright/test";
 import { type FileReference, getFileBlob } from "remuda/files";
@@ -20,6 +20,8 @@ test.beforeAll(async () => {
   const today = join(PAGES, "../upgrade");
   const old = join(lastReleasePackage(), "../../upgrade");
   cpSync(today, old, { recursive: true });
+  // The checkout's manifest would resolve `remuda` to itself.
+  writeFileSync(join(old, "package.json"), '{ "type": "module" }');
   for (const [name, root] of Object.entries({ today, old })) {
     const output = { outDir: join(PAGES, name), emptyOutDir: true, target: "es2022", assetsInlineLimit: 0 };
     await build({ root, base: "./", configFile: false, logLevel: "error", worker: { format: "es" }, build: output });
@@ -62,7 +64,7 @@ const endOutage = (team: Team, programs: Programs) =>
 /** A teammate has exactly these messages and this text, and the file. */
 async function expectArrived(team: Team, file: FileReference, messages: string[], text: string) {
   const ben = await team.join("ben");
-  const chat = follow(ben);
+  const chat = follow(ben, "chat", { from: "start" });
   await expect.poll(() => chat.texts).toEqual(messages);
   await put(ben, "last");
   await expect.poll(() => chat.texts).toEqual([...messages, "last"]);
@@ -126,10 +128,11 @@ test("an idle old leader refuses appends, and the edits and files that it accept
   await expect(old.evaluate(() => window.tab.say("refused"))).rejects.toThrow(/store\/(evicted|newer-version)/);
   await expectHalted(old);
   await old.evaluate(() => window.tab.type(" Late."));
-  await old.close();
   await today.evaluate(() => window.tab.say("new"));
-  await expect.poll(async () => `${(await readDocument(team.admin, "notes")).getText()}`).toBe("Sent. Late.");
-  await whenSent(today);
+  // The user reloads, as the error says.
+  await old.goto(`${team.url}/today/`);
+  expect(await open(old)).toBe("open");
+  await whenSent(old);
   await expectArrived(team, file, ["new"], "Sent. Late.");
 });
 

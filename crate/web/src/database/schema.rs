@@ -4,8 +4,11 @@ use std::future::IntoFuture;
 
 use idb::event::VersionChangeEvent;
 use idb::{Database, DatabaseEvent, Event, Factory, ObjectStoreParams, Request};
+use js_sys::Array;
 use remuda_position::StoreError;
 use remuda_wire::Bytes32;
+use wasm_bindgen::prelude::wasm_bindgen;
+use wasm_bindgen::{JsCast, JsValue};
 use wasm_bindgen_futures::spawn_local;
 
 use super::deadline::in_time;
@@ -33,6 +36,21 @@ const VERSION: u32 = 4;
 /// The object stores that each version adds. All pending migrations run in one transaction, so a kill leaves the old version whole.
 const MIGRATIONS: [(u32, &[&str]); 3] = [(1, &[META, POSITIONS, ROWS]), (2, &[OUTBOX, ORDERED]), (3, &[CATALOG])];
 
+// Neither `idb` nor `web-sys` has `IDBFactory.databases`.
+#[wasm_bindgen]
+extern "C" {
+    #[wasm_bindgen(catch, js_namespace = indexedDB, js_name = databases)]
+    async fn list_databases() -> Result<JsValue, JsValue>;
+
+    type DatabaseInfo;
+
+    #[wasm_bindgen(method, getter)]
+    fn name(this: &DatabaseInfo) -> String;
+
+    #[wasm_bindgen(method, getter)]
+    fn version(this: &DatabaseInfo) -> u32;
+}
+
 /// A key that sorts by name and then by number.
 pub fn numbered_key(name: &Bytes32, number: u64) -> Vec<u8> {
     [name.0.as_slice(), &number.to_be_bytes()].concat()
@@ -50,7 +68,18 @@ pub async fn open(name: &str) -> Result<Database, StoreError> {
     let outcome = Slot::new();
     let blocked = outcome.clone();
     request.on_blocked(move |_| drop(blocked.fill(Err(StoreError::Blocked))));
-    finish(request, outcome, Database::close).await
+    match finish(request, outcome, Database::close).await {
+        // Chromium reports no block while the other tab hangs, and neither to a request that is queued behind a blocked one.
+        Err(StoreError::Unavailable) if awaits_upgrade(name).await => Err(StoreError::Blocked),
+        opened => opened,
+    }
+}
+
+/// Whether the browser lists the database with an earlier version.
+async fn awaits_upgrade(name: &str) -> bool {
+    let Some(Ok(listed)) = in_time(list_databases()).await else { return false };
+    let is_earlier = |it: DatabaseInfo| it.name() == name && it.version() < VERSION;
+    listed.unchecked_into::<Array>().iter().map(JsCast::unchecked_into).any(is_earlier)
 }
 
 /// Deletes a database. After [`StoreError::Blocked`], the deletion still happens when the last connection closes.
