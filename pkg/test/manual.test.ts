@@ -95,7 +95,7 @@ test("code cites only pages that exist", () => {
 
 test("the manual's Rust code is that of tested programs", () => {
   const unindent = (code: string): string => code.replace(/^ +/gm, "");
-  const programs = unindent(read("tests-wasm/rust-app/src/released.rs") + read("examples/rust-page/src/topic.rs"));
+  const programs = unindent(read("tests-wasm/rust-app/src/manual.rs") + read("examples/rust-page/src/topic.rs"));
   const blocks = [...read("pkg/docs/build/rust.md").matchAll(/^```rust\n(.*?)^```/gms)];
   expect(blocks).toHaveLength(2);
   for (const part of blocks.flatMap(([, code]) => code.split("\n\n"))) expect(programs).toContain(unindent(part));

@@ -1,5 +1,6 @@
 //! The npm package as others install it: packed, installed into small projects, each built by its bundler and run.
 
+use std::path::PathBuf;
 use std::process::Command;
 
 use anyhow::Result;
@@ -18,15 +19,20 @@ const FOLDER: &str = ".cache/pack";
 const ESSENTIAL: [&str; 11] =
     ["quickstart", "platform", "deploy", "guides", "publint", "types", "node", "command", "plain", "vite", "webpack"];
 
+/// Returns the paths of the package and of this machine's platform package.
+pub fn build_tarballs(workspace: &Workspace, setup: &Setup, selection: &Selection) -> Result<Vec<PathBuf>> {
+    // A release build of the native programs takes minutes.
+    if selection.full {
+        tarballs::release(workspace, setup, &[])
+    } else {
+        tarballs::for_tests(workspace, setup, &workspace.root.join(FOLDER))
+    }
+}
+
 /// Runs the named projects. Without names it runs the essential ones, or with `--full` all of them.
 pub fn run(workspace: &Workspace, setup: &Setup, selection: &Selection, tally: &mut Tally) -> Result<()> {
     let folder = workspace.root.join(FOLDER);
-    // A release build of the native programs takes minutes.
-    let tarballs = if selection.full {
-        tarballs::release(workspace, setup, &[])?
-    } else {
-        tarballs::for_tests(workspace, setup, &folder)?
-    };
+    let tarballs = build_tarballs(workspace, setup, selection)?;
     if cfg!(target_os = "linux") {
         setup.systemd_analyze()?;
     }

@@ -33,8 +33,8 @@ pub enum Part {
     Histories,
     /// The faults that generated histories must catch.
     Planted,
-    /// The world stories and examples of earlier releases, against today's package.
-    Promise,
+    /// The guides, examples and starter of the last release, against today's packages.
+    Compatibility,
 }
 
 impl Part {
@@ -47,7 +47,7 @@ impl Part {
             Self::Engines => &[Suite::Browser],
             Self::Histories => &[Suite::World],
             Self::Planted => &[Suite::Planted],
-            Self::Promise => &[Suite::Promise],
+            Self::Compatibility => &[Suite::Compatibility],
             Self::Documents | Self::Sources | Self::Hosting | Self::Streams => &[Suite::E2e],
         }
     }
@@ -62,7 +62,7 @@ impl Part {
             | Self::Engines
             | Self::Histories
             | Self::Planted
-            | Self::Promise => Vec::new(),
+            | Self::Compatibility => Vec::new(),
             Self::Documents => vec![files(DOCUMENTS)],
             Self::Sources => vec![files(SOURCES)],
             Self::Hosting => vec![files(HOSTING)],

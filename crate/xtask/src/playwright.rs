@@ -53,10 +53,7 @@ pub fn e2e(workspace: &Workspace, setup: &Setup, selection: &Selection, tally: &
     let names_rust = selection.filters.iter().any(|filter| filter.contains("example") || filter.contains("rust"));
     if selection.full || names_rust {
         rust_page(workspace, setup, wasm::TEST_APP, "app", "tests-wasm/rust-app")?;
-        // `example-rust.spec.ts` builds a crate of its own.
-        let toolchain = setup.wasm_toolchain()?;
-        toolchain.select(&mut command);
-        command.env("WASM_BINDGEN", setup.bindgen()?).env("REMUDA_WASM_TARGET_DIR", toolchain.target_dir(workspace));
+        set_wasm_tools(&mut command, workspace, setup)?;
     }
     if selection.full {
         command.env("NGINX", setup.nginx()?);
@@ -123,6 +120,14 @@ fn script(workspace: &Workspace, setup: &Setup, selection: &Selection, name: &st
 
 fn set_chromium(command: &mut Command, setup: &Setup) -> Result<()> {
     command.env("CHROMIUM", setup.chromium()?).envs(setup.headless_shell()?.map(|shell| ("HEADLESS_SHELL", shell)));
+    Ok(())
+}
+
+/// Passes the tools with which `example-rust.spec.ts` builds a crate of its own.
+pub fn set_wasm_tools(command: &mut Command, workspace: &Workspace, setup: &Setup) -> Result<()> {
+    let toolchain = setup.wasm_toolchain()?;
+    toolchain.select(command);
+    command.env("WASM_BINDGEN", setup.bindgen()?).env("REMUDA_WASM_TARGET_DIR", toolchain.target_dir(workspace));
     Ok(())
 }
 

@@ -12,7 +12,7 @@ use crate::setup::{Engine, Setup};
 use crate::step::join;
 use crate::tally::{Runner, Tally};
 use crate::workspace::Workspace;
-use crate::{check, demo_test, fuzz, native, pack, pages, playwright, process, promise, simulate, vectors};
+use crate::{check, compatibility, demo_test, fuzz, native, pack, pages, playwright, process, simulate, vectors};
 
 /// Arguments of `cargo xtask test`.
 #[derive(clap::Args)]
@@ -96,12 +96,13 @@ pub enum Suite {
     Simulate,
     /// Generated histories against a package with planted faults. Runs by name or with `--full`.
     Planted,
-    /// The latest release's own world stories and examples, against today's package. Runs by name or with `--full`.
-    Promise,
+    /// The last release's guides, examples and starter, against today's packages. Runs by name or with `--full`.
+    Compatibility,
 }
 
 impl Suite {
-    const FULL_ONLY: [Self; 6] = [Self::Fuzz, Self::Pack, Self::Browser, Self::Simulate, Self::Planted, Self::Promise];
+    const FULL_ONLY: [Self; 6] =
+        [Self::Fuzz, Self::Pack, Self::Browser, Self::Simulate, Self::Planted, Self::Compatibility];
 
     fn run(self, workspace: &Workspace, setup: &Setup, selection: &Selection, tally: &mut Tally) -> Result<()> {
         let filters = &selection.filters;
@@ -145,7 +146,7 @@ impl Suite {
             Self::Browser => playwright::browser(workspace, setup, selection, tally),
             Self::E2e => playwright::e2e(workspace, setup, selection, tally),
             Self::Simulate => simulate::run(workspace, &simulate::Request::default(), tally),
-            Self::Promise => promise::run(workspace, setup, selection, tally),
+            Self::Compatibility => compatibility::run(workspace, setup, selection, tally),
         }
     }
 

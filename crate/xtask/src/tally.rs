@@ -22,6 +22,8 @@ pub enum Runner {
     Fuzz,
     /// `pack: 3 passed, 0 failed`.
     Pack,
+    /// `compatibility: 3 passed, 0 failed`.
+    Compatibility,
     /// `Tests  1 failed | 3 passed | 1 skipped (5)`.
     Vitest,
     /// `3 passed (2.1s)`, `1 failed`, `1 flaky`, each on a line of its own.
@@ -40,10 +42,11 @@ impl Tally {
                 };
                 counts.split(';').for_each(|count| self.count(count));
             }
-            Runner::Vectors | Runner::Fuzz | Runner::Pack => {
+            Runner::Vectors | Runner::Fuzz | Runner::Pack | Runner::Compatibility => {
                 let prefix = match runner {
                     Runner::Fuzz => "fuzz: ",
                     Runner::Pack => "pack: ",
+                    Runner::Compatibility => "compatibility: ",
                     _ => "vectors: ",
                 };
                 let Some(counts) = line.strip_prefix(prefix) else {

@@ -1,8 +1,8 @@
 //! Gives `rust-connect.spec.ts` the public API of `remuda`. Each call rejects with its failure's code.
 //!
-//! `released.rs` is the example of releases 0.5.0 and 0.6.0. The `promise` suite checks that it is unchanged.
+//! `manual.rs` has the manual's example of a stream.
 
-pub mod released;
+pub mod manual;
 
 use futures_util::TryStreamExt;
 use remuda::{Access, Failure, Item, Remuda, Transport};
