@@ -10,7 +10,7 @@ import { type FileSource, MissingFile } from "../files/file-index.js";
 
 /** The images of other sites that the reader has asked for since the page loaded. */
 const allowed = new Set<string>();
-const MAX_HOST_LENGTH = 28;
+const MAX_HOST_LENGTH = 24;
 
 function placeholder(...lines: string[]): string {
   const label = (text: string, index: number): string =>
