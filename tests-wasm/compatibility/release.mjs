@@ -3,7 +3,8 @@
 import { execFileSync } from "node:child_process";
 import * as fs from "node:fs";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
+import { fileURLToPath, pathToFileURL } from "node:url";
+import { lastReleasePackage } from "../support/last-release.mjs";
 
 export const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 /** It has the layout of a checkout, so the release's tests find everything by their own paths. */
@@ -43,6 +44,7 @@ export async function layOut(commit, todaysTarball) {
   for (const path of PROGRAMS) fs.rmSync(join(FOLDER, path), { recursive: true, force: true });
   execFileSync("tar", ["-x", "-C", FOLDER], { input: git("archive", commit, ...PROGRAMS, ...TESTS) });
   await restoreInit(commit);
+  restoreKeygen();
   // npm accepts any name for the top folder, but the release's tests do not.
   fs.symlinkSync(pkg, join(FOLDER, "package"));
   execFileSync("tar", ["-czhf", TARBALL, "-C", FOLDER, "package"]);
@@ -62,6 +64,14 @@ async function restoreInit(commit) {
   // This fails if today's command has moved. It would otherwise run in place of the release's.
   fs.rmSync(command);
   fs.writeFileSync(command, ts.transpile(source, { target: ts.ScriptTarget.ESNext, module: ts.ModuleKind.ESNext }));
+}
+
+/** A user of the release has the key file that its `remuda keygen` wrote. @type {() => void} */
+function restoreKeygen() {
+  const command = "dist/cli/keygen.js";
+  const released = pathToFileURL(join(lastReleasePackage(), command));
+  fs.rmSync(join(FOLDER, "pkg", command));
+  fs.writeFileSync(join(FOLDER, "pkg", command), `export * from "${released}";\n`);
 }
 
 /** `remuda` is the unpacked package. The other packages are the checkout's. @type {() => void} */
