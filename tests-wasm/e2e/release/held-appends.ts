@@ -4,12 +4,14 @@ import { expect } from "../support/programs.js";
 import type { Deploy } from "./deployment.js";
 import { saveBrowser } from "./fixture.js";
 import { holdsIn } from "./holds.js";
-import { startAccessServer, stream, team } from "./host.js";
+import { inStream, startAccessServer, stream, team } from "./host.js";
 import { interceptPolls } from "./network.js";
 import { createTeam } from "./team-stream.js";
 
 /** The provider has only the first of these. */
 export const UNSENT = ["unanswered", "before the recovery", "after the recovery"];
+/** A stream of several users of one browser. */
+export const shared = inStream("shared");
 export const DISPUTED = " Disputed.";
 
 export async function captureHeldAppends(fixture: string, deploy: Deploy): Promise<void> {
@@ -17,6 +19,7 @@ export async function captureHeldAppends(fixture: string, deploy: Deploy): Promi
   const { page, origin } = deployment;
   const host = await deployment.host();
   await createTeam(deployment, "--class standard --encrypted --authors");
+  await stream(deployment, "create shared --encrypted --authors");
   await startAccessServer(deployment);
   const other = await deployment.signed(await deployment.otherBrowser());
   const access = await deployment.access();
@@ -41,12 +44,12 @@ export async function captureHeldAppends(fixture: string, deploy: Deploy): Promi
   await network.end();
 
   // Somebody changes Carol's copy while the endpoint fails, and Dave signs in. Carol returns, and does not claim the change.
-  await kept.editByCookie(team("carol"), "notes", "By Carol.");
+  await kept.editByCookie(shared("carol"), "notes", "By Carol.");
   await page.route("**/access/**", (route) => route.fulfill({ status: 503 }));
-  await kept.changeUnconfirmed(team("somebody"), "notes", DISPUTED);
+  await kept.changeUnconfirmed(shared("somebody"), "notes", DISPUTED);
   await page.unroute("**/access/**");
-  await kept.editByCookie(team("dave"), "other", "By Dave.");
-  await kept.editByCookie(team("carol"), "other", " By Carol.");
+  await kept.editByCookie(shared("dave"), "other", "By Dave.");
+  await kept.editByCookie(shared("carol"), "other", " By Carol.");
 
   await saveBrowser(fixture, page, origin);
   await host.end("SIGTERM");

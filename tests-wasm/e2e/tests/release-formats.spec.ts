@@ -5,7 +5,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { offline } from "../release/cluster.js";
 import { test } from "../release/deployment.js";
 import { FIXTURES, readManifest, releasesWith } from "../release/fixture.js";
-import { DISPUTED, UNSENT } from "../release/held-appends.js";
+import { DISPUTED, shared, UNSENT } from "../release/held-appends.js";
 import { startAccessServer, stream, team } from "../release/host.js";
 import { type LargeDocumentsExpected, SHAPE_NAMES } from "../release/large-documents.js";
 import { interceptPolls } from "../release/network.js";
@@ -61,15 +61,13 @@ for (const release of releasesWith("held-appends")) {
     await network.end();
 
     await signed.post(team("alice"), "new");
-    expect(await kept.claimDisputed(team("carol"), "notes")).toEqual([{ appends: 1, documents: 1 }]);
-    await signed.post(team("carol"), "last");
     const other = await deployment.signed(await deployment.otherBrowser());
-    expect(await other.chat(team("reader"), "last")).toEqual([
-      ...["sent", ...UNSENT, "new"].map((text) => ["alice", text]),
-      ["carol", DISPUTED],
-      ["carol", "last"],
-    ]);
-    const runs = await other.runs(team("reader"), "notes");
+    expect(await other.chat(team("reader"), "new")).toEqual(["sent", ...UNSENT, "new"].map((text) => ["alice", text]));
+
+    expect(await kept.claimDisputed(shared("carol"), "notes")).toEqual([{ appends: 1, documents: 1 }]);
+    await signed.post(shared("carol"), "new");
+    expect(await other.chat(shared("reader"), "new")).toEqual([DISPUTED, "new"].map((text) => ["carol", text]));
+    const runs = await other.runs(shared("reader"), "notes");
     expect(runs.map(([, text]) => text).join("")).toBe(`By Carol.${DISPUTED}`);
   });
 }
