@@ -4,6 +4,7 @@ import { openTopics as open, type Topics } from "./streaming/topics.js";
 import type { TopicsOptions } from "./streaming/types.js";
 
 export { RemudaError } from "./common/error.js";
+export type { CloseOptions } from "./runtime/unsent-work.js";
 export type * from "./streaming/types.js";
 export { SyncIncompleteError, topicOf } from "./streaming/topics.js";
 export type { Topics, TopicsEvents } from "./streaming/topics.js";

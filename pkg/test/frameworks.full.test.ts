@@ -55,7 +55,7 @@ test.each(["vue", "svelte"])("an editor in %s saves an edit and an append", asyn
   onTestFinished(() => server.close());
   window.happyDOM.setURL(server.url);
   const [remuda, doc] = [await connect(server.url), new Y.Doc()];
-  onTestFinished(() => remuda.close().then(() => doc.destroy()));
+  onTestFinished(() => remuda.close({ discard: true }).then(() => doc.destroy()));
   const target = document.body.appendChild(document.createElement("main"));
   await FRAMEWORKS[name](target, () => ({ remuda, provider: new RemudaProvider(remuda, "page", doc) }));
   target.querySelector("button").click();

@@ -57,7 +57,7 @@ test("a lie that was told before a crash counts", async () => {
 test("grants and refusals take the names that a page uses", async () => {
   const provider = await startProvider();
   const remuda = await connect(await provider.member({ lanes: ["cafe\u0301"] }));
-  onTestFinished(() => remuda.close().then(() => provider.close()));
+  onTestFinished(() => remuda.close({ discard: true }).then(() => provider.close()));
   const put = async (lane: string) => (await remuda.append({ lane, payload: "1" })).durable;
   await provider.write("cafe\u0301", "0");
   await put("café");

@@ -12,7 +12,7 @@ afterAll(() => provider.close());
 
 async function open(...args) {
   const remuda = await connect(...args);
-  onTestFinished(() => remuda.close());
+  onTestFinished(() => remuda.close({ discard: true }));
   return remuda;
 }
 const first = async (remuda) =>

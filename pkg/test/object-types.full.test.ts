@@ -37,7 +37,7 @@ function typeErrors(samples) {
 async function sample(providerOptions) {
   const provider = await startProvider(providerOptions);
   const remuda = await connect(provider.options);
-  onTestFinished(() => remuda.close().then(() => provider.close()));
+  onTestFinished(() => remuda.close({ discard: true }).then(() => provider.close()));
   const [samples, emitted] = [[], new Set()];
   for (const name of EVENTS)
     remuda.addEventListener(

@@ -13,7 +13,7 @@ test("public objects work inside a proxy", async () => {
   const server = await startProvider();
   onTestFinished(() => server.close());
   const remuda = wrap(await connect(server.url));
-  onTestFinished(() => remuda.close());
+  onTestFinished(() => remuda.close({ discard: true }));
   const statuses = [];
   remuda.addEventListener("status", ({ detail }) => statuses.push(detail.connection));
 

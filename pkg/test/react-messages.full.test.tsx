@@ -24,7 +24,7 @@ test("useMessages lists, pages and appends, and useAccess gives the rights", asy
   onTestFinished(() => provider.close());
   window.happyDOM.setURL(provider.url);
   const remuda = await connect(provider.url);
-  onTestFinished(() => remuda.close());
+  onTestFinished(() => remuda.close({ discard: true }));
   for (const payload of ["1", "not JSON", "2"]) await (await remuda.append({ lane: "chat", payload })).durable;
 
   const latest: Latest = {};

@@ -10,7 +10,7 @@ afterAll(() => provider.close());
 
 async function open(url: string, token: string): Promise<Remuda> {
   const remuda = await connect(url, { token });
-  onTestFinished(() => remuda.close());
+  onTestFinished(() => remuda.close({ discard: true }));
   return remuda;
 }
 const put = async (remuda: Remuda, payload: string) => (await remuda.append({ lane: "chat", payload })).durable;

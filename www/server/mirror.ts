@@ -68,7 +68,8 @@ export class Mirror {
     } finally {
       source.tree.doc.off("update", this.#changed);
       this.#original?.doc.destroy();
-      await target.close();
+      // The next start copies the page again.
+      await target.close({ discard: true });
       copy.doc.destroy();
     }
   }

@@ -18,6 +18,7 @@ export interface BpsApi {
 
   /**
    * Opens a publisher: its database, and a worker that sends its updates.
+   * In Node it throws `client/invalid-argument` without `storage` or `nextIndex`, because a restart would reuse indexes.
    *
    * Throws `client/no-worker`, `client/no-locks`, `misuse/argument` for a malformed option, or a `store/…` code if the
    * database cannot be opened.

@@ -35,10 +35,13 @@ import { type HistoryOptions, Pager } from "./pager.js";
 import { Subscription } from "./subscription.js";
 import { TailIterator } from "./tail.js";
 import { AppendTicket } from "./ticket.js";
+import { UnsentAppends } from "./unsent-appends.js";
+import { type CloseOptions, UnsentWork } from "../runtime/unsent-work.js";
 import { VoidAppends, type VoidHandler } from "./void.js";
 import type { StreamMethods } from "./methods.js";
 import { invalid, toCount, toOptions, toU64 } from "../common/arguments.js";
 import { lockName } from "../runtime/locks.js";
+import { persistQuietly } from "../runtime/page-life.js";
 import { unpack } from "./page.js";
 import type { ClientPort } from "./port.js";
 import type { Session } from "./session.js";
@@ -138,6 +141,11 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
   #haltedBy: RemudaError | undefined;
   /** The appends of this page that have not ended. */
   readonly #tickets = new Map<bigint, AppendTicket>();
+  /** @internal Features add their own kinds of work. */
+  readonly unsent: UnsentWork = new UnsentWork(() => this.#protectUnsent());
+  readonly #appends = new UnsentAppends();
+  /** Present once `close()` has begun to send the unsent work. */
+  #draining: Promise<void> | undefined;
 
   /** @internal Use `connect`. */
   constructor(spawn: Spawn, options: ConnectOptions, wasm: () => Promise<WebAssembly.Module>) {
@@ -179,6 +187,7 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
       },
     });
     this.port = this.worker as Supervisor as ClientPort;
+    this.unsent.watch("appends", () => this.#appends.backlog);
     this.#onVoid = onVoid;
     this.isRefused = options.isRefused;
     this.#holdings = new Holdings({
@@ -396,6 +405,14 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
    * `client/closed`, `client/stream-deleted`. `client/trap`, `store/evicted` or `store/unavailable` when the worker broke meanwhile, or the reason of `signal`: {@link outbox} says whether it is there.
    */
   async append(record: AppendRecord | TextRecord, options: { signal?: AbortSignal } = {}): Promise<AppendTicket> {
+    if (this.#draining) throw RemudaError.client("client/closed");
+    const ticket = await this.#appends.track(() => this.appendCopy(record, options));
+    this.unsent.changed();
+    return ticket;
+  }
+
+  /** @internal As `append`, for a copy of work that its feature counts as unsent. */
+  async appendCopy(record: AppendRecord | TextRecord, options: { signal?: AbortSignal } = {}): Promise<AppendTicket> {
     if (this.#haltedBy?.code === "client/stream-deleted") throw this.#haltedBy;
     const hold = this.session.hold?.isActive ? this.session.hold : undefined;
     if (hold && this.ended && this.ended.code !== "client/stream-changed") throw this.ended;
@@ -416,6 +433,7 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
    */
   async dismiss(entry: bigint, options: { signal?: AbortSignal } = {}): Promise<void> {
     await this.worker.call("dismiss", [toU64(entry, "entry")], options.signal);
+    this.#appends.forget(BigInt(entry));
     this.#settle(BigInt(entry), (ticket) => {
       if (ticket.state === "void") ticket.reject(RemudaError.client("client/outcome-forgotten"));
     });
@@ -457,9 +475,37 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
 
   /**
    * Closes connection and database; iterators end, pending calls are rejected with `client/closed`. Another tab takes the connection over.
-   * Throws nothing; closing twice is closing once.
+   * Closing twice is closing once.
+   *
+   * With memory storage it first sends the unsent appends, edits and queued files. It gives up after ten seconds without progress.
+   * It then closes all the same, and throws `client/unsent-work` with their numbers. So it does for a failed append,
+   * unless you have dismissed it or read its ticket's rejection.
    */
-  async close(): Promise<void> {
+  async close(options: CloseOptions = {}): Promise<void> {
+    if (options?.discard || this.session.store.isDurable) return this.#shutDown();
+    if (this.#draining) return void (await Promise.allSettled([this.#draining]));
+    this.#appends.forgetReported();
+    if (this.worker.isClosed || this.unsent.count === 0) return this.#shutDown();
+    this.#draining = this.#drain();
+    return this.#draining;
+  }
+
+  async #drain(): Promise<void> {
+    if (this.#status.connection === "waiting") this.port.online(false);
+    // The wait fails if the client halts or is closed meanwhile. The loss says what that has cost.
+    await Promise.allSettled([this.unsent.drain((ms) => this.wait(ms))]);
+    const loss = this.worker.isClosed ? null : this.unsent.loss;
+    await this.#shutDown();
+    if (loss) throw loss;
+  }
+
+  /** A browser may evict a site's data, and work that was stored offline has no other copy. */
+  #protectUnsent(): void {
+    const isOffline = this.#status.connection === "waiting" || globalThis.navigator?.onLine === false;
+    if (isOffline && this.session.store.isDurable) persistQuietly(() => this.unsent.count > 0);
+  }
+
+  async #shutDown(): Promise<void> {
     const { isClosed } = this.worker;
     const closing = this.worker.close();
     if (!isClosed) this.#end(null);
@@ -578,6 +624,7 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
 
   #setStatus(status: Status): void {
     this.#status = status;
+    this.#protectUnsent();
     this.#emit("status", status);
   }
 

@@ -11,16 +11,18 @@ export class AppendTicket {
   readonly entry: bigint;
   readonly messageId: string;
   /** Resolves when the provider has the record: acknowledged by a fast stream, durable on a standard one. */
-  readonly provisional: Promise<ProvisionalAppend | DurableAppend>;
+  declare readonly provisional: Promise<ProvisionalAppend | DurableAppend>;
   /**
    * Resolves when the record is durable at the provider, by a receipt, or on a fast stream by a checkpoint that this client
    * verified. It rejects with `outbox/unverified` if the grant allows no subscription to the lane. A void in between only delays it, unless `onVoid` does not have it sent again: `client/outcome-forgotten`.
    */
-  readonly durable: Promise<DurableAppend>;
+  declare readonly durable: Promise<DurableAppend>;
   readonly #provisional: Settlement<ProvisionalAppend | DurableAppend>;
   readonly #durable: Settlement<DurableAppend>;
   #state: AppendState = "queued";
   #hasEnded = false;
+  /** The promises that the application has read. */
+  readonly #read = new Set<Settlement<unknown>>();
 
   /** @internal */
   constructor(entry: bigint, messageId: string) {
@@ -29,8 +31,29 @@ export class AppendTicket {
     this.messageId = messageId;
     this.#provisional = settlement();
     this.#durable = settlement();
-    this.provisional = this.#provisional.promise;
-    this.durable = this.#durable.promise;
+    const property = (settlement: Settlement<unknown>): PropertyDescriptor => ({
+      enumerable: true,
+      get: () => {
+        this.#read.add(settlement);
+        return settlement.promise;
+      },
+    });
+    Object.defineProperties(this, { provisional: property(this.#provisional), durable: property(this.#durable) });
+  }
+
+  /** @internal Whether the application has read a promise that is rejected. */
+  get isFailureRead(): boolean {
+    return [...this.#read].some(({ isRejected }) => isRejected);
+  }
+
+  /** @internal Settles as `provisional` does, and does not count as read. */
+  get taken(): Promise<unknown> {
+    return this.#provisional.promise;
+  }
+
+  /** @internal Calls `listener` before anybody who awaits `durable` from now on. */
+  onEnd(listener: (error: RemudaError | null) => void): void {
+    this.#durable.promise.then(() => listener(null), listener);
   }
 
   /** Where it stands, as last told. */
@@ -64,6 +87,7 @@ export class AppendTicket {
 
 interface Settlement<T> {
   promise: Promise<T>;
+  isRejected: boolean;
   resolve(value: T): void;
   reject(error: RemudaError): void;
 }
@@ -75,7 +99,10 @@ function settlement<T>(): Settlement<T> {
     resolve = resolved;
     reject = rejected;
   });
+  const settled = { promise, isRejected: false, resolve, reject };
   // An append that fails unheard is still in the outbox, and in the status: it is no error of the page.
-  promise.catch(() => undefined);
-  return { promise, resolve, reject };
+  promise.catch(() => {
+    settled.isRejected = true;
+  });
+  return settled;
 }

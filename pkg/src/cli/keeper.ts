@@ -34,6 +34,6 @@ export async function run(args: string[]): Promise<number> {
     intervalMs: Number(interval) * 1_000,
     onSnapshot: (lane) => console.log(`lane ${lane}: snapshot up to date`),
     onError: (error, lane) => console.error(lane ? `lane ${lane}: ${error.message}` : error.message),
-  }).finally(() => remuda.close());
+  }).finally(() => remuda.close({ discard: true }));
   return 0;
 }

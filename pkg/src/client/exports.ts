@@ -22,6 +22,7 @@ export type { HistoryOptions } from "../cbqs/pager.js";
 export { persistStorage } from "../runtime/page-life.js";
 export type { Persistence } from "../runtime/page-life.js";
 export { Remuda } from "../cbqs/remuda.js";
+export type { CloseOptions } from "../runtime/unsent-work.js";
 export type { GroupOptions, RemudaEvents, SubscribeOptions } from "../cbqs/remuda.js";
 export type {
   ExpectedGeneration,

@@ -18,6 +18,7 @@ const CLIENT_CODES = {
   "client/stream-deleted": ["surface", "The stream's owner has deleted it. Nothing more can be sent; `offline: true` opens the stored data."],
   "client/user-changed": ["surface", "The access endpoint now names another user. Connect again; the first user's unsent appends stay stored."],
   "client/closed": ["fix-request", "The client is closed. Connect again."],
+  "client/unsent-work": ["surface", "The client closed with unsent work in memory, which may be lost. Use durable storage, or pass `discard: true` to `close`."],
   "client/no-ed25519": ["surface", "WebCrypto has no Ed25519 here. Use HTTPS and a current browser, or pass a `signer` function."],
   "client/no-webcrypto": ["surface", "WebCrypto is unavailable. Serve the page over HTTPS or from localhost."],
   "client/no-locks": ["surface", "Web Locks are unavailable. Serve the page over HTTPS or from localhost, outside a sandboxed frame."],

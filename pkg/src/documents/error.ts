@@ -64,3 +64,12 @@ export function disputedError(): RemudaError {
   ];
   return new RemudaError({ code, remedy: "surface", meaning });
 }
+
+export function stuckViewError(): RemudaError {
+  return new RemudaError({
+    code: "client/document-stuck",
+    remedy: "surface",
+    meaning:
+      "An exception has interrupted a Yjs transaction, so new edits cannot be saved. Apply the document's state to a new Y.Doc with a new provider.",
+  });
+}

@@ -6,6 +6,7 @@ import { invalid, toOptions } from "../common/arguments.js";
 import { onOnline } from "../common/backoff.js";
 import { RemudaError } from "../common/error.js";
 import { allowProxy } from "../common/proxy.js";
+import type { Backlog } from "../runtime/unsent-work.js";
 import { fileError } from "./error.js";
 import { type FileReference, Manifest, toHash } from "./format.js";
 import { LocalStore } from "./local.js";
@@ -70,6 +71,7 @@ export class FileQueue extends EventTarget {
   /** Both maps are by hash. */
   readonly #uploads = new Map<string, Transfer>();
   readonly #pauses = new Map<string, { untilMs: number; error: RemudaError | null }>();
+  #uploadChecks = 0;
   #isDeleting = false;
   #entries: Entry[] = [];
   #files: readonly QueuedFile[] = [];
@@ -85,6 +87,7 @@ export class FileQueue extends EventTarget {
     this.#options = options;
     this.#store = new QueueStore(remuda);
     this.#turns = new UploadTurns(remuda, this.#store);
+    remuda.unsent.watch("files", () => this.#backlog());
   }
 
   /** @internal Use `fileQueue`. */
@@ -127,6 +130,7 @@ export class FileQueue extends EventTarget {
     const reference: FileReference = { version: 1, hash, key: file.key, size, ...labels, queued: true };
     await this.#store.add({ reference, lane }, file, transfer.signal);
     await this.#refresh();
+    this.#remuda.unsent.changed();
     return reference;
   }
 
@@ -159,6 +163,16 @@ export class FileQueue extends EventTarget {
 
   get #isConnected(): boolean {
     return this.#remuda.status.connection === "open" && !this.#remuda.session.hold?.isActive;
+  }
+
+  #backlog(): Backlog {
+    const count = this.#files.length;
+    const refusals = this.#files.flatMap(({ error }) => (error && error.remedy !== "retry" ? error : []));
+    const { ended } = this.#remuda;
+    // An upload has its own time limits, so a first attempt that is still running counts as progress.
+    const isUploading = this.#isConnected && [...this.#uploads.keys()].some((hash) => !this.#pauses.has(hash));
+    const progress = isUploading ? `${++this.#uploadChecks}` : "";
+    return { count, blocked: ended ? count : refusals.length, progress, error: ended ?? refusals[0] };
   }
 
   #follow(end: AbortController): void {

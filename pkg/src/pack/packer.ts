@@ -74,7 +74,7 @@ export class Packer {
       clearTimeout(timer);
       resolve(this.#remuda.append({ lane, payload: pack(open.parts) }));
       // The callers get the failures, from `stored` and from the ticket.
-      this.#taken = Promise.allSettled([stored.then(({ provisional }) => provisional)]);
+      this.#taken = Promise.allSettled([stored.then(({ taken }) => taken)]);
     };
     const open: Pack = { parts: [], bytes: HEADER_BYTES, stored, store };
     const timer = setTimeout(store, maxDelayMs);

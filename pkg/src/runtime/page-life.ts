@@ -43,3 +43,13 @@ export function persistStorage(options: Abortable = {}): Promise<Persistence> {
     return (await storage.persist().catch(() => false)) ? "persisted" : "refused";
   });
 }
+
+let hasAsked = false;
+
+/** Asks for persistence once in a page's life, as soon as it `isNeeded`. Firefox would show a prompt, so there the application must ask. */
+export function persistQuietly(isNeeded: () => boolean): void {
+  // Other engines say only "like Gecko". The Permissions API answers "prompt" in Chromium too, which shows none.
+  if (hasAsked || globalThis.navigator?.userAgent?.includes("Gecko/") || !isNeeded()) return;
+  hasAsked = true;
+  void persistStorage();
+}

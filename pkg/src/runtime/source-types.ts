@@ -8,7 +8,7 @@ export interface StorageOptions {
   database?: string;
   /** Whose data this is: `signOut(user)` removes it. Default `default`. A BPS publisher ignores it. */
   user?: string;
-  /** `memory` stores nothing. A browser defaults to `durable`. Node defaults to `memory`, and takes `{ path }` for feeds, BPS and topics. */
+  /** `memory` stores nothing. A browser defaults to `durable`. Node defaults to `memory`, and takes `{ path }`. There, MLS and a BPS publisher have no default. */
   storage?: "durable" | "memory" | StoragePath;
 }
 

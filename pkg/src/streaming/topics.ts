@@ -3,13 +3,16 @@ import type { Abortable } from "../common/abort.js";
 import { invalid, toBytes, toHex, toLimit, toOptions, toPayload, toText, toU64 } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
 import { bytesToHex } from "../common/hex.js";
-import type { Failure } from "../common/failure.js";
+import { type Failure, hasCode } from "../common/failure.js";
 import type { Methods } from "../runtime/rpc.js";
 import { Source, commonOptions } from "../runtime/source.js";
 import type { SourceEvents } from "../runtime/source.js";
 import type { Supervisor, WorkerLike } from "../runtime/supervisor.js";
 import type { PruneOptions, Usage } from "../runtime/retention.js";
 import { retention } from "../runtime/retention.js";
+import { persistQuietly } from "../runtime/page-life.js";
+import type { CloseOptions } from "../runtime/unsent-work.js";
+import { UnsentSends } from "./unsent-sends.js";
 import { claimBackend } from "./backends.js";
 import type { TopicsMethods } from "./methods.js";
 import type { ReadableIterator } from "../runtime/readable.js";
@@ -95,6 +98,9 @@ export class Topics extends Source<TopicsStatus, TopicsEvents> {
   /** Settles when the last iterator of `messages` that was ended has released its lease. */
   #released: Promise<unknown> = Promise.resolve();
   #syncs = 0;
+  readonly #sends = new UnsentSends();
+  /** Present once `close()` has begun to wait for the sends. */
+  #draining: Promise<void> | undefined;
 
   /** @internal Use `openTopics`. */
   static async open({ worker, authorization, appVersion, ...options }: TopicsOptions, processorOptions: object = {}, processorMethods: Methods = {}): Promise<Topics> {
@@ -292,7 +298,43 @@ export class Topics extends Source<TopicsStatus, TopicsEvents> {
    * known what came of it. Resolves when it is in the database.
    */
   async send(group: Topic, content: Uint8Array, options: Abortable = {}): Promise<{ number: bigint }> {
-    return { number: await this.#worker.call("send", [toText(group, "group"), toPayload(content, "content")], options.signal) };
+    return this.queue(group, () => this.#worker.call("send", [toText(group, "group"), toPayload(content, "content")], options.signal));
+  }
+
+  /** @internal Runs a call that queues one of the application's sends. */
+  async queue(group: Topic, call: () => Promise<bigint>): Promise<{ number: bigint }> {
+    if (this.#draining) throw RemudaError.client("client/closed");
+    const number = await call();
+    if (this.status.storage === "memory") this.#sends.add(group, number);
+    else persistQuietly(() => globalThis.navigator?.onLine === false);
+    return { number };
+  }
+
+  /** @internal Passes on the wait for a send's outcome. `close()` does not report a refusal again. */
+  async outcome(group: Topic, number: bigint, confirmation: Promise<void>): Promise<void> {
+    await confirmation.catch((error: RemudaError) => {
+      if (hasCode(error, ["send/backend-refused", "send/processor-refused"])) this.#sends.forget(group, BigInt(number));
+      throw error;
+    });
+    this.#sends.forget(group, BigInt(number));
+  }
+
+  /**
+   * Ends the topics in this tab. Iterators end, and pending calls are rejected with `client/closed`. Closing twice is closing once.
+   *
+   * With memory storage it first waits for the unconfirmed sends, and gives up after ten seconds without progress.
+   * It then closes all the same, and throws `client/unsent-work` with their number.
+   */
+  override async close(options: CloseOptions = {}): Promise<void> {
+    if (this.#draining && !options?.discard) return void (await Promise.allSettled([this.#draining]));
+    if (options?.discard || this.#sends.isEmpty || this.#worker.isClosed) return super.close();
+    this.#draining = this.#drain().finally(() => super.close());
+    return this.#draining;
+  }
+
+  async #drain(): Promise<void> {
+    const loss = await this.#sends.drain((group) => this.outbox(group)).catch((thrown: unknown) => (this.#worker.isClosed ? null : thrown));
+    if (loss) throw loss;
   }
 
   /**
@@ -300,7 +342,7 @@ export class Topics extends Source<TopicsStatus, TopicsEvents> {
    * which ends nothing but the waiting; `send/backend-refused`, `send/processor-refused` and `send/cancelled`; `misuse/argument` for a number that `send` never gave.
    */
   async confirmed(group: Topic, number: bigint, { timeoutMs, ...abort }: { timeoutMs?: number } & Abortable = {}): Promise<void> {
-    return this.#worker.call("confirmed", [toText(group, "group"), toU64(number, "number"), toLimit(timeoutMs)], abort.signal);
+    return this.outcome(group, number, this.#worker.call("confirmed", [toText(group, "group"), toU64(number, "number"), toLimit(timeoutMs)], abort.signal));
   }
 
   /** The sends of a group that are not applied or refused yet, in order. They survive a reload. */

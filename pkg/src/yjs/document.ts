@@ -8,7 +8,7 @@ import { RemudaError } from "../common/error.js";
 import { Alarm } from "../common/scheduling.js";
 import type { EarlyBundle } from "../documents/bundle.js";
 import { costOf } from "../documents/cost.js";
-import { documentError, overLimitsError } from "../documents/error.js";
+import { documentError, overLimitsError, stuckViewError } from "../documents/error.js";
 import type { Journal } from "../documents/journal.js";
 import { decode, type Entry, UPDATE } from "../documents/message.js";
 import type { Row } from "../documents/row-store.js";
@@ -31,7 +31,7 @@ export interface DocumentLink {
   readonly stream: Stream;
   readonly lane: string;
   readonly journal: Journal;
-  readonly sender: { wake(): void };
+  readonly sender: { wake(): void; refusal: RemudaError | undefined; partsSent: number };
   changed(): void;
 }
 
@@ -65,6 +65,8 @@ export class Document {
   hasEdited = false;
   /** The last broker epoch that the observer was told of. */
   epoch: number | null = null;
+  /** Present once the view has stopped emitting its updates. It may then have edits that nothing here knows. */
+  viewError: RemudaError | null = null;
   /** The request that was made before the worker was ready. */
   early: EarlyBundle | null = null;
   readonly #compaction = new Alarm(this.signal, () => {
@@ -95,12 +97,16 @@ export class Document {
 
   /** The number of appends that this user's edits still need or await. */
   get pending(): number {
-    return new Set([...this.edits.unsaved.map(({ sent }) => sent), ...this.#typed.slice(0, 1).map(() => null)]).size;
+    const appends = new Set(this.edits.unsaved.map(({ sent }) => sent));
+    if (this.#typed.length > 0 || this.viewError) appends.add(null);
+    return appends.size;
   }
 
   /** Whether each own edit is in local storage or verified. */
   get isStored(): boolean {
-    return this.#typed.length === 0 && this.edits.own.every(({ row }) => this.link?.journal.has(row));
+    return (
+      !this.viewError && this.#typed.length === 0 && this.edits.own.every(({ row }) => this.link?.journal.has(row))
+    );
   }
 
   get isSynced(): boolean {
@@ -203,6 +209,11 @@ export class Document {
   addBase(): void {
     const base = this.#base;
     if (base && !(isUpdate(base) && contains(this.replica.doc, base))) this.addVerified([updateEntry(base)]);
+  }
+
+  noteStuckView(): void {
+    this.viewError ??= stuckViewError();
+    this.changed();
   }
 
   /** Takes a local update. Its write starts before this task ends. */
@@ -337,7 +348,7 @@ export class Document {
 
   /** The document outlives its provider in order to send its edits and publish a snapshot. */
   dropProvider(): void {
-    this.view = this.observer = null;
+    this.view = this.observer = this.viewError = null;
   }
 
   close(): void {

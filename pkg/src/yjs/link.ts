@@ -10,6 +10,7 @@ import { Sender } from "./sender.js";
 import { isAttached } from "./state.js";
 import type { Stream } from "./stream.js";
 import { TabRows } from "./tab-rows.js";
+import { UnsentEdits } from "./unsent-edits.js";
 
 /** A stream with its attached documents. `Hub` implements it. */
 export interface Links extends Stream {
@@ -56,7 +57,10 @@ export class Link<Owner extends Links = Links> {
   /** The last edits of a provider that was just destroyed may not be stored yet, so they are taken from `others`. */
   async load(others: Iterable<Link>): Promise<void> {
     const recent = [...others].flatMap((it) => (it !== this && it.lane === this.lane ? it.document.edits.own : []));
+    const unsent = UnsentEdits.of(this.stream.remuda);
+    unsent.add(this.document);
     await this.document.load(this, recent, () => this.outbox.import());
+    unsent.loaded(this.lane);
   }
 
   changed(): void {
@@ -67,6 +71,7 @@ export class Link<Owner extends Links = Links> {
     this.publisher.schedule();
     this.outbox.schedule();
     this.#tabRows.schedule();
+    if (this.document.hasEdited) this.stream.remuda.unsent.changed();
   }
 
   /** Ends the back-off of receiving and sending. */

@@ -113,7 +113,7 @@ export class OutboxCopy {
     try {
       if (updates.length > 0) {
         const payload = encode(UPDATE, [], merge(updates));
-        this.#entries.push((await remuda.append({ lane: this.lane, payload, ordered: false })).entry);
+        this.#entries.push((await remuda.appendCopy({ lane: this.lane, payload, ordered: false })).entry);
       }
       for (const entry of replaced) await remuda.dismiss(entry);
     } catch (thrown) {

@@ -19,6 +19,7 @@ import { Emitter } from "./emitter.js";
 import { Hub } from "./hub.js";
 import { laneNonce, lanesOf } from "./lanes.js";
 import { Link } from "./link.js";
+import { guardListeners, isInTransaction, onStuck } from "./listeners.js";
 import { onLocalUpdate } from "./local-updates.js";
 import { Members } from "./members.js";
 import { onceObserved } from "./observed.js";
@@ -29,6 +30,7 @@ import { Startup } from "./startup.js";
 import { isOpened, type State } from "./state.js";
 import { claim, Subdocuments } from "./subdocuments.js";
 import type { Completeness, DocumentAuthor, DurablePlace, ProviderOptions, PublishedSnapshot, Room } from "./types.js";
+import { UnsentEdits } from "./unsent-edits.js";
 
 const ROLLED_BACK = /* @__PURE__ */ documentError("client/stream-rolled-back");
 const UNACCEPTED = /* @__PURE__ */ unacceptedError();
@@ -141,7 +143,12 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
     this.#stall = new Stall(document, () => this.remuda);
     const initial = document.unaccepted.attach(doc, this.roomname);
     if (initial) document.type(initial);
+    guardListeners(doc);
     onLocalUpdate(doc, this, signal, (update) => document.type(update));
+    onStuck(doc, signal, () => document.noteStuckView());
+    // A client may be closed in this turn already. A connection that fails is reported by the startup.
+    if ("then" in remuda) void Promise.allSettled([remuda.then((opened) => this.#countEditsIn(opened))]);
+    else this.#countEditsIn(remuda);
     doc.on("destroy", this.#destroyed);
     claim(doc);
     const open = (subdocument: Y.Doc): RemudaProvider => this.#openSubdocument(remuda, subdocument);
@@ -219,7 +226,13 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
     const own =
       journal?.error ?? (this.#document.pending > 0 ? (failure ?? startError ?? stall ?? sender?.error) : null);
     const disputed = this.remuda?.session.disputedLanes.has(lane) ? DISPUTED : null;
-    return own ?? disputed ?? this.#children.find(({ saveError }) => saveError)?.saveError ?? null;
+    return (
+      this.#document.viewError ??
+      own ??
+      disputed ??
+      this.#children.find(({ saveError }) => saveError)?.saveError ??
+      null
+    );
   }
 
   /** Why `doc` is incomplete, or may be. The provider keeps trying. */
@@ -308,13 +321,16 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
 
   /** Resolves when every own edit survives closing the page. Rejects with the storage error. */
   async whenStored(options: Abortable = {}): Promise<void> {
-    const obstacle = (): unknown => this.#link?.journal.error ?? this.#startFailure;
+    const obstacle = (): unknown => this.#document.viewError ?? this.#link?.journal.error ?? this.#startFailure;
     const stored = this.#until(options, () => this.#document.isStored, obstacle);
     await Promise.all([stored, ...this.#children.map((child) => child.whenStored(options))]);
   }
 
   /** Resolves when every own edit up to now is durable, by the provider's signature. Rejects if it refuses them or the client ends. */
   async whenDurable(options: Abortable = {}): Promise<void> {
+    // The transaction's update, or the news that it is stuck, comes first.
+    if (isInTransaction(this.doc)) await Promise.resolve();
+    if (this.#document.viewError) throw this.#document.viewError;
     this.#document.flush();
     const { edits } = this.#document;
     let last: number | undefined;
@@ -495,6 +511,10 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
     return this;
   }
 
+  #countEditsIn(remuda: Remuda): void {
+    UnsentEdits.of(remuda).add(this.#document, () => this.shouldConnect || this.isDestroyed);
+  }
+
   /** Starts to load, if that was held back. */
   #begin(): void {
     if (this.#held.signal.aborted) return;
@@ -591,6 +611,7 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
     const errors = {
       startup: this.#state.startError === this.#emitted.closed ? null : this.#state.startError,
       stall: this.#stall.error,
+      view: this.#document.viewError,
       journal: this.#link?.journal.error,
       sender: this.#link?.sender.error,
       history: this.#state.setback?.error,

@@ -1,4 +1,5 @@
 import type * as Y from "yjs";
+import { guardListeners } from "./listeners.js";
 
 /** The provider of a subdocument. */
 export interface Child {
@@ -38,6 +39,7 @@ export class Subdocuments<Provider extends Child> {
     };
     const changed = ({ added, loaded }: Record<"added" | "loaded", Set<Y.Doc>>): void => {
       for (const subdocument of new Set([...added, ...loaded])) {
+        guardListeners(subdocument);
         if (loaded.has(subdocument) || subdocument.shouldLoad || subdocument.store.clients.size > 0) want(subdocument);
         else subdocument.once("update", () => want(subdocument));
       }

@@ -82,7 +82,8 @@ export class Programs {
   /** Closes a client when the test ends. */
   async own<T extends { close(): unknown }>(opening: Promise<T>) {
     const client = await opening;
-    this.cleanups.push(() => client.close());
+    // A test may end with work that its provider never got.
+    this.cleanups.push(() => Reflect.apply(client.close, client, [{ discard: true }]));
     return client;
   }
 }

@@ -99,7 +99,7 @@ test("a database that went back stops its streams on every node, until the owner
     const writing = refusal(put(client, "a second history"));
     const refused = new RegExp(`refused: the provider's storage has lost records.*${admin.streamId}`);
     await expect.poll(() => cluster.nodes.map(({ output }) => output).join()).toMatch(refused);
-    await client.close();
+    await client.close({ discard: true });
     expect(await writing).not.toBe("accepted");
   }
 
@@ -220,7 +220,7 @@ test.describe(() => {
   test("an MLS group continues on another node, and its topics are in a backup", async ({ programs }) => {
     const { cluster, owner } = await startCluster(programs, 3, ["--topics", "--backups", "backups"]);
     const worker = () => new Worker(join(ROOT, "tests-wasm/e2e/support/mls-thread.mjs"), { execArgv: [] });
-    const options = { endpoint: cluster.url, allowLoopback: true, worker };
+    const options = { endpoint: cluster.url, allowLoopback: true, worker, storage: "memory" as const };
     const open = (identity: string) =>
       programs.own(openMls({ ...options, identity, authorization: () => bearer(identity) }));
     const [alice, bob] = [await open("alice"), await open("bob")];

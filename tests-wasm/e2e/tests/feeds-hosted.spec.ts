@@ -58,7 +58,8 @@ async function openAuthor(programs: Programs, url: string, more = {}) {
     return Uint8Array.of(...signature, 27 + recovery);
   };
   const key = { owner: await ownerOf(secretKey), signer };
-  return programs.own(openPublisher({ ...direct(url), key, authorization: () => bearer("author"), ...more }));
+  const options = { ...direct(url), storage: "memory" as const, authorization: () => bearer("author") };
+  return programs.own(openPublisher({ ...options, key, ...more }));
 }
 
 test("a page reads a feed and a broadcast through a kill of the provider", async ({ programs, provide, page }) => {

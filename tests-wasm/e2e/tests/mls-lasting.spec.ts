@@ -16,7 +16,7 @@ const confirm = async (mls, call, group, ...args) => mls.confirmed(group, (await
 
 function open(programs, { url }, identity, more = {}) {
   const options = { endpoint: url, allowLoopback: true, authorization: () => bearer(identity) };
-  return programs.own(openMls({ ...options, worker, identity, ...more }));
+  return programs.own(openMls({ ...options, worker, identity, storage: "memory", ...more }));
 }
 
 async function invite(host, group, guest) {

@@ -34,6 +34,7 @@ test("the example's rules refuse a copied certificate and a third user, and let 
       openMls({
         endpoint: url,
         allowLoopback: true,
+        storage: "memory",
         authorization: () => bearer(user),
         worker: () => new Worker(script, { workerData: { serverKey }, execArgv: [] }),
         identity: (installation) => JSON.stringify({ user, signature: sign(installation) }),

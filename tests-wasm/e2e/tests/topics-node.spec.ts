@@ -3,6 +3,7 @@ import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Worker } from "node:worker_threads";
 import { backUpProvider } from "remuda/admin";
+import { openPublisher } from "remuda/bps";
 import { openTopics, topicOf } from "remuda/streaming";
 import { type MlsClient, openMls } from "remuda/streaming/mls";
 import { blocks } from "../../../pkg/test/blocks.js";
@@ -30,6 +31,31 @@ test("topics in memory send and receive, and a backup has their envelopes", asyn
   expect(await metric(await hostTopics(programs, ["--data", folder]), "envelopes")).toBe(1);
 });
 
+test("closing topics in memory waits for their sends, or counts them", async ({ programs }) => {
+  const host = await hostTopics(programs);
+  const options = { endpoint: host.url, allowLoopback: true, worker: thread("topics-thread.mjs") };
+  const group = topicOf("group", new Uint8Array(16).fill(7));
+  const sendThree = async () => {
+    const topics = await openTopics({ ...options, authorization: await bearer("bot") });
+    await topics.createGroup(group, { state: Uint8Array.of(1) });
+    for (const byte of [1, 2, 3]) await topics.send(group, Uint8Array.of(byte));
+    return topics;
+  };
+  await (await sendThree()).close();
+  expect(await metric(host, "envelopes")).toBe(3);
+  await host.end();
+  await expect((await sendThree()).close()).rejects.toMatchObject({ code: "client/unsent-work", details: "3 sends" });
+  await (await sendThree()).close({ discard: true });
+});
+
+test("MLS and a BPS publisher ask for storage", async () => {
+  const refusal = { code: "client/invalid-argument", details: expect.stringContaining("storage") };
+  const endpoint = "https://backend.invalid";
+  await expect(openMls({ endpoint, worker: thread("mls-thread.mjs"), identity: "bot" })).rejects.toMatchObject(refusal);
+  const key = new Uint8Array(32).fill(1);
+  await expect(openPublisher({ endpoint, topic: "01".repeat(32), key })).rejects.toMatchObject(refusal);
+});
+
 test("an installation in a folder keeps its group and queue across a crash and a close", async ({ programs }) => {
   const host = await hostTopics(programs);
   const threads: Worker[] = [];
@@ -37,7 +63,7 @@ test("an installation in a folder keeps its group and queue across a crash and a
   const storage = { path: join(programs.folder, "bot") };
   const open = (identity: string, more = {}): Promise<MlsClient> => {
     const options = { endpoint: host.url, allowLoopback: true, authorization: () => bearer(identity) };
-    return programs.own(openMls({ ...options, worker, identity, ...more }));
+    return programs.own(openMls({ ...options, worker, identity, storage: "memory", ...more }));
   };
   const alice = await open("alice");
   const bot = await open("bot", { storage });

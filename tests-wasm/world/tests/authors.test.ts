@@ -57,7 +57,7 @@ for (const kind of ["standard", "fast"]) {
     const { entry } = await bob.append({ lane: "chat", payload: "after" });
     const [withheld] = await bob.worker.send("outbox", [entry - 1n, 1]);
     expect(textOf((await bob.worker.call("outbox", [entry - 1n, 1]))[0])).toBe("after");
-    await bob.close();
+    await bob.close({ discard: true });
     team.provider.start();
     await team.admin.removeMember("bob");
     mallory = await tamperer(team);
@@ -135,7 +135,7 @@ test("a document names its authors, refuses unsigned edits, and keeps its author
   await world.eventually(() => expect(intruder.historyError?.code).toBe("client/authors-off"));
   intruder.type("X");
   await world.eventually(() => expect(failures).toContain("client/author-rejected"));
-  await Promise.all([intruder.remuda.close(), bob.remuda.close()]);
+  await Promise.all([intruder.remuda.close({ discard: true }), bob.remuda.close()]);
   await team.admin.removeMember("bob");
   await alice.type("c").whenArchived();
   expect([alice.text, authors(team, alice)]).toEqual(["abc", ["alice", "bob", "alice"]]);
@@ -292,7 +292,7 @@ test("a second tab learns of a removal, and a reload without a network still has
   team.provider.kill();
   const { entry } = await bob.append({ lane: "chat", payload: "after" });
   const [{ payload, messageId }] = await bob.worker.send("outbox", [entry - 1n, 1]);
-  await bob.close();
+  await bob.close({ discard: true });
   team.provider.start();
   await team.admin.removeMember("bob");
   await (await (await tamperer(team)).append({ lane: "chat", payload, messageId })).durable;

@@ -149,7 +149,7 @@ test("a deleted document stays deleted after a restore, a recovery and a lost pr
   const expectDeleted = async () => {
     const again = await site.page("acme");
     expect(await refusal(again.type("from a browser").whenDurable())).toMatch(/^provider\/lane-closed/);
-    await again.remuda.close();
+    await again.remuda.close({ discard: true });
   };
   await (await site.streams.get("acme")).deleteDocument("plan");
   site.provider.restart(backup);

@@ -33,7 +33,7 @@ async function startEditor(world: World, { authors, isStored, gc = true }: Setti
     },
     async reconnect(user = "alice"): Promise<void> {
       editor.page.destroy();
-      await editor.page.remuda.close();
+      await editor.page.remuda.close({ discard: true });
       editor.page = new yjs.RemudaProvider(team.join(user, options), "page", doc);
     },
     /** The editor has saved this text, and a newcomer reads it. */

@@ -76,7 +76,8 @@ export class SpaceClient {
   }
 
   async close(): Promise<void> {
-    await this.remuda.close();
+    // A task that leaves edits unsent has thrown already.
+    await this.remuda.close({ discard: true });
     this.tree.doc.destroy();
   }
 }

@@ -144,7 +144,8 @@ async function withDocument<T>(
       if (provider.document.hasEdited) await archiveBacklog(hub, signal);
       return result;
     } finally {
-      await remuda.close().finally(() => doc.destroy());
+      // A task that leaves edits unsent has thrown already.
+      await remuda.close({ discard: true }).finally(() => doc.destroy());
     }
   });
 }

@@ -350,7 +350,7 @@ export class Owner {
       await whenOpen(remuda);
       return await task(remuda);
     } finally {
-      await remuda.close();
+      await remuda.close({ discard: true });
     }
   }
 

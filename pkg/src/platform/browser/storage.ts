@@ -24,3 +24,6 @@ export async function openFolder<Client>(
 export function withProfile<T>(_storage: StoragePath | undefined, task: (profile?: Profile) => Promise<T>): Promise<T> {
   return task();
 }
+
+/** A browser stores durably unless it is told otherwise. */
+export function requireStorage(_options: StorageOptions, _loss: string): void {}

@@ -31,3 +31,12 @@ export const withProfile: typeof Browser.withProfile = async (storage, task) => 
     throw invalid("storage", "`{ path }` in Node, the folder that holds the key", storage);
   return withFolder(storage, ({ durable }) => task(durable.profile));
 };
+
+/** For a client that memory storage harms at the next start. `loss` says how. */
+export const requireStorage: typeof Browser.requireStorage = (options, loss) => {
+  if (toOptions(options).storage != null) return;
+  throw RemudaError.client(
+    "client/invalid-argument",
+    `pass \`storage: { path }\`, or \`storage: "memory"\` if ${loss}`,
+  );
+};

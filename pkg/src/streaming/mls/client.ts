@@ -5,6 +5,7 @@ import { RemudaError } from "../../common/error.js";
 import { TypedEventTarget } from "../../common/typed-event-target.js";
 import type { ReadableIterator } from "../../runtime/readable.js";
 import type { Supervisor } from "../../runtime/supervisor.js";
+import type { CloseOptions } from "../../runtime/unsent-work.js";
 import { MappedReader } from "../reader.js";
 import { Topics, topicOf } from "../topics.js";
 import type { DeliveryCursor, Message, MessagesOptions, Topic } from "../types.js";
@@ -82,8 +83,8 @@ export class MlsClient extends TypedEventTarget<MlsEvents> implements AsyncDispo
     content: Uint8Array | string,
     options: { messageId?: string } & Abortable = {},
   ): Promise<{ number: bigint }> {
-    return {
-      number: await this.#worker.call(
+    return this.topics.queue(group, () =>
+      this.#worker.call(
         "sendMessage",
         [
           toText(group, "group"),
@@ -92,7 +93,7 @@ export class MlsClient extends TypedEventTarget<MlsEvents> implements AsyncDispo
         ],
         options.signal,
       ),
-    };
+    );
   }
 
   /**
@@ -105,9 +106,9 @@ export class MlsClient extends TypedEventTarget<MlsEvents> implements AsyncDispo
     installations: readonly string[],
     options: Abortable = {},
   ): Promise<{ number: bigint }> {
-    return {
-      number: await this.#worker.call("addMembers", [toText(group, "group"), toIds(installations)], options.signal),
-    };
+    return this.topics.queue(group, () =>
+      this.#worker.call("addMembers", [toText(group, "group"), toIds(installations)], options.signal),
+    );
   }
 
   /** Queues a commit that removes those of the installations that are members by then. Throws `processor/not-allowed`. */
@@ -116,9 +117,9 @@ export class MlsClient extends TypedEventTarget<MlsEvents> implements AsyncDispo
     installations: readonly string[],
     options: Abortable = {},
   ): Promise<{ number: bigint }> {
-    return {
-      number: await this.#worker.call("removeMembers", [toText(group, "group"), toIds(installations)], options.signal),
-    };
+    return this.topics.queue(group, () =>
+      this.#worker.call("removeMembers", [toText(group, "group"), toIds(installations)], options.signal),
+    );
   }
 
   /** Queues a commit that replaces this installation's encryption keys in the group. */
@@ -131,7 +132,7 @@ export class MlsClient extends TypedEventTarget<MlsEvents> implements AsyncDispo
    * The next member who is online commits the removal. Throws `processor/not-a-member`.
    */
   async leave(group: Topic, options: Abortable = {}): Promise<{ number: bigint }> {
-    return { number: await this.#worker.call("leave", [toText(group, "group"), false], options.signal) };
+    return this.topics.queue(group, () => this.#worker.call("leave", [toText(group, "group"), false], options.signal));
   }
 
   /**
@@ -164,7 +165,8 @@ export class MlsClient extends TypedEventTarget<MlsEvents> implements AsyncDispo
    */
   async confirmed(group: Topic, number: bigint, options: { timeoutMs?: number } & Abortable = {}): Promise<void> {
     const send = [toText(group, "group"), toU64(number, "number")] as const;
-    return this.#worker.call("confirmSend", [...send, toLimit(options.timeoutMs)], options.signal);
+    const confirmation = this.#worker.call("confirmSend", [...send, toLimit(options.timeoutMs)], options.signal);
+    return this.topics.outcome(...send, confirmation);
   }
 
   /** The messages that wait to be sent, in order. */
@@ -206,9 +208,9 @@ export class MlsClient extends TypedEventTarget<MlsEvents> implements AsyncDispo
     return new MappedReader(this.topics.replay(options as MessagesOptions), toMlsMessage);
   }
 
-  /** Ends the worker. Queued sends continue when the database is opened again. */
-  close(): Promise<void> {
-    return this.topics.close();
+  /** Ends the worker. Queued sends continue when the database is opened again. With memory storage, see `Topics.close`. */
+  close(options: CloseOptions = {}): Promise<void> {
+    return this.topics.close(options);
   }
 
   [Symbol.asyncDispose](): Promise<void> {
