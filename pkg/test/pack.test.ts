@@ -13,7 +13,7 @@ function client() {
       if (remuda.refusal) throw remuda.refusal;
       const record = { payload };
       records.push(record);
-      return { provisional: new Promise((take, fail) => Object.assign(record, { take, fail })) };
+      return { taken: new Promise((take, fail) => Object.assign(record, { take, fail })) };
     },
   };
   return { remuda, records, packed: () => records.map(({ payload }) => texts(payload)) };

@@ -350,7 +350,13 @@ impl Exchange {
     }
 
     /// Performs an admitted request. Over a persistent connection credit is granted here and waits for nothing.
-    async fn perform(&self, body: RequestBody, session: &Session, state: &mut SessionState) -> anyhow::Result<Staged> {
+    async fn perform(
+        &self,
+        request_id: &Bytes32,
+        body: RequestBody,
+        session: &Session,
+        state: &mut SessionState,
+    ) -> anyhow::Result<Staged> {
         let answer = match body {
             RequestBody::Append(body) => return self.append(body, session).await,
             RequestBody::OpenSubscription(body) => {
@@ -384,7 +390,7 @@ impl Exchange {
             | RequestBody::Nack(_)
             | RequestBody::Extend(_)
             | RequestBody::Reject(_)
-            | RequestBody::Redrive(_)) => return self.about_groups(body, session),
+            | RequestBody::Redrive(_)) => return self.about_groups(request_id, body, session),
         };
         Ok((answer, None))
     }

@@ -67,6 +67,14 @@ pub(crate) struct PendingRequest {
     pub(crate) sent_again: bool,
     /// Its missing lane was asked for under the current grant.
     pub(crate) has_awaited_lane: bool,
+    /// For the update of a group, the revision that the group must still have. Zero sets no condition.
+    pub(crate) revision: u64,
+}
+
+impl PendingRequest {
+    pub(crate) const fn new(asker: Asker, request: RequestBody) -> Self {
+        Self { asker, request, sent_again: false, has_awaited_lane: false, revision: 0 }
+    }
 }
 
 /// What came of a command.

@@ -71,6 +71,11 @@ impl Keyring {
         self.keys.keys().copied()
     }
 
+    /// Whether the key of a generation is missing although a later one is here. Keys arrive in order, so it will not come.
+    pub fn has_lost(&self, generation: u64) -> bool {
+        !self.keys.contains_key(&generation) && self.generations().next_back() > Some(generation)
+    }
+
     /// The key of a generation.
     pub(crate) fn key(&self, generation: u64) -> Option<&SecretBytes> {
         self.keys.get(&generation)
@@ -152,6 +157,7 @@ impl Keyring {
         let payload = match self.open(&request.header(), &request.payload) {
             OpenedPayload::Opened(payload) => Bytes::new(payload).map_err(|_| too_large())?,
             OpenedPayload::Unreadable(error) => return Err(Refusal::from(error).into()),
+            OpenedPayload::Sealed if self.has_lost(request.encryption_generation) => return Err(lost_key()),
             OpenedPayload::Clear | OpenedPayload::Sealed => return Err(no_key()),
         };
         self.seal(AppendRequest { payload, client_created_at_ms, ..request.clone() }, nonce)
@@ -198,6 +204,11 @@ pub(crate) fn no_key() -> Failure {
         rule: "CIP-39 §9.1".into(),
         meaning: "This member lacks the data key. Wait for the `key` event, or ask the owner to add the member.".into(),
     }
+}
+
+fn lost_key() -> Failure {
+    let meaning = "This device no longer has the key of the stored append. Dismiss it, and write it again.";
+    Failure { meaning: meaning.into(), ..no_key() }
 }
 
 fn too_large() -> Failure {

@@ -10,6 +10,7 @@ mod answers;
 mod confirmation;
 mod entry;
 mod index;
+mod late;
 mod order;
 mod sending;
 mod stale;
@@ -133,6 +134,8 @@ pub(crate) struct Outbox {
     pub(crate) sharing: Sharing,
     /// How long the provider remembers a fast append, if the latest session offers retries (`spec/RETRIES.md`).
     pub(crate) remembered_ms: Option<u64>,
+    /// How long a fast stream keeps its records. `None` for a standard stream, which refuses a late retry by itself.
+    pub(crate) fast_retention_ms: Option<u64>,
     /// The rules that the queued entries were last checked against.
     rules: Option<Rules>,
     /// The provider's clock at that check.
@@ -171,6 +174,7 @@ impl Outbox {
             checkpoint: None,
             sharing: Sharing::default(),
             remembered_ms: None,
+            fast_retention_ms: None,
             rules: None,
             provider_ms: 0,
             held_lanes: Vec::new(),

@@ -207,6 +207,8 @@ pub struct Subscription {
     pub(crate) watermark: Option<u64>,
     /// Up to when nothing that was taken can have escaped it.
     pub(crate) seen: Seen,
+    /// When it last went on without the records before it: at a gap, or at a start without a position.
+    pub(crate) unbroken_since_ms: u64,
     /// Re-entries since the last progress.
     pub(crate) attempts: u32,
     /// Refusals since the last progress that may pass by themselves: they are waited out, however many.
@@ -258,6 +260,7 @@ impl Subscription {
             verified_batches: 0,
             watermark: None,
             seen: Seen::default(),
+            unbroken_since_ms: 0,
             attempts: 0,
             refusals: 0,
             discarded: 0,

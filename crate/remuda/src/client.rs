@@ -331,9 +331,15 @@ impl Client {
     /// # Errors
     /// `client/closed`.
     pub async fn call(&self, command: impl FnOnce(CommandId) -> Command) -> Result<Outcome, Failure> {
+        self.call_with(|id| self.commands.send(command(id))).await
+    }
+
+    /// As [`Self::call`], for the commands that [`Commands`] has a method for.
+    #[doc(hidden)]
+    pub async fn call_with(&self, send: impl FnOnce(CommandId)) -> Result<Outcome, Failure> {
         let (id, (sender, outcome)) = (self.command_id(), oneshot::channel());
         self.pending.borrow_mut().as_mut().ok_or_else(closed)?.insert(id, sender);
-        self.commands.send(command(id));
+        send(id);
         outcome.await.map_err(|_| closed())
     }
 
@@ -407,9 +413,16 @@ impl Client {
             Some(keyring) => self.nonce().and_then(|nonce| keyring.reseal_dated(append, date_ms, nonce)),
             None => Ok(AppendRequest { client_created_at_ms: date_ms, ..append.clone() }),
         };
-        let awaits_key = self.stale_appends == StalePolicy::Reseal || self.members.is_some();
-        if !(awaits_key && sealed.as_ref().is_err_and(Failure::is_no_key)) {
-            self.commands.send(Command::Resealed(number, Box::new(sealed)));
+        let is_lost = self.keyring().is_some_and(|keyring| keyring.has_lost(append.encryption_generation));
+        let awaits_key = !is_lost && (self.stale_appends == StalePolicy::Reseal || self.members.is_some());
+        match sealed {
+            Err(failure) if awaits_key && failure.is_no_key() => {
+                // An access endpoint and a key stream report their own delays. Otherwise only the application can help.
+                if self.members.is_none() && !self.addresses.trusts_owner() {
+                    self.notify(Notice::KeyFailure(None, &failure));
+                }
+            }
+            sealed => self.commands.send(Command::Resealed(number, Box::new(sealed))),
         }
     }
 }

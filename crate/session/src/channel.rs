@@ -151,6 +151,16 @@ impl LongPollChannel {
     /// # Errors
     /// Those of [`LongPollSession::submit`]; [`ApiMisuse::NotStarted`] before `handle_start`.
     pub fn submit(&mut self, body: RequestBody, now_ms: u64) -> Result<RequestHandle, ApiMisuse> {
+        self.submit_after(body, 0, now_ms)
+    }
+
+    /// As [`Self::submit`], with the `after` of [`LongPollSession::submit_after`].
+    pub(crate) fn submit_after(
+        &mut self,
+        body: RequestBody,
+        after: u64,
+        now_ms: u64,
+    ) -> Result<RequestHandle, ApiMisuse> {
         if !self.started {
             return Err(ApiMisuse::NotStarted);
         }
@@ -159,7 +169,7 @@ impl LongPollChannel {
             self.command.restart(now_ms);
         }
         let opens = matches!(body, RequestBody::OpenSubscription(_));
-        let handle = self.session(slot).submit(body, now_ms)?;
+        let handle = self.session(slot).submit_after(body, after, now_ms)?;
         if opens {
             self.give_up_poll(now_ms.saturating_add(POLL_PATIENCE_MS));
         }

@@ -147,7 +147,7 @@ impl Link {
         self.submit_after(body, 0, now_ms)
     }
 
-    /// As [`Self::submit`], with the `after` of [`WebSocketSession::submit_after`]. It must be zero unless a WebSocket is in use.
+    /// As [`Self::submit`], with the `after` of [`WebSocketSession::submit_after`]. For an append it must be zero unless a WebSocket is in use.
     ///
     /// # Errors
     /// As [`Self::submit`].
@@ -155,9 +155,9 @@ impl Link {
         let handle = match &self.active {
             Active::WebSocket => self.socket.submit_after(body, after, now_ms)?,
             Active::LongPoll(Trial::Ready { .. }) if Slot::of(&body) == Slot::Command => {
-                self.socket.submit(body, now_ms)?
+                self.socket.submit_after(body, after, now_ms)?
             }
-            Active::LongPoll(_) => self.polls.submit(body, now_ms)?,
+            Active::LongPoll(_) => self.polls.submit_after(body, after, now_ms)?,
         };
         self.collect(now_ms);
         Ok(handle)

@@ -28,7 +28,7 @@ use alloc::vec::Vec;
 use remuda_wire::frame::{ServerFrame, ServerFrameBatch};
 use remuda_wire::request::RequestBody;
 use remuda_wire::verdict::ProtocolViolation;
-use remuda_wire::{Bytes32, Refusal, Remedy, Signature};
+use remuda_wire::{group_revision, Bytes32, Refusal, Remedy, Signature};
 
 use crate::config::SessionConfig;
 use crate::conversation::{Conversation, Pending};
@@ -159,11 +159,21 @@ impl LongPollSession {
     /// [`ApiMisuse::NotStarted`] when closed for good; `QueueFull`; `SubscriptionExists` for the id of a subscription that
     /// is open or being opened; `UnknownSubscription` for credit to, or the close of, one that is neither.
     pub fn submit(&mut self, body: RequestBody, now_ms: u64) -> Result<RequestHandle, ApiMisuse> {
+        self.submit_after(body, 0, now_ms)
+    }
+
+    /// As [`Self::submit`]. The update of a group applies only after the revision `after`, unless that is zero.
+    pub(crate) fn submit_after(
+        &mut self,
+        body: RequestBody,
+        after: u64,
+        now_ms: u64,
+    ) -> Result<RequestHandle, ApiMisuse> {
         if self.is_closed() {
             return Err(ApiMisuse::NotStarted);
         }
         let (live, opening) = (&self.subscriptions, self.opening());
-        let handle = self.queue.push(body, 0, |id| live.is_live(id) || opening == Some(*id))?;
+        let handle = self.queue.push(body, after, |id| live.is_live(id) || opening == Some(*id))?;
         self.advance(now_ms);
         Ok(handle)
     }
@@ -407,7 +417,10 @@ impl LongPollSession {
     fn send_next(&mut self, now_ms: u64) {
         let State::Open(state) = &mut self.state else { return };
         let Some((handle, body)) = self.queue.pop() else { return };
-        let request_id = self.entropy.request_id();
+        let mut request_id = self.entropy.request_id();
+        if handle.after != 0 && matches!(body, RequestBody::UpdateGroup(_)) {
+            request_id = group_revision::request_id(handle.after, request_id);
+        }
         match state.open.request(body, request_id) {
             Some(request) => {
                 self.outputs.push_back(Output::Sign { digest: request.digest() });

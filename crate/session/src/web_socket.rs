@@ -22,6 +22,7 @@ use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
 use remuda_wire::frame::ServerFrame;
+use remuda_wire::group_revision;
 use remuda_wire::pipelining::{self, Position};
 use remuda_wire::request::{Credit, CreditRequest, RequestBody};
 use remuda_wire::response::ResponseBody;
@@ -176,6 +177,7 @@ impl WebSocketSession {
 
     /// Queues an append that the provider may accept only after the one whose [`RequestHandle::serial`] is `after`. Zero names none.
     /// Any other value needs a session that offers pipelining, or the append is settled as unsent.
+    /// For the update of a group, `after` is the revision that the group must still have.
     ///
     /// # Errors
     /// As [`Self::submit`].
@@ -571,6 +573,8 @@ impl WebSocketSession {
             let mut request_id = self.entropy.request_id();
             if is_offered && matches!(body, RequestBody::Append(_)) {
                 request_id = Position { after: handle.after, serial: handle.number }.request_id(request_id);
+            } else if handle.after != 0 && matches!(body, RequestBody::UpdateGroup(_)) {
+                request_id = group_revision::request_id(handle.after, request_id);
             } else if handle.after != 0 {
                 self.outputs.push_back(Output::Unsent { handle });
                 continue;

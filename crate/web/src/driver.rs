@@ -29,7 +29,7 @@ use remuda_wire::claim::HeadClaim;
 use remuda_wire::context::FinalizedView;
 use remuda_wire::grant::StreamGrant;
 use remuda_wire::range::{RangeQuery, StreamPoint};
-use remuda_wire::request::{AppendRequest, RequestBody};
+use remuda_wire::request::{AppendRequest, RequestBody, UpdateGroupRequest};
 use remuda_wire::scope::LaneScope;
 use remuda_wire::{bound, Bytes, Bytes32, Remedy, Signature};
 use vecmap::VecMap;
@@ -262,6 +262,7 @@ enum Input {
     Settled(Result<(), StoreError>),
     FloorBounds { accepted: Option<StreamPoint>, retained_from: Option<StreamPoint> },
     SubscribeClaimed(ProofScope, Start),
+    UpdateGroup(CommandId, Box<UpdateGroupRequest>, u64),
     OutlineServer(OutlineServer),
     Outline(Box<OutlineRequest>),
     Command(Command),
@@ -285,6 +286,11 @@ impl Commands {
     /// Queues a call of [`Engine::subscribe_claimed`].
     pub fn subscribe_claimed(&self, scope: ProofScope, start: Start) {
         self.input(Input::SubscribeClaimed(scope, start));
+    }
+
+    /// Queues a call of [`Engine::update_group`].
+    pub fn update_group(&self, id: CommandId, update: UpdateGroupRequest, revision: u64) {
+        self.input(Input::UpdateGroup(id, Box::new(update), revision));
     }
 
     /// Lets subscriptions use the outline. `serve` must pass each request to [`Self::return_outline`] in the end.
@@ -489,6 +495,7 @@ impl<S: Store + HistoryStore + 'static, H: Holder + 'static> Driver<S, H> {
             Input::Command(Command::SubscribeFrom(spec, start)) => {
                 engine.subscribe_from(spec, start);
             }
+            Input::UpdateGroup(id, update, revision) => engine.update_group(id, *update, revision, now),
             Input::SubscribeClaimed(scope, start) => {
                 engine.subscribe_claimed(scope, start);
             }

@@ -45,6 +45,7 @@ pub mod error_frame;
 pub mod frame;
 pub mod grant;
 pub mod group;
+pub mod group_revision;
 pub mod key;
 pub mod key_batch;
 pub mod lane;

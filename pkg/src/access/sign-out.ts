@@ -122,7 +122,8 @@ async function readTarget(
   const shared = new UserStore({ database, user: "default" }, keys.profile);
   if (keyName === "default" || ((await lastUser(shared))?.user ?? user) === user) typists.push(undefined);
   const isDoubted = isOfPage && (own === null || hasOtherSignIn);
-  return { user, keyName, last: last?.user, store, typists, isDoubted };
+  const sharedName = user !== keyName && (last?.user ?? user) === user ? keyName : undefined;
+  return { user, keyName, sharedName, last: last?.user, store, typists, isDoubted };
 }
 
 /** An answer that cannot be read must not prevent a sign-out, which is the way out of that error. */

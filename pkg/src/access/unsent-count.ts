@@ -9,7 +9,7 @@ import { partitionsOf } from "./cache.js";
 
 /** What a user has stored on this device, and no provider has confirmed. */
 export interface UnsentCounts {
-  /** Appends that wait, or have failed and were not dismissed. */
+  /** Appends that wait, or have failed and were not dismissed, and the queued sends of topics. */
   appends: number;
   /** Documents with such edits. */
   documents: number;
@@ -17,7 +17,7 @@ export interface UnsentCounts {
   files: number;
 }
 
-/** Gives the lane of each unsent entry in a user's outboxes. */
+/** Gives the lane of each unsent entry in a user's outboxes. A topic's send has an empty one. */
 export type UnsentLanes = (user: string) => Promise<string[]>;
 
 export interface Account {
@@ -25,9 +25,12 @@ export interface Account {
   /** The ids under which the user's edits are filed before a client is open. */
   typists: Typists;
   store: UserStore;
+  /** The name of the user's keys, if signing out deletes its data too. Topics without a `user` are stored under it. */
+  sharedName: string | undefined;
 }
 
-export async function countWork({ user, typists, store }: Account, unsentLanes: UnsentLanes): Promise<UnsentCounts> {
+export async function countWork(account: Account, unsentLanes: UnsentLanes): Promise<UnsentCounts> {
+  const { user, typists, store, sharedName } = account;
   const table = documentTableOf(store.profile);
   const keys = await table.keys([]);
   const documentLanes = new Set<string>();
@@ -49,6 +52,7 @@ export async function countWork({ user, typists, store }: Account, unsentLanes: 
     // A document copies its offline edits to the outbox.
     appends += lanes.filter((lane) => !edited.has(lane) && !documentLanes.has(lane)).length;
   }
+  if (sharedName !== undefined) appends += (await unsentLanes(sharedName)).length;
   return { appends, documents: edited.size, files };
 }
 

@@ -19,7 +19,7 @@ export interface GroupSettings {
   maxInFlight: number;
   /** After so many leases without `ack` a record is a dead letter. */
   maxAttempts: number;
-  /** After this long in the group a record has expired. */
+  /** This long after its append, an unfinished job expires without a dead letter. The default, `Number.MAX_SAFE_INTEGER`, is never reached. */
   recordDeadlineMs: bigint;
   /** How long a dead letter can be brought back. */
   deadLetterTtlMs: bigint;
@@ -29,7 +29,7 @@ export interface GroupSettings {
 
 /** The name, settings and first record of a consumer group, for `Remuda.createGroup`. */
 export interface NewGroup extends GroupName, GroupSettings {
-  /** The sequence of the first record; absent or null for those that come from now on. It never changes. */
+  /** The sequence of the first job. The default is the lane's oldest one, and null stands for the next one. It never changes. */
   start?: bigint | null;
 }
 

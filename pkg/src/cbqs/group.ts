@@ -2,7 +2,7 @@ import type { PushSource } from "../runtime/pushed.js";
 import { PushIterator } from "../runtime/pushed.js";
 import { RemudaError } from "../common/error.js";
 import { allowProxy } from "../common/proxy.js";
-import type { Decision, DeliveryState, DeliveryStateEvent, LeasedRecord, GroupSettings } from "./group-types.js";
+import type { Decision, DeliveryState, DeliveryStateEvent, LeasedRecord } from "./group-types.js";
 import type { Wanted } from "./demand.js";
 import { encodeReason } from "./reason.js";
 
@@ -242,16 +242,3 @@ export class Groups {
     }
   }
 }
-
-
-/** The settings that `createGroup` uses unless it is given others. The worker fits a null `deadLetterTtlMs` to the stream's retention. */
-export const DEFAULT_GROUP: Omit<GroupSettings, "deadLetterTtlMs"> & { deadLetterTtlMs: null } = {
-  mode: "concurrent",
-  visibilityTimeoutMs: 30_000n,
-  maxVisibilityMs: 900_000n,
-  maxInFlight: 64,
-  maxAttempts: 10,
-  recordDeadlineMs: 86_400_000n,
-  deadLetterTtlMs: null,
-  retentionPinUntilMs: 0n,
-};

@@ -399,7 +399,7 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
    * of it is said by the {@link AppendTicket}, by `append` events in every tab, and by {@link outbox} to whoever comes later.
    *
    * Records of one lane are sent in the order in which they were appended, unless they have `ordered: false`.
-   * Each becomes one record. Only a fast stream of another provider can store one twice, under one `messageId`.
+   * Each becomes one record. A retry that could store it twice fails with `outbox/outcome-unknown`. Only a fast stream of another provider can store one twice, under one `messageId`.
    *
    * Throws `RemudaError`, with nothing queued: `store/outbox-full`, another `store/…`, an `encryption/…`, `client/invalid-argument`,
    * `client/closed`, `client/stream-deleted`. `client/trap`, `store/evicted` or `store/unavailable` when the worker broke meanwhile, or the reason of `signal`: {@link outbox} says whether it is there.

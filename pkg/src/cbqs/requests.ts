@@ -5,7 +5,8 @@ import { hasCode } from "../common/failure.js";
 import { TypedEventTarget } from "../common/typed-event-target.js";
 import { ReadableGenerator } from "../runtime/readable.js";
 import type { Supervisor } from "../runtime/supervisor.js";
-import { DEFAULT_GROUP } from "./group.js";
+import { DEFAULT_GROUP } from "./group-defaults.js";
+import type { StoredGroup } from "./group-methods.js";
 import type {
   GroupMutation,
   GroupName,
@@ -38,6 +39,8 @@ import type {
 const OUTBOX_PAGE_BYTES = 1 << 20;
 /** How many lanes are asked for at a time. */
 const LANES_A_PAGE = 256;
+/** How often the update of a group starts again because another one was faster. */
+const MAX_CONFLICTS = 16;
 /** The append rate is counted by the second, and a later record may supersede one that waits. */
 const LONGEST_SEND_MS = 5_000;
 
@@ -53,14 +56,15 @@ export abstract class Requests<Events> extends TypedEventTarget<Events> {
 
   /**
    * Creates a group, unless it exists with these settings or was created with them. Call it at every start: it never undoes an update.
+   * A new group starts at the lane's oldest job, and its jobs have no deadline.
    * Throws `provider/idempotency-conflict` for other settings or the name of a deleted group, and `provider/verb-denied` without `GROUP_ADMIN`.
    */
   async createGroup(
     group: NewGroup | (GroupName & Partial<NewGroup>),
     options: { signal?: AbortSignal } = {},
   ): Promise<GroupMutation> {
-    const [settings, { signal }] = [{ ...DEFAULT_GROUP, ...group }, options];
-    return this.creations.run(() => this.worker.call("createGroup", [settings], signal), signal);
+    const [given, { signal }] = [withoutUndefined(group), options];
+    return this.creations.run(() => this.worker.call("createGroup", [given], signal), signal);
   }
 
   /**
@@ -68,7 +72,12 @@ export abstract class Requests<Events> extends TypedEventTarget<Events> {
    * Throws `client/snapshot-refused` without those rights, and `client/snapshot-store` if the provider does not answer.
    */
   async readGroup(group: GroupName, options: { signal?: AbortSignal } = {}): Promise<GroupStatus | null> {
-    const read = (): Promise<GroupStatus | null> => this.worker.call("readGroup", [toOptions(group)], options.signal);
+    const found = await this.#readGroup(group, options);
+    return found && { config: found.config, waiting: found.waiting, leased: found.leased, dead: found.dead };
+  }
+
+  #readGroup(group: GroupName, options: { signal?: AbortSignal }): Promise<StoredGroup | null> {
+    const read = (): Promise<StoredGroup | null> => this.worker.call("readGroup", [toOptions(group)], options.signal);
     return read().catch(async (error: RemudaError) => {
       if (hasCode(error, ["client/owner-lost", "client/owner-replaced"])) return read();
       if (!error?.details?.includes(NOT_RENEWED)) throw error;
@@ -80,19 +89,28 @@ export abstract class Requests<Events> extends TypedEventTarget<Events> {
 
   /**
    * Changes a group's settings. Missing ones are read first, as by {@link readGroup}, and stay. Records in the queue keep their earlier terms.
-   * Throws `provider/group-not-found`, `provider/group-config-invalid`, or `provider/verb-denied` without `GROUP_ADMIN`.
+   * Concurrent calls all apply. One that loses too many races throws `provider/idempotency-conflict`, and has changed nothing.
+   * Also throws `provider/group-not-found`, `provider/group-config-invalid`, or `provider/verb-denied` without `GROUP_ADMIN`.
    */
   async updateGroup(
     group: (GroupName & GroupSettings) | (GroupName & Partial<GroupSettings>),
     options: { signal?: AbortSignal } = {},
   ): Promise<GroupMutation> {
-    const given = Object.fromEntries(
-      Object.entries(toOptions(group)).filter(([, value]) => value !== undefined),
-    ) as typeof group;
-    const found = Object.keys(DEFAULT_GROUP).every((name) => name in given)
-      ? null
-      : await this.readGroup(group, options);
-    return this.worker.call("updateGroup", [{ ...DEFAULT_GROUP, ...found?.config, ...given }], options.signal);
+    const given = withoutUndefined(group);
+    const update = (found: StoredGroup | null): Promise<GroupMutation> => {
+      const settings = { ...DEFAULT_GROUP, ...found?.config, ...given, revision: found?.revision };
+      return this.worker.call("updateGroup", [settings], options.signal);
+    };
+    if (Object.keys(DEFAULT_GROUP).every((name) => name in given)) return update(null);
+    for (let conflicts = 0; ; conflicts++) {
+      try {
+        return await update(await this.#readGroup(group, options));
+      } catch (thrown) {
+        // Another update came between the read and this one.
+        if (conflicts === MAX_CONFLICTS || !hasCode(thrown as RemudaError, ["provider/idempotency-conflict"]))
+          throw thrown;
+      }
+    }
   }
 
   /**
@@ -282,4 +300,8 @@ export abstract class Requests<Events> extends TypedEventTarget<Events> {
   async wait(ms: number, options: { signal?: AbortSignal } = {}): Promise<void> {
     await this.worker.call("wait", [ms], options.signal);
   }
+}
+
+function withoutUndefined<T extends object>(settings: T): T {
+  return Object.fromEntries(Object.entries(toOptions(settings)).filter(([, value]) => value !== undefined)) as T;
 }

@@ -70,7 +70,7 @@ export interface ClientApi {
   signOut(user?: string, options?: { database?: string } & KeyOptions): Promise<void>;
 
   /**
-   * Counts the appends, edited documents and queued files that `signOut` would delete with the same arguments. It covers all tenants, and works offline.
+   * Counts the appends, sends of topics, edited documents and queued files that `signOut` would delete with the same arguments. It covers all tenants, and works offline.
    *
    * Throws `RemudaError`: a `store/…` code, `client/key-store`, `client/document-store`, what `init` throws; or the reason of `signal`.
    */

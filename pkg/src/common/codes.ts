@@ -374,6 +374,7 @@ export type FailureCode =
   | "misuse/unknown-subscription"
   | "outbox/displaced"
   | "outbox/expired"
+  | "outbox/outcome-unknown"
   | "outbox/reordered"
   | "outbox/unverified"
   | "outbox/withdrawn"

@@ -87,7 +87,6 @@ export class FileQueue extends EventTarget {
     this.#options = options;
     this.#store = new QueueStore(remuda);
     this.#turns = new UploadTurns(remuda, this.#store);
-    remuda.unsent.watch("files", () => this.#backlog());
   }
 
   /** @internal Use `fileQueue`. */
@@ -102,6 +101,7 @@ export class FileQueue extends EventTarget {
       end.abort();
       throw thrown;
     }
+    remuda.unsent.watch("files", () => queue.#backlog());
     return queue;
   }
 

@@ -1,5 +1,6 @@
 /** The work that a client has accepted and not sent yet. With memory storage, closing the client would lose it. */
 import { RemudaError } from "../common/error.js";
+import { allowProxy } from "../common/proxy.js";
 
 /** `close()` gives up once nothing has moved for this long. */
 const CLOSE_PATIENCE_MS = 10_000;
@@ -26,13 +27,15 @@ export interface Backlog {
 type Kind = "appends" | "edits" | "files" | "sends";
 
 export class UnsentWork {
-  readonly #sources = new Map<Kind, () => Backlog>();
+  readonly #sources: [Kind, () => Backlog][] = [];
 
   /** `changed` is called whenever there may be new work. */
-  constructor(readonly changed: () => void = () => undefined) {}
+  constructor(readonly changed: () => void = () => undefined) {
+    allowProxy(this);
+  }
 
   watch(kind: Kind, backlog: () => Backlog): void {
-    this.#sources.set(kind, backlog);
+    this.#sources.push([kind, backlog]);
   }
 
   get count(): number {
@@ -59,14 +62,14 @@ export class UnsentWork {
 
   /** The error for closing now, or null if nothing would be lost. */
   get loss(): RemudaError | null {
-    const lost = [...this.#sources].map(([kind, backlog]) => ({ kind, ...backlog() })).filter(({ count }) => count > 0);
+    const lost = this.#sources.map(([kind, backlog]) => ({ kind, ...backlog() })).filter(({ count }) => count > 0);
     if (lost.length === 0) return null;
     const details = lost.map(({ kind, count }) => `${count} ${count === 1 ? kind.slice(0, -1) : kind}`).join(", ");
     return RemudaError.client("client/unsent-work", details, lost.find(({ error }) => error)?.error);
   }
 
   #backlogs(): Backlog[] {
-    return [...this.#sources.values()].map((backlog) => backlog());
+    return this.#sources.map(([, backlog]) => backlog());
   }
 }
 

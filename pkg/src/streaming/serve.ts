@@ -32,11 +32,11 @@ export async function openService(
   strict?: StrictProcessor,
 ): Promise<{ service: Service; topics: Topics; tabs: Tabs }> {
   await init({ module_or_path: await workerModule(context, "streaming", () => new URL("../../generated/streaming/remuda_streaming_bg.wasm", import.meta.url)) });
-  const consumerLock = isDurable(options) ? lockName(options.database, options.user, "consumer") : lockName(context.tab);
   const tabs = new Tabs(context);
   let topics!: Topics;
   const methods = (opened: Topics) => {
     topics = opened;
+    const consumerLock = isDurable(options) ? lockName(options.database, options.user, `consumer${topics.partition}`) : lockName(context.tab);
     return topicsMethods(topics, consumerLock, tabs);
   };
   const kind = { open: Topics.open, methods, networkChanged, isFailureFinal: false };

@@ -1,9 +1,10 @@
 /** The page's side of topics. */
 import type { Abortable } from "../common/abort.js";
-import { invalid, toBytes, toHex, toLimit, toOptions, toPayload, toText, toU64 } from "../common/arguments.js";
+import { invalid, toBytes, toHex, toLimit, toOptions, toPayload, toText, toU64, toUrl } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
 import { bytesToHex } from "../common/hex.js";
 import { type Failure, hasCode } from "../common/failure.js";
+import { isDurable } from "../keys/user-store.js";
 import type { Methods } from "../runtime/rpc.js";
 import { Source, commonOptions } from "../runtime/source.js";
 import type { SourceEvents } from "../runtime/source.js";
@@ -13,7 +14,6 @@ import { retention } from "../runtime/retention.js";
 import { persistQuietly } from "../runtime/page-life.js";
 import type { CloseOptions } from "../runtime/unsent-work.js";
 import { UnsentSends } from "./unsent-sends.js";
-import { claimBackend } from "./backends.js";
 import type { TopicsMethods } from "./methods.js";
 import type { ReadableIterator } from "../runtime/readable.js";
 import { Reader } from "./reader.js";
@@ -103,7 +103,7 @@ export class Topics extends Source<TopicsStatus, TopicsEvents> {
   #draining: Promise<void> | undefined;
 
   /** @internal Use `openTopics`. */
-  static async open({ worker, authorization, appVersion, ...options }: TopicsOptions, processorOptions: object = {}, processorMethods: Methods = {}): Promise<Topics> {
+  static async open({ worker, authorization, appVersion, movedFrom, ...options }: TopicsOptions, processorOptions: object = {}, processorMethods: Methods = {}): Promise<Topics> {
     if (typeof worker !== "function") throw invalid("worker", "a function that returns a new Worker", worker);
     // A Node thread has locks of its own, and a folder that no other client can open.
     const isThread = "isThread" in worker;
@@ -112,9 +112,8 @@ export class Topics extends Source<TopicsStatus, TopicsEvents> {
       return worker() as WorkerLike;
     };
     const [token, methods] = typeof authorization === "function" ? [{ hasTokenFunction: true }, { authorization }] : [{ authorization }, {}];
-    const common = commonOptions(options);
+    const common = { ...commonOptions(options), ...(movedFrom !== undefined && { movedFrom: toUrl(movedFrom, "movedFrom") }) };
     const topics = new Topics(Object.assign(spawn, { isCustom: true, factory: worker }), { ...common, ...processorOptions, ...token, appVersion }, { ...processorMethods, ...methods });
-    if (!isThread) claimBackend(common, topics.supervisor);
     return topics.start(options);
   }
 
@@ -305,7 +304,7 @@ export class Topics extends Source<TopicsStatus, TopicsEvents> {
   async queue(group: Topic, call: () => Promise<bigint>): Promise<{ number: bigint }> {
     if (this.#draining) throw RemudaError.client("client/closed");
     const number = await call();
-    if (this.status.storage === "memory") this.#sends.add(group, number);
+    if (!isDurable(this.status)) this.#sends.add(group, number);
     else persistQuietly(() => globalThis.navigator?.onLine === false);
     return { number };
   }

@@ -25,6 +25,8 @@ export interface TopicsOptions extends StorageOptions, DialOptions {
    * The function is called before the first request, and again whenever the backend answers UNAUTHENTICATED.
    */
   authorization?: string | (() => string | Promise<string>);
+  /** Each `endpoint` has its own stored topics. After a backend has moved, pass its earlier `endpoint` to keep using them. */
+  movedFrom?: string | URL;
   /** The header `x-app-version` of every request. */
   appVersion?: string;
 }

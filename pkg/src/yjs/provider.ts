@@ -103,7 +103,8 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
   constructor(remuda: Remuda | PromiseLike<Remuda>, room: Room, doc: Y.Doc, options: ProviderOptions = {}) {
     super();
     allowProxy(this);
-    if (!remuda || typeof remuda !== "object") throw invalid("remuda", "the result of `connect()`", remuda);
+    if (!remuda || typeof remuda !== "object" || !("then" in remuda || "unsent" in remuda))
+      throw invalid("remuda", "the result of `connect()`", remuda);
     if (typeof room !== "string" && !room?.awareness) throw invalid("room", "a name or { document, awareness }", room);
     if (!doc?.store) throw invalid("doc", "a Y.Doc", doc);
     this.roomname = typeof room === "string" ? room : "document" in room ? room.document : room.name;

@@ -104,7 +104,7 @@ export class Stock {
   async #storeQueue(client, put) {
     const [parked, retired] = this.groups;
     await put("queue", "before the group");
-    const { config } = await client.createGroup(parked);
+    const { config } = await client.createGroup({ ...parked, start: null });
     await client.updateGroup({ ...config, maxAttempts: 3 });
     await client.createGroup(retired);
     await client.deleteGroup(retired);

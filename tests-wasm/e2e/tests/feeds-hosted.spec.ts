@@ -62,6 +62,19 @@ async function openAuthor(programs: Programs, url: string, more = {}) {
   return programs.own(openPublisher({ ...options, key, ...more }));
 }
 
+test("two publishers of one stream id each have their own stored feed", async ({ programs }) => {
+  const storage = { path: join(programs.folder, "reader") };
+  for (const name of ["first", "second"]) {
+    const { url } = await host(programs, ["--data", name]);
+    const { publish, publicKey } = await createFeed(url);
+    await publish(name);
+    const schedule = [{ signingKeyId: 1n, pubkey: publicKey, effectiveSequence: 1n }];
+    const options = { endpoint: url, allowLoopback: true, authorization: () => bearer("reader") };
+    await using feed = await openFeed({ ...options, stream: "prices", schedule, storage });
+    expect((await feed.items().next()).value).toMatchObject({ item: 1n, payload: utf8(name) });
+  }
+});
+
 test("a page reads a feed and a broadcast through a kill of the provider", async ({ programs, provide, page }) => {
   const site = await provide({ writer: 0, pages: PAGES });
   const provider = await host(programs, ["--origin", site.url]);

@@ -263,11 +263,7 @@ test("a refused send stays refused, and a number that was never sent is not conf
   expect(await outcome(page, number + 1n)).toContain("misuse/argument");
 });
 
-test("a worker may await before it serves, and a second backend needs its own database", async ({
-  page,
-  site,
-  connect,
-}) => {
+test("a worker may await before it serves, and each backend has its own leader", async ({ page, site, connect }) => {
   await page.goto(site);
   const seen = await page.evaluate(async (endpoint) => {
     const { openTopics } = await import("/pkg/dist/streaming.js");
@@ -287,7 +283,7 @@ test("a worker may await before it serves, and a second backend needs its own da
     await first.close();
     return [...meanwhile, await role(other)];
   }, connect.url);
-  expect(seen).toEqual([expect.stringContaining("`database`"), "owner", "owner"]);
+  expect(seen).toEqual(["owner", "owner", "follower"]);
 });
 
 test("a missing CORS header is a failure, and discards nothing", async ({ page, site, connect }) => {

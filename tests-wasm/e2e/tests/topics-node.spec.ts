@@ -2,11 +2,13 @@
 import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Worker } from "node:worker_threads";
+import { countUnsent, signOut } from "remuda";
 import { backUpProvider } from "remuda/admin";
 import { openPublisher } from "remuda/bps";
 import { openTopics, topicOf } from "remuda/streaming";
 import { type MlsClient, openMls } from "remuda/streaming/mls";
 import { blocks } from "../../../pkg/test/blocks.js";
+import { freePort } from "../support/ports.js";
 import { expect, TOKEN, test } from "../support/programs.js";
 import { ROOT } from "../support/root.js";
 import { bearer, hostTopics, metric, SECRET } from "../support/topics-host.js";
@@ -46,6 +48,24 @@ test("closing topics in memory waits for their sends, or counts them", async ({ 
   await host.end();
   await expect((await sendThree()).close()).rejects.toMatchObject({ code: "client/unsent-work", details: "3 sends" });
   await (await sendThree()).close({ discard: true });
+});
+
+test("each backend has its own sends in a folder, and countUnsent counts them all", async ({ programs }) => {
+  const storage = { path: join(programs.folder, "bot") };
+  const group = topicOf("group", new Uint8Array(16).fill(7));
+  /** Queues a send without a backend, and resolves to the number of queued sends. */
+  const send = async (port: number, more = {}) => {
+    const options = { endpoint: `http://127.0.0.1:${port}`, allowLoopback: true, worker: thread("topics-thread.mjs") };
+    await using topics = await openTopics({ ...options, storage, ...more });
+    await topics.send(group, Uint8Array.of(1));
+    return (await topics.queued(group)).length;
+  };
+  const [first, second, moved] = [await freePort(), await freePort(), await freePort()];
+  expect([await send(first), await send(second), await send(first), await send(second)]).toEqual([1, 1, 2, 2]);
+  expect([await send(moved, { movedFrom: `http://127.0.0.1:${second}/` }), await send(moved)]).toEqual([3, 4]);
+  expect((await countUnsent(undefined, { storage })).appends).toBe(6);
+  await signOut(undefined, { storage });
+  expect([await send(second), await send(first)]).toEqual([1, 1]);
 });
 
 test("MLS and a BPS publisher ask for storage", async () => {

@@ -49,13 +49,16 @@ export function lossOf(stage: Stage, item: Item): string | undefined {
   return undefined;
 }
 
-/** An append whose outcome has stayed unknown for a day fails. If its page has closed, only the outbox tells the user. */
+/** An append whose outcome has stayed unknown for a day, or for the retention, fails. If its page has closed, only the outbox tells the user. */
 export async function noteExpiredRetries({ model, world }: Stage, { client, error }: Visit): Promise<void> {
   for await (const { failure, payload } of client && !error ? client.outbox() : []) {
-    if (failure?.code !== "provider/idempotency-expired") continue;
-    for (const item of model.items.values())
-      if (!item.durableAtMs && world.now - item.madeAtMs > DAY_MS && Buffer.from(payload ?? []).includes(item.text))
+    const isFast = failure?.code === "outbox/outcome-unknown";
+    if (!isFast && failure?.code !== "provider/idempotency-expired") continue;
+    for (const item of model.items.values()) {
+      const limitMs = isFast ? Math.min(DAY_MS, item.tenant.retentionMs) : DAY_MS;
+      if (!item.durableAtMs && world.now - item.madeAtMs > limitMs && Buffer.from(payload ?? []).includes(item.text))
         item.loss ??= "outcome-unknown-for-a-day";
+    }
   }
 }
 

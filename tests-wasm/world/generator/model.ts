@@ -51,7 +51,7 @@ export interface Item {
   mayExpireEarly?: boolean;
   /** A member has appended its signed record again. */
   isRepeated?: boolean;
-  /** Its writer never learned the outcome, and has sent it again after the provider had forgotten it (`spec/RETRIES.md`). */
+  /** Its writer never learned the outcome, and has sent it again after its record had expired early, or to a successor without its copy. */
   isRetriedLate?: boolean;
   /** It is too large for a record. */
   isOversized?: boolean;

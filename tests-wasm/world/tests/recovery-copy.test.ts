@@ -36,7 +36,7 @@ test("groups keep their settings, jobs, attempts and dead letters through two re
   const team = await startTeam(world, { class: "standard", encrypted: true, authors: true });
   team.rights.worker = { verbs: ALL_VERBS };
   const before = await team.join("worker");
-  const created = { ...JOBS, mode: "concurrent", maxAttempts: 2 };
+  const created = { ...JOBS, mode: "concurrent", maxAttempts: 2, start: null };
   await put(before, "before the group", "jobs");
   const { config } = await before.createGroup(created);
   await before.updateGroup({ ...config, maxAttempts: 3 });

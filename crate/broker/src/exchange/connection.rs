@@ -128,7 +128,7 @@ impl<'a> Connection<'a> {
             (RequestBody::Append(body), Some(position)) => {
                 self.exchange.append_pipelined(body, position, session, &mut state).await?
             }
-            (body, _) => self.exchange.perform(body, session, &mut state).await?,
+            (body, _) => self.exchange.perform(&request_id, body, session, &mut state).await?,
         };
         Ok((request_id, staged, Some(Arc::clone(session))))
     }

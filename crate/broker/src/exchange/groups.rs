@@ -10,7 +10,7 @@ use remuda_wire::group::{DeliveryLeaseRef, DeliveryStateUpdate};
 use remuda_wire::preimage::signing_key_id;
 use remuda_wire::request::{OpenSubscriptionRequest, RequestBody, SubscriptionSource};
 use remuda_wire::response::ResponseBody;
-use remuda_wire::{Bytes32, Canonical};
+use remuda_wire::{group_revision, Bytes32, Canonical};
 
 use super::{Exchange, Staged};
 use crate::groups::{GroupId, Groups, Settlement};
@@ -24,7 +24,12 @@ impl Exchange {
     ///
     /// # Errors
     /// The outer when the store fails.
-    pub(super) fn about_groups(&self, body: RequestBody, session: &Session) -> anyhow::Result<Staged> {
+    pub(super) fn about_groups(
+        &self,
+        request_id: &Bytes32,
+        body: RequestBody,
+        session: &Session,
+    ) -> anyhow::Result<Staged> {
         if let Err(refusal) = self.check_about_groups(&body, session) {
             return Ok((Err(refusal), None));
         }
@@ -34,7 +39,10 @@ impl Exchange {
             }
         }
         let holder = signing_key_id(&session.admitted.grant.holder_signing_key);
-        self.stage(session, |transaction| perform(&self.groups, transaction, body, &holder, session.admitted.member()))
+        let revision = group_revision::expected_by(request_id);
+        self.stage(session, |transaction| {
+            perform(&self.groups, transaction, body, revision, &holder, session.admitted.member())
+        })
     }
 
     fn check_about_groups(&self, body: &RequestBody, session: &Session) -> Result<(), Refusal> {
@@ -130,6 +138,7 @@ fn perform(
     groups: &Groups,
     transaction: &Transaction<'_>,
     body: RequestBody,
+    revision: Option<u64>,
     holder: &Bytes32,
     by: Member,
 ) -> anyhow::Result<Result<ResponseBody, Refusal>> {
@@ -142,7 +151,7 @@ fn perform(
         }
         RequestBody::UpdateGroup(body) => {
             let group = GroupId { lane_id: body.lane_id, group_id: body.group_id };
-            Ok(groups.update_config(transaction, &group, &body.config, by)?.map(ResponseBody::UpdateGroup))
+            Ok(groups.update_config(transaction, &group, &body.config, revision, by)?.map(ResponseBody::UpdateGroup))
         }
         RequestBody::DeleteGroup(body) => {
             let group = GroupId { lane_id: body.lane_id, group_id: body.group_id };

@@ -62,7 +62,7 @@ impl Exchange {
                 self.poll(request_id, &body.credit, &session, &mut state).await
             }
             body => {
-                let staged = self.perform(body, &session, &mut state).await?;
+                let staged = self.perform(&request_id, body, &session, &mut state).await?;
                 let message = self.finish(request_id, staged).await?;
                 let mut outbox = Outbox::batch(&message);
                 fill(&mut state, &mut outbox, &self.broker)?;

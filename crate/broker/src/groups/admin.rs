@@ -2,12 +2,12 @@
 
 use remuda_store::Transaction;
 use remuda_verify::group_config::mutable_part;
-use remuda_wire::bound;
 use remuda_wire::chain::StreamConfig;
 use remuda_wire::frame::ServerMessage;
 use remuda_wire::group::{DeliveryStateAction, GroupConfig, GroupMutableConfig, GroupStart, GroupStateUpdate};
 use remuda_wire::preimage::{group_config_state, group_deleted_state};
 use remuda_wire::scope::LaneScope;
+use remuda_wire::{bound, group_revision};
 
 use super::index::Order;
 use super::rows::{GroupId, GroupRow, Phase};
@@ -81,21 +81,26 @@ impl Groups {
         self.mutate_in(transaction, &group, &mut row, DeliveryStateAction::GroupCreate, by).map(Ok)
     }
 
-    /// Replaces what can change. Cycles that entered before keep their terms.
+    /// Replaces what can change, unless the group has another `revision`. Cycles that entered before keep their terms.
     ///
     /// # Errors
-    /// The outer when the store fails; the inner: 3918, 3939, 3914.
+    /// The outer when the store fails; the inner: 3918, 3915, 3939, 3914.
     pub fn update_config(
         &self,
         transaction: &Transaction<'_>,
         group: &GroupId,
         config: &GroupMutableConfig,
+        revision: Option<u64>,
         by: Member,
     ) -> Decided {
         let mut row = match self.live_row_in(transaction, group)? {
             Ok(row) => row,
             Err(refusal) => return Ok(Err(refusal)),
         };
+        if revision.is_some_and(|expected| expected != group_revision::of(&row.config)) {
+            let message = "the group's settings have changed since they were read";
+            return Ok(Err(Refusal::new(Code::IdempotencyConflict, message)));
+        }
         if let Err(refusal) = self.check_config(config).and(self.admit_in(transaction, by)?) {
             return Ok(Err(refusal));
         }

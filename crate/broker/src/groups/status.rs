@@ -2,7 +2,7 @@
 
 use remuda_wire::frame::ServerMessage;
 use remuda_wire::group::{GroupConfig, GroupMode, GroupStart};
-use remuda_wire::Signed;
+use remuda_wire::{group_revision, Signed};
 use serde::{Deserialize, Serialize};
 
 use super::index::{self, Counts, Order};
@@ -25,6 +25,8 @@ pub struct Depth {
 #[serde(rename_all = "camelCase")]
 pub struct GroupStatus {
     config: Config,
+    /// The condition of an update that builds on `config`.
+    revision: String,
     /// The settings that the group was created with, and the digest of that receipt.
     created: Config,
     receipt: String,
@@ -85,6 +87,7 @@ impl Groups {
         };
         Ok(Some(GroupStatus {
             config: (&row.config).into(),
+            revision: group_revision::of(&row.config).to_string(),
             created: first.config.as_ref().unwrap_or(&row.config).into(),
             receipt: first.receipt.digest().to_string(),
             depth: self.depth(group, &row)?,

@@ -202,7 +202,7 @@ impl Groups {
         if created == *config {
             return Ok(Ok(()));
         }
-        Ok(self.update_config(transaction, group, &mutable_part(config), Member::NOBODY)?.map(drop))
+        Ok(self.update_config(transaction, group, &mutable_part(config), None, Member::NOBODY)?.map(drop))
     }
 
     fn import_job_in(

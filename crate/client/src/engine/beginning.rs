@@ -73,6 +73,7 @@ impl Engine {
         let Some(subscription) = self.subscriptions.get_mut(&key) else { return false };
         let Some(refusal) = subscription.floor.take() else { return false };
         subscription.doubt = None;
+        subscription.unbroken_since_ms = now_ms;
         let predecessors = subscription.predecessors.take().filter(|it| date(refusal.anchor(), it).is_some());
         subscription.trail.note(predecessors.as_deref().unwrap_or_default());
         let gap = AcceptedGap::new(refusal, subscription.spec.scope()).with_predecessors(predecessors);

@@ -9,7 +9,7 @@ use remuda_wire::chain::Purpose;
 use remuda_wire::preimage::signing_key_id;
 use remuda_wire::range::RangeStart;
 use remuda_wire::request::SubscriptionSource;
-use remuda_wire::request::{CloseSubscriptionRequest, RequestBody};
+use remuda_wire::request::{CloseSubscriptionRequest, RequestBody, UpdateGroupRequest};
 use remuda_wire::Bytes32;
 
 use super::grant::grant_ran_out;
@@ -182,13 +182,21 @@ impl Engine {
     /// Asks for one thing; settled by exactly one [`Event::Settled`]. Subscriptions are not asked for in this way. A record that
     /// is to be kept until it is known what came of it goes through the outbox: here it is sent in the session that is open, or not at all.
     pub fn command(&mut self, id: CommandId, request: RequestBody, now_ms: u64) {
-        let asker = Asker::Command(id);
-        let is_append = matches!(request, RequestBody::Append(_));
+        self.start_command(PendingRequest::new(Asker::Command(id), request), now_ms);
+    }
+
+    /// As [`Engine::command`]. Remuda's provider refuses the update if the group no longer has this revision.
+    pub fn update_group(&mut self, id: CommandId, update: UpdateGroupRequest, revision: u64, now_ms: u64) {
+        let request = PendingRequest::new(Asker::Command(id), RequestBody::UpdateGroup(update));
+        self.start_command(PendingRequest { revision, ..request }, now_ms);
+    }
+
+    fn start_command(&mut self, request: PendingRequest, now_ms: u64) {
+        let is_append = matches!(request.request, RequestBody::Append(_));
         if is_append && !(self.is_open() && self.is_granted(now_ms)) || self.chain_retry_at_ms.is_some() {
-            self.settle_refused(asker, Failure::no_session(), now_ms);
+            self.settle_refused(request.asker, Failure::no_session(), now_ms);
             return self.handle_channel(now_ms);
         }
-        let request = PendingRequest { asker, request, sent_again: false, has_awaited_lane: false };
         if self.awaits_start() && !self.renewal.is_needed() {
             self.before_start.push(request);
             return;
@@ -206,7 +214,10 @@ impl Engine {
                 asker => self.settle_refused(asker, grant_ran_out(), now_ms),
             };
         }
-        let after = if let Asker::Outbox(number) = request.asker { self.outbox.predecessor(number) } else { Some(0) };
+        let after = match request.asker {
+            Asker::Outbox(number) => self.outbox.predecessor(number),
+            _ => Some(request.revision),
+        };
         let Some(after) = after else { return };
         match self.channel.submit_after(request.request.clone(), after, now_ms) {
             Ok(handle) => {
@@ -288,6 +299,11 @@ impl Engine {
         let after_group_receipt = self.group_receipt(&key);
         let fresh_id = if !is_recorded && self.is_new_consumer(&key) { mark_newcomer(fresh_id) } else { fresh_id };
         let Some(subscription) = self.subscriptions.get_mut(&key) else { return Ok(()) };
+        // An internal subscription searches for its appends by itself.
+        if subscription.boundary.point().is_none() && subscription.start != Start::First && !subscription.is_internal()
+        {
+            subscription.unbroken_since_ms = now_ms;
+        }
         let subscription_id = if is_recorded { subscription.name(session, fresh_id) } else { fresh_id };
         let mut request = subscription.open(&stream, subscription_id, after_group_receipt);
         prepare(subscription, &mut request, range.as_ref(), session, self.keys.owner.is_some());

@@ -5,9 +5,12 @@ use alloc::rc::Rc;
 use alloc::vec::Vec;
 
 use remuda_position::PositionKey;
-use remuda_session::ApiMisuse;
+use remuda_session::{ApiMisuse, ErrorKind, ProviderError};
 use remuda_verify::group::{is_newcomer, Applied};
-use remuda_wire::{Bytes32, Remedy};
+use remuda_wire::group::GroupStart;
+use remuda_wire::request::RequestBody;
+use remuda_wire::retention::StandardRetentionAnchor;
+use remuda_wire::{Bytes32, Canonical, Remedy};
 
 use super::Engine;
 use crate::command::{Asker, CommandId, PendingRequest};
@@ -63,7 +66,7 @@ impl Engine {
         let Some(subscription) = self.subscriptions.get_mut(&key).filter(|_| self.in_session) else { return };
         for (id, request) in subscription.consumer.take_unsent() {
             let asker = Asker::Lease(key, id);
-            self.send_request(PendingRequest { asker, request, sent_again: false, has_awaited_lane: false }, now_ms);
+            self.send_request(PendingRequest::new(asker, request), now_ms);
         }
         self.handle_channel(now_ms);
     }
@@ -199,4 +202,17 @@ impl Engine {
             None => Ok(()),
         }
     }
+}
+
+/// A group that is to start at sequence zero wants the oldest job. If earlier records have expired, that one follows the floor.
+/// Returns whether `request` was changed, and is to be sent again.
+pub(super) fn start_at_floor(request: &mut RequestBody, error: &ProviderError) -> bool {
+    let RequestBody::CreateGroup(creation) = request else { return false };
+    let GroupStart::At(start) = &mut creation.config.start else { return false };
+    if start.sequence != 0 || error.kind() != ErrorKind::CursorTooOld {
+        return false;
+    }
+    let Ok(anchor) = StandardRetentionAnchor::from_bytes(&error.details) else { return false };
+    start.sequence = anchor.first_retained_sequence;
+    start.sequence != 0
 }

@@ -28,10 +28,7 @@ impl Engine {
         // The metadata hash repeats the nonce, so that a migration can recreate the lane under the same name.
         let create = CreateLaneRequest { stream_id: self.config.stream_id, lane_nonce, metadata_hash: lane_nonce };
         let request = RequestBody::CreateLane(create);
-        self.send_request(
-            PendingRequest { asker: Asker::Lane(lane), request, sent_again: false, has_awaited_lane: false },
-            now_ms,
-        );
+        self.send_request(PendingRequest::new(Asker::Lane(lane), request), now_ms);
         true
     }
 

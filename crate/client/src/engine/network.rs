@@ -7,13 +7,14 @@ use remuda_session::{
     ChannelOutput, CloseCause, ErrorKind, Output as SessionOutput, PostId, ProviderError, RequestHandle,
 };
 use remuda_session::{RoutedFrame, Slot, SocketId, TransportError};
-use remuda_wire::chain::BrokerState;
+use remuda_wire::chain::{BrokerState, DeliveryClass};
 use remuda_wire::context::FinalizedView;
 use remuda_wire::record::RecordId;
 use remuda_wire::response::ResponseBody;
 use remuda_wire::verdict::{Refusal, VerifyError};
 use remuda_wire::{retries, Bytes32, Canonical, Remedy, Signature};
 
+use super::group::start_at_floor;
 use super::{Engine, Output, Reread};
 use crate::command::{Asker, PendingRequest};
 use crate::event::{Connection, Event};
@@ -408,6 +409,8 @@ impl Engine {
                 self.in_session = true;
                 self.outbox.sharing = self.sharing(slot, &session_id);
                 let retention_ms = self.stream().map_or(0, |stream| stream.config.retention_ms);
+                let is_fast = self.stream().is_some_and(|stream| stream.delivery_class == DeliveryClass::Fast);
+                self.outbox.fast_retention_ms = is_fast.then_some(retention_ms);
                 self.outbox.remembered_ms =
                     retries::is_offered(&session_id).then(|| retention_ms.min(retries::REMEMBERED_MS));
                 self.sessions = self.sessions.saturating_add(1);
@@ -465,7 +468,10 @@ impl Engine {
         if self.answer_tail(handle, result.as_ref().err(), now_ms) {
             return;
         }
-        if let Some(request) = self.requests.remove(&handle) {
+        if let Some(mut request) = self.requests.remove(&handle) {
+            if result.as_ref().is_err_and(|error| start_at_floor(&mut request.request, error)) {
+                return self.send_request(request, now_ms);
+            }
             match (result, request.asker) {
                 (Ok(body), _) => {
                     self.record_answer(&body);

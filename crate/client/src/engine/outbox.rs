@@ -249,7 +249,7 @@ impl Engine {
         let sends = !due.is_empty();
         for (number, request) in due {
             let (asker, request) = (Asker::Outbox(number), RequestBody::Append(request));
-            self.send_request(PendingRequest { asker, request, sent_again: false, has_awaited_lane: false }, now_ms);
+            self.send_request(PendingRequest::new(asker, request), now_ms);
         }
         sends
     }
@@ -414,6 +414,7 @@ impl Engine {
         if self.readings.has_any() {
             self.outbox.sessions_ended(broker_epoch, |lane_id| follows(subscription, lane_id));
         }
+        self.outbox.fail_unseen(broker_epoch, subscription.unbroken_since_ms, |lane_id| follows(subscription, lane_id));
         self.outbox.lineage_ended(broker_epoch, self.config.void_appends, |lane_id| follows(subscription, lane_id))
     }
 }
@@ -442,9 +443,10 @@ fn reconciliation(
     let live_since_ms = live.map(|it| it.live_since_ms).min().filter(|_| is_idle);
     let following = subscriptions.values().filter(|it| it.state != SubscriptionState::Failed && follows(it, lane_id));
     let verified_to = following.clone().filter_map(verifies_from).min();
+    let unbroken_since_ms = following.clone().map(|it| it.unbroken_since_ms).min().unwrap_or(u64::MAX);
     let seen_until_ms = following.map(|it| it.seen.until_ms()).max().unwrap_or(0);
     let batch_ms = u64::from(stream.config.fast_batch_max_ms);
-    Some(Reconciliation { batch_ms, live_since_ms, seen_until_ms, verified_to })
+    Some(Reconciliation { batch_ms, live_since_ms, seen_until_ms, verified_to, unbroken_since_ms })
 }
 
 /// The point from which a subscription has yet to verify every record, if that is known.

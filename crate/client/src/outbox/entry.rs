@@ -40,6 +40,8 @@ pub(super) struct Entry {
     /// Since when it is waited for what can be found out of it: whether it was taken without our knowing, or where it was
     /// acknowledged.
     pub(super) waits_since_ms: Option<u64>,
+    /// The time of the earliest attempt that may have stored it; 0 for one of another life.
+    pub(super) first_attempt_ms: u64,
     /// The session that it was acknowledged in; 0 for one of another life.
     pub(super) session: u64,
     /// The session that last carried it, and that session's broker epoch if it was known.
@@ -91,6 +93,7 @@ impl Entry {
             writing: None,
             is_in_flight: false,
             waits_since_ms,
+            first_attempt_ms: 0,
             session: 0,
             sent_in: None,
             is_lost: false,
@@ -178,6 +181,8 @@ pub(crate) struct Reconciliation {
     pub(crate) seen_until_ms: u64,
     /// Up to where the first of those subscriptions has verified; `None` if none of them knows where it starts.
     pub(crate) verified_to: Option<StreamPoint>,
+    /// Since when one of them has left out no record.
+    pub(crate) unbroken_since_ms: u64,
 }
 
 impl Reconciliation {

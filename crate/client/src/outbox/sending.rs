@@ -9,6 +9,7 @@ use remuda_wire::Bytes32;
 
 use super::entry::{expired, Entry};
 use super::index::{numbers, Among, InLane, Lane};
+use super::late::outcome_unknown;
 use super::window::{Sharing, Window, MAX_ENTRIES};
 use super::{Outbox, Reading, Reconciliation, MAX_IN_FLIGHT};
 use crate::failure::Failure;
@@ -134,7 +135,7 @@ impl Outbox {
         let marks = !self.is_settling && oldest.is_none_or(|it| now_ms <= it.sent_at_ms.saturating_add(STALL_MS));
         let (room, mut is_behind_write) = (self.room(), false);
         let (mut ready, mut queued, mut late) = (Vec::new(), Vec::new(), Vec::new());
-        let (mut lost, mut missed) = (None, None);
+        let (mut lost, mut missed, mut unknown) = (None, None, Vec::new());
         for Candidate { number, entry, at_ms, reconciled_ms } in self.candidates(lane, self.sharing, reconcile) {
             let (is_ordered, taken) = (entry.order == AppendOrder::Ordered, due.len() + ready.len());
             let is_late = reconciled_ms.is_some_and(|at_ms| now_ms.saturating_sub(at_ms) > LATE_MS);
@@ -143,6 +144,11 @@ impl Outbox {
                 if is_ordered {
                     break;
                 }
+            } else if entry.waits_since_ms.is_some() && self.may_repeat(entry, reconcile(&lane_id), now_ms) {
+                unknown.push(number);
+            } else if !unknown.is_empty() {
+                // The window changes when those fail.
+                break;
             } else if entry.state == OutboxState::Sent && entry.is_settled() && !is_behind_write && taken < room {
                 if is_ordered && reconciled_ms.is_some() {
                     if number > self.cursor.overtaken_through && lane.placements.has_successor(number) {
@@ -191,6 +197,9 @@ impl Outbox {
         if let Some(number) = missed {
             self.fail(number, &Failure::unverified_append());
         }
+        for number in unknown {
+            self.fail(number, &outcome_unknown());
+        }
         due.append(&mut ready);
     }
 
@@ -232,6 +241,9 @@ impl Outbox {
         let Some(mut entry) = self.entries.edit(number) else { return };
         (entry.is_in_flight, entry.sent_in, entry.serial, entry.sent_at_ms) = (true, Some(sent_in), serial, now_ms);
         (entry.is_lost, entry.is_doomed, entry.is_remembered) = (false, false, self.remembered_ms.is_some());
+        if entry.waits_since_ms.is_none() {
+            entry.first_attempt_ms = now_ms;
+        }
         entry.follows = entry.order == AppendOrder::Ordered && oldest < number;
         entry.oldest_peer = entry.oldest_peer.min(oldest);
     }

@@ -11,6 +11,13 @@ use super::entry::expired;
 use super::*;
 
 const START: StreamPoint = StreamPoint { broker_epoch: 1, next_sequence: 0 };
+const FOLLOWED: Reconciliation = Reconciliation {
+    batch_ms: 100,
+    live_since_ms: None,
+    seen_until_ms: 0,
+    verified_to: Some(START),
+    unbroken_since_ms: 0,
+};
 const NEVER: fn(&Bytes32) -> Option<Reconciliation> = |_| None;
 
 fn entry(number: u64, lane: u8, state: OutboxState) -> OutboxEntry {
@@ -95,12 +102,8 @@ fn nobody_is_woken_for_a_place_that_waits_for_a_write() {
 
 #[test]
 fn what_was_sent_in_another_life_waits_for_what_can_be_seen_of_it() {
-    let live = |_: &Bytes32| {
-        Some(Reconciliation { batch_ms: 100, live_since_ms: Some(2_000), seen_until_ms: 0, verified_to: Some(START) })
-    };
-    let opening = |_: &Bytes32| {
-        Some(Reconciliation { batch_ms: 100, live_since_ms: None, seen_until_ms: 0, verified_to: Some(START) })
-    };
+    let live = |_: &Bytes32| Some(Reconciliation { live_since_ms: Some(2_000), ..FOLLOWED });
+    let opening = |_: &Bytes32| Some(FOLLOWED);
     let mut outbox = outbox(vec![entry(1, 0, OutboxState::Sent), entry(2, 1, OutboxState::Queued)]);
     assert_eq!(send(&mut outbox, opening, 9_000), [2], "a subscription that is being opened may show it");
     assert_eq!(outbox.wake_at(true, &live), Some(7_100));
@@ -118,9 +121,7 @@ fn what_was_sent_in_another_life_waits_for_what_can_be_seen_of_it() {
 
 #[test]
 fn an_unanswered_append_waits_no_longer_once_the_epoch_of_its_session_has_ended() {
-    let live = |_: &Bytes32| {
-        Some(Reconciliation { batch_ms: 100, live_since_ms: Some(9_000), seen_until_ms: 0, verified_to: Some(START) })
-    };
+    let live = |_: &Bytes32| Some(Reconciliation { live_since_ms: Some(9_000), ..FOLLOWED });
     for is_acknowledged_in_its_session in [true, false] {
         let mut outbox = outbox((1..=2).map(|number| entry(number, 0, OutboxState::Queued)).collect());
         assert_eq!(send(&mut outbox, live, 1_000), [1]);
@@ -144,9 +145,7 @@ fn an_unanswered_append_waits_no_longer_once_the_epoch_of_its_session_has_ended(
 
 #[test]
 fn a_request_that_fails_after_its_epoch_has_ended_does_not_wait() {
-    let live = |_: &Bytes32| {
-        Some(Reconciliation { batch_ms: 100, live_since_ms: Some(6_000), seen_until_ms: 0, verified_to: Some(START) })
-    };
+    let live = |_: &Bytes32| Some(Reconciliation { live_since_ms: Some(6_000), ..FOLLOWED });
     let mut outbox = outbox((1..=2).map(|number| entry(number, 0, OutboxState::Queued)).collect());
     assert_eq!(send(&mut outbox, live, 1_000), [1]);
     outbox.accepted(1, OutboxState::Provisional(id(8)), 1_000);
@@ -163,9 +162,7 @@ fn a_request_that_fails_after_its_epoch_has_ended_does_not_wait() {
 
 #[test]
 fn what_was_acknowledged_before_the_session_goes_first_if_it_comes_back() {
-    let live = |_: &Bytes32| {
-        Some(Reconciliation { batch_ms: 100, live_since_ms: Some(1_000), seen_until_ms: 0, verified_to: Some(START) })
-    };
+    let live = |_: &Bytes32| Some(Reconciliation { live_since_ms: Some(1_000), ..FOLLOWED });
     let mut outbox = outbox(vec![entry(1, 0, OutboxState::Provisional(id(8))), entry(2, 0, OutboxState::Queued)]);
     assert_eq!(send(&mut outbox, live, 1_000), [0; 0]);
     assert_eq!(
@@ -180,9 +177,7 @@ fn what_was_acknowledged_before_the_session_goes_first_if_it_comes_back() {
 
 #[test]
 fn what_was_acknowledged_before_all_that_is_verified_ends_on_a_quiet_stream_too() {
-    let beginning = |_: &Bytes32| {
-        Some(Reconciliation { batch_ms: 100, live_since_ms: Some(2_000), seen_until_ms: 0, verified_to: None })
-    };
+    let beginning = |_: &Bytes32| Some(Reconciliation { live_since_ms: Some(2_000), verified_to: None, ..FOLLOWED });
     let mut outbox = outbox(vec![entry(1, 0, OutboxState::Provisional(id(8))), entry(2, 0, OutboxState::Queued)]);
     assert_eq!(outbox.wake_at(true, &beginning), Some(7_100));
     assert_eq!(send(&mut outbox, beginning, 7_099), [0; 0], "its batch may be the first");
@@ -194,9 +189,7 @@ fn what_was_acknowledged_before_all_that_is_verified_ends_on_a_quiet_stream_too(
     assert_eq!(outbox.wake_at(true, &beginning), Some(13_100), "what was acknowledged since has as long");
     let at = |next_sequence| {
         let verified_to = Some(StreamPoint { next_sequence, ..START });
-        move |_: &Bytes32| {
-            Some(Reconciliation { batch_ms: 100, live_since_ms: Some(2_000), seen_until_ms: 0, verified_to })
-        }
+        move |_: &Bytes32| Some(Reconciliation { live_since_ms: Some(2_000), verified_to, ..FOLLOWED })
     };
     assert_eq!(outbox.wake_at(true, &at(9)), None, "its batch is still to come");
     assert_eq!(outbox.wake_at(true, &at(10)), Some(13_100), "the position went past it");
@@ -347,9 +340,7 @@ fn a_repeated_message_may_have_its_first_place() {
 
 #[test]
 fn an_append_before_a_durable_one_of_its_pipeline_is_not_sent_again() {
-    let live = |_: &Bytes32| {
-        Some(Reconciliation { batch_ms: 100, live_since_ms: Some(0), seen_until_ms: 0, verified_to: Some(START) })
-    };
+    let live = |_: &Bytes32| Some(Reconciliation { live_since_ms: Some(0), ..FOLLOWED });
     let mut outbox = pipelined(3);
     assert_eq!(send(&mut outbox, live, 0), [1, 2, 3]);
     (1..=3).for_each(|number| outbox.unanswered(number, 0));
@@ -368,4 +359,27 @@ fn no_append_follows_one_of_an_earlier_session() {
     assert_eq!(send(&mut outbox, NEVER, 0), [0; 0]);
     outbox.accepted(1, durable(1), 0);
     assert_eq!(send(&mut outbox, NEVER, 0), [2]);
+}
+
+#[test]
+fn a_late_retry_is_sent_only_if_the_provider_or_the_log_would_show_the_first_attempt() {
+    const DAY_MS: u64 = 86_400_000;
+    let whole = Some(Reconciliation { live_since_ms: Some(0), ..FOLLOWED });
+    let after_gap = whole.map(|it| Reconciliation { unbroken_since_ms: 1, ..it });
+    for (age_ms, retention_ms, reconciliation, is_sent) in [
+        (DAY_MS - 1, u64::MAX, None, true),
+        (DAY_MS - 1, u64::MAX, after_gap, true),
+        (2 * DAY_MS, u64::MAX, whole, true),
+        (2 * DAY_MS, u64::MAX, None, false),
+        (2 * DAY_MS, u64::MAX, after_gap, false),
+        (2 * DAY_MS, DAY_MS, whole, false),
+    ] {
+        let mut outbox = outbox(vec![entry(1, 0, OutboxState::Sent)]);
+        (outbox.remembered_ms, outbox.fast_retention_ms) = (Some(DAY_MS), Some(retention_ms));
+        outbox.provider_ms = age_ms;
+        outbox.entries.edit(1).expect("one").postponements = u32::MAX;
+        let is_due = !outbox.due(&|_| reconciliation, age_ms).is_empty();
+        let has_failed = matches!(outbox.entries.get(1).expect("one").state, OutboxState::Failed(_));
+        assert_eq!((is_due, has_failed), (is_sent, !is_sent), "{age_ms} {retention_ms} {reconciliation:?}");
+    }
 }

@@ -45,6 +45,7 @@ tables! {
     REVISION = 20;
     DEADLINE = 21;
     DEADLINES_INDEXED = 22;
+    BACKENDS = 23;
 }
 
 /// The tables that hold keys, plaintext or envelopes.
@@ -144,6 +145,10 @@ impl Key {
 
     pub(crate) fn mark(topic: &Topic, slot: u64) -> Self {
         Self::of(&[&[MARK], &topic.to_bytes(), &slot.to_be_bytes()])
+    }
+
+    pub(crate) fn backends() -> Self {
+        Self::of(&[&[BACKENDS]])
     }
 
     pub(crate) fn seal() -> Self {

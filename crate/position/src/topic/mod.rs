@@ -16,6 +16,7 @@
 //! | [`sending`] | STR-110 to STR-114: one prepared attempt at a time |
 //! | [`outbox`] | listing and cancelling sends |
 //! | [`rewind`] | reading a topic again after the backend lost rows |
+//! | [`backends`] | a partition for each backend |
 //! | [`recent`] | planning from rows in memory |
 //! | [`sealed`] | STR-064: encryption at rest |
 //! | [`interest`] | STR-022, STR-085: what the database follows |
@@ -26,6 +27,7 @@
 //! Every commit compares what it was planned from and writes everything or nothing. Whoever was overtaken plans again from
 //! what is there: several tabs and workers may do this at once (STR-070).
 
+pub mod backends;
 pub mod consumer;
 pub mod dependency;
 pub mod evidence;

@@ -2,7 +2,6 @@
 
 use futures_channel::mpsc::{unbounded, UnboundedReceiver};
 use futures_util::StreamExt;
-use remuda_position::topic::sending::count_queued;
 use remuda_position::StoreError;
 use remuda_web::IdbStore;
 use remuda_wire::Remedy;
@@ -49,8 +48,7 @@ impl Remuda {
     pub async fn count_unsent(&self) -> Result<usize, Failure> {
         if let Storage::Durable { database, user, .. } = self.storage() {
             let appends = IdbStore::unsent_lanes(database, user).await?.len();
-            let topics = IdbStore::open_sources(database, Some(user)).await?;
-            return Ok(appends + count_queued(&topics).await?);
+            return Ok(appends + IdbStore::count_sends(database, user).await?);
         }
         let client = self.client();
         Ok(super::succession::unsent(client, &client.outbox()?).await?.len())

@@ -21,8 +21,10 @@ pub struct Options {
     ///
     /// An error, or 30 seconds without a result, emits `backend/no-token`. The call is repeated later.
     pub token: Option<Callback<(), Result<String, String>>>,
-    /// Defaults to the database `remuda-rust`. Stored topics are not tied to a URL, so give each backend its own.
+    /// Defaults to the database `remuda-rust`. Each `endpoint` has its own topics in it.
     pub storage: Storage,
+    /// The earlier `endpoint` of a backend that has moved. Its stored topics then stay in use.
+    pub moved_from: Option<String>,
     /// Encrypts stored envelopes, states, messages and sends. Once it is used, the user's topics open only with it.
     pub storage_key: Option<[u8; 32]>,
     /// The header `x-app-version` of every request.
@@ -33,7 +35,7 @@ impl Options {
     /// The defaults for one backend. `user` separates the stored topics of people who share a browser.
     pub fn new(endpoint: impl Into<String>, user: impl Into<String>) -> Self {
         let storage = Storage::Durable { database: "remuda-rust".into(), user: user.into(), may_adopt: false };
-        Self { endpoint: endpoint.into(), token: None, storage, storage_key: None, app_version: None }
+        Self { endpoint: endpoint.into(), token: None, storage, moved_from: None, storage_key: None, app_version: None }
     }
 }
 
@@ -51,8 +53,9 @@ impl Topics {
         }
         let (rows, consumer_lock) = match &options.storage {
             Storage::Durable { database, user, .. } => {
-                let rows = OrderedStore::Idb(IdbStore::open_sources(database, Some(user)).await?);
-                (rows, Some(format!("remuda:[{database:?},{user:?},\"consumer\"]")))
+                let mut rows = IdbStore::open_sources(database, Some(user)).await?;
+                let partition = rows.choose_backend(&options.endpoint, options.moved_from.as_deref()).await?;
+                (OrderedStore::Idb(rows), Some(format!("remuda:[{database:?},{user:?},\"consumer{partition}\"]")))
             }
             Storage::Memory => (OrderedStore::Memory(MemoryTopicStore::default()), None),
         };

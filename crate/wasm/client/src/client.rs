@@ -328,16 +328,18 @@ impl Client {
         self.ask(RequestBody::CreateGroup(CreateGroupRequest { stream_id: self.0.stream_id, config })).await
     }
 
-    /// Replaces what can change of a group.
+    /// Replaces what can change of a group. With a `revision`, it does so only while the group has that one.
     ///
     /// # Errors
     /// Throws `misuse/argument`; a `provider/…`; `command/outcome-unknown`.
     #[wasm_bindgen(js_name = updateGroup)]
     pub async fn update_group(&self, config: JsValue) -> Result<JsValue, JsValue> {
         let GroupId { lane_id, group_id } = options::group(&config)?;
+        let revision = options::optional(&config, "revision").map(|_| options::unsigned(&config, "revision"));
+        let revision = revision.transpose()?.unwrap_or(0);
         let config = group::mutable_config(&config)?;
         let request = UpdateGroupRequest { stream_id: self.0.stream_id, lane_id, group_id, config };
-        self.ask(RequestBody::UpdateGroup(request)).await
+        outcome(&self.0.call_with(|id| self.0.commands.update_group(id, request, revision)).await)
     }
 
     /// Deletes a group for good.

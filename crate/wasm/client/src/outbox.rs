@@ -155,13 +155,15 @@ impl Client {
         stored(outbox.set_aside_after(rows, after, page_id(page)?).await)
     }
 
-    /// The lane of each append that a user has not sent, over all streams.
+    /// The lane of each append that a user has not sent, over all streams, and then an empty name for each queued send of a topic.
     ///
     /// # Errors
     /// Throws a `store/…`.
     #[wasm_bindgen(js_name = unsentLanes, unchecked_return_type = "string[]")]
     pub async fn unsent_lanes(database: String, user: String) -> Result<Array, JsValue> {
-        Ok(stored(IdbStore::unsent_lanes(&database, &user).await)?.iter().map(ToJs::to_js).collect())
+        let lanes = stored(IdbStore::unsent_lanes(&database, &user).await)?;
+        let sends = std::iter::repeat_n(JsValue::from_str(""), stored(IdbStore::count_sends(&database, &user).await)?);
+        Ok(lanes.iter().map(ToJs::to_js).chain(sends).collect())
     }
 }
 

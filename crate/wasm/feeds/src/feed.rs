@@ -43,6 +43,22 @@ pub struct Feed {
     driver: RefCell<Option<(FeedDriver, FeedConfig)>>,
 }
 
+/// Two publishers may use one stream id. The first key of a pinned schedule tells them apart, because no rotation changes it.
+/// A feed that is already stored under its stream id alone stays there.
+async fn source_of(store: &OrderedStore, config: &FeedConfig, filter: Option<&str>) -> Result<SourceKey, JsValue> {
+    let name = source_name(&config.stream_id, filter);
+    let by_stream = source_key(&name);
+    let Some(publisher) = config.schedule.first().map(|key| key.pubkey) else { return Ok(by_stream) };
+    let by_publisher = source_key(&[name.as_slice(), &publisher.0].concat());
+    if durable(store, by_publisher).await?.cursor.is_some() {
+        return Ok(by_publisher);
+    }
+    let Some(cursor) = durable(store, by_stream).await?.cursor else { return Ok(by_publisher) };
+    let stored = Standing::from_bytes(&cursor).map_err(|_| store_error(&StoreError::Corrupt))?;
+    let is_of_another = stored.schedule.first().is_some_and(|key| key.pubkey != publisher);
+    Ok(if is_of_another { by_publisher } else { by_stream })
+}
+
 #[wasm_bindgen]
 impl Feed {
     /// Opens the database; does not touch the network.
@@ -57,7 +73,7 @@ impl Feed {
         };
         let on_event = function(&options, "onEvent")?;
         let store = store(&options).await?;
-        let source = source_key(&source_name(&config.stream_id, filter.as_deref()));
+        let source = source_of(&store, &config, filter.as_deref()).await?;
         let driver = FeedDriver::new(feed_options, config.stream_id.clone(), source, Rc::clone(&store));
         let (commands, status) = (driver.commands(), driver.status());
         let (stream_id, keys) = (config.stream_id.clone(), RefCell::new(config.keys.clone()));

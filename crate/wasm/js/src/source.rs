@@ -16,6 +16,11 @@ use crate::thrown::{bad_argument, failure_object, store_error};
 
 /// Opens the store that the options name.
 pub async fn store(options: &JsValue) -> Result<Rc<OrderedStore>, JsValue> {
+    open_store(options).await.map(Rc::new)
+}
+
+/// As [`store`], before it is shared.
+pub async fn open_store(options: &JsValue) -> Result<OrderedStore, JsValue> {
     let store = match text(options, "storage")?.as_str() {
         "durable" => {
             let database = text(options, "database")?;
@@ -28,7 +33,7 @@ pub async fn store(options: &JsValue) -> Result<Rc<OrderedStore>, JsValue> {
         "memory" => OrderedStore::Memory(MemoryTopicStore::default()),
         _ => return Err(bad_argument("`storage` must be \"durable\" or \"memory\"")),
     };
-    Ok(Rc::new(store))
+    Ok(store)
 }
 
 /// Whether this machine may be dialled without TLS.

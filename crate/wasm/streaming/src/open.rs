@@ -5,21 +5,30 @@ use std::rc::Rc;
 use js_sys::{Function, Promise, Uint8Array};
 use remuda::topics::binding::{GrpcBackend, Parts, TokenSource};
 use remuda_wasm_js::options::{fixed, function, optional, optional_text, text};
-use remuda_wasm_js::source::{plain, store, tell};
+use remuda_wasm_js::source::{open_store, plain, tell};
+use remuda_wasm_js::thrown::store_error;
+use remuda_web::OrderedStore;
 use wasm_bindgen::JsValue;
 use wasm_bindgen_futures::JsFuture;
 
 use crate::processor::JsProcessor;
 use crate::to_js::{self, error};
 
-/// Checks the options, then opens the database that they name.
-pub async fn parts(options: &JsValue) -> Result<Parts, JsValue> {
+/// Checks the options, then opens the database that they name. Also returns the name of the backend's partition there.
+pub async fn parts(options: &JsValue) -> Result<(Parts, String), JsValue> {
     let backend = backend(options)?;
     let processor = Rc::new(JsProcessor::new(options)?);
     let on_event = function(options, "onEvent")?;
     let on_failure = on_event.clone();
-    Ok(Parts {
-        rows: store(options).await?,
+    let (endpoint, moved_from) = (text(options, "endpoint")?, optional_text(options, "movedFrom")?);
+    let mut rows = open_store(options).await?;
+    let partition = match &mut rows {
+        OrderedStore::Idb(rows) => rows.choose_backend(&endpoint, moved_from.as_deref()).await,
+        OrderedStore::Memory(_) => Ok(String::new()),
+    };
+    let partition = partition.map_err(|failure| store_error(&failure))?;
+    let parts = Parts {
+        rows: Rc::new(rows),
         storage_key: storage_key(options).await?,
         backend,
         processor,
@@ -27,7 +36,8 @@ pub async fn parts(options: &JsValue) -> Result<Parts, JsValue> {
         dependency_observer: Box::new(move |_, dependency, failure| {
             tell(&on_failure, &to_js::dependency_event(dependency, failure));
         }),
-    })
+    };
+    Ok((parts, partition))
 }
 
 fn backend(options: &JsValue) -> Result<GrpcBackend, JsValue> {

@@ -16,7 +16,7 @@ use crate::to_js::{self, error};
 
 /// The topics of one database. Methods take `&self`, so that calls may overlap.
 #[wasm_bindgen]
-pub struct Topics(pub(crate) remuda::topics::Topics);
+pub struct Topics(pub(crate) remuda::topics::Topics, String);
 
 #[wasm_bindgen]
 impl Topics {
@@ -25,13 +25,20 @@ impl Topics {
     /// # Errors
     /// Throws `misuse/argument`; a `store/…`.
     pub async fn open(options: JsValue) -> Result<Topics, JsValue> {
-        remuda::topics::Topics::from_parts(parts(&options).await?).await.map(Self).map_err(error)
+        let (parts, partition) = parts(&options).await?;
+        Ok(Self(remuda::topics::Topics::from_parts(parts).await.map_err(error)?, partition))
     }
 
-    /// Names them among what runs over a database: there is one set of topics in each.
+    /// Names them among what runs over a database: there is one set of topics for each backend.
     #[wasm_bindgen(getter)]
     pub fn key(&self) -> String {
-        "topics".to_owned()
+        format!("topics{}", self.1)
+    }
+
+    /// The part of [`Topics::key`] that names the backend. It is empty for the user's first one.
+    #[wasm_bindgen(getter)]
+    pub fn partition(&self) -> String {
+        self.1.clone()
     }
 
     /// Receives, processes and sends until [`Topics::close`]. Once.

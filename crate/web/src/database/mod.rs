@@ -1,5 +1,6 @@
 //! IndexedDB, through the `idb` crate. `pkg/docs/reference/storage.md` describes its behaviour.
 
+mod backends;
 mod deadline;
 mod history;
 mod notes;

@@ -101,6 +101,7 @@ export function checkError(stage: Stage, visit: Visit, source: string, code: str
   if (mayBeLate && model.had("outage", visit.device, startMs - AFTERMATH_MS)) return;
   // The provider recognises a retry for a day.
   if (code === "provider/idempotency-expired" && stage.world.now - startMs > DAY_MS) return;
+  if (code === "outbox/outcome-unknown" && stage.world.now - startMs > Math.min(DAY_MS, tenant.retentionMs)) return;
   // The checkpoint of an append may have expired before its writer could read it.
   if (code === "outbox/unverified" && tenant.mayHaveGap && stage.world.now - startMs > tenant.retentionMs) return;
   // A reader that a false range has halted follows no later checkpoint.

@@ -1,7 +1,7 @@
 /** Checks 1 and 3 against the provider's log: what a page calls durable is there, once, and nothing else gets in. */
 import { mayBeAnothers } from "../excuses.js";
 import { type LogRecord, textsUnder } from "../ledger.js";
-import { DAY_MS, type Decision, describe, GRANT_MS, type Item, type Tenant } from "../model.js";
+import { type Decision, describe, GRANT_MS, type Item, type Tenant } from "../model.js";
 import type { Stage } from "../stage.js";
 
 /** Providers allow this much difference between clocks. */
@@ -50,8 +50,7 @@ export function checkRecord(stage: Stage, record: LogRecord): void {
   for (const item of record.items) {
     const { tenant, user } = item;
     const first = item.records.find((it) => it !== record && it.from === record.from && !it.isLost);
-    if (first && stage.features.has("fast"))
-      item.isRetriedLate ||= item.mayExpire || item.mayExpireEarly || record.atMs - first.atMs > DAY_MS;
+    if (first && stage.features.has("fast")) item.isRetriedLate ||= item.mayExpireEarly;
     // A successor knows an earlier append only by its copy, which can expire before the writer looks for it.
     if (first && first.stream !== record.stream && record.from === item.device && !hasSearched(stage, item, record))
       item.isRetriedLate ||= item.mayExpire || item.mayExpireEarly;

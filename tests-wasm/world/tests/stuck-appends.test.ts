@@ -1,0 +1,82 @@
+/** An append that can no longer be sent safely fails with its reason, and its lane goes on. */
+import { outboxOf } from "../support/browser-user.js";
+import { outcome, textOf } from "../support/demo-user.js";
+import { follow, put, startTeam } from "../support/team.js";
+import { expect, test } from "../support/test.js";
+
+const DAY_MS = 86_400_000;
+
+const visit = async (device) => {
+  const tab = device.open();
+  return { tab, remuda: await tab.imports.remuda.connect("/access") };
+};
+const failuresOf = async (remuda) =>
+  (await outboxOf(remuda)).flatMap(({ failure, payload }) =>
+    failure ? [[failure.code, payload && textOf(payload)]] : [],
+  );
+
+for (const streamClass of ["fast", "standard"])
+  test(`appends under a key that the device has lost fail on a ${streamClass} stream`, async (world) => {
+    const team = await startTeam(world, { class: streamClass, encrypted: true, authors: true });
+    team.rights.bob = { history: false };
+    const device = team.device("bob");
+    const first = await visit(device);
+    await put(first.remuda, "sent");
+    device.setOnline(false);
+    await world.sleep(1_000);
+    for (const payload of ["one", "two"]) await first.remuda.append({ lane: "chat", payload });
+    await first.tab.close();
+    device.setOnline(true);
+
+    // Her sign-out deletes the device's keys, so Bob returns as a new device.
+    device.cookie = team.signIn("ann");
+    const ann = await visit(device);
+    await world.sleep(5_000);
+    await ann.tab.imports.remuda.signOut();
+    await ann.tab.close();
+    device.cookie = team.signIn("bob");
+    await team.admin.revokeGrants();
+
+    const { remuda } = await visit(device);
+    await put(remuda, "later");
+    expect(await failuresOf(remuda)).toEqual(Array(2).fill(["encryption/no-key", null]));
+    const { texts } = follow(await team.join("carol"), "chat", { from: "start" });
+    await world.eventually(() => expect(texts).toEqual(["sent", "later"]));
+  });
+
+for (const [name, retentionMs, rights, way, failures] of [
+  ["fails after the retention", DAY_MS, {}, "down", 2],
+  ["fails for a writer who cannot look for it", Infinity, { verbs: ["APPEND"] }, "down", 2],
+  ["finds its record in a stream that keeps it", Infinity, {}, "down", 0],
+  ["is sent if a stream that keeps everything lacks it", Infinity, {}, "up", 0],
+])
+  for (const reloads of [false, true])
+    test(`a late retry ${name}${reloads ? ", after a reload" : ""}`, async (world) => {
+      const team = await startTeam(world, { encrypted: true, config: { retentionMs } });
+      const bob = await team.join("bob");
+      const { texts } = follow(bob, "chat", { from: "start", onGap: "accept" });
+      await put(bob, "0");
+      team.rights.alice = rights;
+      const device = team.device("alice");
+      let { tab, remuda } = await visit(device);
+      await (await remuda.append({ lane: "chat", payload: "1" })).provisional;
+      await world.sleep(2_000);
+      device.link.stall(5_000, [way]);
+      for (const payload of ["2", "3"]) await remuda.append({ lane: "chat", payload, ordered: false });
+      await world.sleep(2_000);
+      device.setOnline(false);
+      device.link.cut();
+      if (reloads) await tab.close();
+      for (let day = 0; day < 3; day++) {
+        await world.skip(DAY_MS);
+        await put(bob, "other", "other");
+        await world.sleep(120_000);
+      }
+      device.link.restore();
+      device.setOnline(true);
+      if (reloads) ({ remuda } = await visit(device));
+      expect(await outcome((await remuda.append({ lane: "chat", payload: "4" })).provisional)).toBe("ok");
+      await world.eventually(() => expect(texts).toEqual(["0", "1", "2", "3", "4"]));
+      const unknown = ["2", "3"].slice(0, failures).map((text) => ["outbox/outcome-unknown", text]);
+      expect(await failuresOf(remuda)).toEqual(unknown);
+    });
