@@ -20,7 +20,7 @@ export const EXPORT_OPTIONS = /** @type {const} */ ({
   files: { type: "string" },
 });
 
-export const EXPORT_USAGE = `  For a file of \`remuda export\`, it prints the entries and a report, and is always strict.
+export const EXPORT_USAGE = `  For a file of \`remuda export\`, it prints the entries and a report.
   It audits the last export, and compares it with the other files: remuda audit 2026.export 2027.export
   --authority KEY     the owner's key that must have certified the authors
   --key-source TEXT   where you got the keys, for the report

@@ -17,17 +17,16 @@ import { evidenceText, judgeEvidence } from "./evidence.mjs";
 
 /** @import { AuditProgress, JointReport } from "remuda/verify" */
 
-export const USAGE = `remuda audit FILE... [--strict] [--json] [--evidence DIR] [--authors URL]
-  Audits recordings, and finds forks between them.
+export const USAGE = `remuda audit FILE... [--json] [--evidence DIR] [--authors URL]
+  Audits recordings, and finds forks between them. It fails unless your trust root verifies everything, with no hole.
   FILE                an audit file (plain, gzip, hex or base64), a folder, or - for standard input
 ${TRUST_USAGE}
-  --strict            fail unless everything is verified against your trust root, with no hole
+  --strict            changes nothing, because every audit is strict
   --evidence DIR      save each fork as a small audit file
   --authors URL       check who wrote each unencrypted record, with certificates from this access endpoint and REMUDA_TOKEN
 ${EXPORT_USAGE}
-  Exit codes: 0 consistent, 1 violations, 2 undecodable, 3 could not run, 4 not verified with --strict.`;
+  Exit codes: 0 verified, 1 violations, 2 undecodable, 3 could not run, 4 not verified.`;
 
-const EXIT_CODES = { consistent: 0, violations: 1, undecodable: 2 };
 const PROGRESS_MS = 500;
 /** Two histories differ at every later record, and one fork is proof enough. */
 const MAX_FORKS = 10;
@@ -80,7 +79,10 @@ export async function run(args) {
   if (values.evidence) await saveEvidence(values.evidence, blobs, joint);
   const errors = new Set(joint.files.flatMap((report) => report.trust.errors));
   for (const error of errors) console.error(`remuda: ${printable(error)}`);
-  return EXIT_CODES[joint.verdict] || (errors.size > 0 ? 3 : values.strict && joint.result !== "verified" ? 4 : 0);
+  if (joint.result === "violations" || joint.verdict === "violations") return 1;
+  if (joint.verdict === "undecodable") return 2;
+  if (errors.size > 0) return 3;
+  return joint.result === "verified" ? 0 : 4;
 }
 
 /** @type {(joint: JointReport, names: string[], skipped: string[]) => string} */

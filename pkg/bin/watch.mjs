@@ -12,7 +12,7 @@ import { positive } from "./audit-input.mjs";
 import { printable, resultLine } from "./audit-summary.mjs";
 import { ACCESS_OPTIONS, ACCESS_USAGE, streamAccess } from "./stream-access.mjs";
 
-export const USAGE = `remuda watch [URL] [--data DIR] [--strict] [--json]
+export const USAGE = `remuda watch [URL] [--data DIR] [--json]
   Verifies a stream until it is interrupted or finds a violation. Reports stalls and rollbacks.
 ${ACCESS_USAGE}
   --data DIR          holds the position and the recording; default: remuda-watch
@@ -20,8 +20,8 @@ ${ACCESS_USAGE}
   --stall SECONDS     how long the provider may be unreachable; default: 30
   --idle SECONDS      also report a stall after this long without a record
   --for SECONDS       stop after this long
-  --strict            fail unless records were verified against your trust root, with no stall at the end
-  Exit codes: 0 no violation, 1 violation or rollback, 3 could not run, 4 not verified with --strict.`;
+  --strict            changes nothing, because every watch is strict
+  Exit codes: 0 verified against your trust root, 1 violation or rollback, 3 could not run, 4 not verified or stalled.`;
 
 /** @type {(args: string[]) => Promise<number>} */
 export async function run(args) {
@@ -94,7 +94,7 @@ export async function run(args) {
     });
     console.log(values.json ? JSON.stringify({ type: "ended", ...summary }) : resultLine(summary.result));
     if (summary.result === "violations") return 1;
-    return values.strict && (summary.result !== "verified" || summary.isStalled) ? 4 : 0;
+    return summary.result === "verified" && !summary.isStalled ? 0 : 4;
   } catch (error) {
     if (!RemudaError.is(error) || !error.code.startsWith("verify/") || error.remedy !== "halt") throw error;
     await onEvent({

@@ -66,7 +66,7 @@ test("a missing or malformed address names REMUDA_URL", async () => {
 });
 
 test("REMUDA_URL is no trust root, and a stopped --node is named", async () => {
-  expect(await run(["audit", SAMPLE], stopped.url)).toMatchObject({ code: 0 });
+  expect(await run(["audit", SAMPLE], stopped.url)).toMatchObject({ code: 4 });
   expect(await run(["audit", SAMPLE, "--node", stopped.url], "")).toMatchObject({
     code: 3,
     output: expect.stringContaining(stopped.url),

@@ -350,8 +350,9 @@ describe("the command line", () => {
     expect(await remuda([name, "--version"])).toMatchObject({ code: 0, out: expect.stringContaining(version) });
   });
 
-  test("--strict passes only a verified file", async () => {
-    expect((await remuda(["audit", "-", "--strict"], honest)).code).toBe(4);
+  test("an audit passes only a verified file", async () => {
+    expect((await remuda(["audit", "-"], honest)).code).toBe(4);
+    expect((await remuda(["audit", "-", ...pinned], Buffer.concat([forked, Buffer.from("!")]))).code).toBe(1);
     expect((await remuda(["audit", "-", "--strict", ...pinned], gzipSync(honest))).code).toBe(0);
     expect((await remuda(["audit", "-", "--provider-key", OTHER], honest)).code).toBe(1);
   });

@@ -12,7 +12,7 @@ describe.each(readdirSync(FIXTURES).filter((name) => !name.endsWith(".md")))("re
   const read = (path: string) => readFileSync(join(FIXTURES, release, path), "utf8");
 
   const audits = readdirSync(join(FIXTURES, release, "audits")).filter((name) => name.endsWith(".audit"));
-  test.each(audits)("%s gets the same report and exit code", (name) => {
+  test.each(audits)("%s gets the same report", (name) => {
     const file = join(FIXTURES, release, "audits", name);
     const { stdout, status } = spawnSync(process.execPath, ["bin/remuda.mjs", "audit", file, "--json"], {
       cwd: PACKAGE,
@@ -21,7 +21,8 @@ describe.each(readdirSync(FIXTURES).filter((name) => !name.endsWith(".md")))("re
     // A report names the version that made it.
     if (expected.tool) expected.tool.version = JSON.parse(readFileSync(join(PACKAGE, "package.json"), "utf8")).version;
     expect(JSON.parse(String(stdout))).toMatchObject(expected);
-    expect(status).toBe(expected.verdict === "consistent" ? 0 : 1);
+    // Without a trust root, a consistent file is not verified.
+    expect(status).toBe(expected.verdict === "consistent" ? 4 : 1);
   });
 
   const folder = join(FIXTURES, release, "exports");

@@ -58,7 +58,8 @@ const projects = {
     expect(items, () => items.length === 3 && items.every(({ assurance }) => assurance === "full-batch" || assurance === "transition"));
     const painted = await remuda("tail", provider.url, "--count", "1", "--unverified");
     expect(painted.stdout, (text) => / none /.test(text));
-    expect((await remuda("audit", SAMPLE)).stdout, (text) => text.startsWith("verdict: consistent"));
+    const unconfirmed = await remuda("audit", SAMPLE).catch((failure) => failure);
+    expect(unconfirmed, ({ code, stdout }) => code === 4 && stdout.startsWith("verdict: consistent"));
     expect((await remuda("inspect", SAMPLE)).stdout, (text) => /\d+ items: /.test(text));
     expect((await remuda("inspect", SAMPLE, "--item", "1")).stdout, (text) => text.length > 20);
   },

@@ -145,7 +145,8 @@ async function main() {
       `The wiki in ${data} uses a separate provider. Give its URL with --provider. After a lost disk, pass --restore.`,
     );
   const providerPort = values["provider-port"] ?? "8339";
-  const provider = values.provider ?? values["provider-url"] ?? `http://127.0.0.1:${providerPort}`;
+  const ownAddress = `http://127.0.0.1:${providerPort}`;
+  const provider = values.provider ?? values["provider-url"] ?? ownAddress;
   const program = values["provider-program"];
   const site = { data, node: provider, token: token ?? undefined, program, hasOwnProvider: !values.provider };
   if (values.backup || values.restore) {
@@ -167,6 +168,8 @@ async function main() {
     const { origin } = new URL(values.url ?? `http://${host}:${port}`);
     const folders = { folder: join(data, "provider"), backups: join(data, "backups") };
     await startProvider({ program, ...folders, port: providerPort, url: provider, origin, token });
+    // On a copy of the wiki, the public address leads to the live provider, which accepts the same token and keys.
+    Object.assign(options, { node: ownAddress, usualNode: provider });
   }
   if (values.recover) {
     await recover(team, options, values);

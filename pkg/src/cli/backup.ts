@@ -11,7 +11,11 @@ import { hasKeyFile, isDefaultPlace, type OwnerValues, providerOf, readOwner, re
 import { readStreams } from "./provider-streams.js";
 import { readBackupState, STATE_FILE, sealState } from "./sealed-state.js";
 
-type Flags = OwnerValues & { json?: boolean | undefined; entry?: string | undefined };
+interface Flags extends OwnerValues {
+  json?: boolean | undefined;
+  entry?: string | undefined;
+  "without-state"?: boolean | undefined;
+}
 
 interface OwnerPart {
   sealedState?: Uint8Array;
@@ -23,6 +27,7 @@ interface OwnerPart {
 }
 
 const PASS_STATE = "Pass your servers' --keys and --state, or set REMUDA_KEYS_FILE and REMUDA_STATE.";
+const NOT_THE_OWNER = "If the owner backs the state up elsewhere, pass --without-state.";
 
 /** Resolves to whether the backup is complete. A state that cannot be read or sent does not prevent the backup of the streams. */
 export async function backUp(flags: Flags): Promise<boolean> {
@@ -41,7 +46,7 @@ export async function backUp(flags: Flags): Promise<boolean> {
     );
   else if (backup.hasState) console.error("The backup has the owner's state.");
   else if (part.isEmpty) console.error("The backup lacks the owner's state, because there is no tenant yet.");
-  else console.error(`The backup lacks the owner's state, without which no tenant can be restored. ${PASS_STATE}`);
+  else console.error("The backup lacks the owner's state. A restore needs that state from another copy.");
   console.error(
     `The key file ${JSON.stringify(flags.keys)} is not in it. Keep a copy apart, because a restore needs it.`,
   );
@@ -56,9 +61,9 @@ export async function backUp(flags: Flags): Promise<boolean> {
 }
 
 async function readOwnerPart(flags: Flags): Promise<OwnerPart> {
-  // A provider's operator need not be an owner, and then neither names nor has an owner's files.
-  const namesNothing = isDefaultPlace(flags.keys) && isDefaultPlace(flags.state);
-  if (namesNothing && !existsSync(flags.state) && !(await hasKeyFile(flags))) return {};
+  if (flags["without-state"]) return {};
+  if (!(await hasKeyFile(flags)))
+    return { failure: `There is no key file ${flags.keys}. ${PASS_STATE} ${NOT_THE_OWNER}` };
   const keys = checkOwnerKeys((await readOwner(flags)).keys);
   // The state is read after the streams, so it has every creation and revocation that they show.
   const [streams] = await Promise.allSettled([readStreams({ ...providerOf(flags), generationsOf: keys.owner })]);

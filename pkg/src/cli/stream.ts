@@ -49,16 +49,20 @@ export const USAGE = `remuda stream ACTION ... [OPTIONS]
   show NAME
   configure NAME --set FIELD=NUMBER...
   add-member NAME USER
-  remove-member NAME USER
-  confirm-members NAME USER... --yes [--admit-new] [--document DOCUMENT [--moved-from ID]...]
+  remove-member NAME USER [--force]
+                        fails for a user whom the stream has never admitted; --force refuses that user in advance
+  confirm-members NAME USER... --yes [--admit-new] [--document DOCUMENT [--moved-from ID]... | --never-moved]
                         replaces a lost or outdated member list; later users need add-member, unless --admit-new is given
                         --document: any stored document, which shows that the documents will open
                         --moved-from: each stream that the tenant had before its last migration, oldest first
+                        --never-moved: your word that the tenant has had no migration, if you know no document's name
   revoke NAME           voids every grant and rotates the data key
   close NAME --yes      cannot be undone
   usage [NAME]          the stored bytes of one stream, or of all
-  backup                copies all streams and the state into the provider's --backups folder, without the key file;
+  backup [--without-state]
+                        copies all streams and the state into the provider's --backups folder, without the key file;
                         exits 1 if it skipped a stream, or if the state is missing or outdated
+                        --without-state: copies only the streams, for an operator who is not their owner
   restore BACKUP (--data FOLDER | --database URL --key-file FILE) (--yes | --dry-run) [--remove USER]... [--admit-new]
                         with the provider stopped, puts its data back, chooses each tenant's state, and recovers
                         every tenant; exits 1 and names the next command if one is not usable
@@ -67,7 +71,7 @@ export const USAGE = `remuda stream ACTION ... [OPTIONS]
                         --force: accepts little disk space, or an outdated state for a backup that has none
   accept-gap NAME [FLOOR] [--yes]
                         shows the records that the provider has removed; --yes accepts their loss for all readers
-  backup-owner FOLDER   copies the key file and the state into a new, private folder there
+  backup-owner FOLDER   copies the key file and the state into a new, private folder there; exits 1 without the state
   verify-backup FOLDER  checks every file of either kind of backup; exits 1 if one is damaged, missing or not listed,
                         or if the backup is incomplete; --entry KEY prints an application's own entry of its state
   recover NAME [--remove USER]... [--add USER]... [--admit-new] [--authors] [--lost [--force]] [--yes | --dry-run]
@@ -110,6 +114,8 @@ const OPTIONS = {
   "prefer-backup": { type: "boolean" },
   document: { type: "string" },
   "moved-from": { type: "string", multiple: true },
+  "never-moved": { type: "boolean" },
+  "without-state": { type: "boolean" },
   entry: { type: "string" },
   data: { type: "string" },
   database: { type: "string" },
@@ -168,15 +174,18 @@ const ACTIONS: Record<string, Action> = {
   },
   "remove-member": {
     counts: [2],
-    run: (values, name, user) => change(values, name, (it) => remove(it, user), `now refuses ${quoted(user)}`),
+    options: ["force"],
+    run: (values, name, user) => change(values, name, (it) => remove(values, it, user), `now refuses ${quoted(user)}`),
   },
   "confirm-members": {
     counts: "one or more",
-    options: ["yes", "admit-new", "document", "moved-from"],
+    options: ["yes", "admit-new", "document", "moved-from", "never-moved"],
     warning: "This admits exactly the listed users, and removes every other member.",
     async run(values, name, ...users) {
       const admin = await openStream(await ownerOptions(values, name));
-      const { "admit-new": admitNew = false, "moved-from": movedFrom, document } = values;
+      const { "admit-new": admitNew = false, "never-moved": hasNeverMoved, document } = values;
+      if (hasNeverMoved && values["moved-from"]) throw new Error("Pass --moved-from or --never-moved, not both.");
+      const movedFrom = hasNeverMoved ? [] : values["moved-from"];
       await admin.confirmMembers(users, { admitNew, document, movedFrom });
       return confirm(values, name, admin, `has ${users.length} confirmed members`);
     },
@@ -203,7 +212,7 @@ const ACTIONS: Record<string, Action> = {
       return report(values, one ? all[0] : all, all.map(describeUsage).join("\n") || "The provider has no streams.");
     },
   },
-  backup: { counts: [0], run: async (values) => ((await backUp(values)) ? 0 : INCOMPLETE) },
+  backup: { counts: [0], options: ["without-state"], run: async (values) => ((await backUp(values)) ? 0 : INCOMPLETE) },
   restore: {
     counts: [1],
     options: ["yes", "dry-run", "prefer-backup", "force", "data", "database", "key-file", "remove", "admit-new"],
@@ -216,7 +225,9 @@ const ACTIONS: Record<string, Action> = {
     counts: [1],
     async run(values, folder) {
       const backup = await backUpOwner(folder, values.keys, values.state);
-      return report(values, backup, `The keys and the state are copied to ${quoted(backup.folder)}.`);
+      const copied = backup.states > 0 ? "The keys and the state" : "Only the keys";
+      report(values, backup, `${copied} are copied to ${quoted(backup.folder)}.`);
+      return backup.states > 0 ? 0 : INCOMPLETE;
     },
   },
   "verify-backup": {
@@ -239,11 +250,10 @@ const ACTIONS: Record<string, Action> = {
       if (isName(name) && !values.force) await requireNoOldStreams(values, name);
       await deleteStream(stream);
       const tenants = isName(name) ? await listTenants({ ...(await readOwner(values)), only: name }) : [];
-      for (const { status, streamId } of tenants.filter((tenant) => tenant.status !== "deleted"))
-        console.error(
-          `A migration has moved this name to ${streamId}, which is ${status}. Only its old streams are deleted.`,
-        );
-      return report(values, { deleted: name }, `The stream ${quoted(name)} is deleted.`);
+      const live = tenants.find((tenant) => tenant.status !== "deleted");
+      if (!live) return report(values, { deleted: name }, `The stream ${quoted(name)} is deleted.`);
+      console.error(`A migration has moved this name to ${live.streamId}, which is ${live.status} and not deleted.`);
+      return report(values, { deleted: name }, `The old streams of ${quoted(name)} are deleted.`);
     },
   },
   "delete-document": {
@@ -347,10 +357,15 @@ async function confirm(values: Values, name: string, admin: StreamAdmin, outcome
   return report(values, await describe(admin), `The stream ${quoted(name)} ${outcome}.`);
 }
 
-async function remove(admin: StreamAdmin, user: string): Promise<void> {
+async function remove({ force }: Values, admin: StreamAdmin, user: string): Promise<void> {
+  // The wrong state lacks every member, and has an error of its own.
+  await admin.owner.requireKnown();
   const isKnown = (await admin.members()).some((member) => member.user === user);
+  if (!isKnown && !force)
+    throw new Error(
+      `${quoted(user)} has never been a member, so nobody was removed. \`remuda stream show\` lists the members. To refuse this user in advance, add --force.`,
+    );
   await admin.removeMember(user);
-  if (!isKnown) console.error(`${quoted(user)} is now refused, but was not a member. Check the name and --state.`);
 }
 
 /** After new keys, the command for the old streams differs from the one for the whole tenant only in --keys. */

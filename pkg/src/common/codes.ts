@@ -242,6 +242,7 @@ export type FailureCode =
   | "admin/stream-exists"
   | "admin/stream-lost"
   | "admin/stream-quarantined"
+  | "admin/stream-replaced"
   | "admin/unreachable"
   | "admin/wrong-key"
   | "backend/no-token"

@@ -128,7 +128,7 @@ test("audit and evidence files", () => {
     const { stdout, status } = spawnSync(process.execPath, ["pkg/bin/remuda.mjs", "audit", file, "--json"], {
       cwd: ROOT,
     });
-    expect(status).toBe(honest.includes(name) ? 0 : 1);
+    expect(status).toBe(honest.includes(name) ? 4 : 1);
     writeFileSync(`${file}.json`, stdout);
   }
 });

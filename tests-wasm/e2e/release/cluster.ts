@@ -82,7 +82,7 @@ export async function captureCluster(fixture: string, deploy: Deploy) {
 
   await bot.post(offline(log("bot")), "unsent");
   await saveBrowser(fixture, deployment.page, deployment.origin);
-  const backup = JSON.parse(await deployment.remuda("stream", "backup", "--node", deployment.providerUrl));
+  const backup = await stream(deployment, "backup --without-state");
   renameSync(resolve(folder, backup.folder), join(folder, "backup"));
   await provider.end("SIGTERM");
   createFile(join(fixture, "database.sql.gz"), gzipSync(await postgres.dump()));

@@ -146,14 +146,19 @@ export class Deployment {
   }
 
   /** Runs a command that must succeed, and returns its output. */
-  async #run(command: string[]): Promise<string> {
+  async #run(command: string[], expectedCode = 0): Promise<string> {
     const { code, stdout, stderr } = await this.programs.run(command, this.#env);
-    expect(code, `${command.join(" ")}\n${stdout}${stderr}`).toBe(0);
+    expect(code, `${command.join(" ")}\n${stdout}${stderr}`).toBe(expectedCode);
     return stdout;
   }
 
   remuda(...args: string[]): Promise<string> {
     return this.#run([...REMUDA, ...args]);
+  }
+
+  /** The report of an audit without a trust root, which can only find a recording consistent. */
+  async audit(path: string) {
+    return JSON.parse(await this.#run([...REMUDA, "audit", path, "--json"], 4));
   }
 
   async #inPage<T extends object>(

@@ -54,7 +54,8 @@ export async function watchDuring(deployment: Deployment, name: string, write: (
   await write();
   await expect.poll(() => watch.output, { intervals: [100] }).toContain('"recording"');
   await watch.end("SIGTERM");
-  expect(watch.child.exitCode, watch.output).toBe(0);
+  // It has no trust root.
+  expect(watch.child.exitCode, watch.output).toBe(4);
   return watch.output
     .trim()
     .split("\n")
@@ -63,7 +64,7 @@ export async function watchDuring(deployment: Deployment, name: string, write: (
 
 /** Audits the folder of a watch. Each file's `covered` lists its ranges of records. */
 export async function audit(deployment: Deployment, name: string) {
-  const report = JSON.parse(await deployment.remuda("audit", `watch-${name}`, "--json"));
+  const report = await deployment.audit(`watch-${name}`);
   return report.files.map(({ name, verdict, records, covered }) => ({ name, verdict, records, covered }));
 }
 

@@ -42,7 +42,7 @@ export async function samples({ providerUrl }: Deployment, name: string): Promis
 /** The auditor's report of a recording, and the number of its claims and pages. */
 export async function auditRecording(deployment: Deployment, file: Uint8Array, name: string) {
   createFile(join(deployment.programs.folder, name), file);
-  const { verdict, records, assurance } = JSON.parse(await deployment.remuda("audit", name, "--json"));
+  const { verdict, records, assurance } = await deployment.audit(name);
   const { claim = 0, page = 0 } = (await outline(file)).kinds;
   return { verdict, records, assurance, claim, page };
 }

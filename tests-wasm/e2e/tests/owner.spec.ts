@@ -1,5 +1,5 @@
 /** The owner's commands as real processes, against the self-hosted provider. */
-import { existsSync, readdirSync, writeFileSync } from "node:fs";
+import { existsSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { createStream, deleteStream, listStreams, openStream } from "remuda/admin";
 import { put, refusal } from "../support/hosted.js";
@@ -30,6 +30,18 @@ test("a quarantined stream is listed, skipped by a backup, and deleted", async (
   expect(team.filesWith("a record to delete")).not.toEqual([]);
   await team.admin.deleteStream();
   expect([team.filesWith("a record to delete"), await listStreams(team.owner)]).toEqual([[], []]);
+});
+
+test("a backup without the owner's state fails, unless that is meant", async ({ programs }) => {
+  const team = await startOwned(programs, {}, ["--backups", "backups"]);
+  expect((await team.run("stream backup")).code).toBe(0);
+  for (const name of readdirSync(programs.folder).filter((it) => it.startsWith(".")))
+    rmSync(join(programs.folder, name), { recursive: true });
+  expect(await team.run("stream backup")).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining("--without-state"),
+  });
+  expect((await team.run("stream backup --without-state")).code).toBe(0);
 });
 
 test("a command confirms in a sentence at a terminal, unless it is asked for JSON", async ({ programs }) => {

@@ -1,9 +1,10 @@
 /** Everything in the wiki can be reached: by keyboard, from the archive, behind a failing proxy and by the auditor. */
 import { once } from "node:events";
-import { cpSync, rmSync } from "node:fs";
+import { cpSync, readFileSync, rmSync } from "node:fs";
 import { createServer } from "node:http";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import AxeBuilder from "@axe-core/playwright";
+import { listStreams } from "remuda/admin";
 import { FULL } from "../../support/machine.mjs";
 import { look } from "../support/look.js";
 import { freePort } from "../support/ports.js";
@@ -187,4 +188,29 @@ test("every demo page passes axe in both themes", async ({ page, provide }) => {
       expect.soft(found, `${address}, ${colorScheme}`).toEqual([]);
     }
   }
+});
+
+test("the recovery of a copy leaves the wiki at its --provider-url open", async ({ programs }) => {
+  const [proxy, port] = [new FaultyProxy(), String(await freePort())];
+  proxy.providers.push({ url: `http://127.0.0.1:${port}` } as Provider);
+  programs.cleanups.push(() => proxy.close());
+  const usual = ["--provider-url", await proxy.listen(), "--provider-program", PRODUCTION];
+  const wiki = async (data: string, providerPort: string): Promise<string[]> => {
+    const ports = ["--port", String(await freePort()), "--provider-port", providerPort];
+    return [process.execPath, join(ROOT, "www/server/main.mjs"), "--data", data, ...ports, ...usual];
+  };
+  const live = await programs.start(await wiki("live", port), /The wiki is at/);
+  const { stdout } = await programs.run([...(await wiki("live", port)), "--backup"]);
+  cpSync(join(programs.folder, "live"), join(programs.folder, "copy"), {
+    recursive: true,
+    filter: (path) => !path.endsWith("provider"),
+  });
+  cpSync(resolve(programs.folder, JSON.parse(stdout).folder), join(programs.folder, "copy/provider"), {
+    recursive: true,
+  });
+  const recovery = await programs.run([...(await wiki("copy", String(await freePort()))), "--recover", "--yes"]);
+  expect(recovery.code, recovery.stderr).toBe(0);
+  const token = JSON.parse(readFileSync(join(programs.folder, "live/operator-token.json"), "utf8"));
+  expect(await listStreams({ node: `http://127.0.0.1:${port}`, token })).toMatchObject([{ status: "active" }]);
+  await live.end();
 });

@@ -1,7 +1,6 @@
 /** The documents of a tenant whose state is lost, with and without the provider's copy of its predecessors. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { vi } from "vitest";
 import { runCommand } from "../support/command.js";
 import { startPortal } from "../support/portal.js";
 import { MemoryState, openDocument, refusal } from "../support/team.js";
@@ -69,7 +68,7 @@ for (const [encrypted, isRecovered] of [
     const oldId = await site.migrate();
     if (isRecovered) await site.recover(name);
     site.loseState();
-    if (encrypted) expect(await refusal(site.text(name, "plan"))).toMatch(UNKNOWN);
+    expect(await refusal(site.text(name, "plan"))).toMatch(UNKNOWN);
     for (const movedFrom of [[], ["1".repeat(64)]])
       expect(await refusal(site.confirm({ document: "plan", movedFrom }))).toMatch(/a stored document/);
     for (const _ of [1, 2])
@@ -95,23 +94,25 @@ test("an old copy of the state brings back the predecessors, once their copy can
 });
 
 for (const call of ["confirmation", "recovery"])
-  test(`a ${call} without the predecessors warns, and can be corrected`, async (world) => {
+  test(`a ${call} without the predecessors is refused until they are named`, async (world) => {
     const site = startSite(world, {});
     await site.type(name, "plan", "text");
     const oldId = await site.migrate();
     site.loseState();
-    using warn = vi.spyOn(console, "warn").mockImplementation(() => undefined);
-    await (call === "recovery" ? site.recover(name, { add: ["alice"] }) : site.confirm());
-    expect(warn.mock.calls.join()).toMatch(/could open empty.*--moved-from ID/);
+    const attempt = () => (call === "recovery" ? site.recover(name, { add: ["alice"] }) : site.confirm());
+    expect(await refusal(attempt())).toMatch(UNKNOWN);
+    expect(await site.command("--admit-new")).toMatchObject({ code: 3, stderr: expect.stringMatching(UNKNOWN) });
     expect(await refusal(site.confirm({ movedFrom: [oldId] }))).toMatch(/invalid-argument.*document/);
     await site.confirm({ document: "plan", movedFrom: [oldId] });
+    await attempt();
     expect(await site.memberText()).toBe("text");
   });
 
-for (const { fact, encrypted, storesCopies, document } of [
+for (const { fact, encrypted, storesCopies, answer } of [
   { fact: "its generations", encrypted: true },
   { fact: "the provider's copy", encrypted: false, storesCopies: true },
-  { fact: "a document", encrypted: false, document: "plan" },
+  { fact: "a document", encrypted: false, answer: { document: "plan" } },
+  { fact: "the operator's word", encrypted: false, answer: { movedFrom: [] } },
 ]) {
   test(`a tenant that never moved is known by ${fact}`, async (world) => {
     const site = startSite(world, { encrypted }, { storesCopies });
@@ -119,8 +120,8 @@ for (const { fact, encrypted, storesCopies, document } of [
     await (await site.open()).removeMember("bob");
     site.loseState();
     expect(await site.text(name, "plan")).toBe("text");
-    if (!document) expect(await site.text(name, "new")).toBe("");
-    await site.confirm({ document });
+    if (!answer) expect(await site.text(name, "new")).toBe("");
+    await site.confirm(answer);
     expect(await site.memberText()).toBe("text");
   });
 }

@@ -32,6 +32,8 @@ test("a read-only token watches and tails a named lane, and no token is refused"
   expect(
     (await runCommand(world, ["tail", team.url, "--token", "auditor", "--lanes", "chat", "--count", "1"])).stdout,
   ).toContain('receipt "hello"');
+  const unconfirmed = ["watch", team.url, "--token", "auditor", "--lanes", "chat", "--for", "5"];
+  expect(await runCommand(world, unconfirmed)).toMatchObject({ code: 4 });
   expect(await runCommand(world, ["watch", team.url])).toMatchObject({
     code: 3,
     stderr: expect.stringContaining("client/access-denied"),
@@ -117,11 +119,11 @@ test("recordings that skip an epoch list the hole, and a watch that starts at th
   team.provider.start();
   await record();
   expect(events).not.toContain("gap");
-  expect(await runCommand(world, ["audit", ...files, "--provider-key", providerKey, "--strict"])).toMatchObject({
+  expect(await runCommand(world, ["audit", ...files, "--provider-key", providerKey])).toMatchObject({
     code: 4,
     stdout: expect.stringMatching(/missing: .* in epoch 0 and sequence \d+ in epoch 1.*result: .*is missing/s),
   });
-  expect(await runCommand(world, ["audit", files[0], "--node", team.provider.url, "--strict"])).toMatchObject({
+  expect(await runCommand(world, ["audit", files[0], "--node", team.provider.url])).toMatchObject({
     code: 4,
     stdout: expect.stringContaining("cannot confirm itself"),
   });

@@ -391,14 +391,52 @@ test("a server whose stream was created with another state changes members", asy
   expect(await stream.members()).toMatchObject([{ user: "bob", isRemoved: true }]);
 });
 
-test("a script that recovers a stream deletes only the old one with its earlier handle", async (world) => {
+test("a handle from before a recovery deletes nothing, and names the two calls that do", async (world) => {
   const site = startSite(world);
   await site.write("acme", "kept");
   const old = await site.admin.openStream({ ...site.owner, name: "acme" });
-  const { stream } = await site.recover("acme");
+  const { stream: middle } = await site.recover("acme");
+  const { admin } = world.process("operator").imports;
+  const { stream } = await admin.recoverStream({ ...site.owner, name: "acme", confirm });
+  const stored = async () => (await admin.listStreams(site.owner)).map(({ streamId }) => streamId);
+  for (const handle of [old, middle])
+    expect(await refusal(handle.deleteStream())).toMatch(/^admin\/stream-replaced.*name }\).*streamId }\)/);
+  expect(await stored()).toHaveLength(3);
+
+  await admin.deleteStream({ ...site.owner, streamId: old.streamId });
+  await (await admin.openStream({ ...site.owner, streamId: middle.streamId })).deleteStream();
+  expect([await stored(), await site.read("acme")]).toEqual([[stream.streamId], ["kept"]]);
+  await admin.deleteStream({ ...site.owner, name: "acme" });
   await old.deleteStream();
-  expect((await site.admin.listStreams(site.owner)).map(({ streamId }) => streamId)).toEqual([stream.streamId]);
-  expect(await site.read("acme")).toEqual(["kept"]);
+  expect(await stored()).toEqual([]);
+});
+
+test("a deletion fails while a provider with another token has an earlier stream", async (world) => {
+  const site = startSite(world);
+  await site.write("acme", "a private note");
+  const moved = { ...site.owner, node: world.provider().url, token: "another", name: "acme" };
+  const { streamId } = await site.migrate("acme", moved);
+  expect(await refusal(site.admin.deleteStream(moved))).toMatch(`still has its earlier stream ${streamId}`);
+  await site.admin.deleteStream({ ...site.owner, streamId });
+  await site.admin.deleteStream(moved);
+});
+
+test("`remove-member` fails for a mistyped name, unless it is forced", async (world) => {
+  const site = startSite(world);
+  const owner = { ...site.owner, state: join(world.folder, "state") };
+  site.deploy(owner);
+  await site.write("acme", "hello", "bob");
+  writeFileSync(join(world.folder, "keys.json"), JSON.stringify(owner.keys));
+  const flags = ["--node", owner.node, "--keys", "keys.json", "--state", owner.state];
+  const remove = (...args: string[]) => runCommand(world, ["stream", "remove-member", "acme", ...args, ...flags]);
+  for (const _ of [1, 2])
+    expect(await remove("Bob")).toMatchObject({
+      code: 3,
+      stderr: expect.stringMatching(/nobody was removed.*--force/),
+    });
+  expect(await site.ask("acme", "bob")).toBe("accepted");
+  for (const args of [["bob"], ["bob"], ["carol", "--force"]]) expect(await remove(...args)).toMatchObject({ code: 0 });
+  for (const user of ["bob", "carol"]) expect(await site.ask("acme", user)).toMatch(/^admin\/member-removed/);
 });
 
 test("the first start after release 0.4.0 applies no `config`, and a later change of it is applied", async (world) => {

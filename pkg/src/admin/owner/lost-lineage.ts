@@ -3,6 +3,7 @@
  * After a loss of that state, they are unknown until a fact settles them.
  */
 import { storeClient } from "../../cbqs/store/client.js";
+import type { RemudaError } from "../../common/error.js";
 import { adminError, nullIfLost } from "../base/error.js";
 import type { StreamRecord } from "../base/types.js";
 import { DEFAULT_LANE } from "../records/copy-lanes.js";
@@ -12,24 +13,20 @@ import { hasAdmitted, isLost, possibleSuccessions, recallLineage } from "./store
 
 const LANES_PER_REQUEST = 64;
 
-/**
- * Throws `admin/state-stale` if the stream may have a document in another lane than the one that `locate` gives.
- * It only warns where a removal or a new admin key can explain the generations too.
- */
+/** Throws `admin/state-stale` if the stream may have a document in another lane than the one that `locate` gives. */
 export async function requireLocated(owner: Owner, locate: () => Promise<string>): Promise<void> {
   if (!isLost(await owner.state.load())) return;
   const { stream } = await owner.read();
   if (await knowsPredecessors(owner, stream)) return;
   const lanes = await documentLanes(owner);
   if (lanes.size === 0 || lanes.has(await locate())) return;
-  if (stream.encrypted && !owner.hasEarlierAdminSeeds) throw adminError("admin/state-stale", doubtOf(owner));
-  console.warn(`remuda: ${doubtOf(owner)}.`);
+  throw unknownLineage(owner);
 }
 
-/** A refusal would also stop the released procedure for a tenant that never moved. Read `stream` before the call. */
-export async function warnOfUnknownLineage(owner: Owner, stream: StreamRecord): Promise<void> {
+/** Throws `admin/state-stale` if the stream's documents could open empty. Read `stream` before the call. */
+export async function requireLineage(owner: Owner, stream: StreamRecord): Promise<void> {
   if (await knowsPredecessors(owner, stream)) return;
-  if ((await documentLanes(owner)).size > 0) console.warn(`remuda: ${doubtOf(owner)}.`);
+  if ((await documentLanes(owner)).size > 0) throw unknownLineage(owner);
 }
 
 /** The unnamed lanes that have content. Only Remuda's provider says which lanes are empty. */
@@ -66,6 +63,9 @@ async function isFirstOfTenant({ state, chain, streamId }: Owner): Promise<boole
   return !found || possibleSuccessions(found.stream) <= 1;
 }
 
-function doubtOf({ streamId }: Owner): string {
-  return `the state does not say whether a migration brought the documents of ${streamId}, so they could open empty; pass the operator token, and run confirm-members with --document NAME for any stored document, plus --moved-from ID if the tenant has moved`;
+function unknownLineage({ streamId }: Owner): RemudaError {
+  return adminError(
+    "admin/state-stale",
+    `the state does not say whether a migration brought the documents of ${streamId}, so they could open empty; pass the operator token, and run confirm-members with --document NAME for any stored document, plus --moved-from ID if the tenant has moved; without a known name, pass --never-moved if that is true`,
+  );
 }

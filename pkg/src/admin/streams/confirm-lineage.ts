@@ -3,19 +3,21 @@ import { derivedNonce, laneId } from "../../access/lineage.js";
 import { invalid, toId } from "../../common/arguments.js";
 import { laneNonce } from "../../yjs/lanes.js";
 import type { StreamRecord } from "../base/types.js";
-import { documentLanes, warnOfUnknownLineage } from "../owner/lost-lineage.js";
+import { documentLanes, requireLineage } from "../owner/lost-lineage.js";
 import type { Owner } from "../owner/owner.js";
 import { recallLineage, signPredecessors, storeRedirection } from "../owner/stored-links.js";
 
-/** Needed only if `confirmMembers` warns that the tenant's documents could open empty. */
+/** Needed only if `confirmMembers` says that the tenant's documents could open empty. */
 export interface LineageOptions {
   /** The name of any document that has content. The call throws unless it finds that document. */
   document?: string | undefined;
-  /** The ids of the tenant's streams before its last migration, oldest first. It needs `document`. */
+  /** The ids of the tenant's streams before its last migration, oldest first. It needs `document`, unless it is empty because the tenant has never moved. */
   movedFrom?: readonly string[] | undefined;
 }
 
-export function checkLineage({ document, movedFrom = [] }: LineageOptions): LineageOptions {
+export function checkLineage({ document, movedFrom }: LineageOptions): LineageOptions {
+  if (document === undefined && movedFrom === undefined) return {};
+  movedFrom ??= [];
   if (!Array.isArray(movedFrom)) throw invalid("movedFrom", "a list of stream ids", movedFrom);
   if (typeof document !== "string" && (document !== undefined || movedFrom.length > 0))
     throw invalid("document", "the name of a stored document", document);
@@ -25,8 +27,9 @@ export function checkLineage({ document, movedFrom = [] }: LineageOptions): Line
 /** Stores no predecessors under which the stream lacks `document`, so a wrong answer can be corrected. */
 export async function confirmLineage(owner: Owner, stream: StreamRecord, options: LineageOptions): Promise<void> {
   const { document, movedFrom = [] } = options;
-  if (document === undefined) return warnOfUnknownLineage(owner, stream);
+  if (document === undefined && !options.movedFrom) return requireLineage(owner, stream);
   await recallLineage(owner);
+  if (document === undefined) return;
   const known = await owner.predecessors();
   const added = movedFrom.filter((id) => !known.some(({ streamId }) => streamId === id));
   const predecessors = [...added.map((streamId) => ({ streamId, isCopiedById: true })), ...known];

@@ -1,7 +1,9 @@
 /** Deleting a tenant with every stream that it has had. */
 import { RemudaError } from "../../common/error.js";
-import { nullFor, nullIfLost } from "../base/error.js";
+import { each } from "../base/each.js";
+import { adminError, nullFor, nullIfLost } from "../base/error.js";
 import type { Owner } from "../owner/owner.js";
+import { Chain } from "../provider/chain.js";
 import { announceDeletion, deleteStream } from "../provider/operator.js";
 import { isClosed, requireCurrent } from "../state/generation.js";
 import { markTenantDeleted, migrationOf, nextStream, successorOf, withoutClosing } from "../state/life-cycle.js";
@@ -9,6 +11,7 @@ import type { NamedStream } from "../state/names.js";
 import { requireInCharge } from "../state/standing.js";
 import { isBlank, type StreamState } from "../state/state.js";
 import { withCopyLease } from "./copy-lease.js";
+import type { StreamAdmin } from "./stream.js";
 import { rediscover } from "./successor-link.js";
 
 /**
@@ -18,8 +21,19 @@ import { rediscover } from "./successor-link.js";
  */
 export type Selection = "id" | "name" | "tenant";
 
-/** The streams that this process has recovered. Its code has the successor's handle too, so the earlier handle means the old stream. */
-export const replacedHere: Set<string> = new Set();
+/** A handle from before a recovery may stand for the tenant or for the old stream. Either guess could lose or keep the wrong data. */
+export async function deleteByHandle(handle: StreamAdmin): Promise<void> {
+  const { owner } = handle;
+  const { opening } = owner;
+  if (opening?.guard && !handle.isMigrationSource) return deleteSelected(owner, "tenant");
+  if (opening && !opening.isByName) return deleteSelected(owner, "id");
+  const latest = await handle.latest();
+  if (latest === handle) return deleteSelected(owner, opening ? "name" : "id");
+  const { phase } = (await latest.state.load()).life;
+  // Both readings agree once the successor is old or deleted too.
+  if (phase === "moved" || phase === "deleted") return deleteSelected(owner, "name");
+  throw adminError("admin/stream-replaced", `the old stream is ${handle.streamId}`);
+}
 
 /** `name` is stored if the state lacks it, as that of release 0.4.0 does. */
 export async function deleteSelected(found: Owner, selection: Selection, name?: string): Promise<void> {
@@ -66,7 +80,8 @@ export function eraseTenant(owner: Owner, reach: "every provider" | "this provid
     await announceDeletion(owner, owner.directory.address);
     if (reach === "this provider") return;
     const context = await owner.chain.context();
-    for (const stream of streams) if (stream.context !== context) await eraseElsewhere(owner, stream);
+    const elsewhere = streams.filter((stream) => stream.context !== context);
+    await each(elsewhere, 1, (stream) => eraseElsewhere(owner, stream));
   });
 }
 
@@ -78,18 +93,36 @@ async function eraseAll({ chain }: Pick<Owner, "chain">, ids: string[]): Promise
   for (const streamId of new Set(ids)) await deleteStream({ chain, streamId }).catch(nullFor("admin/no-stream"));
 }
 
-/** Another provider gets the token only if it has had the same one. It may be gone for good, so a failure is only reported. */
-async function eraseElsewhere({ chain }: Owner, { streamId, nodes, tokenDigest }: NamedStream): Promise<void> {
+/** Throws if the other provider still has the stream afterwards. It may be gone for good, so its silence is only reported. */
+async function eraseElsewhere({ chain }: Owner, stream: NamedStream): Promise<void> {
+  const { streamId, context, nodes } = stream;
   const node = nodes?.at(-1);
-  const report = (cause: string): void =>
-    console.warn(
-      `remuda: The earlier stream ${streamId} may remain at ${node ?? "its provider"}: ${cause}. If that provider still runs, delete the stream there.`,
+  const cause = await tryErasing(chain, stream);
+  if (!cause) return;
+  const reading = node && new Chain(chain.platform, { node, context }).find(streamId);
+  const found = reading ? await reading.catch(() => undefined) : undefined;
+  if (found === null || found?.stream.status === "data-expired") return;
+  if (found)
+    throw adminError(
+      "admin/operator-token",
+      `the tenant is deleted here, but ${node} still has its earlier stream ${streamId} (${cause}); delete that stream there`,
     );
+  console.warn(
+    `remuda: The earlier stream ${streamId} may remain at ${node ?? "its provider"}: ${cause}. If that provider still runs, delete the stream there.`,
+  );
+}
+
+/** Another provider gets the token only if it has had the same one. Resolves to the cause of a failure, or to null. */
+async function tryErasing(chain: Chain, { streamId, nodes, tokenDigest }: NamedStream): Promise<string | null> {
+  const node = nodes?.at(-1);
   if (!node || node === chain.node || tokenDigest !== (await chain.tokenDigest(streamId)))
-    return report("it is another provider, with another operator token or address");
+    return "it is another provider, with another operator token or address";
   const other = chain.at(node);
-  await other
-    .registry()
-    .then(() => eraseAll({ chain: other }, [streamId]))
-    .catch((thrown: unknown) => report(RemudaError.from(thrown).code));
+  try {
+    await other.registry();
+    await eraseAll({ chain: other }, [streamId]);
+    return null;
+  } catch (thrown) {
+    return RemudaError.from(thrown).code;
+  }
 }

@@ -243,7 +243,7 @@ async function knownStream(owner: Owner, options: OwnerOptions & { name: string 
   // A recovery lists its successor a moment after it has linked to it.
   if (own || (await owner.state.load()).redirection) return own;
   // Without a stored URL, only a pinned key shows that the caller means another provider.
-  const lost = streams.filter(({ nodes }) => nodes?.includes(chain.node) ?? !options.providerKey).at(-1);
+  const lost = streams.filter(({ nodes }) => nodes?.includes(chain.usualNode) ?? !options.providerKey).at(-1);
   if (!lost) return streams.at(-1);
   throw adminError("admin/stream-lost", `the name stands for ${lost.streamId}, but ${chain.node} gives it ${streamId}`);
 }

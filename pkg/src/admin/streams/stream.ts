@@ -37,7 +37,7 @@ import { checkUser, checkUsers, confirmList, markAdmitted, markRemoved, memberOf
 import { deletedStream, findCurrent, requireArrived, requireInCharge, requireNotDeleted } from "../state/standing.js";
 import { type Change, isBlank, type Member, type StateFile } from "../state/state.js";
 import { checkLineage, confirmLineage, type LineageOptions } from "./confirm-lineage.js";
-import { deleteSelected, replacedHere } from "./delete-stream.js";
+import { deleteByHandle } from "./delete-stream.js";
 
 /**
  * Made by `createStream` or `openStream`. It holds no connection open. Every method throws `RemudaError`.
@@ -298,19 +298,11 @@ export class StreamAdmin {
   /**
    * Stops an active, closed or quarantined stream, and deletes it and the streams that it has replaced from Remuda's provider.
    * Its name cannot be used again, even after a restore. After a migration, it deletes only the old streams.
-   * After `recoverStream` in this process, an earlier result of `createStream` or `openStream` deletes only its own stream.
+   * Throws `admin/stream-replaced` if a recovery has replaced the stream, unless it was opened by its id or by a stream set.
    * Backups, `state` and the copies of members remain. It needs the operator token.
    */
   deleteStream(options: Abortable = {}): Promise<void> {
-    const { isByName, guard } = { ...this.owner.opening };
-    const isTenant = guard !== undefined && !this.isMigrationSource;
-    const isReplaced = isByName && !isTenant && replacedHere.has(this.streamId);
-    if (isReplaced)
-      console.warn(
-        `remuda: Only the recovered stream ${this.streamId} is deleted. Open its name again to delete the successor.`,
-      );
-    const selection = isTenant ? "tenant" : isByName && !isReplaced ? "name" : "id";
-    return abortable(options, () => deleteSelected(this.owner, selection));
+    return abortable(options, () => deleteByHandle(this));
   }
 
   /**

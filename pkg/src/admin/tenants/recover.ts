@@ -4,7 +4,7 @@ import { adminError, nullFor } from "../base/error.js";
 import type { StreamRecord } from "../base/types.js";
 import { countStream } from "../copies/copy-stream.js";
 import { enableAuthors } from "../owner/authors.js";
-import { warnOfUnknownLineage } from "../owner/lost-lineage.js";
+import { requireLineage } from "../owner/lost-lineage.js";
 import { lastStart } from "../provider/operator.js";
 import type { Platform } from "../provider/platform.js";
 import type { CopyOptions } from "../records/copy-progress.js";
@@ -16,7 +16,6 @@ import type { StartedRecovery } from "../state/names.js";
 import { requireNotDeleted } from "../state/standing.js";
 import { isBlank, type MigrationResult, type StreamState, scratchStore } from "../state/state.js";
 import { withCopyLease } from "../streams/copy-lease.js";
-import { replacedHere } from "../streams/delete-stream.js";
 import { findFirst, findOwner, manage, type OwnerOptions, openStream } from "../streams/open.js";
 import type { StreamAdmin } from "../streams/stream.js";
 import { deriveLink, randomSalt } from "../streams/successor-link.js";
@@ -105,7 +104,7 @@ export async function prepare(platform: Platform, options: RecoverOptions | DryR
       `it has no record of ${current.streamId}, which was created with another state; to recover it all the same, name each member with --add`,
     );
   if (record) await needsCurrentKey(owner, current, record);
-  if (record) await warnOfUnknownLineage(owner, record);
+  if (record) await requireLineage(owner, record);
   if (earlier && current !== owner) draft.isStale = true;
   const plan = planFor(draft, current === owner ? record : null, add, remove);
   plan.admitsNew ||= options.admitNew === true;
@@ -159,7 +158,7 @@ export async function recoverStream(
     await summary.change((it: Summary) => delete it.recoveryRun);
   // An outdated recovery may still be running, so only the holder of the lease replaces it.
   const shared = outdated ? undefined : await prepared.begin();
-  const result = await withCopyLease(current.state, options, async (signal) => {
+  return withCopyLease(current.state, options, async (signal) => {
     const recovery = shared ?? (await prepared.begin());
     const { streamId: target } = await owner.ofNonce(BigInt(`0x${recovery.successorNonce}`));
     if (outdated)
@@ -178,8 +177,6 @@ export async function recoverStream(
       throw thrown;
     }
   });
-  for (const { streamId } of await result.stream.owner.predecessors()) replacedHere.add(streamId);
-  return result;
 }
 
 function checkOptions({
