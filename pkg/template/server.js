@@ -16,8 +16,9 @@ export function createApp(owner) {
   /** @param {Request} request */
   function authorize(request) {
     const user = sessions.get(request.headers.get("authorization")?.replace("Bearer ", "") ?? "");
-    const role = user && roles.get(user);
-    return role ? { user, role } : null;
+    if (!user) return null;
+    const role = roles.get(user);
+    return role ? { user, role } : "forbidden";
   }
 
   // Each name is a stream with its own keys and members. For several teams, choose it by the request or the user.
@@ -37,10 +38,11 @@ export function createApp(owner) {
     })
     .put("/roles/:user/:role", async (c) => {
       const { user, role } = c.req.param();
-      if (authorize(c.req.raw)?.role !== "admin") return c.text("Only an admin changes roles.", 403);
+      const caller = authorize(c.req.raw);
+      if (caller === "forbidden" || caller?.role !== "admin") return c.text("Only an admin changes roles.", 403);
       if (!roles.has(user) || (role !== "viewer" && role !== "editor")) return c.text("No such user or role.", 400);
       roles.set(user, role);
-      // Every open page then fetches its new rights.
+      // Open pages fetch their new rights at once, and not only at their next check.
       await (await streams.get("team")).revokeGrants();
       return c.body(null, 204);
     });

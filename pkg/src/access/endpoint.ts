@@ -1,9 +1,11 @@
 /** One request to an access endpoint. */
+import { hasLostRights } from "../cbqs/access.js";
 import { RemudaError } from "../common/error.js";
+import { hexToBytes } from "../common/hex.js";
 import { isLoopback, requestedPauseMs } from "../common/http.js";
 import { credentialOf, hasToken } from "./credential.js";
-import { issuedAtMs } from "./own-grant.js";
-import { placeOf, post } from "./post.js";
+import { generationOf, issuedAtMs, termsOf } from "./own-grant.js";
+import { placeOf, post, type Reply } from "./post.js";
 import { withReadable } from "./sign-in.js";
 import type { AccessAnswer, AccessOptions } from "./types.js";
 
@@ -21,6 +23,8 @@ const REQUIRED = {
   node: /./,
   grant: HEX,
 };
+
+type OnToken = (token: string | null | undefined) => void;
 
 /** The `cause` of an HTTP refusal. The endpoint names a signed-in user who is no member, or whom it has failed to serve. */
 export type Refusal = Response & { user?: string };
@@ -45,31 +49,66 @@ export function retryAfterMs({ cause }: RemudaError): number {
   return requestedPauseMs((cause as Partial<Response> | undefined)?.headers);
 }
 
-/** `stored` is the endpoint's last answer. An HTTP refusal has its `Response` as `cause`. */
+/**
+ * `stored` is the endpoint's last answer. An HTTP refusal has its `Response` as `cause`.
+ * If the answer has fewer rights, it first has the endpoint revoke the stored grant.
+ */
 export async function requestAccess(
   url: URL,
   keys: object,
   options: AccessOptions,
   timeoutMs: number,
   stored?: AccessAnswer | null,
-  onToken?: (token: string | null | undefined) => void,
+  onToken?: OnToken,
 ): Promise<AccessAnswer> {
-  const askedAtMs = Date.now();
-  let readable: string | undefined;
-  const { response, body, token, details } = await post(url, options, {
-    body: { ...keys, envelopes: false },
+  const answer = await requestAnswer(url, keys, options, timeoutMs, stored, onToken);
+  if (!stored?.renewalToken || !isReduction(stored, answer)) return answer;
+  return requestAnswer(url, { ...keys, hasLostRights: true }, options, timeoutMs, stored);
+}
+
+/** Whether the endpoint would give the rights of `stored` again. Throws as {@link requestAccess}. */
+export async function checkAccess(
+  url: URL,
+  keys: object,
+  options: AccessOptions,
+  timeoutMs: number,
+  stored: AccessAnswer,
+): Promise<boolean> {
+  const { response, body, details } = await exchange(url, { ...keys, isCheck: true }, options, timeoutMs, stored);
+  if (typeof body?.isCurrent === "boolean") return body.isCurrent;
+  // An endpoint that calls `access` itself gives a whole answer.
+  if (typeof body?.grant !== "string") throw RemudaError.client("client/access-invalid", details, response);
+  return (
+    body.user === stored.user && body.streamId === stored.streamId && termsOf(body.grant) === termsOf(stored.grant)
+  );
+}
+
+/** A later generation has voided the stored grant already. */
+function isReduction(stored: AccessAnswer, answer: AccessAnswer): boolean {
+  const isSameSeat = stored.user === answer.user && stored.streamId === answer.streamId;
+  if (!isSameSeat || generationOf(stored.grant) !== generationOf(answer.grant)) return false;
+  return hasLostRights(hexToBytes(stored.grant), hexToBytes(answer.grant));
+}
+
+/** Throws for a refusal or an outage. */
+async function exchange(
+  url: URL,
+  fields: object,
+  options: AccessOptions,
+  timeoutMs: number,
+  stored?: AccessAnswer | null,
+  onToken?: OnToken,
+): Promise<Reply> {
+  const reply = await post(url, options, {
+    body: { ...fields, envelopes: false, renewalToken: stored?.renewalToken },
     timeoutMs,
     maxBytes: MAX_ANSWER_BYTES,
-    field: "grant",
-    onToken(sent) {
-      onToken?.(sent);
-      readable = globalThis.document?.cookie;
-    },
+    field: "isCheck" in fields ? "isCurrent" : "grant",
+    onToken: (sent) => onToken?.(sent),
     isKnown: (sent) => hasToken(stored, sent),
   });
-  const { status, ok, headers } = response;
-  if (/^http:/.test(String(body?.node)) && !isLoopback(url.hostname))
-    throw RemudaError.client("client/access-invalid", `${body?.node} is private; start the provider with --url`);
+  const { response, body, details } = reply;
+  const { status, headers } = response;
   // A 403 page of HTML comes from a proxy, and says nothing about the user.
   const isDenied = status === 401 || (status === 403 && !headers.get("content-type")?.includes("html"));
   if (isDenied) throw RemudaError.client("client/access-denied", details, withUser(response, body?.user));
@@ -77,6 +116,26 @@ export async function requestAccess(
     throw RemudaError.client("client/stream-deleted", placeOf(url), response);
   if (status >= 500 || [403, 408, 429].includes(status))
     throw RemudaError.client("client/access-unreachable", details, withUser(response, body?.user));
+  return reply;
+}
+
+async function requestAnswer(
+  url: URL,
+  keys: object,
+  options: AccessOptions,
+  timeoutMs: number,
+  stored?: AccessAnswer | null,
+  onToken?: OnToken,
+): Promise<AccessAnswer> {
+  const askedAtMs = Date.now();
+  let readable: string | undefined;
+  const { response, body, token, details } = await exchange(url, keys, options, timeoutMs, stored, (sent) => {
+    onToken?.(sent);
+    readable = globalThis.document?.cookie;
+  });
+  const { ok } = response;
+  if (/^http:/.test(String(body?.node)) && !isLoopback(url.hostname))
+    throw RemudaError.client("client/access-invalid", `${body?.node} is private; start the provider with --url`);
   const wrong = Object.entries(REQUIRED).find(([name, pattern]) => !pattern.test(String(body?.[name] ?? "")))?.[0];
   const dataKeys = body?.dataKeys ?? [];
   const hasValidKeys =

@@ -72,7 +72,7 @@ export async function post(
   const body = jsonObject(bytes);
   const message = typeof body?.message === "string" ? `: ${body.message.slice(0, 300)}` : "";
   const outcome = `HTTP ${response.status}${message}`;
-  const isOwnAnswer = body?.[request.field] || (body?.code && OWN_REFUSALS.includes(response.status));
+  const isOwnAnswer = body?.[request.field] !== undefined || (body?.code && OWN_REFUSALS.includes(response.status));
   if (!isRedirected || isOwnAnswer) return { response, body, token, details: `${placeOf(url)}: ${outcome}` };
   const isOutage = response.status >= 500 || ((await request.isKnown(token)) && !isSignInPage(url, fetched));
   if (!isOutage) throw refusal(url, outcome);

@@ -12,6 +12,7 @@ import type { AccessCache } from "./cache.js";
 import { retryAfterMs } from "./endpoint.js";
 import { generationOf, holderKeyOf } from "./own-grant.js";
 import type { AccessAnswer } from "./types.js";
+import { watchRights } from "./watch-rights.js";
 
 const RETRIES = { firstMs: 250, longestMs: 15_000 };
 const CLOCK_STEP_MS = 30_000;
@@ -81,6 +82,8 @@ export class Renewal {
   constructor(
     public answer: AccessAnswer,
     private readonly request: (timeoutMs?: number, more?: object) => Promise<AccessAnswer>,
+    /** Asks whether the endpoint would give the rights of `answer` again. */
+    private readonly check: (timeoutMs: number) => Promise<boolean>,
     private readonly cache: AccessCache | null,
     /** A token belongs to one tab, while all tabs have the same cookies. */
     private readonly hasToken: boolean,
@@ -114,6 +117,7 @@ export class Renewal {
     const canRenew = (): Promise<boolean> => this.#canRenew(remuda);
     session.extend({ refresh, canRenew });
     askers.set(session, (authorIds) => this.#askForTab(remuda, authorIds));
+    watchRights(remuda, () => this.#isCurrent());
     watchConnection(remuda, async (signal) => {
       if ((this.#pending || remuda.status.connection === "open") && !(await isDeleted(session))) return;
       // The endpoint may name a successor. Its other failures are not reported, because it usually fails with the provider.
@@ -151,6 +155,15 @@ export class Renewal {
 
   get #isConfirmed(): boolean {
     return !this.held || this.#hasRenewed;
+  }
+
+  /** A refusal counts as a change, so that the renewal halts the client. */
+  async #isCurrent(): Promise<boolean> {
+    if (this.#pending || !this.#isConfirmed || !this.answer.renewalToken) return true;
+    return this.check(CHECK_TIMEOUT_MS).catch((thrown: unknown) => {
+      if (isFinal(RemudaError.from(thrown))) return false;
+      throw thrown;
+    });
   }
 
   /** Has the leading tab, whose token may still work, repeat a request that failed with `error`. */

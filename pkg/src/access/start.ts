@@ -8,7 +8,7 @@ import { RemudaError } from "../common/error.js";
 import { hexToBytes } from "../common/hex.js";
 import { isDurable } from "../keys/user-store.js";
 import { AccessCache, setLastUser } from "./cache.js";
-import { hasFailedOther, requestAccess, TIMEOUT_MS } from "./endpoint.js";
+import { checkAccess, hasFailedOther, requestAccess, TIMEOUT_MS } from "./endpoint.js";
 import type { FirstAnswer } from "./first-answer.js";
 import { isSetAside, type ListedPage } from "./held-pages.js";
 import { loadFollow } from "./load-follow.js";
@@ -60,7 +60,7 @@ export class Start {
     this.#options = options;
     this.#user = userOf(options, given.answer);
     this.#cache = isDurable(options) ? new AccessCache(storeOf(options, this.#user), url) : null;
-    this.#renewal = new Renewal(given.answer, this.#request, this.#cache, Boolean(options.token));
+    this.#renewal = new Renewal(given.answer, this.#request, this.#check, this.#cache, Boolean(options.token));
     this.#offerFirstRead();
     this.#opening = this.#open();
   }
@@ -113,6 +113,11 @@ export class Start {
     });
     if (isUnconfirmed && fresh.user !== answer.user) guard?.setPageUser(userOf(options, fresh));
     return fresh;
+  };
+
+  readonly #check = (timeoutMs: number): Promise<boolean> => {
+    const { url, keys, options } = this.opener;
+    return checkAccess(url, keys.publicKeys, options, timeoutMs, this.#renewal.answer);
   };
 
   #offerFirstRead(): void {

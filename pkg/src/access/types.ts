@@ -109,6 +109,8 @@ export interface AccessAnswer {
   authors?: AuthorsAnswer;
   /** Absent on a real chain, and in answers that a release before 0.4.0 has cached. */
   facts?: OwnerFacts;
+  /** @internal Sent back with later requests. An endpoint that has no `authorize` gives none. */
+  renewalToken?: string;
   /** @internal The cookies that obtained this answer. Absent with a token, and before release 0.5.0. */
   cookies?: CookieDigest[] | undefined;
   /** @internal The endpoint has refused this user since. Its next answer replaces this. */

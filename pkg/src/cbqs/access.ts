@@ -26,6 +26,7 @@ const NONCE_AT = 81;
 const MEMBER_KEY_AT = 146;
 const MEMBER_KEY_BYTES = 33;
 const [ANY_LANE, ONE_LANE] = [1, 2];
+const ANY_GROUP = 1;
 /** Starts a nonce whose next byte holds Remuda's flags. Bit 0 forbids closing lanes. */
 const NONCE_PREFIX = "72656d75646101";
 
@@ -55,6 +56,24 @@ export function openAccess(remuda: Remuda): Access {
 /** The worker has decoded the grant already, so it is canonical. */
 export function rightsOf(user: string, given: Uint8Array | null): Rights {
   if (!given) return { user, role: null, verbs: [], lanes: [], closeLanes: false };
+  const { verbs, lanes, closeLanes } = scopeOf(given);
+  const role = verbs.includes("GROUP_ADMIN") ? "admin" : verbs.includes("APPEND") ? "editor" : "viewer";
+  return { user, role, verbs, lanes, closeLanes };
+}
+
+/** Whether the grant `before` allows anything that `after` does not. Their limits do not count. */
+export function hasLostRights(before: Uint8Array, after: Uint8Array): boolean {
+  const [old, now] = [scopeOf(before), scopeOf(after)];
+  const kept = new Set(now.lanes);
+  return (
+    old.verbs.some((verb) => !now.verbs.includes(verb)) ||
+    (old.closeLanes && !now.closeLanes) ||
+    (now.group !== "all" && now.group !== old.group) ||
+    (now.lanes !== "all" && (old.lanes === "all" || old.lanes.some((lane) => !kept.has(lane))))
+  );
+}
+
+function scopeOf(given: Uint8Array): Pick<Rights, "verbs" | "lanes" | "closeLanes"> & { group: string } {
   const grant = new Uint8Array(given);
   const view = new DataView(grant.buffer);
   const hex = (at: number, length: number): string => bytesToHex(grant.subarray(at, at + length));
@@ -63,10 +82,10 @@ export function rightsOf(user: string, given: Uint8Array | null): Rights {
   const scope = grant[verbsAt + 2];
   const [length, lanesAt] = scope === ONE_LANE ? [1, verbsAt + 3] : [view.getUint32(verbsAt + 3), verbsAt + 7];
   const forbidsClosing = hex(NONCE_AT, 7) === NONCE_PREFIX && view.getUint8(NONCE_AT + 7) & 1;
+  const groupAt = scope === ANY_LANE ? verbsAt + 3 : lanesAt + 32 * length;
   return {
-    user,
-    role: verbs.includes("GROUP_ADMIN") ? "admin" : verbs.includes("APPEND") ? "editor" : "viewer",
     verbs,
+    group: grant[groupAt] === ANY_GROUP ? "all" : hex(groupAt + 1, 32),
     lanes: scope === ANY_LANE ? "all" : Array.from({ length }, (_, index) => hex(lanesAt + 32 * index, 32)),
     closeLanes: verbs.includes("LANE_ADMIN") && !forbidsClosing,
   };

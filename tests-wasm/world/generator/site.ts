@@ -17,6 +17,7 @@ export const USERS = ["alice", "bob", "carol", "mallory", "victor", "fred", "nin
 export const GUEST = "guest";
 /** The values of `retentionMs` that the owner chooses from. */
 export const RETENTIONS_MS = { kept: Infinity, short: 6 * 3_600_000 };
+const WITHDRAWAL_MS = 5_000;
 const RETRY_MS = 2_000;
 const MAX_RETRY_MS = 60_000;
 /** An operator interrupts a command that has not ended by then. */
@@ -201,10 +202,16 @@ export class Site {
 
   #admit({ headers }: Request, tenant: Tenant) {
     const user = userOf(headers);
+    if (user === GUEST && this.guest === "forbidden") this.#noteWithdrawal(tenant.name);
     if (user === GUEST) return this.guest === "forbidden" ? this.guest : { user, ...this.guest };
     const isAssigned = user === "bob" && this.features.has("assigned");
     const scope = { lanes: ["chat", "log", "packed", "jobs"], documents: [...this.assigned] };
     return user && { user, role: tenant.roles[user], ...(isAssigned && scope) };
+  }
+
+  /** The endpoint revokes by itself, and answers before it has finished. */
+  #noteWithdrawal(tenant: string): void {
+    void this.model.during("revocation", tenant, this.world.timer(WITHDRAWAL_MS));
   }
 
   giveBackState(): void {
@@ -316,12 +323,15 @@ export class Site {
     if (expiry === "redirect") return signInPage(request);
     if (expiry) for (const header of ["authorization", "cookie"]) request.headers.delete(header);
     if (realm.isEnded) return failure;
+    if ((await request.clone().text()).includes("hasLostRights"))
+      this.#noteWithdrawal(new URL(request.url).pathname.slice(1));
     const response = await Promise.race([
       this.world.network.server(name).fetch(request, from),
       new Promise<Response>((resolve) => realm.onEnd(() => resolve(failure))),
     ]);
     if (!response.ok || request.url.endsWith("/unread")) return response;
     const [answer, user] = [await response.json(), userOf(request.headers)];
+    if (!answer.grant) return Response.json(answer, response);
     this.answers.set(from.name + new URL(request.url).pathname, answer);
     const seat = `${user} on ${from.name}/${answer.streamId}`;
     if (!this.firstAnswersMs.has(seat)) this.firstAnswersMs.set(seat, this.world.now);

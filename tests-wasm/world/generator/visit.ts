@@ -221,8 +221,8 @@ export class Visit {
       const user = stage.features.has("tokens") || !device.cookie ? this.user : stage.users[this.device];
       const response = await fetch(input, init);
       if (!response.url.endsWith(`/${this.tenant.name}`) || !(response.ok || response.status === 403)) return response;
-      // The answer to a request for certificates confirms nobody.
-      const confirms = !String(init?.body).includes("authorIds");
+      // The answer to a check, or to a request for certificates, confirms nobody.
+      const confirms = !/authorIds|isCheck/.test(String(init?.body));
       if (confirms && !this.isConfirmed) [this.user, this.isConfirmed] = [user, true];
       if (confirms && response.ok) stage.lastUsers.set(this.device, user);
       stage.setCookie(this.device);

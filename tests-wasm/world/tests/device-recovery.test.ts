@@ -99,7 +99,8 @@ test("a device whose clock is past its grant's date opens a document, and does n
   await world.sleep(10_000);
   const { requests } = team;
   await world.sleep(120_000);
-  expect([page.text, failures, team.requests]).toEqual(["Hello. Hi.", [], requests]);
+  // Each of the two clients checks its rights twice.
+  expect([page.text, failures, team.requests - requests]).toEqual(["Hello. Hi.", [], 4]);
 });
 
 test("a device's clock is learned again after each step, and named when it is days off", async (world) => {

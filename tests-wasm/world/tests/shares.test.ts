@@ -198,7 +198,8 @@ test("an editor's device is admitted however many documents it has had", async (
   team.rights.ada = { role: "editor", documents: names(0) };
   const [ada, older] = [await team.join("ada"), new Map(team.owner.state.rows)];
   for (let week = 1; week < 5; week++) {
-    team.rights.ada = { role: "editor", documents: names(week) };
+    // The loss of a document would revoke the grants, which outdates the older state.
+    team.rights.ada = { role: "editor", documents: Array.from({ length: week + 1 }, (_, at) => names(at)).flat() };
     await ada.renew();
   }
   await team.open(ada, names(4)[0]).type("done").whenDurable();

@@ -85,7 +85,7 @@ for (const portal of [0, 500]) {
     await put(client, "before");
     const { requests } = team;
     await world.sleep(120_000);
-    expect([client.status.transport, team.requests]).toEqual(["long-poll", requests]);
+    expect([client.status.transport, team.requests - requests], "two checks of its rights").toEqual(["long-poll", 2]);
     team.portal = portal;
     await expectHaltAfterDeletion(world, [client], team);
   });

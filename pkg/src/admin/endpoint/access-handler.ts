@@ -7,8 +7,11 @@ import { limited } from "../../common/scheduling.js";
 import { adminError } from "../base/error.js";
 import { publicKeyHex } from "../base/keys.js";
 import { type AccessRequest, type Admission, checkAuthorIds } from "../members/access.js";
+import { isSameAdmission, parseToken, type RenewalToken } from "../members/renewal-token.js";
 import { ownRevocations } from "../members/revocation.js";
+import { resumeWithdrawal, withdraw } from "../members/withdrawals.js";
 import { isDeletion, requireNotDeleted } from "../state/standing.js";
+import { findInSets, findOpened, noteOpened } from "../streams/opened.js";
 import type { StreamAdmin } from "../streams/stream.js";
 import { cookieDigests } from "./cookies.js";
 import { originMatcher } from "./origins.js";
@@ -18,7 +21,6 @@ const NON_MEMBERS: Record<string, { code: string; message: string }> = {
   "admin/member-unlisted": { code: "member-unlisted", message: "Ask the owner to add you." },
 };
 const MAX_BODY_BYTES = 4_096;
-const MAX_SERVED = 100_000;
 /** A request ends after this many runs of `authorize` that each overlapped a revocation. */
 const MAX_OVERLAPS = 10;
 /** The stream, generation and nonce of the grant that a client renews. It captures the stream and the member's tag. */
@@ -29,16 +31,14 @@ const oneAtATime = limited(1);
 
 export type Decision = Admission | "forbidden" | null | undefined | false;
 
-/** The streams that a handler has served, by id. */
-type Served = Map<string, WeakRef<StreamAdmin>>;
-
 /** Options of `accessHandler`: the stream to serve, and the check that admits a caller. */
 export interface AccessHandlerOptions {
   /** The stream, or a function that picks it once the user is admitted. */
   stream: StreamAdmin | ((request: Request, admission: Admission) => StreamAdmin | Promise<StreamAdmin>);
   /**
-   * Identifies the caller by cookie or token. It runs again at every renewal, and if another caller revokes grants during a request.
+   * Identifies the caller by cookie or token. It runs about once a minute for each open client, and again if another caller revokes grants during a request.
    * Null means that nobody is signed in, so an open client keeps asking. `"forbidden"` halts the client.
+   * After `"forbidden"` or fewer rights for the holder of a valid grant, the endpoint revokes the stream's grants.
    */
   authorize(request: Request): Decision | Promise<Decision>;
   /** Other origins whose pages may call the endpoint, with cookies. `https://*.example.com` allows every subdomain. */
@@ -59,8 +59,7 @@ interface Visitor {
 /** A `Request` to `Response` function for Hono, Next.js, SvelteKit and similar servers. */
 export function accessHandler(options: AccessHandlerOptions): (request: Request) => Promise<Response> {
   if (typeof options.authorize !== "function") throw invalid("authorize", "a function", options.authorize);
-  const served: Served = new Map();
-  return jsonEndpoint(options, "connect", (request, visitor) => reply(options, request, served, visitor));
+  return jsonEndpoint(options, "connect", (request, visitor) => reply(options, request, visitor));
 }
 
 /** Handles CORS, the method, the type of the body and failures. `caller` is the page's function. */
@@ -113,12 +112,7 @@ export function refusal(status: number, code: string, message: string): Reply {
   return [status, { code, message }];
 }
 
-async function reply(
-  options: AccessHandlerOptions,
-  request: Request,
-  served: Served,
-  visitor: Visitor,
-): Promise<Reply> {
+async function reply(options: AccessHandlerOptions, request: Request, visitor: Visitor): Promise<Reply> {
   const bytes = await readBounded(request, MAX_BODY_BYTES);
   if (!bytes) return refusal(413, "too-large", `The body exceeds ${MAX_BODY_BYTES} bytes.`);
   // `authorize` may decide just before a revocation. A grant that is signed after it would keep the revoked rights.
@@ -139,7 +133,7 @@ async function reply(
     };
     const run = (): Promise<Reply> => {
       startMs = Date.now();
-      return ownRevocations.run(own, () => admit(options, request, jsonObject(bytes), served, visitor, checkAge));
+      return ownRevocations.run(own, () => admit(options, request, jsonObject(bytes), visitor, checkAge));
     };
     try {
       return await (hasRevoked ? oneAtATime(run) : run());
@@ -156,29 +150,33 @@ async function reply(
 }
 
 async function admit(
-  { stream, authorize }: AccessHandlerOptions,
+  options: AccessHandlerOptions,
   request: Request,
   body: ReturnType<typeof jsonObject>,
-  served: Served,
   visitor: Visitor,
   checkAge: (revokedAtMs: number, decidedAtMs: number) => void,
 ): Promise<Reply> {
+  const { stream, authorize, onError = console.error } = options;
+  const token = parseToken(body?.renewalToken);
   // An earlier run for this request may have named somebody.
   visitor.user = undefined;
   const admission = await authorize(request);
   const decidedAtMs = Date.now();
-  if (admission === "forbidden") return refusal(403, "forbidden", "You have no access to this stream.");
+  if (admission === "forbidden") {
+    if (token) await withdrawForbidden(stream, token).catch(onError);
+    return refusal(403, "forbidden", "You have no access to this stream.");
+  }
   if (!admission) {
     const [, streamId = "", tag = ""] = RENEWS.exec(String(body?.renews)) ?? [];
-    const known = typeof stream === "function" ? served.get(streamId)?.deref() : stream;
-    const latest = await known?.latest();
-    if (latest?.streamId === streamId) await requireNotRemoved(latest, tag);
+    const latest = await findStream(stream, streamId);
+    if (latest) await requireNotRemoved(latest, tag);
     return refusal(401, "unauthorized", "The token or cookie is missing or was not accepted.");
   }
   visitor.user = admission.user;
   request.signal.throwIfAborted();
   const admin = await (typeof stream === "function" ? stream(request, admission) : stream);
-  if (served.size >= MAX_SERVED) served.clear();
+  if (token && body?.isCheck) return [200, { isCurrent: await isCurrent(admin, token, admission) }];
+  if (token && body?.hasLostRights) await withdrawReduced(await admin.latest(), token, admission);
   let keys: { holderKey: string; memberKey: string; authorIds: string[] };
   try {
     keys = {
@@ -202,11 +200,36 @@ async function admit(
     checkAge: (revokedAtMs) => checkAge(revokedAtMs, decidedAtMs),
   };
   const answer = await admin.access(asked);
-  served.set(answer.streamId, new WeakRef(admin));
+  noteOpened(admin, answer.streamId);
   // A page reaches a `node` of its own origin whatever its `connect-src` is, which need not hold for the provider's `--url`.
   const { node } = admin.owner.chain;
   if (new URL(node).origin === request.headers.get("origin")) answer.node = node;
   return [200, { ...answer, cookies: await cookieDigests(admin.owner, request, admission) }];
+}
+
+/** Finds the stream of a visitor whom `authorize` has not admitted, unless it has been replaced. */
+async function findStream(stream: AccessHandlerOptions["stream"], streamId: string): Promise<StreamAdmin | null> {
+  const known = typeof stream === "function" ? findOpened(streamId) : stream;
+  const latest = await known?.latest();
+  return latest?.streamId === streamId ? latest : null;
+}
+
+async function withdrawForbidden(stream: AccessHandlerOptions["stream"], token: RenewalToken): Promise<void> {
+  const owner = (await findStream(stream, token.streamId))?.owner ?? (await findInSets(token));
+  if (owner) await withdraw(owner, token);
+}
+
+/** Only the client has both lists of lanes, so it says whether the change is a loss. */
+async function withdrawReduced({ owner }: StreamAdmin, token: RenewalToken, admission: Admission): Promise<void> {
+  const isOwn = token.tag === (await owner.memberTag(admission.user));
+  if (isOwn && !(await isSameAdmission(owner, token, admission))) await withdraw(owner, token);
+}
+
+/** Every open client asks this each minute, so it signs nothing and does not ask the provider. */
+async function isCurrent(admin: StreamAdmin, token: RenewalToken, admission: Admission): Promise<boolean> {
+  const { streamId, owner } = admin.streamId === token.streamId ? admin : await admin.latest();
+  await resumeWithdrawal(streamId);
+  return streamId === token.streamId && isSameAdmission(owner, token, admission);
 }
 
 /** An application often stops knowing a user whom it has removed. Only a holder of that user's grant knows the tag. */

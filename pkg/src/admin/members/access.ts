@@ -22,6 +22,7 @@ import { isBlank, type StateFile, type StreamState } from "../state/state.js";
 import { requireAdmission } from "./admission.js";
 import { admitDevice, admittedDevice } from "./devices.js";
 import { Envelopes } from "./envelopes.js";
+import { issueToken } from "./renewal-token.js";
 import { settle } from "./revocation.js";
 
 /** A user whom the application admits. */
@@ -124,6 +125,7 @@ export class Access {
       ...owner.chain.publicAddress(current),
       grant: bytesToHex(await owner.grant(stream, withRole(request))),
       user,
+      renewalToken: await issueToken(owner, stream, request),
       ...(facts && { facts }),
       ...(state.redirection && { redirection: state.redirection }),
     };

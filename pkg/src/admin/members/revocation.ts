@@ -53,12 +53,8 @@ export async function revoke(
     const wasDoubted = state.isDoubted;
     edit(state);
     const previousMs = state.revokedAtMs ?? 0;
-    state.revokedAtMs = Date.now();
-    own?.set(state.revokedAtMs, own.get(previousMs) ?? previousMs);
-    // The endpoint waits for the first attempt to place this revocation.
-    delete state.authors?.isPlaceOpen;
-    // A stream that is being copied takes no more records.
-    if (state.authors && !keepsKey && !migrationOf(state.life)) state.authors.lacksRevocationPlace = true;
+    const atMs = markRevoked(state, keepsKey);
+    own?.set(atMs, own.get(previousMs) ?? previousMs);
     if (wasDoubted && !state.isDoubted) adoptUnexplained(state, stream);
     // An interrupted rotation may have published the next key already.
     const key = keepsKey ? NONE : Math.max(ownKey(state, stream), state.published);
@@ -71,6 +67,16 @@ export async function revoke(
     console.warn(
       `remuda: The grants of ${owner.streamId} are void, but the revocation's place stays open until the provider proves it. The access endpoint keeps asking. Cause: ${cause.message}`,
     );
+}
+
+/** Dates a revocation, and asks for its place. Returns the date. */
+export function markRevoked(state: StreamState, keepsKey = false): number {
+  state.revokedAtMs = Date.now();
+  // The endpoint waits for the first attempt to place this revocation.
+  delete state.authors?.isPlaceOpen;
+  // A stream that is being copied takes no more records.
+  if (state.authors && !keepsKey && !migrationOf(state.life)) state.authors.lacksRevocationPlace = true;
+  return state.revokedAtMs;
 }
 
 /** Finishes a revocation, if one is stored. Several processes may do so at once. Returns as `placeRemovals`. */

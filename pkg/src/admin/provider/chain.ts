@@ -96,6 +96,12 @@ export class Chain {
     return Boolean(this.#options.readChain && this.#options.submit);
   }
 
+  /** False for a server that has the `context` in place of the operator token. A provider without a token needs neither. */
+  get maySubmit(): boolean {
+    const { submit, token, context } = this.#options;
+    return Boolean(submit || token || !context);
+  }
+
   async context(): Promise<string> {
     this.#context ||= (await this.registry()).context;
     // A caller who has the context but no token may not read the registry, and so cannot check the provider.

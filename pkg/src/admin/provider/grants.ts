@@ -9,6 +9,7 @@ import { grantNonce, type Holder, memberTag } from "./grant-nonce.js";
 import type { Platform } from "./platform.js";
 
 const HOUR_MS = 3_600_000;
+export const DEFAULT_TTL_MS: number = HOUR_MS;
 export const DEFAULT_VERBS: readonly Verb[] = ["APPEND", "CONSUME", "ACKNOWLEDGE", "REPLAY", "LANE_ADMIN"];
 
 /** The rights that a grant gives. */
@@ -67,7 +68,7 @@ export function issueGrant(
   holder: Holder = "member",
 ): Promise<Uint8Array> {
   return use(async (wasm) => {
-    const { documents, lanes = documents ? [] : "all", group, memberKey, ttlMs = HOUR_MS } = request;
+    const { documents, lanes = documents ? [] : "all", group, memberKey, ttlMs = DEFAULT_TTL_MS } = request;
     const { closeLanes = true, user } = request;
     const { streamId, config } = stream;
     if (typeof closeLanes !== "boolean") throw invalid("closeLanes", "true or false", closeLanes);

@@ -113,10 +113,14 @@ function isLeaving({ members, revoked }: StreamState, user: string): boolean {
   return revoked !== undefined && members.some((it) => it.user === user);
 }
 
-/** The generations are the highest that the state can explain. One that is too high costs a further rotation. */
 export function storeRemoval(state: StreamState, user: string): void {
-  const { revoked, published, facts, generation = 0, submitted = 0 } = state;
   markRemoved(state, user);
+  storeRevocation(state);
+}
+
+/** The generations are the highest that the state can explain. One that is too high costs a further rotation. */
+export function storeRevocation(state: StreamState): void {
+  const { revoked, published, facts, generation = 0, submitted = 0 } = state;
   state.revoked = {
     ...revoked,
     key: Math.max(published, facts?.keyGeneration ?? 0, revoked?.key ?? 0),

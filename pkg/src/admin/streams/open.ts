@@ -24,6 +24,7 @@ import { markRemoved } from "../state/members.js";
 import { type NamedStream, requireSameName } from "../state/names.js";
 import { findCurrentOf, requireNotDeleted, type StoredStream, wasDeleted } from "../state/standing.js";
 import { isBlank, type StateStore } from "../state/state.js";
+import { noteOpened } from "./opened.js";
 import { StreamAdmin } from "./stream.js";
 import { signRedirection } from "./succession.js";
 import { createLinked, rediscover, reserveId } from "./successor-link.js";
@@ -194,7 +195,9 @@ async function open(found: Owner, stream: StreamRecord, how: Opening, isKnown: b
   if (successor) return open(successor, (await successor.read()).stream, how, false);
   await owner.requireKeys(stream);
   if (isKnown || !owner.state.isDurable || !isBlank(await owner.state.load())) await owner.register(stream);
-  return new StreamAdmin(owner, await owner.chain.context(), stream.encrypted);
+  const admin = new StreamAdmin(owner, await owner.chain.context(), stream.encrypted);
+  noteOpened(admin);
+  return admin;
 }
 
 /** `code` is given for `createStream`, whose options describe the stream. */

@@ -214,7 +214,7 @@ export class StreamAdmin {
   }
 
   /**
-   * Voids every grant and rotates the data key, for instance after a user's rights were reduced or a device was lost.
+   * Voids every grant and rotates the data key, for instance after a device was lost, or to reduce a user's rights at once.
    * A client of the access endpoint gets the new key only once `authorize` has admitted it again.
    */
   revokeGrants(options: RevocationOptions = {}): Promise<void> {

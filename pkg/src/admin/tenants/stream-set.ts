@@ -5,7 +5,9 @@ import { each } from "../base/each.js";
 import { adminError, nullFor, nullIfLost } from "../base/error.js";
 import { checkOwnerKeys } from "../base/keys.js";
 import { type UnreadHandlerOptions, unreadHandler } from "../endpoint/unread.js";
+import { isAuthentic, type RenewalToken } from "../members/renewal-token.js";
 import type { RevocationOptions } from "../members/revocation.js";
+import { Owner } from "../owner/owner.js";
 import { settingsOf } from "../owner/settings.js";
 import { Chain } from "../provider/chain.js";
 import { isDeletedAtProvider, listStreams } from "../provider/operator.js";
@@ -19,6 +21,7 @@ import { SetState } from "../state/set-state.js";
 import { findCurrent, requireInCharge, unknownStream } from "../state/standing.js";
 import { isBlank, type StateStore, toStore } from "../state/state.js";
 import { type CreateStreamOptions, createStream, findOwner, openStream } from "../streams/open.js";
+import { addFinder } from "../streams/opened.js";
 import type { StreamAdmin } from "../streams/stream.js";
 import { type ChangePages, type ChangesOptions, followChanges } from "./changes.js";
 
@@ -172,6 +175,15 @@ export function streamSet(platform: Platform, given: StreamSetOptions): StreamSe
       await state.forget(user, name, "unfinished", "removedFrom");
     });
   }
+
+  async function findIssuer(token: RenewalToken): Promise<Owner | undefined> {
+    const owner = new Owner(new Chain(platform, options), token.streamId, checkOwnerKeys(options.keys), store);
+    if (!(await isAuthentic(owner, token))) return undefined;
+    // A set at another provider may have the same keys and state.
+    const { facts } = await owner.state.load();
+    return !facts || facts.context === (await owner.chain.context()) ? owner : undefined;
+  }
+  addFinder(streams, findIssuer);
 
   return {
     get: (name, options = {}) => abortable(options, async () => (await get(checkName(name))).latest()),
