@@ -15,10 +15,11 @@ export function createApp(owner) {
 
   /** @param {Request} request */
   function authorize(request) {
-    const user = sessions.get(request.headers.get("authorization")?.replace("Bearer ", "") ?? "");
+    const sessionId = request.headers.get("authorization")?.replace("Bearer ", "") ?? "";
+    const user = sessions.get(sessionId);
     if (!user) return null;
     const role = roles.get(user);
-    return role ? { user, role } : "forbidden";
+    return role ? { user, role, sessionId } : "forbidden";
   }
 
   // Each name is a stream with its own keys and members. For several teams, choose it by the request or the user.

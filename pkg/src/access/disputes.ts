@@ -3,23 +3,27 @@
 import { RemudaError } from "../common/error.js";
 import { page as thisPage } from "../documents/database.js";
 import { disputedError } from "../documents/error.js";
-import { type HeldPage, isSetAside } from "./held-pages.js";
-import { isSameSignIn, needsSameSignIn, startCredentials } from "./sign-in.js";
+import { askInDialog } from "./ask-user.js";
+import type { HeldPage } from "./held-pages.js";
+import { isSameSignIn, startCredentials } from "./sign-in.js";
 import type { AccessAnswer, AccessOptions, PageStart } from "./types.js";
 
 /** Whether the user of a fresh answer counts as the author of a page's changes. */
-export async function isAuthor(held: HeldPage, answer: AccessAnswer, options: AccessOptions): Promise<boolean> {
+export async function isAuthor(held: HeldPage, answer: AccessAnswer): Promise<boolean> {
   const { user, isKnown, isContested, credentials, verdict } = held;
   if (user !== answer.user || verdict === "discard") return false;
-  if (isKnown || !(isSetAside(held) || needsSameSignIn(credentials, answer, options))) return true;
+  if (isKnown) return true;
+  // Two users without any cookie have differed by something that the page cannot see.
+  if (isContested && !credentials.subject && answer.cookies?.length === 0) return false;
   // If the last user's cookies return after another user's visit, they say nothing about the time between.
   return isSameSignIn(isContested ? { ...credentials, confirmed: [] } : credentials, answer);
 }
 
 /** Throws unless the user of `answer` has made the edits that a page took while its attempts to connect failed. */
 export async function requireAuthor(start: PageStart, answer: AccessAnswer, options: AccessOptions): Promise<void> {
-  if (!needsSameSignIn(start, answer, options) || (await isSameSignIn(await startCredentials(start), answer))) return;
-  requireClaim(await options.onDisputed?.({ sinceMs: start.atMs, appends: 0, documents: thisPage.earlyEditors.size }));
+  if (await isSameSignIn(await startCredentials(start), answer)) return;
+  const { onDisputed = askInDialog } = options;
+  requireClaim(await onDisputed({ sinceMs: start.atMs, appends: 0, documents: thisPage.earlyEditors.size }));
 }
 
 /** Throws unless the user has answered that an open page's changes are theirs. */

@@ -6,7 +6,7 @@ import { isLoopback, requestedPauseMs } from "../common/http.js";
 import { credentialOf, hasToken } from "./credential.js";
 import { generationOf, issuedAtMs, termsOf } from "./own-grant.js";
 import { placeOf, post, type Reply } from "./post.js";
-import { withReadable } from "./sign-in.js";
+import { continuesSignIn, withReadable } from "./sign-in.js";
 import type { AccessAnswer, AccessOptions } from "./types.js";
 
 export const TIMEOUT_MS = 30_000;
@@ -150,5 +150,7 @@ async function requestAnswer(
   // The owner read its clock during the request, so a slow answer does not move a correct clock.
   if (facts?.nowMs) facts.offsetMs = facts.nowMs - Math.min(Math.max(askedAtMs, facts.nowMs), Date.now());
   answer.cookies &&= await withReadable(answer.cookies, readable);
-  return { ...answer, credential: await credentialOf(token) };
+  answer.credential = await credentialOf(token);
+  const earlierMs = stored && continuesSignIn(stored, answer) ? stored.signedInAtMs : undefined;
+  return { ...answer, signedInAtMs: earlierMs ?? askedAtMs };
 }

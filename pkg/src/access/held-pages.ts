@@ -16,6 +16,8 @@ export interface HeldPage {
   mayBeForeign?: boolean | undefined;
   /** The endpoint has named another user since the page started. */
   isContested?: boolean;
+  /** The user has left the question about this closed page open. */
+  isDisputed?: boolean;
   /** It is stored first, so any tab can finish the work. */
   verdict?: "release" | "discard";
 }
@@ -33,9 +35,9 @@ export const RELEASE_4 = "0.4.0 ";
 
 export const pageLock = (page: string): string => `remuda/held/${page}`;
 
-/** The changes of such a page are probably another user's. They are neither shown nor sent until the user claims them. */
-export function isSetAside({ isKnown, mayBeForeign, isContested }: HeldPage): boolean {
-  return Boolean(!isKnown && mayBeForeign && isContested);
+/** The changes of such a page may be another user's. They are neither shown nor sent until the user claims them. */
+export function isSetAside({ isKnown, mayBeForeign, isContested, isDisputed }: HeldPage): boolean {
+  return Boolean(!isKnown && (isDisputed || (mayBeForeign && isContested)));
 }
 
 /** The rows of one user. */

@@ -66,9 +66,10 @@ export class Settler {
     return (await this.settling.cache.pages.list()).filter(({ row }) => this.isOfTenant(row.streamId));
   }
 
-  /** Those of `pages` that a fresh answer could settle. */
-  async needingAnswer(pages: ListedPage[]): Promise<ListedPage[]> {
-    const undecided = this.#judgeable(pages).filter(({ page, row }) => !isSetAside(row) && !this.#disputed.has(page));
+  /** Those of `pages` that a fresh answer, or then the user, could settle. */
+  async needingAnswer(pages: ListedPage[], mayAsk: (page: ListedPage) => boolean): Promise<ListedPage[]> {
+    const maySettle = (listed: ListedPage): boolean => !this.#disputed.has(listed.page) || mayAsk(listed);
+    const undecided = this.#judgeable(pages).filter((listed) => !isSetAside(listed.row) && maySettle(listed));
     const withChanges = (await this.question(undecided.filter(({ isOpen }) => isOpen))).pages;
     return undecided.filter((listed) => !listed.isOpen || withChanges.includes(listed));
   }
@@ -78,10 +79,10 @@ export class Settler {
    * The user is asked about the others for which `mayAsk` holds. Returns those of them that the user has not claimed.
    */
   async judge(answer: AccessAnswer, pages: ListedPage[], mayAsk: (page: ListedPage) => boolean): Promise<string[]> {
-    const { remuda, options, report } = this.settling;
+    const { remuda, report } = this.settling;
     const doubted: ListedPage[] = [];
     for (const listed of this.#judgeable(pages)) {
-      if (await isAuthor(listed.row, answer, options)) await this.#release(listed);
+      if (await isAuthor(listed.row, answer)) await this.#release(listed);
       else doubted.push(listed);
     }
     const question = await this.question(doubted.filter(mayAsk));
@@ -92,7 +93,7 @@ export class Settler {
       const isEmpty = !isAsked && mayAsk(listed) && !listed.isOpen && this.#isOfEndpoint(listed);
       if (isAsked && isOwn === true) await this.#release(listed);
       else if ((isAsked && isDecided) || isEmpty) await this.setVerdict(listed, "discard");
-      else this.#disputed.add(listed.page);
+      else await this.#dispute(listed, mayAsk(listed));
     }
     if (question.changes && !isDecided) {
       for (const lane of question.documents) remuda.session.disputedLanes.add(lane);
@@ -131,6 +132,12 @@ export class Settler {
   /** Carries out the stored verdicts, and releases the entries that need none. `hasAllKeys` follows a fresh answer. */
   apply(hasAllKeys = false): Promise<void> {
     return this.#inTurn(() => this.#apply(hasAllKeys));
+  }
+
+  /** A later page that starts offline must not show a closed page's disputed edits, or it would halt with them. */
+  async #dispute({ page, url, row, isOpen }: ListedPage, wasAsked: boolean): Promise<void> {
+    this.#disputed.add(page);
+    if (wasAsked && !isOpen && !row.isDisputed) await this.#put(page, { ...row, isDisputed: true }, url);
   }
 
   /** The answer to a token does not say whose the cookie is. An open page with a doubtful cookie finds that out itself. */

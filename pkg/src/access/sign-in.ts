@@ -2,7 +2,7 @@
 
 import { digest } from "../common/digest.js";
 import { credentialOf } from "./credential.js";
-import type { AccessAnswer, AccessOptions, CookieDigest, PageStart } from "./types.js";
+import type { AccessAnswer, CookieDigest, PageStart } from "./types.js";
 
 /** What a page knew about its credentials when it started. */
 export interface StartCredentials {
@@ -29,18 +29,6 @@ export async function withReadable(cookies: CookieDigest[], readable = ""): Prom
 }
 
 /**
- * Cookies and tokens change in ordinary use, so by default the endpoint's word on the user decides.
- * An application asks for the same sign-in too by passing `onDisputed`, or by returning a `sessionId` before and after.
- */
-export function needsSameSignIn(
-  { confirmed = [] }: Pick<PageStart, "confirmed">,
-  { cookies }: AccessAnswer,
-  { onDisputed }: Pick<AccessOptions, "onDisputed">,
-): boolean {
-  return Boolean(onDisputed) || confirmed.some(({ isSession, name }) => isSession && name === cookies?.[0]?.name);
-}
-
-/**
  * Whether the page started with the token, or all the cookies, of a request that the endpoint has confirmed.
  * The page either read a cookie at its start, or the endpoint saw it both before and after. `answer` must be fresh.
  */
@@ -55,4 +43,13 @@ export async function isSameSignIn(start: StartCredentials, { credential, cookie
       !readableNow.includes(digest) &&
       [confirmed, cookies].every((list) => list.some((it) => it.digest === digest)));
   return cookies.every(wasPresent) || (confirmed.length > 0 && confirmed.every(wasPresent));
+}
+
+/** Whether two answers were given for the same token or cookies, which no later sign-in can have again. */
+export function continuesSignIn(before: AccessAnswer, after: AccessAnswer): boolean {
+  if (before.user !== after.user) return false;
+  if (before.credential && before.credential[0] === after.credential?.[0]) return true;
+  const isKept = ({ digest, mayRecur }: CookieDigest): boolean =>
+    !mayRecur && Boolean(after.cookies?.some((it) => it.digest === digest));
+  return Boolean(before.cookies?.every(isKept) && (before.cookies.length > 0 || after.cookies?.length === 0));
 }

@@ -7,6 +7,7 @@ import { abortable } from "../common/abort.js";
 import { RemudaError } from "../common/error.js";
 import { hexToBytes } from "../common/hex.js";
 import { isDurable } from "../keys/user-store.js";
+import { askInDialog } from "./ask-user.js";
 import { AccessCache, setLastUser } from "./cache.js";
 import { checkAccess, hasFailedOther, requestAccess, TIMEOUT_MS } from "./endpoint.js";
 import type { FirstAnswer } from "./first-answer.js";
@@ -132,7 +133,7 @@ export class Start {
 
   #open(): Promise<Remuda> {
     const { answer, plan, last } = this.given;
-    const { offline, onDisputed } = this.#options;
+    const { offline, onDisputed = askInDialog } = this.#options;
     const hidden = last?.pages.filter(({ row }) => isSetAside(row) || row.verdict === "discard");
     const hold = plan === "stored-unconfirmed" ? newHold(hidden?.map(({ page }) => page)) : undefined;
     if (offline) return this.opener.open(answer, { hold, readChain: readNoChain, isRefused: Boolean(answer.refusal) });
@@ -140,9 +141,11 @@ export class Start {
     const renewed = (name: "grant" | "keyGrant") => async (): Promise<Uint8Array> =>
       hexToBytes((await this.#renewal.renew(await this.#opening))[name] ?? "");
     const more: Partial<ConnectOptions> = { hold, renewGrant: renewed("grant"), answeredAtMs: Date.now() };
+    if (!hold && answer.signedInAtMs) more.signedInAtMs = answer.signedInAtMs;
     // Storage that the application has named has its own keys, and may hold the appends of several users.
     if (this.#cache && this.#options.user === undefined) more.certificate = answer.authors?.certificates[0];
-    if (onDisputed || answer.cookies?.[0]?.isSession) more.askUser = (changes) => onDisputed?.(changes);
+    // An endpoint that names no user has only one.
+    if (answer.user !== undefined) more.askUser = onDisputed;
     if (answer.keyGrant && !answer.hasAllKeys)
       more.keyStream = { memberKey, grant: hexToBytes(answer.keyGrant), renewGrant: renewed("keyGrant") };
     if (hold) {

@@ -15,7 +15,7 @@ export interface AccessOptions extends Pick<ConnectOptions, Shared | "transport"
   user?: string;
   /**
    * Whether the last user's stored copy shows before the endpoint has confirmed who is signed in. This matters with a cookie
-   * or a renewed token. Nothing is sent meanwhile, and changes are taken back if the endpoint names another user.
+   * or a renewed token. Nothing is sent meanwhile, and changes are set aside if the endpoint names another user.
    *
    * - `offline`: only after a request has failed. This is the default.
    * - `show`: also after three seconds without an answer. This is the default with `user`.
@@ -23,8 +23,8 @@ export interface AccessOptions extends Pick<ConnectOptions, Shared | "transport"
    */
   unconfirmed?: "offline" | "show" | "hide";
   /**
-   * Makes the client ask before it sends offline changes whose page had another token or other cookies. Without it, they are
-   * sent once the endpoint names the same user. Return true to send them, false to delete them, or anything else to decide at the next start.
+   * Asks the user about offline changes that may be from another sign-in. Return true to send them, false to delete them,
+   * or anything else to decide at the next start. A page asks with the browser's `confirm` by default.
    */
   onDisputed?: (changes: { sinceMs: number; appends: number; documents: number }) => unknown;
   /** Defaults to `reseal`: an append that waited through a key rotation is encrypted again. */
@@ -79,7 +79,6 @@ export interface CookieDigest {
   name?: string;
   /** Keyed by the owner, so that no script can test a guess. */
   digest: string;
-  isSession?: true;
   /** Whether another sign-in of this user may set the same value. */
   mayRecur: boolean;
 }
@@ -113,6 +112,8 @@ export interface AccessAnswer {
   renewalToken?: string;
   /** @internal The cookies that obtained this answer. Absent with a token, and before release 0.5.0. */
   cookies?: CookieDigest[] | undefined;
+  /** @internal Since when, by the device's clock, every answer has been for this sign-in. */
+  signedInAtMs?: number;
   /** @internal The endpoint has refused this user since. Its next answer replaces this. */
   refusal?: "client/access-denied" | "client/stream-deleted";
   /** @internal The client adds the token that obtained this answer. */

@@ -13,6 +13,7 @@ import { announceHeld } from "./watch-held.js";
 export class UnconfirmedPage {
   /** Releases the page's lock, once it can hold no further change. */
   readonly #end = new AbortController();
+  #isDisowned = false;
 
   private constructor(
     private readonly settler: Settler,
@@ -49,7 +50,9 @@ export class UnconfirmedPage {
       const closed = (await settler.pages()).filter(({ isOpen }) => !isOpen);
       const unclaimed = await settler.judge(answer, closed, () => true);
       if (unclaimed.some((page) => hold.shown.has(page))) throw disputedError();
-      requireClaim(await this.#isOwn(answer));
+      const isOwn = await this.#isOwn(answer);
+      this.#isDisowned = isOwn === false;
+      requireClaim(isOwn);
       await settler.setVerdict({ page: hold.page, url: cache.pages.url, isOpen: true, row: this.row }, "release");
       hold.isActive = false;
       remuda.dispatchEvent(new Event("confirmed"));
@@ -61,12 +64,16 @@ export class UnconfirmedPage {
     announceHeld(remuda);
   }
 
-  /** The changes are probably another user's. The client halts before they are deleted, so that its waits end with that cause. */
+  /**
+   * Sets the changes aside for the cached user to judge, or deletes them if that user has disowned them.
+   * The client halts first, so that its waits end with that cause.
+   */
   async takeBack(halt: () => Promise<void>): Promise<void> {
     const { hold, settler } = this;
     if (!hold.isActive) return;
     const { pages } = settler.settling.cache;
-    await pages.put(hold.page, { ...this.row, mayBeForeign: true, verdict: "discard" });
+    const doubted: HeldPage = { ...this.row, isKnown: false, mayBeForeign: true, isContested: true };
+    await pages.put(hold.page, this.#isDisowned ? { ...doubted, verdict: "discard" } : doubted);
     await pages.contest();
     await halt();
     await Promise.allSettled(hold.writes);
@@ -77,14 +84,13 @@ export class UnconfirmedPage {
   /** Whether the confirmed user has made the changes that this page holds or shows. If the credentials do not say, the user must. */
   async #isOwn(answer: AccessAnswer): Promise<unknown> {
     const { hold, settler } = this;
-    const { remuda, options } = settler.settling;
+    const { remuda } = settler.settling;
     await Promise.allSettled(hold.writes);
     const doubted: ListedPage[] = [];
     for (const listed of await settler.pages()) {
       const isThis = listed.page === hold.page;
       if (isThis && listed.row.verdict === "discard") return false;
-      if ((isThis || hold.shown.has(listed.page)) && !(await isAuthor(listed.row, answer, options)))
-        doubted.push(listed);
+      if ((isThis || hold.shown.has(listed.page)) && !(await isAuthor(listed.row, answer))) doubted.push(listed);
     }
     const { changes } = await settler.question(doubted);
     // Another page may have deleted the edits that this one still shows.

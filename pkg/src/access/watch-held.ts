@@ -6,7 +6,7 @@ import { Backoff } from "../common/backoff.js";
 import { RemudaError } from "../common/error.js";
 import { Alarm, serialized } from "../common/scheduling.js";
 import { retryAfterMs } from "./endpoint.js";
-import { pageLock } from "./held-pages.js";
+import { type ListedPage, pageLock } from "./held-pages.js";
 import type { Renewal } from "./renewal.js";
 import type { Settler } from "./settler.js";
 
@@ -21,6 +21,11 @@ export function announceHeld(remuda: Remuda, streamId: string = remuda.session.s
   const tabs = openChannel(remuda);
   tabs.postMessage(streamId);
   tabs.close();
+}
+
+/** An open page asks about its own changes. Only the tab with the focus asks about a closed page's. */
+function mayAsk({ isOpen }: ListedPage): boolean {
+  return !isOpen && Boolean(globalThis.document?.hasFocus?.());
 }
 
 export function watchHeld(settler: Settler, renewal: Renewal): void {
@@ -40,11 +45,10 @@ export function watchHeld(settler: Settler, renewal: Renewal): void {
     const pages = await settler.pages();
     for (const { page, isOpen } of pages) if (isOpen && !watched.has(page)) checkWhenClosed(page);
     if (remuda.status.connection === "waiting") return;
-    const waiting = await settler.needingAnswer(pages);
+    const waiting = await settler.needingAnswer(pages, mayAsk);
     if (waiting.length === 0) return;
     if (performance.now() < askAtMs) return retry.within(askAtMs - performance.now());
-    // The user is asked only at a start.
-    await settler.judge(await renewal.checkUser(remuda), waiting, () => false);
+    await settler.judge(await renewal.checkUser(remuda), waiting, mayAsk);
     await settler.apply(true);
     isBlocked = false;
     backoff.reset();
@@ -97,5 +101,6 @@ export function watchHeld(settler: Settler, renewal: Renewal): void {
     tabs.close();
   });
   for (const type of ["grant", "key"]) remuda.addEventListener(type, checkNow);
+  globalThis.addEventListener?.("focus", () => check(), { signal });
   check();
 }

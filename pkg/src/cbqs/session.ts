@@ -79,10 +79,12 @@ export class Session {
   readonly hold: Hold | undefined;
   /** The lanes of documents that have edits which are set aside. */
   readonly disputedLanes: Set<string> = new Set();
-  /** Asks the user whether changes are theirs. Only an application with `onDisputed` or a `sessionId` has it. */
+  /** Asks the user whether changes are theirs. Undefined unless an access endpoint has named the user. */
   readonly askUser: ((changes: Changes) => unknown) | undefined;
   /** When the access endpoint named the user at the start. Undefined without an endpoint. */
   readonly answeredAtMs: number | undefined;
+  /** The browser has had the same sign-in from then until `answeredAtMs`. Undefined if the user is not confirmed. */
+  readonly signedInAtMs: number | undefined;
   readonly #extensions: Extensions = {};
   /** Differs from `store` if this client's records are stored apart from the user's others. */
   readonly #records: UserStore;
@@ -108,6 +110,7 @@ export class Session {
     this.hold = given.hold;
     this.askUser = given.askUser;
     this.answeredAtMs = given.answeredAtMs;
+    this.signedInAtMs = given.signedInAtMs;
   }
 
   extend(extensions: Extensions): void {

@@ -489,6 +489,8 @@ export interface ConnectOptions {
   askUser?(changes: Changes): unknown;
   /** @internal */
   answeredAtMs?: number;
+  /** @internal */
+  signedInAtMs?: number;
   /** @internal Gets the client before it has opened. */
   onCreated?(remuda: object): void;
   /** @internal The worker starts once the result has resolved. */

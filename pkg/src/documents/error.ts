@@ -60,7 +60,7 @@ export function unacceptedError(): RemudaError {
 export function disputedError(): RemudaError {
   const [code, meaning] = [
     "client/changes-disputed",
-    "Changes were made on this user's stored copy while another may have been signed in. They are not sent. Pass `onDisputed` to restore or delete them.",
+    "Changes were made on this user's stored copy while another may have been signed in. They are not sent. Reload the page to send or delete them, or pass `onDisputed`.",
   ];
   return new RemudaError({ code, remedy: "surface", meaning });
 }

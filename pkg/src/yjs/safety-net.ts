@@ -130,8 +130,9 @@ export class SafetyNet {
 
   /** Of the edits without a typist, those that count as this user's. */
   async #claimed({ stream, lane, journal: { store } }: DocumentLink, all: Found[]): Promise<Found[]> {
-    const { askUser, disputedLanes, answeredAtMs = Infinity } = stream.remuda.session;
-    const unknown = all.filter(({ id }) => !id?.startsWith(PAGE));
+    const { askUser, disputedLanes, answeredAtMs = Infinity, signedInAtMs = Infinity } = stream.remuda.session;
+    const isOfSignIn = ({ atMs }: Found): boolean => signedInAtMs <= atMs && atMs <= answeredAtMs;
+    const unknown = all.filter((it) => !it.id?.startsWith(PAGE) && !isOfSignIn(it));
     // Another user may have signed in since the endpoint named this one, so later edits wait for the next start.
     const isLater = ({ atMs }: Found): boolean => atMs > answeredAtMs && atMs <= Date.now();
     if (!askUser || unknown.length === 0) return all.filter((it) => !unknown.includes(it) || !isLater(it));

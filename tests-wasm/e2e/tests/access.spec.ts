@@ -49,6 +49,33 @@ test("an offline start appends to new lanes, which arrive after a reload and a k
   await expect.poll(() => [...first.texts, ...second.texts]).toEqual(["one", "two", "three"]);
 });
 
+test("the browser's dialog asks before offline changes go out under a later sign-in", async ({ context, programs }) => {
+  const team = await startHosted(programs, KIND);
+  const signIn = (value: string) => context.addCookies([{ name: "session", value, url: team.url, httpOnly: true }]);
+  await signIn("first");
+  await (await tab(context, team.url, "alice")).close();
+  team.portal = 503;
+  const page = await tab(context, team.url);
+  await page.evaluate(async () => void (await client.append({ lane: "chat", payload: "offline" })));
+  const questions: string[] = [];
+  page.on("dialog", async (dialog) => {
+    questions.push(dialog.message());
+    // The dialog blocks the page for longer than the worker waits for a silent one.
+    await sleep(12_000);
+    await dialog.accept();
+  });
+  await signIn("second");
+  // A request with the old cookie may still be on its way.
+  const { requests } = team;
+  await expect.poll(() => team.requests, { timeout: 30_000 }).toBeGreaterThan(requests + 1);
+  team.portal = 0;
+  const bob = await team.join("bob");
+  await put(bob, "first");
+  const { texts } = follow(bob, "chat", { from: "start" });
+  await expect.poll(() => texts, { timeout: 60_000 }).toContain("offline");
+  expect(questions).toEqual([expect.stringContaining("1 message or file")]);
+});
+
 test("a changed cookie never sends one user's append as another, and signing out forgets the access", async ({
   context,
   programs,

@@ -43,7 +43,7 @@ export interface Item {
   page?: { onStored: (() => unknown) | undefined };
   /** Its page may not have known its user yet. That matters only on a device that users share. */
   isHeld?: boolean;
-  /** It was held when `onDisputed` asked its user. Until that answer it was set aside, and blocked nothing. */
+  /** It was held when a page asked its user. Until that answer it was set aside, and blocked nothing. */
   isDisputed?: boolean;
   /** Its record has been older than the retention. */
   mayExpire?: boolean;

@@ -202,7 +202,6 @@ export class Visit {
       if (!device.link.reaches(device.origin)) throw new TypeError("Failed to fetch");
       return `${user}.${world.now}`;
     };
-    if (features.has("tokens")) return { token };
     // The user answers truthfully.
     const isForeign = (it: Item): boolean => it.device === this.device && it.user !== this.user && !it.durableAtMs;
     const onDisputed = (): boolean => {
@@ -210,6 +209,8 @@ export class Visit {
       for (const it of items) it.isDisputed ||= it.isHeld && it.device === this.device && !it.durableAtMs;
       return !items.some(isForeign);
     };
+    this.tab.realm.scope.confirm = (question: string): boolean => question.startsWith("Delete") || onDisputed();
+    if (features.has("tokens")) return { token };
     return features.has("asks") ? { onDisputed } : undefined;
   }
 

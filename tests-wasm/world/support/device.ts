@@ -15,6 +15,8 @@ export class Device {
   cookie = "";
   /** Whether scripts can read it. */
   isCookieReadable = false;
+  /** The user's answer to a dialog. */
+  confirm = (_question: string): boolean => false;
   skewMs = 0;
   /** With false, a page that cannot reach its origin has only the modules that the device has imported before. */
   hasEveryModule = true;
@@ -123,6 +125,7 @@ export class Tab {
     Object.assign(realm.scope, { window: realm.scope, document: this.#document, localStorage: device.localStorage });
     Object.defineProperty(this.#document, "cookie", { get: () => (device.isCookieReadable ? device.cookie : "") });
     realm.scope.sessionStorage = new Storage();
+    realm.scope.confirm = (question: string): boolean => device.confirm(question);
     this.imports = SCRIPTS.page(realm);
   }
 

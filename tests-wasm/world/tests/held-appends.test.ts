@@ -40,7 +40,7 @@ test("the ticket of a page whose user turns out to be another names that cause",
   user.device.setOnline(true);
   expect(await outcome(ticket.durable)).toBe("client/user-changed");
   await world.sleep(1_000);
-  expect((await visit.tab.imports.remuda.countUnsent("alice")).appends).toBe(0);
+  expect((await visit.tab.imports.remuda.countUnsent("alice")).appends, "set aside").toBe(1);
 });
 
 test("a held append has the outbox's checks and counter, but not its limit", async (world) => {

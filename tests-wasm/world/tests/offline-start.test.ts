@@ -1,4 +1,4 @@
-/** A page that passes no option starts without its endpoint, and its changes arrive once the endpoint names the same user. */
+/** A page that passes no option starts without its endpoint, and its changes arrive once the endpoint names the same user, who claims them if the sign-in has changed. */
 import { createHash } from "node:crypto";
 import { captivePortal } from "../support/middleboxes.js";
 import { follow, openDocument, put, refusal, startTeam } from "../support/team.js";
@@ -8,7 +8,7 @@ const HOUR_MS = 3_600_000;
 
 async function start(world, options = {}) {
   const team = await startTeam(world, { encrypted: true, authors: true });
-  const device = Object.assign(team.device("alice"), { hasEveryModule: false });
+  const device = Object.assign(team.device("alice"), { hasEveryModule: false, confirm: () => true });
   const open = () => {
     const tab = device.open();
     const connecting = tab.imports.remuda.connect("/access", options);
@@ -101,8 +101,9 @@ test("dismissing a tab's offline appends leaves those that another tab made at t
   expect(await read()).toEqual(["", ...texts, "online"]);
 });
 
-test("the edits of a page with a cookie that never connected go to the browser's only user", async (world) => {
-  const { team, open, visit, read } = await start(world);
+test("the edits of a page that never connected arrive without a question if the sign-in is unchanged", async (world) => {
+  const { team, device, open, visit, read } = await start(world);
+  device.confirm = () => false;
   await visit("");
   team.delay = new Promise(() => null);
   const page = open().type("Early.");
@@ -114,7 +115,7 @@ test("the edits of a page with a cookie that never connected go to the browser's
 });
 
 for (const hasNetwork of [true, false])
-  test(`after another user's visit, the changes of a page ${hasNetwork ? "with a network stay aside" : "without a network arrive"}`, async (world) => {
+  test(`after another user's visit, the unclaimed changes of a page ${hasNetwork ? "with" : "without"} a network stay aside`, async (world) => {
     const { team, device, type, visit, read } = await start(world);
     await visit("Online.");
     team.portal = 503;
@@ -126,6 +127,7 @@ for (const hasNetwork of [true, false])
     await visit("");
     expect(await read()).toEqual(["Online."]);
     device.cookie = team.signIn("alice");
+    device.confirm = () => false;
     await visit("");
 
     // Changes that stay aside do not hold up later ones.
@@ -133,10 +135,10 @@ for (const hasNetwork of [true, false])
     const page = await type(" Later.", "whenStored");
     device.link.restore();
     await page.whenDurable();
-    expect(await read()).toEqual([hasNetwork ? "Online. Later." : "Online. Unknown. Later."]);
+    expect(await read()).toEqual(["Online. Later."]);
   });
 
-test("changes that stay disputed under the strict rule arrive when a page without it starts", async (world) => {
+test("changes that `onDisputed` leaves open arrive when a later page has asked", async (world) => {
   const options = { onDisputed: () => undefined };
   const { team, device, type, visit, read } = await start(world, options);
   await visit("Online.");

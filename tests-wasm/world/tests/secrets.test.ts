@@ -16,7 +16,8 @@ async function typeAndClose(page, words: string): Promise<void> {
 
 async function startDevice(world) {
   const team = await startTeam(world, KIND);
-  const device = team.device("alice");
+  // The endpoint has never seen the cookie of a first page, so the next one asks whose text that is.
+  const device = Object.assign(team.device("alice"), { confirm: () => true });
   const open = (tab = device.open(), room = "page") =>
     Object.assign(openDocument(tab.imports, tab.imports.remuda.connect("/access"), room), { tab });
   return {

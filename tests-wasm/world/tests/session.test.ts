@@ -10,8 +10,6 @@ const jwt = (sub, iat) => `e30.${Buffer.from(JSON.stringify({ sub, iat })).toStr
 const subjectOf = (token) => JSON.parse(Buffer.from(token.split(".")[1], "base64url").toString()).sub;
 const nextFailure = (remuda) =>
   new Promise((resolve) => remuda.addEventListener("failure", ({ detail }) => resolve(detail.failure.code)));
-/** The options of an application that asks for the strict rule, and whose user leaves the question open. */
-const STRICT = { onDisputed: () => undefined };
 const announce = (tab, type) => tab.realm.scope.dispatchEvent(new Event(type));
 
 async function start(world, kind = { encrypted: true, authors: true }) {
@@ -121,19 +119,19 @@ for (const hasOpenTab of [false, true]) {
   });
 }
 
-for (const [typist, signedIn, options, outcome] of [
-  ["alice", "alice", {}, "sends"],
-  ["bob", "bob", {}, "halts at"],
-  ["bob", "alice", STRICT, "leaves"],
+for (const [typist, signedIn, outcome] of [
+  ["alice", "alice", "sends"],
+  ["bob", "bob", "halts at"],
+  ["bob", "alice", "leaves"],
 ] as const) {
   test(`Alice's open tab ${outcome} what an unconfirmed page of ${typist} has left`, async (world) => {
     const { team, device, open, type, halts } = await start(world);
-    const alice = await type(open("alice", options), "Alice.");
+    const alice = await type(open("alice"), "Alice.");
     device.link.cut();
-    const unconfirmed = await type(open(typist, options), " Offline.", "whenStored");
+    const unconfirmed = await type(open(typist === "alice" ? null : typist), " Offline.", "whenStored");
     await unconfirmed.remuda.append({ lane: "chat", payload: "offline" });
     await unconfirmed.tab.close();
-    device.cookie = `user=${signedIn}`;
+    if (signedIn !== typist) device.cookie = team.signIn(signedIn);
     device.link.restore();
     await world.sleep(60_000);
     if (outcome === "halts at") await halts(alice, "client/user-changed");
@@ -149,7 +147,7 @@ for (const [typist, signedIn, options, outcome] of [
 }
 
 for (const isOnline of [true, false]) {
-  test(`with \`onDisputed\`, a closed page's changes are set aside although the cached user signs in next, ${isOnline ? "on" : "off"}line`, async (world) => {
+  test(`a closed page's changes are set aside although the cached user signs in next, ${isOnline ? "on" : "off"}line`, async (world) => {
     const { team, device, open, type, visit } = await start(world);
     await visit("alice", "Alice.");
     team.portal = 503;
@@ -159,7 +157,7 @@ for (const isOnline of [true, false]) {
     await bob.tab.close();
     team.portal = 0;
     device.setOnline(true);
-    const alice = await type(open("alice", STRICT), " Again.");
+    const alice = await type(open("alice"), " Again.");
     await put(alice.remuda, "last");
     expect([alice.text, alice.error.code]).toEqual(["Alice. Again.", "client/changes-disputed"]);
     const { texts } = follow(await team.join("carol"), "chat", { from: "start" });
@@ -199,13 +197,13 @@ for (const [kind, { signIn, isReadable = false, isTelling = false }] of Object.e
   ]) {
     const isSent = typist === "alice" && isTelling;
     const whose = `${typist}'s ${isClosed ? "closed" : "open"} page`;
-    test(`with \`onDisputed\` and ${kind}, the changes of ${whose} are ${isSent ? "" : "not "}sent as Alice`, async (world) => {
+    test(`with ${kind}, the changes of ${whose} are ${isSent ? "" : "not "}sent as Alice`, async (world) => {
       const { team, device, open, type, visit, halts, syncedText } = await start(world, {});
       [device.isCookieReadable, device.cookie] = [isReadable, signIn(team, "alice")];
       await visit(null, "Alice.");
       team.portal = 503;
       if (typist === "bob") device.cookie = signIn(team, "bob");
-      const page = await type(open(null, STRICT), " Offline.", "whenStored");
+      const page = await type(open(), " Offline.", "whenStored");
       void outcome((await page.remuda.append({ lane: "chat", payload: "offline" })).durable);
       if (isClosed) await page.tab.close();
       if (typist === "bob") device.cookie = signIn(team, "alice");
@@ -213,7 +211,7 @@ for (const [kind, { signIn, isReadable = false, isTelling = false }] of Object.e
       await world.sleep(1_000);
       team.portal = 0;
       if (!isClosed) await (isSent ? page.whenDurable() : halts(page, "client/changes-disputed"));
-      const again = await type(open(null, STRICT), " Again.");
+      const again = await type(open(), " Again.");
       await put(again.remuda, "last");
       expect(again.error?.code).toBe(isSent ? undefined : "client/changes-disputed");
       expect((await syncedText(null, { token: "carol", user: "carol" })).includes("Offline")).toBe(isSent);
@@ -228,14 +226,14 @@ for (const [cookie, sessionId, isSent] of [
   ["seen=1", "second", false],
   [`state=${base64("alice")}.signature`, undefined, false],
 ]) {
-  test(`with the cookie ${cookie} and ${sessionId ? `the sessionId ${sessionId}` : "`onDisputed`"}, offline edits are ${isSent ? "" : "not "}sent`, async (world) => {
+  test(`with the cookie ${cookie} and ${sessionId ? `the sessionId ${sessionId}` : "no sessionId"}, offline edits are ${isSent ? "" : "not "}sent`, async (world) => {
     const { team, device, open, type, visit, halts } = await start(world, {});
     const session = team.signIn("alice");
     team.rights.alice = { sessionId: sessionId && "first" };
     device.cookie = `${session}; ${cookie.replace("seen=2", "seen=1")}`;
     await visit(null, "Alice.");
     team.portal = 503;
-    const page = await type(open(null, sessionId ? {} : STRICT), " Offline.", "whenStored");
+    const page = await type(open(), " Offline.", "whenStored");
     [team.rights.alice, device.cookie] = [{ sessionId }, `${session}; ${cookie}`];
     // A request with the earlier cookies may be on its way.
     await world.sleep(1_000);
@@ -280,11 +278,11 @@ for (const [first, next, isSent] of [
   ["bob", "alice", false],
   [null, null, true],
 ]) {
-  test(`with \`onDisputed\`, edits of a page that retries its start are ${isSent ? "sent in the same" : "not sent after another"} session`, async (world) => {
+  test(`edits of a page that retries its start are ${isSent ? "sent in the same" : "not sent after another"} session`, async (world) => {
     const { team, device, open, visit, syncedText } = await start(world, {});
     await visit("alice", "Alice.");
     team.portal = 503;
-    const page = open(first, { ...STRICT, unconfirmed: "hide" }).type("Early.");
+    const page = open(first, { unconfirmed: "hide" }).type("Early.");
     await world.eventually(() => expect(page.error?.code).toBe("client/access-unreachable"));
     if (next) device.cookie = team.signIn(next);
     await world.sleep(1_000);
@@ -302,8 +300,7 @@ for (const isTakenBack of [false, true]) {
     [device.isCookieReadable, device.cookie] = [true, "user=alice"];
     await visit(null, "Alice.");
     team.portal = 503;
-    // Only the endpoint's answer to Bob's page shows whose edits they are, unless the application compares cookies.
-    const alice = open(null, isTakenBack ? {} : STRICT);
+    const alice = open();
     await alice.whenLoaded;
     device.cookie = "user=bob";
     const bob = await type(open(), " Bob.", "whenStored");
@@ -323,7 +320,7 @@ for (const isTakenBack of [false, true]) {
   });
 }
 
-test("two unconfirmed tabs of one user send their edits without `onDisputed`", async (world) => {
+test("two unconfirmed tabs of one user send their edits without a question", async (world) => {
   const { team, open, type, visit, shows } = await start(world);
   await visit("alice", "Alice.");
   team.portal = 503;
@@ -376,12 +373,12 @@ test("a renewed token names its user, so its closed page's changes are sent with
   expect(await syncedText(null, { token: jwt("alice", 3) })).toBe("Alice. Offline.");
 });
 
-test("with `onDisputed`, a token function that fails does not name the user of a page's changes", async (world) => {
+test("a token function that fails does not name the user of a page's changes", async (world) => {
   const { open, type, visit, syncedText } = await start(world, {});
   await visit(null, "Alice.", { token: () => "alice" });
   const token = () => Promise.reject(new Error("Bob's token cannot be renewed"));
   await (await type(open(null, { token }), " Bob.", "whenStored")).tab.close();
-  expect(await syncedText(null, { ...STRICT, token: () => "alice" })).toBe("Alice.");
+  expect(await syncedText(null, { token: () => "alice" })).toBe("Alice.");
 });
 
 test("an open page's held appends are listed, can be dismissed, and arrive in order once it is confirmed", async (world) => {
@@ -404,11 +401,11 @@ test("an open page's held appends are listed, can be dismissed, and arrive in or
   await world.eventually(() => expect(texts).toEqual(["1", "2", "3"]));
 });
 
-test("with `onDisputed`, the edits of a page with a cookie that never connected are sent only if the user claims them", async (world) => {
+test("the edits of a page with a cookie that never connected are sent only if the user claims them", async (world) => {
   const { visit, typeWhileConnecting, syncedText } = await start(world);
   await visit("alice", "Alice.");
   await typeWhileConnecting("bob", "Bob.", {});
-  expect(await syncedText("alice", STRICT)).toBe("Alice.");
+  expect(await syncedText("alice")).toBe("Alice.");
   expect(await syncedText("alice", { onDisputed: () => true })).toContain("Early Bob.");
 });
 

@@ -16,6 +16,8 @@ for (const [code, global, replace] of [
 ] as const)
   test(`a start that fails with ${code} is reported and retried, and loses no edit`, async (world) => {
     const { imports, realm } = (await startTeam(world)).device("ada").open();
+    // A first visit cannot tell whether its sign-in has changed since the failed attempt.
+    realm.scope.confirm = () => true;
     const original = realm.scope[global];
     realm.scope[global] = replace(original);
     const connection = imports.remuda.connect("/access").then((remuda) => remuda);

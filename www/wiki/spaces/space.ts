@@ -57,7 +57,9 @@ export class Space {
     const { membership, accessUrl } = this;
     const { token } = membership.service;
     const checkedToken = (): Promise<string | undefined> => membership.checkIn().then(() => token);
-    const options = { database: membership.parameters.database, ...(token && { token: checkedToken }) };
+    // A browser is the device of one member, so all its changes are theirs.
+    const onDisputed = (): boolean => true;
+    const options = { database: membership.parameters.database, onDisputed, ...(token && { token: checkedToken }) };
     const remuda = await connect(accessUrl, options).catch((error: unknown) => {
       const { code } = RemudaError.from(error);
       this.#noteRefusal(code);

@@ -17,7 +17,7 @@ export async function cookieDigests(
   if (sessionId !== undefined) {
     // The value may be a secret, so only its type is shown.
     if (typeof sessionId !== "string" || !sessionId) throw invalid("sessionId", "a non-empty string", typeof sessionId);
-    return [{ name: await keyed(), digest: await keyed("session", sessionId), mayRecur: false, isSession: true }];
+    return [{ name: await keyed(), digest: await keyed("session", sessionId), mayRecur: false }];
   }
   if (headers.has("authorization")) return undefined;
   // A script can add its guess as a second cookie of the same name. One digest for both tells it nothing.

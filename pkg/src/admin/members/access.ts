@@ -34,8 +34,8 @@ export interface Admission extends Permissions {
   /** Whether a new device gets the data keys from before the last rotation. Defaults to true. */
   history?: boolean;
   /**
-   * Identifies this sign-in, and differs after the next. With it, a page that started offline sends its changes only if it is unchanged.
-   * Otherwise that page calls `onDisputed`.
+   * Identifies this sign-in, and differs after the next. A page that started offline sends its changes without a question only if it is unchanged.
+   * Without it, the page compares all cookies, so any changed cookie makes it ask.
    */
   sessionId?: string | undefined;
 }

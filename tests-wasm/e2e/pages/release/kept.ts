@@ -75,7 +75,9 @@ export const kept = {
   editByCookie: async (user: User, name: string, words: string): Promise<void> =>
     withDocument(await connectByCookie(user), name, (provider) => save(provider, words)),
 
-  flushByCookie: async (user: User, name: string): Promise<void> => flush(await connectByCookie(user), name),
+  /** The user claims the changes of a page that had other cookies. */
+  flushByCookie: async (user: User, name: string): Promise<void> =>
+    flush(await connectByCookie(user, { onDisputed: () => true }), name),
 
   /** Stores an edit and an append while the endpoint fails. */
   async changeUnconfirmed(user: User, name: string, words: string): Promise<void> {

@@ -54,9 +54,7 @@ function checkDate({ model }: Stage, visit: Visit, item: Item, dateMs: number): 
 
 function checkAuthor(stage: Stage, visit: Visit, item: Item, author: string | null): void {
   if (!author || author === item.user) return;
-  // Only an application that passes `onDisputed` is promised more.
-  if (!stage.features.has("asks") && mayBeAnothers(stage, item)) stage.model.excuse("held-on-shared-device", item);
-  else stage.model.report("access/wrong-author", `${visit} has ${describe(item)} as by ${author}`);
+  stage.model.report("access/wrong-author", `${visit} has ${describe(item)} as by ${author}`);
 }
 
 function checkReader(stage: Stage, visit: Visit, item: Item, isUnchecked = false): void {

@@ -1,0 +1,104 @@
+/** A page without options asks before it sends changes that may be from another sign-in. */
+import { BrowserUser, type Visit } from "../support/browser-user.js";
+import { expect, test } from "../support/test.js";
+import type { World } from "../support/world.js";
+
+const KEPT = ["Online."];
+const SENT = ["Online. Offline.", "offline"];
+
+/** Somebody writes in a page that has started without the endpoint. The user answers dialogs with `answers`, and then cancels. */
+async function writeOffline(world: World, before: (user: BrowserUser) => unknown = () => undefined) {
+  const user = await BrowserUser.start(world, { encrypted: true, authors: true });
+  const [questions, answers] = [[] as string[], [] as boolean[]];
+  user.device.confirm = (question) => questions.push(question) > 0 && (answers.shift() ?? false);
+  await before(user);
+  user.team.portal = 503;
+  const visit = await user.open();
+  await visit.page.type(" Offline.").whenStored();
+  await visit.remuda.append({ lane: "chat", payload: "offline" });
+  const signIn = async (name: string): Promise<void> => {
+    user.device.cookie = user.team.signIn(name);
+    // A request with the earlier cookie may be on its way.
+    await world.sleep(1_000);
+    user.team.portal = 0;
+  };
+  const read = (): Promise<string[]> => world.sleep(30_000).then(() => user.read());
+  return { user, visit, questions, answers, signIn, read };
+}
+
+for (const [decision, given, expected] of [
+  ["sends", [true], SENT],
+  ["deletes", [false, true], KEPT],
+] as const)
+  test(`a cancelled question keeps the changes, and a later answer ${decision} them`, async (world) => {
+    const { user, visit, questions, answers, signIn, read } = await writeOffline(world);
+    await visit.tab.close();
+    await signIn("alice");
+    const undecided = await user.open();
+    expect(questions[0]).toMatch(/1 message or file and edits of 1 document, since .*under your name/s);
+    expect([await read(), undecided.page.error?.code]).toEqual([KEPT, "client/changes-disputed"]);
+    await undecided.tab.close();
+
+    answers.push(...given);
+    const deciding = await user.open();
+    expect(await read()).toEqual(expected);
+    await deciding.tab.close();
+    await user.open();
+    expect(questions).toHaveLength(2 + given.length);
+  });
+
+test("an honest user whose cookie has changed confirms once, and the open page goes on", async (world) => {
+  const { visit, questions, answers, signIn, read } = await writeOffline(world);
+  answers.push(true);
+  await signIn("alice");
+  expect([await read(), questions.length, visit.remuda.status.halted]).toEqual([SENT, 1, null]);
+});
+
+test("an unchanged `sessionId` avoids the question", async (world) => {
+  const { questions, signIn, read } = await writeOffline(world, async (user) => {
+    user.team.rights.alice = { sessionId: "one" };
+    await (await user.open()).tab.close();
+  });
+  await signIn("alice");
+  expect([await read(), questions]).toEqual([SENT, []]);
+});
+
+test("the changes of an open page outlast another user's sign-in, and only their user is asked", async (world) => {
+  const { user, visit, questions, answers, signIn, read } = await writeOffline(world);
+  await signIn("bob");
+  await world.eventually(() => expect(visit.remuda.status.halted?.code).toBe("client/user-changed"));
+  const bob = await user.open();
+  expect([await read(), bob.page.text, questions]).toEqual([KEPT, "Online.", []]);
+  await Promise.all([visit.tab.close(), bob.tab.close()]);
+  answers.push(true);
+  await signIn("alice");
+  await user.open();
+  expect(await read()).toEqual(SENT);
+});
+
+test("a hidden tab asks once it is shown", async (world) => {
+  const { visit, questions, answers, signIn, read } = await writeOffline(world);
+  const { document } = visit.tab.realm.scope;
+  document.visibilityState = "hidden";
+  await signIn("alice");
+  expect([await read(), questions]).toEqual([KEPT, []]);
+  answers.push(true);
+  document.visibilityState = "visible";
+  document.dispatchEvent(new Event("visibilitychange"));
+  expect(await read()).toEqual(SENT);
+});
+
+test("a running tab asks about a closed page's changes once it has the focus", async (world) => {
+  let running: Visit;
+  const { visit, questions, answers, signIn, read } = await writeOffline(world, async (user) => {
+    running = await user.open();
+  });
+  await visit.tab.close();
+  answers.push(true);
+  await signIn("alice");
+  expect([await read(), questions]).toEqual([KEPT, []]);
+  const { scope } = running.tab.realm;
+  scope.document.hasFocus = () => true;
+  scope.dispatchEvent(new Event("focus"));
+  expect(await read()).toEqual(SENT);
+});
