@@ -19,7 +19,7 @@ const VECTORS = JSON.parse(readFileSync(join(import.meta.dirname, "vectors/expor
   ...vector,
   file: Buffer.from(vector.file, "hex"),
 }));
-const SIGNED = VECTORS.find(({ name }) => name === "fast-authors");
+const SIGNED = VECTORS.find(({ name }) => name === "fast-signed-terms");
 const SEED = process.env.REMUDA_SEED ?? "";
 /** The full tier changes every byte. The default tier changes at least one of each id, digest, key and signature. */
 const STRIDE = process.env.REMUDA_FULL === "1" ? 1 : 32;

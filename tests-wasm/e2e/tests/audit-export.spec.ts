@@ -15,7 +15,7 @@ test("an export shows its entries and a report of one page, by file:// and offli
   context,
   browserName,
 }) => {
-  const { file, trust } = VECTORS.find(({ name }) => name === "fast-authors") as (typeof VECTORS)[number];
+  const { file, trust } = VECTORS.find(({ name }) => name === "fast-signed-terms") as (typeof VECTORS)[number];
   const part = page.getByTestId.bind(page);
   const open = (hex: string): Promise<void> =>
     part("file").setInputFiles({ name: "plant.export", mimeType: "", buffer: Buffer.from(hex, "hex") });
