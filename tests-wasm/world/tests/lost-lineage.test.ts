@@ -126,6 +126,23 @@ for (const { fact, encrypted, storesCopies, answer } of [
   });
 }
 
+test("a server's start stores the predecessors of tenants that nobody visits", async (world) => {
+  const site = startSite(world, {});
+  await site.type(name, "plan", "text");
+  await site.migrate();
+  site.copies.areRefused = false;
+  const start = () =>
+    site.requestsOf(() => {
+      site.admin.streamSet(site.owner);
+      return world.sleep(5_000);
+    });
+  expect(await start()).not.toEqual([]);
+  expect(await start()).toEqual([]);
+  site.loseState();
+  await site.confirm();
+  expect(await site.memberText()).toBe("text");
+});
+
 test("a moved tenant without documents needs no predecessors", async (world) => {
   const site = startSite(world, { encrypted: true });
   await site.say(name, "hello");

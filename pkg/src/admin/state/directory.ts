@@ -9,6 +9,8 @@ export type Summary = StreamState & {
   earlierOwners?: string[];
   /** `migrateState` has rewritten every listed tenant. */
   isMigrated?: true;
+  /** The provider has the predecessors of every tenant that an earlier release has left. */
+  hasStoredLineages?: true;
   /** The id of a recovery of all tenants that has not reached its end. */
   recoveryRun?: string;
   /** The provider's start and the options of that recovery. Only a call with the same ones continues it. */

@@ -7,6 +7,7 @@ import { checkOwnerKeys } from "../base/keys.js";
 import { type UnreadHandlerOptions, unreadHandler } from "../endpoint/unread.js";
 import { isAuthentic, type RenewalToken } from "../members/renewal-token.js";
 import type { RevocationOptions } from "../members/revocation.js";
+import { BackgroundTask } from "../owner/background-task.js";
 import { Owner } from "../owner/owner.js";
 import { settingsOf } from "../owner/settings.js";
 import { Chain } from "../provider/chain.js";
@@ -24,6 +25,7 @@ import { type CreateStreamOptions, createStream, findOwner, openStream } from ".
 import { addFinder } from "../streams/opened.js";
 import type { StreamAdmin } from "../streams/stream.js";
 import { type ChangePages, type ChangesOptions, followChanges } from "./changes.js";
+import { storeLineages } from "./stored-lineages.js";
 
 /** The options of `createStream`, without a name. They apply to every stream of the set. */
 export interface StreamSetOptions extends Omit<CreateStreamOptions, "name" | "state"> {
@@ -68,7 +70,8 @@ const PARALLEL_CHANGES = 2;
 
 export function streamSet(platform: Platform, given: StreamSetOptions): StreamSet {
   const options = { ...toOptions(given) };
-  const [{ owner: address }, store] = [checkOwnerKeys(options.keys), toStore(platform, options.state)];
+  const [keys, store] = [checkOwnerKeys(options.keys), toStore(platform, options.state)];
+  const address = keys.owner;
   if (typeof store?.compareAndSet !== "function")
     throw invalid("state", "a string, or an object with `get` and `compareAndSet`", options.state);
   const [state, startedAtMs] = [new SetState(new Directory(store, address)), Date.now()];
@@ -98,13 +101,22 @@ export function streamSet(platform: Platform, given: StreamSetOptions): StreamSe
     await migrate();
     await noteDeployment(state.directory, settings, startedAtMs);
   }
+
+  const ownerOf = (streamId: string): Owner => new Owner(new Chain(platform, options), streamId, keys, store);
+  let hasLineages = false;
+  const storingLineages = new BackgroundTask("Storing the predecessors of each tenant", async () => {
+    if (!hasLineages) await storeLineages(state.directory, ownerOf);
+    hasLineages = true;
+  });
+
   let noted = note();
-  // Each opening repeats it after a failure, and throws its own.
-  void Promise.allSettled([noted]);
+  // Each opening repeats them after a failure, and throws that of `note`.
+  void Promise.allSettled([noted.then(() => storingLineages.run())]);
 
   async function open(spelling: string): Promise<StreamAdmin> {
     noted = noted.catch(note);
     await noted;
+    void storingLineages.run();
     const name = spelling.normalize();
     const guard = async (user: string): Promise<void> => {
       if (!(await state.removalOf(user)).isRemoved) return;
@@ -177,7 +189,7 @@ export function streamSet(platform: Platform, given: StreamSetOptions): StreamSe
   }
 
   async function findIssuer(token: RenewalToken): Promise<Owner | undefined> {
-    const owner = new Owner(new Chain(platform, options), token.streamId, checkOwnerKeys(options.keys), store);
+    const owner = ownerOf(token.streamId);
     if (!(await isAuthentic(owner, token))) return undefined;
     // A set at another provider may have the same keys and state.
     const { facts } = await owner.state.load();
