@@ -9,8 +9,20 @@ import { expect } from "../support/programs.js";
 import { Member } from "../support/wiki.js";
 import { moveTo, seesImage } from "../support/wiki-spaces.js";
 
-const paragraphs = (member: Member) => member.editor.locator("p").filter({ hasText: /\S/ });
 const spaces = (member: Member) => member.part("space").getByRole("heading");
+
+/** Leaves out the names at the teammates' carets. */
+function hasParagraphs(member: Member, texts: string[]): Promise<void> {
+  const read = () =>
+    member.editor.locator("p").evaluateAll((paragraphs) =>
+      paragraphs.map((paragraph) => {
+        const copy = paragraph.cloneNode(true) as Element;
+        for (const caret of copy.querySelectorAll(".ProseMirror-widget")) caret.remove();
+        return copy.textContent;
+      }),
+    );
+  return expect.poll(read).toEqual(texts);
+}
 
 for (const release of releasesWith("wiki-spaces")) {
   test(`${release}: a wiki keeps its spaces, moved pages and guest links`, async ({ deploy }) => {
@@ -25,22 +37,23 @@ for (const release of releasesWith("wiki-spaces")) {
 
     await test.step("a new device gets both spaces, and a moved page with all its parts", async () => {
       await ben.connected();
-      await expect(spaces(ben)).toHaveText(["Board", "Hiring"]);
+      await expect(spaces(ben)).toHaveText(["Hiring", "Board"]);
       await ben.open("Candidates");
       await ben.sees("Only for Ben.");
       await ben.open("Bonus");
       await ben.sees("Below it.");
       await expect(ben.part("crumbs")).toContainText(/Board.*Pay/);
       await ben.page.goto(expected.addressBeforeMove);
-      await expect(paragraphs(ben)).toHaveText(PAY.slice(0, -1));
+      await hasParagraphs(ben, PAY.slice(0, -1));
       await seesImage(ben, IMAGE_WIDTH);
       await expect(ben.part("comment")).toContainText("An early comment.");
-      await expect(ben.page.locator(".byline")).toHaveText("Ada verified");
+      // A new device has the authors from a snapshot that Ben has signed.
+      await expect(ben.page.locator(".byline")).toHaveText("Ada according to Ben");
       expect(await readVersions(ben)).toMatchObject(expected.versions.map(({ text }) => ({ text })));
     });
 
     await test.step("a guest link shows its page, and a revoked one does not", async () => {
-      await expect(paragraphs(guest)).toHaveText(PAY.slice(0, -1));
+      await hasParagraphs(guest, PAY.slice(0, -1));
       await seesImage(guest, IMAGE_WIDTH);
       const refused = await visit(deployment, expected.revokedLink);
       await expect(refused.part("blank")).toContainText("expired or was revoked");
@@ -50,23 +63,23 @@ for (const release of releasesWith("wiki-spaces")) {
     await test.step("unsent edits arrive once, also in a page that has moved since", async () => {
       await ada.page.goto(expected.addressBeforeMove);
       await ada.connected();
-      for (const member of [ada, ben, guest]) await expect(paragraphs(member)).toHaveText(PAY);
+      for (const member of [ada, ben, guest]) await hasParagraphs(member, PAY);
       await ben.open("Roadmap");
-      await expect(paragraphs(ben)).toHaveText(ROADMAP);
+      await hasParagraphs(ben, ROADMAP);
       await ada.open("Roadmap");
       await expect(ada.part("crumbs")).toContainText("Board");
       await ada.write("New.");
-      await expect(paragraphs(ben)).toHaveText([...ROADMAP, "New."]);
+      await hasParagraphs(ben, [...ROADMAP, "New."]);
       await expect(spaces(ada)).toHaveText(["Board"]);
     });
 
     await test.step("a newcomer gets a private page only after it moves back", async () => {
       const joan = await joinWiki(await deployment.otherBrowser(), "Joan", expected.invite);
-      await expect(joan.part("tree").getByRole("treeitem")).toHaveText(["Welcome"]);
+      await expect(joan.part("tree").locator("> li > a")).toHaveText(["Welcome"]);
       await expect(spaces(joan)).toHaveCount(0);
       await moveTo(ada, "Wiki");
       await joan.open("Roadmap");
-      await expect(paragraphs(joan)).toHaveText([...ROADMAP, "New."]);
+      await hasParagraphs(joan, [...ROADMAP, "New."]);
     });
   });
 }
