@@ -50,7 +50,8 @@ pub fn demo(setup: &Setup, url: &str, tally: &mut Tally, mut watch: impl FnMut(&
 pub fn e2e(workspace: &Workspace, setup: &Setup, selection: &Selection, tally: &mut Tally) -> Result<()> {
     pages::build_pages(workspace, setup, selection.modules())?;
     let mut command = script(workspace, setup, selection, "test")?;
-    let names_rust = selection.filters.iter().any(|filter| filter.contains("example") || filter.contains("rust"));
+    let is_named = |name: &str| selection.filters.iter().any(|filter| filter.contains(name));
+    let names_rust = ["example", "release", "rust"].into_iter().any(is_named);
     if selection.full || names_rust {
         rust_page(workspace, setup, wasm::TEST_APP, "app", "tests-wasm/rust-app")?;
         set_wasm_tools(&mut command, workspace, setup)?;
