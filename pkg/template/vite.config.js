@@ -32,6 +32,8 @@ const offline = VitePWA({
     // Add the page's own routes here. Every other address, such as /auth/callback, reaches the server.
     navigateFallbackAllowlist: [/^\/(index\.html)?(\?|$)/],
     clientsClaim: true,
+    // An old build cannot open the data once a newer release of Remuda has, so a reload must get the new one.
+    skipWaiting: true,
   },
 });
 

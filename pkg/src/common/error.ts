@@ -42,7 +42,7 @@ const CLIENT_CODES = {
   "client/owner-unreachable": ["retry", "No tab holds the connection, so the request was not sent. Try again."],
   "client/items-pruned": ["surface", "The next items were pruned before this reader got them. Iterate without `after` to read what remains."],
   "client/subscription-in-use": ["fix-request", "The subscription is open in this tab or another. End its iterators, or close the other tabs, before removing it."],
-  "client/signed-out": ["fix-request", "This user was signed out and their data was removed. Connect again to start afresh."],
+  "client/signed-out": ["fix-request", "A sign-out has ended this user's session. Connect again to start afresh."],
   "client/stopped": ["retry", "The network loop stopped unexpectedly. The worker restarts by itself."],
 } as const satisfies Record<string, readonly [Remedy, string]>;
 

@@ -136,6 +136,18 @@ test("an idle old leader refuses appends, and the edits and files that it accept
   await expectArrived(team, file, ["new"], "Sent. Late.");
 });
 
+test("an old tab's sign-out fails, and the new tab does not claim that the data is gone", async ({
+  context,
+  programs,
+}) => {
+  const { team, old } = await start(context, programs);
+  const today = await load(context, team, "today");
+  expect(await open(today)).toBe("open");
+  await expect(old.evaluate(() => window.tab.signOut())).rejects.toThrow("store/newer-version");
+  await expect.poll(() => today.evaluate(() => window.tab.halted())).toBe("client/signed-out");
+  await expect(today.evaluate(() => window.tab.say("late"))).rejects.toThrow(/ended this user's session\. Connect/);
+});
+
 test("an old page that opens after a new one is told to reload", async ({ context, programs }) => {
   const team = await startHosted(programs);
   expect(await open(await load(context, team, "today"))).toBe("open");

@@ -89,6 +89,6 @@ impl Drop for SignOuts {
 }
 
 fn signed_out() -> Failure {
-    let meaning = "This user was signed out and their data was removed. Connect again to start afresh.";
+    let meaning = "A sign-out has ended this user's session. Connect again to start afresh.";
     Failure::new("client/signed-out", Remedy::Surface, meaning)
 }

@@ -1,5 +1,5 @@
 /** An application with a chat, a document and files. It is built with today's package, and with that of the last release. */
-import { connect, type Remuda } from "remuda";
+import { connect, type Remuda, signOut } from "remuda";
 import { type FileQueue, fileQueue } from "remuda/files";
 import { RemudaProvider } from "remuda/yjs";
 import * as Y from "yjs";
@@ -34,6 +34,7 @@ const tab = {
     await provider.whenSynced;
     await Promise.all([provider.whenDurable(), queue.whenUploaded()]);
   },
+  signOut: () => signOut(),
   role: () => remuda.role,
   connection: () => remuda.status.connection,
   halted: () => remuda.status.halted?.code,
