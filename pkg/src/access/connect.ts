@@ -50,7 +50,7 @@ export async function connectThrough(
   guard?.name(userOf(options, first.answer));
   const hasEarlyEdits = isRetry && !pageStart.isAnonymous && page.earlyEditors.size > 0;
   if (hasEarlyEdits && first.plan === "endpoint" && usesCookie(options) && first.answer.user !== undefined)
-    await requireAuthor(pageStart, first.answer, options);
+    await requireAuthor(url, pageStart, first.answer, options);
   return new Start(new Opener(api.connect, url, options, keys), { ...first, last, pageStart, firstRead, guard }).run();
 }
 

@@ -10,6 +10,7 @@ import { continuesSignIn, withReadable } from "./sign-in.js";
 import type { AccessAnswer, AccessOptions } from "./types.js";
 
 export const TIMEOUT_MS = 30_000;
+const PROBE_TIMEOUT_MS = 15_000;
 /** A certificate lists every lane that its device could ever write. This is above 64 of them with 16,384 lanes each. */
 const MAX_ANSWER_BYTES = 64 << 20;
 const ID = /^[0-9a-f]{64}$/;
@@ -81,6 +82,12 @@ export async function checkAccess(
   return (
     body.user === stored.user && body.streamId === stored.streamId && termsOf(body.grant) === termsOf(stored.grant)
   );
+}
+
+/** The user whom the cookies with these digests of their names sign in by themselves. After a failure it is unknown, so the page asks. */
+export async function userOfCookies(url: URL, options: AccessOptions, onlyCookies: string[]): Promise<unknown> {
+  const [reply] = await Promise.allSettled([exchange(url, { isCheck: true, onlyCookies }, options, PROBE_TIMEOUT_MS)]);
+  return reply.status === "fulfilled" ? reply.value.body?.userOfCookies : undefined;
 }
 
 /** A later generation has voided the stored grant already. */

@@ -31,8 +31,13 @@ export async function withReadable(cookies: CookieDigest[], readable = ""): Prom
 /**
  * Whether the page started with the token, or all the cookies, of a request that the endpoint has confirmed.
  * The page either read a cookie at its start, or the endpoint saw it both before and after. `answer` must be fresh.
+ * If only some cookies are unchanged, `userOfCookies` asks the endpoint whom those alone sign in.
  */
-export async function isSameSignIn(start: StartCredentials, { credential, cookies }: AccessAnswer): Promise<boolean> {
+export async function isSameSignIn(
+  start: StartCredentials,
+  { user, credential, cookies }: AccessAnswer,
+  userOfCookies: (names: string[]) => Promise<unknown>,
+): Promise<boolean> {
   const { subject, readable, confirmed } = start;
   if (subject) return subject === credential?.[1];
   if (!cookies) return false;
@@ -42,7 +47,9 @@ export async function isSameSignIn(start: StartCredentials, { credential, cookie
     (!mayRecur &&
       !readableNow.includes(digest) &&
       [confirmed, cookies].every((list) => list.some((it) => it.digest === digest)));
-  return cookies.every(wasPresent) || (confirmed.length > 0 && confirmed.every(wasPresent));
+  if (cookies.every(wasPresent) || (confirmed.length > 0 && confirmed.every(wasPresent))) return true;
+  const unchanged = cookies.filter(wasPresent).flatMap(({ name }) => name ?? []);
+  return unchanged.length > 0 && user !== undefined && (await userOfCookies(unchanged)) === user;
 }
 
 /** Whether two answers were given for the same token or cookies, which no later sign-in can have again. */

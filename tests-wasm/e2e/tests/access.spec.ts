@@ -49,11 +49,11 @@ test("an offline start appends to new lanes, which arrive after a reload and a k
   await expect.poll(() => [...first.texts, ...second.texts]).toEqual(["one", "two", "three"]);
 });
 
-test("the browser's dialog asks before offline changes go out under a later sign-in", async ({ context, programs }) => {
+test("the browser's dialog asks about offline changes whose sign-in is unknown", async ({ context, programs }) => {
   const team = await startHosted(programs, KIND);
-  const signIn = (value: string) => context.addCookies([{ name: "session", value, url: team.url, httpOnly: true }]);
-  await signIn("first");
-  await (await tab(context, team.url, "alice")).close();
+  // This cookie is the same at each sign-in, and the page cannot read it.
+  await context.addCookies([{ name: "user", value: "alice", url: team.url, httpOnly: true }]);
+  await (await tab(context, team.url)).close();
   team.portal = 503;
   const page = await tab(context, team.url);
   await page.evaluate(async () => void (await client.append({ lane: "chat", payload: "offline" })));
@@ -64,10 +64,6 @@ test("the browser's dialog asks before offline changes go out under a later sign
     await sleep(12_000);
     await dialog.accept();
   });
-  await signIn("second");
-  // A request with the old cookie may still be on its way.
-  const { requests } = team;
-  await expect.poll(() => team.requests, { timeout: 30_000 }).toBeGreaterThan(requests + 1);
   team.portal = 0;
   const bob = await team.join("bob");
   await put(bob, "first");

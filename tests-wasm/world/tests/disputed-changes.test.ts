@@ -54,6 +54,27 @@ test("an honest user whose cookie has changed confirms once, and the open page g
   expect([await read(), questions.length, visit.remuda.status.halted]).toEqual([SENT, 1, null]);
 });
 
+for (const [change, isAsked] of [
+  ["another cookie", false],
+  ["the session's cookie", true],
+  ["a cookie that `authorize` ignores like all others", true],
+])
+  test(`a change of ${change} ${isAsked ? "needs a" : "needs no"} question`, async (world) => {
+    const { user, visit, questions, read } = await writeOffline(world, async (user) => {
+      user.device.cookie += "; theme=dark; views=1";
+      await (await user.open()).tab.close();
+    });
+    await visit.tab.close();
+    const { device, team } = user;
+    const renewed = device.cookie.replace(/session=\d+/, team.signIn("alice"));
+    device.cookie = change === "the session's cookie" ? renewed : device.cookie.replace("views=1", "views=2");
+    // Without a session, the test's server looks up the user `undefined`.
+    if (change.includes("ignores")) team.decisions.undefined = { user: "alice" };
+    team.portal = 0;
+    await user.open();
+    expect([await read(), questions.length > 0]).toEqual([isAsked ? KEPT : SENT, isAsked]);
+  });
+
 test("an unchanged `sessionId` avoids the question", async (world) => {
   const { questions, signIn, read } = await writeOffline(world, async (user) => {
     user.team.rights.alice = { sessionId: "one" };

@@ -221,10 +221,10 @@ for (const [kind, { signIn, isReadable = false, isTelling = false }] of Object.e
   }
 
 for (const [cookie, sessionId, isSent] of [
-  ["seen=2", undefined, false],
+  ["seen=2", undefined, true],
   ["seen=2", "first", true],
   ["seen=1", "second", false],
-  [`state=${base64("alice")}.signature`, undefined, false],
+  [`state=${base64("alice")}.signature`, undefined, true],
 ]) {
   test(`with the cookie ${cookie} and ${sessionId ? `the sessionId ${sessionId}` : "no sessionId"}, offline edits are ${isSent ? "" : "not "}sent`, async (world) => {
     const { team, device, open, type, visit, halts } = await start(world, {});

@@ -13,7 +13,7 @@ import { resumeWithdrawal, withdraw } from "../members/withdrawals.js";
 import { isDeletion, requireNotDeleted } from "../state/standing.js";
 import { findInSets, findOpened, noteOpened } from "../streams/opened.js";
 import type { StreamAdmin } from "../streams/stream.js";
-import { cookieDigests } from "./cookies.js";
+import { cookieDigests, userOfCookies } from "./cookies.js";
 import { originMatcher } from "./origins.js";
 
 const NON_MEMBERS: Record<string, { code: string; message: string }> = {
@@ -157,6 +157,8 @@ async function admit(
   checkAge: (revokedAtMs: number, decidedAtMs: number) => void,
 ): Promise<Reply> {
   const { stream, authorize, onError = console.error } = options;
+  if (Array.isArray(body?.onlyCookies))
+    return [200, { userOfCookies: await userOfCookies(request, body.onlyCookies, authorize) }];
   const token = parseToken(body?.renewalToken);
   // An earlier run for this request may have named somebody.
   visitor.user = undefined;

@@ -22,7 +22,7 @@ export async function cookieDigests(
   if (headers.has("authorization")) return undefined;
   // A script can add its guess as a second cookie of the same name. One digest for both tells it nothing.
   const byName = new Map<string, string[]>();
-  for (const pair of headers.get("cookie")?.split(/; */).filter(Boolean) ?? []) {
+  for (const pair of pairsOf(headers)) {
     const [name = "", value = name] = pair.split(/=(.*)/s);
     byName.set(name, [...(byName.get(name) ?? []), value]);
   }
@@ -32,6 +32,35 @@ export async function cookieDigests(
     mayRecur: values.some((value) => namesUser(value, user)),
   });
   return Promise.all([...byName].map(describe));
+}
+
+/**
+ * The user whom `authorize` names with only the cookies whose names have these digests.
+ * Null if it names that user without any cookie too, because the cookies then show nothing.
+ */
+export async function userOfCookies(
+  request: Request,
+  names: unknown[],
+  authorize: (request: Request) => unknown,
+): Promise<string | null> {
+  const userOf = async (pairs: string[]): Promise<string | null> => {
+    const headers = new Headers(request.headers);
+    headers.set("cookie", pairs.join("; "));
+    // An `authorize` may throw for a missing cookie.
+    const [decision] = await Promise.allSettled([
+      (async () => authorize(new Request(request.url, { method: request.method, headers })))(),
+    ]);
+    return (decision.status === "fulfilled" && (decision.value as Admission | null)?.user) || null;
+  };
+  const kept: string[] = [];
+  for (const pair of pairsOf(request.headers))
+    if (names.includes(await digest(pair.replace(/=.*/s, "")))) kept.push(pair);
+  const user = await userOf(kept);
+  return user !== null && user !== (await userOf([])) ? user : null;
+}
+
+function pairsOf(headers: Headers): string[] {
+  return headers.get("cookie")?.split(/; */).filter(Boolean) ?? [];
 }
 
 /** A cookie that holds the user's id, as text or in Base64, can have the same value after another sign-in. */

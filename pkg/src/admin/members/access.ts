@@ -35,7 +35,7 @@ export interface Admission extends Permissions {
   history?: boolean;
   /**
    * Identifies this sign-in, and differs after the next. A page that started offline sends its changes without a question only if it is unchanged.
-   * Without it, the page compares all cookies, so any changed cookie makes it ask.
+   * Without it, the page asks whenever a cookie that `authorize` needs has changed.
    */
   sessionId?: string | undefined;
 }
