@@ -209,6 +209,8 @@ pub struct Subscription {
     pub(crate) seen: Seen,
     /// When it last went on without the records before it: at a gap, or at a start without a position.
     pub(crate) unbroken_since_ms: u64,
+    /// When it last began without a position. Records that had expired by then show as no gap.
+    pub(crate) begun_at_ms: u64,
     /// Re-entries since the last progress.
     pub(crate) attempts: u32,
     /// Refusals since the last progress that may pass by themselves: they are waited out, however many.
@@ -261,6 +263,7 @@ impl Subscription {
             watermark: None,
             seen: Seen::default(),
             unbroken_since_ms: 0,
+            begun_at_ms: 0,
             attempts: 0,
             refusals: 0,
             discarded: 0,

@@ -299,10 +299,12 @@ impl Engine {
         let after_group_receipt = self.group_receipt(&key);
         let fresh_id = if !is_recorded && self.is_new_consumer(&key) { mark_newcomer(fresh_id) } else { fresh_id };
         let Some(subscription) = self.subscriptions.get_mut(&key) else { return Ok(()) };
-        // An internal subscription searches for its appends by itself.
-        if subscription.boundary.point().is_none() && subscription.start != Start::First && !subscription.is_internal()
-        {
-            subscription.unbroken_since_ms = now_ms;
+        if subscription.boundary.point().is_none() {
+            subscription.begun_at_ms = now_ms;
+            // An internal subscription searches for its appends by itself.
+            if subscription.start != Start::First && !subscription.is_internal() {
+                subscription.unbroken_since_ms = now_ms;
+            }
         }
         let subscription_id = if is_recorded { subscription.name(session, fresh_id) } else { fresh_id };
         let mut request = subscription.open(&stream, subscription_id, after_group_receipt);

@@ -444,9 +444,11 @@ fn reconciliation(
     let following = subscriptions.values().filter(|it| it.state != SubscriptionState::Failed && follows(it, lane_id));
     let verified_to = following.clone().filter_map(verifies_from).min();
     let unbroken_since_ms = following.clone().map(|it| it.unbroken_since_ms).min().unwrap_or(u64::MAX);
+    let whole_since = following.clone().map(|it| it.unbroken_since_ms.max(it.begun_at_ms));
+    let whole_since_ms = whole_since.min().unwrap_or(u64::MAX);
     let seen_until_ms = following.map(|it| it.seen.until_ms()).max().unwrap_or(0);
     let batch_ms = u64::from(stream.config.fast_batch_max_ms);
-    Some(Reconciliation { batch_ms, live_since_ms, seen_until_ms, verified_to, unbroken_since_ms })
+    Some(Reconciliation { batch_ms, live_since_ms, seen_until_ms, verified_to, unbroken_since_ms, whole_since_ms })
 }
 
 /// The point from which a subscription has yet to verify every record, if that is known.

@@ -181,8 +181,10 @@ pub(crate) struct Reconciliation {
     pub(crate) seen_until_ms: u64,
     /// Up to where the first of those subscriptions has verified; `None` if none of them knows where it starts.
     pub(crate) verified_to: Option<StreamPoint>,
-    /// Since when one of them has left out no record.
+    /// Since when one of them has left out no retained record.
     pub(crate) unbroken_since_ms: u64,
+    /// Since when one of them would also have noticed a record that has expired.
+    pub(crate) whole_since_ms: u64,
 }
 
 impl Reconciliation {

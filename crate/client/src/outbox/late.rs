@@ -17,7 +17,9 @@ impl Outbox {
         let age_ms = dated_age_ms.min(now_ms.saturating_sub(entry.first_attempt_ms));
         let is_forgotten = self.remembered_ms.is_some_and(|remembered_ms| age_ms >= remembered_ms);
         let is_searched = reconciliation.is_some_and(|it| it.unbroken_since_ms <= entry.first_attempt_ms);
-        age_ms >= retention_ms || is_forgotten && !is_searched
+        // A step of the device's clock ages an append too, so its age alone decides nothing.
+        let is_ruled_out = reconciliation.is_some_and(|it| it.whole_since_ms <= entry.first_attempt_ms);
+        age_ms >= retention_ms && !is_ruled_out || is_forgotten && !is_searched
     }
 
     /// Fails the old appends that an ended lineage has acknowledged, if their records may lie in a subscription's gap.

@@ -17,6 +17,7 @@ const FOLLOWED: Reconciliation = Reconciliation {
     seen_until_ms: 0,
     verified_to: Some(START),
     unbroken_since_ms: 0,
+    whole_since_ms: 0,
 };
 const NEVER: fn(&Bytes32) -> Option<Reconciliation> = |_| None;
 
@@ -365,14 +366,17 @@ fn no_append_follows_one_of_an_earlier_session() {
 fn a_late_retry_is_sent_only_if_the_provider_or_the_log_would_show_the_first_attempt() {
     const DAY_MS: u64 = 86_400_000;
     let whole = Some(Reconciliation { live_since_ms: Some(0), ..FOLLOWED });
-    let after_gap = whole.map(|it| Reconciliation { unbroken_since_ms: 1, ..it });
+    let after_gap = whole.map(|it| Reconciliation { unbroken_since_ms: 1, whole_since_ms: 1, ..it });
+    let from_floor = whole.map(|it| Reconciliation { whole_since_ms: 1, ..it });
     for (age_ms, retention_ms, reconciliation, is_sent) in [
         (DAY_MS - 1, u64::MAX, None, true),
         (DAY_MS - 1, u64::MAX, after_gap, true),
         (2 * DAY_MS, u64::MAX, whole, true),
         (2 * DAY_MS, u64::MAX, None, false),
         (2 * DAY_MS, u64::MAX, after_gap, false),
-        (2 * DAY_MS, DAY_MS, whole, false),
+        (2 * DAY_MS, u64::MAX, from_floor, true),
+        (2 * DAY_MS, DAY_MS, from_floor, false),
+        (2 * DAY_MS, DAY_MS, whole, true),
     ] {
         let mut outbox = outbox(vec![entry(1, 0, OutboxState::Sent)]);
         (outbox.remembered_ms, outbox.fast_retention_ms) = (Some(DAY_MS), Some(retention_ms));

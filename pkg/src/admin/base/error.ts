@@ -66,7 +66,7 @@ const CODES = {
   ],
   "admin/stream-replaced": [
     "fix-request",
-    "A recovery has replaced this stream, so nothing was deleted. Call `deleteStream({ ...owner, name })` to delete the tenant, or `deleteStream({ ...owner, streamId })` to delete only the old stream.",
+    "A recovery has replaced this stream, so nothing was deleted. Call `deleteStream` with `name` to delete the tenant, or with `streamId` to delete only the old stream.",
   ],
   "admin/unreachable": ["retry", "The provider did not answer. Check `node`, and that the provider is running."],
   "admin/wrong-key": ["fix-request", "A key is not the one that the stream names. Use the keys that created it."],
