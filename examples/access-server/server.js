@@ -1,22 +1,12 @@
-import { readFileSync } from "node:fs";
 import { serve } from "@hono/node-server";
 import { serveStatic } from "@hono/node-server/serve-static";
 import { Hono } from "hono";
 import { accessHandler, createStream } from "remuda/admin";
 
-const stream = await createStream({
-  node: process.env.REMUDA_URL ?? "http://127.0.0.1:8339",
-  token: process.env.REMUDA_OPERATOR_TOKEN,
-  keys: JSON.parse(readFileSync(".remuda-private/.env.keys.json", "utf8")),
-  state: ".remuda-private/.git/state",
-  name: "team",
-  encrypted: true,
-  authors: true,
-  config: { retentionMs: Infinity },
-});
+const stream = await createStream({ name: "team" });
 
 // Replace these one-run tokens with your application's own sign-in.
-const users = new Map(["alice", "bob"].map((user) => [String(crypto.randomUUID()), { user, closeLanes: false }]));
+const users = new Map(["alice", "bob"].map((user) => [String(crypto.randomUUID()), { user }]));
 const access = accessHandler({
   stream,
   authorize: (request) => users.get(request.headers.get("authorization")?.replace("Bearer ", "") ?? ""),

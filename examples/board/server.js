@@ -1,21 +1,10 @@
-import { readFileSync } from "node:fs";
 import { serve } from "@hono/node-server";
 import { serveStatic } from "@hono/node-server/serve-static";
 import { Hono } from "hono";
 import { accessHandler, streamSet } from "remuda/admin";
 
-const { REMUDA_URL: node = "http://127.0.0.1:8339", REMUDA_OPERATOR_TOKEN: token, PORT = 3000 } = process.env;
-const keys = JSON.parse(readFileSync(".remuda-private/.env.keys.json", "utf8"));
-const config = { retentionMs: Infinity };
-const streams = streamSet({
-  node,
-  token,
-  keys,
-  state: ".remuda-private/.git/state",
-  encrypted: true,
-  authors: true,
-  config,
-});
+const { PORT = 3000 } = process.env;
+const streams = streamSet();
 const BOARDS = ["roadmap", "support"];
 
 // Replace these users and their one-run tokens with your own database and sign-in.

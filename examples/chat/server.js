@@ -1,28 +1,16 @@
-import { readFileSync } from "node:fs";
 import { serve } from "@hono/node-server";
 import { serveStatic } from "@hono/node-server/serve-static";
 import { Hono } from "hono";
 import { accessHandler, createStream } from "remuda/admin";
 
-const stream = await createStream({
-  node: process.env.REMUDA_URL ?? "http://127.0.0.1:8339",
-  token: process.env.REMUDA_OPERATOR_TOKEN,
-  keys: JSON.parse(readFileSync(".remuda-private/.env.keys.json", "utf8")),
-  state: ".remuda-private/.git/state",
-  name: "chat",
-  class: "standard",
-  encrypted: true,
-  authors: true,
-});
+const stream = await createStream({ name: "chat", class: "standard" });
 const owner = await stream.connect();
 await owner.createGroup({ lane: "general", group: "bot", visibilityTimeoutMs: 5_000n });
 await owner.close();
 
 // Replace these one-run tokens with your application's own sign-in.
 const rooms = { alice: ["general", "staff"], bob: ["general"], bot: ["general"] };
-const users = new Map(
-  Object.entries(rooms).map(([user, lanes]) => [`${crypto.randomUUID()}`, { user, lanes, closeLanes: false }]),
-);
+const users = new Map(Object.entries(rooms).map(([user, lanes]) => [`${crypto.randomUUID()}`, { user, lanes }]));
 const access = accessHandler({
   stream,
   authorize: (request) => users.get(request.headers.get("authorization")?.replace("Bearer ", "") ?? ""),

@@ -1,4 +1,3 @@
-import { readFileSync } from "node:fs";
 import { serve } from "@hono/node-server";
 import { serveStatic } from "@hono/node-server/serve-static";
 import { Hono } from "hono";
@@ -7,16 +6,8 @@ import { publishSnapshot } from "./snapshot.js";
 
 const provider = process.env.REMUDA_URL ?? "http://127.0.0.1:8339";
 const secret = process.env.REMUDA_TOPICS_SECRET ?? "";
-const stream = await createStream({
-  node: provider,
-  token: process.env.REMUDA_OPERATOR_TOKEN,
-  keys: JSON.parse(readFileSync(".remuda-private/.env.keys.json", "utf8")),
-  state: ".remuda-private/.git/state",
-  name: "greetings",
-  class: "standard",
-  authors: true,
-  config: { retentionMs: Infinity },
-});
+// The snapshot of this example is public.
+const stream = await createStream({ name: "greetings", class: "standard", encrypted: false });
 
 // Every visitor is this user. Replace that with your application's own sign-in.
 const user = "guest";

@@ -5,8 +5,8 @@ import { accessHandler, streamSet } from "remuda/admin";
 
 /** @param {import("remuda/admin").StreamSetOptions} owner The provider's URL and key, the owner's keys and the state. */
 export function createApp(owner) {
-  // A fast stream serves documents and messages. Without `retentionMs`, messages would expire after a day.
-  const streams = streamSet({ ...owner, encrypted: true, authors: true, config: { retentionMs: Infinity } });
+  // Each stream is encrypted, has verified authors and keeps its records.
+  const streams = streamSet(owner);
   console.warn("The sign-in of server.js asks for no password. Replace it before others can reach this server.");
   /** Replace these with your database. @type {Map<string, Role>} */
   const roles = new Map(Object.entries(/** @type {const} */ ({ alice: "admin", bob: "editor", carol: "viewer" })));

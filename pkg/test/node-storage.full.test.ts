@@ -31,7 +31,7 @@ afterAll(async () => {
 
 const newStorage = (): { path: string } => ({ path: join(root, crypto.randomUUID()) });
 const newStream = (kind: "fast" | "standard") =>
-  provider.createStream({ name: crypto.randomUUID(), class: kind, encrypted: true, users: { bot: {}, alice: {} } });
+  provider.createStream({ name: crypto.randomUUID(), class: kind, authors: false, users: { bot: {}, alice: {} } });
 const id = (number: number): string => number.toString(16).padStart(64, "0");
 const put = async (remuda: Remuda, payload: string, messageId?: string) =>
   (await remuda.append({ lane: "chat", payload, ordered: false, ...(messageId && { messageId }) })).durable;

@@ -8,11 +8,8 @@ import { freePort, Shell } from "./guide-runner.mjs";
 
 /** Appends its argument, and prints the records of the lane. */
 const MEMBER = `
-  import { readFileSync } from "node:fs";
   import { createStream } from "remuda/admin";
-  const keys = JSON.parse(readFileSync(".remuda-private/.env.keys.json", "utf8"));
-  const owner = { node: process.env.REMUDA_URL, token: process.env.REMUDA_OPERATOR_TOKEN, keys, state: ".remuda-private/.git/state" };
-  const stream = await createStream({ ...owner, name: "team", class: "standard", encrypted: true });
+  const stream = await createStream({ name: "team", class: "standard" });
   const remuda = await stream.connect();
   await (await remuda.append({ lane: "chat", payload: process.argv[2] })).durable;
   for await (const { record, payload } of remuda.subscribe({ lanes: ["chat"] })) {

@@ -33,9 +33,8 @@ const USAGE = `Usage: remuda-wiki --data FOLDER [options]
   --url URL       Public URL of this server, if it is behind a proxy.
   --new-owner     Print an owner link even though the wiki has an owner.
   --sign-in NAME  Print a link that signs one browser in as this member, by name or key.
-  --verify-authors  Sign edits from now on, in a wiki of release 0.2.0. It cannot be undone.
 
-  --retention-days DAYS  How long each edit is kept for audits, or "forever". Pages never expire. At first: 1
+  --retention-days DAYS  How long each edit is kept for audits, or "forever". Pages never expire. At first: forever
   --budget-gib GIB       The room for each of edits, archived edits, snapshots and files. At first: 1
                          Both stay in force until you give another value.
 
@@ -83,6 +82,7 @@ async function main() {
       url: { type: "string" },
       "new-owner": { type: "boolean" },
       "sign-in": { type: "string" },
+      // Every start does this. A service may still pass the flag.
       "verify-authors": { type: "boolean" },
       "retention-days": { type: "string" },
       "budget-gib": { type: "string" },
@@ -156,8 +156,10 @@ async function main() {
     if (values.restore) returnFiles(data);
     return;
   }
-  // Pages of an earlier release cannot read signed edits, so an existing wiki gets them only on request.
-  if (isNew || (values["verify-authors"] && !values.export)) state.set("authors", "true");
+  if (state.get("authors") === null && !values.export) {
+    state.set("authors", "true");
+    if (!isNew) console.log("Edits are signed from now on, and earlier ones stay readable. Reload every open tab.");
+  }
   if (isNew) state.set("owner-keys", JSON.stringify(generateOwnerKeys()));
 
   const keys = JSON.parse(state.get("owner-keys") ?? "");
@@ -177,7 +179,8 @@ async function main() {
     process.exit(0);
   }
   // A wiki that has members must not silently start again on an empty provider.
-  const stream = await (people.length > 0 ? openStream(options) : createStream({ ...options, encrypted: true }));
+  if (people.length > 0) await openStream(options);
+  const stream = await createStream(options);
   await applyStorage(stream, storage);
   team.update((roster) => {
     if (Object.keys(storage).length > 0) roster.storage = { ...roster.storage, ...storage };
@@ -198,8 +201,6 @@ async function main() {
   if (people.length === 0 || values["new-owner"])
     console.log(`Owner link (works once): ${page}#invite=${team.invite("owner")}`);
   if (returning) console.log(`Sign-in link (works once): ${page}#device=${team.deviceLink(returning.id)}`);
-  if (!options.authors)
-    console.log("Names in comments and history are not verified. To change that, add --verify-authors.");
   console.log(`The wiki is at ${page}`);
 }
 

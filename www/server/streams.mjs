@@ -11,6 +11,8 @@ import { admittedDevices, HOME, spaceOf, streamNameOf } from "./spaces.mjs";
  * @typedef {{ stream: StreamAdmin, enforcer: Enforcer }} OpenSpace
  */
 
+const SHARE_RETENTION_MS = 86_400_000;
+
 /** @type {<T>(known: Map<string, Promise<T>>, id: string, open: () => Promise<T>) => Promise<T>} Forgets a failure. */
 function openOnce(known, id, open) {
   const forget = (/** @type {unknown} */ error) => {
@@ -63,8 +65,8 @@ export class Streams {
     return openOnce(this.#shares, share.id, () => {
       this.#noteStream(share, true);
       // The stream holds only a copy, so it needs no longer retention.
-      const { retentionMs: _, ...config } = this.#team.roster.storage ?? {};
-      return createStream({ ...this.#owner, name: shareStreamName(share), encrypted: true, config });
+      const config = { ...this.#team.roster.storage, retentionMs: SHARE_RETENTION_MS };
+      return createStream({ ...this.#owner, name: shareStreamName(share), config });
     });
   }
 
@@ -90,7 +92,7 @@ export class Streams {
   async #openSpace(id) {
     const { roster } = this.#team;
     const options = { ...this.#owner, name: streamNameOf(id) };
-    let stream = await createStream({ ...options, encrypted: true, config: roster.storage ?? {} });
+    let stream = await createStream({ ...options, config: roster.storage ?? {} });
     // Browsers bring their pages only to a successor, and former members may hold the keys of the forgotten stream.
     if (stream.streamId === spaceOf(roster, id).forgottenStream) {
       const add = admittedDevices(roster, id);

@@ -12,7 +12,13 @@ import type { Backup, StreamUsage, Target } from "./provider/operator.js";
 import { backUp, deleteStream, listStreams, readUsage } from "./provider/operator.js";
 import type { Platform } from "./provider/platform.js";
 import { deleteSelected } from "./streams/delete-stream.js";
-import type { CreateStreamOptions, LocateOptions, OpenStreamOptions } from "./streams/open.js";
+import type {
+  CreateStreamOptions,
+  LocateOptions,
+  OpenStreamOptions,
+  OwnerOptions,
+  WithDefaults,
+} from "./streams/open.js";
 import { createStream, findOwner, openStream, ownerNonce } from "./streams/open.js";
 import type { StreamAdmin } from "./streams/stream.js";
 import type { DryRunOptions, RecoverOptions, Recovery, RecoveryForecast } from "./tenants/recover.js";
@@ -24,18 +30,19 @@ import { type ListTenantsOptions, listTenants, type Tenant } from "./tenants/ten
 export interface AdminApi {
   /**
    * Creates the stream of this name, or opens it if it exists. Call it at every start.
-   * A new stream is fast and unencrypted by default. An existing stream gets the fields of `config` that have changed.
+   * A new stream is fast and encrypted, has verified authors, and keeps its records.
+   * An existing stream keeps its settings, and gets the fields of `config` that have changed.
    * If the name has a stream at another provider, the new one admits nobody before `migrateStream` has filled it.
    *
    * Throws:
-   * - `admin/stream-exists` if the existing stream differs in `class` or `encrypted`, or in the spelling of its name.
+   * - `admin/stream-exists` if the existing stream differs in a given `class` or `encrypted`, or in the spelling of its name.
    * - `admin/stream-lost` if `state` knows the stream and the provider lacks it.
    * - `admin/wrong-key` if `keys` or `providerKey` do not match the stream.
    * - `admin/refused` if the provider refuses to create it.
    * - `admin/provider-outdated` if the provider is of an earlier release.
    * - `admin/operator-token` if `token` is refused, or `admin/unreachable`.
    */
-  createStream(options: CreateStreamOptions & Abortable): Promise<StreamAdmin>;
+  createStream(options: WithDefaults<CreateStreamOptions> & Abortable): Promise<StreamAdmin>;
   /**
    * Opens an existing stream as its owner, by name or id. After a recovery, the name opens the successor.
    *
@@ -46,42 +53,42 @@ export interface AdminApi {
    * - `admin/wrong-key` if `keys` or `providerKey` do not match the stream.
    * - `admin/operator-token` if `token` is refused, or `admin/unreachable`.
    */
-  openStream(options: OpenStreamOptions & Abortable): Promise<StreamAdmin>;
+  openStream(options: WithDefaults<OpenStreamOptions> & Abortable): Promise<StreamAdmin>;
   /**
    * Manages any number of streams by name, and creates each on demand. Pass `(request) => streams.get(name)` as the
-   * `stream` of `accessHandler`. Throws `client/invalid-argument` without `keys` or `state`.
+   * `stream` of `accessHandler`. Throws `client/invalid-argument` if it finds no `keys` or `state`.
    */
-  streamSet(options: StreamSetOptions): StreamSet;
+  streamSet(options?: WithDefaults<StreamSetOptions>): StreamSet;
   /**
    * Moves a team to a successor stream with new keys, after a restore or the loss of its provider. It copies every
    * document and retained record, redirects clients, and closes the old stream. After any failure, call it again.
    * Throws `admin/not-confirmed`, and `admin/stream-lost` if the provider lacks the stream and `lost` is not set.
    */
-  recoverStream(options: RecoverOptions): Promise<Recovery>;
+  recoverStream(options: WithDefaults<RecoverOptions>): Promise<Recovery>;
   /** Reads and verifies the stream, and returns the counts and members of a recovery. It changes nothing. */
-  recoverStream(options: DryRunOptions): Promise<RecoveryForecast>;
+  recoverStream(options: WithDefaults<DryRunOptions>): Promise<RecoveryForecast>;
   /**
    * Recovers every tenant of `state` after a restore. It finds the lost ones by itself, and deletes deleted ones again.
    * A tenant that fails has an `error`, and the others continue. After a rejection, call it again to resume.
    * Throws `admin/not-confirmed`, and `admin/state-stale` if the provider has streams and the state has no tenant of these keys.
    */
-  recoverTenants(options: RecoverTenantsOptions): Promise<TenantRecovery[]>;
+  recoverTenants(options: WithDefaults<RecoverTenantsOptions>): Promise<TenantRecovery[]>;
   /** The tenants that `state` has for these keys, sorted by name. It does not use the provider. */
-  listTenants(options: ListTenantsOptions): Promise<Tenant[]>;
+  listTenants(options?: WithDefaults<ListTenantsOptions>): Promise<Tenant[]>;
   /** Reads a stream's configuration and status. It needs no owner keys. */
   readStream(options: ChainOptions & Abortable & { streamId: string }): Promise<T.BrokerState>;
   /**
    * Reads the bytes that a stream holds on Remuda's provider, even if it is quarantined. It needs the operator token.
    * Throws `admin/no-stream`, `admin/operator-token` if `token` is refused, or `admin/unreachable`.
    */
-  readUsage(options: LocateOptions & Abortable): Promise<StreamUsage>;
+  readUsage(options: WithDefaults<LocateOptions> & Abortable): Promise<StreamUsage>;
   /**
    * Stops an active, closed or quarantined stream, and deletes its files from Remuda's provider at once. With `keys` and
    * `state` it also deletes the streams that it has replaced, and the deletion outlasts a restore.
    * After a migration, it deletes only the old streams. Its name cannot be used again. Backups, `state` and the copies of members remain. It needs the operator token.
    * Throws `admin/no-stream`, `admin/operator-token` if `token` is refused, or `admin/unreachable`.
    */
-  deleteStream(options: LocateOptions & Abortable): Promise<void>;
+  deleteStream(options: WithDefaults<LocateOptions> & Abortable): Promise<void>;
   /** The usage of every stream on Remuda's provider. It needs the operator token and no owner keys. */
   listStreams(options: ChainOptions & Abortable): Promise<StreamUsage[]>;
   /**
@@ -164,8 +171,16 @@ export interface AdminApi {
   ): Promise<T.Price & { validUntilBlock: bigint; digest: string }>;
 }
 
-export function adminApi(platform: Platform): AdminApi {
+export function adminApi(platform: Platform, withDefaults: (options: Partial<OwnerOptions>) => OwnerOptions): AdminApi {
   const { use } = platform;
+  const complete = <Options>(given: WithDefaults<Options> | undefined): Options =>
+    withDefaults({ ...(given as Partial<OwnerOptions>) }) as Options;
+  // An operator who gives only a stream's id has no key file.
+  const locate = (given: WithDefaults<LocateOptions>): LocateOptions => {
+    if (!("streamId" in given) || "keys" in given) return complete<LocateOptions>(given);
+    const { node, token } = withDefaults({ ...given, keys: undefined as never, state: undefined as never });
+    return { ...given, node, token };
+  };
   const byId = (options: ChainOptions & { streamId: string }): Target => ({
     chain: new Chain(platform, options),
     streamId: toId(options.streamId, "streamId"),
@@ -173,23 +188,31 @@ export function adminApi(platform: Platform): AdminApi {
   // No record is read, so only the registry can show that this is the provider of `providerKey`.
   const confirmed = (target: Target): Promise<Target> => target.chain.registry().then(() => target);
   return {
-    createStream: (options) => abortable({ ...options }, () => createStream(platform, options)),
-    openStream: (options) => abortable({ ...options }, () => openStream(platform, options)),
+    createStream: (options) =>
+      abortable({ ...options }, () => createStream(platform, complete<CreateStreamOptions>(options))),
+    openStream: (options) =>
+      abortable({ ...options }, () => openStream(platform, complete<OpenStreamOptions>(options), true)),
     recoverStream: ((options: RecoverOptions | DryRunOptions) =>
       abortable({ ...options }, () =>
-        options?.dryRun === true ? forecastRecovery(platform, options) : recoverStream(platform, { ...options }),
+        options?.dryRun === true
+          ? forecastRecovery(platform, complete<DryRunOptions>(options))
+          : recoverStream(platform, complete<RecoverOptions>(options)),
       )) as AdminApi["recoverStream"],
-    streamSet: (options) => streamSet(platform, options),
+    streamSet: (options) => streamSet(platform, complete<StreamSetOptions>(options)),
     readStream: (options) =>
       abortable({ ...options }, () => new Chain(platform, options).read(toId(options.streamId, "streamId"))),
-    recoverTenants: (options) => abortable({ ...options }, () => recoverTenants(platform, { ...options })),
-    listTenants: (options) => abortable({ ...options }, () => listTenants(platform, { ...options })),
-    readUsage: (options) =>
-      abortable({ ...options }, async () =>
-        readUsage(await confirmed("streamId" in options ? byId(options) : await findOwner(platform, options))),
-      ),
-    deleteStream: (options) =>
-      abortable({ ...options }, async () => {
+    recoverTenants: (options) =>
+      abortable({ ...options }, () => recoverTenants(platform, complete<RecoverTenantsOptions>(options))),
+    listTenants: (options) =>
+      abortable({ ...options }, () => listTenants(platform, complete<ListTenantsOptions>(options))),
+    readUsage: (given) =>
+      abortable({ ...given }, async () => {
+        const options = locate(given);
+        return readUsage(await confirmed("streamId" in options ? byId(options) : await findOwner(platform, options)));
+      }),
+    deleteStream: (given) =>
+      abortable({ ...given }, async () => {
+        const options = locate(given);
         if ("streamId" in options && !("keys" in options)) return deleteStream(await confirmed(byId(options)));
         const owner = await findOwner(platform, options as OpenStreamOptions);
         return "streamId" in options

@@ -24,7 +24,13 @@ export type { CopyOptions, CopyProgress } from "./records/copy-progress.js";
 export type { PostgresPool } from "./state/postgres-store.js";
 export { postgresStore } from "./state/postgres-store.js";
 export type { Member, MigrationResult, StateStore } from "./state/state.js";
-export type { CreateStreamOptions, LocateOptions, OpenStreamOptions, OwnerOptions } from "./streams/open.js";
+export type {
+  CreateStreamOptions,
+  LocateOptions,
+  OpenStreamOptions,
+  OwnerOptions,
+  WithDefaults,
+} from "./streams/open.js";
 export { StreamAdmin } from "./streams/stream.js";
 export type { ChangesOptions, TenantChange } from "./tenants/changes.js";
 export type { DryRunOptions, RecoverOptions, Recovery, RecoveryForecast, RecoveryPlan } from "./tenants/recover.js";

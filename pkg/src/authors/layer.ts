@@ -9,7 +9,7 @@ import type { Remuda } from "../cbqs/remuda.js";
 import type { AppendRecord, Item, OutboxEntry, RecordFields } from "../cbqs/types.js";
 import type { Layer, Link, Supervisor } from "../runtime/supervisor.js";
 import type { CertificateSource } from "./directory.js";
-import { DocumentChecks } from "./documents.js";
+import { DocumentChecks, mayApply } from "./documents.js";
 import { dateOf, decodeEnvelope } from "./format.js";
 import { placeOf, Recall } from "./recall.js";
 import { type Identity, Signer } from "./signer.js";
@@ -133,9 +133,14 @@ export class AuthorLayer implements Layer {
     const carrier = isFinal ? "record" : "provisional";
     const subjects = records.map((record): Subject => ({ ...record, place: placeOf(record), carrier }));
     const verdicts = await this.verifier.check(subjects, { isPatient });
-    return records.map(({ record, payload }, index) =>
-      record === "application" ? (verdicts[index] as Verdict) : { payload, author: null, authorship: "unsigned" },
-    );
+    const { isStrict } = await this.verifier.source.current();
+    return records.map(({ record, payload }, index): Verdict => {
+      if (record !== "application") return { payload, author: null, authorship: "unsigned" };
+      const verdict = verdicts[index] as Verdict;
+      // After a restore, the endpoint may lack an honest device's key. No member would send that message again.
+      const isAccepted = verdict.authorship === "unknown-key" || mayApply(verdict.authorship, isStrict);
+      return isAccepted ? verdict : { ...verdict, isRefused: true };
+    });
   }
 }
 

@@ -3,7 +3,7 @@ import { RemudaError } from "../common/error.js";
 const CODES = {
   "client/author-rejected": [
     "surface",
-    "A document's record or snapshot was skipped, because no member who could write its lane signed it.",
+    "A message, a job, or a document's record or snapshot was skipped, because no member who could write its lane signed it.",
   ],
   "client/author-unchecked": [
     "retry",

@@ -19,6 +19,8 @@ export interface AuthorFields {
   /** The user who signed the record. It is null unless `authorship` is `verified`. */
   author?: string | null;
   authorship?: Authorship;
+  /** @internal It is no message and no job, because its signature is missing, false or without the right. */
+  isRefused?: true;
   /** @internal The date in a signed payload whose message id has none. */
   signedAtMs?: bigint;
   /** @internal Present on a document's record. */

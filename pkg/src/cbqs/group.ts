@@ -227,6 +227,13 @@ export class Groups {
     this.announce();
   }
 
+  /** Asks for another delivery in place of one that no consumer gets. */
+  pass(key: string, delivery: Delivery): void {
+    const group = this.#groups.get(key);
+    if (group) group.last = delivery.record.lease;
+    this.announce();
+  }
+
   told({ lease, ...state }: DeliveryStateEvent): void {
     const open = lease === null ? undefined : this.#open.get(lease);
     open?.delivery.told({ lease, ...state });

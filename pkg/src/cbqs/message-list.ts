@@ -1,6 +1,6 @@
 /** The body of `Messages.list`. */
 import type { Abortable } from "../common/abort.js";
-import type { Message } from "./message.js";
+import type { Message, Skipped } from "./message.js";
 import type { Messages } from "./messages.js";
 import type { Remuda } from "./remuda.js";
 import type { ListedMessage, UnsentMessages } from "./unsent.js";
@@ -13,6 +13,8 @@ export interface ListedMessages<T> extends AsyncIterableIterator<readonly Listed
    * It stays false after an offline start until the client connects, and with a provider without range reads.
    */
   readonly caughtUp?: boolean;
+  /** The gaps and the records that are no messages, as far as the list has read. A list is yielded after each gap. */
+  readonly skipped: readonly Skipped[];
   /** Adds `count` earlier messages to the front of the list, 50 by default. Resolves to the number that it found. */
   loadEarlier(count?: number, options?: Abortable): Promise<number>;
 }
@@ -23,6 +25,7 @@ export interface ListListener<T> {
   onCaughtUp(): void;
   /** These messages precede the iterator's first. */
   onEarlier(earlier: Message<T>[]): void;
+  onSkip(skipped: Skipped): void;
 }
 
 export function listMessages<T>(
@@ -41,7 +44,12 @@ export function listMessages<T>(
     messages.unshift(...earlier);
     changed();
   };
-  const source = open({ onCaughtUp: markCaughtUp, onEarlier: prepend });
+  const skipped: Skipped[] = [];
+  const skip = (entry: Skipped): void => {
+    skipped.push(entry);
+    if (entry.reason === "gap") changed();
+  };
+  const source = open({ onCaughtUp: markCaughtUp, onEarlier: prepend, onSkip: skip });
   const [end, reader] = [new AbortController(), source[Symbol.asyncIterator]()];
   const messages: Message<T>[] = [];
   const failures: unknown[] = [];
@@ -92,6 +100,7 @@ export function listMessages<T>(
   const finish = lists.return.bind(lists);
   Object.defineProperty(lists, "caughtUp", { get: (): boolean => isListCaughtUp });
   return Object.assign(lists, {
+    skipped,
     // A generator would take `return` only after its next list.
     return() {
       stop();

@@ -25,7 +25,7 @@ export interface Skipped {
   /**
    * - `gap`: records expired before this client read them.
    * - `sealed`: the record cannot be decrypted.
-   * - `author`: the record is forged, is a copy of another, or its author had no right to write it.
+   * - `author`: the record is unsigned or forged, is a copy of another, or its author had no right to write it.
    * - `invalid`: the payload is not JSON, or `parse` threw.
    */
   reason: "gap" | "sealed" | "author" | "invalid";
@@ -39,6 +39,8 @@ export type Parse<T> = (value: unknown) => T;
 
 /** The part of an item or of a delivery's record that decoding needs. */
 export type Decodable = Pick<RecordFields, "payload" | "createdAtMs" | "author" | "authorship"> & {
+  /** @internal */
+  isRefused?: true;
   messageId?: string;
   brokerEpoch?: bigint | null;
   sequence?: bigint | null;
@@ -56,7 +58,7 @@ export function decodeRecord<T, Source extends Decodable>(
   lineage: Lineage,
 ): Message<T, Source> | Omit<Skipped, "item"> {
   if (!record.payload) return { reason: "sealed" };
-  if (REFUSED_AUTHORSHIPS.includes(record.authorship)) return { reason: "author" };
+  if (record.isRefused || REFUSED_AUTHORSHIPS.includes(record.authorship)) return { reason: "author" };
   try {
     const value = JSON.parse(decoder.decode(record.payload));
     const data = parse ? parse(value) : value;

@@ -2,6 +2,7 @@
 import { type Abortable, abortable } from "../common/abort.js";
 import { RemudaError } from "../common/error.js";
 import type { ItemIterator } from "../runtime/items.js";
+import { authorError } from "./author-error.js";
 import type { Decodable, Message, Parse, Skipped } from "./message.js";
 import { decodeItem, decodeRecord, encodeData } from "./message.js";
 import { prepareLatest } from "./message-latest.js";
@@ -30,7 +31,10 @@ export interface MessagesOptions<T> extends HistoryOptions, Omit<SubscribeOption
   through?: string | null | undefined;
   /** Checks each JSON value and gives it its type, as a schema's `parse` does. Without it, `T` is only the writers' word. */
   parse?: Parse<T>;
-  /** Called for each gap and each record that is no message, before the messages that follow it. */
+  /**
+   * Called for each gap and each record that is no message, before the messages that follow it.
+   * Without it, a gap and a refused author are `failure` events of the client, and a gap is also logged.
+   */
   onSkip?(skipped: Skipped): void;
 }
 
@@ -74,7 +78,10 @@ export function openMessages<T>(
   const toMessages = (item: Item): Message<T>[] => {
     const decoded = decodeItem(item, parse, remuda.session);
     if (decoded && !("reason" in decoded)) return repeats.isRepeat(item) ? [] : [decoded];
-    if (decoded) onSkip?.(decoded);
+    if (!decoded) return [];
+    listener?.onSkip(decoded);
+    if (onSkip) onSkip(decoded);
+    else reportSkip(remuda, lane, decoded);
     return [];
   };
   const itemsOf = (source: Subscription, signal: AbortSignal): ItemIterator => {
@@ -124,6 +131,15 @@ export function openMessages<T>(
       return iterate(remuda, readRange(remuda, open, range, signal, prepare), end, toMessages);
     },
   };
+}
+
+/** Other skipped records may be no messages at all, so only `onSkip` gets them. */
+function reportSkip(remuda: Remuda, lane: string, { reason }: Skipped): void {
+  if (reason === "author") remuda.report(authorError("client/author-rejected", `a message in lane ${lane}`));
+  if (reason !== "gap") return;
+  const error = RemudaError.client("client/messages-missing", `lane ${lane}`);
+  console.warn(`remuda: ${error.message}`);
+  remuda.report(error);
 }
 
 /** Closing the client ends an iteration without an error. */

@@ -15,6 +15,7 @@ import type { Spawn } from "../runtime/supervisor.js";
 import { Supervisor } from "../runtime/supervisor.js";
 import { UNKNOWN } from "./options.js";
 import type { AnySpec } from "./options.js";
+import { authorError } from "./author-error.js";
 import { type ConsumeOptions, consume } from "./consume.js";
 import { acceptGap } from "./gap.js";
 import { Delivery, GroupIterator, Groups } from "./group.js";
@@ -605,7 +606,11 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
   #deliver({ type: _, key, leaseMs, receivedAtMs, ...record }: DeliveryEvent): void {
     const decide: ConstructorParameters<typeof Delivery>[1] = (decision, signal) =>
       this.worker.call("decide", [key, record.lease, decision], signal);
-    this.#groups.hand(key, new Delivery(record, encryptingReasons(this.session, record.sequence, decide), Number(leaseMs ?? Infinity), receivedAtMs));
+    const delivery = new Delivery(record, encryptingReasons(this.session, record.sequence, decide), Number(leaseMs ?? Infinity), receivedAtMs);
+    if (!record.isRefused) return this.#groups.hand(key, delivery);
+    this.#groups.pass(key, delivery);
+    this.report(authorError("client/author-rejected", `${record.authorship}, a job in lane ${record.lane}`));
+    delivery.reject(`author: ${record.authorship}`).catch((thrown: unknown) => this.ended || this.report(thrown));
   }
 
   #endFailedGroups(): void {

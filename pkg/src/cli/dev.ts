@@ -1,6 +1,7 @@
 /// <reference types="node" />
 import { existsSync } from "node:fs";
 import { parseArgs } from "node:util";
+import { FOREVER_MS } from "../admin/base/config.js";
 import { invalid } from "../common/arguments.js";
 import { isLoopback } from "../common/http.js";
 import { DEV_FOLDER, defaultDevFolder, EARLIER } from "../node/defaults.js";
@@ -14,10 +15,12 @@ export const USAGE = `remuda dev [OPTIONS]
   --data FOLDER         default ${DEV_FOLDER}, or ${EARLIER.dev} if that exists
   --pages FOLDER        static files; default the current folder, if it has an index.html
   --class fast|standard the class of a new data folder's stream; default fast
-  --encrypted           encrypts a new data folder's stream
+  --no-encrypted        lets the provider read a new data folder's stream, as --writer does
+  --encrypted           fails unless the stream is encrypted
+  --retention-ms MS     lets the records of a new data folder's stream expire
   --control             enables the fault and lie routes of remuda/testing
 
-  It also takes the stream options of remuda-dev-provider, such as --writer and --retention-ms.
+  It also takes the stream options of remuda-dev-provider, such as --writer.
   With the platform package it also serves gRPC-Web topics, Watchtower and BPS, and takes their options.`;
 
 const OPTIONS = {
@@ -25,6 +28,7 @@ const OPTIONS = {
   listen: { type: "string", default: "127.0.0.1:8339" },
   data: { type: "string" },
   pages: { type: "string" },
+  "no-encrypted": { type: "boolean" },
   "stop-on-stdin-close": { type: "boolean" },
 } as const;
 
@@ -48,6 +52,7 @@ export async function run(args: string[]): Promise<never> {
   if (pages && !existsSync(pages)) throw invalid("--pages", "an existing folder", pages);
   if (all.encrypted && Number(all.writer) > 0)
     throw new Error("The writer has no key for an encrypted stream. Leave out --writer.");
+  if (all.encrypted && values["no-encrypted"]) throw new Error("Pass only one of --encrypted and --no-encrypted.");
   if (!isLoopback(hostname)) {
     console.error(`WARNING: DEMO MODE IS LISTENING ON ${hostname}, WHICH OTHER MACHINES CAN REACH.`);
     console.error(
@@ -55,9 +60,12 @@ export async function run(args: string[]): Promise<never> {
     );
   }
 
-  const data = values.data ?? (await defaultDevFolder());
+  const data = values.data ?? defaultDevFolder();
   const { startDevServer } = await import("../dev/server.js");
   const forwarded = args.filter((_, index) => !own.includes(index));
+  // The provider applies both only to a new data folder.
+  if (!all.encrypted && !values["no-encrypted"] && !(Number(all.writer) > 0)) forwarded.push("--encrypted");
+  if (all["retention-ms"] === undefined) forwarded.push(`--retention-ms=${FOREVER_MS}`);
   const server = await startDevServer({ hostname, port: Number(port), data, pages, arguments: forwarded });
   const stopped = new Promise<unknown>((resolve) => {
     process.once("SIGINT", resolve).once("SIGTERM", resolve);
@@ -65,7 +73,8 @@ export async function run(args: string[]): Promise<never> {
     if (values["stop-on-stdin-close"]) process.stdin.once("end", resolve).resume();
   });
   const stream = `${server.isEncrypted ? "an encrypted" : "an unencrypted"} ${server.class} stream`;
-  if ((all.class ?? server.class) !== server.class || (all.encrypted && !server.isEncrypted)) {
+  const isOtherEncryption = server.isEncrypted ? values["no-encrypted"] : all.encrypted;
+  if ((all.class ?? server.class) !== server.class || isOtherEncryption) {
     console.error(`remuda: ${data} already holds ${stream}. Pass another --data to start a different one.`);
     await server.stop();
     process.exit(3);

@@ -51,7 +51,7 @@ export async function run(args: string[]): Promise<number> {
     console.log(bytesToHex(grant));
     return 0;
   }
-  const hex = toHex((existsSync(subject) ? await readText(subject) : subject).replace(/\s/g, ""));
+  const hex = toHex((existsSync(subject) ? readText(subject) : subject).replace(/\s/g, ""));
   if (hex.length % 2 || /[^0-9a-f]/.test(hex)) throw invalid("GRANT", "hex, or a file of hex", subject);
   const fields = await decodeGrant(hexToBytes(hex));
   if (action === "verify") {

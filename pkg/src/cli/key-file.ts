@@ -4,9 +4,8 @@ import { open, realpath, rename, rm, stat } from "node:fs/promises";
 import { dirname } from "node:path";
 import type { OwnerKeys } from "../admin/base/keys.js";
 import { invalid } from "../common/arguments.js";
-import { jsonObject } from "../common/http.js";
-import { readText } from "../node/defaults.js";
 import { type FileLock, lockFile } from "../node/file-lock.js";
+import { readKeys } from "../platform/node/owner.js";
 
 const LOCK_WAIT_MS = 15_000;
 
@@ -18,8 +17,7 @@ export async function changeKeyFile(path: string, change: (keys: OwnerKeys) => O
   // Two commands at once would each write a new seed, and one seed would be lost.
   const lock = await lockFile(file, LOCK_WAIT_MS);
   try {
-    const keys = jsonObject(Buffer.from(await readText(file))) as OwnerKeys | null;
-    if (!keys) throw invalid("--keys", "a JSON file from `remuda keygen`", path);
+    const keys = readKeys(file, "--keys");
     await replace(file, `${JSON.stringify(change(keys), null, 2)}\n`, lock);
   } finally {
     await lock.release();

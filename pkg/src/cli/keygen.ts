@@ -12,7 +12,7 @@ export const USAGE = `remuda keygen [--out FILE]
 
 export async function run(args: string[]): Promise<number> {
   const { values } = parseArgs({ args, options: { out: { type: "string" } } });
-  const out = values.out ?? (await projectKeyFile());
+  const out = values.out ?? projectKeyFile();
   const json = JSON.stringify(generateOwnerKeys(), null, 2);
   if (out === "-") {
     console.log(json);

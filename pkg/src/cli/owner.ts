@@ -1,10 +1,9 @@
 /// <reference types="node" />
 /** The options that `remuda stream` and `remuda grant` share. */
 import { stat } from "node:fs/promises";
-import type { ChainOptions, OpenStreamOptions, OwnerKeys, OwnerOptions, Tenant } from "../admin.js";
+import type { ChainOptions, OpenStreamOptions, OwnerOptions, Tenant } from "../admin.js";
 import { listTenants } from "../admin.js";
-import { invalid, isName } from "../common/arguments.js";
-import { jsonObject } from "../common/http.js";
+import { isName } from "../common/arguments.js";
 import {
   DEFAULT_URL,
   defaultKeyFile,
@@ -13,9 +12,9 @@ import {
   defaultUrl,
   EARLIER,
   KEYS_FILE,
-  readText,
   STATE_FOLDER,
 } from "../node/defaults.js";
+import { readKeys, withOwnerDefaults } from "../platform/node/owner.js";
 
 export const OWNER_USAGE = `  --node URL            the provider; default REMUDA_URL, then ${DEFAULT_URL}
   --provider-key HEX    refuses a provider with another key
@@ -40,7 +39,7 @@ export type OwnerValues = Files & { node: string; "provider-key"?: string };
 export async function withOwnerFiles<T extends { keys?: string | undefined; state?: string | undefined }>(
   values: T,
 ): Promise<T & Files> {
-  return { ...values, keys: values.keys ?? (await defaultKeyFile()), state: values.state ?? (await defaultState()) };
+  return { ...values, keys: values.keys ?? defaultKeyFile(), state: values.state ?? defaultState() };
 }
 
 /** Whether a command would find this key file or state without a flag or a variable. */
@@ -71,19 +70,8 @@ export async function tenantsById(values: OwnerValues, streamId?: string): Promi
 }
 
 export async function readOwner(values: OwnerValues): Promise<OwnerOptions & { state: string }> {
-  const text = await readText(values.keys).catch(({ code }: NodeJS.ErrnoException) => {
-    throw invalid("--keys", "a readable file from `remuda keygen`", `${values.keys} (${code})`);
-  });
-  const keys = jsonObject(Buffer.from(text)) as OwnerKeys | null;
-  if (!keys) throw invalid("--keys", "a JSON file from `remuda keygen`", values.keys);
   const { node, state, "provider-key": providerKey } = values;
-  return {
-    node,
-    state,
-    providerKey,
-    keys,
-    token: defaultToken(),
-  };
+  return withOwnerDefaults({ node, state, providerKey, keys: readKeys(values.keys, "--keys") });
 }
 
 /** Prints `text` at a terminal. A script reads a pipe, and gets JSON without asking for it. */

@@ -44,7 +44,9 @@ export const USAGE = `remuda stream ACTION ... [OPTIONS]
   show always prints the stream's record and members as JSON. NAME may also be a stream id.
   For configure and rotate-admin-key, --all in place of NAME stands for every active tenant.
 
-  create NAME [--class fast|standard] [--encrypted] [--authors] [--set FIELD=NUMBER]...
+  create NAME [--class fast|standard] [--no-encrypted] [--no-authors] [--set FIELD=NUMBER]...
+                        a new stream is encrypted, has verified authors and keeps its records; an existing one stays as it is
+                        --authors: adds authors to an existing stream; --encrypted: fails unless the stream is encrypted
   list [ID]             the tenants in the state and their stream ids, or the tenant of one id
   show NAME
   configure NAME --set FIELD=NUMBER...
@@ -101,7 +103,9 @@ const OPTIONS = {
   ...OWNER_OPTIONS,
   class: { type: "string" },
   encrypted: { type: "boolean" },
+  "no-encrypted": { type: "boolean" },
   authors: { type: "boolean" },
+  "no-authors": { type: "boolean" },
   set: { type: "string", multiple: true },
   yes: { type: "boolean" },
   all: { type: "boolean" },
@@ -145,7 +149,7 @@ interface Action {
 }
 
 const ACTIONS: Record<string, Action> = {
-  create: { counts: [1], options: ["class", "encrypted", "authors", "set"], run: create },
+  create: { counts: [1], options: ["class", "encrypted", "no-encrypted", "authors", "no-authors", "set"], run: create },
   list: {
     counts: [0, 1],
     async run(values, streamId?: string) {
@@ -319,11 +323,22 @@ async function create(values: Values, name: string): Promise<number> {
   const config = configOf(values);
   const options = await ownerOptions(values, name);
   if (!("name" in options)) throw invalid("NAME", "a name", "an id");
-  const kind = { class: (values.class ?? "fast") as StreamClass, encrypted: values.encrypted ?? false };
-  const admin = await createStream({ ...options, ...kind, name, config, authors: values.authors ?? false });
+  const kind = {
+    ...(values.class !== undefined && { class: values.class as StreamClass }),
+    ...switchOf(values, "encrypted"),
+    ...switchOf(values, "authors"),
+  };
+  const admin = await createStream({ ...options, ...kind, name, config });
   // An existing stream has not got --set or --authors if the state is another one.
   if ((values.set || values.authors) && isBlank(await admin.state.load())) throw unknownStream(admin.streamId);
   return confirm(values, name, admin, `has the id ${admin.streamId}`);
+}
+
+/** The option that `--NAME` or `--no-NAME` gives. It is omitted without either. */
+function switchOf(values: Values, name: "encrypted" | "authors"): { encrypted?: boolean; authors?: boolean } {
+  const [isOn, isOff] = [values[name], values[`no-${name}`]];
+  if (isOn && isOff) throw new Error(`Pass only one of --${name} and --no-${name}.`);
+  return isOn || isOff ? { [name]: !isOff } : {};
 }
 
 async function change(

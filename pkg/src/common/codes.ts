@@ -286,6 +286,7 @@ export type FailureCode =
   | "client/key-not-kept"
   | "client/key-store"
   | "client/key-stream"
+  | "client/messages-missing"
   | "client/no-ed25519"
   | "client/no-endpoint"
   | "client/no-floor"

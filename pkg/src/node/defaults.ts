@@ -6,7 +6,7 @@
  * The state and the provider's data have many files, so they lie below such a folder. It is no repository.
  * The key file lies beside that folder, so that a copy which leaves out `.git` still has it.
  */
-import { readFile, realpath } from "node:fs/promises";
+import { readFileSync, realpathSync } from "node:fs";
 import { WorkerError } from "../common/worker-error.js";
 import { ignoreFile } from "./private-files.js";
 
@@ -37,39 +37,39 @@ export function defaultToken(): string | undefined {
 }
 
 /** The path of the key file, which may be missing. */
-export async function defaultKeyFile(): Promise<string> {
-  return variable("REMUDA_KEYS_FILE") ?? (await projectKeyFile());
+export function defaultKeyFile(): string {
+  return variable("REMUDA_KEYS_FILE") ?? projectKeyFile();
 }
 
 /** The key file of the working directory, whatever `REMUDA_KEYS_FILE` says. It may be missing. */
-export async function projectKeyFile(): Promise<string> {
-  const path = (await existingOf(KEYS_FILE, EARLIER.keys)) ?? KEYS_FILE;
-  if (path === EARLIER.keys) ignoreFile(`${await realpath(".")}/${path}`);
+export function projectKeyFile(): string {
+  const path = existingOf(KEYS_FILE, EARLIER.keys) ?? KEYS_FILE;
+  if (path === EARLIER.keys) ignoreFile(`${realpathSync(".")}/${path}`);
   return path;
 }
 
 /** A folder, which may be missing, or the URL of a database. */
-export async function defaultState(): Promise<string> {
-  const location = variable("REMUDA_STATE") ?? (await existingOf(STATE_FOLDER, EARLIER.state));
+export function defaultState(): string {
+  const location = variable("REMUDA_STATE") ?? existingOf(STATE_FOLDER, EARLIER.state);
   // A server that reads the earlier key file names the earlier folder, even if it has not created it yet.
-  return location ?? ((await exists(EARLIER.keys)) ? EARLIER.state : STATE_FOLDER);
+  return location ?? (exists(EARLIER.keys) ? EARLIER.state : STATE_FOLDER);
 }
 
 /** The data folder of `remuda dev`. */
-export async function defaultDevFolder(): Promise<string> {
-  return (await existingOf(DEV_FOLDER, EARLIER.dev)) ?? DEV_FOLDER;
+export function defaultDevFolder(): string {
+  return existingOf(DEV_FOLDER, EARLIER.dev) ?? DEV_FOLDER;
 }
 
 /** Reads text as editors and shells save it: UTF-8, or UTF-16 with a byte order mark. */
-export async function readText(path: string): Promise<string> {
-  const bytes = await readFile(path);
+export function readText(path: string): string {
+  const bytes = readFileSync(path);
   const encoding = { fffe: "utf-16le", feff: "utf-16be" }[bytes.toString("hex", 0, 2)];
   return new TextDecoder(encoding).decode(bytes);
 }
 
 /** Throws if both exist. With the wrong one, a command would act on other members than the server has. */
-async function existingOf(current: string, earlier: string): Promise<string | undefined> {
-  const [hasCurrent, hasEarlier] = await Promise.all([exists(current), exists(earlier)]);
+function existingOf(current: string, earlier: string): string | undefined {
+  const [hasCurrent, hasEarlier] = [exists(current), exists(earlier)];
   if (hasCurrent && hasEarlier) {
     const details = `both ${current} and ${earlier} exist; name the one that your server uses, or move the other away`;
     throw WorkerError.client("client/invalid-argument", details);
@@ -79,6 +79,10 @@ async function existingOf(current: string, earlier: string): Promise<string | un
 }
 
 /** A path that cannot be examined counts as existing, so that its reader reports the cause. */
-function exists(path: string): Promise<boolean> {
-  return realpath(path).then(Boolean, ({ code }: NodeJS.ErrnoException) => code !== "ENOENT");
+function exists(path: string): boolean {
+  try {
+    return Boolean(realpathSync(path));
+  } catch (thrown) {
+    return (thrown as NodeJS.ErrnoException).code !== "ENOENT";
+  }
 }

@@ -190,9 +190,10 @@ class Run {
 
   async start(): Promise<string> {
     const args = ["--control", "--data", join(this.data, "provider"), "--listen", this.#address, ...this.options];
+    const plain = this.options.includes("--encrypted") ? [] : ["--no-encrypted"];
     const child = this.program
       ? spawn(this.program, ["serve", ...args])
-      : spawn(process.execPath, [packagePath("bin/remuda.mjs"), "dev", "--stop-on-stdin-close", ...args], { detached: this.#hasGroup });
+      : spawn(process.execPath, [packagePath("bin/remuda.mjs"), "dev", "--stop-on-stdin-close", ...plain, ...args], { detached: this.#hasGroup });
     this.#child = child;
     createInterface(child.stderr).on("line", (line) => this.log.push(line));
     const url = await new Promise<string>((resolve, reject) => {

@@ -4,7 +4,7 @@ import { accessHandler, createStream } from "../admin.js";
 import { invalid } from "../common/arguments.js";
 import type { AccessServer } from "./access-server.js";
 
-/** What a user may do: what `authorize` would return, without the name. `{}` gives the default rights. */
+/** What a user may do: what `authorize` would return, without the name. `{}` is an editor. */
 export type UserRights = Omit<Admission, "user">;
 
 /** The options of `createStream` in `remuda/admin`, without those of the owner. */

@@ -2,6 +2,7 @@
 import { closeSync, fdatasyncSync, openSync, readFileSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { createStream, generateOwnerKeys } from "remuda/admin";
+import { PLAIN } from "../support/hosted.js";
 import { expect, TOKEN, test } from "../support/programs.js";
 
 const [RECORDS, CLIENTS] = [10_000, 4];
@@ -25,7 +26,15 @@ for (const [name, options] of Object.entries({ "one at a time": {}, unordered: {
   test(`standard appends, ${name}`, async ({ programs }) => {
     const host = await programs.host();
     const keys = generateOwnerKeys();
-    const admin = await createStream({ node: host.url, token: TOKEN, keys, name: "log", class: "standard" });
+    const admin = await createStream({
+      node: host.url,
+      token: TOKEN,
+      keys,
+      ...PLAIN,
+      state: undefined,
+      name: "log",
+      class: "standard",
+    });
     const clients = await Promise.all(Array.from({ length: CLIENTS }, () => programs.own(admin.connect())));
     const append = async (client) => (await client.append({ lane: "log", payload, ...options })).durable;
     await Promise.all(clients.map(append));

@@ -6,6 +6,7 @@ import { jetstream, jetstreamManager } from "@nats-io/jetstream";
 import { connect } from "@nats-io/transport-node";
 import { createStream, generateOwnerKeys } from "remuda/admin";
 import { Packer } from "remuda/pack";
+import { PLAIN } from "../support/hosted.js";
 import { median, print } from "../support/measuring.js";
 import { freePort } from "../support/ports.js";
 import { TOKEN, test } from "../support/programs.js";
@@ -52,7 +53,13 @@ test("appends beside JetStream", async ({ programs }) => {
   const host = await programs.host();
   // A standard append is acknowledged when it is durable, and a fast one before its checkpoint.
   for (const kind of ["standard", "fast"] as const) {
-    const owner = { node: host.url, token: TOKEN, keys: generateOwnerKeys(), state: `${programs.folder}/${kind}` };
+    const owner = {
+      node: host.url,
+      token: TOKEN,
+      keys: generateOwnerKeys(),
+      ...PLAIN,
+      state: `${programs.folder}/${kind}`,
+    };
     const admin = await createStream({ ...owner, name: kind, class: kind, encrypted: true });
     const clients = await each(() => programs.own(admin.connect()));
     const packers = clients.map((client) => new Packer(client, { lane: "log" }));

@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { createStream, generateOwnerKeys } from "remuda/admin";
 import { Cluster, metric } from "../support/cluster.js";
-import { follow, put } from "../support/hosted.js";
+import { follow, PLAIN, put } from "../support/hosted.js";
 import { freePort } from "../support/ports.js";
 import { Postgres } from "../support/postgres.js";
 import { expect, PRODUCTION, type Program, type Programs, TOKEN, test } from "../support/programs.js";
@@ -15,7 +15,13 @@ const report = (name: string, value: number, unit: string) =>
 const median = (values: number[]) => values.toSorted((a, b) => a - b)[Math.floor(values.length / 2)];
 const kibibytes = ({ child }: Program) =>
   Number(/VmRSS:\s+(\d+)/.exec(readFileSync(`/proc/${child.pid}/status`, "utf8"))[1]);
-const ownerAt = ({ url }: Program) => ({ node: url, token: TOKEN, keys: generateOwnerKeys() });
+const ownerAt = ({ url }: Program) => ({
+  node: url,
+  token: TOKEN,
+  keys: generateOwnerKeys(),
+  ...PLAIN,
+  state: undefined,
+});
 
 /** The processor time of a process. Its children count once they have ended. */
 function seconds(pid: number | string) {

@@ -7,6 +7,7 @@ import { randomBytes } from "node:crypto";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { createStream, generateOwnerKeys } from "remuda/admin";
+import { PLAIN } from "../support/hosted.js";
 import { TOKEN, test } from "../support/programs.js";
 
 const RECOVER = `import { recoverStream } from "remuda/admin";
@@ -24,7 +25,13 @@ const SHAPES = [
 for (const { streamClass, size, bytes, perMegabyte } of SHAPES) {
   test(`recovery of a ${streamClass} stream with ${size} records`, async ({ programs }) => {
     const host = await programs.host([]);
-    const owner = { node: host.url, token: TOKEN, keys: generateOwnerKeys(), state: join(programs.folder, "state") };
+    const owner = {
+      node: host.url,
+      token: TOKEN,
+      keys: generateOwnerKeys(),
+      ...PLAIN,
+      state: join(programs.folder, "state"),
+    };
     const title = `bench: recovery, ${streamClass}, ${size} records`;
 
     async function measure(megabytes: number): Promise<number> {

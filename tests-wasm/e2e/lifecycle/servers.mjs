@@ -5,7 +5,7 @@ import { readFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { setTimeout as sleep } from "node:timers/promises";
 import { getRequestListener } from "@hono/node-server";
-import { accessHandler, createStream, generateOwnerKeys } from "remuda/admin";
+import { accessHandler, createStream, defaultConfig, generateOwnerKeys } from "remuda/admin";
 import { Database, Folder } from "./storage.mjs";
 
 export const CLASSES = ["fast", "standard"];
@@ -93,7 +93,10 @@ export class Endpoint {
   /** Does what the application's server does at every start. */
   async deploy() {
     for (const name of CLASSES) {
-      const stream = await createStream({ ...this.owner, name, class: name, encrypted: this.encrypted });
+      // The year is about records that expire.
+      const config = { retentionMs: defaultConfig(name).retentionMs };
+      const kind = { class: name, encrypted: this.encrypted, authors: false, config };
+      const stream = await createStream({ ...this.owner, ...kind, name });
       const authorize = ({ headers }) => {
         const [user] = headers.get("authorization").slice(7).split("/");
         return user === "bot" ? { user, verbs: BOT_VERBS, closeLanes: true } : { user };

@@ -25,7 +25,7 @@ const handler = accessHandler({
   authorize({ headers }) {
     const [, name] = /(?:Bearer |user=)([^;]*)/.exec(headers.get("authorization") ?? headers.get("cookie"));
     const [user, role = user] = name.split(":");
-    return { user, verbs: role.startsWith("reader") ? READER : WRITER, ttlMs: DAY_MS };
+    return { user, verbs: role.startsWith("reader") ? READER : WRITER, closeLanes: true, ttlMs: DAY_MS };
   },
 });
 const [access, files] = [getRequestListener(handler, { overrideGlobalObjects: false }), sirv(pages)];

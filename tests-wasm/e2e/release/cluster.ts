@@ -42,9 +42,9 @@ export async function captureCluster(fixture: string, deploy: Deploy) {
   createFile(join(folder, "owner/provider.key"), `${"42".repeat(32)}\n`);
   const provider = await startProvider(deployment, ...inDatabase(deployment));
   await deployment.remuda("keygen", "--out", "owner/keys.json");
-  await stream(deployment, "create signed --encrypted --authors");
-  await stream(deployment, "create log --class standard --authors");
-  await stream(deployment, "create moved --encrypted");
+  await stream(deployment, "create signed");
+  await stream(deployment, "create log --class standard --no-encrypted");
+  await stream(deployment, "create moved --no-authors");
   await startAccessServer(deployment);
   const saved = await deployment.signed();
   const other = await deployment.signed(await deployment.otherBrowser());

@@ -42,7 +42,7 @@ export async function captureExports(fixture: string, deploy: Deploy): Promise<v
   const deployment = await deploy({ pages: PAGES, hasHost: true });
   await deployment.host();
   await createTeam(deployment, "--encrypted --authors");
-  await stream(deployment, "create log --class standard");
+  await stream(deployment, "create log --class standard --no-encrypted --no-authors");
   await startAccessServer(deployment);
   const access = await deployment.access();
   const signed = await deployment.signed();

@@ -77,9 +77,9 @@ export async function captureHost(fixture: string, deploy: Deploy) {
   };
   mkdirSync(join(deployment.programs.folder, "owner"));
   await deployment.remuda("keygen", "--out", "owner/keys.json");
-  await stream(deployment, "create team --encrypted");
-  await stream(deployment, "create jobs --class standard");
-  await stream(deployment, "create closed --class standard");
+  await stream(deployment, "create team --no-authors");
+  await stream(deployment, "create jobs --class standard --no-encrypted --no-authors --set retentionMs=604800000");
+  await stream(deployment, "create closed --class standard --no-encrypted --no-authors");
   await startAccessServer(deployment);
   const saved = await deployment.access();
   const otherPage = await deployment.otherBrowser();

@@ -14,7 +14,7 @@ export type LargeDocumentsExpected = Record<string, { parts: number; digest: str
 export async function captureLargeDocuments(fixture: string, deploy: Deploy): Promise<void> {
   const deployment = await deploy({ pages: PAGES, hasHost: true });
   const host = await deployment.host();
-  await createTeam(deployment, "--class fast");
+  await createTeam(deployment, "--no-encrypted --no-authors");
   await startAccessServer(deployment);
   const large = await deployment.large();
   const expected: LargeDocumentsExpected = {};

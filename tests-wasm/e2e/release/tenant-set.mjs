@@ -2,5 +2,4 @@
 import { streamSet } from "remuda/admin";
 
 /** @type {(owner: Omit<import("remuda/admin").StreamSetOptions, "authors" | "config">) => import("remuda/admin").StreamSet} */
-export const tenantSet = (owner) =>
-  streamSet({ ...owner, authors: true, config: { retentionMs: Infinity, fastBatchMaxRecords: 1 } });
+export const tenantSet = (owner) => streamSet({ ...owner, encrypted: false, config: { fastBatchMaxRecords: 1 } });

@@ -62,12 +62,12 @@ export async function captureTenants(fixture: string, deploy: Deploy, store: Exc
   if (postgres) createFile(join(programs.folder, "owner/provider.key"), `${"42".repeat(32)}\n`);
   const provider = await startTenantsProvider(deployment, store, "--idle-ms", "1000");
   await deployment.remuda("keygen", "--out", "owner/keys.json");
-  await stream(deployment, "create ledger --class standard --encrypted --set retentionMs=Infinity");
+  await stream(deployment, "create ledger --class standard --no-authors");
   // Only the pinned facts remember a replaced admin key.
   await deployment.remuda("stream", "new-admin-key", "--keys", "owner/keys.json");
   await stream(deployment, "rotate-admin-key ledger");
-  await stream(deployment, `create expiring --authors --set retentionMs=${SHORT_RETENTION_MS}`);
-  await stream(deployment, "create moved --class standard");
+  await stream(deployment, `create expiring --no-encrypted --set retentionMs=${SHORT_RETENTION_MS}`);
+  await stream(deployment, "create moved --class standard --no-encrypted --no-authors");
   await startAccessServer(deployment);
   const operator = deployment.operator();
   const otherPage = await deployment.otherBrowser();

@@ -24,7 +24,7 @@ function startAt(deployment: Deployment, timeMs: number): Promise<Program> {
 export async function captureUptime(fixture: string, deploy: Deploy): Promise<void> {
   const deployment = await deploy({ pages: PAGES, hasHost: true });
   const first = await startAt(deployment, START_MS);
-  await createTeam(deployment, `--class standard --set retentionMs=${DAY_MS}`);
+  await createTeam(deployment, `--class standard --no-encrypted --no-authors --set retentionMs=${DAY_MS}`);
   await deployment.operator().appendAndRead("team", OLD_RECORD);
   await first.end("SIGTERM");
 

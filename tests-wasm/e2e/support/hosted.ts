@@ -5,11 +5,21 @@ import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { getRequestListener } from "@hono/node-server";
 import { connect, type Remuda } from "remuda";
-import { accessHandler, createStream, generateOwnerKeys } from "remuda/admin";
+import { accessHandler, type CreateStreamOptions, createStream, generateOwnerKeys } from "remuda/admin";
 import sirv from "sirv";
 import { PAGES } from "./pages.js";
 import { type Programs, TOKEN } from "./programs.js";
 
+/** The options of a stream without encryption and authors. A test switches on those that it is about. */
+export const PLAIN = { encrypted: false, authors: false };
+
+/** Gives a stream the retention that it would have on a real chain, unless `kind` sets another. */
+export function expiring<Kind extends Partial<CreateStreamOptions>>(kind: Kind): Kind {
+  const retentionMs = (kind.class === "standard" ? 7 : 1) * 86_400_000;
+  return { ...kind, config: { retentionMs, ...kind.config } };
+}
+
+/** The stream is plain and expiring, unless `kind` says otherwise. */
 export async function startHosted(programs: Programs, kind = {}, flags: string[] = [], data = "data") {
   const server = createServer().listen(0, "127.0.0.1");
   programs.cleanups.push(() => server.close().closeAllConnections());
@@ -22,12 +32,13 @@ export async function startHosted(programs: Programs, kind = {}, flags: string[]
     keys: generateOwnerKeys(),
     state: join(programs.folder, "state"),
     name: "team",
+    ...PLAIN,
   };
   const team = {
     url,
     host,
     owner,
-    admin: await createStream({ ...owner, ...kind }),
+    admin: await createStream({ ...owner, ...expiring(kind) }),
     rights: {} as Record<string, object>,
     /** What `authorize` returns in place of an admission. */
     decisions: {} as Record<string, "forbidden" | null>,

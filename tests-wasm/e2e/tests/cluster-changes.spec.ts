@@ -4,6 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { generateOwnerKeys, streamSet } from "remuda/admin";
 import { FULL } from "../../support/machine.mjs";
 import { Cluster } from "../support/cluster.js";
+import { PLAIN } from "../support/hosted.js";
 import { freePort } from "../support/ports.js";
 import { Postgres } from "../support/postgres.js";
 import { expect, TOKEN, test } from "../support/programs.js";
@@ -23,7 +24,13 @@ test("readers on any node miss no change, and wake no idle stream", async ({ pro
     ...[1, 2, 3].map(() => cluster.add(["--idle-ms", "12000", "--lease-ms", "10000"])),
   ]);
   const { database, nodes } = cluster;
-  const owner = { node: cluster.url, token: TOKEN, keys: generateOwnerKeys(), state: join(programs.folder, "state") };
+  const owner = {
+    node: cluster.url,
+    token: TOKEN,
+    keys: generateOwnerKeys(),
+    ...PLAIN,
+    state: join(programs.folder, "state"),
+  };
   const streams = streamSet(owner);
 
   /** By tenant: the position of its last message. */

@@ -9,7 +9,7 @@ import { FULL } from "../../support/machine.mjs";
 import { CLASSES } from "../lifecycle/servers.mjs";
 import { Team } from "../lifecycle/team.mjs";
 import { Cluster, type Node } from "../support/cluster.js";
-import { follow, put } from "../support/hosted.js";
+import { follow, PLAIN, put } from "../support/hosted.js";
 import { runNginx } from "../support/nginx.js";
 import { freePort } from "../support/ports.js";
 import { Postgres } from "../support/postgres.js";
@@ -62,7 +62,7 @@ test("new visitors pass a frozen node", async ({ programs }) => {
   const cluster = new Cluster(programs, await Postgres.start(programs), await freePort()).writeKey();
   await Promise.all([1, 2, 3].map(() => cluster.add(["--trust-proxy"])));
   await runNginx(programs, manualNginx(cluster));
-  const owner = { node: cluster.url, token: TOKEN, keys: generateOwnerKeys(), state: cluster.database.url };
+  const owner = { node: cluster.url, token: TOKEN, keys: generateOwnerKeys(), ...PLAIN, state: cluster.database.url };
   const admin = await createStream({ ...owner, name: "team", class: "standard" });
   const visit = async () => put(await programs.own(admin.connect()), "hello");
   await visit();

@@ -19,7 +19,7 @@ import { getFileBlob, putFile } from "remuda/files";
 import { openMls } from "remuda/streaming/mls";
 import { FULL } from "../../support/machine.mjs";
 import { Cluster, metric } from "../support/cluster.js";
-import { follow, put, refusal, startHosted } from "../support/hosted.js";
+import { follow, PLAIN, put, refusal, startHosted } from "../support/hosted.js";
 import { freePort } from "../support/ports.js";
 import { Postgres } from "../support/postgres.js";
 import { expect, PRODUCTION, type Programs, REMUDA, TOKEN, test } from "../support/programs.js";
@@ -34,7 +34,7 @@ async function startCluster(programs: Programs, count: number, flags: string[] =
   ]);
   return {
     cluster,
-    owner: { node: cluster.url, token: TOKEN, keys: generateOwnerKeys(), state: cluster.database.url },
+    owner: { node: cluster.url, token: TOKEN, keys: generateOwnerKeys(), ...PLAIN, state: cluster.database.url },
   };
 }
 
@@ -290,7 +290,7 @@ test.describe(() => {
 
   test("access endpoints share their state through pools of their own", async ({ programs }) => {
     const [database, host] = await Promise.all([Postgres.start(programs), programs.host()]);
-    const owner = { node: host.url, token: TOKEN, keys: generateOwnerKeys(), name: "team", encrypted: true };
+    const owner = { node: host.url, token: TOKEN, keys: generateOwnerKeys(), ...PLAIN, name: "team", encrypted: true };
     const open = () => {
       const pool = new pg.Pool({ connectionString: database.url, max: 1 });
       programs.cleanups.push(() => pool.end());

@@ -5,6 +5,7 @@ import type { BrowserContext, JSHandle, Page } from "@playwright/test";
 import { accessHandler, createStream, generateOwnerKeys } from "remuda/admin";
 import { removeFiles } from "../support/device-faults.js";
 import { Gateway } from "../support/gateway.js";
+import { PLAIN } from "../support/hosted.js";
 import { servePackage } from "../support/package.js";
 import { expect, type Programs, TOKEN, test } from "../support/programs.js";
 import { type Kit, PROTOCOLS, type Protocol, WORKERS } from "../support/protocols.js";
@@ -19,7 +20,13 @@ async function startSite(programs: Programs, context: BrowserContext, protocol: 
   const provider = await hostTopics(programs, ["--feeds", "--bps", "--origin", pages.url, "--url", gateway.url]);
   gateway.providerPort = Number(new URL(provider.url).port);
   gateway.forwardsWebSockets = !protocol.isLongPoll;
-  const owner = { node: gateway.url, token: TOKEN, keys: generateOwnerKeys(), state: join(programs.folder, "state") };
+  const owner = {
+    node: gateway.url,
+    token: TOKEN,
+    keys: generateOwnerKeys(),
+    ...PLAIN,
+    state: join(programs.folder, "state"),
+  };
   const access = accessHandler({
     stream: await createStream({ ...owner, name: "team" }),
     authorize: ({ headers }) =>

@@ -35,7 +35,7 @@ for (const [name, environment] of Object.entries(ENVIRONMENTS)) {
     expect(await Promise.all(statuses)).toEqual([200, 404, 404, 403]);
     expect((await once(new WebSocket(`${dev.url}/cbqs`, { origin: "https://other.example" }), "close"))[0]).toBe(1008);
     await dev.end();
-    expect(await refused("--port", "0", "--class", "fast")).toContain("already holds an unencrypted standard stream");
+    expect(await refused("--port", "0", "--class", "fast")).toContain("already holds an encrypted standard stream");
     const native = await programs.start([
       PROVIDER,
       "serve",
@@ -81,7 +81,7 @@ for (const [name, environment] of Object.entries(ENVIRONMENTS)) {
     await dev.end("SIGTERM");
     expect(dev.child.exitCode).toBe(0);
     expect(dev.output).toContain(
-      `remuda dev listening on ${dev.url}\nIt serves an unencrypted fast stream from .remuda. Press Ctrl-C to stop.\n`,
+      `remuda dev listening on ${dev.url}\nIt serves an encrypted fast stream from .remuda. Press Ctrl-C to stop.\n`,
     );
   });
 }

@@ -31,6 +31,7 @@ async function listed(remuda: Remuda, options = {}): Promise<string[]> {
 
 test("references outlive a restore, a recovery and a migration to the other class", async ({ programs }) => {
   const team = await startOwned(programs, { encrypted: true }, ["--backups", "backups"]);
+  team.rights.alice = { closeLanes: true };
   const [alice, data] = [await team.join("alice"), randomBytes(CHUNK + 1)];
   const [named, own] = [await putFile(alice, data, CHAT), await putFile(alice, "mine", CHAT)];
   const { lane } = await alice.createLane();

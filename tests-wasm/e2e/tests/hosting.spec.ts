@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { connect, generateHolderKey, generateMemberKey } from "remuda";
 import * as admin from "remuda/admin";
 import { WebSocket } from "ws";
-import { follow, put, refusal, startHosted } from "../support/hosted.js";
+import { follow, PLAIN, put, refusal, startHosted } from "../support/hosted.js";
 import { expect, PROVIDER, REMUDA, TOKEN, test } from "../support/programs.js";
 
 const ENCRYPTED = { class: "standard", encrypted: true };
@@ -99,7 +99,7 @@ test("every route refuses a caller without the right credential, and nothing cha
 
 test("the host limits streams, stored bytes and request rates, and needs a token", async ({ programs }) => {
   const host = await programs.host(["--max-streams", "1", "--requests-per-second", "30", "--trust-proxy"]);
-  const owner = { node: host.url, token: TOKEN, keys: admin.generateOwnerKeys() };
+  const owner = { node: host.url, token: TOKEN, keys: admin.generateOwnerKeys(), ...PLAIN, state: undefined };
   expect(await refusal(admin.createStream({ ...owner, name: "one", token: undefined }))).toMatch(
     /^admin\/operator-token.*missing/,
   );
@@ -159,7 +159,7 @@ test("keygen, stream and grant", async ({ programs }) => {
   const keys = join(programs.folder, ".remuda-private/.env.keys.json");
   expect(statSync(keys).mode & 0o777).toBe(0o600);
   writeFileSync(keys, `\ufeff${readFileSync(keys)}`, "utf16le");
-  expect(await json("stream create jobs --class standard --set maxLanes=9")).toMatchObject({
+  expect(await json("stream create jobs --class standard --no-encrypted --set maxLanes=9")).toMatchObject({
     deliveryClass: "standard",
     config: { maxLanes: 9 },
   });

@@ -2,7 +2,7 @@
 import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { blocks } from "../../../pkg/test/blocks.js";
-import { expect, test } from "../support/programs.js";
+import { expect, REMUDA, test } from "../support/programs.js";
 import { ROOT } from "../support/root.js";
 
 const PROGRAMS: [page: string, output: RegExp, ...providerArguments: string[]][] = [
@@ -21,7 +21,8 @@ for (const [page, output, ...providerArguments] of PROGRAMS) {
     mkdirSync(join(programs.folder, "node_modules"));
     symlinkSync(join(ROOT, "pkg"), join(programs.folder, "node_modules/remuda"));
     writeFileSync(join(programs.folder, "main.mjs"), source.join("").replace("http://127.0.0.1:8339", url));
-    const { code, stdout, stderr } = await programs.run([process.execPath, "main.mjs"]);
+    await programs.run([...REMUDA, "keygen"]);
+    const { code, stdout, stderr } = await programs.run([process.execPath, "main.mjs"], { REMUDA_URL: url });
     expect([code, stdout], stderr).toEqual([0, expect.stringMatching(output)]);
   });
 }

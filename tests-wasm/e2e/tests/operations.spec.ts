@@ -5,13 +5,20 @@ import { connect as dial } from "node:net";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { createStream, generateOwnerKeys, openStream } from "remuda/admin";
-import { follow, put, refusal } from "../support/hosted.js";
+import { follow, PLAIN, put, refusal } from "../support/hosted.js";
 import { freePort } from "../support/ports.js";
 import { expect, PRODUCTION, TOKEN, test } from "../support/programs.js";
 
 const call = (url: string, method = "GET", token = TOKEN) =>
   fetch(url, { method, headers: { authorization: `Bearer ${token}` } });
-const ownerAt = (node: string) => ({ node, token: TOKEN, keys: generateOwnerKeys(), name: "team" });
+const ownerAt = (node: string) => ({
+  node,
+  token: TOKEN,
+  keys: generateOwnerKeys(),
+  ...PLAIN,
+  state: undefined,
+  name: "team",
+});
 
 test("metrics and the log name the stream, and the operator's routes need the token", async ({ programs }) => {
   const host = await programs.host();

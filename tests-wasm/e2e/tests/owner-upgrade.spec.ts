@@ -66,6 +66,10 @@ for (const place of ["a folder", "PostgreSQL"])
 
     const [streams, second] = [today.streamSet(options), today.streamSet(options)];
     await Promise.all([streams.get("acme"), second.get("acme")]);
+    // Both sets upgrade the idle tenant in the background.
+    await expect.poll(async () => JSON.stringify(await readState())).not.toContain("hasTenantsToUpgrade");
+    const { stream } = await today.readStream({ ...owner, streamId: idle.streamId });
+    expect(stream.config.retentionMs).toBe(BigInt(Number.MAX_SAFE_INTEGER));
     const [migrated, before] = [await readState(), await today.listStreams(owner)];
     const calls = {
       "admit to an idle tenant": () => idle.access({ user: "carol", ...device() }),

@@ -34,6 +34,9 @@ import { Postgres } from "../support/postgres.js";
 import { expect, PROVIDER } from "../support/programs.js";
 import { Member } from "../support/wiki.js";
 
+/** Releases up to 0.5.0 did not record which settings `configure` had set. */
+const WITHOUT_RECORD_OF_CONFIGURE = ["0a58f2b", "3782862", "5918e619", "76535123"];
+
 const labels = (items: { label: string }[]) => items.map(({ label }) => label);
 const attempts = (deliveries: { job: string; attempt: number }[]) =>
   deliveries.map(({ job, attempt }) => `${job} ${attempt}`);
@@ -196,7 +199,11 @@ for (const release of releasesWith("host")) {
   test(`${release}: host keeps owners, grants, a removal and a closed stream, and ends a lease`, async ({ deploy }) => {
     const { deployment, expected, access, expectJobs } = await restoreHost(deploy, LONG_LEASE_MS);
     await expectJobs("waiting 1");
-    for (const [name, record] of Object.entries(expected.streams)) {
+    // The stream was configured with the earlier default. Without a record of that, the upgrade makes it keep its records.
+    const kept = expected.streams.team;
+    const upgraded = { ...kept, config: { ...kept.config, retentionMs: String(Number.MAX_SAFE_INTEGER) } };
+    const streams = { ...expected.streams, ...(WITHOUT_RECORD_OF_CONFIGURE.includes(release) && { team: upgraded }) };
+    for (const [name, record] of Object.entries(streams)) {
       expect(await stream(deployment, `show ${name}`), name).toMatchObject(record);
     }
     expect(await access.stored(team("mallory"), "chat")).toMatchObject(expected.stored.removed);
@@ -283,10 +290,8 @@ for (const release of releasesWith("host")) {
     if (expected.recoveryCode) return expectDevicesAndExport(deployment, folder("team-wiki"), expected);
     if (!FULL) return;
 
-    await joan.comment("Unsigned.");
-    await joan.verified();
     await server.end();
-    await startWikiServer(deployment, "--verify-authors");
+    await startWikiServer(deployment);
     await joan.page.reload();
     await joan.comment("Signed.");
     await joan.verified();
@@ -296,6 +301,6 @@ for (const release of releasesWith("host")) {
     const second = new Member(phone.context(), phone);
     await expect(second.editor.locator("p")).toHaveText([...PLANS, "New."]);
     await second.open("Minutes");
-    await expect(phone.locator(".byline")).toHaveText(["Joan not verified", "Joan verified"]);
+    await expect(phone.locator(".byline")).toHaveText(["Joan verified"]);
   });
 }

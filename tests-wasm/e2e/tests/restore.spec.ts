@@ -33,7 +33,7 @@ async function startSite(programs: Programs, database?: Postgres) {
 
   /** Appends a text on a new server, and returns the tenant's texts through it. */
   async function visit(name: string, text: string): Promise<string[]> {
-    const stream = await streamSet({ ...owner, class: "standard", encrypted: true }).get(name);
+    const stream = await streamSet({ ...owner, class: "standard", encrypted: true, authors: false }).get(name);
     await stream.addMember({ user: "alice" });
     const [remuda, texts] = [await stream.connect(), []];
     await put(remuda, text);

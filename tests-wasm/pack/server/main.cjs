@@ -10,8 +10,7 @@ const { editDocument } = require("remuda/yjs/keeper");
 
 async function main() {
   const { REMUDA_URL: node, REMUDA_OPERATOR_TOKEN: token, STATE: state } = process.env;
-  const kind = { encrypted: true, authors: true };
-  const stream = await createStream({ node, token, state, keys: generateOwnerKeys(), name: "team", ...kind });
+  const stream = await createStream({ node, token, state, keys: generateOwnerKeys(), name: "team" });
   const access = accessHandler({ stream, authorize: () => ({ user: "alice" }) });
   const server = createServer(async (request, response) => {
     const { method, headers } = request;

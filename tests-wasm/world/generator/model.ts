@@ -55,7 +55,7 @@ export interface Item {
   isRetriedLate?: boolean;
   /** It is too large for a record. */
   isOversized?: boolean;
-  /** Its signer had no right to write it. */
+  /** Its signer had no right to write it, or it lacks a signature that its stream needs. */
   isUnauthorized?: boolean;
   /** Of a file: its uploader has deleted it. */
   deletion?: Decision & { device: string };

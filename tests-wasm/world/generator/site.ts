@@ -107,11 +107,13 @@ export class Site {
     private readonly features: Set<Feature>,
   ) {
     for (const tenant of Object.values(model.tenants)) tenant.retentionMs = this.#defaultRetentionMs;
+    this.config = { retentionMs: this.#defaultRetentionMs };
     const retention = (["kept", "short"] as const).find((it) => features.has(it));
     if (retention) this.setConfig(RETENTIONS_MS[retention]);
     world.network.listen(APP, { fetch: (request, from) => this.#balance(request, from) });
   }
 
+  /** The application's code names it, so that records expire in a history without `kept`. */
   get #defaultRetentionMs(): number {
     return this.features.has("fast") ? DAY_MS : 7 * DAY_MS;
   }
@@ -206,7 +208,8 @@ export class Site {
     if (user === GUEST) return this.guest === "forbidden" ? this.guest : { user, ...this.guest };
     const isAssigned = user === "bob" && this.features.has("assigned");
     const scope = { lanes: ["chat", "log", "packed", "jobs"], documents: [...this.assigned] };
-    return user && { user, role: tenant.roles[user], ...(isAssigned && scope) };
+    const role = tenant.roles[user];
+    return user && { user, ...(role ? { role } : { closeLanes: true }), ...(isAssigned && scope) };
   }
 
   /** The endpoint revokes by itself, and answers before it has finished. */

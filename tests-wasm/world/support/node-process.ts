@@ -4,7 +4,7 @@ import { EventEmitter } from "node:events";
 import * as fs from "node:fs";
 import { createRequire } from "node:module";
 import * as os from "node:os";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import type { Clock } from "./clock.js";
 import { clone } from "./clone.js";
@@ -20,7 +20,7 @@ const realRequire = createRequire(join(PACKAGE, "package.json"));
 
 export class NodeProcess {
   skewMs = 0;
-  /** The working directory, for the relative paths of `node:fs/promises`. */
+  /** The working directory, for relative paths. */
   cwd = process.cwd();
   readonly realm: Realm;
   /** The package, as this process has imported it. */
@@ -47,6 +47,10 @@ export class NodeProcess {
     this.realm.end();
   }
 
+  #absolute(path: fs.PathLike): fs.PathLike {
+    return typeof path === "string" ? resolve(this.cwd, path) : path;
+  }
+
   #equip(realm: Realm, thread: { parentPort?: Port; workerData?: unknown }): Realm {
     const { scope } = realm;
     const equip = this.#equip.bind(this);
@@ -60,7 +64,14 @@ export class NodeProcess {
     const modules = {
       ws: { WebSocket: scope.WebSocket },
       "node:crypto": { ...crypto, webcrypto: scope.crypto, randomUUID: scope.crypto.randomUUID },
-      "node:fs": { ...fs, openAsBlob: async (path: string) => new Blob([fs.readFileSync(path)]) },
+      "node:fs": {
+        ...fs,
+        openAsBlob: async (path: string) => new Blob([fs.readFileSync(path)]),
+        readFileSync: (path: string, options?: BufferEncoding) => fs.readFileSync(this.#absolute(path), options),
+        realpathSync: Object.assign((path: string) => fs.realpathSync(this.#absolute(path)), {
+          native: fs.realpathSync.native,
+        }),
+      },
       "node:fs/promises": inTurns(realm, fileSystem(this)),
       "node:os": { ...os, availableParallelism: () => 1 },
       "node:timers/promises": {

@@ -1,7 +1,7 @@
 /** An application with a stream for each tenant, an access endpoint for each, and one endpoint for unread marks. */
 import type { ReadMark } from "remuda";
 import type { ChangesOptions, StreamSetOptions, TenantChange } from "remuda/admin";
-import { MemoryState } from "./team.js";
+import { expiring, MemoryState, PLAIN } from "./team.js";
 import { APP, type World } from "./world.js";
 
 export type Portal = ReturnType<typeof startPortal>;
@@ -9,7 +9,13 @@ export type Portal = ReturnType<typeof startPortal>;
 export function startPortal(world: World, kind: Partial<StreamSetOptions> = {}) {
   const [provider, server, node] = [world.provider(), world.process("server"), world.process("node")];
   const { admin, keeper } = server.imports;
-  const owner = { node: provider.url, keys: admin.generateOwnerKeys(), state: new MemoryState(), ...kind };
+  const owner = {
+    node: provider.url,
+    keys: admin.generateOwnerKeys(),
+    state: new MemoryState(),
+    ...PLAIN,
+    ...expiring(kind),
+  };
   const portal = {
     provider,
     server,

@@ -21,13 +21,22 @@ export class MemoryState implements StateStore {
   }
 }
 
+/** The options of a stream without encryption and authors. A test switches on those that it is about. */
+export const PLAIN = { encrypted: false, authors: false };
+
+/** Gives a stream the retention that it would have on a real chain, unless `kind` sets another. */
+export function expiring<Kind extends Partial<CreateStreamOptions>>(kind: Kind): Kind {
+  const retentionMs = (kind.class === "standard" ? 7 : 1) * 86_400_000;
+  return { ...kind, config: { retentionMs, ...kind.config } };
+}
+
 export type Team = Awaited<ReturnType<typeof startTeam>>;
 
-/** `flags` go to the provider. */
+/** The stream is plain and expiring, unless `kind` says otherwise. `flags` go to the provider. */
 export async function startTeam(world: World, kind: Partial<CreateStreamOptions> = {}, flags: string[] = []) {
   const [provider, server, node] = [world.provider(flags), world.process("server"), world.process("node")];
   const { accessHandler, createStream, generateOwnerKeys } = server.imports.admin;
-  const owner = { node: provider.url, keys: generateOwnerKeys(), state: new MemoryState(), name: "team" };
+  const owner = { node: provider.url, keys: generateOwnerKeys(), state: new MemoryState(), name: "team", ...PLAIN };
   const sessions: string[] = [];
   const team = {
     url: APP,
@@ -37,7 +46,7 @@ export async function startTeam(world: World, kind: Partial<CreateStreamOptions>
     /** The process of the clients that `join` opens. */
     node,
     owner,
-    admin: await createStream({ ...owner, ...kind }),
+    admin: await createStream({ ...owner, ...expiring(kind) }),
     /** By user: what `authorize` adds to the admission. */
     rights: {} as Record<string, object>,
     /** By user: what `authorize` returns in place of an admission. */

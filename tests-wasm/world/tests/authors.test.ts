@@ -3,6 +3,7 @@
 import { rmSync } from "node:fs";
 import type { Remuda } from "remuda";
 import { blocks } from "../../../pkg/test/blocks.js";
+import { spoilNote } from "../support/default-site.js";
 import { type OwnedTeam, startOwned } from "../support/owner.js";
 import { follow, type Page, put, refusal } from "../support/team.js";
 import { expect, test } from "../support/test.js";
@@ -73,9 +74,8 @@ for (const kind of ["standard", "fast"]) {
 
     await alice.close();
     await recoverStream({ ...team.owner, confirm: () => true });
-    // A copy leaves out the records that readers skip. Any lane of a fast stream may be read as a document.
-    const relayed = kind === "fast" ? ["unsigned: plain"] : ["relayed: plain"];
-    expect([await history(await team.join("erin")), team.errors]).toEqual([expected(relayed), []]);
+    // A copy leaves out the records with a false signature, and signs no unsigned one.
+    expect([await history(await team.join("erin")), team.errors]).toEqual([expected(["unsigned: plain"]), []]);
   });
 }
 
@@ -88,7 +88,8 @@ test("the manual's sample names each message's author", async (world) => {
   void reading(alice, { log: (author, text) => shown.push(`${author}: ${text}`) });
   await put(alice, '"hello"');
   await put(await tamperer(team), '"plain"');
-  await world.eventually(() => expect(shown).toEqual(["alice: hello", "unknown (unsigned): plain"]));
+  await put(alice, '"again"');
+  await world.eventually(() => expect(shown).toEqual(["alice: hello", "alice: again"]));
 });
 
 test("jobs and dead letters have authors, and a worker waits for the endpoint", async (world) => {
@@ -265,6 +266,7 @@ test("the option can be added later, needs state, and outlasts its loss when it 
   await put(await team.join("alice"), "new");
   expect(await history(await team.join("bob"))).toEqual(["unsigned: old", "alice: new"]);
 
+  await spoilNote(team.admin);
   rmSync(team.owner.state, { recursive: true });
   team.admin = await openStream(team.owner);
   const recovery = { ...team.owner, add: ["bob"], confirm: () => true };

@@ -9,7 +9,7 @@ const under = (idByte: number, content: Uint8Array): Uint8Array =>
   Uint8Array.of(0xa7, 0x52, 1, 0, ...Buffer.alloc(16, idByte), ...Buffer.alloc(64), ...content);
 
 for (const kind of ["fast", "standard"] as const)
-  test(`${kind}: unsigned messages outlast a migration and a recovery, and unsigned edits stay refused`, async (world) => {
+  test(`${kind}: unsigned messages and edits stay refused after a migration and a recovery`, async (world) => {
     const options = { class: kind, encrypted: true, authors: true };
     const team = await startTeam(world, options);
     const { createStream, migrateStream, recoverStream } = team.server.imports.admin;
@@ -29,8 +29,8 @@ for (const kind of ["fast", "standard"] as const)
     const expectWhole = async (): Promise<void> => {
       await using carol = await team.join("carol");
       const { messages, shown } = await readChat(carol);
-      await world.eventually(() => expect(shown).toEqual([1, 2, 4]));
-      expect(messages.map(({ author }) => author)).toEqual([null, null, "alice"]);
+      await world.eventually(() => expect(shown).toEqual([2, 4]));
+      expect(messages.map(({ author }) => author)).toEqual([null, "alice"]);
       if (kind === "standard") return;
       const page = team.open(carol);
       await page.whenSynced;

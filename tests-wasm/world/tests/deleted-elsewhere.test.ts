@@ -60,6 +60,7 @@ test("a dry run counts no record of a document that was deleted elsewhere, and l
 
 test("a document whose lane a member has closed is still copied", async (world) => {
   const site = await deleteElsewhere(world, "an empty");
+  site.rights["alice@acme"] = { role: "admin" };
   await using client = await site.join("acme");
   await client.closeLane((await site.node.imports.yjs.lanesOf(client, "notes")).document);
   await site.recover("acme");

@@ -5,7 +5,7 @@ import { ed25519, x25519 } from "@noble/curves/ed25519.js";
 import { bytesToHex } from "@noble/hashes/utils.js";
 import type { StateStore, StreamAdmin } from "remuda/admin";
 import { documented, startOwned } from "../support/owner.js";
-import { follow, put, refusal } from "../support/team.js";
+import { follow, PLAIN, put, refusal } from "../support/team.js";
 import { expect, test } from "../support/test.js";
 import type { World } from "../support/world.js";
 
@@ -56,7 +56,7 @@ for (const encrypted of [true, false]) {
         (rows.get(key) ?? null) === expected && Boolean(rows.set(key, value)),
     };
     const [first, ...others] = [0, 1, 2].map(() => world.process("server").imports.admin);
-    const owner = { node: world.provider().url, keys: first.generateOwnerKeys(), name: "team", state };
+    const owner = { node: world.provider().url, keys: first.generateOwnerKeys(), name: "team", state, ...PLAIN };
     const servers = [await first.createStream({ ...owner, encrypted })];
     for (const other of others) servers.push(await other.openStream(owner));
     await Promise.all(servers.map((server, index) => ask(world, server, `old ${index}`)));
@@ -84,7 +84,7 @@ test("a late write under an expired lock does not undo a removal", async (world)
     lock: (_, task) => task(),
   };
   const { createStream, generateOwnerKeys, openStream } = world.process().imports.admin;
-  const owner = { node: world.provider().url, keys: generateOwnerKeys(), name: "team", state };
+  const owner = { node: world.provider().url, keys: generateOwnerKeys(), name: "team", state, ...PLAIN };
   const [slow, other] = [await createStream(owner), await openStream(owner)];
   expect(await ask(world, slow, "bob")).toBe("accepted");
   beforeSet = () => other.removeMember("bob");
@@ -98,7 +98,7 @@ test("requests share two provider reads, and abandoned requests store nothing", 
   const rows = new Map<string, string>();
   const counts = { reads: 0, locks: 0 };
   const stream = await createStream({
-    ...{ node: host.url, keys: generateOwnerKeys(), name: "team", encrypted: true },
+    ...{ node: host.url, keys: generateOwnerKeys(), name: "team", encrypted: true, authors: false },
     state: {
       get: (key) => rows.get(key),
       set: (key, value) => rows.set(key, value),

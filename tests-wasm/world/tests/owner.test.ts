@@ -28,9 +28,9 @@ async function chatter(remuda: Remuda): Promise<void> {
   await Promise.all((await Promise.all(sending)).map(({ durable }) => durable));
 }
 
-test("`closeLanes: false` protects a document, and a closed one is reopened", async (world) => {
+test("a user without a role closes no document, and a closed one is reopened", async (world) => {
   const team = await startOwned(world);
-  team.rights = { author: { closeLanes: false } };
+  team.rights = { mallory: { closeLanes: true } };
   const [author, mallory] = await Promise.all([team.join("author"), team.join("mallory")]);
   const page = (await team.load(author)).type("first");
   await page.whenDurable();

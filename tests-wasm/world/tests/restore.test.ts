@@ -2,6 +2,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { runCommand } from "../support/command.js";
+import { spoilNote } from "../support/default-site.js";
 import { type Portal, startPortal } from "../support/portal.js";
 import { MemoryState, openDocument, refusal } from "../support/team.js";
 import { expect, test } from "../support/test.js";
@@ -292,6 +293,7 @@ test("a migrated tenant keeps its documents after a loss of the state, also if i
 test("a recovery that lacked `authors` can be repeated with it", async (world) => {
   const site = startSite(world, { authors: true });
   await site.say("acme", "kept");
+  await spoilNote(await site.streams.get("acme"));
   site.goBack({ rows: new Map() });
   const members = { add: ["alice"], admitNew: true };
   expect(await refusal(site.recover("acme", { ...members, authors: false }))).toMatch(/^client\/authors-off/);

@@ -17,7 +17,7 @@ for (const encrypted of [false, true]) {
     for (const [rights, role, closeLanes] of [
       [{ role: "editor", lanes: ["a"] }, "editor", false],
       [{ role: "admin", lanes: ["a", "b", "c"] }, "admin", true],
-      [{}, "editor", true],
+      [{}, "editor", false],
     ]) {
       team.rights.bob = rights;
       await Promise.all([once(access, "change"), remuda.renew()]);

@@ -1,5 +1,5 @@
 /** Each `streamSet` stands for a server process: they share nothing but the state. */
-import { MemoryState, put } from "../support/team.js";
+import { MemoryState, PLAIN, put } from "../support/team.js";
 import { expect, test } from "../support/test.js";
 import { APP } from "../support/world.js";
 
@@ -26,7 +26,7 @@ async function newOwner(world) {
   return {
     server,
     hooks,
-    start: (more = {}) => admin.streamSet({ node: provider.url, keys, state, ...more }),
+    start: (more = {}) => admin.streamSet({ node: provider.url, keys, state, ...PLAIN, ...more }),
     admit: (stream, user) => stream.access({ user, holderKey: holder.publicKey, memberKey: member.publicKey }),
   };
 }

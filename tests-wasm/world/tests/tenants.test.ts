@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { open as openAnswer } from "../lies/answers.js";
 import { runCommand } from "../support/command.js";
 import { Folder } from "../support/folder.js";
-import { follow, MemoryState, openDocument, put, refusal } from "../support/team.js";
+import { follow, MemoryState, openDocument, PLAIN, put, refusal } from "../support/team.js";
 import { expect, test } from "../support/test.js";
 import { APP, type World } from "../support/world.js";
 
@@ -15,7 +15,7 @@ const confirm = () => true;
 function startSite(world: World, kind: object = STANDARD) {
   const [provider, server, { imports }] = [world.provider(), world.process("server"), world.process("node")];
   const { admin } = server.imports;
-  const owner = { node: provider.url, keys: admin.generateOwnerKeys(), state: new MemoryState(), ...kind };
+  const owner = { node: provider.url, keys: admin.generateOwnerKeys(), state: new MemoryState(), ...PLAIN, ...kind };
   const site = {
     provider,
     admin,
@@ -440,7 +440,7 @@ test("`remove-member` fails for a mistyped name, unless it is forced", async (wo
 });
 
 test("the first start after release 0.4.0 applies no `config`, and a later change of it is applied", async (world) => {
-  const site = startSite(world, {});
+  const site = startSite(world, { config: { retentionMs: 86_400_000 } });
   const { streamId } = await site.streams.get("acme");
   const { rows } = site.owner.state;
   rows.set(streamId, JSON.stringify({ ...JSON.parse(rows.get(streamId)), declared: undefined }));

@@ -9,7 +9,10 @@ export type ConfigChanges = Partial<Loose<StreamConfig>>;
 
 const DAY_MS = 86_400_000n;
 
-/** The configuration of a new stream. */
+/** The retention of a stream that keeps its records. */
+export const FOREVER_MS = Number.MAX_SAFE_INTEGER;
+
+/** The configuration of a new stream on a real chain. On Remuda's provider, its retention is unlimited instead. */
 export function defaultConfig(streamClass: StreamClass): StreamConfig {
   const isFast = streamClass === "fast";
   return {
@@ -28,10 +31,16 @@ export function defaultConfig(streamClass: StreamClass): StreamConfig {
   };
 }
 
+/** The configuration of a new stream on this chain. */
+export function initialConfig(streamClass: StreamClass, chain: { isIndependent: boolean }): StreamConfig {
+  const config = defaultConfig(streamClass);
+  return chain.isIndependent ? config : { ...config, retentionMs: BigInt(FOREVER_MS) };
+}
+
 export function changeConfig(config: StreamConfig, changes: ConfigChanges = {}): Loose<StreamConfig> {
   const unknown = Object.keys(changes).find((name) => !(name in config));
   if (unknown) throw invalid("config", `made of ${Object.keys(config).join(", ")}`, unknown);
-  return { ...config, ...changes, ...(changes.retentionMs === Infinity && { retentionMs: Number.MAX_SAFE_INTEGER }) };
+  return { ...config, ...changes, ...(changes.retentionMs === Infinity && { retentionMs: FOREVER_MS }) };
 }
 
 /** Whether a retention is longer than CIP-39 allows, which only Remuda's provider offers. */

@@ -109,9 +109,8 @@ export async function copyRecords(
   const send = senderTo(target, progress);
   const sendOriginal = (original: Readable): Promise<void> => {
     const { payload, expiresAtMs, messageId, authorship } = original;
-    // Any lane of a fast stream may be read as a document, which would apply such a record if the owner relayed it.
-    const isUnverified =
-      copy.isStrict && original.kind === "record" && (authorship === "unsigned" || authorship === "unknown-key");
+    // Readers would accept such a record if the owner relayed it.
+    const isUnverified = copy.isStrict && (authorship === "unsigned" || authorship === "unknown-key");
     const signature = isUnverified ? { unverified: authorship } : signatureOf(original);
     const lane = lanes.get(original.lane) as string;
     return send({ lane, payload, expiresAtMs, messageId, ...signature }, substituteOf(original));

@@ -21,11 +21,12 @@ import type { StreamAdmin } from "../streams/stream.js";
 import { migrateSettings, succeed } from "../streams/succession.js";
 import { type Copied, copyStream, countStream, withFiles } from "./copy-stream.js";
 import { replaceUnusable } from "./migration-target.js";
+import { requireEncryption } from "./protection.js";
 
 /** Options of `migrateStream`: the two streams, and how clients and data move between them. */
 export interface MigrateOptions extends CopyOptions {
   from: StreamAdmin;
-  /** A new stream that nobody uses yet. */
+  /** A new stream that nobody uses yet. If `from` is encrypted, it must be too, or come from `createStream` with `encrypted: false`. */
   to: StreamAdmin;
   /** Makes the access endpoint serve `to` from now on, also after a restart. It may run more than once. */
   redirect(to: StreamAdmin): unknown;
@@ -45,6 +46,7 @@ export interface MigrateOptions extends CopyOptions {
 export async function migrateStream(given: MigrateOptions): Promise<MigrationResult> {
   await checkOptions(given);
   const from = await streamOf(given.from);
+  await requireEncryption(from, given.to);
   if (!given.dryRun) await replaceUnusable(from.owner, (await given.to.selected()).owner);
   const to = await streamOf(given.to);
   const options = { ...given, from, to, redirect: () => given.redirect(given.to) };

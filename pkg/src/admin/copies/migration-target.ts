@@ -1,5 +1,5 @@
 /** A tenant that keeps its name has only one id at its new provider. A migration must succeed even if that one is spoiled. */
-import { defaultConfig, toNumbers } from "../base/config.js";
+import { initialConfig, toNumbers } from "../base/config.js";
 import type { Owner } from "../owner/owner.js";
 import { pick } from "../owner/settings.js";
 import { storeLinks } from "../owner/stored-links.js";
@@ -35,9 +35,10 @@ export async function replaceUnusable(from: Owner, target: Owner): Promise<void>
     if (stream.ownerNonce !== (await ownerNonce(chain.platform, source.name))) return;
     if (opening.takesOver && (await readUsage(target)).recordBytes === 0) return;
   }
-  const defaults = toNumbers(defaultConfig(stream.deliveryClass));
+  const defaults = toNumbers(initialConfig(stream.deliveryClass, chain));
   const config = own.declared?.config ?? pick(toNumbers(stream.config), (field, value) => value !== defaults[field]);
-  const kind = { class: stream.deliveryClass, encrypted: stream.encrypted, config, authors: Boolean(source.authors) };
+  const authors = Boolean(source.authors ?? own.authors);
+  const kind = { class: stream.deliveryClass, encrypted: stream.encrypted, config, authors };
   const successor = await createLinked(target, SALT, kind, { awaits: from.streamId });
   await target.submit({ type: "UpdateStream", streamId, bumpAuthorizationGeneration: true });
   await storeLinks(target, { successor: successor.streamId });

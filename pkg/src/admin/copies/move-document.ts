@@ -23,6 +23,7 @@ import { type Goal, readLane, recordsOf } from "../records/read-lane.js";
 import { Tally } from "../records/tally.js";
 import { EMPTY_UPDATE, ensureSnapshot, firstBatch, marksOf, snapshotRecords } from "./copy-snapshot.js";
 import { editsLackedBy, hasDeletions, recordsBeside, withoutDeleted } from "./deleted-text.js";
+import { requireProtection } from "./protection.js";
 
 /** Appends that await their receipt together. */
 const WINDOW = 32;
@@ -39,6 +40,10 @@ export interface MoveDocumentOptions extends Abortable {
   as?: string;
   /** A Yjs update to move too, such as `Y.encodeStateAsUpdate(doc)` of an open copy. It also stands in for lost history. */
   include?: Uint8Array;
+  /** Pass false to move a document of an encrypted stream to an unencrypted one, whose provider can read it. */
+  encrypted?: boolean;
+  /** Pass false to move a document of a stream with authors to one without, which drops its authors. */
+  authors?: boolean;
   /** Sends members to the copy. It runs after the copy is verified and before the original is closed, maybe more than once. */
   redirect?(moved: MovedDocument): unknown;
 }
@@ -61,6 +66,7 @@ export function moveDocument(options: MoveDocumentOptions): Promise<MovedDocumen
     const [oldLanes, { document: lane }] = await Promise.all([lanesOf(from, document), lanesOf(to, as)]);
     const oldLane = oldLanes.document;
     if (oldLane === lane) throw invalid("to", "a client of another stream", "the same stream");
+    requireProtection(from, to, options);
     const exists = await hasLane(from, oldLane);
     if (!exists && !include) throw adminError("admin/no-document", JSON.stringify(document));
     const [source, target] = [new LaneStore(storeClient(from), oldLane), new LaneStore(storeClient(to), lane)];

@@ -29,7 +29,7 @@ import { settle } from "./revocation.js";
 export interface Admission extends Permissions {
   /** A stable id. It separates stored data in the browser, and `removeMember` takes it. */
   user: string;
-  /** Sets `verbs` and `closeLanes`, unless they are given. A viewer reads, an editor also writes, and an admin also closes lanes and manages groups. */
+  /** Defaults to `editor`. Sets `verbs` and `closeLanes`, unless they are given. A viewer reads, an editor also writes, and an admin also closes lanes and manages groups. */
   role?: "viewer" | "editor" | "admin";
   /** Whether a new device gets the data keys from before the last rotation. Defaults to true. */
   history?: boolean;
@@ -69,9 +69,9 @@ const ROLES = new Map<unknown, Required<Pick<Permissions, "verbs" | "closeLanes"
 ]);
 
 export function withRole<T extends Admission>(request: T): T {
-  if (request.role === undefined) return request;
-  const rights = ROLES.get(request.role);
-  if (!rights) throw invalid("role", "viewer, editor or admin", request.role);
+  const { role = "editor" } = request;
+  const rights = ROLES.get(role);
+  if (!rights) throw invalid("role", "viewer, editor or admin", role);
   return { ...request, verbs: request.verbs ?? rights.verbs, closeLanes: request.closeLanes ?? rights.closeLanes };
 }
 

@@ -63,6 +63,7 @@ export async function enableAuthors(file: StateFile): Promise<void> {
   if ((await file.load()).authors) return;
   await file.change((state) => {
     state.authors ??= { isStrict: false, removals: [], format2After: 0 };
+    delete state.hasStoredNote;
   });
 }
 
@@ -74,6 +75,7 @@ export async function inheritAuthors(source: AuthorsState | undefined, target: S
     // The copy has the unsigned records that the source's documents skip.
     state.authors.isStrict ||= source.isStrict;
     state.authors.format2After ??= 0;
+    delete state.hasStoredNote;
   });
 }
 

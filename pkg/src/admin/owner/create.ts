@@ -1,7 +1,7 @@
 /** Creating a stream at the provider. The intent is stored first, so a state can tell its own streams from others. */
 import { invalid } from "../../common/arguments.js";
 import { RemudaError } from "../../common/error.js";
-import { type ConfigChanges, changeConfig, defaultConfig, toNumbers } from "../base/config.js";
+import { type ConfigChanges, changeConfig, initialConfig, toNumbers } from "../base/config.js";
 import { adminError } from "../base/error.js";
 import type { StreamClass, StreamRecord, Whole } from "../base/types.js";
 import { isDeletedAtProvider } from "../provider/operator.js";
@@ -29,23 +29,27 @@ export interface Background {
   startedAtMs?: number;
 }
 
-/** Creates the stream unless it exists, and returns its record. */
+/** Creates the stream unless it exists, and returns its record. An omitted option accepts an existing stream as it is. */
 export async function create(
   owner: Owner,
   nonce: bigint,
   options: Creation,
   background: Background = {},
 ): Promise<StreamRecord> {
-  const { class: deliveryClass = "fast", encrypted = false } = options;
+  const { class: deliveryClass = "fast", encrypted = true, authors = true } = options;
   if (deliveryClass !== "fast" && deliveryClass !== "standard")
     throw invalid("class", '"fast" or "standard"', deliveryClass);
-  const config = changeConfig(defaultConfig(deliveryClass), options.config);
+  if (typeof encrypted !== "boolean") throw invalid("encrypted", "true or false", encrypted);
+  const config = changeConfig(initialConfig(deliveryClass, owner.chain), options.config);
+  let expected: Creation = options;
   if (!(await owner.chain.find(owner.streamId))) {
     const stored = await owner.state.load();
     if (background.isKnown || stored.redirection || stored.members.length > 0)
       throw (await isDeletedAtProvider(owner))
         ? wasDeleted(owner.streamId, nextStream(stored.life))
         : adminError("admin/stream-lost", owner.streamId);
+    if (authors && !owner.state.isDurable)
+      throw invalid("state", "set, so that certificates outlast this process, unless `authors` is false", undefined);
     const { adminKey, rotationKey } = await owner.publicKeys();
     // A chain that names several providers has no registry.
     const { provider, hasPredecessors, context } = options.provider
@@ -63,6 +67,7 @@ export async function create(
       state.creations = (state.creations ?? 0) + 1;
       state.config = toNumbers(config);
       state.configBlock = null;
+      state.isUpgraded = true;
       state.expiry ??= {
         createdAtMs: Date.now(),
         removedBeforeMs: 0,
@@ -72,7 +77,7 @@ export async function create(
         config: settingsOf({ deliveryClass }, options.config),
         atMs: background.startedAtMs ?? Date.now(),
       };
-      if (options.authors) state.authors ??= { isStrict: true, removals: [], format2After: 0 };
+      if (authors) state.authors ??= { isStrict: true, removals: [], format2After: 0 };
       if (background.awaits) state.life = awaitTenant(state.life, background.awaits);
     });
     await owner
@@ -93,9 +98,13 @@ export async function create(
         // Another process may have been first, or only the answer was lost.
         if (!(await owner.chain.find(owner.streamId))) throw thrown;
       });
+    // The caller has asked for a new stream, so a weaker one must not pass for it.
+    expected = { class: deliveryClass, encrypted };
   }
   const { stream } = await owner.read();
-  if (stream.deliveryClass !== deliveryClass || stream.encrypted !== encrypted) {
+  const isOtherClass = expected.class !== undefined && stream.deliveryClass !== expected.class;
+  const isOtherEncryption = expected.encrypted !== undefined && stream.encrypted !== expected.encrypted;
+  if (isOtherClass || isOtherEncryption) {
     throw adminError(
       "admin/stream-exists",
       `it is ${stream.deliveryClass} and ${stream.encrypted ? "" : "not "}encrypted`,
@@ -108,7 +117,7 @@ export async function create(
 function withdraw(owner: Owner): Promise<void> {
   return owner.state.change((state) => {
     if (!state.creations || --state.creations > 0) return;
-    for (const field of ["creations", "config", "configBlock", "expiry", "declared", "authors"] as const)
+    for (const field of ["creations", "config", "configBlock", "expiry", "declared", "authors", "isUpgraded"] as const)
       delete state[field];
     state.life = stopAwaiting(state.life);
   });

@@ -24,6 +24,7 @@ import { isBlank, type StateFile, type StateStore, type StreamState, scratchStor
 import { Certificates } from "./authors.js";
 import { DatedHeads, youngHeads } from "./dated-heads.js";
 import { mayHaveLinks, recallLinks, recallMissedLinks, storeMissingLinks } from "./stored-links.js";
+import { recallAuthors, storeNote } from "./stream-note.js";
 
 const ALL_VERBS: Verb[] = ["APPEND", "CONSUME", "ACKNOWLEDGE", "REPLAY", "GROUP_ADMIN", "REDRIVE", "LANE_ADMIN"];
 /** An answer with this many data keys is larger than a client accepts. */
@@ -36,6 +37,10 @@ export interface Opening {
   needsOwnState: boolean;
   /** The application describes the stream in its code, so its first change makes a state without a record the stream's own. */
   takesOver: boolean;
+  /** The application has passed `encrypted: false`, so an encrypted tenant may be migrated to this stream. */
+  isPlainByName: boolean;
+  /** The stream would be encrypted if it were new, so the provider's word alone cannot show that it is not. */
+  expectsEncryption?: boolean;
   /** Throws for a user whom a stream set has removed. */
   guard: ((user: string) => Promise<void>) | undefined;
   /** Stores the name and the options in the state. */
@@ -88,8 +93,13 @@ export class Owner {
     await this.pin(stream);
     await migrateOpened(this.state, stream);
     await migrateState(this.directory);
+    // A state that has created the stream knows whether it has authors.
+    if (!(await this.state.load()).isUpgraded) await recallAuthors(this, stream);
     await this.opening?.record(this, stream);
-    if (!isClosed(stream)) await storeMissingLinks(this, stream);
+    if (!isClosed(stream)) {
+      await storeMissingLinks(this, stream);
+      await storeNote(this);
+    }
     this.#isRegistered = true;
     return true;
   }

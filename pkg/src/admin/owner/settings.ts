@@ -1,5 +1,13 @@
 /** Changing a stream's configuration, by `configure` or by the `config` in the application's code. */
-import { type ConfigChanges, changeConfig, defaultConfig, toNumbers } from "../base/config.js";
+import {
+  type ConfigChanges,
+  changeConfig,
+  defaultConfig,
+  FOREVER_MS,
+  initialConfig,
+  keepsHistory,
+  toNumbers,
+} from "../base/config.js";
 import { adminError } from "../base/error.js";
 import type { Loose, StreamConfig, StreamRecord } from "../base/types.js";
 import { pendingValues } from "../state/deployments.js";
@@ -111,9 +119,12 @@ export async function applyDeclared(
   const differences = differing(latest, actual);
   // A state that has not seen the stream's code, as after a loss, cannot tell whether that code has changed.
   // A state in memory never has. There, a field that has its default is known not to come from `configure`.
-  const defaults = toNumbers(defaultConfig(stream.deliveryClass));
+  const defaults = [defaultConfig(stream.deliveryClass), initialConfig(stream.deliveryClass, owner.chain)].map(
+    toNumbers,
+  );
+  const isDefault = (field: string): boolean => defaults.some((it) => it[field] === actual[field]);
   const isFromCode = (field: string): boolean =>
-    Boolean(declared ?? awaitedBy(life)) || (!owner.state.isDurable && actual[field] === defaults[field]);
+    Boolean(declared ?? awaitedBy(life)) || (!owner.state.isDurable && isDefault(field));
   const applied = pick(differences, isFromCode);
   for (const field of Object.keys(differing(differences, applied)))
     console.warn(
@@ -158,11 +169,14 @@ export async function inheritConfigured(
 ): Promise<void> {
   const [{ declared, overridden = {} }, own] = [source, await to.state.load()];
   if (!declared) return;
-  const defaults = toNumbers(defaultConfig(target.deliveryClass));
+  const defaults = toNumbers(initialConfig(target.deliveryClass, to.chain));
   const [inCode, inOwnCode] = [{ ...defaults, ...declared.config }, own.declared?.config ?? {}];
   const isSameTenant = source.name !== undefined && source.name === own.name;
   const inherited = pick(source.config ?? {}, (field, value) => {
     if (own.overridden?.[field]) return false;
+    // A retention that nobody has set is the default of the source's release or chain.
+    if (field === "retentionMs" && !hasOwnRetention(source) && isDefaultRetention(target, value)) return false;
+    if (field === "retentionMs" && to.chain.isIndependent && keepsHistory(target.deliveryClass, value)) return false;
     if (value === inCode[field] && !overridden[field])
       return isSameTenant && field in declared.config && !(field in inOwnCode);
     return [undefined, defaults[field], inCode[field], ...(overridden[field] ?? [])].includes(inOwnCode[field]);
@@ -177,6 +191,15 @@ export async function inheritConfigured(
     const decisions = Object.entries(overridden).filter(([field]) => field in inherited);
     if (isFinal) state.overridden = { ...Object.fromEntries(decisions), ...state.overridden };
   });
+}
+
+/** Whether the application's code or `configure` has set the retention. */
+export function hasOwnRetention({ declared, overridden }: StreamState): boolean {
+  return declared?.config.retentionMs !== undefined || overridden?.retentionMs !== undefined;
+}
+
+function isDefaultRetention({ deliveryClass }: StreamRecord, retentionMs: number): boolean {
+  return retentionMs === FOREVER_MS || retentionMs === Number(defaultConfig(deliveryClass).retentionMs);
 }
 
 export function pick(settings: Settings, test: (field: string, value: number) => boolean): Settings {

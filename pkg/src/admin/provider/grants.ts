@@ -21,8 +21,8 @@ export interface Permissions {
   /** Names of Yjs documents, whose lanes are added to `lanes`. */
   documents?: readonly string[];
   /**
-   * With false, `LANE_ADMIN` creates lanes but closes none: `closeLane` throws `provider/verb-denied`. Defaults to true.
-   * CIP-39 has no such right, so only Remuda's provider enforces it.
+   * With false, `LANE_ADMIN` creates lanes but closes none: `closeLane` throws `provider/verb-denied`. Defaults to the `role`'s value,
+   * and to true in `issueGrant`. CIP-39 has no such right, so only Remuda's provider enforces it.
    */
   closeLanes?: boolean;
   /** A name or id. Defaults to every group. */

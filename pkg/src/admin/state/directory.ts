@@ -11,6 +11,8 @@ export type Summary = StreamState & {
   isMigrated?: true;
   /** The provider has the predecessors of every tenant that an earlier release has left. */
   hasStoredLineages?: true;
+  /** The migration has found tenants, and no stream set has upgraded all of them yet. */
+  hasTenantsToUpgrade?: true;
   /** The id of a recovery of all tenants that has not reached its end. */
   recoveryRun?: string;
   /** The provider's start and the options of that recovery. Only a call with the same ones continues it. */

@@ -38,9 +38,11 @@ export async function migrateState(directory: Directory): Promise<void> {
     await change(() => undefined);
     await directory.names.rewrite();
     await listShardedTenants(directory);
-    await each(await directory.names.all(), PARALLEL_TENANTS, (name) => migrateTenant(directory, name));
+    const names = await directory.names.all();
+    await each(names, PARALLEL_TENANTS, (name) => migrateTenant(directory, name));
     await change((stored: Summary) => {
       stored.isMigrated = true;
+      if (names.length > 0) stored.hasTenantsToUpgrade = true;
     });
   });
 }

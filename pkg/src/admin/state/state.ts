@@ -120,6 +120,10 @@ export interface StreamState {
   };
   /** The lanes of deleted documents. Their retained records are in no index, and a copy leaves them out. */
   deletedLanes?: string[];
+  /** The provider has an encrypted note of `encrypted` and `authors`. */
+  hasStoredNote?: true;
+  /** The stream needs none of the steps in `members/upgrade.ts`. */
+  isUpgraded?: true;
   /** Present if the stream has verified authors. */
   authors?: AuthorsState;
 }

@@ -5,12 +5,14 @@ import { adminError } from "../base/error.js";
 import type { OwnerKeys } from "../base/keys.js";
 import { checkOwnerKeys } from "../base/keys.js";
 import type { StreamClass, StreamRecord, Whole } from "../base/types.js";
+import { upgrade } from "../members/upgrade.js";
 import { enableAuthors } from "../owner/authors.js";
-import { create } from "../owner/create.js";
+import { type Creation, create } from "../owner/create.js";
 import { pinExpiry } from "../owner/expiry.js";
 import { type Opening, Owner } from "../owner/owner.js";
 import { applyDeclared } from "../owner/settings.js";
 import { mayHaveLinks, recallLinks } from "../owner/stored-links.js";
+import { findNote } from "../owner/stream-note.js";
 import type { ChainOptions } from "../provider/chain.js";
 import { Chain } from "../provider/chain.js";
 import { isDeletedAtProvider } from "../provider/operator.js";
@@ -35,11 +37,25 @@ export interface OwnerOptions extends ChainOptions {
   /** Where members are recorded. A string is a folder or a `postgres://` URL in Node, and an IndexedDB name in a browser. Removal, migration and recovery need it. */
   state?: StateStore | string;
   /**
-   * Switches on verified authors for good: clients sign their records, and readers get `item.author`. It needs `state`.
-   * The state stores the option. Pass it at every start, so that it also outlasts a loss of the state.
+   * Verified authors: clients sign their records, and readers get `item.author`. It needs `state`.
+   * A new stream has them unless this is false. An existing stream stays as it is, unless true switches them on for good.
    */
   authors?: boolean;
 }
+
+/**
+ * Options in which Node.js finds the omitted ones as the commands do.
+ *
+ * - `node`: `REMUDA_URL`, then `http://127.0.0.1:8339`.
+ * - `token`: `REMUDA_OPERATOR_TOKEN`, unless `submit` is given.
+ * - `keys`: the file `REMUDA_KEYS_FILE`, then the file of `remuda keygen`.
+ * - `state`: `REMUDA_STATE`, then the project's folder. With `state: undefined`, it is in memory.
+ */
+export type WithDefaults<Options> = Options extends unknown
+  ? Options | (Omit<Options, Defaulted> & Partial<Pick<Options, Defaulted & keyof Options>>)
+  : never;
+
+type Defaulted = "node" | "keys" | "state";
 
 /** Options of `openStream`. After a recovery, `name` selects the successor. `streamId` always selects that stream. */
 export type OpenStreamOptions = OwnerOptions & ({ name: string } | { streamId: string });
@@ -48,15 +64,18 @@ export type OpenStreamOptions = OwnerOptions & ({ name: string } | { streamId: s
 export type LocateOptions = ChainOptions &
   ({ streamId: string } | { name: string; keys: OwnerKeys; state?: StateStore | string });
 
-/** Options of `createStream`. An existing stream of this name must have the same `class` and `encrypted`. */
+/** Options of `createStream`. An omitted option accepts an existing stream as it is. A given `class` or `encrypted` must match it. */
 export interface CreateStreamOptions extends OwnerOptions {
   /** The owner nonce derives from it, so the same owner and name always give the same stream. */
   name: string;
-  /** Defaults to `fast`. */
+  /** A new stream is `fast` by default. */
   class?: StreamClass;
-  /** Defaults to false. */
+  /** A new stream is encrypted unless this is false. */
   encrypted?: boolean;
-  /** An existing stream gets the fields that have changed since the last start. Until then, `configure` overrides them. */
+  /**
+   * A new stream on Remuda's provider keeps its records, unless this sets `retentionMs`.
+   * An existing stream gets the fields that have changed since the last start. Until then, `configure` overrides them.
+   */
   config?: ConfigChanges;
   /** The provider's account address. Defaults to the registry's. */
   provider?: string;
@@ -113,7 +132,12 @@ export async function manage(owner: Owner, stream: StreamRecord): Promise<Stream
   return new StreamAdmin(owner, await owner.chain.context(), stream.encrypted);
 }
 
-export async function openStream(platform: Platform, options: OpenStreamOptions): Promise<StreamAdmin> {
+/** Without `upgrades`, it submits nothing to the provider. */
+export async function openStream(
+  platform: Platform,
+  options: OpenStreamOptions,
+  upgrades = false,
+): Promise<StreamAdmin> {
   const owner = await findOwner(platform, options);
   const state = await owner.state.load();
   requireNotDeleted(state);
@@ -121,7 +145,7 @@ export async function openStream(platform: Platform, options: OpenStreamOptions)
   const known = "streamId" in options ? undefined : await knownStream(owner, options);
   // The first answer for a stream is pinned, so it must fit what the name has stood for.
   if (known && !state.facts) requireKind(known, stream);
-  return open(owner, stream, opening(platform, options), known?.streamId === owner.streamId);
+  return open(owner, stream, opening(options, upgrades), known?.streamId === owner.streamId);
 }
 
 export async function createStream(
@@ -130,7 +154,7 @@ export async function createStream(
   set?: SetMembership,
 ): Promise<StreamAdmin> {
   const startedAtMs = set?.startedAtMs ?? Date.now();
-  const how = opening(platform, options, { config: options?.config, startedAtMs, set });
+  const how = opening(options, true, { config: options?.config, startedAtMs, set });
   let owner = await findOwner(platform, options);
   const latest = await findElsewhere(owner, options.name);
   if (latest?.state.life.phase === "deleted" || (await owner.state.load()).life.phase === "deleted")
@@ -138,15 +162,30 @@ export async function createStream(
   if (!latest && (await succeedForgotten(owner, options, startedAtMs))) owner = await findOwner(platform, options);
   // Another process may have given a new name its successor since the first look.
   else if (latest && latest.streamId !== owner.streamId) owner = await findOwner(platform, options);
-  const isKnown = (await knownStream(owner, options))?.streamId === owner.streamId;
+  const known = await knownStream(owner, options);
+  const isKnown = known?.streamId === owner.streamId;
   const current = isKnown ? undefined : latest;
   const awaits = current?.streamId === owner.streamId ? undefined : current?.streamId;
-  const stream = await create(owner, await ownerNonce(platform, options.name), options, {
+  const kind = current && awaits ? await kindOfTenant(owner, options, current) : options;
+  const stream = await create(owner, await ownerNonce(platform, options.name), kind, {
     isKnown,
     awaits,
     startedAtMs,
   });
-  return open(owner, stream, how, isKnown);
+  if (known && isKnown) requireKind(known, stream);
+  return open(owner, stream, { ...how, expectsEncryption: kind.encrypted !== false }, isKnown);
+}
+
+/** A tenant's stream at another provider is the same tenant, so an omitted option stays as it is. */
+async function kindOfTenant(owner: Owner, options: Creation, { state }: StoredStream): Promise<Creation> {
+  const { facts, authors } = state;
+  if (!facts || (await owner.chain.find(owner.streamId))) return options;
+  return {
+    ...options,
+    class: options.class ?? facts.class,
+    encrypted: options.encrypted ?? facts.encrypted,
+    authors: options.authors ?? authors !== undefined,
+  };
 }
 
 /**
@@ -188,25 +227,44 @@ export async function reserveFirst(platform: Platform, options: CreateStreamOpti
 
 /** A state that has no record of the stream stays unchanged, until it admits or confirms a member. */
 async function open(found: Owner, stream: StreamRecord, how: Opening, isKnown: boolean): Promise<StreamAdmin> {
-  const owner = found.with(how);
+  let owner = found.with(how);
   const links = mayHaveLinks(stream) ? await recallLinks(owner) : undefined;
   const replacement = links?.life.phase === "recovered" && isBlank(links) ? owner.of(links.life.successor) : null;
   const successor = how.isByName ? ((await rediscover(owner, stream)) ?? replacement) : null;
   if (successor) return open(successor, (await successor.read()).stream, how, false);
   await owner.requireKeys(stream);
+  const state = await owner.state.load();
+  const hasRecord = isKnown || state.facts !== undefined || state.members.length > 0;
+  // The state does not say whether a creation that it has begun asked for encryption.
+  const isAsCreated = state.creations !== undefined && (stream.encrypted || !how.expectsEncryption);
+  if (!hasRecord && !isAsCreated) owner = await withNote(owner, stream, how);
   if (isKnown || !owner.state.isDurable || !isBlank(await owner.state.load())) await owner.register(stream);
   const admin = new StreamAdmin(owner, await owner.chain.context(), stream.encrypted);
   noteOpened(admin);
   return admin;
 }
 
-/** `code` is given for `createStream`, whose options describe the stream. */
-function opening(
-  platform: Platform,
-  options: OpenStreamOptions,
-  code?: { config: ConfigChanges | undefined; startedAtMs: number; set: SetMembership | undefined },
-): Opening {
-  const { authors = false, state } = { ...options };
+/** The owner of a stream that the state does not know. The owner's note at the provider stands in for omitted options. */
+async function withNote(owner: Owner, stream: StreamRecord, how: Opening): Promise<Owner> {
+  if (owner.chain.isIndependent || isClosed(stream)) return owner;
+  const note = await findNote(owner, stream);
+  if (how.expectsEncryption && !stream.encrypted && note?.encrypted !== false)
+    throw adminError(
+      "admin/stream-exists",
+      "the provider says that it is not encrypted, and `state` has no record of it; if that is right, pass `encrypted: false`",
+    );
+  return note?.authors ? owner.with({ ...how, needsOwnState: true, takesOver: false }) : owner;
+}
+
+/** The call of `createStream`, whose options describe the stream. */
+interface Code {
+  config: ConfigChanges | undefined;
+  startedAtMs: number;
+  set: SetMembership | undefined;
+}
+
+function opening(options: OpenStreamOptions & Pick<Creation, "encrypted">, upgrades: boolean, code?: Code): Opening {
+  const { authors = false, encrypted, state } = { ...options };
   if (typeof authors !== "boolean") throw invalid("authors", "true or false", authors);
   if (authors && state === undefined)
     throw invalid("state", "set with `authors`, so that certificates outlast this process", undefined);
@@ -214,25 +272,30 @@ function opening(
     isByName: !("streamId" in { ...options }),
     needsOwnState: authors || code?.set !== undefined,
     takesOver: code !== undefined && !authors && !code.set,
+    isPlainByName: encrypted === false,
     guard: code?.set?.guard,
     async record(owner, stream) {
       await pinExpiry(owner, stream);
       if (authors) await enableAuthors(owner.state);
-      if ("streamId" in options) return;
-      const [name, record] = [options.name.normalize(), await owner.directory.record(options.name)];
-      if (code) await record.claim();
-      const stored = await owner.state.load();
-      if (stored.name !== name || stored.creations)
-        await owner.state.change((state) => {
-          state.name ??= name;
-          requireSameName(state.name, name);
-          delete state.creations;
-        });
-      await record.add(owner.chain, stream, stream.ownerNonce !== (await ownerNonce(platform, name)));
-      if (code?.set && stored.indexedMembers === undefined) await owner.directory.enlist(owner.state, name);
+      if (!("streamId" in options)) await recordName(owner, stream, options.name, code);
       if (code) await applyDeclared(owner, stream, code.config, code.startedAtMs);
+      if (upgrades) await upgrade(owner, stream, code && { ...code.config });
     },
   };
+}
+
+async function recordName(owner: Owner, stream: StreamRecord, spelling: string, code: Code | undefined): Promise<void> {
+  const [name, record] = [spelling.normalize(), await owner.directory.record(spelling)];
+  if (code) await record.claim();
+  const stored = await owner.state.load();
+  if (stored.name !== name || stored.creations)
+    await owner.state.change((state) => {
+      state.name ??= name;
+      requireSameName(state.name, name);
+      delete state.creations;
+    });
+  await record.add(owner.chain, stream, stream.ownerNonce !== (await ownerNonce(owner.chain.platform, name)));
+  if (code?.set && stored.indexedMembers === undefined) await owner.directory.enlist(owner.state, name);
 }
 
 /**

@@ -21,6 +21,7 @@ import { rotateAdminKey } from "../members/admin-key.js";
 import { enrolDevice } from "../members/devices.js";
 import { effectsOf, type RevocationOptions, revoke, settle, submitAccounted } from "../members/revocation.js";
 import { freeShares } from "../members/shares.js";
+import { requireStamps } from "../members/upgrade.js";
 import type { DeletedDocument, DocumentName } from "../owner/documents.js";
 import { deleteDocument } from "../owner/documents.js";
 import { acceptGap } from "../owner/expiry.js";
@@ -223,16 +224,10 @@ export class StreamAdmin {
 
   /**
    * Makes snapshots need the owner's stamp in a stream that got `authors` in release 0.4.0 or earlier, and revokes
-   * every grant. Until then, a former member can forge a snapshot there. Other streams need no call.
+   * every grant. Only a stream on a real chain needs the call. On Remuda's provider, opening the stream does it.
    */
   upgradeAuthors(options: Abortable = {}): Promise<void> {
-    return this.#changeMembers(options, (owner, change) =>
-      revoke(owner, change, (state) => {
-        requireInCharge(state);
-        if (!state.authors) throw invalid("authors", "true where the stream is opened", false);
-        state.authors.format2After ??= state.generation ?? 0;
-      }),
-    );
+    return this.#changeMembers(options, (owner, change) => requireStamps(owner, change));
   }
 
   /**

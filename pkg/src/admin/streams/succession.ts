@@ -1,13 +1,15 @@
 /** Handing a tenant to its next stream: the settings, the members, the owner's decisions and the signed redirection. */
 import { placeMapsMessage } from "../../access/place-map.js";
 import type { Redirection } from "../../access/types.js";
-import { defaultConfig, keepsHistory } from "../base/config.js";
+import { invalid } from "../../common/arguments.js";
+import { keepsHistory } from "../base/config.js";
 import { inheritAdminKey } from "../members/admin-key.js";
 import { revoke } from "../members/revocation.js";
 import { inheritDeletions } from "../owner/deleted-documents.js";
 import type { Owner } from "../owner/owner.js";
-import { configure, inheritConfigured, pick } from "../owner/settings.js";
+import { configure, hasOwnRetention, inheritConfigured, pick } from "../owner/settings.js";
 import { signPredecessors, storeRedirection } from "../owner/stored-links.js";
+import { storeNote } from "../owner/stream-note.js";
 import { withMap } from "../records/copy-places.js";
 import { retentionOf } from "../state/facts.js";
 import { migrationOf, stopAwaiting } from "../state/life-cycle.js";
@@ -61,6 +63,7 @@ export async function succeed(signer: Owner, old: StreamState, to: StreamAdmin, 
   // The new generation shows on the chain that the stream has state, so a loss of that state is noticed.
   await to.state.exclusive((change) => revoke(to.owner, change, inherit, { keepsKey: true }));
   await storeRedirection(to.owner);
+  await storeNote(to.owner);
   await inheritDeletions(old, to.owner, isCopiedById);
   const state = await to.state.change((stored) => {
     stored.life = stopAwaiting(stored.life);
@@ -70,22 +73,28 @@ export async function succeed(signer: Owner, old: StreamState, to: StreamAdmin, 
 }
 
 /** A recovery's successor has no settings of its own. */
-async function copySettings({ name, config = {}, declared, overridden }: StreamState, to: Owner): Promise<void> {
+async function copySettings(old: StreamState, to: Owner): Promise<void> {
+  const { name, config = {}, declared, overridden, isUpgraded } = old;
   const { config: own } = await to.state.load();
   const changes = pick(config, (field, value) => value !== own?.[field]);
   if (Object.keys(changes).length > 0) await configure(to, changes);
   await to.state.change((state) => {
-    Object.assign(state, { name, declared, overridden, creations: undefined });
+    Object.assign(state, { name, declared, overridden, isUpgraded, creations: undefined });
   });
 }
 
-/** A migration's target gets the fields that `configure` has set. With the default retention, it would also drop a kept history. */
+/** A migration's target gets the fields that `configure` has set. It keeps records at least as long, unless its own retention is set. */
 export async function migrateSettings(from: Owner, old: StreamState, to: Owner, isFinal: boolean): Promise<void> {
   const [{ stream: source }, { stream: target }] = await Promise.all([from.read(), to.read()]);
   if (source.deliveryClass === target.deliveryClass) await inheritConfigured(old, to, target, isFinal);
   const retentionMs = retentionOf(old, source);
-  const targetMs = retentionOf(await to.state.load(), target);
-  const isDefault = targetMs === Number(defaultConfig(target.deliveryClass).retentionMs);
-  if (isDefault && retentionMs > targetMs && keepsHistory(source.deliveryClass, retentionMs))
-    await configure(to, { retentionMs });
+  const own = await to.state.load();
+  if (hasOwnRetention(own) || retentionMs <= retentionOf(own, target)) return;
+  if (to.chain.isIndependent && keepsHistory(target.deliveryClass, retentionMs))
+    throw invalid(
+      "to",
+      "created with `config.retentionMs`, because a real chain keeps less than `from`",
+      "its default",
+    );
+  await configure(to, { retentionMs });
 }

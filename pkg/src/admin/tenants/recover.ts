@@ -5,6 +5,7 @@ import type { StreamRecord } from "../base/types.js";
 import { countStream } from "../copies/copy-stream.js";
 import { enableAuthors } from "../owner/authors.js";
 import { requireLineage } from "../owner/lost-lineage.js";
+import { recallAuthors } from "../owner/stream-note.js";
 import { lastStart } from "../provider/operator.js";
 import type { Platform } from "../provider/platform.js";
 import type { CopyOptions } from "../records/copy-progress.js";
@@ -129,6 +130,7 @@ export async function forecastRecovery(platform: Platform, options: DryRunOption
     Object.assign(state, earlier);
     if (!migrationOf(state.life)) state.life = recordCopy(state.life, { target: "", step: "copy" });
   });
+  if (record) await recallAuthors(owner, record);
   if (options.authors) await enableAuthors(owner.state);
   const copied = outdated ? undefined : migrationOf((await current.state.load()).life)?.result;
   const isOpen = record !== null && !isClosed(record);

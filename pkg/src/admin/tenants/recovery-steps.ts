@@ -9,6 +9,7 @@ import { type Creation, create } from "../owner/create.js";
 import { deleteBeforeCopy } from "../owner/deleted-documents.js";
 import type { Owner } from "../owner/owner.js";
 import { configure, laterSettings, pick, submitConfig } from "../owner/settings.js";
+import { recallAuthors } from "../owner/stream-note.js";
 import { announceSuccessor } from "../provider/heads.js";
 import { isDeletedAtProvider } from "../provider/operator.js";
 import { ALL_LOST } from "../records/copy-places.js";
@@ -80,7 +81,10 @@ async function completeSource({ owner, current, names, draft, earlier, open, opt
     await names.addCopy(owner.streamId);
     await owner.state.change((state) => Object.assign(state, earlier));
   }
+  if (open) await recallAuthors(owner, open);
   if (options.authors) await enableAuthors(owner.state);
+  const { authors } = await owner.state.load();
+  if (authors) draft.authors ??= authors;
   if (open && !successorOf(draft.life)) await reconcileSettings(owner, current, draft, open);
 }
 

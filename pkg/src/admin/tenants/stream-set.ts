@@ -26,6 +26,7 @@ import { addFinder } from "../streams/opened.js";
 import type { StreamAdmin } from "../streams/stream.js";
 import { type ChangePages, type ChangesOptions, followChanges } from "./changes.js";
 import { storeLineages } from "./stored-lineages.js";
+import { upgradeTenants } from "./upgrade-tenants.js";
 
 /** The options of `createStream`, without a name. They apply to every stream of the set. */
 export interface StreamSetOptions extends Omit<CreateStreamOptions, "name" | "state"> {
@@ -100,6 +101,7 @@ export function streamSet(platform: Platform, given: StreamSetOptions): StreamSe
     const settings = settingsOf({ deliveryClass: options.class ?? "fast" }, options.config);
     await migrate();
     await noteDeployment(state.directory, settings, startedAtMs);
+    void upgradeTenants(platform, options, state.directory);
   }
 
   const ownerOf = (streamId: string): Owner => new Owner(new Chain(platform, options), streamId, keys, store);

@@ -7,7 +7,7 @@ const options = () => ({ node: location.origin, keys: JSON.parse(localStorage.ke
 export const owner = {
   async create() {
     localStorage.keys = JSON.stringify(generateOwnerKeys());
-    const stream = await createStream(options());
+    const stream = await createStream({ ...options(), encrypted: false, authors: false });
     for (const user of ["alice", "mallory"]) await stream.addMember({ user });
     await stream.removeMember("mallory");
   },

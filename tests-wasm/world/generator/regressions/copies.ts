@@ -86,8 +86,8 @@ export const COPIES_REGRESSIONS: Regression[] = [
     steps: ["configure acme command retentionMs short +3000", "migrate copyFirst +100"],
   },
   {
-    title: "a copy drops the unsigned messages of a stream with authors",
-    symptom: "convergence/lacks-message:silent",
+    title: "a stream with authors, or its copy, shows an unsigned message",
+    symptom: "access/unauthorized-write",
     seed: 1,
     setup: "fast authors",
     steps: ["send a1 +1500", "bot +3000", "migrate copyFirst +100"],

@@ -68,7 +68,7 @@ const trespass: Action = async (stage, visit) => {
   if (item.records.length > 0) stage.model.report("log/foreign-lane", `the provider has logged ${describe(item)}`);
 };
 
-/** The bot has explicit options, so it signs nothing. */
+/** The bot has explicit options, so it signs nothing. With authors, readers must skip its message. */
 async function bot(stage: Stage): Promise<void> {
   const visit = await stage.use("r");
   if (!visit || !stage.site.answers.has("r/acme")) return;
@@ -76,6 +76,7 @@ async function bot(stage: Stage): Promise<void> {
   visit.isDishonest = true;
   const talk = async (): Promise<void> => {
     const [client, item] = [await rawClient(stage, visit), stage.model.add("message", visit)];
+    item.isUnauthorized = stage.features.has("authors");
     await (await client.append({ lane: await visit.client.lane("chat"), payload: JSON.stringify(item.text) })).durable;
     confirmDurable(stage, visit.device, item);
   };

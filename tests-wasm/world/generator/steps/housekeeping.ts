@@ -9,7 +9,7 @@ const textsOf = (items: Item[]): string[] =>
   items.flatMap((it) => ("record" in it && it.record === "application" ? Buffer.from(it.payload).toString() : []));
 
 async function manageLane({ stage: { world }, check, guest }: Probe): Promise<void> {
-  const { tab, client } = await guest();
+  const { tab, client } = await guest({ closeLanes: true });
   const laneNonce = String(world.now).padStart(64, "0");
   const { lane } = await client.createLane({ laneNonce });
   check("laneId", await client.laneId(laneNonce), lane);
