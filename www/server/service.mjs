@@ -24,6 +24,7 @@ import { describeSpaces, HOME, newId, ROLES, requireRole } from "./spaces.mjs";
  * @property {import("./streams.mjs").Streams} streams
  * @property {import("./mover.mjs").Mover} mover
  * @property {import("./guests.mjs").Guests} guests
+ * @property {import("./budgets.mjs").Budgets} budgets
  * @property {import("./shares.mjs").ShareCodes} codes
  * @property {import("./enforcer.mjs").Enforcer} enforcer Of the space of all members.
  * @property {import("./receipts.mjs").Receipts} receipts
@@ -49,7 +50,7 @@ function browserOf(c, { holderKey, hpkeKey }) {
 
 /** @type {(wiki: Wiki) => Hono} */
 export function createService(wiki) {
-  const { title, team, streams, guests, enforcer, receipts, oidc } = wiki;
+  const { title, team, streams, guests, budgets, enforcer, receipts, oidc } = wiki;
   // A new revision makes open pages present their receipts, which a restored server needs.
   const startId = newId();
   const info = { kind: "team", title, lanes: [], ...(oidc && { signIn: oidc.info }) };
@@ -76,8 +77,10 @@ export function createService(wiki) {
       members.find((it) => it.holderKey === person.id)
     );
     const { roster } = team;
+    const spaces = describeSpaces(roster, person.id);
     const sharing = {
-      spaces: describeSpaces(roster, person.id),
+      spaces,
+      storagePercent: budgets.fullest([HOME, ...spaces.map(({ id }) => id)]),
       moves: describeMoves(roster, person.id),
       receipt: receipts.issue(roster, person.id),
     };

@@ -1,6 +1,7 @@
 /** Starts the server's parts for spaces, moves and guest links, and repeats their unfinished work. */
 import { existsSync } from "node:fs";
 import { setTimeout as pause } from "node:timers/promises";
+import { Budgets } from "./budgets.mjs";
 import { Guests } from "./guests.mjs";
 import { Mover } from "./mover.mjs";
 import { logError } from "./refusal.mjs";
@@ -12,6 +13,7 @@ import { logError } from "./refusal.mjs";
  */
 
 const ROUND_MS = 2_000;
+const BUDGET_ROUND_MS = 60_000;
 
 /** @returns {Promise<typeof import("./bundle.js")>} */
 export async function loadBundle() {
@@ -20,7 +22,7 @@ export async function loadBundle() {
   return import(bundle.href);
 }
 
-/** @type {(team: Team, streams: Streams) => { mover: Mover, guests: Guests }} */
+/** @type {(team: Team, streams: Streams) => { mover: Mover, guests: Guests, budgets: Budgets }} */
 export function startSharing(team, streams) {
   /** @type {Promise<Documents> | undefined} */
   let loading;
@@ -32,17 +34,20 @@ export function startSharing(team, streams) {
   const guests = new Guests(team, streams, documents);
   // Opening a space gives it the wiki's retention and budget.
   streams.settle({ all: true }).catch(logError);
+  const budgets = new Budgets(team, streams);
+  budgets.measure().catch(logError);
+  void repeat(() => budgets.measure(), BUDGET_ROUND_MS);
   void repeat(() => streams.settle());
   void repeat(() => mover.run());
   void repeat(() => guests.sweep());
-  return { mover, guests };
+  return { mover, guests, budgets };
 }
 
-/** @type {(task: () => Promise<void>) => Promise<never>} Logs the first failure of each outage. */
-async function repeat(task) {
+/** @type {(task: () => Promise<void>, roundMs?: number) => Promise<never>} Logs the first failure of each outage. */
+async function repeat(task, roundMs = ROUND_MS) {
   let wasFailing = false;
   for (;;) {
-    await pause(ROUND_MS, null, { ref: false });
+    await pause(roundMs, null, { ref: false });
     const [result] = await Promise.allSettled([task()]);
     if (result.status === "rejected" && !wasFailing) logError(result.reason);
     wasFailing = result.status === "rejected";

@@ -56,7 +56,13 @@ async function signIn({ issuer, takes, secret = "GOCSPX-a_b~c.d", token, userinf
     secret: given,
   };
   const [team, oidc] = [new Team(new Map(), settings), new Oidc(settings, "https://wiki.example.org/wiki.html")];
-  const app = createService({ team, oidc, enforcer: { settle: async () => undefined }, receipts: { issue: () => "" } });
+  const app = createService({
+    team,
+    oidc,
+    budgets: { fullest: () => undefined },
+    enforcer: { settle: async () => undefined },
+    receipts: { issue: () => "" },
+  });
   const post = (path: string, more = {}) =>
     app.request(`/oidc/${path}`, {
       method: "POST",

@@ -14,6 +14,7 @@ import { askName, openMembers } from "./members.js";
 import { Membership } from "./membership.js";
 import { MergeNotices } from "./merges/notices.js";
 import { messageOf, showError, showNote } from "./note.js";
+import { warnOfFullStorage } from "./storage-note.js";
 import { PageView, showBlank } from "./page.js";
 import { face } from "./people.js";
 import { openPlaceDialog } from "./place-dialog.js";
@@ -76,6 +77,7 @@ class Wiki {
     addEventListener("hashchange", () => this.#go());
     this.#spaces.addEventListener("change", () => this.#followPage());
     membership.addEventListener("change", () => this.#drawMembers());
+    warnOfFullStorage(membership);
     workspace.acceptLegacyGaps(() => showNote("upgrade", UPGRADED));
     this.#drawMembers();
     showInterruptedImport(membership.parameters.database).catch(showError);

@@ -66,6 +66,7 @@ export class Membership extends EventTarget {
   /** The private spaces. One that the member has left stays until `forgetSpace`. */
   spaces: SpaceInfo[];
   moves: MoveInfo[] = [];
+  storagePercent: number | undefined;
   readonly #keys: Keys;
   #revision: string | undefined;
   #checkIns = 0;
@@ -162,7 +163,7 @@ export class Membership extends EventTarget {
     }
   }
 
-  #adopt({ member, device, members, info, spaces = [], moves = [], revision }: Session): void {
+  #adopt({ member, device, members, info, spaces = [], moves = [], storagePercent, revision }: Session): void {
     this.me = member;
     this.remembered.set("joined", { member, ...(device && { device }) });
     if (info) this.info = this.remembered.set("wiki", info);
@@ -171,6 +172,7 @@ export class Membership extends EventTarget {
     const left = this.spaces.filter(({ id }) => !spaces.some((space) => space.id === id));
     this.spaces = [...spaces, ...left.map((space) => ({ ...space, role: null, members: {}, mayManage: false }))];
     this.moves = moves;
+    this.storagePercent = storagePercent;
     this.#revision = revision;
     if (this.spaces.length > 0) this.remembered.set("spaces", this.spaces);
     this.dispatchEvent(new Event("change"));

@@ -2,7 +2,8 @@
 import { byTestId, type Child, element } from "../shared/dom.js";
 
 /** An `action` note lasts until another page is opened. The others last until they are replaced. */
-type Topic = "upgrade" | "sync" | "moving" | "page" | "waiting" | "import" | "export" | "action" | TopicOfSpace;
+type Topic =
+  "upgrade" | "storage" | "sync" | "moving" | "page" | "waiting" | "import" | "export" | "action" | TopicOfSpace;
 type TopicOfSpace = `${"moved" | "merge"} ${string}`;
 
 const notes = new Map<Topic, HTMLElement>();

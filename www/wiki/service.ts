@@ -97,7 +97,9 @@ export interface Session {
   info?: Info;
   spaces?: SpaceInfo[];
   moves?: MoveInfo[];
-  /** Changes with the spaces, the moves and the receipt. */
+  /** How full the fullest budget of the member's spaces is. It is absent below 80%. */
+  storagePercent?: number | undefined;
+  /** Changes with the spaces, the moves, `storagePercent` and the receipt. */
   revision?: string;
 }
 
