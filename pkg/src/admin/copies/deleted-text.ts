@@ -51,6 +51,12 @@ export async function editsLackedBy(target: LaneStore, records: Entry[]): Promis
   return lackedBy(present, records).filter(isEdit);
 }
 
+/** A snapshot's entries, without its edits if the target has them all. Members may replace a snapshot while a move is repeated. */
+export async function unlessCopied(target: LaneStore, entries: Entry[]): Promise<Entry[]> {
+  if (!entries.some(isEdit) || (await editsLackedBy(target, entries)).length > 0) return entries;
+  return entries.filter((entry) => !isEdit(entry));
+}
+
 /**
  * Returns each list of one document's entries without the content that any of them deletes. The result is deterministic.
  * An update may have its parts in several lists. The parts of an unfinished update are left out, because no reader shows them.

@@ -22,7 +22,7 @@ import { markEnd } from "../records/end-place.js";
 import { type Goal, readLane, recordsOf } from "../records/read-lane.js";
 import { Tally } from "../records/tally.js";
 import { EMPTY_UPDATE, ensureSnapshot, firstBatch, marksOf, snapshotRecords } from "./copy-snapshot.js";
-import { editsLackedBy, hasDeletions, recordsBeside, withoutDeleted } from "./deleted-text.js";
+import { editsLackedBy, hasDeletions, recordsBeside, unlessCopied, withoutDeleted } from "./deleted-text.js";
 import { requireProtection } from "./protection.js";
 
 /** Appends that await their receipt together. */
@@ -91,7 +91,7 @@ export function moveDocument(options: MoveDocumentOptions): Promise<MovedDocumen
         isWithheld ? [] : needed,
         include ? [[encode(UPDATE, [], include), 0]] : [],
       ]);
-      const base = await snapshotRecords(stored, hasAuthors);
+      const base = await snapshotRecords(await unlessCopied(target, stored), hasAuthors);
       const included = await snapshotRecords(given, hasAuthors);
       const records = copiesOf(edits).map(({ messageId: _, ...record }) => record);
 
