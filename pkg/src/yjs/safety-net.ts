@@ -2,6 +2,7 @@ import type { Typist } from "../access/typist.js";
 import { Alarm } from "../common/scheduling.js";
 import { isSameUser, page, UNCLAIMED } from "../documents/database.js";
 import { disputedError } from "../documents/error.js";
+import { IdSet } from "../documents/id-set.js";
 import { RescueKey } from "../documents/rescue-key.js";
 import { encryptRescued, type Rescued, rescue, rescued } from "../documents/rescued-edits.js";
 import { type Row, RowStore, rowId } from "../documents/row-store.js";
@@ -132,7 +133,10 @@ export class SafetyNet {
   async #claimed({ stream, lane, journal: { store } }: DocumentLink, all: Found[]): Promise<Found[]> {
     const { askUser, disputedLanes, answeredAtMs = Infinity, signedInAtMs = Infinity } = stream.remuda.session;
     const isOfSignIn = ({ atMs }: Found): boolean => signedInAtMs <= atMs && atMs <= answeredAtMs;
-    const unknown = all.filter((it) => !it.id?.startsWith(PAGE) && !isOfSignIn(it));
+    // A page that has shown its first text knows its user, and stores each edit under that user too.
+    const ownRows = store.holder ? [] : this.document.edits.rows.filter((row) => !row.isPainted && !row.isUnaccepted);
+    const own = new IdSet(ownRows.map(({ bytes }) => bytes));
+    const unknown = all.filter((it) => !it.id?.startsWith(PAGE) && !isOfSignIn(it) && !own.covers(it.bytes));
     // Another user may have signed in since the endpoint named this one, so later edits wait for the next start.
     const isLater = ({ atMs }: Found): boolean => atMs > answeredAtMs && atMs <= Date.now();
     if (!askUser || unknown.length === 0) return all.filter((it) => !unknown.includes(it) || !isLater(it));
