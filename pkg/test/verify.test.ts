@@ -151,14 +151,14 @@ describe("the command", () => {
   afterAll(() => rmSync(folder, { recursive: true }));
 
   test("prints the texts that the native command prints, and exits by verdict", async () => {
-    const codes = { consistent: 0, violations: 1, undecodable: 2 };
+    const codeOf = ({ verdict, result }) => ({ violations: 1, undecodable: 2 })[verdict] ?? (result === "verified" ? 0 : 4);
     for (const [name, text] of Object.entries(texts)) {
       const report = await audit(named(name.replace("audit/", "")));
       const printed = await run("audit", fileFor(name));
-      expect({ ...printed, out: printed.out.slice(0, text.length + 1) }, name).toEqual({ code: codes[report.verdict], out: `${text}\n`, err: "" });
+      expect({ ...printed, out: printed.out.slice(0, text.length + 1) }, name).toEqual({ code: codeOf(report), out: `${text}\n`, err: "" });
       expect(printed.out.trim().split("\n").at(-1), name).toBe(`result: ${HEADLINES[report.result]}`);
       const { code, out } = await run("audit", fileFor(name), "--json");
-      expect([code, JSON.parse(out)], name).toEqual([codes[report.verdict], report]);
+      expect([code, JSON.parse(out)], name).toEqual([codeOf(report), report]);
     }
   });
 

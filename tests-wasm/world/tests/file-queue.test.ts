@@ -89,7 +89,8 @@ test("a file is never uploaded as another user", async (world) => {
   expect([await outcome(page.queue.whenUploaded()), page.queue.files]).toEqual(["client/user-changed", []]);
   for (const user of ["ben", "ada"]) {
     device.cookie = team.signIn(user);
-    const next = await visit(device.open());
+    // Ada says that the file is not hers.
+    const next = await visit(device.open(), { onDisputed: () => false });
     expect([next.queue.files, await uploaded()]).toEqual([[], 0]);
     expect(await outcome(next.read(photo))).toBe("client/file-not-found");
     await next.tab.close();

@@ -275,7 +275,7 @@ test("a deleted document and a deleted stream are in no file of the provider", a
   expect(await refusal(team.server.imports.keeper.restoreDocument(team.admin, "plan"))).toMatch(
     /^admin\/refused.*deleted/,
   );
-  await author.close();
+  await author.close({ discard: true });
   expect(await team.newcomerText("other")).toBe(OTHER);
   expect([team.provider.folder.filesWith(SECRET).length, team.provider.folder.filesWith(OTHER).length > 0]).toEqual([
     0,

@@ -400,7 +400,7 @@ test("a handle from before a recovery deletes nothing, and names the two calls t
   const { stream } = await admin.recoverStream({ ...site.owner, name: "acme", confirm });
   const stored = async () => (await admin.listStreams(site.owner)).map(({ streamId }) => streamId);
   for (const handle of [old, middle])
-    expect(await refusal(handle.deleteStream())).toMatch(/^admin\/stream-replaced.*name }\).*streamId }\)/);
+    expect(await refusal(handle.deleteStream())).toMatch(/^admin\/stream-replaced.*with `name`.*with `streamId`/);
   expect(await stored()).toHaveLength(3);
 
   await admin.deleteStream({ ...site.owner, streamId: old.streamId });
