@@ -32,7 +32,7 @@ fn hash(url: &str) -> Bytes32 {
 }
 
 async fn read(store: &impl TopicStore) -> Result<(Option<Vec<u8>>, Vec<Backend>), StoreError> {
-    let row = store.read(&[KeyRange::one(Key::backends())]).await?.concat().pop().map(|(_, row)| row);
+    let row = store.read_one(&KeyRange::one(Key::backends())).await?.pop().map(|(_, row)| row);
     let all = row.as_deref().map(decode::<Backends>).transpose()?.map(|backends| backends.all.to_vec());
     Ok((row, all.unwrap_or_default()))
 }

@@ -213,7 +213,7 @@ pub async fn open_sends(store: &impl TopicStore) -> Result<Vec<Topic>, StoreErro
 /// [`StoreError`].
 pub async fn count_queued(store: &impl TopicStore) -> Result<usize, StoreError> {
     let mut count = 0_u64;
-    for (_, value) in store.read(&[KeyRange::all_sending()]).await?.into_iter().flatten() {
+    for (_, value) in store.read_one(&KeyRange::all_sending()).await? {
         let sending: SendingRow = decode(&value)?;
         count = count.saturating_add(sending.next.saturating_sub(sending.first));
     }

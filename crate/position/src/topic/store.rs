@@ -28,6 +28,14 @@ pub trait TopicStore {
     /// [`StoreError`].
     async fn read(&self, ranges: &[KeyRange]) -> Result<Vec<Vec<Entry>>, StoreError>;
 
+    /// As [`Self::read`], for one range. A module that reads only so needs no code to combine several.
+    ///
+    /// # Errors
+    /// [`StoreError`].
+    async fn read_one(&self, range: &KeyRange) -> Result<Vec<Entry>, StoreError> {
+        Ok(self.read(core::slice::from_ref(range)).await?.concat())
+    }
+
     /// As [`Self::read`], from a snapshot that may lack other tabs' writes since the last read or commit of this store.
     /// It suits a plan that its commit compares, and a check that a fresh read repeats (STR-078).
     ///

@@ -6,7 +6,7 @@ use remuda_position::topic::store::{Change, Entry, TopicStore};
 use remuda_position::StoreError;
 
 use super::object_store::ObjectStore;
-use super::ranges::{read_ranges, MANY};
+use super::ranges::{read_range, read_ranges, MANY};
 use super::schema::ORDERED;
 use super::transaction::Mode;
 use crate::IdbStore;
@@ -14,6 +14,11 @@ use crate::IdbStore;
 impl TopicStore for IdbStore {
     async fn read(&self, ranges: &[KeyRange]) -> Result<Vec<Vec<Entry>>, StoreError> {
         self.read_snapshot(ranges).await.map_err(|fault| self.explain(fault))
+    }
+
+    async fn read_one(&self, range: &KeyRange) -> Result<Vec<Entry>, StoreError> {
+        let transaction = self.begin(&[ORDERED], Mode::Read)?;
+        read_range(&transaction.store(ORDERED)?, range).await.map_err(|fault| self.explain(fault))
     }
 
     async fn commit(&self, change: &Change) -> Result<(), StoreError> {

@@ -129,7 +129,7 @@ fn within(range: &KeyRange, mut rows: Vec<Entry>) -> Vec<Entry> {
 }
 
 /// At least one row where there is one, then no more than the limit.
-async fn read_range(store: &ObjectStore, wanted: &KeyRange) -> Result<Vec<Entry>, StoreError> {
+pub(super) async fn read_range(store: &ObjectStore, wanted: &KeyRange) -> Result<Vec<Entry>, StoreError> {
     let page =
         store.page(wanted.first.as_bytes(), wanted.last.as_bytes(), wanted.limit.rows, wanted.limit.bytes).await?;
     Ok(page.into_iter().map(|(key, value)| (Key::from_bytes(key), value)).collect())
