@@ -1,12 +1,12 @@
 /** One MLS group. Carol was removed, Bob is an epoch behind, Alice has an unsent message, and Dave only has a key package. */
 import { type MlsClient, openMls } from "remuda/streaming/mls";
-import { type Network, originOf, type Scenario, take, text, until } from "./scenario.js";
+import { backendOf, type Network, type Scenario, take, text, until } from "./scenario.js";
 
 const USERS = ["alice", "bob", "carol", "dave"];
 
 function open(network: Network, user: string): Promise<MlsClient> {
   const worker = () => new Worker(new URL("./mls.worker.ts", import.meta.url), { type: "module" });
-  return openMls({ endpoint: originOf(network), allowLoopback: true, worker, user, identity: user });
+  return openMls({ ...backendOf(network), allowLoopback: true, worker, user, identity: user });
 }
 
 const installation = async (client: MlsClient) => (await client.self()).installation;

@@ -45,3 +45,8 @@ export async function take<T>(items: AsyncIterable<T>, count = Number.POSITIVE_I
   for await (const item of items) if (taken.push(item) === count) break;
   return taken;
 }
+
+/** A scenario goes offline by naming another address, so its topics must move with it. */
+export function backendOf(network: Network): { endpoint: string; movedFrom: string } {
+  return { endpoint: originOf(network), movedFrom: originOf(network === "online" ? "offline" : "online") };
+}

@@ -2,7 +2,18 @@
 import { openPublisher, openSubscriber, ownerOf } from "remuda/bps";
 import { openTopics, topicOf } from "remuda/streaming";
 import { openFeed } from "remuda/watchtower";
-import { ALL_BYTES, json, type Network, originOf, type Scenario, take, text, until, utf8 } from "./scenario.js";
+import {
+  ALL_BYTES,
+  backendOf,
+  json,
+  type Network,
+  originOf,
+  type Scenario,
+  take,
+  text,
+  until,
+  utf8,
+} from "./scenario.js";
 
 function feedOf(network: Network, storage: "durable" | "memory" = "durable") {
   const [endpoint, stream] = [originOf(network), localStorage.feed];
@@ -83,7 +94,7 @@ const [CHAT, BLOCKED, DRAFTS] = [
 
 function topicsOf(network: Network) {
   const worker = () => new Worker(new URL("./topics.worker.ts", import.meta.url), { type: "module" });
-  return openTopics({ endpoint: originOf(network), allowLoopback: true, worker });
+  return openTopics({ ...backendOf(network), allowLoopback: true, worker });
 }
 
 export const topics: Scenario = {
