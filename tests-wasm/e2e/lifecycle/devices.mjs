@@ -83,7 +83,8 @@ export class Device {
     const { clients } = this;
     this.clients = {};
     for (const provider of this.providers) provider.destroy();
-    await Promise.all(Object.values(clients).map((client) => client.close()));
+    // The device keeps its documents, and its next client sends their unsent edits.
+    await Promise.all(Object.values(clients).map((client) => client.close({ discard: true })));
   }
 
   describe() {

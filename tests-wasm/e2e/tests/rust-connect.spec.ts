@@ -118,7 +118,7 @@ test("`subscribe` leaves out forged, repeated and revoked records", async ({ con
   await team.host.end();
   const { entry } = await bob.append({ lane, payload: "late" });
   const [late] = await bob.worker.send("outbox", [entry - 1n, 1]);
-  await bob.close();
+  await bob.close({ discard: true });
   await team.host.start();
   await team.admin.removeMember("bob");
   const mallory = await tamperer(programs, team);
