@@ -49,7 +49,7 @@ test.each(["fast", "standard"] as const)("on a %s stream", async (kind) => {
   onTestFinished(() => provider.close());
   window.happyDOM.setURL(provider.url);
   const other = await client.connect(provider.url);
-  onTestFinished(() => other.close());
+  onTestFinished(() => other.close({ discard: true }));
   await (await (await other.messages("chat")).append("earlier")).durable;
 
   const chat = render("useChat");
