@@ -27,17 +27,24 @@ describe.each(readdirSync(FIXTURES).filter((name) => !name.endsWith(".md")))("re
 
   const folder = join(FIXTURES, release, "exports");
   const exports = existsSync(folder) ? readdirSync(folder).filter((name) => name.endsWith(".export")) : [];
-  test.each(exports)("%s is verified, with the same entries, documents and files", (name) => {
+  test.each(exports)("%s opens with the same entries, documents and files", (name) => {
     const { keys, entries: stored, report } = JSON.parse(read(`exports/${name}.json`));
     // Release 0.6.0 counted a packed record as one entry, with a line for each payload.
     const entries = stored
       .flatMap((entry) => entry.text.split("\n").map((text) => ({ ...entry, text })))
       .map((entry, index) => ({ ...entry, number: index + 1 }));
     const args = ["bin/remuda.mjs", "audit", join(folder, name), ...keys, "--json"];
-    const lines = execFileSync(process.execPath, args, options).trim().split("\n");
+    const lines = String(spawnSync(process.execPath, args, options).stdout)
+      .trim()
+      .split("\n");
+    // A member's export of release 0.6.0 lacks the owner's signature of the rights.
+    const isUnsigned = keys.includes("--authority") && !read(`exports/${name}`).includes("termsSignature");
+    const result = isUnsigned ? "incomplete" : "verified";
     // The other fields are prose, which may change.
-    const { subject, lanes, period, documents, files } = report;
-    const facts = { result: "verified", entries: entries.length, subject, lanes, period, documents, files };
+    const { subject, lanes, period, files } = report;
+    // Only a complete file vouches that a text has all its edits.
+    const documents = report.documents.map((it) => ({ ...it, isWhole: it.isWhole && !isUnsigned }));
+    const facts = { result, entries: entries.length, subject, lanes, period, documents, files };
     expect(lines.map((line) => JSON.parse(line))).toMatchObject([...entries, facts]);
   });
 

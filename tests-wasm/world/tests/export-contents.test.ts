@@ -48,6 +48,24 @@ test("an exporter cannot change the rights or the settings that decide a documen
   expect(await problemOf(withHeader(unsigned, { termsSignature: undefined }))).toMatch("Only the exporter says");
 });
 
+test("an export without the owner's signatures is incomplete, and still serves as an earlier file", async (world) => {
+  const team = await startTeam(world, SIGNED);
+  const { imports } = team.node;
+  const victor = await team.join("victor");
+  await put(victor, "first");
+  await world.sleep(1_000);
+  const { file, subject: trust } = await exported(imports, victor, { lanes: ["chat"] });
+  const unsigned = { termsSignature: undefined };
+  const stripped = resealed(withHeader(withCertificates(framesOf(file), unsigned), unsigned));
+  const message = Buffer.concat([Buffer.from("remuda/export-seal/v1\n"), stripped.subarray(-113, -81)]);
+  stripped.set(await victor.session.sign(message), stripped.length - 64);
+
+  await put(victor, "second");
+  const later = await exported(imports, victor, { lanes: ["chat"] });
+  expect((await audited(imports, later.file, { trust, earlier: stripped })).headline).toMatch(/^Verified.*unchanged/);
+  expect(await audited(imports, stripped, { trust })).toMatchObject({ texts: ["first"], result: "incomplete" });
+});
+
 test("an export skips the conflicting edit that a client skips, and labels an unknown structure", async (world) => {
   const team = await startTeam(world, SIGNED);
   const { imports } = team.node;

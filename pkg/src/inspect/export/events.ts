@@ -76,7 +76,6 @@ export interface Verdict {
   /** Counts of records. */
   sealed: number;
   uncertified: number;
-  excluded: number;
   hasSignedTerms: boolean;
   /** The owner has signed a record for a user. */
   hasCopies: boolean;

@@ -105,10 +105,6 @@ export function notices(findings: Findings): string[] {
       "This file does not say whether the log is a copy. A restore or a migration moves entries out of their period.",
     coverage.hasClockStep &&
       "The provider's clock has stepped. The entries are in their true order, but some dates are wrong or outside the period.",
-    header.authority &&
-      findings.seal &&
-      !findings.hasSignedTerms &&
-      "Only the exporter says who had the right to write. In a new export, the owner signs that.",
   );
 }
 
@@ -158,10 +154,7 @@ function mismatches({ header, pins, mismatches: names }: Findings): string[] {
   );
 }
 
-function shortfall(
-  name: Shortfall,
-  { header, coverage, entries, sealed, uncertified, excluded, files }: Findings,
-): string {
+function shortfall(name: Shortfall, { header, coverage, entries, sealed, uncertified, files }: Findings): string {
   const early = coverage?.lateStartMs ? `Entries up to ${time(coverage.lateStartMs)}` : "Earlier entries";
   const copied = time((header && copyOf(header)?.atMs) ?? 0);
   const absent = files.filter(({ isVerified }) => !isVerified).map((file) => file.name);
@@ -178,7 +171,8 @@ function shortfall(
       "The stream began after this period. If it is a copy, the period's entries have later dates. Ask for an export without --to.",
     sealed: `The file has no key for ${count(sealed)}.`,
     uncertified: `The file has no author's certificate for ${count(uncertified)}.`,
-    "unsigned-terms": `Only the exporter says that readers skip ${count(excluded)}. Ask for a new export, or for one by the owner.`,
+    "unsigned-terms":
+      "Only the exporter says who had the right to write, because the owner has not signed that. Ask for a new export, and keep this file to compare it with.",
     files: `These attached files are missing or unreadable: ${listed(absent)}.`,
   }[name];
 }

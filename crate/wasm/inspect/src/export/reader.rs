@@ -29,8 +29,6 @@ const PART: u8 = 1;
 pub struct Tally {
     pub sealed: usize,
     pub uncertified: usize,
-    /// Readers skip these because of a certificate's rights, or because the stream is strict.
-    pub excluded: usize,
     /// The lanes that have an entry.
     pub lanes: BTreeSet<Bytes32>,
 }
@@ -241,7 +239,6 @@ impl Reader {
         let is_uncertified = payload.is_some() && matches!(authorship, None | Some(Authorship::UnknownKey));
         self.tally.sealed += usize::from(payload.is_none());
         self.tally.uncertified += usize::from(is_uncertified);
-        self.tally.excluded += usize::from(is_excluded);
         self.tally.lanes.insert(binding.lane_id);
         self.output.entries.push(Entry {
             lane_id: binding.lane_id,

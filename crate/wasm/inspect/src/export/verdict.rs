@@ -45,7 +45,7 @@ pub fn verdict(reader: &Reader, outcomes: &[Outcome], lacks_files: bool) -> Valu
     json!({
         "result": result, "fault": fault.map(|it| it.0), "shortfalls": shortfalls, "unconfirmed": unconfirmed,
         "mismatches": history.as_ref().map(|it| mismatches(&it.header, pins)).unwrap_or_default(),
-        "sealed": tally.sealed, "uncertified": tally.uncertified, "excluded": tally.excluded,
+        "sealed": tally.sealed, "uncertified": tally.uncertified,
         "hasSignedTerms": reader.has_signed_terms(), "hasCopies": reader.signers.as_ref().is_some_and(Signers::has_copies),
         "seal": reader.seal.as_ref().map(|user| json!({ "user": user })),
         "coverage": history.as_ref().map(|history| coverage(reader, history)),
@@ -67,7 +67,7 @@ fn shortfalls(reader: &Reader, history: &History, lacks_files: bool) -> Vec<&'st
         ("before-stream", may_be_copy && coverage.created_ms.is_some_and(|at_ms| at_ms >= header.to_ms)),
         ("sealed", reader.tally.sealed > 0),
         ("uncertified", reader.tally.uncertified > 0),
-        ("unsigned-terms", reader.tally.excluded > 0 && !reader.has_signed_terms()),
+        ("unsigned-terms", reader.signers.is_some() && !reader.has_signed_terms()),
         ("files", lacks_files),
     ])
 }
