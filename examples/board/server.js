@@ -31,7 +31,7 @@ app.put("/members/:user/:role{viewer|editor|removed}", async (c) => {
   const [caller, role] = [authorize(c.req.raw), /** @type {"viewer" | "editor" | "removed"} */ (c.req.param("role"))];
   const member = users.find(({ user, org }) => user === c.req.param("user") && org === caller?.org);
   if (!member || caller?.role !== "admin") return c.text("You manage no such member.", 403);
-  if (role === "removed") return c.json(await streams.removeMember(member.user));
+  if (role === "removed") return c.json(await streams.removeMember(member.user, { force: true }));
   member.role = role;
   for (const board of BOARDS) await (await streams.get(`${member.org}/${board}`)).revokeGrants();
   return c.body(null, 204);

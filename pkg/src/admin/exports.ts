@@ -16,6 +16,7 @@ export { issueTopicsToken } from "./endpoint/topics-token.js";
 export type { UnreadHandlerOptions } from "./endpoint/unread.js";
 export type { Admission, AuthorLookup } from "./members/access.js";
 export type { AdminKeyRotation } from "./members/admin-key.js";
+export type { RemovalOptions } from "./members/revocation.js";
 export type { DeletedDocument, DocumentName } from "./owner/documents.js";
 export type { ChainOptions, Submit } from "./provider/chain.js";
 export type { GrantRequest, Issuer, Permissions } from "./provider/grants.js";

@@ -96,6 +96,12 @@ export async function streamIdsIn(backup: string): Promise<string[]> {
   return existsSync(folder) ? (await readdir(folder)).filter((name) => /^[0-9a-f]{64}$/.test(name)) : [];
 }
 
+/** For a backup without a sealed state: whether it has streams, or is a copy of the owner's keys alone. */
+export async function needsState(backup: string): Promise<boolean> {
+  if (existsSync(join(backup, ROOT_FILE))) return (await streamIdsIn(backup)).length > 0;
+  return ![STATE_FOLDER, EARLIER.state].some((state) => existsSync(join(backup, state)));
+}
+
 export async function folderBytes(folder: string): Promise<number> {
   let bytes = 0;
   for (const name of await readdir(folder, { recursive: true })) bytes += (await stat(join(folder, name))).size;

@@ -6,7 +6,7 @@ import { checkOwnerKeys } from "../admin/base/keys.js";
 import { coverageOf, type OpenStream } from "../admin/restore/coverage.js";
 import { backUpProvider, listTenants } from "../admin.js";
 import { stateEntries } from "../platform/node/state.js";
-import { ROOT_FILE, readProblems, verifyBackup } from "./backup-files.js";
+import { needsState, readProblems, verifyBackup } from "./backup-files.js";
 import { hasKeyFile, isDefaultPlace, type OwnerValues, providerOf, readOwner, report, tenantsById } from "./owner.js";
 import { readStreams } from "./provider-streams.js";
 import { readBackupState, STATE_FILE, sealState } from "./sealed-state.js";
@@ -96,6 +96,8 @@ export async function verify(flags: Flags, folder: string): Promise<boolean> {
   );
   const problems = await readProblems(folder);
   const hasState = existsSync(join(folder, STATE_FILE));
+  if (problems.length === 0 && !hasState && !flags["without-state"] && (await needsState(folder)))
+    problems.push(`It has no owner's state. ${NOT_THE_OWNER}`);
   let entry: string | undefined;
   if (hasState && faults.length === 0 && (flags.entry || !isDefaultPlace(flags.keys) || (await hasKeyFile(flags)))) {
     try {
@@ -116,7 +118,5 @@ export async function verify(flags: Flags, folder: string): Promise<boolean> {
     faults.length === 0 ? "Every file is as it was written." : "The backup has changed. Restore another one.",
   );
   if (problems.length > 0) console.error(`It cannot be restored whole:\n  ${problems.join("\n  ")}`);
-  else if (!hasState && existsSync(join(folder, ROOT_FILE)))
-    console.error("It has no owner's state. If it has tenants, a restore needs that state from another copy.");
   return faults.length + problems.length === 0;
 }

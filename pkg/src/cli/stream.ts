@@ -74,8 +74,11 @@ export const USAGE = `remuda stream ACTION ... [OPTIONS]
   accept-gap NAME [FLOOR] [--yes]
                         shows the records that the provider has removed; --yes accepts their loss for all readers
   backup-owner FOLDER   copies the key file and the state into a new, private folder there; exits 1 without the state
-  verify-backup FOLDER  checks every file of either kind of backup; exits 1 if one is damaged, missing or not listed,
-                        or if the backup is incomplete; --entry KEY prints an application's own entry of its state
+  verify-backup FOLDER [--without-state] [--entry KEY]
+                        checks every file of either kind of backup; exits 1 if one is damaged, missing or not listed,
+                        or if the backup lacks a stream or the owner's state
+                        --without-state: accepts a backup that has no state
+                        --entry: prints an application's own entry of its state
   recover NAME [--remove USER]... [--add USER]... [--admit-new] [--authors] [--lost [--force]] [--yes | --dry-run]
                         after a restore, moves the team to a new stream with new keys; it first shows the members
                         --lost: the stream is gone, and --node may be a new provider; after a failure, run it again
@@ -179,7 +182,8 @@ const ACTIONS: Record<string, Action> = {
   "remove-member": {
     counts: [2],
     options: ["force"],
-    run: (values, name, user) => change(values, name, (it) => remove(values, it, user), `now refuses ${quoted(user)}`),
+    run: (values, name, user) =>
+      change(values, name, (it) => it.removeMember(user, { force: values.force }), `now refuses ${quoted(user)}`),
   },
   "confirm-members": {
     counts: "one or more",
@@ -236,7 +240,7 @@ const ACTIONS: Record<string, Action> = {
   },
   "verify-backup": {
     counts: [1],
-    options: ["entry"],
+    options: ["entry", "without-state"],
     run: async (values, folder) => ((await verify(values, folder)) ? 0 : INCOMPLETE),
   },
   recover: {
@@ -370,17 +374,6 @@ async function changeAll(values: Values, task: (admin: StreamAdmin) => Promise<u
 
 async function confirm(values: Values, name: string, admin: StreamAdmin, outcome: string): Promise<number> {
   return report(values, await describe(admin), `The stream ${quoted(name)} ${outcome}.`);
-}
-
-async function remove({ force }: Values, admin: StreamAdmin, user: string): Promise<void> {
-  // The wrong state lacks every member, and has an error of its own.
-  await admin.owner.requireKnown();
-  const isKnown = (await admin.members()).some((member) => member.user === user);
-  if (!isKnown && !force)
-    throw new Error(
-      `${quoted(user)} has never been a member, so nobody was removed. \`remuda stream show\` lists the members. To refuse this user in advance, add --force.`,
-    );
-  await admin.removeMember(user);
 }
 
 /** After new keys, the command for the old streams differs from the one for the whole tenant only in --keys. */

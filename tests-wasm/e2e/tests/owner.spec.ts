@@ -41,7 +41,13 @@ test("a backup without the owner's state fails, unless that is meant", async ({ 
     code: 1,
     stderr: expect.stringContaining("--without-state"),
   });
-  expect((await team.run("stream backup --without-state")).code).toBe(0);
+  const { code, json } = await team.run("stream backup --without-state");
+  expect(code).toBe(0);
+  expect(await team.run(`stream verify-backup ${json.folder}`)).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining("It has no owner's state."),
+  });
+  expect((await team.run(`stream verify-backup ${json.folder} --without-state`)).code).toBe(0);
 });
 
 test("a command confirms in a sentence at a terminal, unless it is asked for JSON", async ({ programs }) => {

@@ -267,7 +267,7 @@ export class Site {
     const confirm = async (owner: Owner): Promise<void> => {
       const stream = await owner.stream(tenant);
       await stream.confirmMembers(USERS.filter((user) => !tenant.removals.has(user)));
-      for (const user of tenant.removals.keys()) await stream.removeMember(user);
+      for (const user of tenant.removals.keys()) await stream.removeMember(user, { force: true });
     };
     return this.call(`confirm ${tenant.name}`, "command", confirm, () => Boolean(tenant.deletion));
   }

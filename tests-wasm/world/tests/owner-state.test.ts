@@ -34,7 +34,9 @@ for (const encrypted of [true, false]) {
     expect(await ask(world, team.admin, "alice")).toBe("accepted");
 
     rmSync(state, { recursive: true });
-    await team.admin.removeMember("never seen");
+    await expect(team.admin.removeMember("never seen")).rejects.toThrow("has never been a member");
+    await expect(team.admin.removeMember("never seen")).rejects.toMatchObject({ code: "client/invalid-argument" });
+    await team.admin.removeMember("never seen", { force: true });
     expect(await ask(world, team.admin, "bob"), "a removal does not make the state current").toMatch(
       /^admin\/state-stale/,
     );

@@ -118,5 +118,7 @@ test("a failed opening is tried again, and bad arguments are refused", async (wo
 
   for (const name of ["", "x".repeat(257), 1]) await expect(streams.get(name)).rejects.toThrow(/`name`/);
   await expect(streams.removeMember("")).rejects.toThrow(/`user`/);
+  for (const _attempt of [1, 2]) await expect(streams.removeMember("bbo")).rejects.toThrow("has never been a member");
+  expect(await streams.removeMember("bbo", { force: true })).toEqual([]);
   for (const state of [undefined, new Map()]) expect(() => start({ state })).toThrow(/`state`/);
 });

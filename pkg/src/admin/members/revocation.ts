@@ -37,6 +37,12 @@ export interface RevocationOptions extends Abortable {
   onOpenPlace?: ((cause: RemudaError) => void) | undefined;
 }
 
+/** Options of `removeMember`. */
+export interface RemovalOptions extends RevocationOptions {
+  /** Also removes a user who has never been admitted, and so refuses that user in advance. */
+  force?: boolean | undefined;
+}
+
 /**
  * Stores `edit`, voids every grant, and replaces every data key that has been given out.
  */

@@ -1,5 +1,6 @@
 /** The member list in the owner's state. These functions change the state that they are given, and store nothing. */
 import { invalid } from "../../common/arguments.js";
+import { RemudaError } from "../../common/error.js";
 import { adminError } from "../base/error.js";
 import type { StoredMember, StreamState } from "./state.js";
 
@@ -26,6 +27,18 @@ export function requireAdmitted(state: StreamState, user: string): void {
   const member = state.members.find((it) => it.user === user);
   if (member?.isRemoved) throw adminError("admin/member-removed");
   if (!member && state.isListOnly) throw adminError("admin/member-unlisted");
+}
+
+/** A mistyped name must not pass for a removal. */
+export function neverAdmitted(user: string): RemudaError {
+  const cause = `${JSON.stringify(user)} has never been a member, so nobody was removed`;
+  const fix = "Check the spelling. To refuse this user in advance, pass `force: true` or --force";
+  return RemudaError.client("client/invalid-argument", `${cause}. ${fix}`);
+}
+
+/** An outdated state may lack a member. */
+export function mayHaveAdmitted({ members, isStale, isDoubted }: StreamState, user: string): boolean {
+  return Boolean(isStale || isDoubted) || members.some((member) => member.user === user);
 }
 
 export type Standing = Pick<StoredMember, "isRemoved" | "readmissions">;

@@ -34,6 +34,11 @@ export class SetState {
     return removalIn(own);
   }
 
+  /** Whether a stream of the set has had the user, or the set has removed them before. */
+  async knows(user: string): Promise<boolean> {
+    return (await this.removalOf(user)).isRemoved || !(await this.directory.namesOf(user).isEmpty());
+  }
+
   setRemoved(user: string, isRemoved: boolean): Promise<void> {
     return this.#changeRemoval(user, (removal) => {
       if (isRemoved) removal.isRemoved = true;

@@ -19,7 +19,14 @@ import { Access } from "../members/access.js";
 import type { AdminKeyRotation } from "../members/admin-key.js";
 import { rotateAdminKey } from "../members/admin-key.js";
 import { enrolDevice } from "../members/devices.js";
-import { effectsOf, type RevocationOptions, revoke, settle, submitAccounted } from "../members/revocation.js";
+import {
+  effectsOf,
+  type RemovalOptions,
+  type RevocationOptions,
+  revoke,
+  settle,
+  submitAccounted,
+} from "../members/revocation.js";
 import { freeShares } from "../members/shares.js";
 import { requireStamps } from "../members/upgrade.js";
 import type { DeletedDocument, DocumentName } from "../owner/documents.js";
@@ -34,7 +41,16 @@ import { isDeletedAtProvider, readUsage } from "../provider/operator.js";
 import { allowExpiry, storeConfig } from "../state/facts.js";
 import { account, isClosed, requireCurrent } from "../state/generation.js";
 import { awaitedBy, markClosed, migrationOf, successorOf, withoutClosing } from "../state/life-cycle.js";
-import { checkUser, checkUsers, confirmList, markAdmitted, markRemoved, memberOf } from "../state/members.js";
+import {
+  checkUser,
+  checkUsers,
+  confirmList,
+  markAdmitted,
+  markRemoved,
+  mayHaveAdmitted,
+  memberOf,
+  neverAdmitted,
+} from "../state/members.js";
 import { deletedStream, findCurrent, requireArrived, requireInCharge, requireNotDeleted } from "../state/standing.js";
 import { type Change, isBlank, type Member, type StateFile } from "../state/state.js";
 import { checkLineage, confirmLineage, type LineageOptions } from "./confirm-lineage.js";
@@ -160,10 +176,10 @@ export class StreamAdmin {
 
   /**
    * Voids every grant and rotates the data key. The other members renew by themselves.
-   * It also works for a user whom the state has not seen, and while the state is stale.
+   * Throws `client/invalid-argument` for a user who has never been admitted, unless `force` is set or the state is stale.
    * The removed user keeps what they have already received. If this throws, call it again.
    */
-  removeMember(user: string, options: RevocationOptions = {}): Promise<void> {
+  removeMember(user: string, options: RemovalOptions = {}): Promise<void> {
     return this.#changeMembers(options, async (owner, change) => {
       checkUser(user);
       this.#requireDurable();
@@ -172,6 +188,7 @@ export class StreamAdmin {
         change,
         (state) => {
           requireInCharge(state);
+          if (!options.force && !mayHaveAdmitted(state, user)) throw neverAdmitted(user);
           markRemoved(state, user);
         },
         options,

@@ -184,7 +184,7 @@ async function redirect(run: Run, to: StreamAdmin): Promise<void> {
 
 /** Another call has handed over, perhaps with other options. Members may hold the successor's key already. */
 async function correctMembers({ add, remove, options }: Run, to: StreamAdmin): Promise<void> {
-  for (const user of remove) await to.removeMember(user);
+  for (const user of remove) await to.removeMember(user, { force: true });
   const { members } = await to.state.load();
   // A removal in the successor may be later than this call, so it stands.
   for (const user of add) if (!members.some((it) => it.user === user)) await to.addMember({ user });

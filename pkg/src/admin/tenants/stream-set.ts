@@ -6,7 +6,7 @@ import { adminError, nullFor, nullIfLost } from "../base/error.js";
 import { checkOwnerKeys } from "../base/keys.js";
 import { type UnreadHandlerOptions, unreadHandler } from "../endpoint/unread.js";
 import { isAuthentic, type RenewalToken } from "../members/renewal-token.js";
-import type { RevocationOptions } from "../members/revocation.js";
+import type { RemovalOptions } from "../members/revocation.js";
 import { BackgroundTask } from "../owner/background-task.js";
 import { Owner } from "../owner/owner.js";
 import { settingsOf } from "../owner/settings.js";
@@ -16,7 +16,7 @@ import type { Platform } from "../provider/platform.js";
 import { noteDeployment } from "../state/deployments.js";
 import { Directory, type Summary } from "../state/directory.js";
 import { isClosed } from "../state/generation.js";
-import { checkUser } from "../state/members.js";
+import { checkUser, neverAdmitted } from "../state/members.js";
 import { hasOldTenants, migrateState } from "../state/migration.js";
 import { SetState } from "../state/set-state.js";
 import { findCurrent, requireInCharge, unknownStream } from "../state/standing.js";
@@ -45,9 +45,10 @@ export interface StreamSet {
   /**
    * Removes a user from every stream that `get` has ever returned, and refuses the user in later streams.
    * Only streams that had the user void their grants and rotate their key. It resolves to their names.
-   * If it throws or the process dies, call it again in any process.
+   * Throws `client/invalid-argument` for a user whom no stream has ever admitted, unless `force` is set.
+   * After another error, or if the process dies, call it again in any process.
    */
-  removeMember(user: string, options?: RevocationOptions): Promise<string[]>;
+  removeMember(user: string, options?: RemovalOptions): Promise<string[]>;
   /** Undoes the set's `removeMember`. A removal from a single stream stays. If this throws, call it again. */
   addMember(member: { user: string } & Abortable): Promise<void>;
   /**
@@ -161,9 +162,10 @@ export function streamSet(platform: Platform, given: StreamSetOptions): StreamSe
   }
 
   /** Every intent is stored before the provider is asked, so a stream's next access request can finish its part. */
-  async function removeMember(user: string, { onOpenPlace }: RevocationOptions): Promise<string[]> {
+  async function removeMember(user: string, { onOpenPlace, force }: RemovalOptions): Promise<string[]> {
     await migrate();
     await requireOwnState();
+    if (!force && !(await state.knows(user))) throw neverAdmitted(user);
     await state.setRemoved(user, true);
     const involved: string[] = [];
     const check = async (name: string): Promise<unknown> => (await state.involves(name, user)) && involved.push(name);
@@ -171,7 +173,7 @@ export function streamSet(platform: Platform, given: StreamSetOptions): StreamSe
     if (involved.length > 0) await state.startRemoval(involved, user);
     const { unfinished, removedFrom } = await state.removalOf(user);
     await each(unfinished, PARALLEL_CHANGES, async (name) => {
-      await ifOpen(name, (stream) => stream.removeMember(user, { onOpenPlace }));
+      await ifOpen(name, (stream) => stream.removeMember(user, { onOpenPlace, force: true }));
       await state.forget(user, name, "unfinished");
     });
     return removedFrom.sort();

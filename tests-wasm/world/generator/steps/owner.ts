@@ -106,7 +106,8 @@ export const OWNER_STEPS: Record<string, StepKind> = {
         !tenant.removals.has(user) &&
         tenant.removals.set(user, decision) &&
         stage.model.begin("removal", tenant.member(user));
-      const task = async (owner: Owner, tenant: Tenant) => (await owner.stream(tenant)).removeMember(user);
+      const task = async (owner: Owner, tenant: Tenant) =>
+        (await owner.stream(tenant)).removeMember(user, { force: true });
       return revoking(stage, [`membership of ${user}`, name, via], begin, task);
     },
   },
