@@ -12,25 +12,33 @@ const BAD_ANSWERS = ["client/range-read", "decode/*", "verify/*", "protocol/*", 
 /** Opens a second client in memory, so that a search leaves the application's subscriptions alone. */
 export type OpenReader = () => Promise<Remuda>;
 
-type Copy = [messageId: string, DurableAppend];
+export interface Search {
+  /** By message id. */
+  copies: Map<string, DurableAppend>;
+  /** Whether it has read all retained records of the lane. Only then does a missing copy say anything. */
+  isComplete: boolean;
+}
+
+const nothing = (isComplete: boolean): Search => ({ copies: new Map(), isComplete });
 
 /** Repeats a search until it has a result. Throws if `remuda` ends first, or after a failure that cannot pass. */
-export async function lookUp(remuda: Remuda, openReader: OpenReader, lane: string, ids: string[]): Promise<Copy[]> {
+export async function lookUp(remuda: Remuda, openReader: OpenReader, lane: string, ids: string[]): Promise<Search> {
   for (; ; await remuda.wait(SEARCH.pauseMs)) {
     // An unconfirmed client opens no session, so its grant is not used before then.
     await untilStatus(remuda, ({ connection }) => connection === "open");
     const reader = await openReader();
     let isDone = false;
     try {
-      const ended = untilStatus(remuda, () => isDone).then((): Copy[] => []);
+      const ended = untilStatus(remuda, () => isDone).then(() => nothing(false));
       return await Promise.race([findCopies(reader, lane, new Set(ids)), ended]);
     } catch (thrown) {
       const error = RemudaError.from(thrown);
       if (remuda.ended) throw thrown;
       // Giving up after a refusal or a false answer would repeat these appends, or let later ones overtake them.
       if (hasCode(error, BAD_ANSWERS)) remuda.report(error);
-      // The lane does not exist, or this client cannot read it. A repeat is then better than a loss.
-      else if (hasCode(error, ["provider/lane-*", "provider/verb-*", "client/no-range-reads"])) return [];
+      // The lane does not exist, or the append will be refused too.
+      else if (hasCode(error, ["provider/lane-*"])) return nothing(true);
+      else if (hasCode(error, ["provider/verb-*", "client/no-range-reads"])) return nothing(false);
       else if (error.remedy !== "retry") throw thrown;
     } finally {
       isDone = true;
@@ -47,9 +55,9 @@ async function untilStatus(remuda: Remuda, holds: (status: Status) => boolean): 
   }
 }
 
-async function findCopies(reader: Remuda, lane: string, ids: Set<string>): Promise<Copy[]> {
+async function findCopies(reader: Remuda, lane: string, ids: Set<string>): Promise<Search> {
   const subscription = reader.subscribe({ lanes: [lane], from: { last: 1 }, onGap: "accept" });
-  const found: Copy[] = [];
+  const copies = new Map<string, DurableAppend>();
   await subscription.caughtUp();
   let before = ((await subscription.boundary())?.lastItem ?? 0n) + 1n;
   for (let pages = 0; pages < SEARCH.pages && ids.size > 0; pages++) {
@@ -59,10 +67,10 @@ async function findCopies(reader: Remuda, lane: string, ids: Set<string>): Promi
       const [brokerEpoch, evidence] =
         item.kind === "record" ? [item.brokerEpoch, item.checkpoint] : [null, item.receipt];
       const record = { brokerEpoch, sequence: item.sequence, durable: true as const, evidence };
-      found.push([item.messageId, record]);
+      copies.set(item.messageId, record);
     }
-    if (!page[0]) break;
+    if (!page[0]) return { copies, isComplete: true };
     before = page[0].item;
   }
-  return found;
+  return { copies, isComplete: false };
 }

@@ -3,7 +3,7 @@
 import type { HeldAction, HeldDecision, HeldEntry } from "../cbqs/held.js";
 import type { Port } from "../cbqs/port.js";
 import type { Remuda } from "../cbqs/remuda.js";
-import type { AppendRecord, DurableAppend } from "../cbqs/types.js";
+import type { AppendRecord } from "../cbqs/types.js";
 
 const UNREADABLE = "This device no longer has the key of the stored append.";
 
@@ -16,13 +16,16 @@ export interface MovedEntries {
   open(entries: HeldEntry[]): Promise<Map<bigint, Content>>;
 }
 
+/** The end of a search for an entry. A null `copy` says that the stream has never had one. */
+export type SearchResult = Pick<HeldDecision, "copy" | "failure">;
+
 export interface Verdicts {
   actionOf(page: string): HeldAction;
   /** The endpoint has just given this client its keys, so a missing one will not come. */
   hasAllKeys?: boolean;
   moved?: MovedEntries | undefined;
-  /** By entry, the results of the searches that have ended. Null says that the stream has no copy. */
-  copies?: ReadonlyMap<bigint, DurableAppend | null>;
+  /** By entry, the results of the searches that have ended. */
+  copies?: ReadonlyMap<bigint, SearchResult>;
 }
 
 export function heldEntries(remuda: Remuda): Promise<HeldEntry[]> {
@@ -61,5 +64,6 @@ function rewrite(held: HeldEntry, content: Content, { copies }: Verdicts): Parti
   const { lane, payload, sealed, signedAtMs = createdAtMs } = content;
   if (!payload) return { failure: { code: `${sealed}`, meaning: UNREADABLE } };
   const record = { lane, payload, messageId, createdAtMs, expiresAtMs, signedAtMs };
-  return { record, failure: content.failure ?? null, copy: copies?.get(entry) };
+  const found = copies?.get(entry);
+  return { record, failure: content.failure ?? found?.failure ?? null, copy: found?.copy };
 }

@@ -6,14 +6,13 @@
 import type { HeldAction, HeldEntry } from "../cbqs/held.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import type { Changes } from "../cbqs/session.js";
-import type { DurableAppend } from "../cbqs/types.js";
 import { limited } from "../common/scheduling.js";
 import { disputedError } from "../documents/error.js";
 import type { AccessCache } from "./cache.js";
 import type { CopySearch } from "./copy-search.js";
 import { isAuthor } from "./disputes.js";
 import type { OpenReader } from "./find-copies.js";
-import { decideAppends, heldEntries, type MovedEntries } from "./held-appends.js";
+import { decideAppends, heldEntries, type MovedEntries, type SearchResult } from "./held-appends.js";
 import { type HeldPage, isSetAside, type ListedPage } from "./held-pages.js";
 import { HeldRows } from "./held-rows.js";
 import { loadFollow } from "./load-follow.js";
@@ -48,7 +47,7 @@ export class Settler {
   /** The answers for the endpoint's earlier streams. */
   formers: AccessAnswer[] = [];
   /** The results of the searches for uncertain entries. */
-  readonly copies: Map<bigint, DurableAppend | null> = new Map();
+  readonly copies: Map<bigint, SearchResult> = new Map();
   #search: CopySearch | undefined;
   /** The pages whose author a fresh answer has left unknown. */
   readonly #disputed = new Set<string>();

@@ -3,6 +3,7 @@ import type { Abortable } from "../common/abort.js";
 import type { Message, Skipped } from "./message.js";
 import type { Messages } from "./messages.js";
 import type { Remuda } from "./remuda.js";
+import type { OutboxEntry } from "./types.js";
 import type { ListedMessage, UnsentMessages } from "./unsent.js";
 
 /** Yields the whole list after each change, oldest first. It throws the failure that ends the subscription. */
@@ -15,6 +16,8 @@ export interface ListedMessages<T> extends AsyncIterableIterator<readonly Listed
   readonly caughtUp?: boolean;
   /** The gaps and the records that are no messages, as far as the list has read. A list is yielded after each gap. */
   readonly skipped: readonly Skipped[];
+  /** The user's messages that have failed because the device has lost their key. They have no `data`. Each stays until it is dismissed. */
+  readonly unreadable: readonly OutboxEntry[];
   /** Adds `count` earlier messages to the front of the list, 50 by default. Resolves to the number that it found. */
   loadEarlier(count?: number, options?: Abortable): Promise<number>;
 }
@@ -96,9 +99,10 @@ export function listMessages<T>(
       await reader.return?.();
     }
   }
-  const lists = generate();
+  const lists = generate() as ReturnType<typeof generate> & Pick<ListedMessages<T>, "unreadable">;
   const finish = lists.return.bind(lists);
   Object.defineProperty(lists, "caughtUp", { get: (): boolean => isListCaughtUp });
+  Object.defineProperty(lists, "unreadable", { get: (): readonly OutboxEntry[] => unsent.unreadable });
   return Object.assign(lists, {
     skipped,
     // A generator would take `return` only after its next list.

@@ -1,4 +1,5 @@
 /** Joins the messages of a lane with the user's entries in the outbox. */
+import { RemudaError } from "../common/error.js";
 import { decodeRecord, type Message, type Parse } from "./message.js";
 import type { Remuda } from "./remuda.js";
 import { fingerprint } from "./repeats.js";
@@ -31,6 +32,8 @@ export class UnsentMessages<T> {
   /** By message id. The outbox drops the payload of a durable entry, which stays here until the lane shows it. */
   readonly #own = new Map<string, Own<T>>();
   readonly #listed = new WeakMap<Message<T>, ListedMessage<T>>();
+  /** The failed entries whose key the device has lost. They have no `data`, so they are no messages. */
+  unreadable: readonly OutboxEntry[] = [];
 
   constructor(
     private readonly remuda: Remuda,
@@ -103,7 +106,23 @@ export class UnsentMessages<T> {
     for await (const entry of this.remuda.outbox()) if (entry.lane === lane) entries.set(entry.messageId, entry);
     const missing = [...this.#own].filter(([id, { state }]) => state !== "confirmed" && !entries.has(id));
     const removals = missing.map(([id]) => this.#own.delete(id));
-    return [...removals, ...[...entries.values()].map((entry) => this.#note(entry))].includes(true);
+    const notes = [...entries.values()].map((entry) => this.#note(entry));
+    return [...removals, ...notes, this.#noteUnreadable(entries)].includes(true);
+  }
+
+  #noteUnreadable(entries: Map<string, OutboxEntry>): boolean {
+    const before = new Set(this.unreadable.map(({ entry }) => entry));
+    const all = [...entries.values()].filter((it) => it.failure && it.sealed && !this.#own.has(it.messageId));
+    const added = all.filter(({ entry }) => !before.has(entry));
+    if (added.length === 0 && all.length === before.size) return false;
+    this.unreadable = all;
+    if (added.length > 0) {
+      const meaning = `A message in lane ${this.lane} was not sent, because this device has lost its key.`;
+      const error = new RemudaError({ code: "encryption/no-key", remedy: "surface", meaning });
+      console.warn(`remuda: ${error.message}`);
+      this.remuda.report(error);
+    }
+    return true;
   }
 
   #note(entry: OutboxEntry): boolean {

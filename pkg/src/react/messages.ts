@@ -3,10 +3,12 @@ import type { Message, Parse, Skipped } from "../cbqs/message.js";
 import { decodeItem, encodeData } from "../cbqs/message.js";
 import type { Messages } from "../cbqs/messages.js";
 import type { Remuda } from "../cbqs/remuda.js";
-import type { Item } from "../cbqs/types.js";
+import type { Item, OutboxEntry } from "../cbqs/types.js";
 import { type ListedMessage, UnsentMessages } from "../cbqs/unsent.js";
 import { RemudaError } from "../common/error.js";
 import { type Items, type ItemsOptions, useItems } from "./items.js";
+
+const NONE: readonly OutboxEntry[] = [];
 
 /** The newest messages of a lane, and the state of their subscription. */
 export interface MessageList<T> extends Omit<Items, "items"> {
@@ -16,6 +18,8 @@ export interface MessageList<T> extends Omit<Items, "items"> {
   list: readonly ListedMessage<T>[];
   /** The gaps among the messages, and the records that are no messages. */
   skipped: readonly Skipped[];
+  /** With `unsent`, the user's messages that have failed because the device has lost their key. */
+  unreadable: readonly OutboxEntry[];
   /** Stores a message in the outbox. Throws `client/closed` while the client is null. */
   append: Messages<T>["append"];
 }
@@ -72,5 +76,5 @@ export function useMessages<T = unknown>(
     },
     [remuda, lane],
   );
-  return { ...state, ...lists, list, append };
+  return { ...state, ...lists, list, unreadable: own?.unreadable ?? NONE, append };
 }
