@@ -25,11 +25,6 @@ export function oldestFirst(answer: FormerAnswer | null | undefined): FormerAnsw
   return answer ? [...oldestFirst(answer.before), answer] : [];
 }
 
-/** The rows that name a user's partitions. A partition stores the records of one access URL apart. */
-export function partitionsOf(store: UserStore): Table {
-  return store.table("partition:");
-}
-
 /** The answers of one endpoint to one user. Signing out deletes them. */
 export class AccessCache {
   readonly pages: HeldPages;

@@ -1,5 +1,6 @@
 /** Tells whether cached access belongs to the credential at hand. Only digests of a token are stored. */
 import { digest } from "../common/digest.js";
+import { claimsOf } from "../common/token-claims.js";
 import type { AccessAnswer, Credential } from "./types.js";
 
 /** Undefined without a token. The page cannot see a cookie. */
@@ -17,10 +18,6 @@ export async function hasToken(
 
 /** The issuer and subject of a JSON Web Token, which outlast its renewal. Any other token stands for itself. */
 function subjectOf(token: string): string {
-  try {
-    const { iss, sub } = JSON.parse(atob(`${token.split(".")[1]}`.replaceAll("-", "+").replaceAll("_", "/")));
-    return sub ? JSON.stringify([iss, sub]) : token;
-  } catch {
-    return token;
-  }
+  const { iss, sub } = claimsOf(token);
+  return sub ? JSON.stringify([iss, sub]) : token;
 }

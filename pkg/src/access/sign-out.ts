@@ -8,12 +8,12 @@ import { deleteDocuments, earlyEdits, type Typists, UNCLAIMED } from "../documen
 import { documentTable } from "../documents/table.js";
 import { deleteHolderKey } from "../keys/holder-key.js";
 import { deleteMemberKey } from "../keys/member-key.js";
-import { UserStore } from "../keys/user-store.js";
+import { partitionsOf, UserStore } from "../keys/user-store.js";
 import { userLocks } from "../runtime/locks.js";
 import { pollUntil, type RequirePermit, withSignOutLock } from "../runtime/sign-out-lock.js";
 import type { Spawn } from "../runtime/supervisor.js";
 import { Supervisor } from "../runtime/supervisor.js";
-import { AccessCache, lastUser, partitionsOf } from "./cache.js";
+import { AccessCache, lastUser } from "./cache.js";
 import { forgetPageUser, pageUser } from "./page-user.js";
 import { announceSignOut, starts, subjects } from "./start-guard.js";
 import { type Account, countWork, type UnsentCounts, type UnsentLanes } from "./unsent-count.js";
@@ -122,8 +122,8 @@ async function readTarget(
   const shared = new UserStore({ database, user: "default" }, keys.profile);
   if (keyName === "default" || ((await lastUser(shared))?.user ?? user) === user) typists.push(undefined);
   const isDoubted = isOfPage && (own === null || hasOtherSignIn);
-  const sharedName = user !== keyName && (last?.user ?? user) === user ? keyName : undefined;
-  return { user, keyName, sharedName, last: last?.user, store, typists, isDoubted };
+  const ofKeys = user !== keyName && (last?.user ?? user) === user ? { name: keyName, store: keys } : undefined;
+  return { user, keyName, shared: ofKeys, last: last?.user, store, typists, isDoubted };
 }
 
 /** An answer that cannot be read must not prevent a sign-out, which is the way out of that error. */

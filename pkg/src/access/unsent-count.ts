@@ -4,8 +4,7 @@ import { earlyEdits, type Typists } from "../documents/database.js";
 import { rescuedIds } from "../documents/rescued-edits.js";
 import type { Row } from "../documents/row-store.js";
 import { documentTableOf } from "../documents/table.js";
-import type { UserStore } from "../keys/user-store.js";
-import { partitionsOf } from "./cache.js";
+import { partitionsOf, type UserStore } from "../keys/user-store.js";
 
 /** What a user has stored on this device, and no provider has confirmed. */
 export interface UnsentCounts {
@@ -25,12 +24,12 @@ export interface Account {
   /** The ids under which the user's edits are filed before a client is open. */
   typists: Typists;
   store: UserStore;
-  /** The name of the user's keys, if signing out deletes its data too. Topics without a `user` are stored under it. */
-  sharedName: string | undefined;
+  /** The store of the user's keys, if signing out deletes its data too. Topics without a `user` are stored there. */
+  shared: { name: string; store: UserStore } | undefined;
 }
 
 export async function countWork(account: Account, unsentLanes: UnsentLanes): Promise<UnsentCounts> {
-  const { user, typists, store, sharedName } = account;
+  const { user, typists, store, shared } = account;
   const table = documentTableOf(store.profile);
   const keys = await table.keys([]);
   const documentLanes = new Set<string>();
@@ -47,12 +46,12 @@ export async function countWork(account: Account, unsentLanes: UnsentLanes): Pro
     else if (!edited.has(lane) && (await table.values<Row>(key)).some(isOwnEdit)) edited.add(lane);
   }
   for (const key of rescuedIds(store.id)) edited.add(/(\w{64})[\w-]{36}(@\d+)?$/.exec(key)?.[1] ?? key);
-  for (const partition of ["", ...(await partitionsOf(store).names())]) {
-    const lanes = await unsentLanes(user + partition);
-    // A document copies its offline edits to the outbox.
-    appends += lanes.filter((lane) => !edited.has(lane) && !documentLanes.has(lane)).length;
-  }
-  if (sharedName !== undefined) appends += (await unsentLanes(sharedName)).length;
+  for (const owner of [{ name: user, store }, ...(shared ? [shared] : [])])
+    for (const partition of ["", ...(await partitionsOf(owner.store).names())]) {
+      const lanes = await unsentLanes(owner.name + partition);
+      // A document copies its offline edits to the outbox.
+      appends += lanes.filter((lane) => !edited.has(lane) && !documentLanes.has(lane)).length;
+    }
   return { appends, documents: edited.size, files };
 }
 

@@ -4,6 +4,8 @@ import { invalid, toLimit, toOptions, toPayload, toU64 } from "../common/argumen
 import { tokenFunction } from "../common/authorization.js";
 import type { ItemIterator } from "../runtime/items.js";
 import { Source, commonOptions } from "../runtime/source.js";
+import { userOfToken } from "../runtime/source-user.js";
+import type { Profile } from "../common/profile.js";
 import type { SourceEvents } from "../runtime/source.js";
 import type { PruneOptions, Usage } from "../runtime/retention.js";
 import { retention } from "../runtime/retention.js";
@@ -27,10 +29,12 @@ export class Subscriber extends CohortSource<SubscriberStatus> {
   readonly #worker = this.supervisor as Supervisor<SubscriberMethods>;
 
   /** @internal Use `openSubscriber`. */
-  static async open(options: SubscriberOptions, spawn: Spawn = spawnWorker): Promise<Subscriber> {
+  static async open(options: SubscriberOptions, spawn: Spawn = spawnWorker, folder?: Profile): Promise<Subscriber> {
     const { topic, owner, broker, bridgeRevision, identity, cursor } = toOptions(options);
-    const authorization = tokenFunction(options);
-    const opening = { kind: "Subscriber", ...commonOptions(options, "ws"), topic, owner, broker, bridgeRevision, identity, cursor, hasToken: Boolean(authorization) };
+    const common = commonOptions(options, "ws");
+    const signedIn = folder ? { ...options, user: common.user } : await userOfToken(common, options);
+    const authorization = tokenFunction(signedIn);
+    const opening = { kind: "Subscriber", ...common, user: signedIn.user, topic, owner, broker, bridgeRevision, identity, cursor, hasToken: Boolean(authorization) };
     return new Subscriber(spawn, opening, { ...(authorization && { authorization }) }).start(options);
   }
 

@@ -10,7 +10,11 @@ export interface AuthorizationOptions {
 }
 
 /** Returns the option as a function, if it is given. */
-export function tokenFunction({ authorization }: AuthorizationOptions): (() => unknown) | undefined {
+export function tokenFunction({
+  authorization,
+}: {
+  authorization?: AuthorizationOptions["authorization"];
+}): (() => unknown) | undefined {
   if (authorization === undefined || typeof authorization === "function") return authorization;
   // The value may be a secret, so only its type is shown.
   if (typeof authorization !== "string")

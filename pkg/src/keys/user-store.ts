@@ -106,6 +106,11 @@ export class UserStore {
   };
 }
 
+/** The rows that name a user's partitions. A partition stores the data of one access URL, feed or token subject apart. */
+export function partitionsOf(store: UserStore): Table {
+  return store.table("partition:");
+}
+
 /** Runs `use` with the storage that this tab's pages share. */
 export function withTabStorage<T>(use: (storage: Storage) => T): T | undefined {
   try {

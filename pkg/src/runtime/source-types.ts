@@ -6,7 +6,7 @@ import type { StoragePath } from "../common/profile.js";
 export interface StorageOptions {
   /** The IndexedDB database; the same as a client's, or its own. Default `remuda`. */
   database?: string;
-  /** Whose data this is: `signOut(user)` removes it. Default `default`. A BPS publisher ignores it. */
+  /** Whose data this is: `signOut(user)` removes it. In a browser, it defaults to the subject of the `authorization` token, and `signOut()` removes it. A BPS publisher ignores it. */
   user?: string;
   /** `memory` stores nothing. A browser defaults to `durable`. Node defaults to `memory`, and takes `{ path }`. There, MLS and a BPS publisher have no default. */
   storage?: "durable" | "memory" | StoragePath;

@@ -14,7 +14,7 @@ import type { CommonStatus, DialOptions, ItemsOptions, SourceStanding, StorageOp
 import type { Spawn } from "./supervisor.js";
 import { Supervisor } from "./supervisor.js";
 
-export type SourceOptions = ServiceOptions & Record<string, unknown>;
+export type SourceOptions = ServiceOptions & { endpoint: string } & Record<string, unknown>;
 
 /** The members that every kind of source is opened with. */
 export function commonOptions(options: StorageOptions & DialOptions, scheme?: "ws"): SourceOptions {

@@ -7,6 +7,7 @@ import { type Failure, hasCode } from "../common/failure.js";
 import { isDurable } from "../keys/user-store.js";
 import type { Methods } from "../runtime/rpc.js";
 import { Source, commonOptions } from "../runtime/source.js";
+import { userOfToken } from "../runtime/source-user.js";
 import type { SourceEvents } from "../runtime/source.js";
 import type { Supervisor, WorkerLike } from "../runtime/supervisor.js";
 import type { PruneOptions, Usage } from "../runtime/retention.js";
@@ -111,8 +112,9 @@ export class Topics extends Source<TopicsStatus, TopicsEvents> {
       if (!isThread && !globalThis.navigator?.locks) throw RemudaError.client("client/no-locks");
       return worker() as WorkerLike;
     };
-    const [token, methods] = typeof authorization === "function" ? [{ hasTokenFunction: true }, { authorization }] : [{ authorization }, {}];
     const common = { ...commonOptions(options), ...(movedFrom !== undefined && { movedFrom: toUrl(movedFrom, "movedFrom") }) };
+    if (!isThread) ({ user: common.user, authorization } = await userOfToken(common, { ...options, authorization }));
+    const [token, methods] = typeof authorization === "function" ? [{ hasTokenFunction: true }, { authorization }] : [{ authorization }, {}];
     const topics = new Topics(Object.assign(spawn, { isCustom: true, factory: worker }), { ...common, ...processorOptions, ...token, appVersion }, { ...processorMethods, ...methods });
     return topics.start(options);
   }

@@ -5,6 +5,8 @@ import { tokenFunction } from "../common/authorization.js";
 import type { ItemIterator } from "../runtime/items.js";
 import { lockName } from "../runtime/locks.js";
 import { Source, commonOptions } from "../runtime/source.js";
+import { userOfFeed, userOfToken } from "../runtime/source-user.js";
+import type { Profile } from "../common/profile.js";
 import type { SourceEvents } from "../runtime/source.js";
 import type { PruneOptions, Usage } from "../runtime/retention.js";
 import { retention } from "../runtime/retention.js";
@@ -45,10 +47,15 @@ export class Feed extends Source<FeedStatus, FeedEvents> {
   renewKey: ((keyEpoch: bigint) => Promise<void>) | null = null;
 
   /** @internal Use `openFeed`. */
-  static async open(options: FeedOptions | CustomFeedOptions, spawn: Spawn = spawnWorker): Promise<Feed> {
+  static async open(options: FeedOptions | CustomFeedOptions, spawn: Spawn = spawnWorker, folder?: Profile): Promise<Feed> {
     const { stream, start = "floor", schedule = [], filter, mode = "pull", cadence, whenTooOld } = toOptions(options);
     const read = "read" in options ? options.read : undefined;
-    const authorization = tokenFunction(options);
+    const common = commonOptions({ endpoint: "custom:", ...options });
+    const address = { ...common, movedFrom: options.movedFrom };
+    const signedIn = folder ? { ...options, user: common.user } : await userOfToken(address, options);
+    const authorization = tokenFunction(signedIn);
+    const isPinned = Array.isArray(schedule) && schedule.length > 0;
+    const user = isPinned ? signedIn.user : await userOfFeed({ ...address, user: signedIn.user }, String(stream), folder);
     const keys = [options.keys ?? []].flat();
     // Part of the options, so that a restarted worker has every key.
     const epochs: Epoch[] = [];
@@ -58,7 +65,8 @@ export class Feed extends Source<FeedStatus, FeedEvents> {
     };
     const feed = new Feed(spawn, {
       kind: "Feed",
-      ...commonOptions({ endpoint: "custom:", ...options }),
+      ...common,
+      user,
       hasReader: Boolean(read),
       hasToken: Boolean(authorization),
       stream,
@@ -72,7 +80,7 @@ export class Feed extends Source<FeedStatus, FeedEvents> {
       ...(cadence && { cadence: { leastMs: toMs(cadence.leastMs, "cadence.leastMs"), mostMs: toMs(cadence.mostMs, "cadence.mostMs") } }),
       ...(whenTooOld && { whenTooOld }),
     }, read ? { keepEpoch, read: (query: FeedQuery) => readFeed(read, query) } : { keepEpoch, ...(authorization && { authorization }) });
-    feed.#lockName = lockName(options.database ?? "remuda", options.user ?? "default", String(stream), "key");
+    feed.#lockName = lockName(options.database ?? "remuda", `${user}`, String(stream), "key");
     await feed.start(options);
     feed.#repeatMissedEvents();
     return feed;

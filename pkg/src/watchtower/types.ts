@@ -42,6 +42,8 @@ export interface FeedOptions extends StorageOptions, DialOptions, AuthorizationO
   start?: "floor" | "head" | bigint;
   /** The publisher's keys. A message under any other key stops the feed with `watchtower/key-schedule`. Without one the actor's first word is taken, and held to it. */
   schedule?: readonly KeyEntry[];
+  /** Without `schedule`, each `endpoint` has its own stored feed. After a provider has moved, pass its earlier `endpoint` to keep using it. */
+  movedFrom?: string | URL;
   filter?: Filter;
   /** Content keys that are there already. */
   keys?: readonly ContentKey[];

@@ -75,6 +75,26 @@ test("two publishers of one stream id each have their own stored feed", async ({
   }
 });
 
+test("without a schedule, each endpoint has its own stored feed, which can move", async ({ programs }) => {
+  const storage = { path: join(programs.folder, "reader") };
+  const first = async (address) => {
+    const options = { ...address, allowLoopback: true, authorization: () => bearer("reader") };
+    await using feed = await openFeed({ ...options, stream: "prices", storage });
+    return (await feed.items().next()).value.payload;
+  };
+  const urls = {};
+  for (const name of ["first", "second"]) {
+    const provider = await host(programs, ["--data", name]);
+    await (await createFeed(provider.url)).publish(name);
+    urls[name] = provider.url;
+    expect(await first({ endpoint: provider.url })).toEqual(utf8(name));
+  }
+  for (const [name, url] of Object.entries(urls)) {
+    expect(await first({ endpoint: `${url}/moved`, movedFrom: url })).toEqual(utf8(name));
+    expect(await first({ endpoint: `${url}/moved` })).toEqual(utf8(name));
+  }
+});
+
 test("a page reads a feed and a broadcast through a kill of the provider", async ({ programs, provide, page }) => {
   const site = await provide({ writer: 0, pages: PAGES });
   const provider = await host(programs, ["--origin", site.url]);

@@ -36,6 +36,62 @@ test("a group renews its tokens, and continues through a kill of the provider", 
   expect(await metric(host, "envelopes")).toBe(8);
 });
 
+test("without `user`, each token's subject has its own installation", async ({ programs, page, site }) => {
+  const host = await hostTopics(programs, ["--origin", site]);
+  let signedIn: string | null = null;
+  await page.exposeFunction("authorization", () => (signedIn ? bearer(signedIn) : Promise.reject("offline")));
+  const visit = async (person: string | null, identity = person, options = {}) => {
+    signedIn = person;
+    await page.goto(site);
+    return page.evaluate(
+      async (options) => {
+        const { openMls } = await import(`${location.origin}/pkg/dist/streaming-mls.js`);
+        const source = `import { serveMls } from "${location.origin}/pkg/dist/streaming-mls-worker.js"; serveMls({ checkCredential: () => true });`;
+        const url = URL.createObjectURL(new Blob([source], { type: "text/javascript" }));
+        const worker = () => new Worker(url, { type: "module" });
+        const { authorization } = window as never;
+        const mls = await openMls({ ...options, allowLoopback: true, authorization, worker });
+        Object.assign(window, { mls });
+        return (await mls.self()).installation;
+      },
+      { endpoint: host.url, identity, ...options },
+    );
+  };
+  const publish = () => page.evaluate(() => mls.publishKeyPackage());
+
+  // Release 0.7.0 stored everything under this name.
+  const ofAlice = await visit("alice", "alice", { user: "default" });
+  expect(await visit("alice")).toBe(ofAlice);
+  await publish();
+  const ofBob = await visit("bob");
+  expect(ofBob).not.toBe(ofAlice);
+  await publish();
+  expect(await visit(null, "bob")).toBe(ofBob);
+  expect(await visit("alice")).toBe(ofAlice);
+  expect(await visit("bob", "bob", { endpoint: `${host.url}/moved`, movedFrom: host.url })).toBe(ofBob);
+
+  // A page that has opened Bob's data offline sends nothing with Alice's token.
+  await visit("bob");
+  await visit(null, "bob");
+  signedIn = "alice";
+  const refusal = await page.evaluate(
+    () =>
+      new Promise((resolve) => {
+        mls.topics.addEventListener(
+          "failure",
+          ({ detail }) => /user-changed/.test(detail.details) && resolve(detail.code),
+        );
+        mls.publishKeyPackage({ rotate: true }).then(() => resolve("published"), String);
+      }),
+  );
+  expect(refusal).toBe("backend/no-token");
+
+  await page.evaluate(async () => (await import(`${location.origin}/pkg/dist/index.js`)).signOut());
+  await visit("alice");
+  await publish();
+  expect(await visit("bob")).not.toBe(ofBob);
+});
+
 test("a group continues over its rate limit, and on a restored backup", async ({ programs, context, site }) => {
   test.skip(!FULL, "runs with --full");
   const flags = ["--origin", site, "--backups", "backups", "--topics-bytes-per-second", "10000"];

@@ -17,7 +17,7 @@ test("signing out in another tab ends a user's feed and removes its data", async
   await other.evaluate(() => app.remuda.signOut("a"));
   const after = await page.evaluate(async () => {
     const ended = await feedEnded;
-    const feed = await app.watchtower.openFeed({ ...feedOptions, endpoint: "/s0/nowhere" });
+    const feed = await app.watchtower.openFeed({ ...feedOptions, endpoint: "/s0/nowhere", movedFrom: "/s0" });
     return [ended, (await feed.usage()).bytes];
   });
   expect(after).toEqual(["client/signed-out", 0]);

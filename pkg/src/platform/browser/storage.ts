@@ -7,7 +7,7 @@ import type { StorageOptions } from "../../runtime/source-types.js";
 import type { Spawn } from "../../runtime/supervisor.js";
 
 export async function openSource<Options extends StorageOptions & Abortable, Source>(
-  open: (options: Options, spawn?: Spawn) => Promise<Source>,
+  open: (options: Options, spawn?: Spawn, folder?: Profile) => Promise<Source>,
   options: Options,
 ): Promise<Source> {
   await loadBeforeOpening(options);

@@ -11,10 +11,11 @@ const wasm = new SharedModule(() => readWasm("feeds"));
 export const openSource: typeof Browser.openSource = async (open, options) => {
   const given = toOptions(options);
   const module = await wasm.load().catch((thrown: unknown) => Promise.reject(RemudaError.from(thrown)));
-  return openClient(given.storage, ({ storage, spawn }) =>
+  return openClient(given.storage, ({ storage, spawn, durable }) =>
     open(
       { ...given, storage },
       Object.assign(() => spawn(module), spawn),
+      durable?.profile,
     ),
   );
 };

@@ -46,7 +46,7 @@ export async function take<T>(items: AsyncIterable<T>, count = Number.POSITIVE_I
   return taken;
 }
 
-/** A scenario goes offline by naming another address, so its topics must move with it. */
+/** A scenario goes offline by naming another address, so its topics and feeds must move with it. */
 export function backendOf(network: Network): { endpoint: string; movedFrom: string } {
   return { endpoint: originOf(network), movedFrom: originOf(network === "online" ? "offline" : "online") };
 }

@@ -16,8 +16,8 @@ import {
 } from "./scenario.js";
 
 function feedOf(network: Network, storage: "durable" | "memory" = "durable") {
-  const [endpoint, stream] = [originOf(network), localStorage.feed];
-  return openFeed({ endpoint, allowLoopback: true, stream, storage, start: 0n, mode: "push-with-pull-fallback" });
+  const options = { ...backendOf(network), allowLoopback: true, stream: localStorage.feed };
+  return openFeed({ ...options, storage, start: 0n, mode: "push-with-pull-fallback" });
 }
 
 /** The provider makes a new feed at every start, so the fixture carries its own next messages. */
