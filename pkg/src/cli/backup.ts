@@ -27,6 +27,8 @@ interface OwnerPart {
 }
 
 const PASS_STATE = "Pass your servers' --keys and --state, or set REMUDA_KEYS_FILE and REMUDA_STATE.";
+/** Starts the provider's line about the state. A backup of an earlier release lacks that line. */
+const LACKS_STATE = "The backup lacks the owner's current state";
 const NOT_THE_OWNER = "If the owner backs the state up elsewhere, pass --without-state.";
 
 /** Resolves to whether the backup is complete. A state that cannot be read or sent does not prevent the backup of the streams. */
@@ -94,9 +96,9 @@ export async function verify(flags: Flags, folder: string): Promise<boolean> {
   const faults = (["damaged", "missing", "unlisted"] as const).flatMap((fault) =>
     result[fault].map((file) => `\n${JSON.stringify(file)} is ${fault}.`),
   );
-  const problems = await readProblems(folder);
   const hasState = existsSync(join(folder, STATE_FILE));
-  if (problems.length === 0 && !hasState && !flags["without-state"] && (await needsState(folder)))
+  const problems = (await readProblems(folder)).filter((line) => hasState || !line.startsWith(LACKS_STATE));
+  if (!hasState && !flags["without-state"] && (await needsState(folder)))
     problems.push(`It has no owner's state. ${NOT_THE_OWNER}`);
   let entry: string | undefined;
   if (hasState && faults.length === 0 && (flags.entry || !isDefaultPlace(flags.keys) || (await hasKeyFile(flags)))) {

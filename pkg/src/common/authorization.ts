@@ -40,14 +40,16 @@ export function tokenCache(
       token = fresh.trim();
       return token;
     } catch (thrown) {
-      report?.(
-        new RemudaError({
-          code: "backend/no-token",
-          remedy: "retry",
-          meaning: "The `authorization` function failed. It will be called again.",
-          details: String(thrown),
-        }),
-      );
+      if ((thrown as RemudaError | null)?.code === "client/user-changed") report?.(thrown as RemudaError);
+      else
+        report?.(
+          new RemudaError({
+            code: "backend/no-token",
+            remedy: "retry",
+            meaning: "The `authorization` function failed. It will be called again.",
+            details: String(thrown),
+          }),
+        );
       throw thrown;
     } finally {
       refreshing = undefined;

@@ -1,5 +1,6 @@
 /** The owner's commands as real processes, against the self-hosted provider. */
-import { existsSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { createHash } from "node:crypto";
+import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { createStream, deleteStream, listStreams, openStream } from "remuda/admin";
 import { put, refusal } from "../support/hosted.js";
@@ -48,6 +49,14 @@ test("a backup without the owner's state fails, unless that is meant", async ({ 
     stderr: expect.stringContaining("It has no owner's state."),
   });
   expect((await team.run(`stream verify-backup ${json.folder} --without-state`)).code).toBe(0);
+
+  // A copy of the keys alone is left by `backup-owner` while the state's database is down.
+  const sum = createHash("sha256").update("{}").digest("hex");
+  mkdirSync(join(programs.folder, "copy"));
+  writeFileSync(join(programs.folder, "copy/.remuda-keys.json"), "{}");
+  writeFileSync(join(programs.folder, "copy/SHA256SUMS"), `${sum}  .remuda-keys.json\n`);
+  expect((await team.run("stream verify-backup copy")).code).toBe(1);
+  expect((await team.run("stream verify-backup copy --without-state")).code).toBe(0);
 });
 
 test("a command confirms in a sentence at a terminal, unless it is asked for JSON", async ({ programs }) => {

@@ -79,12 +79,12 @@ test("without `user`, each token's subject has its own installation", async ({ p
       new Promise((resolve) => {
         mls.topics.addEventListener(
           "failure",
-          ({ detail }) => /user-changed/.test(detail.details) && resolve(detail.code),
+          ({ detail }) => detail.code === "client/user-changed" && resolve(detail.code),
         );
         mls.publishKeyPackage({ rotate: true }).then(() => resolve("published"), String);
       }),
   );
-  expect(refusal).toBe("backend/no-token");
+  expect(refusal).toBe("client/user-changed");
 
   await page.evaluate(async () => (await import(`${location.origin}/pkg/dist/index.js`)).signOut());
   await visit("alice");

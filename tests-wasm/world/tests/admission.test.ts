@@ -13,7 +13,9 @@ for (const scope of ["tenant", "set"])
     await portal.say("acme", "hello");
     expect(await routes("mallory")).toEqual([true, true]);
     const backup = new Map(portal.owner.state.rows);
-    await (scope === "set" ? portal.streams : await portal.streams.get("acme")).removeMember("mallory");
+    await (scope === "set" ? portal.streams : await portal.streams.get("acme")).removeMember("mallory", {
+      force: true,
+    });
     expect([await routes("mallory"), await routes("alice")]).toEqual([
       [false, false],
       [true, true],

@@ -161,7 +161,7 @@ test("a page learns only about the tenants and lanes that its user may read", as
     "bob@documents": { documents: ["chat"] },
     "bob@writing": { verbs: ["APPEND"] },
   });
-  await (await portal.streams.get("removed")).removeMember("bob");
+  await (await portal.streams.get("removed")).removeMember("bob", { force: true });
   await (await portal.streams.get("deleted")).deleteStream();
   const marks = [...tenants, "unknown"].flatMap((tenant) => ["chat", "news"].map((lane) => ({ tenant, lane })));
   const shown = async () => (await portal.unread(marks, "bob")).map((it) => `${it.tenant}/${it.lane} ${it.isUnread}`);

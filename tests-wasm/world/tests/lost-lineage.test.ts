@@ -117,7 +117,7 @@ for (const { fact, encrypted, storesCopies, answer } of [
   test(`a tenant that never moved is known by ${fact}`, async (world) => {
     const site = startSite(world, { encrypted }, { storesCopies });
     await site.type(name, "plan", "text");
-    await (await site.open()).removeMember("bob");
+    await (await site.open()).removeMember("bob", { force: true });
     site.loseState();
     expect(await site.text(name, "plan")).toBe("text");
     if (!answer) expect(await site.text(name, "new")).toBe("");

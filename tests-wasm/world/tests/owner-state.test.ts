@@ -25,6 +25,8 @@ for (const encrypted of [true, false]) {
     const [{ state }, older] = [team.owner, `${team.owner.state}-older`];
     for (const user of ["alice", "bob"]) expect(await ask(world, team.admin, user)).toBe("accepted");
     cpSync(state, older, { recursive: true });
+    for (const _attempt of [1, 2])
+      expect(await refusal(team.admin.removeMember("bbo"))).toMatch(/^client\/invalid-argument.*never been a member/);
     await team.admin.removeMember("bob");
     for (const other of [older, `${state}-missing`, undefined]) {
       const stream = await openStream({ ...team.owner, state: other });
@@ -34,9 +36,7 @@ for (const encrypted of [true, false]) {
     expect(await ask(world, team.admin, "alice")).toBe("accepted");
 
     rmSync(state, { recursive: true });
-    await expect(team.admin.removeMember("never seen")).rejects.toThrow("has never been a member");
-    await expect(team.admin.removeMember("never seen")).rejects.toMatchObject({ code: "client/invalid-argument" });
-    await team.admin.removeMember("never seen", { force: true });
+    await team.admin.removeMember("never seen");
     expect(await ask(world, team.admin, "bob"), "a removal does not make the state current").toMatch(
       /^admin\/state-stale/,
     );

@@ -65,7 +65,7 @@ test("a provider that lost a removal admits nobody, and its recovery resumes aft
   await put(alice, "kept");
   await alice.close();
   const backup = team.provider.folder.copy();
-  await team.admin.removeMember("bob");
+  await team.admin.removeMember("bob", { force: true });
   team.provider.restart(backup);
   expect(await refusal(team.join("alice"))).toMatch(/admin\/rolled-back/);
 

@@ -149,7 +149,7 @@ for (const [kind, renewal] of [
       keyStream: { memberKey: device.member, grant: await granted("keyGrant"), renewGrant: () => granted("keyGrant") },
     });
     const [{ texts }, bob] = [follow(client), await team.join("bob")];
-    await team.admin.removeMember("mallory");
+    await team.admin.removeMember("mallory", { force: true });
     await put(bob, "one");
     await world.eventually(() => expect(texts).toEqual(["one"]));
     await team.admin.revokeGrants();

@@ -13,7 +13,7 @@ for (const kind of [{}, { encrypted: true, authors: true }]) {
     await portal.type("acme", "plan", " Server.");
     await world.eventually(() => expect(page.text).toBe("Page. Server."));
     await page.remuda.close();
-    await (await portal.streams.get("acme")).removeMember("bob");
+    await (await portal.streams.get("acme")).removeMember("bob", { force: true });
     await portal.type("acme", "plan", " Durable.");
     portal.provider.restart();
     await portal.recover("acme");

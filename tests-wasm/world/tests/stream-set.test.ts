@@ -88,7 +88,7 @@ test("a first request that overlaps a removal gets no grant", async (world) => {
   const stream = await start().get("a");
   hooks.beforeWrite = async () => {
     hooks.beforeWrite = async () => undefined;
-    expect(await start().removeMember("bob")).toEqual([]);
+    expect(await start().removeMember("bob", { force: true })).toEqual([]);
   };
   await expect(admit(stream, "bob")).rejects.toMatchObject(REMOVED);
   expect(await stream.members()).toEqual([{ user: "bob", memberKeys: [], isRemoved: true }]);

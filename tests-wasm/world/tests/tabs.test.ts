@@ -25,7 +25,7 @@ for (const order of ["before", "during", "during, and without a leader after"]) 
     follow(first.remuda, "chat", { from: "start" });
     await world.eventually(() => expect(texts).toEqual(["before"]));
     if (order !== "before") await second.tab.leave();
-    await team.admin.removeMember("carol");
+    await team.admin.removeMember("carol", { force: true });
     await put(first.remuda, "rotated");
     if (order === "before") await world.sleep(1_000).then(() => second.tab.leave());
     const isAlone = order.includes("without");

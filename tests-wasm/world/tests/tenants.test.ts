@@ -106,7 +106,7 @@ test("one call recovers copied, lost, closed and deleted tenants, and resumes", 
   const backup = site.provider.folder.copy();
   await site.write("young", "after the backup");
   await site.recover("twice");
-  await (await site.streams.get("twice")).removeMember("bob");
+  await (await site.streams.get("twice")).removeMember("bob", { force: true });
   await (await site.streams.get("kept")).configure({ maxLanes: 99 });
   await (await site.streams.get("closed")).closeStream();
   await (await site.streams.get("deleted")).deleteStream();
@@ -187,7 +187,7 @@ test("new keys keep the names, deletions and removals, and an earlier backup is 
   for (const name of ["acme", "deleted", "waiting"]) await site.write(name, "old");
   const backup = site.provider.folder.copy();
   await (await site.streams.get("deleted")).deleteStream();
-  await site.streams.removeMember("bob");
+  await site.streams.removeMember("bob", { force: true });
   const keys = site.admin.generateOwnerKeys();
   await (await site.migrate("acme", { keys })).deleteStream();
   site.deploy({ keys });
@@ -196,7 +196,7 @@ test("new keys keep the names, deletions and removals, and an earlier backup is 
     [/deleted/, /^admin\/migrating/, /removed/].map((it) => expect.stringMatching(it)),
   );
 
-  await (await site.streams.get("acme")).removeMember("carol");
+  await (await site.streams.get("acme")).removeMember("carol", { force: true });
   site.provider.restart(backup);
   expect(await refusal(site.recover("acme", { keys }))).toMatch(/^admin\/wrong-key.*earlier ones/);
   await site.recover("acme");
@@ -387,7 +387,7 @@ test("a server whose stream was created with another state changes members", asy
   const { admin, owner } = startSite(world);
   await admin.createStream({ ...owner, state: new MemoryState(), name: "acme" });
   const stream = await admin.createStream({ ...owner, name: "acme" });
-  await stream.removeMember("bob");
+  await stream.removeMember("bob", { force: true });
   expect(await stream.members()).toMatchObject([{ user: "bob", isRemoved: true }]);
 });
 

@@ -14,7 +14,7 @@ const KIND = { class: "standard", encrypted: true, authors: true } as const;
 test("a provider on an empty folder gets no fresh stream, and its own folder works again", async (world) => {
   const { admin, provider, owner, server } = await startTeam(world, KIND);
   const { createStream } = server.imports.admin;
-  await admin.removeMember("bob");
+  await admin.removeMember("bob", { force: true });
   await provider.stop();
   const unmounted = provider.folder;
   provider.restart(new Folder());

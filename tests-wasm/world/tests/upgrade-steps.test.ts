@@ -92,7 +92,7 @@ test("snapshots need stamps from the first opening on, which costs one revocatio
 test("the shares of removed members are freed once, without voiding a grant", async (world) => {
   const site = startSite(world);
   const old = await createOld(site, "team");
-  await old.removeMember("mallory");
+  await old.removeMember("mallory", { force: true });
   const [{ stream }, start] = [await old.read(), world.network.requests.length];
   await site.serve("team");
   await site.serve("team");
