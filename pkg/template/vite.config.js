@@ -22,7 +22,7 @@ const precompress = {
   },
 };
 
-/** A service worker caches every built file, so that the page reloads offline. A new build starts once the old one's tabs are closed. */
+/** A service worker caches every built file, so that the page reloads offline. */
 const offline = VitePWA({
   manifest: false,
   injectRegister: "script-defer",

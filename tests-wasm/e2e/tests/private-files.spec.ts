@@ -6,6 +6,7 @@ import { generateOwnerKeys } from "remuda/admin";
 import { createServer } from "vite";
 import { linkPlatformPackage } from "../support/platform-package.js";
 import { expect, type Programs, REMUDA, test } from "../support/programs.js";
+import { ROOT } from "../support/root.js";
 
 const PAGE = "index.html";
 
@@ -20,8 +21,9 @@ async function project(programs: Programs) {
   }
 
   async function start(...args: string[]) {
-    env.REMUDA_URL = (await programs.start([...REMUDA, ...args, "--listen", "127.0.0.1:0"], undefined, env)).url;
-    return env.REMUDA_URL;
+    const program = await programs.start([...REMUDA, ...args, "--listen", "127.0.0.1:0"], undefined, env);
+    env.REMUDA_URL = program.url;
+    return program;
   }
 
   writeFileSync(join(cwd, PAGE), "<!doctype html>");
@@ -86,7 +88,7 @@ test("git ignores the places that the user names, but no folder of the user's", 
   await remuda("stream create team --keys key[1].json --state members");
   await remuda("stream backup --keys key[1].json --state members");
   await remuda("stream backup-owner . --keys key[1].json --state members");
-  const url = await start("dev", "--data", "dev-data");
+  const { url } = await start("dev", "--data", "dev-data");
   await (await connect(url, { storage: { path: join(cwd, "bot") } })).close();
   expect(await staged()).toEqual([PAGE]);
   expect(readFileSync(join(cwd, ".gitignore"), "utf8")).toMatch(/^dist\n/);
@@ -114,4 +116,23 @@ test("a project of release 0.7.0 goes on with its files, and git ignores them", 
   mkdirSync(join(cwd, ".remuda-private/.git/state"), { recursive: true });
   await expect(remuda("stream list")).rejects.toThrow("both .remuda-private/.git/state and .remuda-state exist");
   expect(await remuda("stream list --state .remuda-state")).toContain("team");
+});
+
+test("after the manual's move, a project of release 0.7.0 has its streams and exposes only its page", async ({
+  programs,
+}) => {
+  const { remuda, run, start, staged, served, cwd } = await project(programs);
+  const host = ["host", "--data", ".remuda-host", "--backups", ".remuda-backups"];
+  writeFileSync(join(cwd, ".remuda-keys.json"), JSON.stringify(generateOwnerKeys()));
+  const earlier = await start(...host);
+  await remuda("stream create team");
+  await remuda("stream backup");
+  await earlier.end();
+  expect(await served()).toContain(".remuda-keys.json");
+
+  const manual = readFileSync(join(ROOT, "pkg/docs/start/install.md"), "utf8");
+  await run("sh", "-ec", /### Files of release 0\.7\.0.*?```console\n(.*?)```/s.exec(manual)[1]);
+  await start("host");
+  expect(await remuda("stream show team")).toContain("streamId");
+  expect([await staged(), await served()]).toEqual([[PAGE], [PAGE]]);
 });
