@@ -177,7 +177,7 @@ test("an append waits for the key that a slow renewal brings", async ({ programs
   await put(alice, "before");
   renewal = new Promise((resolve) => (release = resolve));
   requests = 0;
-  await team.admin.removeMember("bob");
+  await team.admin.removeMember("bob", { force: true });
   await expect.poll(() => requests).toBeGreaterThan(0);
 
   const during = put(alice, "during");

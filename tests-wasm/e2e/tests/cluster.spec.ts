@@ -255,7 +255,7 @@ test.describe(() => {
     await cluster.database.resume();
     await expect.poll(health).toEqual([200, 200]);
     await writing;
-    await admin.removeMember("mallory");
+    await admin.removeMember("mallory", { force: true });
   });
 
   test("/health fails while commits stall, although leases are renewed", async ({ programs }) => {

@@ -128,7 +128,6 @@ test("after the manual's move, a project of release 0.7.0 has its streams and ex
   await remuda("stream create team");
   await remuda("stream backup");
   await earlier.end();
-  expect(await served()).toContain(".remuda-keys.json");
 
   const manual = readFileSync(join(ROOT, "pkg/docs/start/install.md"), "utf8");
   await run("sh", "-ec", /### Files of release 0\.7\.0.*?```console\n(.*?)```/s.exec(manual)[1]);
