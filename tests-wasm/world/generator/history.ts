@@ -1,5 +1,6 @@
 /** A history as data: how a seed generates one, and how a failing one shrinks. */
 import { Random } from "../support/random.js";
+import { OPTION_FEATURES, type OptionFeature } from "./options.js";
 import { ACTORS, STEPS } from "./steps/index.js";
 import { THEMES } from "./themes.js";
 
@@ -48,6 +49,21 @@ const FEATURES = {
   wiki: 0.25,
 };
 
+/** The chance of each habit of the application. Each has its own sequence, so a new one leaves the steps of every seed as they are. */
+const HABITS = {
+  /** Its code leaves out each option of a new stream that has its default value. The seed then has all of `DEFAULTS`. */
+  defaults: 0.7,
+  /** Its listeners throw. */
+  throwing: 0.3,
+  /** It changes the role of a user who has a page open only in `authorize`, and revokes nothing. */
+  passive: 0.5,
+  /** Its users send more messages at once than the first page of a reader has. */
+  chatty: 0.2,
+};
+const DEFAULTS = ["encrypted", "authors", "kept"];
+/** The share of the seeds that enable an option of `options.ts`. */
+const OPTION_SHARE = 0.5;
+
 /**
  * With `typed`, the first tenant starts with so many batches of another lane that a chat skips them.
  * The chat proves its skips by the outline, or takes the provider's word with `claims`.
@@ -57,7 +73,8 @@ const AGED_SHARE = 0.25;
 /** The share of the seeds that have one of the rare steps. */
 const RARE_SHARE = 0.06;
 
-export type Feature = "fast" | "standard" | keyof typeof FEATURES | (typeof AGES)[number][number];
+export type Feature =
+  "fast" | "standard" | keyof typeof FEATURES | keyof typeof HABITS | OptionFeature | (typeof AGES)[number][number];
 
 /** The step at which the faults end. A history without it has it after its last step. */
 export const CALM = "calm";
@@ -93,6 +110,11 @@ export function generate(seed: number): History {
     .filter((it) => isFavoured(it) || random.chance(FEATURES[it]));
   const age = new Random(`age ${seed}`);
   if (streamClass === "fast" && age.chance(AGED_SHARE)) features.push(...age.pick(AGES));
+  const isChosen = (name: string): boolean => new Random(`${name} ${seed}`).chance(HABITS[name] ?? OPTION_SHARE);
+  const isAvoided = (name: string): boolean =>
+    name === "defaults" && DEFAULTS.some((it) => theme?.avoids?.includes(it));
+  const habits = [...Object.keys(HABITS), ...OPTION_FEATURES].filter((it) => isChosen(it) && !isAvoided(it));
+  if (habits.includes("defaults")) features.push(...DEFAULTS.filter((it) => !features.includes(it)));
   const possible = Object.keys(STEPS).filter((kind) => (STEPS[kind].streamClass ?? streamClass) === streamClass);
   const everyday = possible.filter((kind) => STEPS[kind].isEveryday);
   // With few kinds, each happens several times and in every order.
@@ -128,7 +150,8 @@ export function generate(seed: number): History {
     if (random.chance(at < warmUp ? 0.5 : 0.15)) device = device === "a" ? "b" : "a";
     const usable = enabled.filter((kind) => !STEPS[kind].isFinal || at > 0.6 * length);
     const kind = random.pick(at < warmUp || usable.length === 0 || random.chance(0.5) ? everyday : usable);
-    for (const need of STEPS[kind].needs ?? []) if (random.chance(theme ? 0.8 : 0.6)) steps.push(stepOf(need));
+    for (const need of STEPS[kind].needs ?? [])
+      if (possible.includes(need) && random.chance(theme ? 0.8 : 0.6)) steps.push(stepOf(need));
     steps.push(stepOf(kind));
   }
   const probes = several(
@@ -145,7 +168,7 @@ export function generate(seed: number): History {
   if (random.chance(0.35)) probes.push(stepOf(last, 200));
   // A later edit or reload repairs a lost edit, so the crash also comes as the last fault.
   if (enabled.includes("pasteAndCrash")) steps.push(stepOf("pasteAndCrash", 3_000));
-  return { seed, setup: [streamClass, ...features].join(" "), steps: [...steps, `${CALM} +0`, ...probes] };
+  return { seed, setup: [streamClass, ...features, ...habits].join(" "), steps: [...steps, `${CALM} +0`, ...probes] };
 }
 
 /** Removes kinds of step, then steps, then features, for as long as the history still fails. */
@@ -168,6 +191,12 @@ export async function shrink(failing: History, fails: (history: History) => Prom
     const [{ kind, args, gapMs }, next] = [parseStep(best.steps[at - 1]), parseStep(best.steps[at])];
     await attempt({ steps: best.steps.toSpliced(at - 1, 2, [kind, ...args, `+${gapMs + next.gapMs}`].join(" ")) });
   }
-  for (const feature of best.setup.split(" ").slice(1)) await attempt({ setup: best.setup.replace(` ${feature}`, "") });
+  const without = (features: string[]): string =>
+    best.setup
+      .split(" ")
+      .filter((it) => !features.includes(it))
+      .join(" ");
+  if (without(OPTION_FEATURES) !== best.setup) await attempt({ setup: without(OPTION_FEATURES) });
+  for (const feature of best.setup.split(" ").slice(1)) await attempt({ setup: without([feature]) });
   return best;
 }

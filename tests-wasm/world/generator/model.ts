@@ -31,6 +31,10 @@ export interface Item {
   isConfirmed?: boolean;
   /** The code with which its page was told that it will not be sent. */
   refusal?: string;
+  /** The `messageId` that its writer has chosen. */
+  messageId?: string;
+  /** It was appended with `ordered: false`, so it has no place among the appends of its outbox. */
+  isUnordered?: boolean;
   /** Of an edit: a checkpoint that covers it. */
   place?: Place;
   /** Of an edit in a page: the Yjs ids of what it has inserted. */
@@ -89,7 +93,9 @@ export class Tenant {
   /** Whether `configure` has ever set its retention. */
   isConfigured = false;
   /** The settings that the owner has given it. A null value is unknown, because two changes have overlapped. */
-  readonly settings: { retentionMs?: number | null; retainedBytesLimit?: number | null } = {};
+  readonly settings: Record<string, number | null> = {};
+  /** Of the first tenant: all settings of its first stream. */
+  firstSettings: Record<string, unknown> = {};
   /** When the latest change of a setting began. */
   configuredAtMs = 0;
   /** The shortest retention that the provider may be applying. */
@@ -179,6 +185,8 @@ export class Model {
   readonly unfinishedCopies = new Map<string, string>();
   readonly tenants = { acme: new Tenant("acme"), globex: new Tenant("globex") };
   readonly items = new Map<string, Item>();
+  /** By device: how many of its appends that are no items are not known to be durable. */
+  readonly unfinishedAsides = new Map<string, number>();
   readonly violations = new Map<string, Violation>();
   /** The kinds of the steps so far, and circumstances such as two procedures at once. Only reports use it. */
   readonly happened = new Set<string>();
@@ -235,8 +243,8 @@ export class Model {
     return intervals !== undefined && (intervals.open > 0 || intervals.endMs >= sinceMs);
   }
 
-  /** Notes which records may have expired by now. `skewMs` is the error of the provider's clock. */
-  age(skewMs: number): void {
+  /** Notes which records may have expired by now. */
+  age(): void {
     const { now } = this.clock;
     for (const tenant of Object.values(this.tenants)) {
       tenant.mayHaveGap ||= now - tenant.createdAtMs > tenant.retentionMs;
@@ -244,8 +252,7 @@ export class Model {
         item.mayExpire ||= item.records.some((it) => now - trueDateOf(it) > tenant.retentionMs);
         // A clock that is ahead must expire nothing.
         item.mayExpireEarly ||= item.records.some(({ dateMs }) => now - dateMs > tenant.retentionMs);
-        const isPastDeadline = item.records.some(({ dateMs }) => now + skewMs - dateMs > DAY_MS);
-        if (item.kind === "job" && (isPastDeadline || item.mayExpireEarly)) item.loss ??= "job-past-its-deadline";
+        if (item.kind === "job" && item.mayExpireEarly) item.loss ??= "job-expired";
       }
     }
   }

@@ -4,12 +4,14 @@ import { checkAccess } from "./checks/access.js";
 import { checkDocument } from "./checks/assurances.js";
 import { checkChat } from "./checks/delivery.js";
 import { confirmDurable } from "./checks/log.js";
+import { readSettings } from "./checks/settings.js";
 import { Coverage, count } from "./coverage.js";
 import { CALM, type Feature, type History, parseStep } from "./history.js";
 import type { Violation } from "./model.js";
 import { calm, rest, settle, waitFor } from "./settle.js";
 import { Stage } from "./stage.js";
 import { STEPS } from "./steps/index.js";
+import { OWNER_STEPS } from "./steps/owner.js";
 import { QUEUE } from "./steps/queue.js";
 import { skip } from "./steps/time.js";
 
@@ -47,8 +49,18 @@ async function prepare(stage: Stage, { steps }: History): Promise<void> {
   await stage.site.start();
   if (stage.features.has("standard")) {
     const owner = stage.site.command();
-    await (await (await owner.stream(stage.model.tenants.acme)).connect()).createGroup(QUEUE);
+    await (await (await owner.stream(stage.model.tenants.acme)).connect()).createGroup({
+      ...QUEUE,
+      ...stage.options.draw("createGroup"),
+    });
     owner.process.kill();
+    stage.site.backUp();
+  }
+  const { acme } = stage.model.tenants;
+  acme.firstSettings = await readSettings(stage, acme);
+  if ([...stage.features].some((it) => it.startsWith("configure."))) {
+    await OWNER_STEPS.configure.run(stage, acme.name, "command", "retainedBytesLimit");
+    await stage.world.sleep(1);
     stage.site.backUp();
   }
   if (stage.features.has("old")) await skip(stage, "retention");

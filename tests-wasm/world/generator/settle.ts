@@ -6,10 +6,11 @@ import { checkDeletion, checkFileServed } from "./checks/deletion.js";
 import { checkGaps, lackedBy } from "./checks/delivery.js";
 import { checkLog } from "./checks/log.js";
 import { checkFailedAppends } from "./checks/outbox.js";
-import { checkDecisions, reportUnfinished } from "./checks/owner-calls.js";
+import { reportUnfinished } from "./checks/owner-calls.js";
 import { type Coverage, count } from "./coverage.js";
 import { isOwed, isPromised, mayLack, mustBeAbsent, noteExpiredRetries, noteForkedLanes } from "./excuses.js";
 import { describe, type Item, type Tenant } from "./model.js";
+import { QUESTIONS } from "./questions.js";
 import type { Stage } from "./stage.js";
 import { edit } from "./steps/editor.js";
 import { OPERATOR_STEPS } from "./steps/operator.js";
@@ -88,7 +89,6 @@ export async function settle(stage: Stage, coverage: Coverage): Promise<void> {
 
   const excused = new Set<Item>();
   for (const tenant of living) for (const item of await deliver(stage, tenant)) excused.add(item);
-  for (const tenant of living) await checkDecisions(stage, tenant);
   for (const tenant of tenants.filter((it) => it.deletion ?? it.documentDeletion)) {
     const newcomer = tenant.deletion ? await newcomerOf(stage, tenant) : stage.tabs.get(`w ${tenant.name}`);
     await stage.world.sleep(3_000);
@@ -99,6 +99,7 @@ export async function settle(stage: Stage, coverage: Coverage): Promise<void> {
     const outcome = mustBeAbsent(item) ? "absent as it must be" : isPromised(item) ? "delivered" : "never promised";
     count(coverage.items, excused.has(item) ? "excused" : outcome);
   }
+  for (const question of QUESTIONS) await question(stage, living);
 }
 
 const newcomerOf = (stage: Stage, tenant: Tenant): Promise<Visit> => stage.load(`w ${tenant.name}`, { tenant });
@@ -179,12 +180,14 @@ function unpack(visit: Visit): Set<string> {
   return texts;
 }
 
-async function unreadableFiles({ files, model }: Stage, { tab, client, tenant }: Visit): Promise<Item[]> {
+async function unreadableFiles({ files, model }: Stage, visit: Visit): Promise<Item[]> {
+  const { tab, client, tenant } = visit;
   const unreadable: Item[] = [];
   for (const [item, { reference, content }] of files) {
     if (item.tenant !== tenant) continue;
     const reading = tab.imports.files.getFileBlob(client, reference).then((blob) => blob.text());
     const isRead = (await reading.catch((thrown) => thrown.code ?? Promise.reject(thrown))) === content;
+    if (isRead) visit.cachedFiles.add(item);
     if (isRead) checkFileServed(model, item);
     else if (!item.deletion) unreadable.push(item);
   }

@@ -17,6 +17,8 @@ export const USERS = ["alice", "bob", "carol", "mallory", "victor", "fred", "nin
 export const GUEST = "guest";
 /** The values of `retentionMs` that the owner chooses from. */
 export const RETENTIONS_MS = { kept: Infinity, short: 6 * 3_600_000 };
+/** Code that has never named a retention. A later deploy names it, also to keep the records again. */
+const FIRST_CONFIG = { retentionMs: RETENTIONS_MS.kept };
 const WITHDRAWAL_MS = 5_000;
 const RETRY_MS = 2_000;
 const MAX_RETRY_MS = 60_000;
@@ -30,6 +32,16 @@ const userOf = (headers: Headers): string | undefined =>
 function signInPage({ redirect }: Request): Response {
   if (redirect !== "follow") return new Response(null, { status: 302, headers: { location: "/login" } });
   return new Response('<input type="password">', { headers: { "content-type": "text/html" } });
+}
+
+/** The options of a new stream in the application's code. */
+function kindOf(features: Set<Feature>, config: Site["config"]): object {
+  const streamClass = features.has("fast") ? "fast" : "standard";
+  const kind = { class: streamClass, encrypted: features.has("encrypted"), authors: features.has("authors"), config };
+  const defaults = { class: "fast", encrypted: true, authors: true, config: features.has("kept") && FIRST_CONFIG };
+  return Object.fromEntries(
+    Object.entries(kind).filter(([name, value]) => !features.has("defaults") || value !== defaults[name]),
+  );
 }
 
 /** One process of the owner. */
@@ -110,6 +122,7 @@ export class Site {
     this.config = { retentionMs: this.#defaultRetentionMs };
     const retention = (["kept", "short"] as const).find((it) => features.has(it));
     if (retention) this.setConfig(RETENTIONS_MS[retention]);
+    if (retention === "kept") this.config = FIRST_CONFIG;
     world.network.listen(APP, { fetch: (request, from) => this.#balance(request, from) });
   }
 
@@ -286,8 +299,7 @@ export class Site {
       get: (key) => later(() => shared.get(key)),
       compareAndSet: (...args) => later(() => shared.compareAndSet(...args)),
     };
-    const streamClass = features.has("fast") ? "fast" : "standard";
-    const kind = { class: streamClass, encrypted: features.has("encrypted"), authors: features.has("authors"), config };
+    const kind = kindOf(features, config);
     const sets = new Map<string, StreamSet>();
     const owner: Owner = {
       process,

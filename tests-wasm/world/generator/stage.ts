@@ -10,6 +10,7 @@ import type { Feature } from "./history.js";
 import { Ledger } from "./ledger.js";
 import { Liar } from "./liar.js";
 import { type Item, Model } from "./model.js";
+import { Options } from "./options.js";
 import { Site } from "./site.js";
 import { Visit, type VisitOptions } from "./visit.js";
 
@@ -23,6 +24,9 @@ export class Stage {
   readonly site: Site;
   readonly ledger: Ledger;
   readonly liar: Liar;
+  readonly options: Options;
+  /** Every visit, oldest first. */
+  readonly allVisits: Visit[] = [];
   /** The latest visit in each tab. It may have ended. */
   readonly tabs = new Map<string, Visit>();
   /** Who has signed in on each device. */
@@ -50,6 +54,7 @@ export class Stage {
   ) {
     setMaxListeners(0, this.calm.signal);
     this.model = new Model(world.clock);
+    this.options = new Options(world.random.fork("options"), features);
     this.ledger = new Ledger(this.model);
     this.ledger.onRecord = (record) => checkRecord(this, record);
     this.site = new Site(world, this.model, this.ledger, features);
@@ -99,6 +104,7 @@ export class Stage {
     visit.isDishonest = before?.isDishonest ?? false;
     visit.tab.realm.onEnd(() => this.model.note("tab-change", visit.device));
     this.tabs.set(tab, visit);
+    this.allVisits.push(visit);
     this.lastLoadsMs.set(visit.device, this.world.now);
     return visit;
   }

@@ -9,6 +9,7 @@ import { holdClient } from "../support/module-download.js";
 import { checkLackOfEvidence } from "./checks/accusations.js";
 import { checkError, UNREACHABLE } from "./checks/calls.js";
 import { confirmDurable } from "./checks/log.js";
+import { addFailingListeners, isListenerFailure } from "./listeners.js";
 import { type Item, type Place, TEXTS, type Tenant } from "./model.js";
 import type { Stage } from "./stage.js";
 
@@ -48,6 +49,8 @@ export class Visit {
   readonly undoable: Item[] = [];
   /** The chat, in the order shown. */
   readonly messages: Message<string>[] = [];
+  /** The files that the page has uploaded or read through the device's cache. */
+  readonly cachedFiles = new Set<Item>();
   readonly skipped: Skipped[] = [];
   /** The codes of `failure` and `connection-error` events, and of rejected calls. */
   readonly failures: string[] = [];
@@ -114,9 +117,10 @@ export class Visit {
     const connection = remuda.connect(`/${this.tenant.name}`, this.#accessOptions(device));
     if (stage.features.has("fast")) {
       const doc = new Y.Doc();
-      this.page = new yjs.RemudaProvider(connection, "page", doc);
+      addFailingListeners(stage, this, doc);
+      this.page = new yjs.RemudaProvider(connection, "page", doc, stage.options.draw("RemudaProvider"));
       this.undoManager = new Y.UndoManager(doc.getText("text"), { captureTimeout: 0 });
-      this.page.on("connection-error", (error) => this.#note("document", error));
+      this.page.on("connection-error", (error) => isListenerFailure(error) || this.#note("document", error));
       doc.on("update", () => {
         if (isNewcomer && !this.page.remuda) stage.coverage.countFirstText(stage.model.had("lie", this.device));
         this.content = [...[...doc.getMap().keys()].sort(), doc.getText("text")].join(" ");
@@ -169,7 +173,8 @@ export class Visit {
     this.isClosing = this.isUnmounted = true;
     this.error ??= "client/closed";
     this.page?.destroy();
-    await this.client.close();
+    // A browser keeps its unsent work, whatever the options say.
+    await this.client.close(this.stage.options.draw("close"));
     this.stage.model.note("tab-change", this.device);
     this.#isDisconnected = true;
   }

@@ -1,5 +1,6 @@
 /** The Yjs ids of an edit, and those that it builds on. The model must not use the package's own rule for this. */
 import type { AbstractStruct, ID } from "yjs";
+import { despiteListeners } from "./listeners.js";
 import type { Visit } from "./visit.js";
 
 export type IdRange = Pick<AbstractStruct, "id" | "length">;
@@ -13,7 +14,7 @@ export function insertedBy({ tab, page }: Visit, change: () => unknown): IdRange
   const { Y } = tab.imports;
   const { store, clientID } = page.doc;
   const clock = Y.getState(store, clientID);
-  change();
+  despiteListeners(change);
   return { id: Y.createID(clientID, clock), length: Y.getState(store, clientID) - clock };
 }
 

@@ -21,6 +21,8 @@ export function checkAccess(stage: Stage, visit: Visit): void {
     if (!item && (author || !(model.had("lie", visit.device) && model.excuse("reader-deceived", visit))))
       model.report("access/invented", `${visit} shows ${JSON.stringify(data)}`);
     if (!item) continue;
+    if (item.messageId && record.messageId !== item.messageId && !model.had("lie", visit.device))
+      model.report("access/wrong-message-id", `${visit} shows ${describe(item)} as ${record.messageId}`);
     // A reader needs the endpoint for a certificate that it has not seen.
     const lacksCertificate = record.authorship === "unchecked" && wasDisturbed(stage, visit, visit.openedAtMs);
     checkReader(stage, visit, item, lacksCertificate);

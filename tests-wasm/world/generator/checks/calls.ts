@@ -74,15 +74,15 @@ const reachOf = ({ model }: Stage, startMs: number): number =>
   startMs >= model.calmAtMs ? Math.max(model.calmAtMs, startMs - AFTERMATH_MS) : startMs - AFTERMATH_MS;
 
 /** Whether the page has met any fault but `except` since `sinceMs`. */
-export function isDisturbed({ model }: Stage, visit: Visit, sinceMs: number, except?: Cause): boolean {
+export function isDisturbed({ model }: Stage, visit: Visit, sinceMs: number, ...except: Cause[]): boolean {
   if (visit.error || visit.tenant.deletion || model.had("fork", visit.device)) return true;
-  const harmless = [except, "tab-change", "litter"];
+  const harmless = [...except, "tab-change", "litter"];
   return causesOf(visit).some(([cause, subject]) => !harmless.includes(cause) && model.had(cause, subject, sinceMs));
 }
 
 /** Whether a fault or its aftermath may have touched work that began at `startMs`. */
-export const wasDisturbed = (stage: Stage, visit: Visit, startMs: number): boolean =>
-  isDisturbed(stage, visit, reachOf(stage, startMs));
+export const wasDisturbed = (stage: Stage, visit: Visit, startMs: number, ...except: Cause[]): boolean =>
+  isDisturbed(stage, visit, reachOf(stage, startMs), ...except);
 
 /** `source` is the name of a call, or says which event had the code. */
 export function checkError(stage: Stage, visit: Visit, source: string, code: string, startMs: number): void {

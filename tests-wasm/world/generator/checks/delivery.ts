@@ -17,6 +17,7 @@ function orderExcuseOf(stage: Stage, first: Item, second: Item): string | undefi
 function precedes(stage: Stage, first: Item, second: Item): boolean {
   if (first.durableAtMs < second.madeAtMs || logsBefore(first, second)) return true;
   const isSameOutbox = first.device === second.device && first.user === second.user;
+  if (first.isUnordered || second.isUnordered) return false;
   if (!(isSameOutbox && first.storedAtMs < second.madeAtMs)) return false;
   const excuse = orderExcuseOf(stage, first, second);
   if (excuse && second.durableAtMs <= first.durableAtMs) stage.model.excuse(excuse, first);

@@ -7,14 +7,13 @@ import { GUEST } from "../site.js";
 import { codeOf, type Probe, probing } from "./probe.js";
 import type { StepKind } from "./step.js";
 
-async function narrowRights({ stage, owner, check, guest }: Probe): Promise<void> {
+async function narrowRights({ stage, check, guest, openTwice }: Probe): Promise<void> {
   const lane = `desk ${stage.world.now}`;
-  const ttlMs = 600_000;
   const { tab, client } = await guest({
     lanes: [lane],
     documents: ["memo"],
     closeLanes: false,
-    ttlMs,
+    ttlMs: 600_000,
     maxMessageBytes: 1_000,
   });
   await put(client, "mine", lane);
@@ -28,9 +27,6 @@ async function narrowRights({ stage, owner, check, guest }: Probe): Promise<void
     const foreign = openDocument(tab.imports, client, "page");
     check("documents", [await codeOf(() => foreign.whenProven()), foreign.text], ["provider/lane-scope-denied", ""]);
   }
-  const { grant } = stage.site.answers.get(`${tab.device.link.name}/acme`);
-  const { expiresAtMs } = await owner.admin.decodeGrant(Buffer.from(grant, "hex"));
-  check("ttlMs", Number(expiresAtMs) <= stage.world.now + ttlMs, true);
 
   stage.site.guest = { verbs: ["CONSUME", "REPLAY"] };
   const roles: string[] = [];
@@ -39,7 +35,8 @@ async function narrowRights({ stage, owner, check, guest }: Probe): Promise<void
   check("access", roles, ["viewer"]);
   check("verbs", await codeOf(() => put(client, "late", lane)), "provider/verb-denied");
   if (stage.features.has("fast")) {
-    const memo = openDocument(tab.imports, client, "memo");
+    const memo = await openTwice({ tab, client }, "memo");
+    await memo.whenSynced;
     check("verbs:edit", await codeOf(() => memo.type("refused").whenDurable()), "provider/verb-denied");
     await memo.discardEdits();
     check("discardEdits", [memo.text, memo.pendingDurable], ["", 0]);

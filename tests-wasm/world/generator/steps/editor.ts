@@ -1,5 +1,6 @@
 /** What honest users do with the document. It has a map, and a text whose words are items. */
 import { confirmDurable } from "../checks/log.js";
+import { despiteListeners } from "../listeners.js";
 import { type Item, TEXTS } from "../model.js";
 import type { Stage } from "../stage.js";
 import type { Visit } from "../visit.js";
@@ -54,7 +55,7 @@ export async function erase(stage: Stage, visit: Visit, choice: string): Promise
   const word = chosen(wordsOf(visit).filter(isErasable), choice);
   if (!word) return;
   const item = reverse(stage, visit, typed(word[0]));
-  visit.page.doc.getText("text").delete(word.index, word[0].length);
+  despiteListeners(() => visit.page.doc.getText("text").delete(word.index, word[0].length));
   visit.undoable.push(item);
   await save(stage, visit, item);
 }

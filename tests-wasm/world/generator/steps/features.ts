@@ -9,7 +9,7 @@ import { type Action, CHOICES, chosen, inTab, make, type StepKind, TABS } from "
 import { send, track } from "./user.js";
 
 const pack: Action = (stage, visit) => {
-  const packer = new visit.tab.imports.pack.Packer(visit.client, { lane: "packed" });
+  const packer = new visit.tab.imports.pack.Packer(visit.client, { lane: "packed", ...stage.options.draw("Packer") });
   const items = [1, 2, 3].map((): Item => make(stage, visit, "packed"));
   return Promise.all(items.map((item) => track(stage, item, packer.append(item.text))));
 };
@@ -43,20 +43,28 @@ const tail: Action = async (stage, visit, view = "tail") => {
   await Promise.all([painting, write().finally(() => stop.abort())]);
 };
 
-/** A second reader that resumes after a message gets the next one. */
-const resume: Action = async ({ model, features }, visit, choice, by = "item") => {
+/** A second reader that resumes after a message gets the later ones, in their order. */
+export const resume: Action = async ({ model, features, options }, visit, choice, by = "item") => {
   const last = chosen(visit.messages.slice(0, -1), choice);
   if (!last || visit.options.from !== "start" || last.record.item < 1n) return;
-  const next = visit.messages[visit.messages.indexOf(last) + 1];
+  const later = visit.messages.slice(visit.messages.indexOf(last) + 1);
   // A position is read from the provider, which may have lost what this device still has.
   if (by === "position" && (visit.tenant.mayHaveGap || visit.tenant.restores.length > 0)) return;
   const after = by === "item" ? last.record.item : last.position;
   // An item number belongs to the subscription that gave it.
-  const options = { after, ...(by === "item" && features.has("claims") && { prove: false }) };
-  for await (const { data } of await visit.client.messages("chat", options)) {
-    if (data !== next.data) model.report("delivery/resumes-elsewhere", `${visit} gets ${data} after ${last.data}`);
-    return;
+  const prove = by === "item" && features.has("claims") && { prove: false };
+  const drawn = options.draw("messages", { later });
+  const expected = later.slice(0, later.findIndex(({ position }) => position === drawn.through) + 1 || undefined);
+  // The page's own reader has judged each skipped record.
+  const onSkip = (): void => {};
+  let previous = last.data;
+  for await (const { data } of await visit.client.messages("chat", { after, onSkip, ...prove, ...drawn })) {
+    if (data !== expected.shift()?.data)
+      return model.report("delivery/resumes-elsewhere", `${visit} gets ${data} after ${previous}`);
+    if (expected.length === 0 && !drawn.through) return;
+    previous = data;
   }
+  if (expected.length > 0 && !visit.isClosing) model.report("delivery/ends-early", `${visit} ends after ${previous}`);
 };
 
 /** A member with assigned lanes appends to another lane. The provider must not log it. */

@@ -19,10 +19,16 @@ const storedFiles = (stage: Stage, { tenant }: Visit): Item[] =>
 export const upload: Action = async (stage, visit, size) => {
   const item = make(stage, visit, "file");
   const content = item.text.padStart(FILE_BYTES[size] ?? 0);
-  const file = [new Blob([content]), { lane: "chat" }] as const;
+  const options = stage.options.draw("putFile");
+  // A queue keeps its file on the device, so it has no such option.
+  if (visit.queue) delete options.cache;
+  const file = [new Blob([content]), { lane: "chat", ...options }] as const;
   const reference = await (visit.queue?.add(...file) ?? visit.tab.imports.files.putFile(visit.client, ...file));
   stage.files.set(item, { reference, content });
   item.storedAtMs = stage.world.now;
+  if (options.cache !== false) visit.cachedFiles.add(item);
+  for (const field of ["name", "type"].filter((it) => it in options && options[it] !== reference[it]))
+    stage.model.report(`results/putFile:${field}`, `${describe(item)} has ${reference[field]}`);
   if (!visit.queue) confirmDurable(stage, visit.device, item);
 };
 
@@ -37,8 +43,11 @@ const download: Action = async (stage, visit) => {
   const item = items.at(-1);
   if (!item) return;
   const { reference, content } = files.get(item);
-  const reading = tab.imports.files.getFileBlob(client, reference);
+  const options = stage.options.draw("getFile");
+  const reading = tab.imports.files.getFileBlob(client, reference, options);
   const blob = await reading.catch((thrown) => (item.deletion ? null : Promise.reject(thrown)));
+  if (blob && options.cache !== false) visit.cachedFiles.add(item);
+  if (blob?.type === "text/html") model.report("access/file-runs-scripts", `${visit} reads ${describe(item)}`);
   if (blob && (await blob.text()) !== content) model.report("access/file-changed", `${visit} reads ${describe(item)}`);
 };
 

@@ -104,10 +104,10 @@ async function paintStreams({ stage, check, guest }: Probe): Promise<void> {
 }
 
 /** A document's listeners run as often as they were asked to, and its lane's records rebuild its text. After its deletion, every wait ends. */
-async function followDocument({ stage, stream, check, guest }: Probe): Promise<void> {
+async function followDocument({ stage, stream, check, guest, openTwice }: Probe): Promise<void> {
   const { tab, client } = await guest();
   const { yjs, Y } = tab.imports;
-  const page = openDocument(tab.imports, client, `sketch ${stage.world.now}`);
+  const page = await openTwice({ tab, client }, `sketch ${stage.world.now}`);
   const heard: string[] = [];
   page.once("sync", () => heard.push("once"));
   page.off(

@@ -4,7 +4,7 @@ import { openDocument, put } from "../../support/team.js";
 import { DAY_MS, describe } from "../model.js";
 import { codeOf, type Probe, probing } from "./probe.js";
 import { type Action, inTab, make, type StepKind, TABS } from "./step.js";
-import { track } from "./user.js";
+import { appendOptions, track } from "./user.js";
 
 const INVALID = "client/invalid-argument";
 export const CHUNK_BYTES = 512 << 10;
@@ -25,7 +25,7 @@ export const sendSized: Action = async (stage, visit, size) => {
   item.isOversized = SIZES[size] > RECORD_BYTES;
   const payload = JSON.stringify(item.text).padEnd(SIZES[size]);
   try {
-    await track(stage, item, visit.client.append({ lane: "chat", payload }));
+    await track(stage, item, visit.client.append({ lane: "chat", payload, ...appendOptions(stage, item) }));
   } catch (thrown) {
     if (!item.isOversized || !/too-large$|^(client\/invalid-|misuse\/)argument$/.test(thrown.code)) throw thrown;
   }
@@ -53,7 +53,7 @@ async function meetLimits({ stage, stream, check, guest }: Probe): Promise<void>
   await meet("lanes", 512, "admission/proof-scope-too-wide", (length) =>
     client.subscribe({ lanes: lanes(length) }).key(),
   );
-  const page = openDocument(tab.imports, client, "nested");
+  const page = openDocument(tab.imports, client, `nested ${stage.world.now}`);
   await meet("nesting", 1_000, "client/document-too-large", (levels) => {
     page.doc.getMap("map").set("value", nested(levels));
     return page.whenDurable();

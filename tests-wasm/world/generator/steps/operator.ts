@@ -345,9 +345,8 @@ export const OPERATOR_STEPS: Record<string, StepKind> = {
       const [{ model }, { provider }] = [stage, stage.site];
       if (provider.skewMs !== 0) return false;
       const step = (toMs: number): void => {
-        model.age(provider.skewMs);
         provider.skewMs = toMs;
-        model.age(toMs);
+        model.age();
         // The clock of the provider's WebAssembly build never goes back while it runs.
         if (provider.isRunning) provider.restart();
       };
@@ -366,7 +365,7 @@ export const OPERATOR_STEPS: Record<string, StepKind> = {
   },
   restore: {
     args: [["provider", "provider", "state", "both"], ["again", "byName"], AGES, AGES],
-    needs: ["backUp", "configure", "remove", "skip"],
+    needs: ["backUp", "edit", "configure", "remove", "skip"],
     run: procedure("restore", restore),
   },
   recover: {

@@ -1,10 +1,14 @@
 /** The owner's calls, on either server or from the command line. A call that fails is repeated. */
+import { wasDisturbed } from "../checks/calls.js";
 import type { Decision, Tenant } from "../model.js";
 import { type Owner, RETENTIONS_MS } from "../site.js";
 import type { Stage } from "../stage.js";
+import type { Visit } from "../visit.js";
 import { type StepKind, TENANTS, VIA } from "./step.js";
 
 const USERS = ["alice", "bob", "carol", "mallory"];
+/** The manual promises that a change of `authorize` reaches an open page within a minute. The revocation follows. */
+const AUTHORIZE_MS = 65_000;
 
 /** Runs one call for a tenant, unless the same one is still pending. `begin` notes its start, and may refuse it with false. */
 function decide(
@@ -25,14 +29,38 @@ function decide(
     });
 }
 
+const keysGivenBy = ({ site }: Stage): string[] => [...site.keysGiven.values()].flatMap((given) => [...given]);
+
 /** A decision that ends every grant of its tenant. */
 function revoking(...args: Parameters<typeof decide>): false | Promise<boolean> {
-  const [[{ model, site, world }, [, name]], deciding] = [args, decide(...args)];
-  const [startedAtMs, keys] = [world.now, [...site.keysGiven.values()].flatMap((given) => [...given])];
+  const [[{ model, world }, [, name]], deciding] = [args, decide(...args)];
+  const [startedAtMs, keys] = [world.now, keysGivenBy(args[0])];
   const note = (isDone: boolean): unknown =>
     isDone && model.tenants[name].revocations.set({ startedAtMs, doneAtMs: world.now }, keys);
   if (deciding) void deciding.then(note);
   return deciding && model.during("revocation", name, deciding);
+}
+
+/** The owner calls nothing. An undisturbed page must get its role by itself, and a writer's demotion must revoke its grant. */
+async function awaitRole(stage: Stage, visit: Visit, role: string, decision: Decision): Promise<boolean> {
+  const { model, site, world } = stage;
+  const { tenant, client, device } = visit;
+  const keys = keysGivenBy(stage);
+  const entry = { name: `revoke in ${tenant.name}` };
+  let wasWriter = false;
+  void visit.attempt("access", async () => {
+    wasWriter = (await client.access()).role !== "viewer";
+  });
+  site.pending.add(entry);
+  await world.timer(AUTHORIZE_MS);
+  site.pending.delete(entry);
+  if (!visit.isOpen || model.had("tab-change", device, decision.startedAtMs)) return false;
+  if (wasDisturbed(stage, visit, decision.startedAtMs, "demotion", "revocation")) return false;
+  decision.doneAtMs = world.now;
+  if (wasWriter && role === "viewer") tenant.revocations.set(decision, keys);
+  const access = await client.access();
+  if (access.role !== role) model.report("access/keeps-role", `${visit} is ${access.role}, not ${role}`);
+  return true;
 }
 
 function changeRole(stage: Stage, name: string, via: string, user: string, role: string): false | Promise<boolean> {
@@ -44,7 +72,14 @@ function changeRole(stage: Stage, name: string, via: string, user: string, role:
     else if (!demotions.has(user)) model.begin("demotion", demotions.set(user, decision) && tenant.member(user));
   };
   const task = async (owner: Owner): Promise<unknown> => (await owner.stream(tenant)).revokeGrants();
-  const changing = revoking(stage, ["revoke", name, via], begin, task);
+  const isOfUser = (it: Visit): boolean => it.user === user && it.tenant === tenant && it.hasConnected && !it.error;
+  const visit =
+    stage.features.has("passive") && !stage.site.isPending(`revoke in ${name}`) && stage.visits.find(isOfUser);
+  const decision = { startedAtMs: stage.world.now };
+  if (visit) begin(tenant, decision);
+  const changing = visit
+    ? awaitRole(stage, visit, role, decision)
+    : revoking(stage, ["revoke", name, via], begin, task);
   if (changing && isPromotion) void changing.then(() => model.end("demotion", tenant.member(user)));
   return changing;
 }
@@ -58,14 +93,16 @@ function configure(
 ): false | Promise<boolean> {
   const { model, site, world } = stage;
   const [value, { config }] = [field === "retentionMs" ? RETENTIONS_MS[retention] : 2 ** 31 + model.items.size, site];
+  const others = stage.options.draw("configure");
   const begin = (tenant: Tenant): void => {
     tenant.configuredAtMs = world.now;
     tenant.isConfigured ||= field === "retentionMs";
     if (field === "retentionMs") tenant.retentionMs = Math.min(tenant.retentionMs, value);
-    model.age(site.provider.skewMs);
+    model.age();
   };
   return decide(stage, ["configure", name, via], begin, async (owner, tenant) => {
-    await (await owner.stream(tenant)).configure({ [field]: value });
+    await (await owner.stream(tenant)).configure({ ...others, [field]: value });
+    Object.assign(tenant.settings, others);
     const isOverlapped = field === "retentionMs" && site.config !== config;
     tenant.settings[field] = isOverlapped ? null : value;
     if (field === "retentionMs" && !isOverlapped) tenant.retentionMs = value;
@@ -132,7 +169,7 @@ export const OWNER_STEPS: Record<string, StepKind> = {
     run({ site, model }, retention) {
       if (site.isStopped) return false;
       if (retention !== "same") site.setConfig(RETENTIONS_MS[retention]);
-      model.age(site.provider.skewMs);
+      model.age();
       site.restartServers();
       return Promise.resolve();
     },

@@ -3,12 +3,15 @@ import { inspect, isDeepStrictEqual } from "node:util";
 import type { AccessOptions, Remuda } from "remuda";
 import type { Admission, StreamAdmin } from "remuda/admin";
 import type { Device, Tab } from "../../support/device.js";
+import { openDocument, type Page } from "../../support/team.js";
 import type { Tenant } from "../model.js";
 import { GUEST, type Owner } from "../site.js";
 import type { Stage } from "../stage.js";
 import type { StepKind } from "./step.js";
 
 const PATIENCE_MS = 120_000;
+/** Another tab of the device has a change by then. */
+const TAB_MS = 2_000;
 
 export interface Probe {
   stage: Stage;
@@ -19,6 +22,8 @@ export interface Probe {
   check(name: string, actual: unknown, expected: unknown): void;
   /** Opens a page on a new device, whose user `authorize` admits with these fields. */
   guest(admission?: Partial<Admission>, options?: AccessOptions): Promise<{ tab: Tab; client: Remuda }>;
+  /** Opens a guest's document, also in a second tab. Both must have the same text when the step ends. */
+  openTwice(guest: { tab: Tab; client: Remuda }, name: string): Promise<Page>;
 }
 
 /** Resolves to `ok`, or to the code that `call` throws. */
@@ -46,12 +51,27 @@ async function run(stage: Stage, task: (probe: Probe) => Promise<unknown>): Prom
     const guest: Probe["guest"] = async (admission = {}, options = undefined) => {
       // After `confirmMembers`, the endpoint admits no unknown user.
       if (devices.length === 0) await stream.addMember({ user: GUEST });
-      site.guest = admission;
+      site.guest = { ...stage.options.draw("admission"), ...admission };
+      const { history, ttlMs } = site.guest;
       devices.push(Object.assign(world.device(GUEST), { cookie: GUEST }));
       const tab = devices.at(-1).open();
-      return { tab, client: await tab.imports.remuda.connect(`/${tenant.name}`, options) };
+      const client = await tab.imports.remuda.connect(`/${tenant.name}`, options);
+      const { dataKeys = [], grant } = site.answers.get(`${tab.device.link.name}/${tenant.name}`);
+      if (history === false) check("history:keys", dataKeys.slice(1), []);
+      const { expiresAtMs } = await owner.admin.decodeGrant(Buffer.from(grant, "hex"));
+      if (ttlMs) check("ttlMs", Number(expiresAtMs) <= world.now + ttlMs, true);
+      return { tab, client };
     };
-    await task({ stage, tenant, owner, stream, check, guest });
+    const pairs: [Page, Page][] = [];
+    const openTwice: Probe["openTwice"] = async ({ tab, client }, name) => {
+      const { imports } = tab.device.open();
+      const second = await imports.remuda.connect(`/${tenant.name}`);
+      pairs.push([openDocument(tab.imports, client, name), openDocument(imports, second, name)]);
+      return pairs.at(-1)[0];
+    };
+    await task({ stage, tenant, owner, stream, check, guest, openTwice });
+    if (pairs.length > 0) await world.timer(TAB_MS);
+    for (const [first, second] of pairs) check("second-tab", second.text, first.text);
   };
   const failed = (thrown: { code?: string; message: string }): void => {
     if (!thrown?.code) throw thrown;

@@ -4,7 +4,7 @@ import { GRANT_MS } from "../model.js";
 import type { Stage } from "../stage.js";
 import type { Visit } from "../visit.js";
 import { DURATIONS, inTab, make, type StepKind, TABS } from "./step.js";
-import { track } from "./user.js";
+import { appendOptions, track } from "./user.js";
 
 export const QUEUE = { lane: "jobs", group: "workers" };
 /** A slow handler outlasts its first lease. A failing one throws at each job's first attempt. */
@@ -59,7 +59,11 @@ export async function work(stage: Stage, until: Promise<unknown>, handler = "qui
 
 function post(stage: Stage, visit: Visit): Promise<void> {
   const item = make(stage, visit, "job");
-  return track(stage, item, visit.client.append({ lane: QUEUE.lane, payload: item.text }));
+  return track(
+    stage,
+    item,
+    visit.client.append({ lane: QUEUE.lane, payload: item.text, ...appendOptions(stage, item) }),
+  );
 }
 
 export const QUEUE_STEPS: Record<string, StepKind> = {

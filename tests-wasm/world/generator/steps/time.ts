@@ -11,13 +11,13 @@ const SPANS_MS = {
   retention: 9 * DAY_MS,
 };
 
-export function skip({ world, model, site, liar, devices }: Stage, span: string): Promise<void> {
+export function skip({ world, model, liar, devices }: Stage, span: string): Promise<void> {
   const ms = SPANS_MS[span];
   if (liar.fork?.isFrozen) for (const host of [liar.fork, devices.get("m") ?? { skewMs: 0 }]) host.skewMs -= ms;
   const skipping = world.skip(ms);
   // Every timeout that was running has now passed.
   model.note("outage", "provider");
-  model.age(site.provider.skewMs);
+  model.age();
   return skipping;
 }
 

@@ -11,7 +11,7 @@ import { type Action, DEVICES, DURATIONS, inTab, type StepKind, TABS } from "./s
 import { retract, send } from "./user.js";
 
 /** A page without a network has read its storage by then. */
-const LOAD_MS = 900;
+export const LOAD_MS = 900;
 const ENDINGS = ["close", "crash", "freeze"];
 
 /** What the user does before the usual message and edit. */
@@ -24,7 +24,7 @@ const EXTRAS: Record<string, Action> = {
 const EXTRA_CHOICES = ["plain", "plain", "plain", "retract", "retract", "file", "file", "oversized"];
 
 /** Resolves once the page says that a message and an edit are stored. */
-async function write(stage: Stage, visit: Visit, extra?: string): Promise<void> {
+export async function write(stage: Stage, visit: Visit, extra?: string): Promise<void> {
   if (!(await visit.ready) || !visit.isOpen) return;
   if (extra in EXTRAS) {
     void visit.attempt("send", () => EXTRAS[extra](stage, visit));

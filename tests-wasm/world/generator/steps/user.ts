@@ -15,6 +15,8 @@ const BURST_RECORDS = 300;
 const BURST_STEP = 100;
 const BURST_STEP_MS = 2_000;
 const PAGE_MESSAGES = 8;
+/** A reader that resumes at a position starts with the last 16 records. */
+const CHATTY_MESSAGES = 18;
 /** After these codes the append stays in the outbox, for the next client. */
 const STAYS_QUEUED =
   /^client\/(?!outcome-forgotten|clock-window)|^store\/|^provider\/((stream|authorization|encryption)-|invalid-grant|not-checkpoint-boundary)/;
@@ -22,6 +24,7 @@ const STAYS_QUEUED =
 /** Follows an append from the outbox to the provider's log. */
 export async function track(stage: Stage, item: Item, appending: Promise<AppendTicket>): Promise<void> {
   const ticket = await appending;
+  if (item.messageId && ticket.messageId !== item.messageId) stage.model.report("results/messageId", describe(item));
   item.storedAtMs = stage.world.now;
   item.page.onStored?.();
   await ticket.durable.catch((thrown) => {
@@ -31,14 +34,28 @@ export async function track(stage: Stage, item: Item, appending: Promise<AppendT
   confirmDurable(stage, item.device, item);
 }
 
+/** Draws the options of an item's append, and tells the model. */
+export function appendOptions({ options, world }: Stage, item: Item) {
+  const drawn = options.draw("append", { nowMs: world.now });
+  item.messageId = drawn.messageId;
+  item.isUnordered = drawn.ordered === false;
+  return drawn;
+}
+
 export function send(stage: Stage, visit: Visit, item = make(stage, visit, "message")): Promise<void> {
-  return track(stage, item, visit.chat.append(item.text));
+  return track(stage, item, visit.chat.append(item.text, appendOptions(stage, item)));
+}
+
+function sendMany(stage: Stage, visit: Visit): Promise<unknown> {
+  const isFirst = !stage.model.of(visit.tenant).at(CHATTY_MESSAGES);
+  const length = stage.features.has("chatty") && isFirst ? CHATTY_MESSAGES : 3;
+  return Promise.all(Array.from({ length }, () => send(stage, visit)));
 }
 
 /** The user takes a message back before the page says that it was sent. */
 export async function retract(stage: Stage, visit: Visit): Promise<void> {
   const item = Object.assign(make(stage, visit, "message"), { isDismissed: true });
-  const appending = visit.chat.append(item.text);
+  const appending = visit.chat.append(item.text, appendOptions(stage, item));
   visit.expectedErrors.push(/^(outbox\/withdrawn|client\/outcome-forgotten)$/);
   await visit.client.dismiss((await appending).entry);
   await track(stage, item, appending);
@@ -92,7 +109,7 @@ export const USER_STEPS: Record<string, StepKind> = {
   sendMany: {
     args: [TABS],
     isEveryday: true,
-    run: inTab("send", (stage, visit) => Promise.all([1, 2, 3].map(() => send(stage, visit)))),
+    run: inTab("send", sendMany),
   },
   pageBack: { args: [TABS], isEveryday: true, isProbe: true, run: inTab("loadEarlier", pageBack) },
   retract: { args: [TABS], needs: ["offline"], run: inTab("send", retract) },

@@ -1,11 +1,15 @@
 /** A page's other views of its data: the chat as a list, the document's head, and an export. */
 import type { ListedMessage } from "remuda";
-import { exported } from "../../support/exports.js";
+import type { ExportEntry } from "remuda/inspect";
+import { type Audited, exported } from "../../support/exports.js";
 import { put } from "../../support/team.js";
 import { wasDisturbed } from "../checks/calls.js";
 import { confirmDurable } from "../checks/log.js";
+import { count } from "../coverage.js";
 import { isOwed, mayBeAnothers } from "../excuses.js";
 import { describe, type Item } from "../model.js";
+import type { Stage } from "../stage.js";
+import type { Visit } from "../visit.js";
 import { edit } from "./editor.js";
 import { type Action, inTab, make, type StepKind, TABS } from "./step.js";
 import { send } from "./user.js";
@@ -33,7 +37,9 @@ const list: Action = async (stage, visit) => {
     }
   };
   const write = async (): Promise<void> => {
+    count(model.unfinishedAsides, visit.device);
     await Promise.all([send(stage, visit, item), put(visit.client, JSON.stringify(OTHER_LANE), "log")]);
+    count(model.unfinishedAsides, visit.device, -1);
     const found = await lists.loadEarlier(1);
     await world.timer(DRAW_MS);
     const isRight = own.length === 1 && own[0].state === "confirmed" && keys.size === 1 && found <= 1;
@@ -56,12 +62,41 @@ const heads: Action = async (stage, visit) => {
     stage.model.report("results/documentHeads", `${visit} gets the version "${after.version}" again`);
 };
 
+/** An export with options has exactly the entries of the whole export that they select. */
+async function exportPart(stage: Stage, visit: Visit, whole: Audited & { file: Buffer }): Promise<void> {
+  const [{ model, world }, { tab, client, tenant }] = [stage, visit];
+  const dateOf = ({ committedAt }: ExportEntry): number => Date.parse(committedAt);
+  const options = stage.options.draw("exportEntries", { datesMs: whole.list.map(dateOf), file: whole.file });
+  // The end of an earlier file is after each of these dates.
+  if (options.from || options.to) delete options.after;
+  if (options.from >= options.to) delete options.from;
+  if (Object.keys(options).length === 0) return;
+  const startMs = world.now;
+  const part = await exported(tab.imports, client, { lanes: ["chat"], ...options });
+  if (model.had("lie", visit.device) && model.excuse("reader-deceived", visit)) return;
+  const has = ({ list }: Audited, { messageId }: ExportEntry): boolean => list.some((it) => it.messageId === messageId);
+  const isSelected = (entry: ExportEntry): boolean =>
+    options.after ? !has(whole, entry) : !(dateOf(entry) < options.from || dateOf(entry) >= options.to);
+  const extra = part.list.find((it) => !isSelected(it));
+  if (extra && !model.had("litter", tenant.name))
+    model.report("results/export:discloses", `${visit} exports ${extra.text}`);
+  if (part.list.some(({ author, authorLabel }) => authorLabel !== options.labels?.[author]))
+    model.report("results/export:labels", `${visit}`);
+  // A copy has new dates, so a period that ends before them is incomplete.
+  const mayBeIncomplete = tenant.mayHaveGap || model.had("copy", tenant.name) || wasDisturbed(stage, visit, startMs);
+  if (part.result !== "verified" && !(part.result === "incomplete" && mayBeIncomplete))
+    model.report(`results/export:part-${part.result}`, `${visit}: ${part.problems}`);
+  const lacked = part.result === "verified" && whole.list.find((it) => isSelected(it) && !has(part, it));
+  if (lacked) model.report("results/export:part-lacks-message", `${visit} exports no ${lacked.text}`);
+}
+
 /** An export of the chat has every retained message with its author, and does not accuse an honest provider. */
 const exportChat: Action = async (stage, visit) => {
   const { model, world } = stage;
   const { tab, tenant, client, device } = visit;
   const startMs = world.now;
-  const { result, problems, list: entries, file } = await exported(tab.imports, client, { lanes: ["chat"] });
+  const whole = await exported(tab.imports, client, { lanes: ["chat"] });
+  const { result, problems, list: entries, file } = whole;
   if (model.had("lie", device) && model.excuse("reader-deceived", visit)) return;
   const mayBeIncomplete = tenant.mayHaveGap || wasDisturbed(stage, visit, startMs);
   const isExplained = model.had("litter", tenant.name) || (result === "incomplete" && mayBeIncomplete);
@@ -78,6 +113,7 @@ const exportChat: Action = async (stage, visit) => {
     if (entry?.author && entry.author !== item.user && !mayBeAnothers(stage, item))
       model.report("results/export:wrong-author", `${visit} exports ${describe(item)} as by ${entry.author}`);
   }
+  if (result === "verified" && entries.length > 0) await exportPart(stage, visit, whole);
 };
 
 export const VIEW_STEPS: Record<string, StepKind> = {
