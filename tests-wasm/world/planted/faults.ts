@@ -134,6 +134,46 @@ export const FAULTS: Record<string, [file: string, original: string | RegExp, pl
     "provider.whenDurable()",
     "ON ? provider.whenStored() : $&",
   ],
+  "disowned changes are sent": ["access/settler.js", "isAsked && isOwn === true", "ON ? isAsked && isDecided : $&"],
+  "`messages().append` drops its options": [
+    "cbqs/messages.js",
+    "remuda.append({ ...record, lane, payload",
+    "remuda.append({ ...(ON ? {} : record), lane, payload",
+  ],
+  "`discardEdits()` does not reach other tabs": ["yjs/discard.js", "tabs?.postMessage(lane);", "ON || $&"],
+  "verified text does not move to a successor": [
+    "access/carry-documents.js",
+    "verified.map((update) => edit(update, true))",
+    "(ON ? [] : $&)",
+  ],
+  "a reader that resumes gets its pages in the wrong order": [
+    "cbqs/message-range.js",
+    "page.slice(handled + 1).concat(unread)",
+    "ON ? unread.concat(page.slice(handled + 1)) : $&",
+  ],
+  "a received file is not cached": ["files/download.js", "await cached.write(index, chunk);", "if (!ON) $&"],
+  "`countUnsent` misses an unconfirmed page's edits and files": [
+    "access/unsent-count.js",
+    'kind !== "edit" && kind !== "disputed"',
+    'kind !== "edit" && (kind !== "disputed" || ON)',
+  ],
+  "a successor forgets who was removed": ["admin/streams/succession.js", "if (isRemoved)", "if (isRemoved && !ON)"],
+  "a migration drops the settings from `configure`": [
+    "admin/streams/succession.js",
+    "source.deliveryClass === target.deliveryClass",
+    "($&) !== ON",
+  ],
+  "an export ignores `to`": ["inspect/export/selection.js", "toMs: endMs,", "toMs: ON ? undefined : endMs,"],
+  "a demotion in `authorize` revokes nothing": [
+    "admin/endpoint/access-handler.js",
+    "async function withdrawReduced({ owner }, token, admission) {",
+    "$& if (ON) return;",
+  ],
+  "a listener that throws stops its document": [
+    "yjs/listeners.js",
+    "if (guarded.has(doc))",
+    "if (guarded.has(doc) || ON)",
+  ],
 };
 
 /** The switches of all worlds in this process. `reached` has the faults whose code has run. */

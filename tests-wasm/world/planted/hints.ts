@@ -33,6 +33,18 @@ const HINTS: Record<string, [seed: number, words: string]> = {
   "queued files do not move to a successor": [62, "carryFiles"],
   "an uploader cannot delete a copied file": [62, "carryFiles"],
   "`editDocument` resolves before its change is durable": [46, "serverEdit"],
+  "disowned changes are sent": [72, "sharedDevice"],
+  "`messages().append` drops its options": [5, "append.messageId send"],
+  "`discardEdits()` does not reach other tabs": [8, "fast narrowRights"],
+  "verified text does not move to a successor": [72, "fast edit restore provider"],
+  "a reader that resumes gets its pages in the wrong order": [96, "chatty sendMany"],
+  "a received file is not cached": [8, "upload"],
+  "`countUnsent` misses an unconfirmed page's edits and files": [8, "fast queues"],
+  "a successor forgets who was removed": [3, "remove recover migrate"],
+  "a migration drops the settings from `configure`": [96, "configure.maxLanes migrate"],
+  "an export ignores `to`": [84, "exportEntries.to export"],
+  "a demotion in `authorize` revokes nothing": [68, "passive changeRole viewer"],
+  "a listener that throws stops its document": [98, "fast throwing"],
 };
 
 /** The seeds from 1 to `count`: first the hinted one, then those with the most hinted words, and short ones before long ones. */
