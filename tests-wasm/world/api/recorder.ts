@@ -52,7 +52,8 @@ export class Recorder {
   }
 
   #noteOptions(call: string, options: Record<string, unknown>): void {
-    for (const [name, value] of Object.entries(options)) if (value) this.played.add(`${call}({ ${name} })`);
+    for (const [name, value] of Object.entries(options))
+      if (value !== undefined) this.played.add(`${call}({ ${name} })`);
     const { authorize } = options;
     if (typeof authorize !== "function") return;
     options.authorize = (request: Request): unknown => {

@@ -16,6 +16,19 @@ const OPTIONS = [
   ...["remove", "admitNew"].map((it) => `admin.recoverTenants({ ${it} })`),
   "admin.accessHandler({ origins })",
 ];
+/** These options decide which data is kept, sent or disclosed. */
+const DATA_OPTIONS = [
+  "Remuda.close({ discard })",
+  ...["messageId", "expiresAtMs"].map((it) => `Messages.append({ ${it} })`),
+  ...["after", "through"].map((it) => `Remuda.messages({ ${it} })`),
+  ...["from", "to", "after"].map((it) => `inspect.exportEntries({ ${it} })`),
+  ...["encrypted", "authors"].map((it) => `admin.moveDocument({ ${it} })`),
+  "admin.deleteStream({ name })",
+  "Remuda.createGroup({ start })",
+  "Remuda.createGroup({ recordDeadlineMs })",
+  "StreamAdmin.confirmMembers({ movedFrom })",
+  "streaming.openTopics({ movedFrom })",
+];
 
 export interface Surface {
   /** As in `files.putFile`, `Remuda.append`, `Admission.history` and `remuda.connect({ user })`. */
@@ -26,7 +39,7 @@ export interface Surface {
 
 export function readSurface(): Surface {
   const options = { cwd: PACKAGE, encoding: "utf8", maxBuffer: 1 << 26 } as const;
-  const names = new Set(OPTIONS);
+  const names = new Set([...OPTIONS, ...DATA_OPTIONS]);
   const methods = new Map<string, Set<string>>();
   for (const fact of execFileSync(process.execPath, ["scripts/api-report.mjs"], options).split("\n")) {
     const [, entry, name] = FUNCTION.exec(fact) ?? [];
