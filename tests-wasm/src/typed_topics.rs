@@ -4,7 +4,7 @@ use std::cell::RefCell;
 use std::future::{ready, Future};
 use std::rc::Rc;
 
-use futures_util::future::try_join_all;
+use futures_util::future::{try_join, try_join_all};
 use futures_util::stream::LocalBoxStream;
 use futures_util::StreamExt;
 use js_sys::{Function, Promise};
@@ -13,7 +13,9 @@ use remuda::topics::{
     Prepared, Processor, Scope, SyncError, Topic, TopicKind, Topics,
 };
 use remuda::{Callback, Failure, Storage};
+use remuda_position::topic::message::{found, import};
 use remuda_web::clock::{now_ms, random_bytes, sleep_until};
+use remuda_web::IdbStore;
 use remuda_wire::Bytes32;
 use wasm_bindgen::JsValue;
 use wasm_bindgen_futures::JsFuture;
@@ -182,6 +184,45 @@ pub async fn failures_have_the_codes_of_the_package() {
         let synced = topics.sync(None, None).await;
         assert!(matches!(&synced, Err(SyncError::Unfinished(left)) if left[0].topic == group));
         assert_eq!(code(synced), "sync/blocked");
+        Ok(())
+    })
+    .await;
+}
+
+/// Whether a row of any topic in the default database has this text.
+async fn is_stored_in_clear(text: &str) -> bool {
+    let body = "return (async () => {
+        const result = (request) => new Promise((resolve) => (request.onsuccess = () => resolve(request.result)));
+        const database = await result(indexedDB.open('remuda-rust'));
+        const rows = await result(database.transaction('ordered').objectStore('ordered').getAll());
+        database.close();
+        return rows.some((row) => new TextDecoder().decode(row).includes(text));
+    })()";
+    let found = Function::new_with_args("text", body).call1(&JsValue::UNDEFINED, &text.into()).expect("a promise");
+    JsFuture::from(Promise::from(found)).await.expect("the rows").is_truthy()
+}
+
+/// STR-064. Release 0.7.0 stored topics in clear unless it was given a key.
+pub async fn clear_topics_open_and_are_encrypted_by_default() {
+    run(async |options, group| {
+        let Storage::Durable { database, user, .. } = &options.storage else { panic!("the default is durable") };
+        let (old, new) = (random_id().to_string(), random_id().to_string());
+        let (stable_id, kind) = (random_id(), MessageKind::Application);
+        let message = NewMessage { stable_id, kind, group, disappears_at_ms: None, content: old.clone().into() };
+        let rows = IdbStore::open_sources(database, Some(user)).await?;
+        found(&rows, random_id()).await?;
+        import(&rows, &[message]).await?;
+        assert!(is_stored_in_clear(&old).await);
+
+        let (first, second) = try_join(open(&options, group), Topics::open(options.clone(), Counting)).await?;
+        say(&first, group, &new).await?;
+        drop((first, second));
+        let topics = open(&options, group).await?;
+        let mut messages = topics.replay(Scope::AllGroups, None);
+        for text in [old, new] {
+            assert_eq!(next(&mut messages).await?, text);
+            assert!(!is_stored_in_clear(&text).await);
+        }
         Ok(())
     })
     .await;

@@ -31,6 +31,7 @@ mod typed_topics {
         two_tabs_apply_each_envelope_once,
         a_refused_token_is_replaced,
         failures_have_the_codes_of_the_package,
+        clear_topics_open_and_are_encrypted_by_default,
         an_expired_message_is_skipped_and_deleted,
     );
 }

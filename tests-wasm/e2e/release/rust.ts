@@ -35,7 +35,7 @@ export async function startRustServer(deployment: Deployment): Promise<void> {
   await startAccessServer(deployment);
 }
 
-/** Alice's page, which shows the lane `chat`. */
+/** A user's page, which shows the lane `chat`. */
 export class RustPage {
   /** The device's public keys, from its access request. */
   keys: RustExpected;
@@ -44,15 +44,16 @@ export class RustPage {
   constructor(
     private readonly page: Page,
     private readonly origin: string,
+    private readonly user = "alice",
   ) {}
 
   async connect(transport: "long-poll" | "default"): Promise<void> {
     const { page, origin } = this;
-    await page.context().addCookies([{ name: "user", value: "alice", url: origin }]);
+    await page.context().addCookies([{ name: "user", value: this.user, url: origin }]);
     await page.route("**/access", (route) => {
       const { holderKey, memberKey } = route.request().postDataJSON();
       this.keys = { holderKey, memberKey };
-      return route.continue({ url: origin + team("alice").path });
+      return route.continue({ url: origin + team(this.user).path });
     });
     await page.goto(`${origin}/rust/index.html`);
     this.#app = await page.evaluateHandle(async (isPolling) => {

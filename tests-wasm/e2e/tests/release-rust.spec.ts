@@ -1,5 +1,6 @@
 /** The database of each release's Rust crate opens whole with today's crate. */
 import { join } from "node:path";
+import type { Page } from "@playwright/test";
 import { test } from "../release/deployment.js";
 import { FIXTURES, readManifest, releasesWith } from "../release/fixture.js";
 import { team } from "../release/host.js";
@@ -7,6 +8,25 @@ import { interceptPolls } from "../release/network.js";
 import { type RustExpected, RustPage, STORED, startRustServer } from "../release/rust.js";
 import { PAGES } from "../support/pages.js";
 import { expect } from "../support/programs.js";
+
+/** How the crate's database holds each row with device keys or an access answer. */
+function storedSecrets(page: Page): Promise<Record<string, string[]>> {
+  return page.evaluate(async () => {
+    const result = <T>(request: IDBRequest<T>): Promise<T> =>
+      new Promise((resolve) => request.addEventListener("success", () => resolve(request.result)));
+    const database = await result(indexedDB.open("remuda-rust"));
+    const meta = database.transaction("meta").objectStore("meta");
+    const [names, rows] = await Promise.all([result(meta.getAllKeys()), result(meta.getAll())]);
+    database.close();
+    const secrets = {};
+    rows.forEach((row, index) => {
+      const [, kind] = /note\/v1\/(keys|answer)/.exec(new TextDecoder().decode(names[index])) ?? [];
+      const isProtected = row.key?.extractable === false && !new TextDecoder().decode(row.sealed).includes("dataKeys");
+      if (kind) secrets[kind] = [...(secrets[kind] ?? []), isProtected ? "protected" : "clear"];
+    });
+    return secrets;
+  });
+}
 
 for (const release of releasesWith("rust")) {
   test(`${release}: a Rust page keeps its records and keys, and sends its appends once`, async ({ deploy }) => {
@@ -18,6 +38,7 @@ for (const release of releasesWith("rust")) {
 
     const network = await interceptPolls(deployment.page, "down");
     await alice.connect("long-poll");
+    expect(await storedSecrets(deployment.page)).toEqual({ answer: ["protected"], keys: ["protected"] });
     await alice.shows(STORED);
     expect(alice.keys).toEqual(readManifest<RustExpected>(from).expected);
     expect(await alice.unsent()).toBe(3);
@@ -40,3 +61,14 @@ for (const release of releasesWith("rust")) {
     expect(records.map((record) => record.at(-1))).toEqual(["in a new lane", "last"]);
   });
 }
+
+test("the clear keys of 0.7.0 are encrypted when another user connects", async ({ deploy }) => {
+  const deployment = await deploy({ pages: PAGES, from: join(FIXTURES, "53d1fd2f/rust"), hasHost: true });
+  const { page, origin } = deployment;
+  await deployment.host();
+  await startRustServer(deployment);
+  await page.goto(`${origin}/rust/index.html`);
+  expect(await storedSecrets(page)).toEqual({ answer: ["clear"], keys: ["clear"] });
+  await new RustPage(page, origin, "bob").connect("default");
+  expect(await storedSecrets(page)).toEqual({ answer: ["protected", "protected"], keys: ["protected"] });
+});

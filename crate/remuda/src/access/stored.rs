@@ -1,4 +1,5 @@
 //! The values that `connect` stores between page loads: the device's keys, each stream's last answer, and lane names.
+//! The keys and the answers are stored encrypted.
 
 use ed25519_dalek::SigningKey;
 use remuda_position::StoreError;
@@ -29,12 +30,14 @@ impl DeviceKeys {
     /// Reads the keys, or makes and stores them. Tabs that start together get the same ones.
     pub async fn load(storage: Option<&Storage>) -> Result<Self, Failure> {
         let fresh = Zeroizing::new(random::<64>()?);
-        let notes = match storage {
-            None => Notes::open(DATABASE, DEFAULT_USER).await?,
-            Some(Storage::Durable { database, user, .. }) => Notes::open(database, user).await?,
+        let (database, user) = match storage {
+            None => (DATABASE, DEFAULT_USER),
+            Some(Storage::Durable { database, user, .. }) => (database.as_str(), user.as_str()),
             Some(Storage::Memory) => return Self::from_seeds(&*fresh),
         };
-        let seeds = notes.update(KEYS, |stored| Ok(stored.unwrap_or(&*fresh).to_vec())).await?;
+        Notes::encrypt_clear_secrets(database, &[KEYS, ANSWER]).await?;
+        let notes = Notes::open(database, user).await?;
+        let seeds = notes.update_secret(KEYS, |stored| Ok(stored.unwrap_or(&*fresh).to_vec())).await?;
         Self::from_seeds(&Zeroizing::new(seeds))
     }
 
@@ -75,11 +78,11 @@ pub async fn save_answer(notes: &Notes, stream_id: Bytes32, answer: &Value) -> R
         note["dataKeys"] = keys.into();
         Ok(note.to_string().into_bytes())
     };
-    notes.update(&[ANSWER, &stream_id.0].concat(), merge).await.map(drop)
+    notes.update_secret(&[ANSWER, &stream_id.0].concat(), merge).await.map(drop)
 }
 
 pub async fn answers(notes: &Notes) -> Result<Vec<Value>, StoreError> {
-    notes.list(ANSWER).await?.iter().map(|note| parse(note)).collect()
+    notes.list_secrets(ANSWER).await?.iter().map(|note| parse(note)).collect()
 }
 
 /// A lane's id does not reveal its nonce, and a successor derives the new id from that.

@@ -3,13 +3,17 @@
 use std::rc::Rc;
 
 use remuda_position::topic::memory::MemoryTopicStore;
-use remuda_web::{IdbStore, OrderedStore};
+use remuda_position::StoreError;
+use remuda_web::{IdbStore, Notes, OrderedStore};
 
 use super::client::Parts;
 use super::events::Listeners;
 use super::grpc::GrpcBackend;
 use super::{token, Processor, Topics};
 use crate::{Callback, Failure, PlainLoopback, Storage};
+
+/// The note with a user's default [`Options::storage_key`].
+const STORAGE_KEY: &[u8] = b"topics-key";
 
 /// The settings of [`Topics::open`].
 #[derive(Clone)]
@@ -26,6 +30,8 @@ pub struct Options {
     /// The earlier `endpoint` of a backend that has moved. Its stored topics then stay in use.
     pub moved_from: Option<String>,
     /// Encrypts stored envelopes, states, messages and sends. Once it is used, the user's topics open only with it.
+    ///
+    /// Defaults to a random key, which is stored under a non-extractable WebCrypto key.
     pub storage_key: Option<[u8; 32]>,
     /// The header `x-app-version` of every request.
     pub app_version: Option<String>,
@@ -51,6 +57,16 @@ impl Topics {
         if let Some(version) = &options.app_version {
             backend.set_header("x-app-version", version, "app_version")?;
         }
+        // A sign-out during the opening deletes the default key, so it must end these topics too.
+        #[cfg(feature = "access")]
+        let sign_outs = match &options.storage {
+            Storage::Durable { database, user, .. } => Some((crate::access::SignOuts::listen(database)?, user.clone())),
+            Storage::Memory => None,
+        };
+        let storage_key = match (options.storage_key, &options.storage) {
+            (None, Storage::Durable { database, user, .. }) => Some(default_key(database, user).await?),
+            (given, _) => given,
+        };
         let (rows, consumer_lock) = match &options.storage {
             Storage::Durable { database, user, .. } => {
                 let mut rows = IdbStore::open_sources(database, Some(user)).await?;
@@ -61,7 +77,7 @@ impl Topics {
         };
         let parts = Parts {
             rows: Rc::new(rows),
-            storage_key: options.storage_key,
+            storage_key,
             backend,
             processor: Rc::new(processor),
             observer: Box::new(Self::notify),
@@ -69,8 +85,7 @@ impl Topics {
         };
         let topics = Self::new(parts, listeners, consumer_lock).await?;
         #[cfg(feature = "access")]
-        if let Storage::Durable { database, user, .. } = options.storage {
-            let sign_outs = crate::access::SignOuts::listen(&database)?;
+        if let Some((sign_outs, user)) = sign_outs {
             wasm_bindgen_futures::spawn_local(topics.clone().end_at_sign_out(sign_outs, user));
         }
         Ok(topics.start())
@@ -90,4 +105,12 @@ impl Topics {
         }
         self.end(failure);
     }
+}
+
+/// Reads the user's key, or makes and stores it. Tabs that start together get the same one.
+async fn default_key(database: &str, user: &str) -> Result<[u8; 32], Failure> {
+    let fresh = crate::random::<32>()?;
+    let notes = Notes::open(database, user).await?;
+    let key = notes.update_secret(STORAGE_KEY, |stored| Ok(stored.unwrap_or(&fresh).to_vec())).await?;
+    Ok(key.try_into().map_err(|_| StoreError::Corrupt)?)
 }

@@ -13,6 +13,7 @@ mod schema;
 mod store;
 mod transaction;
 mod users;
+mod wrapping;
 
 pub use notes::Notes;
 pub(crate) use outbox::IdbOutboxes;

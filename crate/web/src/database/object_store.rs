@@ -47,6 +47,15 @@ impl ObjectStore {
         answer(self.inner.get(self.key(key)))?.await?.map(|value| Ok(view(value)?.to_vec())).transpose()
     }
 
+    /// A value that need not be bytes.
+    pub async fn get_value(&self, key: &[u8]) -> Result<Option<JsValue>, StoreError> {
+        answer(self.inner.get(self.key(key)))?.await
+    }
+
+    pub fn put_value(&self, key: &[u8], value: &JsValue) -> Result<(), StoreError> {
+        self.inner.put(value, Some(&self.key(key))).map(drop).map_err(error)
+    }
+
     /// Whether a string key exists. Only versions 1 and 2 wrote one.
     pub async fn has_name(&self, name: &str) -> Result<bool, StoreError> {
         Ok(answer(self.inner.get(JsValue::from_str(name)))?.await?.is_some())

@@ -21,7 +21,7 @@ use super::IdbStore;
 
 const DEFAULT_USER: &str = "default";
 /// Starts every prefix. No table of [`ORDERED`] starts with this byte.
-const PREFIXED: u8 = 0xff;
+pub(super) const PREFIXED: u8 = 0xff;
 const ADOPTION: &[u8] = b"adoption";
 /// Sorts after every key.
 pub(super) const END: [u8; 128] = [u8::MAX; 128];
