@@ -32,6 +32,7 @@ use crate::upgrade;
 
 mod append;
 mod body;
+mod budget_warning;
 mod connection;
 mod groups;
 mod keys;

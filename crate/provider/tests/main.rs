@@ -1,6 +1,7 @@
 //! The registry and its brokers on a simulated disk and clock.
 
 mod author;
+mod budget_warning;
 mod changes;
 mod cost;
 mod faults;

@@ -58,6 +58,17 @@ pub struct Usage {
 }
 
 impl Usage {
+    /// Each budget with its name and its used bytes.
+    pub const fn budgets(&self) -> [(&'static str, Budget, u64); 5] {
+        [
+            ("records", Budget::Records, self.record_bytes),
+            ("snapshots", Budget::Snapshots, self.snapshot_bytes),
+            ("archive", Budget::Archive, self.archive_bytes),
+            ("bookkeeping", Budget::Bookkeeping, self.bookkeeping_bytes),
+            ("files", Budget::Files, self.file_bytes),
+        ]
+    }
+
     /// Whether the stream holds anything that can expire.
     pub const fn has_data(&self) -> bool {
         self.record_bytes
@@ -124,7 +135,8 @@ impl Exchange {
             return Ok(false);
         }
         if self.is_restored {
-            return self.erase_deleted().map(|()| false);
+            self.erase_deleted()?;
+            return self.warn_of_budgets().map(|()| false);
         }
         let mut has_pruned = match records.stream.delivery_class {
             DeliveryClass::Fast => floor::prune(&self.broker, cutoff(retention_ms), None)?,
@@ -148,6 +160,7 @@ impl Exchange {
         if quota::has_removed(&*self.env.store)? {
             self.env.store.write(quota::count_released)?;
         }
+        self.warn_of_budgets()?;
         Ok(has_pruned)
     }
 

@@ -112,14 +112,7 @@ impl Streams {
 }
 
 fn budgets(usage: &Usage) -> [(Labels<'static>, Budget, u64); 5] {
-    [
-        ("records", Budget::Records, usage.record_bytes),
-        ("snapshots", Budget::Snapshots, usage.snapshot_bytes),
-        ("archive", Budget::Archive, usage.archive_bytes),
-        ("bookkeeping", Budget::Bookkeeping, usage.bookkeeping_bytes),
-        ("files", Budget::Files, usage.file_bytes),
-    ]
-    .map(|(name, budget, bytes)| (vec![("budget", name)], budget, bytes))
+    usage.budgets().map(|(name, budget, bytes)| (vec![("budget", name)], budget, bytes))
 }
 
 impl Collector for Streams {
