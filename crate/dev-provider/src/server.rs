@@ -89,6 +89,8 @@ impl Server {
     ) -> anyhow::Result<Self> {
         let (stop, closing) = watch::channel(false);
         anyhow::ensure!(settings.writer == 0 || !settings.encrypted, "the writer has no key for an encrypted stream");
+        let volume = Directory::new(&settings.data);
+        volume.create_ignored()?;
         let registry = Registry::open(Options {
             address: address.to_owned(),
             operator_tokens: Vec::new(),
@@ -96,7 +98,7 @@ impl Server {
             idle_ms: None,
             streams: settings.options(),
             cors: cors(),
-            catalog: Arc::new(DataFolder::new(Directory::new(&settings.data))),
+            catalog: Arc::new(DataFolder::new(volume)),
             backups: None,
             spawn: |task| drop(tokio::spawn(task)),
             sockets: websocket::loopback_routes,

@@ -168,3 +168,12 @@ fn files_become_private_in_an_existing_folder() {
         assert_eq!(fs::metadata(path(name)).unwrap().permissions().mode() & 0o077, 0, "{name}");
     }
 }
+
+#[test]
+fn git_ignores_a_new_folder_but_no_folder_of_the_user() {
+    let project = tempfile::tempdir().unwrap();
+    Directory::new(project.path()).create_ignored().unwrap();
+    Directory::new(project.path().join("var/data")).create_ignored().unwrap();
+    let list = |folder: &str| fs::read_to_string(project.path().join(folder).join(".gitignore")).ok();
+    assert_eq!([list("."), list("var"), list("var/data")], [None, None, Some("*\n".to_owned())]);
+}

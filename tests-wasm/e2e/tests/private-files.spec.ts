@@ -2,10 +2,10 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { connect } from "remuda";
-import { generateOwnerKeys } from "remuda/admin";
+import { backUpProvider, generateOwnerKeys } from "remuda/admin";
 import { createServer } from "vite";
 import { linkPlatformPackage } from "../support/platform-package.js";
-import { expect, type Programs, REMUDA, test } from "../support/programs.js";
+import { expect, type Programs, REMUDA, TOKEN, test } from "../support/programs.js";
 import { ROOT } from "../support/root.js";
 
 const PAGE = "index.html";
@@ -98,6 +98,14 @@ test("git ignores the places that the user names, but no folder of the user's", 
   await (await connect(url, { storage: { path: join(cwd, "src") } })).close();
   await (await connect(url, { storage: { path: join(cwd, "src") } })).close();
   expect(await staged()).toContain("src/main.js");
+});
+
+test("git ignores the data and the backups of a provider that is started directly", async ({ programs }) => {
+  const { staged } = await project(programs);
+  const { url } = await programs.host(["--backups", "backups"]);
+  await backUpProvider({ node: url, token: TOKEN });
+  expect(readdirSync(join(programs.folder, "backups"))).toHaveLength(2);
+  expect(await staged()).toEqual([PAGE]);
 });
 
 test("a project of release 0.7.0 goes on with its files, and git ignores them", async ({ programs }) => {

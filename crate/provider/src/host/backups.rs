@@ -42,6 +42,7 @@ impl Backups for BackupFolder {
         fill: &mut dyn FnMut(&dyn Catalog) -> Result<Vec<String>>,
     ) -> Result<String> {
         let (volume, name) = (Directory::new(&self.0), format!("backup-{}", Clock::System.now_ms()));
+        volume.create_ignored()?;
         volume.remove(PARTIAL)?;
         let partial = self.0.join(PARTIAL);
         let filled = fill(&DataFolder::new(Directory::new(&partial))).and_then(|problems| {

@@ -156,7 +156,9 @@ type Started = (Arc<Registry>, Router, Option<Arc<Node>>);
 impl Start<'_> {
     fn alone(&self, folder: &Path) -> Result<Started> {
         backups::mark_if_backup(folder)?;
-        let catalog = Arc::new(DataFolder::new(Directory::new(folder)));
+        let volume = Directory::new(folder);
+        volume.create_ignored().context("cannot open the data folder")?;
+        let catalog = Arc::new(DataFolder::new(volume));
         let registry = Registry::open(self.options(catalog.clone()))?;
         let running = services::start(&registry, &*catalog, &self.services(&registry))?;
         let other = running.iter().fold(Router::new(), |routes, service| routes.merge(service.routes.clone()));

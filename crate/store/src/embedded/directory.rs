@@ -16,6 +16,20 @@ impl Directory {
     pub fn new(path: impl Into<PathBuf>) -> Self {
         Self(path.into())
     }
+
+    /// Creates the folder with a `.gitignore`, because it will hold secrets. An existing folder may have the user's
+    /// own files, so it stays as it is.
+    ///
+    /// # Errors
+    /// Those of the file system, with the path.
+    pub fn create_ignored(&self) -> Result<()> {
+        if self.0.is_dir() {
+            return Ok(());
+        }
+        create_folder(&self.0).map_err(|error| at(&self.0, &error))?;
+        let list = self.0.join(".gitignore");
+        fs::write(&list, "*\n").map_err(|error| at(&list, &error))
+    }
 }
 
 impl Volume for Directory {
