@@ -11,6 +11,8 @@ use crate::table::Table;
 
 /// The longest retention that CIP-39 allows (§18).
 pub(crate) const CIP39_RETENTION_MS: u64 = 30 * 86_400_000;
+/// The retention of a stream that keeps its records, as the registry stores it.
+pub(crate) const FOREVER_MS: u64 = (1 << 53) - 1;
 
 const MARKS: Table<String, Mark> = Table::new("clock-marks");
 

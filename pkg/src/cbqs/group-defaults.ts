@@ -1,6 +1,6 @@
 import type { GroupSettings } from "./group-types.js";
 
-/** The settings that `createGroup` uses unless it is given others. The worker fits a null `deadLetterTtlMs` to the stream's retention. */
+/** The settings that `createGroup` uses unless it is given others. A null `deadLetterTtlMs` means the stream's retention. */
 export const DEFAULT_GROUP: Omit<GroupSettings, "deadLetterTtlMs"> & { deadLetterTtlMs: null } = {
   mode: "concurrent",
   visibilityTimeoutMs: 30_000n,

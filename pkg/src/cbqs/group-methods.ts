@@ -14,12 +14,15 @@ import { request, type StoreAccess } from "./store/http.js";
 /** The provider's answer also has the settings of the group's creation, the digest of that receipt, and a name for the current settings. */
 export type StoredGroup = GroupStatus & { created: NewGroup; receipt: string; revision?: bigint };
 
-/** A null `deadLetterTtlMs` stands for the default, which depends on the stream's retention. */
+/** A null `deadLetterTtlMs` stands for the default, which is the stream's retention. */
 type Asked<T> = Omit<T, "deadLetterTtlMs"> & { deadLetterTtlMs: bigint | null };
 
 const PATIENCE_MS = 8_000;
 const CONFLICT = "provider/idempotency-conflict";
-const OLD_DEADLINE_MS = 86_400_000n;
+const INVALID = "provider/group-config-invalid";
+/** Release 0.7.0 dropped jobs and dead letters after a day by default. */
+const OLD_LIMIT_MS = 86_400_000n;
+const OLD_LIMITS = ["recordDeadlineMs", "deadLetterTtlMs"] as const;
 
 /** Repeats an idempotent call for eight seconds, while the client starts or reconnects. */
 async function retrying<T>(call: () => Promise<T>): Promise<T> {
@@ -44,15 +47,17 @@ export function groupMethods(client: Client, names: Names, given: Omit<StoreAcce
     );
   }
 
-  /** Release 0.7.0 gave jobs a deadline of a day by default. It is lifted for a caller who names none. */
-  async function withoutOldDeadline(found: StoredGroup): Promise<GroupMutation> {
+  /** Lifts each limit of release 0.7.0 that the caller does not name. */
+  async function withoutOldLimits(found: StoredGroup, given: Partial<NewGroup>): Promise<GroupMutation> {
     const { config, created, revision, receipt } = found;
-    const isOld = created.start === null && [created, config].every((it) => it.recordDeadlineMs === OLD_DEADLINE_MS);
-    if (!isOld) return { config, receipt };
-    const lifted = { ...config, recordDeadlineMs: DEFAULT_GROUP.recordDeadlineMs, revision };
+    const old = OLD_LIMITS.filter(
+      (key) => !(key in given) && [created, config].every((it) => it[key] === OLD_LIMIT_MS),
+    );
+    if (created.start !== null || old.length === 0) return { config, receipt };
+    const lifted = { ...config, ...Object.fromEntries(old.map((key) => [key, DEFAULT_GROUP[key]])), revision };
     return retrying(() => client.updateGroup(lifted)).catch(async (thrown: unknown) => {
       // The group opens as it is if it was changed meanwhile, or if its settings no longer fit the stream.
-      if (!hasCode(WorkerError.from(thrown), [CONFLICT, "provider/group-config-invalid"])) throw thrown;
+      if (!hasCode(WorkerError.from(thrown), [CONFLICT, INVALID])) throw thrown;
       return { config: (await read(config))?.config ?? config, receipt };
     });
   }
@@ -72,14 +77,20 @@ export function groupMethods(client: Client, names: Names, given: Omit<StoreAcce
             (key) => /^(lane|group)$/.test(key) || isAsStored(key, given) || `${config[key]}` === `${asked[key]}`,
           );
         if (!found || ![found.created, found.config].some(isAsked)) throw thrown;
-        return "recordDeadlineMs" in given
-          ? { config: found.config, receipt: found.receipt }
-          : withoutOldDeadline(found);
+        return withoutOldLimits(found, given);
       }
     },
     readGroup: (named: GroupName): Promise<StoredGroup | null> => read(names.resolve(named)),
-    updateGroup: (group: Asked<GroupName & GroupSettings> & { revision: bigint | undefined }): Promise<GroupMutation> =>
-      client.updateGroup(names.resolve(group)),
+    /** With `hasStoredTtl`, the caller has not chosen `deadLetterTtlMs`, so it yields to a retention that has shrunk. */
+    async updateGroup(
+      named: Asked<GroupName & GroupSettings> & { revision: bigint | undefined; hasStoredTtl: boolean },
+    ): Promise<GroupMutation> {
+      const group = names.resolve(named);
+      return client.updateGroup(group).catch((thrown: unknown) => {
+        if (!group.hasStoredTtl || !hasCode(WorkerError.from(thrown), [INVALID])) throw thrown;
+        return client.updateGroup({ ...group, deadLetterTtlMs: null });
+      });
+    },
   };
 }
 

@@ -98,7 +98,8 @@ export abstract class Requests<Events> extends TypedEventTarget<Events> {
   ): Promise<GroupMutation> {
     const given = withoutUndefined(group);
     const update = (found: StoredGroup | null): Promise<GroupMutation> => {
-      const settings = { ...DEFAULT_GROUP, ...found?.config, ...given, revision: found?.revision };
+      const hasStoredTtl = found !== null && !("deadLetterTtlMs" in given);
+      const settings = { ...DEFAULT_GROUP, ...found?.config, ...given, revision: found?.revision, hasStoredTtl };
       return this.worker.call("updateGroup", [settings], options.signal);
     };
     if (Object.keys(DEFAULT_GROUP).every((name) => name in given)) return update(null);

@@ -4,6 +4,7 @@ import { put, startTeam } from "../support/team.js";
 import { expect, test } from "../support/test.js";
 
 const DAY_MS = 86_400_000;
+const FOREVER_MS = BigInt(Number.MAX_SAFE_INTEGER);
 const QUEUE = { lane: "jobs", group: "workers" };
 
 async function start(world, retentionMs = Infinity) {
@@ -42,18 +43,48 @@ test("a new group starts at the oldest job that has not expired", async (world) 
   await work("retained");
 });
 
-test("a group with the defaults of 0.7.0 opens, and loses its deadline unless the caller names it", async (world) => {
+test("a group with the defaults of 0.7.0 opens, and loses its limits unless the caller names them", async (world) => {
   const { admin, work } = await start(world);
-  const old = { ...QUEUE, start: null, recordDeadlineMs: BigInt(DAY_MS) };
+  const old = { ...QUEUE, start: null, recordDeadlineMs: BigInt(DAY_MS), deadLetterTtlMs: BigInt(DAY_MS) };
   await put(admin, "before", "jobs");
   await admin.createGroup(old);
   await admin.updateGroup({ ...QUEUE, maxAttempts: 3 });
   expect((await admin.createGroup(old)).config.recordDeadlineMs).toBe(old.recordDeadlineMs);
-  expect((await admin.createGroup(QUEUE)).config).toMatchObject({ start: null, maxAttempts: 3 });
+  expect((await admin.createGroup(QUEUE)).config).toMatchObject({
+    start: null,
+    maxAttempts: 3,
+    deadLetterTtlMs: FOREVER_MS,
+  });
   await put(admin, "after", "jobs");
   await world.skip(3 * DAY_MS);
   await world.sleep(60_000);
   await work("after");
+});
+
+test("a dead letter stays as long as the stream keeps its records", async (world) => {
+  const { team, admin } = await start(world);
+  await admin.createGroup(QUEUE);
+  await put(admin, "poison", "jobs");
+  const jobs = admin.group(QUEUE);
+  await (await jobs.next()).value.reject("bad");
+  await jobs.return();
+  const wait = async (days) => {
+    await world.skip(days * DAY_MS);
+    await world.sleep(600_000);
+  };
+  await wait(40);
+  const letters = admin.deadLetters(QUEUE);
+  expect(textOf((await letters.next()).value.record.payload)).toBe("poison");
+  await letters.return();
+
+  await team.admin.configure({ retentionMs: 60 * DAY_MS });
+  await wait(1);
+  expect(await admin.readGroup(QUEUE)).toMatchObject({ dead: 1 });
+  const { config } = await admin.updateGroup({ ...QUEUE, maxAttempts: 3 });
+  expect(config).toMatchObject({ maxAttempts: 3, deadLetterTtlMs: BigInt(60 * DAY_MS) });
+  await wait(30);
+  expect(await admin.readGroup(QUEUE)).toMatchObject({ dead: 0 });
+  expect((await team.admin.usage()).recordBytes).toBe(0);
 });
 
 for (const transport of ["web-socket", "long-poll"])

@@ -8,7 +8,7 @@ use remuda_wire::Signed;
 use super::index::{self, Order};
 use super::rows::{Ended, GroupId, GroupRow, Phase};
 use super::{Groups, CYCLES, CYCLE_BYTES, CYCLE_IDS, DEAD_LETTERS, GROUPS, RECEIPTS, UPDATES, UPDATE_BYTES};
-use crate::expiry::{Cutoff, CIP39_RETENTION_MS};
+use crate::expiry::{Cutoff, CIP39_RETENTION_MS, FOREVER_MS};
 use crate::log::LANES;
 use crate::quota::{largest_share, Budget, Member};
 use crate::table::{Step, STEP_ROWS};
@@ -21,6 +21,7 @@ impl Groups {
         if !has_jumped {
             self.log.forget_accepted()?;
             self.each_group(|transaction, step, group, row| {
+                self.limit_kept_letters_in(transaction, step, group, cutoff)?;
                 self.expire_dead_letters_in(transaction, step, group, row)
             })?;
             has_changed = self
@@ -114,6 +115,31 @@ impl Groups {
                 first.min(Order::LIVE.least(transaction, group)?).min(Order::DEAD_RECORD.least(transaction, group)?);
         }
         Ok(first)
+    }
+
+    /// Applies a retention that the owner has set later to dead letters without an end. They would pin the log for ever.
+    fn limit_kept_letters_in(
+        &self,
+        transaction: &Transaction<'_>,
+        step: &mut Step,
+        group: GroupId,
+        cutoff: Cutoff,
+    ) -> Result<()> {
+        if self.log.env.chain.records().stream.config.retention_ms >= FOREVER_MS {
+            return Ok(());
+        }
+        // Such a letter expires `FOREVER_MS` after its death.
+        let overdue = FOREVER_MS..=FOREVER_MS.saturating_add(cutoff.before_ms);
+        for letter in Order::DEAD.cycles(transaction, group, overdue).take(STEP_ROWS) {
+            let (queue, old) = letter?;
+            let mut cycle = old.clone();
+            if let Phase::Ended(Ended { expires_at_ms, .. }) = &mut cycle.phase {
+                *expires_at_ms -= FOREVER_MS;
+            }
+            self.put_cycle_in(transaction, (group, queue), Some(&old), &cycle)?;
+            step.spend(0);
+        }
+        Ok(())
     }
 
     /// Removes the dead letters that are over from the indexes.

@@ -208,6 +208,14 @@ impl Client {
         object(&Uint8Array::from(self.settled(|id| Command::Archive(id, view)).await?).to_vec())
     }
 
+    /// By default, a group keeps its dead letters for the stream's retention. CIP-39 allows no more.
+    pub(crate) async fn dead_letter_ttl_ms(&self, config: &JsValue) -> Result<u64, JsValue> {
+        match optional(config, "deadLetterTtlMs") {
+            Some(_) => unsigned(config, "deadLetterTtlMs"),
+            None => Ok(self.archive(None).await?.retention_ms),
+        }
+    }
+
     /// As [`Client::archive`], but it fails while the grant has run out. The members' rights are then out of date.
     async fn permit(&self) -> Result<Archive, JsValue> {
         object(&Uint8Array::from(self.settled(Command::Permit).await?).to_vec())

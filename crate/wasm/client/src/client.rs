@@ -319,12 +319,7 @@ impl Client {
     /// Throws `misuse/argument`; a `provider/…`; `command/outcome-unknown`.
     #[wasm_bindgen(js_name = createGroup)]
     pub async fn create_group(&self, config: JsValue) -> Result<JsValue, JsValue> {
-        let has_default_ttl = options::optional(&config, "deadLetterTtlMs").is_none();
-        let mut config = group::config(&config)?;
-        if has_default_ttl {
-            // The provider refuses dead letters that outlast the stream's retention.
-            config.dead_letter_ttl_ms = config.dead_letter_ttl_ms.min(self.archive(None).await?.retention_ms);
-        }
+        let config = group::config(&config, self.dead_letter_ttl_ms(&config).await?)?;
         self.ask(RequestBody::CreateGroup(CreateGroupRequest { stream_id: self.0.stream_id, config })).await
     }
 
@@ -337,7 +332,7 @@ impl Client {
         let GroupId { lane_id, group_id } = options::group(&config)?;
         let revision = options::optional(&config, "revision").map(|_| options::unsigned(&config, "revision"));
         let revision = revision.transpose()?.unwrap_or(0);
-        let config = group::mutable_config(&config)?;
+        let config = group::mutable_config(&config, self.dead_letter_ttl_ms(&config).await?)?;
         let request = UpdateGroupRequest { stream_id: self.0.stream_id, lane_id, group_id, config };
         outcome(&self.0.call_with(|id| self.0.commands.update_group(id, request, revision)).await)
     }

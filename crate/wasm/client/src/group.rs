@@ -15,10 +15,8 @@ use crate::options::{count, group, optional, text, unsigned};
 use crate::thrown::bad_argument;
 use crate::to_js::{header_members, payload_members, standard_record_members};
 
-const DEFAULT_DEAD_LETTER_TTL_MS: u64 = 86_400_000;
-
 /// What of a configuration can change.
-pub fn mutable_config(config: &JsValue) -> Result<GroupMutableConfig, JsValue> {
+pub fn mutable_config(config: &JsValue, dead_letter_ttl_ms: u64) -> Result<GroupMutableConfig, JsValue> {
     Ok(GroupMutableConfig {
         mode: match text(config, "mode")?.as_str() {
             "strict-fifo" => GroupMode::StrictFifo,
@@ -30,17 +28,14 @@ pub fn mutable_config(config: &JsValue) -> Result<GroupMutableConfig, JsValue> {
         max_in_flight: count(config, "maxInFlight")?,
         max_attempts: count(config, "maxAttempts")?,
         record_deadline_ms: unsigned(config, "recordDeadlineMs")?,
-        dead_letter_ttl_ms: match optional(config, "deadLetterTtlMs") {
-            Some(_) => unsigned(config, "deadLetterTtlMs")?,
-            None => DEFAULT_DEAD_LETTER_TTL_MS,
-        },
+        dead_letter_ttl_ms,
         retention_pin_until_ms: unsigned(config, "retentionPinUntilMs")?,
     })
 }
 
 /// A whole configuration; without `start` it begins at the head.
-pub fn config(config: &JsValue) -> Result<GroupConfig, JsValue> {
-    let (group, mutable) = (group(config)?, mutable_config(config)?);
+pub fn config(config: &JsValue, dead_letter_ttl_ms: u64) -> Result<GroupConfig, JsValue> {
+    let (group, mutable) = (group(config)?, mutable_config(config, dead_letter_ttl_ms)?);
     let start = match optional(config, "start") {
         None => GroupStart::Head,
         Some(_) => GroupStart::At(record_id(unsigned(config, "start")?)),
