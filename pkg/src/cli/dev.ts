@@ -8,7 +8,7 @@ import { DEV_FOLDER, defaultDevFolder, EARLIER } from "../node/defaults.js";
 import { onLauncherExit } from "./launcher.js";
 
 export const USAGE = `remuda dev [OPTIONS]
-  Starts a provider for development. Everybody who can reach it gets full access.
+  Starts a provider for development. Everybody who can reach it gets full access, as the user "developer".
 
   --port PORT           default 8339; 0 takes a free port
   --listen HOST:PORT    default 127.0.0.1:8339
@@ -21,6 +21,7 @@ export const USAGE = `remuda dev [OPTIONS]
   --control             enables the fault and lie routes of remuda/testing
 
   It also takes the stream options of remuda-dev-provider, such as --writer.
+  With --writer, --control, --lie or --no-ranges, a new data folder's stream has no authors.
   With the platform package it also serves gRPC-Web topics, Watchtower and BPS, and takes their options.`;
 
 const OPTIONS = {
@@ -66,7 +67,16 @@ export async function run(args: string[]): Promise<never> {
   // The provider applies both only to a new data folder.
   if (!all.encrypted && !values["no-encrypted"] && !(Number(all.writer) > 0)) forwarded.push("--encrypted");
   if (all["retention-ms"] === undefined) forwarded.push(`--retention-ms=${FOREVER_MS}`);
-  const server = await startDevServer({ hostname, port: Number(port), data, pages, arguments: forwarded });
+  const builtIn = Number(all.writer) > 0 ? "writer" : ["control", "lie", "no-ranges"].find((name) => name in all);
+  const builtInOption = builtIn && `--${builtIn}`;
+  const server = await startDevServer({
+    hostname,
+    port: Number(port),
+    data,
+    pages,
+    arguments: forwarded,
+    builtInOption,
+  });
   const stopped = new Promise<unknown>((resolve) => {
     process.once("SIGINT", resolve).once("SIGTERM", resolve);
     onLauncherExit(() => resolve(null));

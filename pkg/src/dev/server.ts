@@ -1,11 +1,14 @@
 /// <reference types="node" />
 /** The HTTP server of `remuda dev`. It serves pages itself, and passes everything else to a provider. */
 import { once } from "node:events";
-import type { IncomingMessage, ServerResponse } from "node:http";
+import { existsSync } from "node:fs";
+import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import { createServer } from "node:http";
-import type { AddressInfo } from "node:net";
+import { type AddressInfo, createServer as createListener } from "node:net";
+import { join } from "node:path";
 import { isLoopback, jsonObject } from "../common/http.js";
 import { findProgram } from "../node/platform-package.js";
+import { createOwner, DevAccess, hasOwner } from "./access.js";
 import type { Backend, BackendOptions } from "./backend.js";
 import { refuse } from "./backend.js";
 import { startNativeBackend } from "./native-backend.js";
@@ -26,6 +29,8 @@ export interface DevOptions {
   pages: string | undefined;
   /** Further arguments of `remuda-dev-provider serve`. */
   arguments: string[];
+  /** An argument that acts only on the provider's built-in stream, which has no authors. */
+  builtInOption: string | undefined;
 }
 
 export interface DevServer extends Pick<Backend, "ended" | "stop"> {
@@ -36,7 +41,9 @@ export interface DevServer extends Pick<Backend, "ended" | "stop"> {
 
 /** Uses the native provider if the platform package is installed, and WebAssembly otherwise. */
 export async function startDevServer(options: DevOptions): Promise<DevServer> {
-  const { hostname, port } = options;
+  const { hostname, port, data, builtInOption } = options;
+  if (builtInOption && hasOwner(data))
+    throw new Error(`${builtInOption} cannot act on the stream with authors in ${data}. Pass another --data.`);
   const program = findProgram("remuda-dev-provider");
   const server = createServer().listen(port, hostname.replace(/[[\]]/g, ""));
   await once(server, "listening").catch((error: NodeJS.ErrnoException) => {
@@ -46,8 +53,16 @@ export async function startDevServer(options: DevOptions): Promise<DevServer> {
   });
   const host = `${hostname}:${(server.address() as AddressInfo).port}`;
   // Requests that arrive during the start wait for it.
-  const starting = startBackend(program, { host, data: options.data, arguments: options.arguments });
-  const servePage = pages(options.pages, options.data);
+  const isNew = !existsSync(join(data, "provider.redb"));
+  const starting = startBackend(program, { host, data, arguments: options.arguments }).then(async (backend) => {
+    const info = jsonObject(await backend.info());
+    // The backend has locked the folder by now.
+    if (isNew && !builtInOption) createOwner(data);
+    if (!hasOwner(data)) return { backend, info };
+    const node = isLoopback(hostname) ? `http://${host}` : await listenOnLoopback(server);
+    return { backend, info, access: new DevAccess(data, node, String(info?.streamId)) };
+  });
+  const servePage = pages(options.pages, data);
   server.on("request", (request, response) => {
     // Another name that resolves to this machine would let a remote site read local files.
     if (isLoopback(hostname) && !isLoopback(request.headers.host?.replace(/:\d+$/, "") ?? "")) {
@@ -55,20 +70,22 @@ export async function startDevServer(options: DevOptions): Promise<DevServer> {
     }
     servePage(request, response, () =>
       starting
-        .then((backend) => answer(backend, request, response))
+        .then(({ backend, access }) => {
+          const isAccess = /^\/access(\?|$)/.test(request.url ?? "");
+          return answer(access && isAccess ? access : backend, request, response);
+        })
         .catch((thrown: unknown) => refuse(response, 500, "failed", String(thrown))),
     );
   });
   server.on("upgrade", (request, socket, head) => {
     const drop = (): void => void socket.destroy();
     socket.on("error", drop);
-    starting.then((backend) => socket.destroyed || backend.upgrade(request, socket, head), drop);
+    starting.then(({ backend }) => socket.destroyed || backend.upgrade(request, socket, head), drop);
   });
-  const backend = await starting.catch((thrown: unknown) => {
+  const { backend, info } = await starting.catch((thrown: unknown) => {
     server.close().closeAllConnections();
     throw thrown;
   });
-  const info = jsonObject(await backend.info());
   return {
     url: `http://${host}`,
     class: String(info?.class),
@@ -83,7 +100,18 @@ async function startBackend(program: string | undefined, options: BackendOptions
   return program ? startNativeBackend(program, options) : startWasmBackend(options);
 }
 
-async function answer(backend: Backend, request: IncomingMessage, response: ServerResponse): Promise<void> {
+/** An owner speaks plain HTTP only to a loopback address. Returns the URL of one that leads to `server`. */
+async function listenOnLoopback(server: Server): Promise<string> {
+  const local = createListener((socket) => server.emit("connection", socket));
+  await once(local.listen(0, "127.0.0.1").unref(), "listening");
+  return `http://127.0.0.1:${(local.address() as AddressInfo).port}`;
+}
+
+async function answer(
+  route: Pick<Backend, "answer">,
+  request: IncomingMessage,
+  response: ServerResponse,
+): Promise<void> {
   const maxBytes = request.url?.startsWith("/snapshots/") ? MAX_SNAPSHOT_BYTES : MAX_BODY_BYTES;
   const chunks: Buffer[] = [];
   let length = 0;
@@ -92,5 +120,5 @@ async function answer(backend: Backend, request: IncomingMessage, response: Serv
     if (length <= maxBytes) chunks.push(chunk);
   }
   if (length > maxBytes) return refuse(response, 413, "too-large", `The body exceeds ${maxBytes} bytes.`);
-  await backend.answer(request, Buffer.concat(chunks), response);
+  await route.answer(request, Buffer.concat(chunks), response);
 }

@@ -4,6 +4,7 @@ import { writeFileSync } from "node:fs";
 import { get } from "node:http";
 import { join } from "node:path";
 import { connect } from "remuda";
+import { readStream } from "remuda/admin";
 import { test as withProvider } from "remuda/testing/playwright";
 import { WebSocket } from "ws";
 import { follow, put } from "../support/hosted.js";
@@ -14,7 +15,7 @@ import { ROOT } from "../support/root.js";
 const ENVIRONMENTS = { WebAssembly: () => ({}), "platform package": linkPlatformPackage };
 
 for (const [name, environment] of Object.entries(ENVIRONMENTS)) {
-  test(`${name}: its folder survives kill -9, is used by one process at a time, and opens in the native provider`, async ({
+  test(`${name}: its folder survives kill -9, is used by one process at a time, and opens with either provider`, async ({
     programs,
   }) => {
     writeFileSync(join(programs.folder, "index.html"), "page");
@@ -36,15 +37,11 @@ for (const [name, environment] of Object.entries(ENVIRONMENTS)) {
     expect((await once(new WebSocket(`${dev.url}/cbqs`, { origin: "https://other.example" }), "close"))[0]).toBe(1008);
     await dev.end();
     expect(await refused("--port", "0", "--class", "fast")).toContain("already holds an encrypted standard stream");
-    const native = await programs.start([
-      PROVIDER,
-      "serve",
-      "--data",
-      ".remuda-private/.git/dev",
-      "--listen",
-      "127.0.0.1:0",
-    ]);
-    const { texts } = follow(await programs.own(connect(native.url)));
+    expect(await refused("--port", "0", "--control")).toContain("Pass another --data");
+    const otherEnv = name === "WebAssembly" ? linkPlatformPackage(programs) : {};
+    const other = await programs.start([...REMUDA, "dev", "--port", "0"], undefined, otherEnv);
+    const reader = await programs.own(connect(other.url));
+    const { texts } = follow(reader);
     await expect.poll(() => texts).toEqual(["kept"]);
   });
 
@@ -81,10 +78,22 @@ for (const [name, environment] of Object.entries(ENVIRONMENTS)) {
     await dev.end("SIGTERM");
     expect(dev.child.exitCode).toBe(0);
     expect(dev.output).toContain(
-      `remuda dev listening on ${dev.url}\nIt serves an encrypted fast stream from .remuda. Press Ctrl-C to stop.\n`,
+      `remuda dev listening on ${dev.url}\nIt serves an encrypted fast stream from .remuda-private/.git/dev. Press Ctrl-C to stop.\n`,
     );
   });
 }
+
+test("its records have a verified author, and its stream has the given settings", async ({ programs }) => {
+  const { url } = await programs.dev("--retention-ms", "60000", "--max-lanes", "100");
+  const writer = await programs.own(connect(url));
+  await put(writer, '"signed"');
+  const reader = await programs.own(connect(url.replace("127.0.0.1", "localhost")));
+  const authors = [];
+  for await (const { author } of await reader.messages("chat", { through: "now" })) authors.push(author);
+  expect(authors).toEqual(["developer"]);
+  const { stream } = await readStream({ node: url, streamId: writer.setup.options.streamId });
+  expect(stream).toMatchObject({ encrypted: true, config: { retentionMs: 60_000n, maxLanes: 100 } });
+});
 
 test("demo mode warns about an address that other machines can reach", async ({ programs }) => {
   // A file in the data folder's place stops each before it serves anything.
