@@ -49,18 +49,26 @@ export function ignoreFolder(path: string): void {
 
 /** Adds a file of a project to the `.gitignore` beside it. So it does with the draft that replaces a key file. */
 export function ignoreFile(path: string): void {
-  const folder = dirname(resolve(path));
+  const name = basename(path);
+  const line = `/${name.replace(/[\\*?[]/g, "\\$&")}`;
+  const covering = [name, ...(name.startsWith(".remuda") ? [".remuda*"] : [])];
+  warnOnFailure(path, () => addPatterns(dirname(resolve(path)), [line, `${line}.new`], covering));
+}
+
+/** Makes git ignore some files of a folder that may also have the user's own. */
+export function ignoreMatching(folder: string, patterns: [string, ...string[]]): void {
+  warnOnFailure(join(folder, patterns[0]), () => addPatterns(resolve(folder), patterns, []));
+}
+
+/** Adds nothing if the folder's list has the first pattern, or a covering one. */
+function addPatterns(folder: string, patterns: [string, ...string[]], covering: string[]): void {
   if (!isInProject(folder)) return;
-  warnOnFailure(path, () => {
-    const name = basename(path);
-    const list = join(folder, GIT_IGNORE);
-    const text = existsSync(list) ? readFileSync(list, "utf8") : "";
-    const line = `/${name.replace(/[\\*?[]/g, "\\$&")}`;
-    const covering = ["*", name, line, ...(name.startsWith(".remuda") ? [".remuda*"] : [])];
-    if (text.split(/\r?\n/).some((each) => covering.includes(each))) return;
-    const separator = text === "" || text.endsWith("\n") ? "" : "\n";
-    appendFileSync(list, `${separator}${line}\n${line}.new\n`);
-  });
+  const list = join(folder, GIT_IGNORE);
+  const text = existsSync(list) ? readFileSync(list, "utf8") : "";
+  const known = ["*", patterns[0], ...covering];
+  if (text.split(/\r?\n/).some((each) => known.includes(each))) return;
+  const separator = text === "" || text.endsWith("\n") ? "" : "\n";
+  appendFileSync(list, `${separator}${patterns.join("\n")}\n`);
 }
 
 /** A package may get its repository later. */

@@ -97,7 +97,7 @@ test("git ignores the places that the user names, but no folder of the user's", 
   writeFileSync(join(cwd, "src/main.js"), "");
   await (await connect(url, { storage: { path: join(cwd, "src") } })).close();
   await (await connect(url, { storage: { path: join(cwd, "src") } })).close();
-  expect(await staged()).toContain("src/main.js");
+  expect(await staged()).toEqual([PAGE, "src/.gitignore", "src/main.js"]);
 });
 
 test("git ignores the data and the backups of a provider that is started directly", async ({ programs }) => {

@@ -3,17 +3,19 @@
 import { readdirSync, realpathSync } from "node:fs";
 import { join } from "node:path";
 import { RemudaError } from "../../common/error.js";
-import { createPrivateFolder } from "../private-files.js";
+import { createPrivateFolder, ignoreMatching } from "../private-files.js";
 import type { Location } from "./sqlite.js";
 import { EXTENSION, openPrivate, toDomException } from "./sqlite.js";
 
 /** Of two processes that start together, one gets the lock within this time. */
 const WAIT_MS = 200;
+const LOCK_FILE = "remuda.lock";
 
 /** Creates the folder if necessary, and returns its one true path. */
 export function prepareFolder(path: string): string {
   try {
     createPrivateFolder(path);
+    ignoreMatching(path, [`*${EXTENSION}*`, LOCK_FILE]);
     return realpathSync.native(path);
   } catch (thrown) {
     throw explain(path, thrown);
@@ -23,7 +25,7 @@ export function prepareFolder(path: string): string {
 /** Locks the folder and checks that its databases open. Returns the function that unlocks it. */
 export function lockFolder(location: Location): () => void {
   let lock: ReturnType<typeof openPrivate> | undefined;
-  let name = "remuda.lock";
+  let name = LOCK_FILE;
   try {
     lock = openPrivate(location, name, { timeout: WAIT_MS });
     lock.exec("PRAGMA journal_mode = MEMORY; BEGIN EXCLUSIVE");
