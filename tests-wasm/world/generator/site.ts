@@ -19,7 +19,8 @@ export const GUEST = "guest";
 export const RETENTIONS_MS = { kept: Infinity, short: 6 * 3_600_000 };
 /** Code that has never named a retention. A later deploy names it, also to keep the records again. */
 const FIRST_CONFIG = { retentionMs: RETENTIONS_MS.kept };
-const WITHDRAWAL_MS = 5_000;
+/** The endpoint has revoked a withdrawn grant by then. */
+export const WITHDRAWAL_MS = 5_000;
 const RETRY_MS = 2_000;
 const MAX_RETRY_MS = 60_000;
 /** An operator interrupts a command that has not ended by then. */

@@ -87,7 +87,7 @@ export const FAULTS: Record<string, [file: string, original: string | RegExp, pl
   "a carried append repeats": [
     "access/find-copies.js",
     "if (hasCode(error, BAD_ANSWERS))",
-    'if (error.code === "client/range-read" && ON) return []; $&',
+    'if (error.code === "client/range-read" && ON) return nothing(true); $&',
   ],
   '"Saved" shows over moved edits': [
     "access/held-rows.js",

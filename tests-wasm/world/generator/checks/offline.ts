@@ -52,6 +52,7 @@ export async function checkSeen(stage: Stage, visit: Visit, earlier: Visit[], la
   const messages = pages.filter((it) => it.options.from === visit.options.from).flatMap((it) => it.messages);
   const lackedMessage = () => messages.find(({ data }) => !visit.messages.some((it) => it.data === data));
   if (visit.options.from === "last" && lackedMessage()) visit.messages.unshift(...(await chat.loadEarlier(1_000)));
+  visit.hasNews = true;
   report(model.items.get(lackedMessage()?.data));
 
   const wasSeen = (item: Item): boolean =>

@@ -3,11 +3,11 @@ import type { AccessOptions } from "remuda";
 import { collect } from "../../support/demo-user.js";
 import { openDocument, put } from "../../support/team.js";
 import { APP } from "../../support/world.js";
-import { GUEST } from "../site.js";
+import { GUEST, WITHDRAWAL_MS } from "../site.js";
 import { codeOf, type Probe, probing } from "./probe.js";
 import type { StepKind } from "./step.js";
 
-async function narrowRights({ stage, check, guest, openTwice }: Probe): Promise<void> {
+async function narrowRights({ stage, stream, check, guest, openTwice }: Probe): Promise<void> {
   const lane = `desk ${stage.world.now}`;
   const { tab, client } = await guest({
     lanes: [lane],
@@ -28,6 +28,8 @@ async function narrowRights({ stage, check, guest, openTwice }: Probe): Promise<
     check("documents", [await codeOf(() => foreign.whenProven()), foreign.text], ["provider/lane-scope-denied", ""]);
   }
 
+  const generation = async (): Promise<bigint> => (await stream.read()).stream.authorizationGeneration;
+  const before = await generation();
   stage.site.guest = { verbs: ["CONSUME", "REPLAY"] };
   const roles: string[] = [];
   (await client.access()).addEventListener("change", ({ detail }) => roles.push(detail.role));
@@ -42,6 +44,8 @@ async function narrowRights({ stage, check, guest, openTwice }: Probe): Promise<
     check("discardEdits", [memo.text, memo.pendingDurable], ["", 0]);
   }
   check("countUnsent", await tab.imports.remuda.countUnsent(), { appends: 3, documents: 0, files: 0 });
+  await stage.world.timer(WITHDRAWAL_MS);
+  check("verbs:revoked", (await generation()) > before, true);
   stage.site.guest = "forbidden";
   check("forbidden", await codeOf(() => client.renew()), "client/access-denied");
 }
@@ -49,11 +53,12 @@ async function narrowRights({ stage, check, guest, openTwice }: Probe): Promise<
 /** On an encrypted stream, a new device with `history: false` reads only what follows the last rotation. */
 async function withoutHistory({ stage, tenant, stream, check, guest }: Probe): Promise<void> {
   const lane = `minutes ${stage.world.now}`;
+  // This rotates the key too, so it comes before the record that `revokeGrants` must hide.
+  if (stage.features.has("authors")) await stage.model.during("revocation", tenant.name, stream.upgradeAuthors());
   const writer = await stream.connect();
   await put(writer, "1", lane);
   await writer.close();
-  const rotating = stage.features.has("authors") ? stream.upgradeAuthors() : stream.revokeGrants();
-  await stage.model.during("revocation", tenant.name, rotating);
+  await stage.model.during("revocation", tenant.name, stream.revokeGrants());
   const { client } = await guest({ history: false });
   await put(client, "2", lane);
   const read: unknown[] = [];
