@@ -1,5 +1,5 @@
 /** Each release's stream sets, kept history, idle streams, feeds, proof marks, claims and disputed changes open whole. */
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { offline, startDatabase } from "../release/cluster.js";
 import { type Deploy, test } from "../release/deployment.js";
@@ -104,8 +104,10 @@ for (const release of releasesWith("tenants")) {
 
   test(`${release}: backups verify, and kept history outlasts a year in them`, async ({ deploy }) => {
     const { deployment, kept, operator } = await restore(deploy, "backup", 365 * DAY_MS);
-    for (const folder of ["backup", "owner-backup"]) {
-      const report = JSON.parse(await deployment.remuda("stream", "verify-backup", folder));
+    // The first releases kept the state only in the owner's backup.
+    const hasState = existsSync(join(FIXTURES, release, "tenants/backup/owner-state.gz"));
+    for (const args of [hasState ? ["backup"] : ["backup", "--without-state"], ["owner-backup"]]) {
+      const report = JSON.parse(await deployment.remuda("stream", "verify-backup", ...args));
       expect(report).toMatchObject({ damaged: [], missing: [], unlisted: [] });
     }
     await startTenantsProvider(deployment, "backup");

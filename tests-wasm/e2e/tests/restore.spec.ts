@@ -109,7 +109,7 @@ test("the manual's drill leaves a live system alone", async ({ programs }) => {
 
 test("after a lost disk, the right backup can follow an older one", async ({ programs }) => {
   const { backup, host, path, type, visit } = await startSite(programs);
-  await type("npx remuda stream remove-member acme bob");
+  await type("npx remuda stream remove-member acme bob --force");
   await visit("acme", "newer");
   cpSync(backup, path("old"), { recursive: true });
   cpSync(path(JSON.parse((await type(BACK_UP)).stdout).folder), path("new"), { recursive: true });
@@ -127,7 +127,7 @@ test("after a lost disk, the right backup can follow an older one", async ({ pro
 
 test("the command, verify-backup and the metrics report a backup that cannot be restored", async ({ programs }) => {
   const { path, type, get } = await startSite(programs);
-  await type("cp -R .remuda-state outdated; npx remuda stream remove-member acme bob");
+  await type("cp -R .remuda-state outdated; npx remuda stream remove-member acme bob --force");
   for (const [REMUDA_STATE, expected] of Object.entries({ missing: 1, outdated: 1, ".remuda-state": 0 })) {
     const { code, stdout } = await type(BACK_UP, { REMUDA_STATE });
     const check = await type(`npx remuda stream verify-backup ${JSON.parse(stdout).folder}`);
