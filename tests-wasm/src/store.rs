@@ -123,7 +123,7 @@ fn write(fence: Fence, expected: Option<u64>, item: u64) -> WriteSet {
         RowBytes { first_item: item, bytes: vec![7; 100] },
         RowBytes { first_item: item + 1, bytes: vec![8; 100] },
     ];
-    WriteSet { key: KEY, expected, fence, position: position.to_bytes(), rows, outbox: None }
+    WriteSet { key: KEY, expected, fence, position: position.to_bytes(), rows, orders: Vec::new(), outbox: None }
 }
 
 async fn revision(store: &IdbStore) -> Option<u64> {

@@ -66,7 +66,7 @@ pub(crate) fn lane_payloads(
     let mut lanes: BTreeMap<Bytes32, Vec<(u64, Bytes32)>> = BTreeMap::new();
     for (sequence, record) in (first_sequence..).zip(records) {
         let id = FastRecordId { provider_epoch: ProviderEpoch, broker_epoch, sequence };
-        let digest = fast_record_digest(context, &id, &record.header, &record.payload);
+        let digest = fast_record_digest(context, &id, &record.header, &record.payload.hash());
         lanes.entry(record.header.lane_id).or_default().push((sequence, lane_leaf_digest(&digest)));
     }
     lanes.into_iter().map(|(lane_id, leaves)| Ok((lane_id, lane_payload(&leaves)?))).collect()

@@ -6,6 +6,7 @@
 //! The open batch stays locked while it commits: no provisional answer is given past a threshold that was reached.
 
 use std::collections::{BTreeMap, VecDeque};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -75,6 +76,8 @@ pub struct Broker {
     changed: Notify,
     head: watch::Sender<Head>,
     recent: Mutex<VecDeque<Arc<Batch>>>,
+    /// Counts the erasures. A batch that was read before one may have a payload that is gone.
+    erasures: AtomicU64,
     pub(crate) unpublished: Unpublished,
 }
 
@@ -89,8 +92,8 @@ impl Broker {
             (None, true) => epoch::resume(&env, opened),
             (None, false) => epoch::begin(&env, opened),
         }?);
-        let (open, provisional, tails, changed, recent, unpublished) = Default::default();
-        Ok(Self { env, opened, open, provisional, tails, changed, head, recent, unpublished })
+        let (open, provisional, tails, changed, recent, erasures, unpublished) = Default::default();
+        Ok(Self { env, opened, open, provisional, tails, changed, head, recent, erasures, unpublished })
     }
 
     /// False while an append or a commit runs.
@@ -273,11 +276,6 @@ impl Broker {
         self.commit_with(&mut open, Some(record), with).await
     }
 
-    /// Makes the provisional records durable now.
-    pub(crate) async fn flush(&self) -> anyhow::Result<()> {
-        self.commit(&mut *self.open.lock().await).await
-    }
-
     async fn commit(&self, open: &mut OpenBatch) -> anyhow::Result<()> {
         if self.provisional().records.is_empty() {
             return Ok(());
@@ -297,6 +295,7 @@ impl Broker {
             (provisional.records.clone(), provisional.authors.clone(), provisional.retries.clone())
         };
         records.extend(event);
+        let erasures = self.erasures();
         let head = self.head.borrow().clone();
         // No await lies between the commit and the move of the head, so a cancelled caller cannot separate them.
         let committed = self.env.clock.write_here(|| {
@@ -320,9 +319,10 @@ impl Broker {
         *self.provisional() = Provisional::default();
         let (digest, last) = (batch.digest, batch.receipt.last_sequence);
         for (sequence, record) in (batch.receipt.first_sequence..).zip(batch.records.iter()) {
-            self.unpublished.add(&record.header, Place { epoch: head.epoch, sequence }, batch.receipt.committed_at_ms);
+            let place = Place { epoch: head.epoch, sequence };
+            self.unpublished.add(&record.header, &record.payload, place, batch.receipt.committed_at_ms);
         }
-        self.keep(Arc::new(batch));
+        self.keep(Arc::new(batch), erasures);
         self.head.send_replace(Head {
             epoch: head.epoch,
             next_sequence: last.saturating_add(1),
@@ -356,8 +356,24 @@ impl Broker {
         Ok(Batch::new(receipt, records, lanes))
     }
 
-    fn keep(&self, batch: Arc<Batch>) {
+    /// How many erasures there have been since the stream was opened.
+    pub(crate) fn erasures(&self) -> u64 {
+        self.erasures.load(Ordering::SeqCst)
+    }
+
+    /// Call it after an erasure's commit.
+    pub(crate) fn forget_batches(&self) {
         let mut recent = self.recent.lock().unwrap_or_else(PoisonError::into_inner);
+        self.erasures.fetch_add(1, Ordering::SeqCst);
+        recent.clear();
+    }
+
+    /// Caches a batch, unless there has been an erasure since [`Self::erasures`] was `erasures`.
+    fn keep(&self, batch: Arc<Batch>, erasures: u64) {
+        let mut recent = self.recent.lock().unwrap_or_else(PoisonError::into_inner);
+        if self.erasures() != erasures {
+            return;
+        }
         recent.push_back(batch);
         while recent.len() > CACHED_BATCHES
             || recent.len() > 1 && recent.iter().map(|it| it.bytes).sum::<usize>() > CACHED_BYTES
@@ -382,11 +398,12 @@ impl Broker {
         if found.is_some() {
             return Ok(found);
         }
+        let erasures = self.erasures();
         let Some(receipt) = batches::checkpoint_covering(&*self.env.store, epoch, sequence)? else { return Ok(None) };
         let records = batches::records(&*self.env.store, &receipt)?;
         anyhow::ensure!(receipt.first_sequence <= sequence, "a batch expired while it was read");
         let batch = Arc::new(Batch::restore(receipt, records)?);
-        self.keep(Arc::clone(&batch));
+        self.keep(Arc::clone(&batch), erasures);
         Ok(Some(batch))
     }
 

@@ -34,6 +34,7 @@ mod append;
 mod body;
 mod budget_warning;
 mod connection;
+mod erasure;
 mod groups;
 mod keys;
 mod lane_heads;
@@ -44,6 +45,7 @@ mod monitor;
 mod open;
 mod removal;
 mod restored;
+mod rewrite;
 mod stopped;
 mod wait;
 
@@ -122,8 +124,8 @@ pub struct Exchange {
     pub presence: Relay,
     /// Held while a lane is made or closed.
     lane_changes: tokio::sync::Mutex<()>,
-    /// Locked while the storage is erased.
-    erasing: Mutex<()>,
+    /// Locked while the storage is rewritten.
+    rewriting: Mutex<()>,
     /// The authorization generation at the opening, if the storage has lost commits.
     stopped_at: Option<u64>,
     safeguards: Option<Arc<Safeguards>>,
@@ -179,7 +181,7 @@ impl Exchange {
             lanes: LaneBook::new(Arc::clone(&env.store)),
             presence: Relay::default(),
             lane_changes: tokio::sync::Mutex::default(),
-            erasing: Mutex::default(),
+            rewriting: Mutex::default(),
             stopped_at: env.store.loss().map(|_| env.stream().authorization_generation),
             safeguards: None,
             is_restored: false,

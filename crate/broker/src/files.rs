@@ -15,6 +15,7 @@ use serde::Serialize;
 use crate::deleted_files;
 use crate::documents::{require_lane, Denied};
 use crate::env::Env;
+use crate::erasure::MUST_REWRITE;
 use crate::expiry::Cutoff;
 use crate::grant::AdmittedGrant;
 use crate::lane_book::check_open;
@@ -44,6 +45,8 @@ const MANIFESTS: Table<Bytes32, Raw> = Table::new("file-manifests");
 const CHUNKS: Blobs<(Bytes32, u32)> = Blobs::new("file-chunks");
 /// A file without a row here is complete.
 const UPLOADS: Table<Bytes32, Upload> = Table::new("file-uploads");
+/// By lane and file.
+const ERASED: Table<(Bytes32, Bytes32), bool> = Table::new("erased-files");
 
 object! {
     /// A file, complete or not.
@@ -139,6 +142,9 @@ pub fn begin(
             }
             let received = UPLOADS.get(transaction, id)?.map(|upload| upload.received.into_vec()).unwrap_or_default();
             return Ok((0..).zip(received).filter(|(_, flag)| *flag == 0).map(|(index, _)| index).collect());
+        }
+        if ERASED.get(transaction, (lane, id))?.is_some() {
+            return Err(Denied::DeletedFile);
         }
         if copied_for.is_none() {
             check_open(transaction, &lane)?.map_err(|refusal| match refusal.code {
@@ -255,8 +261,34 @@ pub fn delete(env: &Env, caller: &AdmittedGrant, id: Bytes32) -> Result<(), Deni
             return Err(Denied::Forbidden(cause.into()));
         }
         deleted_files::insert(transaction, id)?;
+        MUST_REWRITE.put(transaction, &true);
         Ok(file.remove(transaction, id)?)
     })
+}
+
+/// The lane and the uploader of a file or an upload.
+///
+/// # Errors
+/// When the store fails.
+pub fn describe(env: &Env, id: Bytes32) -> Result<Option<(Bytes32, Member)>> {
+    Ok(FILES.get(&*env.store, id)?.map(|file| (file.lane, file.member)))
+}
+
+/// Deletes those of the files that belong to the lane, by the owner's order. They cannot be uploaded again.
+pub(crate) fn erase(env: &Env, lane: Bytes32, ids: &[Bytes32]) -> Result<()> {
+    for &id in ids {
+        env.store.write(|transaction| {
+            let file = FILES.get(transaction, id)?;
+            if file.as_ref().is_some_and(|file| file.lane != lane) {
+                return Ok(());
+            }
+            ERASED.put(transaction, (lane, id), &true);
+            MUST_REWRITE.put(transaction, &true);
+            deleted_files::insert(transaction, id)?;
+            file.map_or(Ok(()), |file| file.remove(transaction, id))
+        })?;
+    }
+    Ok(())
 }
 
 /// Notes the files that an earlier stream has deleted, except those that this stream has. Returns all deleted files, oldest first.

@@ -10,21 +10,19 @@ use crate::batches::{self, CHECKPOINTS, FLOORS, RECORDS};
 use crate::broker::Broker;
 use crate::documents::history;
 use crate::expiry::Cutoff;
-use crate::lane_index::Place;
 use crate::table::Step;
 
-/// Prunes the batches that have passed `cutoff`, and all through `forced`. Returns whether there were any.
-pub(crate) fn prune(broker: &Broker, cutoff: Cutoff, forced: Option<Place>) -> Result<bool> {
+/// Prunes the batches that have passed `cutoff`. Returns whether there were any.
+pub(crate) fn prune(broker: &Broker, cutoff: Cutoff) -> Result<bool> {
     let (store, mut has_pruned, mut from) = (&*broker.env.store, false, 0);
     while let Some(((epoch, _), _)) = RECORDS.first(store, (from, 0)..=(u64::MAX, u64::MAX))? {
-        let pruned =
-            Step::repeat(store, |transaction, step| prune_step(broker, transaction, step, epoch, cutoff, forced));
+        let pruned = Step::repeat(store, |transaction, step| prune_step(broker, transaction, step, epoch, cutoff));
         let floor = broker.floor_of(epoch)?.map_or(0, |anchor| anchor.first_retained_sequence);
         broker.forget(epoch, floor);
         has_pruned |= pruned?;
         // Later epochs are younger than a batch that stays, unless the clock has stepped back.
         let kept = batches::checkpoint_covering(store, epoch, floor)?;
-        if forced.is_none() && kept.is_some_and(|receipt| receipt.committed_at_ms <= cutoff.now_ms) {
+        if kept.is_some_and(|receipt| receipt.committed_at_ms <= cutoff.now_ms) {
             break;
         }
         from = epoch + 1;
@@ -39,16 +37,13 @@ fn prune_step(
     step: &mut Step,
     epoch: u64,
     cutoff: Cutoff,
-    forced: Option<Place>,
 ) -> Result<()> {
     let mut next = FLOORS.get(transaction, epoch)?.map_or(0, |anchor| anchor.first_retained_sequence);
     let end = CHECKPOINTS.last(transaction, (epoch, 0)..=(epoch, u64::MAX))?.map_or(0, |((_, last), _)| last + 1);
     let mut last = None;
     while let Some(receipt) = batches::checkpoint_covering(transaction, epoch, next)?.filter(|_| !step.is_full()) {
         let series = || format!("batches/{epoch}");
-        if Some(Place::of(&receipt)) > forced
-            && !cutoff.has_passed(transaction, series, (next, end), receipt.committed_at_ms)?
-        {
+        if !cutoff.has_passed(transaction, series, (next, end), receipt.committed_at_ms)? {
             break;
         }
         let records = batches::records(transaction, &receipt)?;

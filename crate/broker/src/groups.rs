@@ -28,6 +28,7 @@ use crate::table::Table;
 
 mod admin;
 mod cycle;
+mod erasure;
 mod hints;
 mod index;
 mod lease;

@@ -20,7 +20,7 @@ use remuda_wire::preimage::{
 use remuda_wire::record::{RecordHeader, RecordKind, RecordOrigin};
 use remuda_wire::request::{BeginKeyBatchRequest, PutKeyBatchChunkRequest};
 use remuda_wire::response::KeyBatchStageResult;
-use remuda_wire::{object, Bytes, Bytes24, Bytes32, Canonical, List, ProviderEpoch, Signature, Signed};
+use remuda_wire::{object, Bytes24, Bytes32, Canonical, List, Payload, ProviderEpoch, Signature, Signed};
 
 use crate::log::Log;
 use crate::quota::Member;
@@ -298,7 +298,7 @@ impl KeyStream {
                 encryption_generation,
                 nonce: Bytes24::ZERO,
             },
-            payload: Bytes::new(content.to_bytes())?,
+            payload: Payload::new(content.to_bytes())?,
         })
     }
 }

@@ -11,7 +11,7 @@ use remuda_wire::record::{RecordHeader, RecordKind, RecordOrigin};
 use remuda_wire::request::CreateLaneRequest;
 use remuda_wire::response::LaneMutation;
 use remuda_wire::scope::LaneScope;
-use remuda_wire::{object, Bytes, Bytes24, Bytes32, Canonical};
+use remuda_wire::{object, Bytes24, Bytes32, Canonical, Payload};
 
 use crate::grant::AdmittedGrant;
 use crate::quota::{Exceeded, Member, Quota};
@@ -278,6 +278,6 @@ fn event(lane: &LaneRecord, now_ms: u64) -> anyhow::Result<StoredRecord> {
             encryption_generation: 0,
             nonce: Bytes24::ZERO,
         },
-        payload: Bytes::new(event.to_bytes())?,
+        payload: Payload::new(event.to_bytes())?,
     })
 }

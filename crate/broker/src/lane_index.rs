@@ -1,5 +1,6 @@
 //! Which fast batches have records of which lane, and who wrote them. The index moves in the same transaction as the batches.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
@@ -75,6 +76,18 @@ impl Entry {
     pub(crate) fn remove(&self, transaction: &Transaction<'_>, key: (Bytes32, Place)) -> Result<()> {
         BATCHES.delete(transaction, key);
         self.shares.iter().try_for_each(|share| self.budget().refund(transaction, share.member, share.bytes))
+    }
+
+    /// The entry after an erasure has freed `bytes`. It does not know a record's author, so the largest share gets them first.
+    pub(crate) fn without(&self, mut bytes: u64) -> Result<Self> {
+        let mut shares = self.shares.to_vec();
+        shares.sort_by_key(|share| Reverse(share.bytes));
+        for share in &mut shares {
+            let freed = bytes.min(share.bytes);
+            share.bytes -= freed;
+            bytes -= freed;
+        }
+        Ok(Self { shares: List::new(shares)?, archived: self.archived })
     }
 
     /// The entry of an archived copy of `length` bytes. The authors pay for it in proportion.

@@ -9,6 +9,7 @@
 //! | [`lane_book`], [`log`], [`groups`], [`key_stream`] | Lanes, standard records, groups and key batches (§8, §9, §11) |
 //! | [`documents`], `floor` | Snapshots, archived records and fast retention (§15) |
 //! | [`files`], [`presence`] | The file store (§10), and the relay of peers' states |
+//! | [`erasure`] | The owner's orders, and the payloads that they erase |
 //! | [`range`], [`claim`] | Range reads, and signed claims about heads |
 //! | [`subscription`], [`session`], [`exchange`] | Requests and deliveries over either transport (§13), and maintenance |
 
@@ -23,6 +24,7 @@ mod deliver;
 pub mod documents;
 pub mod env;
 pub mod epoch;
+pub mod erasure;
 pub mod exchange;
 mod expiry;
 pub mod files;

@@ -14,11 +14,11 @@ use std::sync::Arc;
 
 use remuda_store::{Read, Transaction};
 use remuda_wire::delivery::RecordDelivery;
-use remuda_wire::preimage::{keccak256, lane_receipt_genesis, record_header_hash, stream_receipt_genesis};
+use remuda_wire::preimage::{lane_receipt_genesis, record_header_hash, stream_receipt_genesis};
 use remuda_wire::receipt::AppendReceipt;
 use remuda_wire::record::{RecordHeader, RecordId, StandardRecordId};
 use remuda_wire::scope::LaneScope;
-use remuda_wire::{bound, object, Bytes, Bytes32, Canonical, ProviderEpoch, Signature, Signed};
+use remuda_wire::{object, Bytes32, Canonical, Payload, ProviderEpoch, Signature, Signed};
 
 use crate::env::Env;
 use crate::lane_index::Place;
@@ -29,6 +29,7 @@ use crate::table::{size, Raw, Table};
 use crate::unpublished::Unpublished;
 
 mod append;
+mod erasure;
 mod retention;
 mod tail;
 
@@ -51,7 +52,7 @@ object! {
     /// A record with its receipt.
     pub struct LogRecord {
         header: RecordHeader,
-        payload: Bytes<{ bound::MAX_INLINE_MESSAGE_BYTES }>,
+        payload: Payload,
         receipt: AppendReceipt,
     }
 }
@@ -151,7 +152,7 @@ impl Log {
         LOG.put(transaction, (number, sequence), &row);
         let (tail, unpublished, receipt) = (self.tail.clone(), self.unpublished.clone(), row.receipt.clone());
         transaction.after_commit(move || {
-            unpublished.add(&row.header, Place { epoch: 0, sequence }, row.receipt.committed_at_ms);
+            unpublished.add(&row.header, &row.payload, Place { epoch: 0, sequence }, row.receipt.committed_at_ms);
             tail.push(row);
         });
         Ok(receipt)
@@ -178,7 +179,7 @@ impl Log {
             record_id: id,
             client_message_id: header.client_message_id,
             header_hash: record_header_hash(header),
-            payload_hash: keccak256(&record.payload),
+            payload_hash: record.payload.hash(),
             visible_after_ms: header.visible_after_ms,
             expires_at_ms: header.expires_at_ms,
             encryption_generation: header.encryption_generation,

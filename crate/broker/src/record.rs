@@ -4,13 +4,13 @@ use remuda_wire::delivery::RecordDelivery;
 use remuda_wire::record::{FastRecordId, RecordHeader, RecordId, RecordKind, RecordOrigin};
 use remuda_wire::request::AppendRequest;
 use remuda_wire::response::DurableWatermark;
-use remuda_wire::{bound, object, Bytes, Bytes24, Bytes32, ProviderEpoch};
+use remuda_wire::{object, Bytes24, Bytes32, Payload, ProviderEpoch};
 
 object! {
     /// A record without its id.
     pub struct StoredRecord {
         header: RecordHeader,
-        payload: Bytes<{ bound::MAX_INLINE_MESSAGE_BYTES }>,
+        payload: Payload,
     }
 }
 
@@ -38,7 +38,7 @@ impl StoredRecord {
 
 impl From<AppendRequest> for StoredRecord {
     fn from(body: AppendRequest) -> Self {
-        Self { header: body.header(), payload: body.payload }
+        Self { header: body.header(), payload: body.payload.into() }
     }
 }
 

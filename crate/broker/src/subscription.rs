@@ -2,12 +2,13 @@
 
 use remuda_wire::frame::ServerMessage;
 use remuda_wire::request::Credit;
-use remuda_wire::Bytes32;
+use remuda_wire::{erasure, Bytes32};
 use tokio::sync::OwnedSemaphorePermit;
 
 use crate::broker::Broker;
 use crate::groups::GroupId;
 use crate::outbox::{Outbox, Window};
+use crate::refusal::{Code, Refusal};
 
 mod fast;
 mod group;
@@ -108,11 +109,22 @@ impl Subscription {
     /// # Errors
     /// When the store fails.
     pub fn owed(&mut self, broker: &Broker, cursors: &GroupCursors, outbox: &Outbox) -> anyhow::Result<Option<Owed>> {
-        match &mut self.source {
+        let owed = match &mut self.source {
             Source::Fast(fast) => fast.owed(&self.id, self.window, broker),
             Source::Replay(replay) => replay.owed(&self.id, self.window),
             Source::Group(group) => group.owed(&self.id, self.window, cursors, outbox),
+        };
+        Ok(owed?.map(|owed| self.refuse_if_unreadable(owed)))
+    }
+
+    /// A reader of plain CIP-39 cannot decode an erased record, and would lose its whole session.
+    fn refuse_if_unreadable(&self, owed: Owed) -> Owed {
+        let is_erased = matches!(&owed.message, ServerMessage::Delivery(record) if record.payload.order().is_some());
+        if !is_erased || erasure::is_marked(&self.id) {
+            return owed;
         }
+        let cause = "the stream's owner has erased the next record; reading past it needs Remuda 0.8.0 or later";
+        Owed { message: Refusal::new(Code::UnsupportedVersion, cause).ending(self.id).unasked(), then: Then::End }
     }
 
     /// Moves past a frame that is on its way.

@@ -1,15 +1,15 @@
 //! The lanes that have changed since the caller last asked. It is only in memory, so an append writes nothing for it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use remuda_wire::record::{RecordHeader, RecordKind};
-use remuda_wire::{object, Bytes32};
+use remuda_wire::{object, Bytes32, Payload};
 
 use crate::lane_index::Place;
 
 object! {
-    /// The last application record of a lane. A standard stream has the epoch zero.
+    /// The last application record of a lane that has its content. A standard stream has the epoch zero.
     pub struct LastRecord {
         place: Place,
         message_id: Bytes32,
@@ -18,10 +18,11 @@ object! {
 }
 
 impl LastRecord {
-    /// `None` for a provider event.
-    pub(crate) fn of(header: &RecordHeader, place: Place, committed_at_ms: u64) -> Option<Self> {
+    /// `None` for a provider event, an erased record or an order.
+    pub(crate) fn of(header: &RecordHeader, payload: &Payload, place: Place, committed_at_ms: u64) -> Option<Self> {
         let message_id = header.client_message_id;
-        (header.kind == RecordKind::Application).then_some(Self { place, message_id, committed_at_ms })
+        let has_content = header.kind == RecordKind::Application && payload.is_content(header);
+        has_content.then_some(Self { place, message_id, committed_at_ms })
     }
 }
 
@@ -31,6 +32,8 @@ pub(crate) struct Changed {
     pub through: Option<Place>,
     /// A lane without a record has only changed its state.
     pub lanes: BTreeMap<Bytes32, Option<LastRecord>>,
+    /// The lanes whose last record may have been erased.
+    pub erased: BTreeSet<Bytes32>,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -38,10 +41,10 @@ pub(crate) struct Unpublished(Arc<Mutex<Changed>>);
 
 impl Unpublished {
     /// Takes each record once it is durable, in order.
-    pub fn add(&self, header: &RecordHeader, place: Place, committed_at_ms: u64) {
+    pub fn add(&self, header: &RecordHeader, payload: &Payload, place: Place, committed_at_ms: u64) {
         let mut changed = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         changed.through = Some(place);
-        if let Some(last) = LastRecord::of(header, place, committed_at_ms) {
+        if let Some(last) = LastRecord::of(header, payload, place, committed_at_ms) {
             changed.lanes.insert(header.lane_id, Some(last));
         }
     }
@@ -49,6 +52,11 @@ impl Unpublished {
     /// Takes a lane that has become a document, or was deleted.
     pub fn touch(&self, lane: Bytes32) {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).lanes.entry(lane).or_default();
+    }
+
+    /// Takes a lane that has had records erased.
+    pub fn mark_erased(&self, lane: Bytes32) {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).erased.insert(lane);
     }
 
     pub fn take(&self) -> Changed {

@@ -37,6 +37,8 @@ object! {
         admin_key: Option<SigningPublicKey>,
         /// The admin key at the view that was asked for, once that view has been read.
         earlier_admin_key: Option<SigningPublicKey>,
+        /// The key that signs erasure orders.
+        authority: Option<Bytes32>,
         encrypted: bool,
         generation: u64,
         retention_ms: u64,
@@ -63,7 +65,7 @@ impl Archive {
 
     fn lane<'a>(&'a self, lane_id: &'a Bytes32) -> ArchivedLane<'a> {
         let StreamGrant { context, stream_id, .. } = &self.grant;
-        ArchivedLane { context, stream_id, lane_id, encrypted: self.encrypted }
+        ArchivedLane { context, stream_id, lane_id, encrypted: self.encrypted, authority: self.authority }
     }
 
     /// Checks that the provider signed `object` for this stream.

@@ -74,6 +74,7 @@ impl EarlierReader {
             stream_id: archive.grant.stream_id,
             encrypted: archive.encrypted,
             purpose: Purpose::Main,
+            authority: archive.authority,
             holder_signing_key_id: Bytes32::ZERO,
         };
         Self {
@@ -208,11 +209,13 @@ impl EarlierReader {
     fn verify(&mut self, entry: RangeEntry) -> Result<(), Refusal> {
         let StreamFacts { context, stream_id, .. } = &self.stream;
         let authority = Authority { context, stream_id, keys: &self.keys };
+        let kept =
+            |record: &Rc<_>| DeliveredRecord::new(Rc::clone(record)).under_authority(self.stream.authority.as_ref());
         match (entry, &mut self.verifier) {
             (RangeEntry::Record(record), Verifier::Fast(verifier)) => {
                 let record = Rc::new(record);
                 self.trail.push(Frame::Delivery(Rc::clone(&record)));
-                verifier.handle_delivery(&record, DeliveredRecord::new(Rc::clone(&record)))?;
+                verifier.handle_delivery(&record, kept(&record))?;
             }
             (RangeEntry::Checkpoint(frame), Verifier::Fast(verifier)) => {
                 self.trail.push(Frame::Checkpoint(frame.clone()));
@@ -247,7 +250,7 @@ impl EarlierReader {
                     return Err(ProtocolViolation::RecordOrder.into());
                 }
                 self.trail.push(Frame::Delivery(Rc::clone(&record)));
-                verifier.handle_delivery(&record, DeliveredRecord::new(Rc::clone(&record)), &self.keys)?;
+                verifier.handle_delivery(&record, kept(&record), &self.keys)?;
                 self.trail.accept();
                 let segment = verifier.take_segment().ok_or(ProtocolViolation::UnexpectedFrame)?;
                 self.first.get_or_insert(at);

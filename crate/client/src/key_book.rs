@@ -46,6 +46,8 @@ pub struct KeyBook {
     first_key: Option<PublicKey>,
     /// With these, a read is the provider's claim. It is compared with them, and binds no later read.
     pub(crate) owner: Option<OwnerFacts>,
+    /// The key that signs erasure orders.
+    pub(crate) authority: Option<Bytes32>,
     pub(crate) floors: FloorRule,
     /// The newest key generation that the owner has activated.
     pub(crate) activated_generation: u64,
@@ -64,6 +66,7 @@ impl KeyBook {
             latest: None,
             first_key: None,
             owner: None,
+            authority: None,
             floors: FloorRule::UNKNOWN,
             activated_generation: 0,
             keys: VecMap::new(),

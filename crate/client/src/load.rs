@@ -26,6 +26,7 @@ pub fn load_position<S: Store + HistoryStore>(
     let subscription = engine.subscriptions().get(&key).filter(|_| is_catalogued);
     let own = subscription.and_then(|it| coverage(key, it.spec()));
     let is_internal = subscription.is_some_and(Subscription::is_internal);
+    let has_letters = subscription.is_some_and(|it| matches!(it.spec(), SubscriptionSpec::DeadLetters(_)));
     let inherits = !engine.is_hydrating(&key) && subscription.is_none_or(|it| it.start == Start::default_of(it.spec()));
     // Database version 2 had no catalog. Its single-lane and whole-stream positions can still be found by their keys.
     let lanes = own.iter().flat_map(|own| own.scope.lanes().unwrap_or_default());
@@ -44,6 +45,9 @@ pub fn load_position<S: Store + HistoryStore>(
         other.key() == key || keys.contains(&other.key())
     };
     async move {
+        if has_letters {
+            history::list_dead_letters(&*store, stream_id, key).await?;
+        }
         let opened = match own {
             Some(own) if is_internal => Some(history::resume_point(&*store, &own).await),
             Some(own) => Some(history::open(&*store, &own, inherits, uncatalogued, &is_donor).await),

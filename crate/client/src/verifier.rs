@@ -25,6 +25,8 @@ pub(crate) struct StreamFacts {
     pub(crate) stream_id: Bytes32,
     pub(crate) encrypted: bool,
     pub(crate) purpose: Purpose,
+    /// The key that signs erasure orders.
+    pub(crate) authority: Option<Bytes32>,
     /// Whose leases they are.
     pub(crate) holder_signing_key_id: Bytes32,
 }
@@ -32,7 +34,7 @@ pub(crate) struct StreamFacts {
 impl StreamFacts {
     /// What its records look like.
     pub(crate) const fn shape(&self) -> StreamShape {
-        StreamShape { encrypted: self.encrypted, purpose: self.purpose }
+        StreamShape { encrypted: self.encrypted, purpose: self.purpose, authority: self.authority }
     }
 }
 
@@ -70,10 +72,11 @@ impl Verifier {
         consumer: &mut Consumer,
         after_group_receipt: Option<Bytes32>,
     ) -> Self {
-        let StreamFacts { context, stream_id, encrypted, .. } = stream.clone();
+        let StreamFacts { context, stream_id, encrypted, authority, .. } = stream.clone();
         let fast = |verification| {
             let context = context.clone();
-            let config = FastSubscriptionConfig { context, stream_id, encrypted, subscription_id, verification };
+            let config =
+                FastSubscriptionConfig { context, stream_id, encrypted, authority, subscription_id, verification };
             Self::Fast(FastSubscription::new(config, boundary.resume_state()))
         };
         match spec {
@@ -101,7 +104,9 @@ impl Verifier {
     pub(crate) fn handle_delivery(&mut self, delivery: &Rc<RecordDelivery>, keys: &KeyBook) -> Result<(), Refusal> {
         let receipt = delivery.append_receipt.as_ref().filter(|_| delivery.header.kind == RecordKind::KeyBatchHeader);
         let rotation_key = receipt.and_then(|receipt| keys.rotation_key_at(&receipt.served_at));
-        let kept = DeliveredRecord::new(Rc::clone(delivery)).signed_under(rotation_key);
+        let kept = DeliveredRecord::new(Rc::clone(delivery))
+            .signed_under(rotation_key)
+            .under_authority(keys.authority.as_ref());
         match self {
             Self::Fast(verifier) => verifier.handle_delivery(delivery, kept),
             Self::Standard(verifier) => verifier.handle_delivery(delivery, kept, keys),

@@ -20,7 +20,7 @@ use remuda_wire::preimage::{envelope_digest, keccak256, key_stream_id};
 use remuda_wire::record::{RecordHeader, RecordKind, RecordOrigin, StandardRecordId};
 use remuda_wire::request::RequestBody;
 use remuda_wire::response::KeyBatchStageResult;
-use remuda_wire::{Bytes, Bytes24, Bytes32, Canonical, ProviderEpoch, Remedy, Signature, Signed, VersionOne};
+use remuda_wire::{Bytes24, Bytes32, Canonical, Payload, ProviderEpoch, Remedy, Signature, Signed, VersionOne};
 
 const MAIN: Bytes32 = Bytes32([0x21; 32]);
 
@@ -126,7 +126,7 @@ impl Owner {
             nonce: Bytes24::ZERO,
         };
         let record_id = StandardRecordId { provider_epoch: ProviderEpoch, sequence };
-        let payload = Bytes::new(payload).expect("short");
+        let payload = Payload::new(payload).expect("short");
         let record = StoredStandardRecord { record_id, receipt: Bytes32([9; 32]), header, payload };
         self.rows.push(StoredItem { assurance: ItemAssurance::Receipt, body: StoredItemBody::StandardRecord(record) });
     }
@@ -349,10 +349,10 @@ fn a_batch_that_is_not_what_it_must_be_is_the_last() {
     }
 }
 
-fn owner_payload<const N: usize>(record: &StoredStandardRecord, bend: impl FnOnce(&mut [u8])) -> Bytes<N> {
+fn owner_payload(record: &StoredStandardRecord, bend: impl FnOnce(&mut [u8])) -> Payload {
     let mut bytes = record.payload.to_vec();
     bend(&mut bytes);
-    Bytes::new(bytes).expect("as long")
+    Payload::new(bytes).expect("as long")
 }
 
 #[test]

@@ -41,6 +41,7 @@ pub(crate) async fn answer(
         "streamId": stream.stream_id.to_string(),
         "class": stream.delivery_class.name().to_lowercase(),
         "providerKey": stream.provider_signing_key.0.to_string(),
+        "authority": hex::encode(site.keys.authority().verifying_key()),
         "node": ".",
         "endpoint": "cbqs",
         "grant": granted.map_err(|error| (StatusCode::BAD_REQUEST, error.to_string()))?.grant,

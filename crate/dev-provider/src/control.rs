@@ -201,7 +201,7 @@ async fn write(State(site): State<Arc<Site>>, Json(body): Json<Write>) -> Respon
     for _ in 0..body.times.unwrap_or(1) {
         let record = random32().map(|id| StoredRecord {
             header: application_header(&env.stream_id(), &lane, &id, env.now_ms()),
-            payload: payload.clone(),
+            payload: payload.clone().into(),
         });
         let written = match record {
             Ok(record) => site.write(record).await,

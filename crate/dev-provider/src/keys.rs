@@ -24,6 +24,11 @@ impl DevKeys {
         self.identity.derive(&format!("data-{generation}"))
     }
 
+    /// Signs the demo stream's erasure orders.
+    pub fn authority(&self) -> SigningKey {
+        self.numbered("authority", 0)
+    }
+
     /// The keys of a provider.
     pub fn new(identity: Identity) -> Self {
         let stranger = SigningKey::from_bytes(&identity.derive("stranger").0);

@@ -11,6 +11,7 @@ use remuda_wire::Bytes32;
 
 mod answer;
 mod dead_letter;
+mod erasure;
 mod fast;
 mod group;
 mod range;
@@ -78,6 +79,10 @@ lies! {
     WrongKey, Fast, "verify/signature";
     /// Records and checkpoints of the next epoch come without its transition, also after a restart.
     VoidWithoutTransition, Fast, "protocol/epoch-without-transition";
+    /// A payload is missing, with an order that the owner has not signed.
+    EraseWithoutOrder, Fast, "verify/erasure-order";
+    /// A payload is missing, with an order for another record.
+    EraseAnotherRecord, Fast, "verify/erasure-scope";
     /// A receipt names a global predecessor that is not the last receipt.
     BreakGlobalChain, Replay, "verify/global-chain";
     /// A receipt names a predecessor in its lane that is not the lane's last receipt.

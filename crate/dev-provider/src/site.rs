@@ -15,7 +15,7 @@ use remuda_provider::identity::{public_key, Identity};
 use remuda_registry::instruction::CreateStream;
 use remuda_store::Store;
 use remuda_wire::chain::DeliveryClass;
-use remuda_wire::{Bytes, Bytes32};
+use remuda_wire::{Bytes32, Payload};
 use tokio::sync::watch;
 
 use crate::fault::Faults;
@@ -135,7 +135,7 @@ impl Site {
             return Ok(());
         }
         let header = application_header(&env.stream_id(), &Bytes32::ZERO, &random32()?, env.now_ms());
-        self.exchange.write(StoredRecord { header, payload: Bytes::new(b"{\"decoy\":true}".to_vec())? }).await
+        self.exchange.write(StoredRecord { header, payload: Payload::new(b"{\"decoy\":true}".to_vec())? }).await
     }
 }
 

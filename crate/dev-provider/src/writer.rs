@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use remuda_wire::Bytes;
+use remuda_wire::Payload;
 
 use crate::site::Site;
 use remuda_broker::record::application_header;
@@ -52,7 +52,7 @@ async fn run(site: &Site, rate: u32) -> anyhow::Result<()> {
             let payload = format!("{{\"lane\":\"{}\",\"number\":{written},\"text\":\"{line}\"}}", lane.name);
             let record = StoredRecord {
                 header: application_header(&stream_id, &lane.id, &random32()?, env.now_ms()),
-                payload: Bytes::new(payload.into_bytes())?,
+                payload: Payload::new(payload.into_bytes())?,
             };
             if site.write(record).await.is_err() {
                 return Ok(());

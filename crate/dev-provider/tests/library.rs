@@ -50,6 +50,7 @@ async fn open(site: &Site, connection: &mut Connection<'_>, more: serde_json::Va
         context: env.chain.context().clone(),
         stream_id: env.stream_id(),
         provider_key: env.stream().provider_signing_key.0,
+        authority: Bytes32(site.keys.authority().verifying_key().to_bytes()),
         lanes: site.lanes.iter().map(|lane| lane.id).collect(),
     };
     let verbs = ["APPEND", "CONSUME", "ACKNOWLEDGE", "REPLAY", "GROUP_ADMIN", "LANE_ADMIN"];

@@ -9,7 +9,7 @@ use remuda_wire::verdict::{AdmissionRefused, Refusal};
 
 use crate::boundary::{Boundary, StoredPosition};
 use crate::evidence::Evidence;
-use crate::item::{pack, RowBytes};
+use crate::item::{pack, RowBytes, StoredItem};
 use crate::outbox::OutboxChanges;
 use crate::store::{Fence, WriteSet};
 
@@ -97,6 +97,7 @@ impl Passage {
         let Some(mut next) = self.0.boundary.plan(evidence, fence, budget)? else { return Ok(None) };
         next.write.expected = self.0.write.expected;
         next.write.rows.splice(..0, self.0.write.rows.iter().cloned());
+        next.write.orders.extend_from_slice(&self.0.write.orders);
         Ok(Some(next))
     }
 
@@ -129,6 +130,7 @@ impl Boundary {
             return Err(AdmissionRefused::BatchTooLarge.into());
         }
         let count = u64::try_from(items.len()).unwrap_or(u64::MAX);
+        let orders = items.iter().filter_map(StoredItem::erasure_order).collect();
         let rows = pack(self.last_item().saturating_add(1), items);
         check_bytes(&rows, budget)?;
         let revision = self.revision().map_or(1, |revision| revision.saturating_add(1));
@@ -139,6 +141,7 @@ impl Boundary {
             fence,
             position: stored.to_bytes(),
             rows,
+            orders,
             outbox: None,
         };
         Ok(Some(Admission { write, boundary: Self::stored(self.key, stored), receipts: Vec::new() }))

@@ -2,23 +2,48 @@
 
 use alloc::rc::Rc;
 
+use remuda_verify::erasure::signed_order;
 use remuda_wire::delivery::RecordDelivery;
 use remuda_wire::record::{RecordId, StandardRecordId};
 use remuda_wire::Bytes32;
 
-use crate::item::{RotationKeyAt, StoredItemBody, StoredKeyBatchHeader, StoredRecord, StoredStandardRecord};
+use crate::item::{
+    ItemAssurance, RotationKeyAt, StoredItemBody, StoredKeyBatchHeader, StoredRecord, StoredStandardRecord,
+};
 
 /// The delivery itself, shared and never copied.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DeliveredRecord {
     delivery: Rc<RecordDelivery>,
     rotation_key: Option<RotationKeyAt>,
+    is_order: bool,
 }
 
 impl DeliveredRecord {
     /// Keeps a delivery.
     pub const fn new(delivery: Rc<RecordDelivery>) -> Self {
-        Self { delivery, rotation_key: None }
+        Self { delivery, rotation_key: None, is_order: false }
+    }
+
+    /// The same, marked as an erasure order if `authority` has signed its payload.
+    #[must_use]
+    pub fn under_authority(mut self, authority: Option<&Bytes32>) -> Self {
+        self.is_order = signed_order(authority, &self.delivery).is_some();
+        self
+    }
+
+    /// Whether it carries an erasure order that the stream's authority has signed.
+    pub const fn is_order(&self) -> bool {
+        self.is_order
+    }
+
+    /// The assurance of its item, when its evidence gives `assurance`.
+    pub(crate) const fn assurance(&self, assurance: ItemAssurance) -> ItemAssurance {
+        if self.is_order {
+            ItemAssurance::Order
+        } else {
+            assurance
+        }
     }
 
     /// The same, with the key that signed it where it is the header of a key batch.

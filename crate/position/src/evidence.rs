@@ -120,6 +120,7 @@ impl Evidence for VerifiedBatch<DeliveredRecord> {
             StoredItem::gap(StoredGap { after: boundary.last_record(), before: first, anchor: None })
         });
         let item = |record: DeliveredRecord| {
+            let assurance = record.assurance(assurance);
             let body = StoredItemBody::Record(record.into_fast(checkpoint)?);
             Some(StoredItem { assurance, body })
         };
@@ -230,7 +231,8 @@ impl Evidence for ReceiptChainSegment<DeliveredRecord> {
         let gap =
             late.map(|id| StoredItem::gap(StoredGap { after: None, before: RecordId::Standard(id), anchor: None }));
         let item = |(receipt, record): (Bytes32, DeliveredRecord)| {
-            Some(StoredItem { assurance: ItemAssurance::Receipt, body: record.into_standard_item(receipt)? })
+            let assurance = record.assurance(ItemAssurance::Receipt);
+            Some(StoredItem { assurance, body: record.into_standard_item(receipt)? })
         };
         gap.into_iter().chain(self.into_records().into_iter().filter_map(item)).collect()
     }

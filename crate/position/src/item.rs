@@ -8,11 +8,12 @@ use alloc::vec::Vec;
 use remuda_verify::fast::Assurance;
 use remuda_wire::audit::HeldObject;
 use remuda_wire::codec::{Canonical, List, VersionOne};
+use remuda_wire::erasure::Order;
 use remuda_wire::key::SigningPublicKey;
 use remuda_wire::record::{FastRecordId, RecordHeader, RecordId, StandardRecordId};
 use remuda_wire::snapshot::SnapshotManifest;
 use remuda_wire::transition::BrokerEpochTransition;
-use remuda_wire::{bound, object, tags, union, Bytes, Bytes32};
+use remuda_wire::{bound, object, tags, union, Bytes32, Payload};
 
 use crate::dead_letter::Death;
 
@@ -41,6 +42,8 @@ tags! {
         GroupReceipt = 8,
         /// As `LaneSet`, but only signed claims say that the batches around its own have no record of its lanes.
         Claimed = 9,
+        /// A verified record whose payload is an erasure order that the stream's authority has signed.
+        Order = 10,
     }
 }
 
@@ -59,7 +62,7 @@ object! {
         record_id: FastRecordId,
         checkpoint: Bytes32,
         header: RecordHeader,
-        payload: Bytes<{ bound::MAX_INLINE_MESSAGE_BYTES }>,
+        payload: Payload,
     }
 }
 
@@ -69,7 +72,7 @@ object! {
         record_id: StandardRecordId,
         receipt: Bytes32,
         header: RecordHeader,
-        payload: Bytes<{ bound::MAX_INLINE_MESSAGE_BYTES }>,
+        payload: Payload,
     }
 }
 
@@ -160,6 +163,23 @@ object! {
 }
 
 impl StoredItem {
+    /// The id, the digest of the checkpoint or receipt, the header and the payload of a record or a dead letter.
+    pub const fn record(&self) -> Option<(RecordId, &Bytes32, &RecordHeader, &Payload)> {
+        match &self.body {
+            StoredItemBody::Record(it) => Some((RecordId::Fast(it.record_id), &it.checkpoint, &it.header, &it.payload)),
+            StoredItemBody::StandardRecord(it) | StoredItemBody::DeadLetter(StoredDeadLetter { record: it, .. }) => {
+                Some((RecordId::Standard(it.record_id), &it.receipt, &it.header, &it.payload))
+            }
+            _ => None,
+        }
+    }
+
+    /// The erasure order that a record carries, if its signature was verified.
+    pub fn erasure_order(&self) -> Option<Order> {
+        let (_, _, header, payload) = self.record().filter(|_| self.assurance == ItemAssurance::Order)?;
+        Order::in_record(header, payload)
+    }
+
     /// A hole, with what gives its reason.
     pub(crate) const fn gap(gap: StoredGap) -> Self {
         let assurance = if gap.anchor.is_some() { ItemAssurance::RetentionAnchor } else { ItemAssurance::None };

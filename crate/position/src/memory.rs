@@ -9,7 +9,7 @@ use remuda_wire::request::AppendRequest;
 use remuda_wire::{Bytes32, Canonical};
 
 use crate::boundary::{PositionKey, StoredPosition};
-use crate::history::{share, Coverage, HistoryStore, HistoryTransaction};
+use crate::history::{erase, share, Coverage, HistoryStore, HistoryTransaction};
 use crate::item::RowBytes;
 use crate::outbox::cursor::Cursor;
 use crate::outbox::rows::{self, Address};
@@ -48,21 +48,8 @@ impl Store for MemoryStore {
     async fn apply(&self, write: &WriteSet) -> Result<(), StoreError> {
         let catalog = Rc::clone(&self.cached_catalog.borrow());
         let rows = share(&self, &catalog, write.key, &write.rows).await?;
-        let mut inner = self.inner.borrow_mut();
-        if inner.fence != write.fence.0 {
-            return Err(StoreError::Fenced);
-        }
-        if inner.load(write.key)?.map(|position| position.revision()) != write.expected {
-            return Err(StoreError::Conflict);
-        }
-        if let Some(changes) = &write.outbox {
-            inner.change_outbox(changes)?;
-        }
-        for row in rows.iter() {
-            inner.rows.insert((write.key, row.first_item), row.bytes.clone());
-        }
-        inner.positions.insert(write.key, write.position.clone());
-        Ok(())
+        self.inner.borrow_mut().write(write, &rows)?;
+        erase(&self, &write.orders).await
     }
 
     async fn rows_after(
@@ -208,6 +195,23 @@ impl HistoryTransaction for &MemoryStore {
 }
 
 impl Inner {
+    fn write(&mut self, write: &WriteSet, rows: &[RowBytes]) -> Result<(), StoreError> {
+        if self.fence != write.fence.0 {
+            return Err(StoreError::Fenced);
+        }
+        if self.load(write.key)?.map(|position| position.revision()) != write.expected {
+            return Err(StoreError::Conflict);
+        }
+        if let Some(changes) = &write.outbox {
+            self.change_outbox(changes)?;
+        }
+        for row in rows {
+            self.rows.insert((write.key, row.first_item), row.bytes.clone());
+        }
+        self.positions.insert(write.key, write.position.clone());
+        Ok(())
+    }
+
     fn load(&self, key: PositionKey) -> Result<Option<StoredPosition>, StoreError> {
         let decode = |bytes: &Vec<u8>| StoredPosition::from_bytes(bytes).map_err(|_| StoreError::Corrupt);
         self.positions.get(&key).map(decode).transpose()

@@ -3,6 +3,7 @@
 use alloc::vec::Vec;
 
 use remuda_wire::audit::HeldObject;
+use remuda_wire::erasure::Order;
 use remuda_wire::request::AppendRequest;
 use remuda_wire::{Canonical, List, Remedy};
 
@@ -29,6 +30,8 @@ pub struct WriteSet {
     pub position: Vec<u8>,
     /// The new rows, ascending.
     pub rows: Vec<RowBytes>,
+    /// The erasure orders among the rows. The same transaction erases the payloads that they cover.
+    pub orders: Vec<Order>,
     /// What the same evidence says of our own appends: no row is there without it.
     pub outbox: Option<OutboxChanges>,
 }

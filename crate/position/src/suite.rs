@@ -64,7 +64,15 @@ fn row(first_item: u64, bytes: usize) -> RowBytes {
 
 fn write(key: PositionKey, fence: Fence, expected: Option<u64>, last_item: u64, rows: Vec<RowBytes>) -> WriteSet {
     let revision = expected.map_or(1, |revision| revision + 1);
-    WriteSet { key, expected, fence, position: position(revision, last_item).to_bytes(), rows, outbox: None }
+    WriteSet {
+        key,
+        expected,
+        fence,
+        position: position(revision, last_item).to_bytes(),
+        rows,
+        orders: Vec::new(),
+        outbox: None,
+    }
 }
 
 async fn first_bytes(store: &impl Store, key: PositionKey, after_item: u64, max_bytes: usize) -> Vec<(u8, usize)> {
@@ -163,11 +171,12 @@ async fn a_position_of_a_group_needs_no_rows(database: &impl Database) {
     };
     for (expected, revision) in [(None, 1), (Some(1), 2)] {
         let bytes = position(revision, 7).to_bytes();
-        let write = WriteSet { key: A, expected, fence, position: bytes, rows: vec![], outbox: None };
+        let write = WriteSet { key: A, expected, fence, position: bytes, rows: vec![], orders: vec![], outbox: None };
         store.apply(&write).await.expect("a position moves without rows");
     }
     let bytes = position(2, 8).to_bytes();
-    let stale = WriteSet { key: A, expected: Some(1), fence, position: bytes, rows: vec![], outbox: None };
+    let stale =
+        WriteSet { key: A, expected: Some(1), fence, position: bytes, rows: vec![], orders: vec![], outbox: None };
     assert_eq!(store.apply(&stale).await, Err(StoreError::Conflict), "a stale revision writes nothing");
     let again = database.open().await;
     assert_eq!(again.load(A).await, Ok(Some(position(2, 7))), "a position of a group survives reopening");

@@ -28,6 +28,7 @@ fn each_record_of_the_largest_batch_fits_its_share_of_the_budget() {
         context: provider.context,
         stream_id: provider.stream_id,
         encrypted: false,
+        authority: None,
         subscription_id,
         verification: Verification::FullStream,
     };

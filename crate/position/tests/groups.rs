@@ -102,7 +102,8 @@ fn a_group_whose_dead_letters_were_never_noted_is_followed_from_its_creation() {
     let fence = now(store.take_fence()).expect("ownership");
     let written = UntoldGroupPosition { revision: 1, anchor: Anchor::Genesis, receipt: history[1].receipt() };
     let position = StoredPosition::UntoldGroup(written).to_bytes();
-    now(store.apply(&WriteSet { key, expected: None, fence, position, rows: vec![], outbox: None })).expect("a write");
+    now(store.apply(&WriteSet { key, expected: None, fence, position, rows: vec![], orders: vec![], outbox: None }))
+        .expect("a write");
     let boundary = Boundary::stored(key, now(store.load(key)).expect("a store").expect("a position"));
     assert_eq!((boundary.group_receipt(), boundary.revision()), (None, Some(1)));
     let first = FollowedGroup::new(history[0].clone(), &Deaths::default());

@@ -82,7 +82,15 @@ fn rows_of_another_chain_instance_are_never_resumed_from() {
     });
     for key in derived(1) {
         let rows = vec![RowBytes { first_item: 1, bytes: vec![4; 10] }];
-        let write = WriteSet { key, expected: None, fence, position: stored.to_bytes(), rows, outbox: None };
+        let write = WriteSet {
+            key,
+            expected: None,
+            fence,
+            position: stored.to_bytes(),
+            rows,
+            orders: Vec::new(),
+            outbox: None,
+        };
         now(store.apply(&write)).expect("a commit");
     }
     for (foreign, ours) in derived(1).into_iter().zip(derived(2)) {

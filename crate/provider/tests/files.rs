@@ -2,12 +2,15 @@ use remuda_broker::documents::Denied;
 use remuda_broker::files::{self, Hashed, UPLOAD_MS};
 use remuda_broker::grant::AdmittedGrant;
 use remuda_wire::chain::DeliveryClass::Fast;
+use remuda_wire::erasure::Target;
 use remuda_wire::grant::Verb::{Append, GroupAdmin, LaneAdmin, Replay};
+use remuda_wire::range::StreamPoint;
 use remuda_wire::scope::LaneScope;
-use remuda_wire::Bytes32;
+use remuda_wire::{Bytes32, List};
 use sha2::{Digest, Sha256};
 use tokio::time::sleep;
 
+use crate::erasure::order;
 use crate::peer::Peer;
 use crate::world::{World, CLASSES, RETENTION};
 
@@ -165,8 +168,23 @@ async fn many_files_are_listed_in_pages_and_leave_the_disk_with_their_lane() {
         }
     };
     assert_eq!(count(), 600);
-    exchange.delete_lanes(&[lane], false).await.unwrap();
+    exchange.erase(vec![order(id, lane, Target::Through(StreamPoint::START))]).await.unwrap();
     assert_eq!((count(), world.volume.contains(b"doomed"), world.volume.contains(b"kept 0")), (300, false, true));
-    let late = File { size: 1, fill: "late" }.manifest();
-    assert!(matches!(files::begin(&exchange.env, &alice, lane, late, None), Err(Denied::Forbidden(_))));
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_order_erases_a_file_of_its_lane_for_good() {
+    let world = World::new();
+    let id = world.create(1, Fast).await;
+    let (alice, exchange) = (world.admit(id, 2, &[Append, Replay]), world.exchange(id));
+    let file = File { size: 100, fill: "doomed" };
+    file.begin(&world, &alice).unwrap();
+    file.put(&world, &alice, 0).unwrap();
+    let erase = |lane| exchange.erase(vec![order(id, lane, Target::Files(List::new(vec![file.id()]).unwrap()))]);
+    erase(Bytes32([7; 32])).await.unwrap();
+    assert!(file.get(&world, &alice, 0).is_ok());
+    erase(LANE).await.unwrap();
+    assert!(matches!(file.get(&world, &alice, 0), Err(Denied::DeletedFile)));
+    assert!(matches!(file.begin(&world, &alice), Err(Denied::DeletedFile)));
+    assert_eq!((used(&world, id), world.volume.contains(b"doomed")), (0, false));
 }

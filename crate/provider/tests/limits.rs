@@ -8,7 +8,7 @@ use remuda_broker::files::{self, Hashed};
 use remuda_broker::record::StoredRecord;
 use remuda_wire::chain::DeliveryClass::Fast;
 use remuda_wire::grant::Verb;
-use remuda_wire::{Bytes, Bytes32};
+use remuda_wire::{Bytes32, Payload};
 
 use crate::world::{record, World};
 
@@ -43,7 +43,7 @@ async fn a_stream_keeps_32_mib_of_records_in_memory() {
     let id = world.create(1, Fast).await;
     let exchange = world.exchange(id);
     let write = async |length: usize| {
-        let payload = Bytes::new(vec![7; length]).unwrap();
+        let payload = Payload::new(vec![7; length]).unwrap();
         exchange.write(StoredRecord { payload, ..record(&id, &Bytes32::ZERO, world.clock.now_ms()) }).await.unwrap();
         tokio::time::sleep(Duration::from_millis(150)).await;
     };

@@ -4,6 +4,7 @@ mod author;
 mod budget_warning;
 mod changes;
 mod cost;
+mod erasure;
 mod faults;
 mod files;
 mod idle;

@@ -20,7 +20,7 @@ use remuda_wire::chain::{DeliveryClass, StreamConfig};
 use remuda_wire::grant::{StreamGrant, Verb, Verbs};
 use remuda_wire::preimage::stream_id;
 use remuda_wire::scope::{GroupScope, LaneScope};
-use remuda_wire::{Address, Bytes, Bytes32, Canonical, Signature, VersionOne};
+use remuda_wire::{Address, Bytes32, Canonical, Payload, Signature, VersionOne};
 use serde_json::Value;
 use tokio::time::{sleep, Duration, Instant};
 use tower::ServiceExt;
@@ -63,7 +63,7 @@ pub fn options(catalog: Arc<dyn Catalog>, clock: &Clock) -> Options {
 
 pub fn record(stream: &Bytes32, lane: &Bytes32, now_ms: u64) -> StoredRecord {
     let header = application_header(stream, lane, &random32().unwrap(), now_ms);
-    StoredRecord { header, payload: Bytes::new(vec![7; 100]).unwrap() }
+    StoredRecord { header, payload: Payload::new(vec![7; 100]).unwrap() }
 }
 
 impl World {
@@ -181,7 +181,7 @@ impl World {
     /// Appends to the default lane, and waits until a fast batch is due.
     pub async fn write(&self, id: Bytes32, text: &str) -> anyhow::Result<()> {
         let header = application_header(&id, &Bytes32::ZERO, &random32()?, self.clock.now_ms());
-        self.exchange(id).write(StoredRecord { header, payload: Bytes::new(text.into())? }).await?;
+        self.exchange(id).write(StoredRecord { header, payload: Payload::new(text.into())? }).await?;
         sleep(Duration::from_millis(150)).await;
         Ok(())
     }

@@ -193,12 +193,13 @@ impl Source {
         let grant: StreamGrant = decode(&answer, "grant")?;
         let provider_key = self.settings.provider_key.map_or_else(|| decode(&answer, "providerKey"), Ok)?;
         let addresses = self.addresses(&answer, self.plain)?.over(self.transport);
+        let authority = answer.get("authority").map(|_| decode(&answer, "authority")).transpose()?;
         let holder = self.keys.holder.clone();
         let renewing = Rc::clone(self);
         let config = Config {
             context: grant.context,
             stream_id: grant.stream_id,
-            addresses: addresses.pinned(Some(provider_key)).trusting(owner_facts(&answer)?),
+            addresses: addresses.pinned(Some(provider_key)).trusting(owner_facts(&answer)?).with_authority(authority),
             credentials: Credentials {
                 grant,
                 sign: Callback::new(move |digest: Bytes32| ready(Some(Signature(holder.sign(&digest.0).to_bytes())))),

@@ -3,19 +3,21 @@
 use remuda_client::{Failure, Keyring, OpenedPayload};
 use remuda_position::{ItemAssurance, StoredItem, StoredItemBody};
 use remuda_wire::record::{RecordHeader, RecordId, RecordKind};
-use remuda_wire::{Refusal, Remedy};
+use remuda_wire::{Payload, Refusal, Remedy};
 
 /// One verified and stored item.
 #[derive(Clone, Debug)]
 pub enum Item {
     /// A record that a client appended.
     Record(Box<Record>),
+    /// A record whose payload the stream's owner has erased. Its proof and the owner's order were verified.
+    Erased(Box<Erased>),
     /// Records are missing here.
     Gap {
         /// The item's number in its subscription.
         number: u64,
     },
-    /// A lane event, a provider restart or a snapshot.
+    /// A lane event, an erasure order, a provider restart or a snapshot.
     Other {
         /// The item's number in its subscription.
         number: u64,
@@ -39,9 +41,26 @@ pub struct Record {
     pub payload: Result<Vec<u8>, Failure>,
 }
 
+/// The remains of an erased record.
+#[derive(Clone, Debug)]
+pub struct Erased {
+    /// The item's number in its subscription.
+    pub number: u64,
+    /// Its place in the stream.
+    pub id: RecordId,
+    /// Its lane, message id and times.
+    pub header: RecordHeader,
+    /// The date of the owner's order, in milliseconds since 1970.
+    pub erased_at_ms: u64,
+}
+
 impl Item {
     pub(crate) fn new(number: u64, item: StoredItem, keyring: Option<&Keyring>) -> Self {
+        if let Some((id, _, header, Payload::Erased(erased))) = item.record() {
+            return Self::Erased(Box::new(Erased { number, id, header: *header, erased_at_ms: erased.order.at_ms }));
+        }
         let (id, header, payload) = match item.body {
+            _ if item.assurance == ItemAssurance::Order => return Self::Other { number, item: Box::new(item) },
             StoredItemBody::Record(it) if it.header.kind == RecordKind::Application => {
                 (RecordId::Fast(it.record_id), it.header, it.payload)
             }

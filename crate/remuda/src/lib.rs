@@ -27,7 +27,7 @@ pub use client::{Client, Notice, Outcome};
 pub use config::{Config, Credentials, KeyStream, Signer, Storage};
 pub use connection::{Remuda, Ticket};
 pub use earlier_key::needs_new_signatures;
-pub use item::{Item, Record};
+pub use item::{Erased, Item, Record};
 pub use publication::{KeyBatch, KeyTail};
 pub use remuda_client::{
     Failure, FetchedSnapshot, Keyring, OwnerFacts, SnapshotGeneration, StalePolicy, Start, SubscriptionSpec, VoidPolicy,

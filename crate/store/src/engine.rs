@@ -24,7 +24,7 @@ pub trait Engine: Read + Debug + Send + Sync {
     /// Passes all rows of one instant to `sink`, in bounded pages. Commits continue meanwhile.
     fn export(&self, sink: &mut dyn FnMut(Vec<Row>) -> Result<()>) -> Result<()>;
 
-    /// Removes the remains of deleted and replaced values from the storage. Commits may have to wait for it.
+    /// Removes the remains of the values that were deleted or replaced before the call. Commits continue meanwhile.
     fn erase(&self) -> Result<()>;
 
     /// The space that the engine occupies, in bytes.

@@ -202,7 +202,6 @@ impl Store {
     /// # Errors
     /// When the storage fails.
     pub fn erase(&self) -> Result<()> {
-        let _writing = lock(&self.writing);
         self.engine()?.erase()
     }
 

@@ -1,9 +1,10 @@
 use std::fs;
 use std::path::Path;
+use std::sync::{Arc, Mutex};
 
 use redb::TableDefinition;
 use remuda_store::conformance::{FaultyVolume, Harness};
-use remuda_store::embedded::{DataFolder, Directory, Volume};
+use remuda_store::embedded::{DataFolder, Directory, File, Volume};
 use remuda_store::{Catalog, Engine, Error, WriteSet};
 
 fn folder(path: &Path) -> DataFolder {
@@ -176,4 +177,67 @@ fn git_ignores_a_new_folder_but_no_folder_of_the_user() {
     Directory::new(project.path().join("var/data")).create_ignored().unwrap();
     let list = |folder: &str| fs::read_to_string(project.path().join(folder).join(".gitignore")).ok();
     assert_eq!([list("."), list("var"), list("var/data")], [None, None, Some("*\n".to_owned())]);
+}
+
+/// A volume that runs a task when the replacement of a database is opened.
+#[derive(Clone)]
+struct Interrupting(FaultyVolume, Arc<Mutex<Option<Task>>>);
+
+type Task = Box<dyn FnOnce() + Send>;
+
+impl std::fmt::Debug for Interrupting {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        self.0.fmt(f)
+    }
+}
+
+impl Volume for Interrupting {
+    fn open(&self, path: &str) -> std::io::Result<Arc<dyn File>> {
+        let task = self.1.lock().unwrap().take_if(|_| path == "provider.redb.new");
+        task.into_iter().for_each(|task| task());
+        self.0.open(path)
+    }
+
+    fn size(&self, path: &str) -> std::io::Result<u64> {
+        self.0.size(path)
+    }
+
+    fn rename(&self, from: &str, to: &str) -> std::io::Result<()> {
+        self.0.rename(from, to)
+    }
+
+    fn remove(&self, path: &str) -> std::io::Result<()> {
+        self.0.remove(path)
+    }
+
+    fn list(&self, path: &str) -> std::io::Result<Vec<String>> {
+        self.0.list(path)
+    }
+}
+
+#[test]
+fn a_commit_during_a_rewrite_neither_waits_nor_is_lost_in_a_crash_at_any_write() {
+    for successes in 0.. {
+        let volume = Interrupting(FaultyVolume::default(), Arc::default());
+        let engine = DataFolder::new(volume.clone()).create("").unwrap();
+        set(&*engine, b"kept", Some(b"old"));
+        set(&*engine, b"deleted", Some(b"old"));
+        let (writer, disk) = (Arc::clone(&engine), volume.0.clone());
+        *volume.1.lock().unwrap() = Some(Box::new(move || {
+            set(&*writer, b"added", Some(b"new"));
+            writer.maintain().unwrap();
+            set(&*writer, b"deleted", None);
+            disk.fail_after(Some(successes));
+        }));
+        let outcome = engine.erase();
+        volume.0.crash();
+        volume.0.fail_after(None);
+        let engine = volume.0.connect().open("").unwrap().unwrap();
+        let values = [&b"kept"[..], b"added", b"deleted"].map(|key| engine.get(key).unwrap());
+        assert_eq!(values, [Some(b"old".to_vec()), Some(b"new".to_vec()), None], "after {successes} writes");
+        if outcome.is_ok() {
+            assert!(successes > 10);
+            break;
+        }
+    }
 }

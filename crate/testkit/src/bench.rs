@@ -77,6 +77,7 @@ impl Scene {
             context: self.provider.context.clone(),
             stream_id: self.provider.stream_id,
             encrypted: false,
+            authority: None,
             subscription_id: SUBSCRIPTION,
             verification: Verification::ScopedProofs(LaneScope::Set(lanes)),
         };

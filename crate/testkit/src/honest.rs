@@ -17,7 +17,7 @@ use remuda_wire::preimage::{
 use remuda_wire::record::{FastRecordId, RecordHeader, RecordId, RecordKind, RecordOrigin};
 use remuda_wire::response::DurableWatermark;
 use remuda_wire::transition::{BrokerEpochTransition, FastLineage, TransitionKind};
-use remuda_wire::{Bytes, Bytes24, Bytes32, List, ProviderEpoch, Signature, Signed, VersionOne};
+use remuda_wire::{Bytes24, Bytes32, List, Payload, ProviderEpoch, Signature, Signed, VersionOne};
 
 /// A provider's key, chain and stream.
 #[derive(Debug)]
@@ -54,6 +54,7 @@ impl HonestStream {
             context: self.context.clone(),
             stream_id: self.stream_id,
             encrypted: false,
+            authority: None,
             subscription_id: self.subscription_id,
             verification: Verification::FullStream,
         }
@@ -78,7 +79,7 @@ impl HonestStream {
             subscription_id: self.subscription_id,
             record_id: RecordId::Fast(id),
             header,
-            payload: Bytes::new(payload.to_vec()).expect("a short payload"),
+            payload: Payload::new(payload.to_vec()).expect("a short payload"),
             append_receipt: None,
             lease: None,
             delivery_state_receipt: None,
@@ -98,7 +99,7 @@ impl HonestStream {
         let mut ids = Vec::new();
         for record in records {
             let RecordId::Fast(id) = record.record_id else { panic!("a record of another class") };
-            let digest = fast_record_digest(&self.context, &id, &record.header, &record.payload);
+            let digest = fast_record_digest(&self.context, &id, &record.header, &record.payload.hash());
             lanes.entry(record.header.lane_id).or_default().push((id.sequence, lane_leaf_digest(&digest)));
             ids.push(id);
         }

@@ -41,6 +41,7 @@ fn verify(provider: &Provider, verification: Verification, frames: &[Vec<u8>], k
         context: provider.context.clone(),
         stream_id: provider.stream_id,
         encrypted: false,
+        authority: None,
         subscription_id: SUBSCRIPTION,
         verification,
     };

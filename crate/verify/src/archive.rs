@@ -29,6 +29,8 @@ pub struct ArchivedLane<'a> {
     pub lane_id: &'a Bytes32,
     /// Whether the stream is encrypted.
     pub encrypted: bool,
+    /// The key that signs erasure orders, if the reader has it.
+    pub authority: Option<Bytes32>,
 }
 
 impl ArchivedLane<'_> {
@@ -52,6 +54,7 @@ impl ArchivedLane<'_> {
             context: self.context.clone(),
             stream_id: *self.stream_id,
             encrypted: self.encrypted,
+            authority: self.authority,
             subscription_id: Bytes32::ZERO,
             verification: Verification::ScopedProofs(LaneScope::Exact(*self.lane_id)),
         };

@@ -23,6 +23,7 @@
 //! | [`snapshot`] | §15 everything that a reader checks before it hydrates |
 //! | [`archive`] | `spec/SNAPSHOTS.md` the snapshot and the batches of one lane |
 //! | [`authors`] | `spec/AUTHORS.md` certificates and signed payloads |
+//! | [`erasure`] | `spec/ERASURE.md` the orders of erased payloads |
 //! | [`sorted`] | the one map of everything here |
 //! | [`price_quote`] | §4.4 price quotes |
 //! | [`endpoint`] | §4.3 admission and dialling of a provider's endpoints (feature `endpoint`) |
@@ -40,6 +41,7 @@ pub mod chain_view;
 pub mod coverage;
 #[cfg(feature = "endpoint")]
 pub mod endpoint;
+pub mod erasure;
 pub mod evidence;
 pub mod fast;
 pub mod grant;

@@ -1,11 +1,15 @@
 //! What a record's origin and kind fix of its other fields (§8, §9.3, §10), checked on every delivered record.
 
 use remuda_wire::chain::Purpose;
+use remuda_wire::delivery::RecordDelivery;
+use remuda_wire::erasure::Order;
 use remuda_wire::lane::{LaneEvent, LaneStatus};
 use remuda_wire::preimage::keccak256;
 use remuda_wire::record::{RecordHeader, RecordKind, RecordOrigin};
-use remuda_wire::verdict::VerifyError;
-use remuda_wire::Canonical;
+use remuda_wire::verdict::{Refusal, VerifyError};
+use remuda_wire::{Bytes32, Canonical};
+
+use crate::erasure::check_erasure;
 
 /// The immutable facts of a stream that shape its records.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -14,13 +18,29 @@ pub struct StreamShape {
     pub purpose: Purpose,
     /// Whether payloads are encrypted at the stream layer.
     pub encrypted: bool,
+    /// The key that signs erasure orders, if the reader has it.
+    pub authority: Option<Bytes32>,
 }
 
 /// Checks a record of a stream of this shape.
 ///
 /// # Errors
-/// [`VerifyError::RecordShape`], then [`VerifyError::LaneEvent`].
-pub fn check_record(shape: StreamShape, header: &RecordHeader, payload: &[u8]) -> Result<(), VerifyError> {
+/// Those of [`check_erasure`], then [`VerifyError::RecordShape`], then [`VerifyError::LaneEvent`].
+pub fn check_record(shape: StreamShape, record: &RecordDelivery) -> Result<(), Refusal> {
+    check_record_after(shape, record, None)
+}
+
+/// [`check_record`] for a reader that has checked the signature of `accepted`.
+pub(crate) fn check_record_after(
+    shape: StreamShape,
+    record: &RecordDelivery,
+    accepted: Option<&Order>,
+) -> Result<(), Refusal> {
+    check_erasure(shape.authority.as_ref(), record, accepted)?;
+    Ok(check_fields(shape, &record.header, &record.payload)?)
+}
+
+fn check_fields(shape: StreamShape, header: &RecordHeader, payload: &[u8]) -> Result<(), VerifyError> {
     match (shape.purpose, header.origin, header.kind) {
         (Purpose::Main, RecordOrigin::Client, RecordKind::Application) => check_application(shape, header),
         (Purpose::Main, RecordOrigin::ProviderEvent, RecordKind::LaneCreated) => {

@@ -14,7 +14,7 @@ use remuda_wire::preimage::keccak256;
 use remuda_wire::range::{RangeEnd, RangeEntry, RangePage, StreamPoint};
 use remuda_wire::receipt::AppendReceipt;
 use remuda_wire::record::{RecordId, RecordKind, RecordOrigin, StandardRecordId};
-use remuda_wire::{Bytes, Bytes32, Canonical, List, ProviderEpoch, Signature, Signed, VersionOne};
+use remuda_wire::{Bytes, Bytes32, Canonical, List, ProviderEpoch, Signature, Signed};
 
 use crate::audit_details::File;
 
@@ -128,8 +128,14 @@ fn batch_parts(batches: &[(Vec<u32>, bool, bool)]) -> Vec<Part> {
             };
             let (head, entries) =
                 (StreamPoint::START, List::new(batch.frames(id, &scope).map(entry).collect()).unwrap());
-            let page =
-                RangePage { version: VersionOne, head, backlog: 0, has_earlier: false, end: RangeEnd::Done, entries };
+            let page = RangePage {
+                version: remuda_wire::range::PageVersion::of(&entries),
+                head,
+                backlog: 0,
+                has_earlier: false,
+                end: RangeEnd::Done,
+                entries,
+            };
             vec![AuditItem::Page(Bytes::new(page.to_bytes()).unwrap())]
         } else {
             let frames = batch.frames(id, &scope).map(|bytes| AuditItem::ServerFrame(Bytes::new(bytes).unwrap()));

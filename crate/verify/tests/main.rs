@@ -6,6 +6,7 @@ mod authors;
 mod blame;
 mod claims;
 mod continuity;
+mod erasure;
 mod folding;
 mod lookahead;
 mod responses;

@@ -35,7 +35,7 @@ fn replay() -> (StandardReplayConfig, [RecordDelivery; 2]) {
     let config = StandardReplayConfig {
         context: object(&input["context"]),
         stream_id: object(&input["stream_id"]),
-        shape: StreamShape { purpose: Purpose::Main, encrypted: input["encrypted"] == true },
+        shape: StreamShape { purpose: Purpose::Main, encrypted: input["encrypted"] == true, authority: None },
         subscription_id: first.subscription_id,
         scope: LaneScope::Set(LaneSet::new(lanes).expect("sorted").expect("lanes")),
     };
@@ -133,6 +133,7 @@ fn full_stream(state: FastState) -> FastSubscription<()> {
         context,
         stream_id,
         encrypted: false,
+        authority: None,
         subscription_id: OTHER,
         verification: Verification::FullStream,
     };

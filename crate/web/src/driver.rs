@@ -55,6 +55,7 @@ pub struct Addresses {
     plain: PlainLoopback,
     provider_key: Option<Bytes32>,
     owner_facts: Option<OwnerFacts>,
+    authority: Option<Bytes32>,
     device_ahead_ms: u64,
     reads_early: bool,
     transport: Option<Transport>,
@@ -80,6 +81,7 @@ impl Addresses {
             plain,
             provider_key: None,
             owner_facts: None,
+            authority: None,
             device_ahead_ms: 0,
             reads_early: false,
             transport: None,
@@ -96,6 +98,12 @@ impl Addresses {
     #[must_use]
     pub fn trusting(self, owner_facts: Option<OwnerFacts>) -> Self {
         Self { owner_facts, ..self }
+    }
+
+    /// Gives the stream's authority key, which signs erasure orders. Without it, an erased record ends a subscription.
+    #[must_use]
+    pub fn with_authority(self, authority: Option<Bytes32>) -> Self {
+        Self { authority, ..self }
     }
 
     /// Says how far this device's clock is ahead of the owner's, which dates the grants.
@@ -393,6 +401,7 @@ impl<S: Store + HistoryStore + 'static, H: Holder + 'static> Driver<S, H> {
         engine.pin_provider_key(self.addresses.provider_key);
         engine.choose_transport(self.addresses.transport);
         engine.trust_owner(self.addresses.owner_facts.clone());
+        engine.set_authority(self.addresses.authority);
         engine.set_device_ahead(self.addresses.device_ahead_ms);
         if self.is_catalogued {
             engine.enable_range_reads();

@@ -144,8 +144,8 @@ impl Store for AnyStore {
 
     async fn apply_with_receipts(&self, write: &WriteSet, receipts: Option<RowBytes>) -> Result<(), StoreError> {
         let outcome = of_either!(self, store => store.apply_with_receipts(write, receipts).await);
-        if outcome.is_err() {
-            // Another writer may have moved the position.
+        if outcome.is_err() || !write.orders.is_empty() {
+            // Another writer may have moved the position, or an order has changed rows.
             self.forget_recent();
         } else if let Some(recent) = self.recent.borrow_mut().as_mut() {
             recent.add(write.key, &write.rows);

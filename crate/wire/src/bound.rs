@@ -51,6 +51,8 @@ pub const MAX_CBFS_REFERENCE_BYTES: usize = 4_096;
 pub const MAX_AUDIT_CHAIN_READS: usize = 65_536;
 /// `RESOLUTIONS.md` §10: bytes of one snapshot in an audit file.
 pub const MAX_AUDIT_SNAPSHOT_BYTES: usize = 268_435_456;
+/// `ERASURE.md`: the records or files of one order. Each erased record carries its order.
+pub const MAX_ERASURE_TARGETS: usize = 32;
 /// Items of an audit file: as many as a `u32` count can say; the audit streams them one by one.
 pub const MAX_AUDIT_ITEMS: usize = 0xffff_ffff;
 

@@ -1,10 +1,9 @@
 //! Delivered records (§13.2).
 
-use crate::bound;
 use crate::bytes::Bytes32;
-use crate::codec::Bytes;
 use crate::error::DecodeError;
 use crate::group::{check_state_digest, DeliveryLease, DeliveryStateAction, DeliveryStateReceipt};
+use crate::payload::Payload;
 use crate::preimage;
 use crate::receipt::AppendReceipt;
 use crate::record::{FastRecordId, RecordHeader, RecordId, StandardRecordId};
@@ -16,7 +15,7 @@ object! {
         subscription_id: Bytes32,
         record_id: RecordId,
         header: RecordHeader,
-        payload: Bytes<{ bound::MAX_INLINE_MESSAGE_BYTES }>,
+        payload: Payload,
         append_receipt: Option<AppendReceipt>,
         lease: Option<DeliveryLease>,
         delivery_state_receipt: Option<DeliveryStateReceipt>,
@@ -112,7 +111,7 @@ fn check_standard(
     if preimage::record_header_hash(header) != receipt.header_hash {
         return Err(DecodeError::HeaderHash);
     }
-    if preimage::keccak256(&delivery.payload) != receipt.payload_hash {
+    if delivery.payload.hash() != receipt.payload_hash {
         return Err(DecodeError::PayloadHash);
     }
     let Some((lease, state_receipt)) = lease else { return Ok(()) };

@@ -17,6 +17,7 @@
 //! | [`retention`], [`snapshot`] | §15 retention anchors and snapshots |
 //! | [`claim`] | `CLAIMS.md`: the provider's signed word on where a stream ends |
 //! | [`pipelining`] | `PIPELINING.md`: ordered appends without a round trip each |
+//! | [`erasure`], [`payload`] | `ERASURE.md`: the owner's orders, and the payloads that they erase |
 //! | [`audit`] | `RESOLUTIONS.md` §8: the audit file |
 //! | [`error`], [`verdict`], [`remedy`] | `VERDICTS.md`: every refusal, its code and what to do about it |
 //! | [`backoff`] | the delay of a [`Remedy::Retry`], the same for every protocol |
@@ -40,6 +41,7 @@ pub mod claim;
 pub mod codec;
 pub mod context;
 pub mod delivery;
+pub mod erasure;
 pub mod error;
 pub mod error_frame;
 pub mod frame;
@@ -50,6 +52,7 @@ pub mod key;
 pub mod key_batch;
 pub mod lane;
 pub mod outline;
+pub mod payload;
 pub mod pipelining;
 pub mod preimage;
 pub mod price;
@@ -74,6 +77,7 @@ pub mod writer;
 pub use bytes::{Address, Bytes24, Bytes32, Signature};
 pub use codec::{Bytes, Canonical, List, ProviderEpoch, Text, VersionOne};
 pub use error::DecodeError;
+pub use payload::Payload;
 pub use reader::Reader;
 pub use remedy::Remedy;
 pub use signed::Signed;

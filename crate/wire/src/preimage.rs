@@ -185,9 +185,14 @@ pub fn fast_record_digest(
     context: &SigningContext,
     record_id: &FastRecordId,
     header: &RecordHeader,
-    payload: &[u8],
+    payload_hash: &Bytes32,
 ) -> Bytes32 {
-    Preimage::new(FAST_RECORD).put(context).put(record_id).put(header).put(&keccak256(payload)).digest()
+    Preimage::new(FAST_RECORD).put(context).put(record_id).put(header).put(payload_hash).digest()
+}
+
+/// `ERASURE.md`: how an order names a record of either class.
+pub fn erased_record_digest(header: &RecordHeader, payload_hash: &Bytes32) -> Bytes32 {
+    Preimage::new("remuda/erased-record/v1").put(header).put(payload_hash).digest()
 }
 
 /// §12.2: a leaf of a lane's ordered list.

@@ -8,12 +8,15 @@ use crate::bound::MAX_PROOF_LANES_PER_SUBSCRIPTION;
 use crate::bytes::Bytes32;
 use crate::checkpoint::{CheckpointFrame, CheckpointReceipt};
 use crate::claim::HeadClaim;
-use crate::codec::{List, VersionOne};
+use crate::codec::{Canonical, List, VersionOne};
 use crate::delivery::RecordDelivery;
+use crate::error::DecodeError;
+use crate::reader::Reader;
 use crate::receipt::AppendReceipt;
 use crate::record::RecordId;
 use crate::scope::LaneScope;
 use crate::transition::BrokerEpochTransition;
+use crate::writer::Writer;
 
 /// The most entries in a page.
 pub const MAX_PAGE_ENTRIES: usize = 8_192;
@@ -130,10 +133,38 @@ union! {
     }
 }
 
+/// The version byte of a page. A reader that cannot verify erased records refuses the second.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct PageVersion {
+    has_erased: bool,
+}
+
+impl PageVersion {
+    /// The version of a page with these entries.
+    pub fn of(entries: &[RangeEntry]) -> Self {
+        let is_erased = |entry: &RangeEntry| matches!(entry, RangeEntry::Record(it) if it.payload.order().is_some());
+        Self { has_erased: entries.iter().any(is_erased) }
+    }
+}
+
+impl Canonical for PageVersion {
+    const MIN_BYTES: usize = 1;
+
+    fn read(reader: &mut Reader<'_>) -> Self {
+        let version = u8::read(reader);
+        reader.require(matches!(version, 1 | 2), DecodeError::UnknownVersion);
+        Self { has_erased: version == 2 }
+    }
+
+    fn encode(&self, writer: &mut Writer) {
+        (1 + u8::from(self.has_erased)).encode(writer);
+    }
+}
+
 object! {
     /// One page. Its entries and the objects in `end` are signed. The other fields are the provider's claims.
     pub struct RangePage {
-        version: VersionOne,
+        version: PageVersion,
         /// The end of a fast stream, or of the scope's records in a standard one.
         head: StreamPoint,
         /// About how many records of the stream lie between the start of the page and `head`.

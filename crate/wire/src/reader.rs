@@ -64,6 +64,11 @@ impl<'a> Reader<'a> {
         taken
     }
 
+    /// Takes `prefix` if the next bytes are that, and says whether they were.
+    pub fn take_prefix(&mut self, prefix: &[u8]) -> bool {
+        self.rest.strip_prefix(prefix).map(|rest| self.rest = rest).is_some()
+    }
+
     /// The next `N` bytes as an array; zeros, and [`DecodeError::Truncated`], when fewer are left.
     pub fn array<const N: usize>(&mut self) -> [u8; N] {
         self.take(N).first_chunk().copied().unwrap_or([0; N])

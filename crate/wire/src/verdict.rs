@@ -55,6 +55,8 @@ verdicts! {
         GlobalChain = "global-chain", "14.1", "previous_global_receipt is not the global tail", Halt;
         LaneChain = "lane-chain", "14.1", "previous_lane_receipt is not the tail of the lane", Halt;
         LaneWithheld = "lane-withheld", "CLAIMS", "a replay passed a record of its lanes that a signed claim names", Halt;
+        ErasureScope = "erasure-scope", "ERASURE", "a payload is missing, and its order is for other records", Halt;
+        ErasureOrder = "erasure-order", "ERASURE", "a payload is missing, and the stream's authority has not signed its order", Halt;
         RecordShape = "record-shape", "10, 9.3", "origin, kind and the fields they fix do not go together", Halt;
         LaneEvent = "lane-event", "8, 10", "a lane event's payload, status, stream or synthetic id does not fit its header", Halt;
         GroupChain = "group-chain", "14.2", "previous_group_receipt is not the tail of the group", Halt;
@@ -100,6 +102,7 @@ verdicts! {
         GroupConfig = "group-config", "13.1", "a group configuration violates an inequality", FixRequest;
         SnapshotSigner = "snapshot-signer", "15", "the application key is not an authorized one", Surface;
         SnapshotExpectation = "snapshot-expectation", "15", "scope, cbfs_reference or encryption_generation is not the expected one", Surface;
+        ErasureAuthority = "erasure-authority", "ERASURE", "a payload was erased, and checking its order needs the stream's authority key", FixRequest;
         BatchTooLarge = "batch-too-large", "13.2", "records wait for a checkpoint beyond 65,536 records or 268,435,456 payload bytes", ReEnterAtBoundary;
     }
 }

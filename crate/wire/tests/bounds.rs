@@ -59,6 +59,7 @@ fn all() -> Vec<Bounded> {
         List<LaneProof, { bound::MAX_PROOF_LANES_PER_SUBSCRIPTION }>, MAX_PROOF_LANES_PER_SUBSCRIPTION;
         LaneSet, MAX_LANE_IDS_PER_GRANT;
         Bytes<{ bound::MAX_INLINE_MESSAGE_BYTES }>, MAX_INLINE_MESSAGE_BYTES;
+        List<Bytes32, { bound::MAX_ERASURE_TARGETS }>, MAX_ERASURE_TARGETS;
         List<LaneRecord, { bound::MAX_LANE_LIST_PAGE }>, MAX_LANE_LIST_PAGE;
         List<KeyEnvelope, { bound::MAX_KEY_ENVELOPES_PER_CHUNK }>, MAX_KEY_ENVELOPES_PER_CHUNK;
     }

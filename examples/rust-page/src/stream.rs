@@ -19,6 +19,7 @@ pub async fn run() -> Result<()> {
     while let Some(item) = items.try_next().await? {
         match item {
             Item::Record(record) => show("stream", &format!("Verified: {}", String::from_utf8_lossy(&record.payload?))),
+            Item::Erased(_) => show("stream", "The owner has erased a record."),
             Item::Gap { .. } => show("stream", "Some records are missing."),
             Item::Other { .. } => {}
         }

@@ -33,6 +33,8 @@ const CONDITIONS: Record<Lie, Condition> = {
   "unlinked-receipt": BATCH,
   "wrong-key": BATCH,
   "void-without-transition": BATCH,
+  "erase-without-order": BATCH,
+  "erase-another-record": BATCH,
   "break-global-chain": REPLAY,
   "break-lane-chain": REPLAY,
   "withhold-receipt": REPLAY,

@@ -10,6 +10,8 @@ export const LIES = {
   "unlinked-receipt": "verify/checkpoint-predecessor",
   "wrong-key": "verify/signature",
   "void-without-transition": "protocol/epoch-without-transition",
+  "erase-without-order": "verify/erasure-order",
+  "erase-another-record": "verify/erasure-scope",
   "break-global-chain": "verify/global-chain",
   "break-lane-chain": "verify/lane-chain",
   "withhold-receipt": "verify/global-chain",

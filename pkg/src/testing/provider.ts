@@ -16,6 +16,7 @@ interface Info {
   context: string;
   streamId: string;
   class: "fast" | "standard";
+  authority: string;
   keyStreamId: string | null;
   rotationSeed: string | null;
   lanes: Lane[];
@@ -177,6 +178,7 @@ async function member(ask: Ask, info: Info, connect: Partial<ConnectOptions>, al
     context: info.context,
     streamId: info.streamId,
     class: info.class,
+    authority: info.authority,
     laneNames: true,
     signer: holder.privateKey,
     grant: await renewGrant(),

@@ -27,7 +27,12 @@ export async function auditFiles(
   if (!Array.isArray(sources)) throw invalid("the files must be an array");
   const { signal, onProgress } = options;
   const trust = new Trust(verifier, options.trust, signal);
-  const audit = new verifier.Audit(sources.length > 1, trust.canConfirm, hexToBytes(trust.providerKey ?? ""));
+  const audit = new verifier.Audit(
+    sources.length > 1,
+    trust.canConfirm,
+    hexToBytes(trust.providerKey ?? ""),
+    new Uint8Array(),
+  );
   const found: Pick<JointReport, "files" | "forks"> = { files: [], forks: [] };
   const breathe = breather();
   let details: FileDetails | undefined;

@@ -26,6 +26,7 @@ async fn greet(url: &str) -> Result<(), Failure> {
     while let Some(item) = items.try_next().await? {
         match item {
             Item::Record(record) => show(&format!("Verified: {}", String::from_utf8_lossy(&record.payload?))),
+            Item::Erased(_) => show("The owner has erased a record."),
             Item::Gap { .. } => show("Some records are missing."),
             Item::Other { .. } => {}
         }

@@ -11,7 +11,7 @@ use remuda_verify::payload::{open_payload, open_payloads, seal_payload, SealedPa
 use remuda_verify::secret::SecretBytes;
 use remuda_wire::accelerator::{self, Kernel};
 use remuda_wire::preimage::bulk::{merkle_level, raise, subtree_roots, LeafHasher, LoneLeaf};
-use remuda_wire::preimage::{fast_record_digest, lane_leaf_digest, merkle_node};
+use remuda_wire::preimage::{fast_record_digest, keccak256, lane_leaf_digest, merkle_node};
 use remuda_wire::record::{FastRecordId, RecordHeader, RecordKind, RecordOrigin};
 use remuda_wire::{Bytes24, Bytes32, Canonical, ProviderEpoch};
 use wasm_bindgen::prelude::wasm_bindgen;
@@ -52,8 +52,8 @@ fn leaves_agree(random: &mut Random, length: usize) -> bool {
     // The length meets both halves of the vector, and ends an odd count.
     let expected = [length, random.below(500), random.below(500), length, length].map(|length| {
         let (header, payload) = record(random, length);
-        hasher.push(&context, &id, &header, &payload);
-        lane_leaf_digest(&fast_record_digest(&context, &id, &header, &payload))
+        hasher.push(&context, &id, &header, &remuda_wire::Payload::new(payload.clone()).expect("a short payload"));
+        lane_leaf_digest(&fast_record_digest(&context, &id, &header, &keccak256(&payload)))
     });
     hasher.finish() == expected
 }

@@ -13,6 +13,8 @@ pub(crate) mod versions;
 
 use remuda_wire::{Bytes32, Canonical};
 
+use crate::env::Env;
+use crate::lane_index::LaneState;
 pub use crate::lane_index::Place;
 
 /// A refused request. Nothing was changed.
@@ -59,6 +61,14 @@ impl Denied {
     pub fn malformed(cause: impl std::fmt::Display) -> Self {
         Self::Malformed(cause.to_string())
     }
+}
+
+/// Whether a reader has opened the lane as a document.
+///
+/// # Errors
+/// When the store fails.
+pub fn is_document(env: &Env, lane: Bytes32) -> anyhow::Result<bool> {
+    Ok(LaneState::read(&*env.store, lane)?.is_document)
 }
 
 /// Parses 64 hexadecimal digits.

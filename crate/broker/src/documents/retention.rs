@@ -7,6 +7,7 @@ use remuda_wire::Bytes32;
 use super::history::drop_archived;
 use super::versions::{Version, AGES, DELETED, VERSIONS};
 use crate::env::Env;
+use crate::erasure::MUST_REWRITE;
 use crate::expiry::Cutoff;
 use crate::lane_index::{LaneState, Place, BATCHES};
 use crate::table::{Cell, Step};
@@ -83,9 +84,10 @@ fn remove_versions(
     Ok(())
 }
 
-/// Deletes a closed lane's snapshots, and marks it so that [`sweep_deleted`] deletes the rest.
+/// Deletes a closed lane's snapshots, and marks it as deleted.
 pub(crate) fn delete(transaction: &Transaction<'_>, lane: Bytes32) -> Result<()> {
     DELETED.put(transaction, lane, &true);
+    MUST_REWRITE.put(transaction, &true);
     remove_versions(transaction, &mut Step::default(), lane, &Version::list(transaction, lane)?)?;
     let last = BATCHES.last(transaction, Place::LAST.keys_through(lane))?.map(|((_, place), _)| place);
     LaneState::update(transaction, lane, |state| {
@@ -94,15 +96,8 @@ pub(crate) fn delete(transaction: &Transaction<'_>, lane: Bytes32) -> Result<()>
     })
 }
 
-/// Deletes the archived records of deleted lanes. Returns the lanes that no row has data of any more.
-pub(crate) fn sweep_deleted(env: &Env) -> Result<Vec<Bytes32>> {
-    let mut emptied = Vec::new();
-    for row in DELETED.all(&*env.store) {
-        let (lane, true) = row? else { continue };
-        Step::repeat(&env.store, |transaction, step| drop_archived(transaction, step, lane, Place::LAST, |_| true))?;
-        if BATCHES.first(&*env.store, Place::LAST.keys_through(lane))?.is_none() {
-            emptied.push(lane);
-        }
-    }
-    Ok(emptied)
+/// Deletes the archived records of a deleted lane.
+pub(crate) fn sweep(env: &Env, lane: Bytes32) -> Result<()> {
+    Step::repeat(&env.store, |transaction, step| drop_archived(transaction, step, lane, Place::LAST, |_| true))
+        .map(drop)
 }

@@ -13,7 +13,7 @@ pub(crate) const VERSIONS: Table<(Bytes32, u64), Version> = Table::new("snapshot
 /// The versions that upkeep has yet to visit, by their time, lane and number.
 pub(crate) const AGES: Table<(u64, Bytes32, u64), bool> = Table::new("snapshot-ages");
 pub(crate) const FILES: Blobs<(Bytes32, u64)> = Blobs::new("snapshot-chunks");
-/// Lanes that the owner deleted. The value is true while their records may still be on disk.
+/// Lanes that the owner deleted. The value means nothing.
 pub(crate) const DELETED: Table<Bytes32, bool> = Table::new("deleted-lanes");
 /// What the keys and index rows of a document or a version add.
 pub(crate) const ROW_BYTES: u64 = 200;

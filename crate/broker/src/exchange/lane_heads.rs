@@ -1,5 +1,7 @@
 //! Where each lane ends, for a caller that keeps a copy outside the stream's store.
 
+use std::collections::BTreeSet;
+
 use anyhow::Result;
 use remuda_wire::chain::DeliveryClass;
 use remuda_wire::{object, Bytes32};
@@ -27,6 +29,8 @@ pub struct TakenHeads {
     pub through: Option<Place>,
     /// The heads by lane.
     pub lanes: Vec<(Bytes32, LaneHead)>,
+    /// The lanes that have had records erased. Their earlier `last` no longer holds.
+    pub erased: BTreeSet<Bytes32>,
 }
 
 impl Exchange {
@@ -50,27 +54,39 @@ impl Exchange {
     pub fn take_heads(&self, all: bool) -> Result<TakenHeads> {
         let store = &*self.env.store;
         let unpublished = if self.is_fast() { &self.broker.unpublished } else { &self.log.unpublished };
-        let Changed { through, mut lanes } = unpublished.take();
+        let Changed { through, mut lanes, erased } = unpublished.take();
+        for lane in &erased {
+            lanes.insert(*lane, self.find_last(*lane)?.flatten());
+        }
         if all {
             let listed = lane_book::LANES.all(store).map(|row| row.map(|(lane, _)| lane));
             for lane in listed.chain([Ok(Bytes32::ZERO)]) {
                 let lane = lane?;
-                let found = if self.is_fast() { self.last_fast(lane)? } else { self.last_standard(lane)?.map(Some) };
-                lanes.extend(found.map(|last| (lane, last)));
+                lanes.extend(self.find_last(lane)?.map(|last| (lane, last)));
             }
         }
         let head = |(lane, last): (Bytes32, Option<LastRecord>)| -> Result<_> {
             let (state, deletion) = (LaneState::read(store, lane)?, DELETED.get(store, lane)?);
             Ok((lane, LaneHead { last, is_document: state.is_document, is_deleted: deletion.is_some() }))
         };
-        Ok(TakenHeads { through, lanes: lanes.into_iter().map(head).collect::<Result<_>>()? })
+        Ok(TakenHeads { through, lanes: lanes.into_iter().map(head).collect::<Result<_>>()?, erased })
     }
 
-    fn is_fast(&self) -> bool {
+    pub(super) fn is_fast(&self) -> bool {
         self.env.chain.records().stream.delivery_class == DeliveryClass::Fast
     }
 
     /// The outer `None` means a lane that has never had content, and the inner one that its records have left retention.
+    fn find_last(&self, lane: Bytes32) -> Result<Option<Option<LastRecord>>> {
+        if !self.is_fast() {
+            return Ok(self.last_standard(lane)?.map(Some));
+        }
+        if DELETED.get(&*self.env.store, lane)?.is_some() {
+            return Ok(Some(None));
+        }
+        self.last_fast(lane)
+    }
+
     fn last_fast(&self, lane: Bytes32) -> Result<Option<Option<LastRecord>>> {
         let (store, mut through) = (&*self.env.store, Some(Place::LAST));
         while let Some(bound) = through {
@@ -83,7 +99,8 @@ impl Exchange {
             for row in batches::RECORDS.range(store, (epoch, receipt.first_sequence)..=(epoch, sequence)) {
                 let ((_, sequence), record) = row?;
                 if record.header.lane_id == lane {
-                    last = LastRecord::of(&record.header, Place { epoch, sequence }, receipt.committed_at_ms).or(last);
+                    let place = Place { epoch, sequence };
+                    last = LastRecord::of(&record.header, &record.payload, place, receipt.committed_at_ms).or(last);
                 }
             }
             if last.is_some() {
@@ -95,8 +112,7 @@ impl Exchange {
             };
         }
         let state = LaneState::read(store, lane)?;
-        let has_had_content = state.expired.or(state.snapshot).is_some() || DELETED.get(store, lane)?.is_some();
-        Ok(has_had_content.then_some(None))
+        Ok(state.expired.or(state.snapshot).map(|_| None))
     }
 
     fn last_standard(&self, lane: Bytes32) -> Result<Option<LastRecord>> {
@@ -106,7 +122,9 @@ impl Exchange {
                 break;
             };
             let (record, place) = (self.log.record(store, sequence)?, Place { epoch: 0, sequence });
-            if let Some(last) = record.and_then(|it| LastRecord::of(&it.header, place, it.receipt.committed_at_ms)) {
+            if let Some(last) =
+                record.and_then(|it| LastRecord::of(&it.header, &it.payload, place, it.receipt.committed_at_ms))
+            {
                 return Ok(Some(last));
             }
             through = sequence.checked_sub(1);

@@ -13,16 +13,14 @@ use super::Exchange;
 use crate::batches::{self, RECORDS};
 use crate::documents::retention;
 use crate::documents::versions::DELETED;
+use crate::erasure::{self, MUST_REWRITE};
 use crate::expiry::{Cutoff, CIP39_RETENTION_MS};
-use crate::lane_index::{Place, BATCHES};
 use crate::quota::{self, Budget, Member};
 use crate::table::{Cell, Step};
 use crate::{files, floor, lane_book};
 
 /// When maintenance first found the stream closed.
 const CLOSED_AT: Cell<u64> = Cell::new("closed-at");
-/// Set while the storage may hold remains of rows that must be gone.
-const MUST_ERASE: Cell<bool> = Cell::new("must-erase");
 /// The tables of a closed stream that stay: its chain records and epochs, which auditors read.
 const KEPT: [&[u8]; 3] = [b"chain\0", b"meta\0", b"transitions\0"];
 /// How often the store is checked while nothing is due.
@@ -50,9 +48,12 @@ pub struct Usage {
     pub disk_bytes: u64,
     /// Lanes, including closed ones.
     pub lanes: u64,
-    /// Lanes that the operator has deleted. The owner compares it with its own count to notice a restore.
+    /// Lanes that the owner has deleted.
     #[serde(default)]
     pub deleted_lanes: u64,
+    /// Erasure orders. The owner compares it with its own count to notice a restore.
+    #[serde(default)]
+    pub erasure_orders: u64,
     /// Open sessions.
     pub sessions: usize,
 }
@@ -128,18 +129,19 @@ impl Exchange {
         self.log.tail.age();
         self.key_stream.iter().for_each(|keys| keys.log().tail.age());
         if matches!(records.stream.status, StreamStatus::Closed | StreamStatus::DataExpired) {
+            self.rewrite_if_due()?;
             return self.purge(cutoff(retention_ms.min(CIP39_RETENTION_MS)));
         }
         // Pruning signs floors and the ends of leases.
         if self.env.store.loss().is_some() {
-            return Ok(false);
+            return self.rewrite_if_due().map(|()| false);
         }
         if self.is_restored {
-            self.erase_deleted()?;
+            self.rewrite_if_due()?;
             return self.warn_of_budgets().map(|()| false);
         }
         let mut has_pruned = match records.stream.delivery_class {
-            DeliveryClass::Fast => floor::prune(&self.broker, cutoff(retention_ms), None)?,
+            DeliveryClass::Fast => floor::prune(&self.broker, cutoff(retention_ms))?,
             DeliveryClass::Standard => {
                 let pause_ms = keep_ms.unwrap_or(retention_ms.min(DEADLINE_PAUSE_MS));
                 let recent = cutoff(pause_ms);
@@ -156,7 +158,7 @@ impl Exchange {
         crate::retries::prune(&self.env.store, cutoff(retention_ms.min(remuda_wire::retries::REMEMBERED_MS)))?;
         retention::prune(&self.env, cutoff(self.options.history_ms))?;
         files::expire_uploads(&self.env, cutoff(files::UPLOAD_MS))?;
-        self.erase_deleted()?;
+        self.rewrite_if_due()?;
         if quota::has_removed(&*self.env.store)? {
             self.env.store.write(quota::count_released)?;
         }
@@ -164,13 +166,17 @@ impl Exchange {
         Ok(has_pruned)
     }
 
-    /// When [`Self::collect`] is next needed for the records, if nobody writes. `None` without records.
+    /// When [`Self::collect`] is next needed, if nobody writes. `None` without records or remains.
     ///
-    /// Records may stay a tenth of their retention too long, and those of a deleted lane a minute.
+    /// Records may stay a tenth of their retention too long.
     ///
     /// # Errors
     /// When the store fails.
     pub fn next_expiry_ms(&self) -> Result<Option<u64>> {
+        Ok([self.records_expiry_ms()?, self.rewrite_due_ms()?].into_iter().flatten().min())
+    }
+
+    fn records_expiry_ms(&self) -> Result<Option<u64>> {
         let (store, stream) = (&*self.env.store, self.env.stream());
         let retention_ms = stream.config.retention_ms;
         if let Some(at_ms) = CLOSED_AT.get(store)? {
@@ -182,12 +188,7 @@ impl Exchange {
             }
             None => self.log.record(store, self.log.state(store)?.first_retained)?.map(|it| it.receipt.committed_at_ms),
         };
-        let mut pause_ms = (retention_ms / 10).max(TICK_MS);
-        for row in DELETED.all(store) {
-            if row?.1 {
-                pause_ms = pause_ms.min(60_000);
-            }
-        }
+        let pause_ms = (retention_ms / 10).max(TICK_MS);
         // A stamp in the future counts from now, as in `Cutoff`.
         let now_ms = self.env.now_ms();
         Ok(oldest_ms.map(|at_ms| (at_ms.min(now_ms) + retention_ms + TICK_MS).max(now_ms + pause_ms)))
@@ -212,7 +213,7 @@ impl Exchange {
                 }
                 if !KEPT.iter().any(|table| key.starts_with(table)) {
                     transaction.delete(key);
-                    MUST_ERASE.put(transaction, &true);
+                    MUST_REWRITE.put(transaction, &true);
                     lane_book::COUNT.delete(transaction);
                     step.spend(value.len());
                 }
@@ -222,87 +223,8 @@ impl Exchange {
         if has_purged {
             tracing::info!("the data of the closed stream was deleted");
         }
-        self.erase()?;
+        self.rewrite()?;
         Ok(has_purged)
-    }
-
-    /// Erases the remains of deleted lanes whose last record has been pruned.
-    fn erase_deleted(&self) -> Result<()> {
-        let emptied = retention::sweep_deleted(&self.env)?;
-        self.env.store.write(|transaction| {
-            for lane in emptied {
-                DELETED.put(transaction, lane, &false);
-                MUST_ERASE.put(transaction, &true);
-            }
-            anyhow::Ok(())
-        })?;
-        self.erase()
-    }
-
-    fn erase(&self) -> Result<()> {
-        let _one_at_a_time = self.erasing.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
-        let store = &*self.env.store;
-        // The value tells a request from during the erasure apart, which the erasure may have missed.
-        while MUST_ERASE.get(store)?.is_some() {
-            store.write(|transaction| {
-                MUST_ERASE.put(transaction, &false);
-                anyhow::Ok(())
-            })?;
-            store.erase()?;
-            store.write(|transaction| {
-                if MUST_ERASE.get(transaction)? == Some(false) {
-                    MUST_ERASE.delete(transaction);
-                }
-                anyhow::Ok(())
-            })?;
-        }
-        Ok(())
-    }
-
-    /// Closes lanes of a fast stream and deletes their snapshots, archived records and files. Unknown lanes are ignored.
-    ///
-    /// Retained records share their proofs with other lanes, so they stay until they expire. With `now`, the stream is pruned
-    /// through them at once. Returns the time by which nothing of the lanes is stored.
-    ///
-    /// # Errors
-    /// When the store fails. The call can be repeated.
-    pub async fn delete_lanes(self: &Arc<Self>, lanes: &[Bytes32], now: bool) -> Result<u64> {
-        let _one_at_a_time = self.lane_changes.lock().await;
-        let mut known = Vec::new();
-        for lane in lanes {
-            if let Ok(change) = self.lanes.plan_closing(lane, self.env.now_ms())? {
-                self.change_lane(Ok(change), Member::NOBODY).await?.map_err(|refusal| anyhow!(refusal.message))?;
-                known.push(*lane);
-            }
-        }
-        // An append that was admitted before its lane closed may still be provisional.
-        self.broker.flush().await?;
-        let exchange = Arc::clone(self);
-        self.env.clock.write(move || exchange.delete_closed_lanes(&known, now)).await
-    }
-
-    fn delete_closed_lanes(&self, lanes: &[Bytes32], now: bool) -> Result<u64> {
-        let (store, mut last) = (&*self.env.store, None);
-        files::delete_lanes(&self.env, lanes)?;
-        for lane in lanes {
-            store.write(|transaction| {
-                MUST_ERASE.put(transaction, &true);
-                retention::delete(transaction, *lane)
-            })?;
-            self.broker.unpublished.touch(*lane);
-            let retained =
-                BATCHES.last(store, Place::LAST.keys_through(*lane))?.filter(|(_, entry)| entry.archived.is_none());
-            last = last.max(retained.map(|((_, place), _)| place));
-            tracing::info!(stream = %self.log.stream_id, %lane, "a lane was deleted");
-        }
-        let (now_ms, retention_ms) = (self.env.now_ms(), self.env.chain.records().stream.config.retention_ms);
-        let cutoff = self.cutoff(if self.is_restored { u64::MAX } else { retention_ms });
-        if now && floor::prune(&self.broker, cutoff, last.take())? {
-            self.env.signal.raise();
-        }
-        self.erase_deleted()?;
-        // Maintenance comes at most a tenth of the retention later.
-        Ok(now_ms + last.map_or(0, |_| retention_ms + (retention_ms / 5).clamp(TICK_MS, 120_000)))
     }
 
     /// Lets closed lanes take records again. The inner error is a lane that was deleted, and nothing is reopened then.
@@ -351,6 +273,7 @@ impl Exchange {
             disk_bytes: store.stored_bytes()?,
             lanes: lane_book::count(store)?,
             deleted_lanes: DELETED.count(store)?,
+            erasure_orders: erasure::count(store)?,
             sessions: self.sessions.count(self.env.now_ms(), self.validity()),
         })
     }

@@ -111,9 +111,11 @@ impl Groups {
             let ((_, _, sequence), author) = entry?;
             let Some(record) = self.log.record(transaction, sequence)?.filter(|_| !step.is_full()) else { break };
             step.spend(record.payload.len());
-            let cycle = self.first_cycle(group, row, sequence, &record);
-            self.add_cycle_in(transaction, group, row.next_queue, &cycle, stored_member(&author.0)?)?;
-            row.next_queue = row.next_queue.saturating_add(1);
+            if record.payload.is_content(&record.header) {
+                let cycle = self.first_cycle(group, row, sequence, &record);
+                self.add_cycle_in(transaction, group, row.next_queue, &cycle, stored_member(&author.0)?)?;
+                row.next_queue = row.next_queue.saturating_add(1);
+            }
             row.next_record = sequence.saturating_add(1);
         }
         Ok(())

@@ -215,7 +215,7 @@ impl Groups {
     ) -> Result<()> {
         let record = self.log.record(transaction, job.sequence)?.context("the record was just read")?;
         let mut cycle = self.first_cycle(group, row, job.sequence, &record);
-        if Self::cycle_in(transaction, group, &cycle.cycle_id)?.is_some() {
+        if record.payload.order().is_some() || Self::cycle_in(transaction, group, &cycle.cycle_id)?.is_some() {
             return Ok(());
         }
         let queue = row.next_queue;

@@ -78,6 +78,11 @@ impl Tail {
         tail.drop_while(|it| it.first < floor);
     }
 
+    /// Drops a record that has changed in the store, and those before it.
+    pub fn forget_through(&self, sequence: u64) {
+        self.records().drop_while(|it| it.first <= sequence);
+    }
+
     /// Drops the records that were here at the last call, so that a quiet stream holds none.
     pub fn age(&self) {
         let mut tail = self.records();

@@ -5,11 +5,13 @@ use remuda_wire::bound::MAX_PROOF_LANES_PER_SUBSCRIPTION;
 use remuda_wire::checkpoint::{CheckpointReceipt, LaneProof};
 use remuda_wire::claim::{HeadClaim, LaneHead};
 use remuda_wire::delivery::RecordDelivery;
-use remuda_wire::range::{RangeEnd, RangeEntry, RangePage, RangeQuery, StreamPoint, MAX_PAGE_BYTES, MAX_PAGE_ENTRIES};
+use remuda_wire::range::{
+    PageVersion, RangeEnd, RangeEntry, RangePage, RangeQuery, StreamPoint, MAX_PAGE_BYTES, MAX_PAGE_ENTRIES,
+};
 use remuda_wire::receipt::AppendReceipt;
 use remuda_wire::response::DurableWatermark;
 use remuda_wire::transition::BrokerEpochTransition;
-use remuda_wire::{Canonical, List, VersionOne};
+use remuda_wire::{Canonical, List};
 
 /// A page under construction.
 pub(super) struct PageBuilder {
@@ -36,7 +38,8 @@ impl PageBuilder {
         self.bytes += match &entry {
             RangeEntry::Record(record) => {
                 let proof = record.append_receipt.map_or(DurableWatermark::MIN_BYTES, |_| AppendReceipt::MIN_BYTES);
-                RecordDelivery::MIN_BYTES + proof + record.payload.len()
+                let order = record.payload.order().map_or(0, |order| order.to_bytes().len());
+                RecordDelivery::MIN_BYTES + proof + record.payload.len() + order
             }
             RangeEntry::Checkpoint(frame) => {
                 let proofs = frame.lanes.iter().map(|proof| LaneProof::MIN_BYTES + 32 * proof.siblings.len());
@@ -51,6 +54,7 @@ impl PageBuilder {
 
     pub fn finish(self, end: RangeEnd) -> Result<RangePage> {
         let Self { head, backlog, has_earlier, .. } = self;
-        Ok(RangePage { version: VersionOne, head, backlog, has_earlier, end, entries: List::new(self.entries)? })
+        let version = PageVersion::of(&self.entries);
+        Ok(RangePage { version, head, backlog, has_earlier, end, entries: List::new(self.entries)? })
     }
 }

@@ -8,6 +8,7 @@
 
 use std::sync::Arc;
 
+use anyhow::Context;
 use remuda_wire::checkpoint::CheckpointFrame;
 use remuda_wire::frame::ServerMessage;
 use remuda_wire::request::VerificationMode;
@@ -36,6 +37,8 @@ struct Opened {
     /// The records to send: their sequences and their indexes in the batch.
     wanted: Vec<(u64, usize)>,
     next: usize,
+    /// The broker's count of erasures when the batch was read.
+    erasures: u64,
 }
 
 /// Where a subscription of a fast stream stands.
@@ -78,10 +81,15 @@ impl Fast {
             }
         }
         loop {
+            let erasures = broker.erasures();
             let opened = match self.opened.take() {
+                Some(opened) if opened.erasures != erasures => {
+                    let batch = broker.batch_covering(self.cursor.epoch, self.cursor.next_sequence)?;
+                    Opened { batch: batch.context("a batch expired while it was sent")?, erasures, ..opened }
+                }
                 Some(opened) => opened,
                 None => match broker.batch_covering(self.cursor.epoch, self.cursor.next_sequence)? {
-                    Some(batch) => self.open(batch),
+                    Some(batch) => self.open(batch, erasures),
                     None if self.cursor.epoch < broker.head().borrow().epoch => {
                         return self.owed_transition(broker);
                     }
@@ -125,11 +133,11 @@ impl Fast {
         }
     }
 
-    fn open(&self, batch: Arc<Batch>) -> Opened {
+    fn open(&self, batch: Arc<Batch>, erasures: u64) -> Opened {
         let wanted = (batch.receipt.first_sequence..).zip(0..batch.records.len()).filter(|(sequence, index)| {
             *sequence >= self.cursor.next_sequence && self.scope.contains(&batch.records[*index].header.lane_id)
         });
-        Opened { wanted: wanted.collect(), batch, next: 0 }
+        Opened { wanted: wanted.collect(), batch, next: 0, erasures }
     }
 
     fn owed_provisional(&self, id: &Bytes32, window: Window, broker: &Broker) -> anyhow::Result<Option<Owed>> {

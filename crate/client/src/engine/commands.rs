@@ -6,6 +6,7 @@ use remuda_position::history::Opened;
 use remuda_position::{Boundary, PositionKey, StoreError};
 use remuda_verify::group::mark_newcomer;
 use remuda_wire::chain::Purpose;
+use remuda_wire::erasure::mark_reader;
 use remuda_wire::preimage::signing_key_id;
 use remuda_wire::range::RangeStart;
 use remuda_wire::request::SubscriptionSource;
@@ -286,7 +287,7 @@ impl Engine {
     fn open(&mut self, key: PositionKey, now_ms: u64) -> Result<(), Failure> {
         self.rewind_internal(key);
         let range = self.range_start(key, now_ms)?;
-        let (session, fresh_id) = (self.sessions, self.fresh_id());
+        let (session, fresh_id) = (self.sessions, mark_reader(self.fresh_id()));
         let is_recorded = self.recorder_of(&key).is_some();
         let stream = StreamFacts {
             context: self.config.context.clone(),
@@ -294,6 +295,7 @@ impl Engine {
             // There is no session before the stream was read.
             encrypted: self.keys.stream().is_none_or(|stream| stream.encrypted),
             purpose: self.keys.stream().map_or(Purpose::Main, |stream| stream.purpose),
+            authority: self.keys.authority,
             holder_signing_key_id: signing_key_id(&self.config.grant.holder_signing_key),
         };
         let after_group_receipt = self.group_receipt(&key);

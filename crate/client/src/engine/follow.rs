@@ -40,6 +40,7 @@ impl Engine {
             provider_key: stream.provider_signing_key,
             admin_key: Some(stream.admin_key).filter(is_admin_key),
             earlier_admin_key: view.as_ref().and_then(|view| self.keys.admin_key_at(view)).filter(is_admin_key),
+            authority: self.keys.authority,
             encrypted: stream.encrypted,
             generation: self.keys.encryption_generation(),
             retention_ms: stream.config.retention_ms,

@@ -374,7 +374,7 @@ impl Engine {
             let first = sent.partition_point(|(_, request)| request.client_message_id < message_id);
             let is_ours = (sent.iter().skip(first))
                 .take_while(|(_, request)| request.client_message_id == message_id)
-                .position(|(_, request)| request.header() == record.header && request.payload == record.payload);
+                .position(|(_, request)| request.header() == record.header && record.payload.is(&request.payload));
             if let Some(place) = is_ours {
                 let (number, _) = sent.remove(first + place);
                 shown.push((number, DurableAppend { record_id: record.record_id, evidence }));

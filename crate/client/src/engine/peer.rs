@@ -18,6 +18,11 @@ impl Engine {
         self.keys.owner = facts;
     }
 
+    /// Gives the key that signs erasure orders. A subscription takes it when it next opens.
+    pub const fn set_authority(&mut self, authority: Option<remuda_wire::Bytes32>) {
+        self.keys.authority = authority;
+    }
+
     /// The owner has activated this key generation, so nothing is sealed or first sent under an earlier one.
     pub fn activate_generation(&mut self, generation: u64) {
         self.keys.activated_generation = self.keys.activated_generation.max(generation);

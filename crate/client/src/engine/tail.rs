@@ -111,13 +111,14 @@ impl Engine {
     }
 
     fn open_tail(&mut self, key: TailKey, now_ms: u64) -> Result<(), ApiMisuse> {
-        let subscription_id = self.fresh_id();
+        let subscription_id = remuda_wire::erasure::mark_reader(self.fresh_id());
         let Some(tail) = self.tails.get_mut(&key) else { return Ok(()) };
         let scope = tail.scope.clone();
         let config = FastSubscriptionConfig {
             context: self.config.context.clone(),
             stream_id: self.config.stream_id,
             encrypted: self.keys.stream().is_none_or(|stream| stream.encrypted),
+            authority: self.keys.authority,
             subscription_id,
             verification: Verification::None(scope.clone()),
         };

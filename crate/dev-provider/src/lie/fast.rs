@@ -12,7 +12,7 @@ use remuda_wire::preimage::keccak256;
 use remuda_wire::record::{FastRecordId, RecordId};
 use remuda_wire::response::DurableWatermark;
 use remuda_wire::scope::LaneScope;
-use remuda_wire::{Bytes, Bytes32, List, ProviderEpoch};
+use remuda_wire::{Bytes32, List, Payload, ProviderEpoch};
 
 use super::{Liar, Lie};
 use crate::keys::DevKeys;
@@ -41,7 +41,12 @@ impl BentBatch {
     }
 
     /// What is sent in place of an honest record.
-    pub(crate) fn bend_record(&mut self, liar: &Liar, mut delivery: RecordDelivery) -> Result<Vec<RecordDelivery>> {
+    pub(crate) fn bend_record(
+        &mut self,
+        liar: &Liar,
+        keys: &DevKeys,
+        mut delivery: RecordDelivery,
+    ) -> Result<Vec<RecordDelivery>> {
         let RecordId::Fast(id) = &mut delivery.record_id else { return Ok(vec![delivery]) };
         let is_first = self.next == self.batch.receipt.first_sequence;
         let mut sent = Vec::from_iter(self.inject_before(liar, id.sequence)?);
@@ -55,6 +60,7 @@ impl BentBatch {
         if let Some(other) = other.filter(|_| is_first && liar.commits(Lie::RelabelLane)) {
             delivery.header.lane_id = *other;
         }
+        super::erasure::bend(liar, keys, &mut delivery)?;
         let is_withheld = is_first && (self.owes_credit || liar.commits(Lie::WithholdRecord));
         sent.extend((!is_withheld).then_some(delivery));
         Ok(sent)
@@ -106,7 +112,7 @@ impl BentBatch {
                 sequence: self.next,
             }),
             header: application_header(&stream_id, lane, &keccak256(&digest.0), receipt.committed_at_ms),
-            payload: Bytes::new(b"{\"text\":\"never committed\"}".to_vec())?,
+            payload: Payload::new(b"{\"text\":\"never committed\"}".to_vec())?,
             append_receipt: None,
             lease: None,
             delivery_state_receipt: None,

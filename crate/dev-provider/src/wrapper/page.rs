@@ -40,7 +40,7 @@ fn bend_batches(site: &Site, holder: &Bytes32, query: &RangeQuery, honest: Vec<R
         for entry in entries.iter().cloned() {
             match entry {
                 RangeEntry::Record(record) => {
-                    sent.extend(batch.bend_record(liar, record)?.into_iter().map(RangeEntry::Record));
+                    sent.extend(batch.bend_record(liar, keys, record)?.into_iter().map(RangeEntry::Record));
                 }
                 RangeEntry::Checkpoint(mut frame) => {
                     sent.extend(batch.bend_checkpoint(liar, keys, &mut frame)?.map(RangeEntry::Record));

@@ -169,7 +169,7 @@ impl Subscription {
         let Site { liar, keys, .. } = site;
         if let remuda_wire::record::RecordId::Fast(id) = delivery.record_id {
             return match self.batch_of(site, id.broker_epoch, id.sequence)? {
-                Some(batch) => batch.bend_record(liar, delivery),
+                Some(batch) => batch.bend_record(liar, keys, delivery),
                 None => Ok(vec![delivery]),
             };
         }

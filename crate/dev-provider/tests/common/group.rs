@@ -87,7 +87,7 @@ impl Followed {
         };
         let key = SigningPublicKey(Bytes32(session.key.verifying_key().to_bytes()));
         let judged = GroupSubscriptionConfig {
-            shape: StreamShape { purpose: Purpose::Main, encrypted: false },
+            shape: StreamShape { purpose: Purpose::Main, encrypted: false, authority: None },
             subscription_id: id,
             holder_signing_key_id: Some(signing_key_id(&key)),
         };

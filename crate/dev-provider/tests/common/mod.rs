@@ -107,6 +107,7 @@ impl Provider {
             context: SigningContext::from_bytes(&hex::decode(text("context")).expect("hex")).expect("context"),
             stream_id: bytes32(&text("streamId")),
             provider_key: bytes32(&text("providerKey")),
+            authority: bytes32(&text("authority")),
             lanes: lanes.iter().map(|lane| bytes32(lane["id"].as_str().expect("id"))).collect(),
         }
     }
@@ -191,6 +192,7 @@ pub struct Stream {
     pub context: SigningContext,
     pub stream_id: Bytes32,
     pub provider_key: Bytes32,
+    pub authority: Bytes32,
     pub lanes: Vec<Bytes32>,
 }
 
@@ -418,6 +420,7 @@ impl Subscriber {
             context: session.stream.context.clone(),
             stream_id: session.stream.stream_id,
             encrypted: false,
+            authority: Some(session.stream.authority),
             subscription_id: id,
             verification,
         };

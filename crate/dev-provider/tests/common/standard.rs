@@ -47,7 +47,7 @@ impl Replayed {
         let config = StandardReplayConfig {
             context: session.stream.context.clone(),
             stream_id: session.stream.stream_id,
-            shape: StreamShape { purpose: Purpose::Main, encrypted: false },
+            shape: StreamShape { purpose: Purpose::Main, encrypted: false, authority: None },
             subscription_id: id,
             scope,
         };

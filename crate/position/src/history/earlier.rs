@@ -13,6 +13,7 @@ use remuda_wire::record::RecordId;
 use remuda_wire::scope::LaneScope;
 use remuda_wire::{object, Bytes32};
 
+use super::erase::{erase_item, stored_orders};
 use super::read::{Items, Resolved, PAGE_BYTES};
 use super::{HistoryStore, HistoryTransaction};
 use crate::item::pack;
@@ -62,7 +63,7 @@ pub async fn extend(
     key: PositionKey,
     scope: &LaneScope,
     (from, to): (&Front, Front),
-    records: Vec<StoredItem>,
+    mut records: Vec<StoredItem>,
 ) -> Result<(), StoreError> {
     let transaction = store.history(true)?;
     let stored = current(&transaction, key, scope).await?;
@@ -70,6 +71,12 @@ pub async fn extend(
     let is_current =
         |it: &EarlierPosition| it.front == *from || it.revision == 0 && it.front.known_from > from.known_from;
     let EarlierPosition { revision, last_item, .. } = stored.filter(is_current).ok_or(StoreError::Conflict)?;
+    if let Some(stream_id) = records.iter().find_map(|item| Some(item.header()?.stream_id)) {
+        let orders = stored_orders(&transaction, stream_id).await?;
+        for item in &mut records {
+            erase_item(item, &orders);
+        }
+    }
     let count = u64::try_from(records.len()).unwrap_or(u64::MAX);
     for row in pack(last_item.saturating_add(1), records.into_iter().rev()) {
         transaction.put_row(key.earlier(), &row)?;

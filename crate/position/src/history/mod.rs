@@ -5,6 +5,7 @@
 //! Every function here runs inside one transaction.
 
 mod earlier;
+mod erase;
 mod inherit;
 mod prune;
 mod read;
@@ -21,6 +22,7 @@ use remuda_wire::scope::LaneScope;
 use remuda_wire::{object, Bytes32};
 
 pub use self::earlier::{extend, front, EarlierPosition, Front};
+pub use self::erase::{erase, list_dead_letters};
 pub use self::inherit::{open, resume_point, Opened};
 pub use self::prune::{prune, remove, usage};
 pub use self::read::{read, stream_of};

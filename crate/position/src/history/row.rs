@@ -5,6 +5,7 @@ use alloc::vec::Vec;
 
 use remuda_wire::audit::HeldObject;
 use remuda_wire::codec::{Canonical, List};
+use remuda_wire::range::StreamPoint;
 use remuda_wire::record::{RecordHeader, RecordId};
 use remuda_wire::{object, union, Bytes32};
 
@@ -30,6 +31,11 @@ impl Order {
             RecordId::Fast(id) => Self { broker_epoch: id.broker_epoch, sequence: id.sequence, is_record: true },
             RecordId::Standard(id) => Self { broker_epoch: 0, sequence: id.sequence, is_record: true },
         }
+    }
+
+    /// The record that follows a point.
+    pub(super) const fn at(point: StreamPoint) -> Self {
+        Self { broker_epoch: point.broker_epoch, sequence: point.next_sequence, is_record: true }
     }
 
     const fn before(broker_epoch: u64, sequence: u64) -> Self {

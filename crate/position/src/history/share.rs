@@ -63,7 +63,7 @@ pub(super) async fn refer_to(
 }
 
 /// The item number before the row that would hold `order`, or `None` if the position has not reached it.
-async fn seek(
+pub(super) async fn seek(
     transaction: &impl HistoryTransaction,
     key: PositionKey,
     order: Order,

@@ -7,6 +7,7 @@ mod activity;
 mod backup;
 mod certificates;
 pub(crate) mod changes;
+mod erasure;
 mod figures;
 mod idle;
 mod index;

@@ -10,21 +10,19 @@ use axum::routing::{get, post};
 use axum::{Json, Router};
 use remuda_broker::exchange::{Exchange, Usage};
 use remuda_broker::quota::Member;
-use remuda_wire::chain::{DeliveryClass, StreamStatus};
+use remuda_wire::chain::StreamStatus;
 use remuda_wire::{Bytes32, Canonical};
 use serde::{Deserialize, Serialize};
 use serde_json::{json, Value};
 
 use super::restored::LAST_START;
-use super::{certificates, changes, Entry, Registry, Status};
+use super::{certificates, changes, erasure, Entry, Registry, Status};
 use crate::http::bytes32;
 use crate::problem::Problem;
 
 const MAX_LANES: usize = 64;
 /// The owner's state in a backup, which is compressed.
 const MAX_STATE_BYTES: usize = 1 << 30;
-/// The longest retention that CIP-39 allows a fast stream. An owner who sets more wants the history to stay.
-const FAST_RETENTION_MS: u64 = 86_400_000;
 pub(super) const LOSS_ADVICE: &str = "The stream can be read, but takes no more records. Run `remuda stream recover`.";
 
 /// The state of one stream.
@@ -98,7 +96,7 @@ impl Registry {
         existing.into_iter().map(report).collect()
     }
 
-    fn main_stream(&self, id: &str) -> Result<(Bytes32, Entry), Problem> {
+    pub(super) fn main_stream(&self, id: &str) -> Result<(Bytes32, Entry), Problem> {
         let id = parse_id(id)?;
         let streams = self.streams.read().unwrap_or_else(std::sync::PoisonError::into_inner);
         Ok((id, streams.entries.get(&id).cloned().ok_or_else(|| Problem::no_stream(&id))?))
@@ -126,12 +124,13 @@ pub(super) fn routes() -> Router<Arc<Registry>> {
     Router::new()
         .route("/admin/streams", get(list))
         .route("/admin/streams/{id}", get(report).delete(delete))
-        .route("/admin/streams/{id}/delete-lanes", post(delete_lanes))
+        .route("/admin/streams/{id}/locate", post(erasure::locate))
         .route("/admin/streams/{id}/reopen-lanes", post(reopen_lanes))
         .route("/admin/streams/{id}/compact", post(compact))
         .route("/admin/announce-deletion", post(changes::announce_deletion))
         .route("/admin/last-start", get(last_start))
         .layer(DefaultBodyLimit::max(32 << 10))
+        .route("/admin/streams/{id}/erase", post(erasure::erase).layer(DefaultBodyLimit::max(1 << 20)))
         .route("/admin/backups", post(back_up).layer(DefaultBodyLimit::max(MAX_STATE_BYTES)))
         .route("/admin/streams/{id}/removed-members", post(set_removed).layer(DefaultBodyLimit::max(1 << 20)))
         .route(
@@ -140,7 +139,7 @@ pub(super) fn routes() -> Router<Arc<Registry>> {
         )
 }
 
-fn bad_request(message: impl Into<String>) -> Problem {
+pub(super) fn bad_request(message: impl Into<String>) -> Problem {
     Problem::new(StatusCode::BAD_REQUEST, "invalid-request", message)
 }
 
@@ -152,17 +151,15 @@ fn parse_id(text: &str) -> Result<Bytes32, Problem> {
 #[serde(deny_unknown_fields)]
 struct Lanes {
     lanes: Vec<String>,
-    #[serde(default)]
-    now: bool,
 }
 
-fn parse_lanes(body: &[u8]) -> Result<(Vec<Bytes32>, bool), Problem> {
-    let Lanes { lanes, now } = serde_json::from_slice(body)
+fn parse_lanes(body: &[u8]) -> Result<Vec<Bytes32>, Problem> {
+    let Lanes { lanes } = serde_json::from_slice(body)
         .map_err(|error| bad_request(format!("Send JSON such as {{ \"lanes\": [ID] }}: {error}")))?;
     if lanes.len() > MAX_LANES {
         return Err(bad_request(format!("Name at most {MAX_LANES} lanes at once, not {}.", lanes.len())));
     }
-    Ok((lanes.iter().map(|lane| parse_id(lane)).collect::<Result<_, _>>()?, now))
+    lanes.iter().map(|lane| parse_id(lane)).collect()
 }
 
 async fn list(State(registry): State<Arc<Registry>>) -> Result<Json<Value>, Problem> {
@@ -190,33 +187,12 @@ async fn delete(State(registry): State<Arc<Registry>>, Path(id): Path<String>) -
     existed.then_some(StatusCode::NO_CONTENT).ok_or_else(|| Problem::no_stream(&id))
 }
 
-async fn delete_lanes(
-    State(registry): State<Arc<Registry>>,
-    Path(id): Path<String>,
-    body: Bytes,
-) -> Result<Json<Value>, Problem> {
-    let (exchange, (lanes, now)) = (registry.active_stream(&id)?, parse_lanes(&body)?);
-    if exchange.env.stream().delivery_class != DeliveryClass::Fast {
-        return Err(bad_request("A standard stream has no documents. Its records expire with its retention."));
-    }
-    if now && exchange.env.stream().config.retention_ms > FAST_RETENTION_MS {
-        return Err(bad_request(
-            "`now` would also delete every earlier record of this stream, whose retention is over a day. \
-             Shorten retentionMs first, or delete without `now` and then migrate the stream.",
-        ));
-    }
-    let (gone_at_ms, clock) = (exchange.delete_lanes(&lanes, now).await?, registry.options.clock.clone());
-    // The next opening would not notice a deletion without a new record.
-    clock.write(move || registry.publish_stream(&exchange.env.stream_id())).await?;
-    Ok(Json(json!({ "goneAtMs": gone_at_ms })))
-}
-
 async fn reopen_lanes(
     State(registry): State<Arc<Registry>>,
     Path(id): Path<String>,
     body: Bytes,
 ) -> Result<StatusCode, Problem> {
-    let (exchange, (lanes, _)) = (registry.active_stream(&id)?, parse_lanes(&body)?);
+    let (exchange, lanes) = (registry.active_stream(&id)?, parse_lanes(&body)?);
     let deleted = |lane| {
         Problem::new(StatusCode::CONFLICT, "lane-deleted", format!("The lane {lane} was deleted. Use another name."))
     };

@@ -2,6 +2,7 @@
 //!
 //! ```text
 //! POST /snapshots/STREAM/range          REPLAY    a RangeQuery in, a RangePage out; both stream classes
+//! POST /snapshots/STREAM/erasures       any       the id of an order in, the list of the next orders out; both classes
 //! POST /snapshots/STREAM/group          CONSUME   or GROUP_ADMIN; a lane id and a group id in, JSON out: settings and depth
 //! POST /snapshots/STREAM/groups/list    owner     JSON: every group's settings
 //! POST /snapshots/STREAM/groups/jobs    owner     JSON: a page of a group's unfinished jobs and dead letters
@@ -25,18 +26,19 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use axum::routing::post;
 use axum::{Json, Router};
-use remuda_broker::claim;
 use remuda_broker::documents::{bundle, files as snapshots, heads, history, outline, parse_lane, parse_place};
 use remuda_broker::exchange::Exchange;
 use remuda_broker::groups::GroupId;
 use remuda_broker::quota::Member;
+use remuda_broker::{claim, erasure};
 use remuda_wire::archive::MAX_SNAPSHOT_BYTES;
 use remuda_wire::chain::DeliveryClass;
 use remuda_wire::claim::{CLAIM_HEADER, MAX_HEADER_LANES};
+use remuda_wire::erasure::MAX_PAGE_ORDERS;
 use remuda_wire::grant::Verb;
 use remuda_wire::preimage::signing_key_id;
 use remuda_wire::range::{RangeQuery, PREDECESSORS_QUERY, SKIP_QUERY};
-use remuda_wire::Canonical;
+use remuda_wire::{Bytes32, Canonical, List};
 use tracing::Instrument;
 
 use self::denied::Denied;
@@ -77,6 +79,7 @@ async fn request(
                 let read = |it: &Exchange| Ok(Json(remuda_broker::range::expiry(it)?).into_response());
                 return blocking(exchange, caller.admitted.member(), read).await;
             }
+            ["erasures"] => return erasures_request(exchange, caller).await,
             ["group"] => return group_request(exchange, caller).await,
             ["groups", action] => return transfer_request(exchange, caller, action.to_owned()).await,
             ["presence-set"] => return presence::set(&exchange, caller).await,
@@ -113,6 +116,16 @@ async fn range_request(endpoint: Arc<dyn Endpoint>, mut caller: Caller, options:
         let lanes = query.scope.lanes().filter(|lanes| lanes.len() <= MAX_HEADER_LANES).unwrap_or_default();
         let claim = claim::sign(exchange, caller.digest, lanes)?;
         Ok((claim.map(|claim| [(CLAIM_HEADER, hex::encode(claim.to_bytes()))]), page.to_bytes()).into_response())
+    })
+    .await
+}
+
+/// Any member may read every order, because a device can have records of a lane that it has lost since.
+async fn erasures_request(exchange: Arc<Exchange>, mut caller: Caller) -> Result<Response, Denied> {
+    let after = Bytes32::from_bytes(&caller.body(Bytes32::MIN_BYTES).await?).map_err(Denied::malformed)?;
+    blocking(exchange, caller.admitted.member(), move |exchange| {
+        let orders = List::<_, MAX_PAGE_ORDERS>::new(erasure::page(&*exchange.env.store, after)?);
+        Ok(orders.map_err(anyhow::Error::from)?.to_bytes().into_response())
     })
     .await
 }

@@ -172,7 +172,7 @@ mod tests {
                 subscription_id: stream_id,
                 record_id: RecordId::Fast(FastRecordId { provider_epoch, broker_epoch: 0, sequence: 0 }),
                 header: append.header(),
-                payload: append.payload,
+                payload: append.payload.into(),
                 append_receipt: None,
                 lease: None,
                 delivery_state_receipt: None,

@@ -19,7 +19,7 @@ use remuda_wire::response::{AppendResult, DurableWatermark, Response, ResponseBo
 use remuda_wire::scope::{GroupScope, LaneScope};
 use remuda_wire::session::{SessionChallenge, SessionOpened};
 use remuda_wire::transition::{BrokerEpochTransition, TransitionKind};
-use remuda_wire::{Bytes, Bytes24, Bytes32, List, ProviderEpoch, Signature, Signed, Text, VersionOne};
+use remuda_wire::{Bytes, Bytes24, Bytes32, List, Payload, ProviderEpoch, Signature, Signed, Text, VersionOne};
 
 pub const STREAM: Bytes32 = Bytes32([1; 32]);
 pub const LANE: Bytes32 = Bytes32([2; 32]);
@@ -124,7 +124,7 @@ pub fn delivery(subscription: u8, sequence: u64, payload_bytes: usize) -> Server
             encryption_generation: 0,
             nonce: Bytes24::ZERO,
         },
-        payload: Bytes::new(vec![0; payload_bytes]).unwrap(),
+        payload: Payload::new(vec![0; payload_bytes]).unwrap(),
         append_receipt: None,
         lease: None,
         delivery_state_receipt: None,

@@ -47,11 +47,13 @@ impl Files {
             database.apply(&WriteSet::default(), None)?;
             Ok(database)
         };
-        match build() {
-            Ok(database) => Ok((file, database)),
-            // The usual cause is a full disk, so the space is returned.
-            Err(error) => self.volume.remove(&path).map_err(Error::from).and(Err(error)),
-        }
+        let database = build().or_else(|error| self.discard(error))?;
+        Ok((file, database))
+    }
+
+    /// Deletes an unfinished replacement, because the usual cause of `error` is a full disk.
+    fn discard<T>(&self, error: Error) -> Result<T> {
+        self.volume.remove(&self.path(REPLACEMENT)).map_err(Error::from).and(Err(error))
     }
 
     fn install(&self) -> Result<()> {
@@ -74,6 +76,8 @@ struct Writer {
     wal: Wal,
     /// Why the last checkpoint failed. The stored salt is then unknown, so the log takes no commits.
     failure: Option<Error>,
+    /// While the database is copied: the commits that the copy lacks.
+    uncopied: Option<WriteSet>,
 }
 
 pub(super) struct RedbEngine {
@@ -81,6 +85,8 @@ pub(super) struct RedbEngine {
     view: RwLock<View>,
     /// `None` once the engine is closed.
     writer: Mutex<Option<Writer>>,
+    /// Locked while the database is copied to its replacement.
+    rewriting: Mutex<()>,
 }
 
 impl std::fmt::Debug for RedbEngine {
@@ -126,8 +132,9 @@ impl RedbEngine {
         }
         let wal = Wal::create(log)?;
         let view = RwLock::new(View { stored: database.snapshot(), logged: WriteSet::default() });
-        let writer = Writer { file: Some(file), database: Some(Arc::new(database)), wal, failure: None };
-        let engine = Self { files, view, writer: Mutex::new(Some(writer)) };
+        let writer =
+            Writer { file: Some(file), database: Some(Arc::new(database)), wal, failure: None, uncopied: None };
+        let engine = Self { files, view, writer: Mutex::new(Some(writer)), rewriting: Mutex::default() };
         engine.with_writer(|writer| engine.checkpoint(writer))?;
         Ok(engine)
     }
@@ -181,6 +188,28 @@ impl RedbEngine {
         (writer.database, writer.failure) = (None, Some(cause.clone()));
     }
 
+    /// Adds the commits that a copy lacks, and puts it in the database's place.
+    fn replace(&self, file: Arc<dyn File>, database: Database) -> Result<()> {
+        let uncopied = |writer: &mut Writer| writer.uncopied.replace(WriteSet::default()).unwrap_or_default();
+        // Commits wait only for the second round, which has those that arrived during the first.
+        database.commit(&self.with_writer(|writer| Ok(uncopied(writer)))?, None)?;
+        self.with_writer(|writer| {
+            database.apply(&uncopied(writer), None)?;
+            let stored = database.snapshot()?;
+            if let Err(error) = self.files.install() {
+                // Either file may have the name now. With the log, both have the same rows.
+                self.suspend(writer, &error);
+                writer.file = None;
+                return Err(error);
+            }
+            self.view_mut().stored = Ok(stored);
+            (writer.file, writer.database) = (Some(file), Some(Arc::new(database)));
+            // The new file refers to no log until a checkpoint succeeds.
+            writer.failure = Some(Error::Unavailable("the database file is being replaced".into()));
+            self.checkpoint(writer).map(drop)
+        })
+    }
+
     /// The open database. It is opened again after a failure.
     fn database(&self, writer: &mut Writer) -> Result<Arc<Database>> {
         if let Some(database) = &writer.database {
@@ -212,6 +241,9 @@ impl Engine for RedbEngine {
                 self.checkpoint(writer)?;
             }
             writer.wal.append(writes)?;
+            if let Some(uncopied) = &mut writer.uncopied {
+                uncopied.merge(writes.clone());
+            }
             self.view_mut().logged.merge(writes.clone());
             Ok(())
         })
@@ -235,25 +267,24 @@ impl Engine for RedbEngine {
         snapshot.export(sink)
     }
 
-    /// Free pages keep their old bytes, so the live rows are copied to a new file.
+    /// Free pages keep their old bytes, so the live rows are copied to a new file. Commits wait only for its last step.
     fn erase(&self) -> Result<()> {
-        self.with_writer(|writer| {
-            let rows = self.checkpoint(writer)?.snapshot()?;
+        let _one_at_a_time = self.rewriting.lock().unwrap_or_else(PoisonError::into_inner);
+        let (rows, old) = self.with_writer(|writer| {
+            let database = self.checkpoint(writer)?;
             writer.wal.truncate()?;
-            let (file, database) = self.files.build(|sink| rows.export(sink))?;
-            let stored = database.snapshot()?;
-            if let Err(error) = self.files.install() {
-                // Either file may have the name now. Both have the same rows.
-                self.suspend(writer, &error);
-                writer.file = None;
-                return Err(error);
-            }
-            self.view_mut().stored = Ok(stored);
-            (writer.file, writer.database) = (Some(file), Some(Arc::new(database)));
-            // The new file refers to no log until a checkpoint succeeds.
-            writer.failure = Some(Error::Unavailable("the database file is being replaced".into()));
-            self.checkpoint(writer).map(drop)
-        })
+            let rows = database.snapshot()?;
+            writer.uncopied = Some(WriteSet::default());
+            Ok((rows, database))
+        })?;
+        let copy = |sink: Sink<'_>| rows.export(&mut |page| self.with_writer(|_| Ok(())).and_then(|()| sink(page)));
+        let replaced = self.files.build(copy).and_then(|(file, database)| self.replace(file, database));
+        if let Some(writer) = self.writer().as_mut() {
+            writer.uncopied = None;
+        }
+        // The old file is closed here, while commits continue.
+        drop((rows, old));
+        replaced.or_else(|error| self.files.discard(error))
     }
 
     fn stored_bytes(&self) -> Result<u64> {
@@ -264,6 +295,8 @@ impl Engine for RedbEngine {
     /// After a clean close, the database file is complete without its log.
     fn close(&self) -> Result<()> {
         let Some(mut writer) = self.writer().take() else { return Ok(()) };
+        // A copy holds the file open, and ends at its next page.
+        drop(self.rewriting.lock());
         let closed = self.database(&mut writer).and_then(|database| self.apply_log(&database, None));
         *self.view_mut() = View { stored: Err(Error::Closed), logged: WriteSet::default() };
         closed.and_then(|()| writer.wal.truncate())

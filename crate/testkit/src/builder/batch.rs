@@ -12,7 +12,7 @@ use remuda_wire::preimage::{
 };
 use remuda_wire::record::{FastRecordId, RecordHeader, RecordId, RecordKind, RecordOrigin};
 use remuda_wire::response::DurableWatermark;
-use remuda_wire::{Bytes, Bytes24, Bytes32, List, ProviderEpoch};
+use remuda_wire::{Bytes24, Bytes32, List, Payload, ProviderEpoch};
 
 use super::provider::{Provider, BIRTH_MS};
 
@@ -49,13 +49,13 @@ impl Batch {
         for (sequence, record) in (first_sequence..).zip(records) {
             let id = FastRecordId { provider_epoch: ProviderEpoch, broker_epoch: *broker_epoch, sequence };
             let header = header(provider, record.lane_id, sequence);
-            let digest = fast_record_digest(context, &id, &header, &record.payload);
+            let digest = fast_record_digest(context, &id, &header, &remuda_wire::preimage::keccak256(&record.payload));
             lanes.entry(record.lane_id).or_default().push((sequence, lane_leaf_digest(&digest)));
             deliveries.push(RecordDelivery {
                 subscription_id: Bytes32::ZERO,
                 record_id: RecordId::Fast(id),
                 header,
-                payload: Bytes::new(record.payload).expect("a payload within its bound"),
+                payload: Payload::new(record.payload).expect("a payload within its bound"),
                 append_receipt: None,
                 lease: None,
                 delivery_state_receipt: None,

@@ -59,6 +59,7 @@ impl FullFrame {
             context: self.provider.context,
             stream_id: self.provider.stream_id,
             encrypted: false,
+            authority: None,
             subscription_id: SUBSCRIPTION,
             verification: Verification::ScopedProofs(LaneScope::Set(lanes)),
         };

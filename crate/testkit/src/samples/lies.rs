@@ -3,7 +3,7 @@
 use remuda_wire::audit::AuditItem;
 use remuda_wire::frame::ServerMessage;
 use remuda_wire::transition::TransitionKind;
-use remuda_wire::{Bytes, Signature, Signed};
+use remuda_wire::{Payload, Signature, Signed};
 
 use super::story::{frame, length, message, Story};
 use super::{audit_file, Family, Sample};
@@ -121,7 +121,7 @@ fn altered(story: &Story) -> Vec<AuditItem> {
     let ServerMessage::Delivery(mut delivery) = message(&items[at]) else { panic!("a record") };
     let mut payload = delivery.payload.into_vec();
     payload[0] ^= 1;
-    delivery.payload = Bytes::new(payload).expect("as long as it was");
+    delivery.payload = Payload::new(payload).expect("as long as it was");
     items[at] = frame(&ServerMessage::Delivery(delivery));
     items
 }

@@ -61,7 +61,7 @@ fn caught(lie: Lie, transports: Transports) {
         assert!(!failures.is_empty() && failures.iter().all(|code| code == lie.verdict()), "{lie:?}: {failures:?}");
         if lie != Lie::ForeignHolder {
             let (failure, _) = world.clients[app.client].engine.subscriptions()[&app.key].failure().expect("a failure");
-            super::lies::assert_evidence(&world.clients[app.client].engine, failure);
+            super::lies::assert_evidence(&world.clients[app.client].engine, failure, None);
         }
         assert!(app.given.len() >= 3, "the honest deliveries were told: {:?}", app.given);
         let (given, position) = (app.given.len(), world.position(app.key).expect("honest receipts came first"));

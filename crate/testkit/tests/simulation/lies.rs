@@ -7,7 +7,7 @@ use remuda_dev_provider::lie::{Lie, Part};
 use remuda_position::outbox::OutboxState;
 use remuda_position::Boundary;
 use remuda_session::{Transport, Transports};
-use remuda_verify::audit::audit;
+use remuda_verify::audit::{AuditOptions, Auditor};
 use remuda_wire::frame::{ServerFrameBatch, ServerMessage};
 use remuda_wire::response::ResponseBody;
 use remuda_wire::Bytes32;
@@ -17,8 +17,10 @@ use super::provider::settings;
 use super::world::{simulate, World};
 
 /// An audit of the failure's evidence finds the same fault, and no other.
-pub(super) fn assert_evidence(engine: &Engine, failure: &Failure) {
-    let report = audit(engine.evidence(None, failure).unwrap_or_else(|| panic!("{failure} has no evidence")));
+pub(super) fn assert_evidence(engine: &Engine, failure: &Failure, authority: Option<Bytes32>) {
+    let mut auditor = Auditor::with_options(AuditOptions { authority, ..AuditOptions::default() });
+    auditor.push(engine.evidence(None, failure).unwrap_or_else(|| panic!("{failure} has no evidence")));
+    let report = auditor.finish();
     assert_eq!(report.findings.iter().map(|it| it.refusal.code()).collect::<Vec<_>>(), [&failure.code]);
 }
 
@@ -47,7 +49,7 @@ fn caught_over(transports: Transports, lie: Lie) {
         assert!(!failures.is_empty() && failures.iter().all(|code| code == lie.verdict()), "{failures:?}");
         let (failure, _) = world.clients[client].engine.subscriptions()[&key].failure().expect("it is still there");
         assert_eq!((failure.code.as_str(), failure.rule.is_empty()), (lie.verdict(), false));
-        assert_evidence(&world.clients[client].engine, failure);
+        assert_evidence(&world.clients[client].engine, failure, Some(world.authority));
         assert_eq!(world.clients[client].engine.subscriptions()[&key].waiting(), 0, "what waited is let go");
         // The honest batches were kept and told, nothing after them.
         let told = |world: &World| {

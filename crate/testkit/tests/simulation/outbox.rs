@@ -188,7 +188,7 @@ fn what_a_void_takes_back_is_sent_again_as_the_same_bytes_and_said() {
             let record = records.iter().find(|(_, it)| it.header.client_message_id == appended.client_message_id);
             let (id, record) = record.expect("a record");
             assert_eq!((id.broker_epoch, record.header), (1, appended.header()));
-            assert_eq!(record.payload, appended.payload, "byte for byte");
+            assert_eq!(*record.payload, *appended.payload, "byte for byte");
         }
     });
 }

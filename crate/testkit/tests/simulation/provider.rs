@@ -35,7 +35,7 @@ use remuda_wire::key::SigningPublicKey;
 use remuda_wire::preimage::{keccak256, key_stream_id};
 use remuda_wire::record::FastRecordId;
 use remuda_wire::scope::{LaneScope, LaneSet};
-use remuda_wire::{Bytes, Bytes32, Canonical, ProviderEpoch, Signature, Signed};
+use remuda_wire::{Bytes32, Canonical, Payload, ProviderEpoch, Signature, Signed};
 use tokio::sync::mpsc::unbounded_channel;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
@@ -260,13 +260,17 @@ impl Provider {
         payload.resize(payload.len().max(bytes), b' ');
         let record = StoredRecord {
             header: application_header(&self.stream_id(), &lane, &id, self.clock.now_ms()),
-            payload: Bytes::new(payload).expect("short"),
+            payload: Payload::new(payload).expect("short"),
         };
         running.site.write(record).await.expect("an open broker");
     }
 
     pub fn context(&self) -> SigningContext {
         self.site().exchange.env.chain.context().clone()
+    }
+
+    pub fn authority(&self) -> Bytes32 {
+        public_key(&self.site().keys.authority()).0
     }
 
     pub fn stream_id(&self) -> Bytes32 {

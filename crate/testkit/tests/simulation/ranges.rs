@@ -417,7 +417,7 @@ fn lies_in_pages_are_caught_in_both_directions() {
             ];
             let engine = &world.clients[client].engine;
             if engine.evidence(None, &failures[0]).is_some() {
-                super::lies::assert_evidence(engine, &failures[0]);
+                super::lies::assert_evidence(engine, &failures[0], Some(world.authority));
             }
             for failure in failures {
                 let is_chain = ["verify/global-chain", "verify/lane-chain"].contains(&failure.code.as_str());

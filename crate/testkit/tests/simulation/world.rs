@@ -79,6 +79,7 @@ pub struct World {
     /// The demo lanes, also while no provider runs.
     pub lanes: Vec<Bytes32>,
     pub context: SigningContext,
+    pub authority: Bytes32,
     pub stream_id: Bytes32,
     grant: Option<StreamGrant>,
     key_grant: Option<StreamGrant>,
@@ -151,6 +152,7 @@ impl World {
         Self {
             lanes: provider.lanes(),
             context: provider.context(),
+            authority: provider.authority(),
             stream_id: provider.stream_id(),
             grant: None,
             key_grant: None,
@@ -261,6 +263,7 @@ impl World {
         };
         let mut engine = Engine::new(config).expect("a grant for this stream");
         if stream == Stream::Main {
+            engine.set_authority(Some(self.authority));
             engine.enable_range_reads();
             if self.seed % 2 == 1 {
                 engine.enable_early_reads();

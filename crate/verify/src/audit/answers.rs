@@ -87,6 +87,7 @@ impl Judge {
             context: self.provenance.context.clone(),
             stream_id: self.provenance.stream_id,
             encrypted: self.shape().encrypted,
+            authority: self.provenance.authority_key,
             subscription_id: records.first()?.subscription_id,
             verification: match frame.lanes.is_empty() {
                 true => Verification::FullStream,

@@ -17,6 +17,8 @@ pub struct AuditOptions {
     pub confirms_key: bool,
     /// With `confirms_key`, the key for a file that names none.
     pub provider_key: Option<SigningPublicKey>,
+    /// The stream's authority key. An erased record cannot be verified without it.
+    pub authority: Option<Bytes32>,
     /// The signed objects of earlier files.
     pub comparison: Comparison,
 }

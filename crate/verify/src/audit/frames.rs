@@ -199,12 +199,12 @@ fn replay_delivery(
         // A deleted receipt breaks a link too. The signer is at fault only where no receipt can be missing.
         let state = replay.state();
         let is_unbroken = match error {
-            VerifyError::GlobalChain => state.last_sequence == sequence.checked_sub(1),
-            VerifyError::LaneChain => state.global_tail.is_some() || sequence == 0,
+            Refusal::Verify(VerifyError::GlobalChain) => state.last_sequence == sequence.checked_sub(1),
+            Refusal::Verify(VerifyError::LaneChain) => state.global_tail.is_some() || sequence == 0,
             _ => false,
         };
         provenance.details.signed_faults.extend(is_unbroken.then_some(item));
-        return Err(error.into());
+        return Err(error);
     }
     if let Some(error) = skipped {
         provenance.details.late_start.get_or_insert(Finding { item: Some(item), refusal: error.into() });
@@ -228,7 +228,7 @@ fn leased_delivery(
     let group = |error: VerifyError| Failure::Group(error.into());
     provenance.authenticate(item, leased.append_receipt).map_err(group)?;
     let receipt = provenance.authenticate(item, leased.state_receipt).map_err(group)?;
-    config.apply(chain, delivery, leased.lease, &receipt).map_err(group)
+    config.apply(chain, delivery, leased.lease, &receipt).map_err(Failure::Group)
 }
 
 fn dead_letter(
@@ -239,7 +239,7 @@ fn dead_letter(
     provenance: &mut Provenance,
 ) -> Result<(), Refusal> {
     provenance.authenticate(item, admit_dead_letter(delivery, lane_id)?)?;
-    Ok(check_record(shape, &delivery.header, &delivery.payload)?)
+    check_record(shape, delivery)
 }
 
 fn close_batch(

@@ -117,8 +117,9 @@ impl Judge {
     /// A chain read that contradicts what is known is a finding, and not used.
     #[inline(never)]
     pub fn chain_read(&mut self, read: BrokerState) {
+        let authority = self.provenance.authority_key;
         let shape =
-            read.stream.as_ref().map(|stream| StreamShape { purpose: stream.purpose, encrypted: stream.encrypted });
+            read.stream.as_ref().map(|it| StreamShape { purpose: it.purpose, encrypted: it.encrypted, authority });
         match self.provenance.chain.add(read) {
             Ok(()) => self.shape = self.shape.or(shape),
             Err(error) => self.findings.push(Finding { item: None, refusal: error.into() }),
@@ -160,7 +161,11 @@ impl Judge {
 
     /// What records of the stream look like.
     pub fn shape(&self) -> StreamShape {
-        self.shape.unwrap_or(StreamShape { purpose: Purpose::Main, encrypted: true })
+        self.shape.unwrap_or(StreamShape {
+            purpose: Purpose::Main,
+            encrypted: true,
+            authority: self.provenance.authority_key,
+        })
     }
 
     /// The subscriptions whose verifier is still there.
@@ -220,8 +225,9 @@ impl Judge {
         let subscription_id = request.subscription_id;
         Ok(match LegalSubscription::of(request)? {
             LegalSubscription::Fast { verification, after } => {
-                let (context, encrypted) = (context.clone(), shape.encrypted);
-                let config = FastSubscriptionConfig { context, stream_id, encrypted, subscription_id, verification };
+                let (context, StreamShape { encrypted, authority, .. }) = (context.clone(), shape);
+                let config =
+                    FastSubscriptionConfig { context, stream_id, encrypted, authority, subscription_id, verification };
                 let state = after.map_or_else(FastState::default, |id| {
                     let boundary = self.provenance.pool.checkpoint_ending_at(id.broker_epoch, id.sequence);
                     FastState {

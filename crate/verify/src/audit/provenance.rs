@@ -29,6 +29,8 @@ pub(super) struct Provenance {
     pub context: SigningContext,
     pub stream_id: Bytes32,
     pub chain: TrustedChain,
+    /// The key that signs erasure orders, if the auditor has it.
+    pub authority_key: Option<Bytes32>,
     pub pool: EvidencePool,
     pub claims: ClaimPool,
     pub evidence: Vec<Evidence>,
@@ -47,6 +49,7 @@ impl Provenance {
         }
         Self {
             chain,
+            authority_key: options.authority,
             details: AuditDetails::default(),
             comparison: options.comparison,
             context,

@@ -10,7 +10,7 @@ use remuda_wire::preimage::{fast_ordered_range_root, lane_payload_digest};
 use remuda_wire::range::StreamPoint;
 use remuda_wire::record::{FastRecordId, RecordHeader};
 use remuda_wire::verdict::{AdmissionRefused, VerifyError};
-use remuda_wire::Bytes32;
+use remuda_wire::{Bytes32, Payload};
 
 use super::FastState;
 use crate::authentic::Verified;
@@ -105,7 +105,7 @@ impl<R> OpenBatch<R> {
         context: &SigningContext,
         record: FastRecordId,
         header: &RecordHeader,
-        payload: &[u8],
+        payload: &Payload,
         keep: R,
     ) {
         let lane = self.lanes.get_or_insert_with(header.lane_id, || OpenLane {

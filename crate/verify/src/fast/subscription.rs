@@ -5,6 +5,7 @@ use remuda_wire::checkpoint::{CheckpointFrame, CheckpointReceipt, LaneProof};
 use remuda_wire::claim::HeadClaim;
 use remuda_wire::context::SigningContext;
 use remuda_wire::delivery::{DeliveryOf, RecordDelivery};
+use remuda_wire::erasure::Order;
 use remuda_wire::preimage::checkpoint_genesis;
 use remuda_wire::range::StreamPoint;
 use remuda_wire::response::DurableWatermark;
@@ -17,7 +18,7 @@ use super::batch::OpenBatch;
 use super::{AdoptedTransition, Assurance, FastState, VerifiedBatch};
 use crate::authentic::{Authority, KeySource, Verified};
 use crate::coverage::EmptySpan;
-use crate::record_shape::{check_record, StreamShape};
+use crate::record_shape::{check_record_after, StreamShape};
 
 /// What the provider owes a fast subscription, with the scope that each mode can carry (§13.1).
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -49,6 +50,8 @@ pub struct FastSubscriptionConfig {
     pub stream_id: Bytes32,
     /// Whether the stream is encrypted.
     pub encrypted: bool,
+    /// The key that signs erasure orders, if the reader has it.
+    pub authority: Option<Bytes32>,
     /// The subscription.
     pub subscription_id: Bytes32,
     /// What was asked for.
@@ -66,13 +69,16 @@ pub struct FastSubscription<R> {
     is_claimed: bool,
     /// Where the skipped batches before the open one start.
     skipped_from: Option<StreamPoint>,
+    /// The last order whose signature was checked. All records of an erased lane carry the same one.
+    order: Option<Order>,
 }
 
 impl<R> FastSubscription<R> {
     /// Starts at `state`: all `None` when nothing is known, and the first checkpoint is then taken as the anchor.
     pub fn new(config: FastSubscriptionConfig, state: FastState) -> Self {
         let checkpoint_genesis = checkpoint_genesis(&config.context, &config.stream_id);
-        Self { config, checkpoint_genesis, state, batch: OpenBatch::default(), is_claimed: false, skipped_from: None }
+        let batch = OpenBatch::default();
+        Self { config, checkpoint_genesis, state, batch, is_claimed: false, skipped_from: None, order: None }
     }
 
     /// Where the chain stands.
@@ -107,14 +113,14 @@ impl<R> FastSubscription<R> {
     /// In this order: [`ProtocolViolation::UnknownSubscription`], [`ProtocolViolation::UnexpectedFrame`],
     /// [`ProtocolViolation::EpochWithoutTransition`], [`ProtocolViolation::StaleLineage`],
     /// [`ProtocolViolation::RecordOrder`], [`ProtocolViolation::OutOfScopeRecord`],
-    /// [`ProtocolViolation::WatermarkAnchor`], [`VerifyError::StreamMismatch`], [`VerifyError::RecordShape`],
-    /// [`VerifyError::LaneEvent`], [`remuda_wire::verdict::AdmissionRefused::BatchTooLarge`].
+    /// [`ProtocolViolation::WatermarkAnchor`], [`VerifyError::StreamMismatch`], those of
+    /// [`crate::record_shape::check_record`], [`remuda_wire::verdict::AdmissionRefused::BatchTooLarge`].
     pub fn handle_delivery(&mut self, delivery: &RecordDelivery, keep: R) -> Result<(), Refusal> {
         self.check_subscription(&delivery.subscription_id)?;
         let DeliveryOf::Fast { id, watermark } = delivery.class()? else {
             return Err(ProtocolViolation::UnexpectedFrame.into());
         };
-        let (header, payload) = (&delivery.header, &*delivery.payload);
+        let (header, payload) = (&delivery.header, &delivery.payload);
         self.check_lineage(id.broker_epoch)?;
         self.check_order(id.sequence)?;
         if !self.covers(&header.lane_id) {
@@ -124,7 +130,12 @@ impl<R> FastSubscription<R> {
         if header.stream_id != self.config.stream_id {
             return Err(VerifyError::StreamMismatch.into());
         }
-        check_record(StreamShape { purpose: Purpose::Main, encrypted: self.config.encrypted }, header, payload)?;
+        let FastSubscriptionConfig { encrypted, authority, .. } = self.config;
+        let shape = StreamShape { purpose: Purpose::Main, encrypted, authority };
+        check_record_after(shape, delivery, self.order.as_ref())?;
+        if let Some(order) = payload.order() {
+            self.order = Some(order.clone());
+        }
         if let Verification::None(_) = self.config.verification {
             self.state.broker_epoch = Some(id.broker_epoch);
             self.state.next_sequence = Some(id.sequence.saturating_add(1));

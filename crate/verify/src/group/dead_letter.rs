@@ -37,7 +37,7 @@ impl DeadLetterSubscription {
         let GroupName { context, stream_id, lane_id, .. } = &self.group;
         let receipt = admit_dead_letter(delivery, lane_id)?;
         let receipt = Authority { context, stream_id, keys }.authenticate_append(*receipt)?;
-        check_record(self.shape, &delivery.header, &delivery.payload)?;
+        check_record(self.shape, delivery)?;
         Ok(receipt)
     }
 }

@@ -84,7 +84,7 @@ impl GroupSubscription {
         let authority = self.authority(keys);
         authority.authenticate_append(*leased.append_receipt)?;
         let receipt = authority.authenticate(leased.state_receipt.clone())?;
-        Ok(self.config.apply(&mut self.chain, delivery, leased.lease, &receipt)?)
+        self.config.apply(&mut self.chain, delivery, leased.lease, &receipt)
     }
 
     fn authority<'a, K>(&'a self, keys: &'a K) -> Authority<'a, K> {
@@ -127,12 +127,12 @@ impl GroupSubscriptionConfig {
         delivery: &RecordDelivery,
         lease: &DeliveryLease,
         state_receipt: &Verified<DeliveryStateReceipt>,
-    ) -> Result<Applied, VerifyError> {
+    ) -> Result<Applied, Refusal> {
         let step = chain.judge_record(state_receipt, &lease.implied_state())?;
         if self.holder_signing_key_id.is_some_and(|holder| holder != lease.holder_signing_key_id) {
-            return Err(VerifyError::Holder);
+            return Err(VerifyError::Holder.into());
         }
-        check_record(self.shape, &delivery.header, &delivery.payload)?;
+        check_record(self.shape, delivery)?;
         Ok(chain.commit(step))
     }
 }

@@ -199,15 +199,11 @@ impl StandardReplay {
     ///
     /// # Errors
     /// The `verify` part of [`Self::handle_delivery`] after authenticity.
-    pub(crate) fn link(
-        &mut self,
-        delivery: &RecordDelivery,
-        receipt: &Verified<AppendReceipt>,
-    ) -> Result<(), VerifyError> {
+    pub(crate) fn link(&mut self, delivery: &RecordDelivery, receipt: &Verified<AppendReceipt>) -> Result<(), Refusal> {
         let sequence = receipt.record_id.sequence();
         self.check_global(receipt, sequence)?;
         self.check_lane(receipt, sequence)?;
-        check_record(self.config.shape, &delivery.header, &delivery.payload)?;
+        check_record(self.config.shape, delivery)?;
         if matches!(self.config.scope, LaneScope::Any) {
             self.state.global_tail = Some(receipt.digest());
         }

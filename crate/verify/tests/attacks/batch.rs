@@ -22,6 +22,7 @@ fn a_batch_is_bounded_by_its_bytes() {
         context: provider.context.clone(),
         stream_id: provider.stream_id,
         encrypted: false,
+        authority: None,
         subscription_id,
         verification: Verification::FullStream,
     };

@@ -14,7 +14,7 @@ use remuda_wire::record::{RecordHeader, RecordId, RecordKind, RecordOrigin, Stan
 use remuda_wire::retention::StandardRetentionAnchor;
 use remuda_wire::scope::LaneScope;
 use remuda_wire::verdict::{Refusal, VerifyError};
-use remuda_wire::{Bytes, Bytes24, Bytes32, ProviderEpoch, Signature, Signed};
+use remuda_wire::{Bytes24, Bytes32, Payload, ProviderEpoch, Signature, Signed};
 
 const LANE: Bytes32 = Bytes32([2; 32]);
 const SUBSCRIPTION: Bytes32 = Bytes32([1; 32]);
@@ -96,7 +96,7 @@ impl Scene {
             subscription_id: SUBSCRIPTION,
             record_id,
             header,
-            payload: Bytes::new(b"payload".to_vec()).expect("short"),
+            payload: Payload::new(b"payload".to_vec()).expect("short"),
             append_receipt: Some(receipt),
             lease: None,
             delivery_state_receipt: None,
@@ -107,7 +107,7 @@ impl Scene {
     fn judge(&self, lane_id: Option<Bytes32>, predecessors: [Bytes32; 2]) -> Result<(), Refusal> {
         let scope = lane_id.map_or(LaneScope::Any, LaneScope::Exact);
         let state = StandardState::from_anchor(&self.anchor(lane_id), &scope);
-        let shape = StreamShape { purpose: Purpose::Main, encrypted: false };
+        let shape = StreamShape { purpose: Purpose::Main, encrypted: false, authority: None };
         let Provider { context, stream_id, .. } = &self.provider;
         let (context, stream_id) = (*context, *stream_id);
         let config = StandardReplayConfig { context, stream_id, shape, subscription_id: SUBSCRIPTION, scope };

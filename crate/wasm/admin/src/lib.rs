@@ -4,6 +4,7 @@
 #![allow(clippy::useless_conversion)]
 
 mod convert;
+mod erasure;
 mod objects;
 
 use ed25519_dalek::{Signer, SigningKey};

@@ -14,6 +14,7 @@ use remuda_wire::audit::{AuditItem, HeldObject};
 use remuda_wire::checkpoint::CheckpointReceipt;
 use remuda_wire::context::FinalizedView;
 use remuda_wire::delivery::RecordDelivery;
+use remuda_wire::erasure::{Order, Target};
 use remuda_wire::grant::Verb;
 use remuda_wire::range::StreamPoint;
 use remuda_wire::record::RecordKind;
@@ -243,11 +244,19 @@ pub fn followed(key: PositionKey, followed: &FollowedBatch, keyring: Option<&Key
     let mut records = followed.records.iter().map(DeliveredRecord::delivery);
     batch(&followed.receipt, followed.link.previous(), &mut records, keyring)
         .with("type", "followed")
+        .with("isErased", &followed.records.iter().any(erases_lane))
         .with("key", &key.0)
         .with("after", &followed.after.map(|id| place(id.broker_epoch, id.sequence)))
         .with("step", &Step::Batch(followed.link).export()[..])
         .with("proof", &followed.proof.as_deref().map(ToJs::to_js))
         .build()
+}
+
+/// Whether a verified record shows that the owner has erased its whole lane.
+fn erases_lane(record: &DeliveredRecord) -> bool {
+    let RecordDelivery { header, payload, .. } = record.delivery();
+    let carried = Order::in_record(header, payload).filter(|_| record.is_order());
+    payload.order().or(carried.as_ref()).is_some_and(|order| matches!(order.target, Target::Through(_)))
 }
 
 /// The `floor` event.
@@ -271,7 +280,9 @@ fn batch(
     records: &mut dyn Iterator<Item = &RecordDelivery>,
     keyring: Option<&Keyring>,
 ) -> Builder {
-    let records = records.filter(|record| record.header.kind == RecordKind::Application).map(|record| {
+    let has_content =
+        |it: &&RecordDelivery| it.header.kind == RecordKind::Application && it.payload.is_content(&it.header);
+    let records = records.filter(has_content).map(|record| {
         let header = &record.header;
         let object = Builder::new()
             .with("lane", &header.lane_id)

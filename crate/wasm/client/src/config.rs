@@ -122,6 +122,7 @@ fn addresses(options: &JsValue) -> Result<Addresses, JsValue> {
         .over(transport(options)?)
         .reading_early(flag(options, "readsEarly"))
         .with_device_ahead(facts.as_ref().and_then(|it| member(it, "deviceAheadMs").as_f64()).map_or(0, whole_ms))
+        .with_authority(optional_text(options, "authority")?.map(|key| digest(&key, "authority")).transpose()?)
         .trusting(facts.as_ref().map(owner_facts).transpose()?);
     Ok(addresses.pinned(optional_text(options, "providerKey")?.map(|key| digest(&key, "providerKey")).transpose()?))
 }

@@ -5,6 +5,7 @@ mod authors;
 mod client;
 mod config;
 mod coverage;
+mod erasure;
 mod group;
 mod observer;
 mod options;

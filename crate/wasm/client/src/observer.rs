@@ -54,7 +54,7 @@ impl Observer {
             }
             Event::Floor { key, floor } => self.tell(&archive::floor(*key, *floor)),
             Event::Followed { key, batch } => self.tell(&archive::followed(*key, batch, client.keyring().as_deref())),
-            Event::Painted { key, record } => {
+            Event::Painted { key, record } if record.payload.is_content(&record.header) => {
                 let keyring = client.keyring();
                 self.tell(&to_js::painted(*key, record, keyring.as_deref()));
             }

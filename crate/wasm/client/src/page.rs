@@ -5,7 +5,7 @@
 
 use js_sys::{Array, Uint8Array};
 use remuda_client::{Keyring, OpenedPayload};
-use remuda_position::{StoredItem, StoredItemBody};
+use remuda_position::{ItemAssurance, StoredItem, StoredItemBody};
 use remuda_wire::record::RecordHeader;
 use remuda_wire::{Bytes32, Writer};
 
@@ -29,7 +29,8 @@ impl<'a> Record<'a> {
             StoredItemBody::StandardRecord(it) => (None, it.record_id.sequence, &it.receipt, &it.header, &it.payload),
             _ => return None,
         };
-        Some(Self { broker_epoch, sequence, evidence, header, payload })
+        let has_content = payload.order().is_none() && item.assurance != ItemAssurance::Order;
+        has_content.then_some(Self { broker_epoch, sequence, evidence, header, payload })
     }
 
     /// Writes nothing and returns false if the payload cannot be decrypted.

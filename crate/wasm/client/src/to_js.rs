@@ -41,6 +41,7 @@ const fn assurance_name(assurance: ItemAssurance) -> &'static str {
         ItemAssurance::None => "none",
         ItemAssurance::GroupReceipt => "group-receipt",
         ItemAssurance::Claimed => "claimed",
+        ItemAssurance::Order => "order",
     }
 }
 
@@ -54,6 +55,10 @@ const fn kind_name(kind: TransitionKind) -> &'static str {
 /// One committed item with its local number. With a keyring its stream is encrypted, and payloads are opened.
 pub fn item(number: u64, item: &StoredItem, keyring: Option<&Keyring>) -> JsValue {
     let object = Builder::new().with("item", &number).with("assurance", assurance_name(item.assurance));
+    let object = match crate::erasure::item_members(object, item) {
+        Ok(erased) => return erased.build(),
+        Err(object) => object,
+    };
     match &item.body {
         StoredItemBody::Record(record) => record_members(object, record, keyring),
         StoredItemBody::Transition(transition) => transition_members(object, transition),

@@ -9,7 +9,7 @@ use remuda_wire::audit::{AuditHead, AuditItem, HeldObject};
 use remuda_wire::checkpoint::CheckpointFrame;
 use remuda_wire::frame::{ServerFrame, ServerMessage};
 use remuda_wire::range::{RangeEnd, RangeEntry, RangePage, StreamPoint};
-use remuda_wire::{Bytes, Bytes32, Canonical, List, Reader, VersionOne};
+use remuda_wire::{Bytes, Bytes32, Canonical, List, Reader};
 
 use crate::objects::provider_objects;
 
@@ -76,7 +76,14 @@ fn without_payloads(item: AuditItem) -> Option<AuditItem> {
         entry => Some(entry),
     });
     let (head, end, entries) = (StreamPoint::START, RangeEnd::Done, List::new(signed.collect()).ok()?);
-    let page = RangePage { version: VersionOne, head, backlog: 0, has_earlier: false, end, entries };
+    let page = RangePage {
+        version: remuda_wire::range::PageVersion::of(&entries),
+        head,
+        backlog: 0,
+        has_earlier: false,
+        end,
+        entries,
+    };
     Some(AuditItem::Page(Bytes::new(page.to_bytes()).ok()?))
 }
 

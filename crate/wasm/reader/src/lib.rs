@@ -65,7 +65,8 @@ impl Opened {
         let access = Access::from_bytes(access).ok()?;
         let lane_id = access.readable_lane()?;
         let (context, stream_id) = (&access.grant.context, &access.grant.stream_id);
-        let lane = ArchivedLane { context, stream_id, lane_id: &lane_id, encrypted: access.encrypted };
+        // An erased record is left to the client.
+        let lane = ArchivedLane { context, stream_id, lane_id: &lane_id, encrypted: access.encrypted, authority: None };
         let keys = OneKey(PublicKey::parse_without_table(&access.provider_key));
         let (mut parts, mut covered) = (Vec::new(), StreamPoint::START);
         if !snapshot.is_empty() {

@@ -21,17 +21,19 @@ pub struct Audit {
     hash: Sha256,
     confirms_key: bool,
     provider_key: Option<SigningPublicKey>,
+    authority: Option<Bytes32>,
 }
 
 #[wasm_bindgen]
 impl Audit {
-    /// Before the first byte of the first file. `provider_key` has 32 bytes, or is empty.
+    /// Before the first byte of the first file. Each key has 32 bytes, or is empty.
     #[wasm_bindgen(constructor)]
-    pub fn new(spans_files: bool, confirms_key: bool, provider_key: &[u8]) -> Self {
+    pub fn new(spans_files: bool, confirms_key: bool, provider_key: &[u8], authority: &[u8]) -> Self {
+        let authority = Bytes32::from_bytes(authority).ok();
         let provider_key = Bytes32::from_bytes(provider_key).ok().map(SigningPublicKey);
         let comparison = if spans_files { Comparison::across_files() } else { Comparison::default() };
-        let auditor = Auditor::with_options(AuditOptions { confirms_key, provider_key, comparison });
-        Self { auditor, hash: Sha256::new(), confirms_key, provider_key }
+        let auditor = Auditor::with_options(AuditOptions { confirms_key, provider_key, authority, comparison });
+        Self { auditor, hash: Sha256::new(), confirms_key, provider_key, authority }
     }
 
     /// Takes the next bytes of the file, however they are cut. Returns false once the file is undecodable.
@@ -74,8 +76,8 @@ impl Audit {
         write_details(&mut json, &details);
         write_holes(&mut json, "missingInAll", if is_last { comparison.missing() } else { Vec::new() });
         json.raw("}");
-        let Self { confirms_key, provider_key, .. } = *self;
-        self.auditor = Auditor::with_options(AuditOptions { confirms_key, provider_key, comparison });
+        let Self { confirms_key, provider_key, authority, .. } = *self;
+        self.auditor = Auditor::with_options(AuditOptions { confirms_key, provider_key, authority, comparison });
         json.finish()
     }
 }

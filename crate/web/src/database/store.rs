@@ -3,7 +3,7 @@
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 
-use remuda_position::history::{share, Coverage, HistoryStore, HistoryTransaction};
+use remuda_position::history::{erase, share, Coverage, HistoryStore, HistoryTransaction};
 use remuda_position::outbox::cursor::Cursor;
 use remuda_position::outbox::{
     AppendOrder, Enqueued, OutboxChanges, OutboxEntry, OutboxHead, OutboxKey, OutboxWrite, RowChange, HEAD,
@@ -16,7 +16,7 @@ use web_sys::IdbDatabase;
 
 use super::history::IdbHistory;
 use super::object_store::ObjectStore;
-use super::schema::{self, numbered_key, META, OUTBOX, POSITIONS, ROWS};
+use super::schema::{self, numbered_key, CATALOG, META, OUTBOX, POSITIONS, ROWS};
 use super::transaction::{Mode, Transaction};
 use crate::event::Listener;
 
@@ -127,9 +127,10 @@ impl IdbStore {
     /// Leaving before `complete` aborts: a refused write has written nothing.
     async fn write(&self, write: &WriteSet, receipts: Option<RowBytes>) -> Result<(), StoreError> {
         // Who enqueues waits for no commit that has nothing to say of appends.
-        let stores: &[&str] =
-            if write.outbox.is_some() { &[META, POSITIONS, ROWS, OUTBOX] } else { &[META, POSITIONS, ROWS] };
-        let history = IdbHistory { transaction: self.begin(stores, Mode::WriteStrict)?, stream: self.stream };
+        let mut stores = vec![META, POSITIONS, ROWS];
+        stores.extend(write.outbox.is_some().then_some(OUTBOX));
+        stores.extend(write.orders.first().map(|_| CATALOG));
+        let history = IdbHistory { transaction: self.begin(&stores, Mode::WriteStrict)?, stream: self.stream };
         if stored_fence(&history.transaction.store(META)?, &self.stream).await? != write.fence.0 {
             return Err(StoreError::Fenced);
         }
@@ -141,10 +142,10 @@ impl IdbStore {
         }
         let catalog = Rc::clone(&self.catalog.borrow());
         let rows = share(&history, &catalog, write.key, &write.rows).await?;
-        // From here to `complete` nothing is awaited: all are asked for, or none is kept.
         rows.iter().try_for_each(|row| history.put_row(write.key, row))?;
         receipts.iter().try_for_each(|row| history.put_row(write.key.receipts(), row))?;
         history.put_position(write.key, &write.position)?;
+        erase(&history, &write.orders).await?;
         history.complete().await
     }
 

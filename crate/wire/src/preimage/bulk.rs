@@ -10,7 +10,7 @@ use crate::accelerator::{self, Accelerator, Kernel};
 use crate::checkpoint::bit;
 use crate::context::SigningContext;
 use crate::record::{FastRecordId, RecordHeader};
-use crate::{Bytes32, Canonical, Writer};
+use crate::{Bytes32, Canonical, Payload, Writer};
 
 /// The kernels hash two inputs at a time, so one input is faster without them.
 fn accelerator_for(inputs: usize) -> Option<&'static Accelerator> {
@@ -70,11 +70,16 @@ pub struct LeafHasher {
     payloads: Messages,
     /// Each ends with room for the hash of its payload.
     records: Messages,
+    /// The index and the hash of each erased payload.
+    erased: Vec<(usize, Bytes32)>,
 }
 
 impl LeafHasher {
     /// Adds a record, and copies its payload.
-    pub fn push(&mut self, context: &SigningContext, id: &FastRecordId, header: &RecordHeader, payload: &[u8]) {
+    pub fn push(&mut self, context: &SigningContext, id: &FastRecordId, header: &RecordHeader, payload: &Payload) {
+        if let Payload::Erased(erased) = payload {
+            self.erased.push((self.payloads.ends.len(), erased.payload_hash));
+        }
         self.payloads.push(payload, &[]);
         self.records.push(super::Preimage::new(FAST_RECORD).put(context).put(id).put(header).0.as_slice(), &[0; 32]);
     }
@@ -86,8 +91,12 @@ impl LeafHasher {
 
     /// Removes the records and returns their leaves in order.
     pub fn finish(&mut self) -> Vec<Bytes32> {
-        let Self { payloads, records } = self;
-        for (end, hash) in records.ends.iter().zip(&payloads.hash()) {
+        let Self { payloads, records, erased } = self;
+        let mut hashes = payloads.hash();
+        for (index, hash) in core::mem::take(erased) {
+            hashes[index] = hash;
+        }
+        for (end, hash) in records.ends.iter().zip(&hashes) {
             records.bytes[end - 32..*end].copy_from_slice(&hash.0);
         }
         for digest in &records.hash() {

@@ -164,7 +164,8 @@ impl Registry {
         let (taken, mut heads) = (exchange.take_heads(known.is_none())?, Vec::new());
         for (lane, head) in taken.lanes {
             let stored = HEADS.get(root, (id, lane))?;
-            let last = head.last.or(stored.as_ref().and_then(|it| it.head.last.clone()));
+            let earlier = stored.as_ref().filter(|_| !taken.erased.contains(&lane));
+            let last = head.last.or(earlier.and_then(|it| it.head.last.clone()));
             let head = LaneHead { last, ..head };
             // A reader has opened a document that nobody has written.
             let is_empty = known.is_some() && stored.is_none() && head.last.is_none() && !head.is_deleted;

@@ -24,7 +24,7 @@ pub fn stream_shape(input: &Input<'_>) -> Result<StreamShape, Refused> {
         "Key" => Purpose::Key,
         other => return Err(Refused::Malformed(format!("{other} is no purpose"))),
     };
-    Ok(StreamShape { purpose, encrypted: input.at("encrypted").bool()? })
+    Ok(StreamShape { purpose, encrypted: input.at("encrypted").bool()?, authority: None })
 }
 
 /// `scope`: null for `Any`, else lanes.

@@ -40,6 +40,7 @@ fn checkpoints(input: &Input<'_>, verification: Verification) -> Answer {
         context: input.at("context").object()?,
         stream_id: input.at("stream_id").digest()?,
         encrypted: input.at("encrypted").bool()?,
+        authority: None,
         subscription_id: input.at("subscription_id").digest()?,
         verification,
     };

@@ -126,7 +126,7 @@ fn digest(kind: &str, input: &Input<'_>) -> Result<Bytes32, Refused> {
             &context()?,
             &input.at("record_id").object()?,
             &input.at("header").object()?,
-            &input.at("payload").bytes()?,
+            &preimage::keccak256(&input.at("payload").bytes()?),
         ),
         "lane_leaf_digest" => preimage::lane_leaf_digest(&id("record_digest")?),
         "lane_sub_root" => {

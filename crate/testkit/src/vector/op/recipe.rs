@@ -4,7 +4,7 @@ use remuda_wire::delivery::RecordDelivery;
 use remuda_wire::preimage::keccak256;
 use remuda_wire::record::{FastRecordId, RecordHeader, RecordId, RecordKind, RecordOrigin};
 use remuda_wire::response::DurableWatermark;
-use remuda_wire::{Bytes, Bytes24, Bytes32, ProviderEpoch};
+use remuda_wire::{Bytes24, Bytes32, Payload, ProviderEpoch};
 
 use crate::vector::input::{Input, Refused};
 
@@ -75,7 +75,7 @@ impl Recipe {
                 encryption_generation: self.encryption_generation,
                 nonce: Bytes24::ZERO,
             },
-            payload: Bytes::new(bytes.to_vec()).ok()?,
+            payload: Payload::new(bytes.to_vec()).ok()?,
             append_receipt: None,
             lease: None,
             delivery_state_receipt: None,

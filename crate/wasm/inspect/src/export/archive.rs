@@ -64,5 +64,11 @@ impl Archive {
 }
 
 pub const fn archived_lane<'a>(header: &'a Header, lane_id: &'a Bytes32) -> ArchivedLane<'a> {
-    ArchivedLane { context: &header.context, stream_id: &header.stream_id, lane_id, encrypted: header.is_encrypted }
+    ArchivedLane {
+        context: &header.context,
+        stream_id: &header.stream_id,
+        lane_id,
+        encrypted: header.is_encrypted,
+        authority: None,
+    }
 }

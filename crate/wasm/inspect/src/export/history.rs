@@ -202,7 +202,14 @@ fn fast_after(header: Header, starts: &[HeldObject]) -> Verifier {
     };
     let verification =
         if scope == LaneScope::Any { Verification::FullStream } else { Verification::ScopedProofs(scope) };
-    let config = FastSubscriptionConfig { context, stream_id, encrypted, subscription_id: Bytes32::ZERO, verification };
+    let config = FastSubscriptionConfig {
+        context,
+        stream_id,
+        encrypted,
+        authority: None,
+        subscription_id: Bytes32::ZERO,
+        verification,
+    };
     Verifier::Fast(FastSubscription::new(config, state))
 }
 
@@ -215,7 +222,7 @@ fn standard_after(header: Header, starts: &[HeldObject]) -> Verifier {
         (LaneScope::Any, _) => StandardState::genesis(&context, &stream_id, &scope),
         _ => StandardState::after_receipts(&context, &stream_id, &scope, starts),
     };
-    let shape = StreamShape { purpose: Purpose::Main, encrypted };
+    let shape = StreamShape { purpose: Purpose::Main, encrypted, authority: None };
     let config = StandardReplayConfig { context, stream_id, shape, subscription_id: Bytes32::ZERO, scope };
     Verifier::Standard(StandardReplay::new(config, state))
 }

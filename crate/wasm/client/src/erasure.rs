@@ -1,0 +1,88 @@
+//! Erased records and the owner's orders, for JavaScript (`spec/ERASURE.md`).
+
+use js_sys::{Array, Uint8Array};
+use remuda_position::history::{self, HistoryStore, HistoryTransaction};
+use remuda_position::{StoreError, StoredItem};
+use remuda_verify::erasure::check_order;
+use remuda_wire::erasure::{NamedRecord, Order, Target, MAX_PAGE_ORDERS};
+use remuda_wire::record::RecordId;
+use remuda_wire::verdict::{Refusal, VerifyError};
+use remuda_wire::{Bytes32, List};
+use wasm_bindgen::prelude::wasm_bindgen;
+use wasm_bindgen::JsValue;
+
+use crate::client::Client;
+use crate::object::{Builder, ToJs};
+use crate::options::{digest, object};
+use crate::thrown::{store_error, thrown};
+
+#[wasm_bindgen]
+impl Client {
+    /// Verifies a page of the provider's list of orders, and erases the stored payloads that they cover.
+    /// Returns the orders. It works in every tab.
+    ///
+    /// # Errors
+    /// Throws a `decode/…`, `verify/…` or `store/…`. Nothing is erased then.
+    #[wasm_bindgen(js_name = applyOrders)]
+    pub async fn apply_orders(&self, page: Uint8Array, authority: String) -> Result<Array, JsValue> {
+        let (orders, authority): (List<Order, MAX_PAGE_ORDERS>, _) =
+            (object(&page.to_vec())?, digest(&authority, "authority")?);
+        let check = |order: &Order| match order.stream_id == self.0.stream_id {
+            true => check_order(Some(&authority), order),
+            false => Err(Refusal::from(VerifyError::StreamMismatch)),
+        };
+        orders.iter().try_for_each(check).map_err(|refusal| thrown(&refusal.into()))?;
+        self.erase(&orders).await.map_err(|error| store_error(&error))?;
+        Ok(orders.iter().map(|order| order_members(Builder::new().with("id", &order.id()), order).build()).collect())
+    }
+
+    async fn erase(&self, orders: &[Order]) -> Result<(), StoreError> {
+        let transaction = self.0.store.history(true)?;
+        history::erase(&transaction, orders).await?;
+        transaction.complete().await?;
+        self.0.store.forget_recent();
+        Ok(())
+    }
+}
+
+/// Adds the members of an erased record or of an order. Any other item gives `object` back.
+pub fn item_members(object: Builder, item: &StoredItem) -> Result<Builder, Builder> {
+    let Some((id, evidence, header, payload)) = item.record() else { return Err(object) };
+    let object = match (payload.order(), item.erasure_order()) {
+        (Some(order), _) => object.with("kind", "erased").with("lane", &order.lane_id).with("erasedAtMs", &order.at_ms),
+        (None, Some(order)) => {
+            order_members(object.with("kind", "erasure-order"), &order).with_value("records", &places(&order, id))
+        }
+        (None, None) => return Err(object),
+    };
+    let (broker_epoch, evidence_name) = match id {
+        RecordId::Fast(id) => (Some(id.broker_epoch), "checkpoint"),
+        RecordId::Standard(_) => (None, "receipt"),
+    };
+    Ok(object
+        .with("brokerEpoch", &broker_epoch)
+        .with("sequence", &id.sequence())
+        .with(evidence_name, evidence)
+        .with("messageId", &header.client_message_id)
+        .with("createdAtMs", &header.created_at_ms)
+        .with_value("payload", &JsValue::NULL))
+}
+
+fn order_members(object: Builder, order: &Order) -> Builder {
+    let files: &[Bytes32] = if let Target::Files(hashes) = &order.target { hashes } else { &[] };
+    object
+        .with("lane", &order.lane_id)
+        .with("erasedAtMs", &order.at_ms)
+        .with("isWholeLane", &matches!(order.target, Target::Through(_)))
+        .with_value("files", &files.iter().map(ToJs::to_js).collect::<Array>())
+}
+
+/// The places that an order lists. They have the class of `own`, which is the id of its record.
+fn places(order: &Order, own: RecordId) -> Array {
+    let Target::Records(records) = &order.target else { return Array::new() };
+    let place = |NamedRecord { place, .. }: &NamedRecord| {
+        let broker_epoch = matches!(own, RecordId::Fast(_)).then_some(place.broker_epoch);
+        Builder::new().with("brokerEpoch", &broker_epoch).with("sequence", &place.next_sequence).build()
+    };
+    records.iter().map(place).collect()
+}

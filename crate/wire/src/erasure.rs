@@ -1,0 +1,107 @@
+//! The owner's orders to erase payloads. They are Remuda's extension of CIP-39, and `spec/ERASURE.md` has the rules.
+
+use alloc::vec::Vec;
+
+use crate::bound::MAX_ERASURE_TARGETS;
+use crate::bytes::{Bytes32, Signature};
+use crate::codec::{Canonical, List};
+use crate::error::DecodeError;
+use crate::preimage::{erased_record_digest, keccak256};
+use crate::range::StreamPoint;
+use crate::record::{RecordHeader, RecordId, RecordKind};
+
+/// The first four bytes of every order.
+pub const ORDER_MAGIC: u32 = 0xa745_5201;
+/// The most orders in one page of a stream's list.
+pub const MAX_PAGE_ORDERS: usize = 1_024;
+
+const DOMAIN: &[u8] = b"remuda/erasure-order/v1\n";
+const READER_MARK: [u8; 8] = *b"erasures";
+
+object! {
+    /// One record of an order.
+    #[derive(Copy)]
+    pub struct NamedRecord {
+        /// Its broker epoch and sequence.
+        place: StreamPoint,
+        /// Its [`erased_record_digest`].
+        digest: Bytes32,
+    }
+}
+
+union! {
+    /// The part of a lane that an order erases.
+    pub enum Target: u8 {
+        Records(records: List<NamedRecord, MAX_ERASURE_TARGETS>) = 1,
+        /// Every record through the one with this broker epoch and sequence, and the lane's snapshots and files.
+        Through(place: StreamPoint) = 2,
+        Files(hashes: List<Bytes32, MAX_ERASURE_TARGETS>) = 3,
+    }
+}
+
+object! {
+    /// An order, signed by the stream's authority key. Decoding checks no signature.
+    pub struct Order {
+        magic: u32,
+        stream_id: Bytes32,
+        lane_id: Bytes32,
+        /// The owner's date, in milliseconds since 1970.
+        at_ms: u64,
+        target: Target,
+        signature: Signature,
+    }
+    check |order: &Order| if order.magic == ORDER_MAGIC { Ok(()) } else { Err(DecodeError::UnknownVersion) };
+}
+
+impl Order {
+    /// The order that a record carries, if its payload is an order of its own lane.
+    pub fn in_record(header: &RecordHeader, payload: &[u8]) -> Option<Self> {
+        if header.kind != RecordKind::Application || !payload.starts_with(&ORDER_MAGIC.to_be_bytes()) {
+            return None;
+        }
+        Self::from_bytes(payload).ok().filter(|order| order.is_of_lane(header))
+    }
+
+    /// The bytes that the authority signs.
+    pub fn statement(&self) -> Vec<u8> {
+        let mut bytes = [DOMAIN, &self.to_bytes()].concat();
+        bytes.truncate(bytes.len() - self.signature.0.len());
+        bytes
+    }
+
+    /// The hash of its bytes. The record that carries it has this message id.
+    pub fn id(&self) -> Bytes32 {
+        keccak256(&self.to_bytes())
+    }
+
+    /// Whether it orders the erasure of this record. `payload_hash` is called only for a record that it lists.
+    pub fn covers(&self, id: RecordId, header: &RecordHeader, payload_hash: &dyn Fn() -> Bytes32) -> bool {
+        if header.kind != RecordKind::Application || !self.is_of_lane(header) {
+            return false;
+        }
+        let place = StreamPoint::before(id);
+        match &self.target {
+            Target::Records(records) => {
+                records.iter().any(|it| it.place == place && it.digest == erased_record_digest(header, &payload_hash()))
+            }
+            Target::Through(last) => place <= *last,
+            Target::Files(_) => false,
+        }
+    }
+
+    fn is_of_lane(&self, header: &RecordHeader) -> bool {
+        self.stream_id == header.stream_id && self.lane_id == header.lane_id
+    }
+}
+
+/// Makes a random subscription id say that its reader can verify erased records.
+#[must_use]
+pub fn mark_reader(mut subscription_id: Bytes32) -> Bytes32 {
+    subscription_id.0[8..16].copy_from_slice(&READER_MARK);
+    subscription_id
+}
+
+/// Whether a subscription's reader can verify erased records.
+pub fn is_marked(subscription_id: &Bytes32) -> bool {
+    subscription_id.0[8..16] == READER_MARK
+}
