@@ -3,11 +3,12 @@
  * original, so the reader passes the copies of the records that it has handled. The owner's signed map stands in for
  * records that it no longer stores. A provider's claim never makes it skip a record.
  */
+import { evidenceOf, isAppended, isPlaced, placeOf } from "../cbqs/placed.js";
 import type { Place } from "../cbqs/snapshots.js";
 import type { Boundary, GapItem, Item, LostRecord } from "../cbqs/types.js";
 import { type PlaceKey, placeKey } from "../common/place.js";
 import { type Moves, substituteId } from "./place-map.js";
-import { placeBefore, placeOf, type StoredItems } from "./stored-items.js";
+import { placeBefore, type StoredItems } from "./stored-items.js";
 
 /** How many handled items are compared by their ids. */
 const WINDOW = 10_000n;
@@ -67,9 +68,9 @@ async function scan(items: StoredItems, boundary: Boundary, moves: Moves, from: 
       if (item.kind === "gap" || item.kind === "snapshot") {
         if (last > through) position.hasGap = true;
         else [position.handled, isWhole] = [[], false];
-      } else if (item.record === "application") {
+      } else if (isAppended(item)) {
         const place = placeOf(item);
-        const isLost = moves.isLost(place, item.kind === "record" ? item.checkpoint : item.receipt);
+        const isLost = moves.isLost(place, evidenceOf(item));
         const known = { item: last, messageId: item.messageId, place, isLost };
         if (last <= through) position.handled.push(known);
         else position.next ??= known;
@@ -105,9 +106,9 @@ export async function countEarlier(items: StoredItems, { moves, place, next }: P
     const page = await items.before(1n - count);
     if (page.length === 0) return { count, isWhole: false };
     for (const item of page) {
-      if ("record" in item && placeOf(item) <= (floor ?? "")) return { count, isWhole: true };
+      if (isPlaced(item) && placeOf(item) <= (floor ?? "")) return { count, isWhole: true };
       count += 1n;
-      const isNext = "record" in item && next && !next.isLost && item.messageId === next.messageId;
+      const isNext = isPlaced(item) && next && !next.isLost && item.messageId === next.messageId;
       if (isNext && (moves.at(next.place) ?? placeOf(item)) === placeOf(item)) return { count, isWhole: true };
     }
   }
@@ -147,11 +148,11 @@ export class Search {
       return this.#finish();
     for (let page = await this.items.after(this.after); page.length > 0; page = await this.items.after(this.after)) {
       for (const item of page) {
-        if ("record" in item) this.#horizon ??= placeOf(item);
+        if (isPlaced(item)) this.#horizon ??= placeOf(item);
         const isHandled = this.#isHandled(item);
         this.after = isHandled ? item.item : item.item - 1n;
         if (!isHandled) return this.#finish(item);
-        if ("record" in item) this.#last = placeFields(item);
+        if (isPlaced(item)) this.#last = placeFields(item);
       }
     }
     const start = this.#finish();
@@ -167,7 +168,7 @@ export class Search {
     if (item.kind === "transition") return true;
     const place = placeOf(item);
     // The owner has created every lane anew.
-    if (item.record !== "application") return place <= this.#copiesEnd;
+    if (!isAppended(item)) return place <= this.#copiesEnd;
     const index = this.#indexes.get(item.messageId)?.find((index) => index >= this.#matched);
     if (index === undefined || place > this.#copiesEnd) return place <= this.#floor;
     this.#matched = index + 1;
@@ -183,12 +184,12 @@ export class Search {
     const isFound = isMatched || (moves.through(place) !== undefined && (this.isWhole || this.#matched > 0));
     if (isFound && !hasGap && lost.length === 0) return { after: this.after, gap: null };
     const { brokerEpoch = null, sequence = 0n } = this.#last ?? {};
-    const before = next && "record" in next ? placeFields(next) : { brokerEpoch, sequence: sequence + 1n };
+    const before = next && isPlaced(next) ? placeFields(next) : { brokerEpoch, sequence: sequence + 1n };
     const named = lost.length > 0 && { lost: lost.map(({ item, messageId }) => ({ item, messageId })) };
     return { after: this.after, gap: { kind: "gap", after: this.#last, before, assurance: "none", ...named } };
   }
 }
 
-export function placeFields(record: { brokerEpoch?: bigint; sequence: bigint }): Place {
+export function placeFields(record: { brokerEpoch?: bigint | null; sequence: bigint }): Place {
   return { brokerEpoch: record.brokerEpoch ?? null, sequence: record.sequence };
 }

@@ -1,4 +1,5 @@
 /** A subscription of a successor stream, which continues the one of the same lanes in an earlier stream. */
+import { isPlaced } from "../cbqs/placed.js";
 import type { Port } from "../cbqs/port.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import { replay } from "../cbqs/store/replay.js";
@@ -86,7 +87,7 @@ export class CarriedSubscription {
       // Without the owner's map, any stored record may be lost.
       if (former.moves.isKnown ? lost.length === 0 : !next) return null;
       const [first] = await this.items.after(start, 1);
-      const before = placeFields(first && "record" in first ? first : { sequence: 1n });
+      const before = placeFields(first && isPlaced(first) ? first : { sequence: 1n });
       const named = lost.length > 0 && { lost: lost.map(({ item, messageId }) => ({ item, messageId })) };
       return { kind: "gap", after: null, before, assurance: "none", ...named };
     }

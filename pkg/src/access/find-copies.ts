@@ -1,5 +1,6 @@
 /** The provider may have stored an append whose answer was lost. Its stream, or the successor, then has a verified record of it. */
 
+import { epochOf, evidenceOf, isPlaced } from "../cbqs/placed.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import type { DurableAppend, Status } from "../cbqs/types.js";
 import { RemudaError } from "../common/error.js";
@@ -63,10 +64,13 @@ async function findCopies(reader: Remuda, lane: string, ids: Set<string>): Promi
   for (let pages = 0; pages < SEARCH.pages && ids.size > 0; pages++) {
     const page = await subscription.loadEarlier(SEARCH.records, { before });
     for (const item of page) {
-      if (!("record" in item) || !ids.delete(item.messageId)) continue;
-      const [brokerEpoch, evidence] =
-        item.kind === "record" ? [item.brokerEpoch, item.checkpoint] : [null, item.receipt];
-      const record = { brokerEpoch, sequence: item.sequence, durable: true as const, evidence };
+      if (!isPlaced(item) || !ids.delete(item.messageId)) continue;
+      const record = {
+        brokerEpoch: epochOf(item),
+        sequence: item.sequence,
+        durable: true as const,
+        evidence: evidenceOf(item),
+      };
       copies.set(item.messageId, record);
     }
     if (!page[0]) return { copies, isComplete: true };

@@ -94,6 +94,8 @@ function background(): Partial<ConnectOptions> {
 }
 
 function streamOptions(url: URL, answer: AccessAnswer, options: AccessOptions): Omit<ConnectOptions, "signer"> {
+  // A cached answer of release 0.7.0 has the key only in `authors`.
+  const authority = answer.authority ?? answer.authors?.authority;
   const allowLoopback = isLoopback(url.hostname);
   const endpoint = allowLoopback && answer.endpoint && new URL(answer.endpoint, url).href;
   return {
@@ -109,6 +111,7 @@ function streamOptions(url: URL, answer: AccessAnswer, options: AccessOptions): 
     laneNames: true,
     readsEarly: true,
     facts: answer.facts,
+    ...(authority && { authority }),
     allowLoopback,
     ...(endpoint && { endpoint: [endpoint.replace("http", "ws"), endpoint] }),
     ...(answer.dataKeys && { dataKeys: dataKeysOf(answer) }),

@@ -1,5 +1,5 @@
 /** Follows a copied record back to its original, so that its position outlasts a recovery or a migration. */
-import type { Origin } from "../cbqs/position.js";
+import { type Origin, originOfPosition, positionOf } from "../cbqs/position.js";
 import type { PlaceKey } from "../common/place.js";
 import { copyAt, copyThrough } from "./place-map.js";
 import type { PlaceMap, Redirection, Run } from "./types.js";
@@ -18,6 +18,36 @@ export function origins(streamId: string, redirection: Redirection | undefined):
     return original ? originIn(generation - 1, original) : { generation: 0, streamId: UNKNOWN_STREAM, place };
   };
   return (place) => originIn(predecessors.length, place);
+}
+
+/** The place of a position's record in this stream. Undefined for a position of another history, or beyond the maps. */
+export function placeIn(
+  streamId: string,
+  redirection: Redirection | undefined,
+  position: string,
+): PlaceKey | undefined {
+  const { predecessors = [], places } = redirection ?? {};
+  const origin = originOfPosition(position);
+  if (UNKNOWN_STREAM.startsWith(origin.streamId)) return predecessors.length > 0 ? origin.place : undefined;
+  const ids = [...predecessors.map((from) => from.streamId), streamId];
+  if (!ids[origin.generation]?.startsWith(origin.streamId)) return undefined;
+  let place: PlaceKey | undefined = origin.place;
+  for (const from of ids.slice(origin.generation, -1)) {
+    const map = places?.maps.find((it) => it.streamId === from);
+    place = place && map && copyAt(map.runs, place);
+  }
+  return place;
+}
+
+/** The position that a record would have if it had been first appended to this stream. */
+export function ownPosition(
+  streamId: string,
+  redirection: Redirection | undefined,
+  place: PlaceKey,
+  messageId: string,
+): string {
+  const generation = redirection?.predecessors.length ?? 0;
+  return positionOf({ streamId, originOf: () => ({ generation, streamId, place }) }, place, messageId);
 }
 
 /** The runs from the copies to their originals. */

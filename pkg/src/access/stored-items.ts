@@ -3,19 +3,15 @@
 import { unpack } from "../cbqs/page.js";
 import type { HistoryOptions } from "../cbqs/pager.js";
 import type { Port } from "../cbqs/port.js";
-import type { Item, RecordItem, StandardRecordItem, SubscriptionSpec } from "../cbqs/types.js";
+import type { Item, SubscriptionSpec } from "../cbqs/types.js";
 import { RemudaError } from "../common/error.js";
-import { type PlaceKey, placeKey } from "../common/place.js";
+import type { PlaceKey } from "../common/place.js";
 import { PAGE_BYTES } from "../runtime/items.js";
 
 export type Spec = SubscriptionSpec & HistoryOptions;
 type Call = Port<"read" | "earlierKey" | "loadEarlier">["call"];
 
 const EARLIER_PAGE = 128n;
-
-export function placeOf(record: RecordItem | StandardRecordItem): PlaceKey {
-  return placeKey(record.kind === "record" ? record.brokerEpoch : 0, record.sequence);
-}
 
 export function placeBefore(place: PlaceKey): PlaceKey {
   const number = BigInt(`0x0${place}`);

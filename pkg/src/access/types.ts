@@ -90,6 +90,8 @@ export interface AccessAnswer {
   streamId: string;
   class: "fast" | "standard";
   providerKey: string;
+  /** The key that signs erasure orders. An owner without `root` has none. */
+  authority?: string;
   /** The base URL of chain reads and the snapshot store. */
   node: string;
   /** The provider's transport URL without TLS. Used on loopback only. */

@@ -55,8 +55,14 @@ export class DeadLetter {
 export function deadLetters(session: Session, stored: ItemSource<DeadLetterRecord>, { lane, group }: GroupName, redrive: Redriving): ItemSource<DeadLetter> {
   return {
     ...stored,
-    read: async (...page) => {
-      const records = await stored.read(...page);
+    read: async (key, after, ...limits) => {
+      const records: DeadLetterRecord[] = [];
+      // An erased letter is left out, and an empty page would mean the end.
+      for (let last: bigint | undefined = after; records.length === 0 && last !== undefined; ) {
+        const page = await stored.read(key, last, ...limits);
+        records.push(...page.filter(({ kind }) => kind === "dead-letter"));
+        last = page.at(-1)?.item;
+      }
       const toLetter = async (record: DeadLetterRecord): Promise<DeadLetter> => {
         const { sequence, cycle } = record;
         const reason = record.reason && (await decryptReason(session, sequence, record.reason));

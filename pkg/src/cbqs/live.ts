@@ -55,6 +55,8 @@ export class Paint {
         // The same message in a later epoch was appended again.
         return passed.filter((it) => it.brokerEpoch !== item.brokerEpoch || it.sequence !== item.sequence || it.messageId !== item.messageId);
       }
+      case "erased":
+        return item.brokerEpoch === null ? [] : this.#pass(item, "unconfirmed");
       case "transition":
         return this.#pass({ brokerEpoch: item.toEpoch, sequence: -1n }, item.transition === "void" ? "void" : "unconfirmed");
       case "gap":

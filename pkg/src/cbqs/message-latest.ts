@@ -1,6 +1,7 @@
 /** A read with `from: { last }` and `through: "now"`. Its result must not depend on what this device has read before. */
 import { abortable } from "../common/abort.js";
 import { patiently } from "./message-range.js";
+import { isPlaced } from "./placed.js";
 import type { Remuda } from "./remuda.js";
 import type { Subscription } from "./subscription.js";
 import type { Item } from "./types.js";
@@ -19,12 +20,20 @@ export function prepareLatest(
   let earlier: Item[] | undefined;
   let turn: Promise<unknown> = Promise.resolve();
   const load = async (signal: AbortSignal): Promise<Item[]> => {
-    let stored = 0;
+    const isRecord: boolean[] = [];
     for await (const item of catchUp(signal)) {
-      if ("record" in item) stored++;
+      if (isPlaced(item)) isRecord.push("record" in item);
     }
-    if (stored === 0 || stored >= count) return [];
-    return patiently(remuda, subscription, count - stored, { signal });
+    const items: Item[] = [];
+    // Erased records and orders take places in the subscription's start, but do not count.
+    let missing = count - isRecord.slice(-count).filter(Boolean).length;
+    for (let hasMore = isRecord.length > 0; hasMore && missing > 0; ) {
+      const page = await patiently(remuda, subscription, missing, { signal });
+      items.unshift(...page);
+      hasMore = page.filter(isPlaced).length >= missing;
+      missing -= page.filter((item) => "record" in item).length;
+    }
+    return items;
   };
   return (signal = new AbortController().signal) => {
     const loaded = turn.then(async () => {

@@ -1,7 +1,10 @@
 /** The body of `Messages.list`. */
 import type { Abortable } from "../common/abort.js";
+import type { RemudaError } from "../common/error.js";
+import type { ErasureOrderItem } from "./erasure-types.js";
 import type { Message, Skipped } from "./message.js";
 import type { Messages } from "./messages.js";
+import { afterOrder, isErasedBy } from "./placed.js";
 import type { Remuda } from "./remuda.js";
 import type { OutboxEntry } from "./types.js";
 import type { ListedMessage, UnsentMessages } from "./unsent.js";
@@ -14,7 +17,7 @@ export interface ListedMessages<T> extends AsyncIterableIterator<readonly Listed
    * It stays false after an offline start until the client connects, and with a provider without range reads.
    */
   readonly caughtUp?: boolean;
-  /** The gaps and the records that are no messages, as far as the list has read. A list is yielded after each gap. */
+  /** The gaps and the records that are no messages, as far as the list has read. A list is yielded after each gap and each erasure. */
   readonly skipped: readonly Skipped[];
   /** The user's messages that have failed because the device has lost their key. They have no `data`. Each stays until it is dismissed. */
   readonly unreadable: readonly OutboxEntry[];
@@ -31,10 +34,12 @@ export interface ListListener<T> {
   onSkip(skipped: Skipped): void;
 }
 
+/** `last` is the number of latest messages that the list starts with, or zero. */
 export function listMessages<T>(
   remuda: Remuda,
   open: (listener: ListListener<T>) => Messages<T>,
   unsent: UnsentMessages<T>,
+  last: number,
 ): ListedMessages<T> {
   let isCaughtUp = false;
   let isListCaughtUp = false;
@@ -43,18 +48,48 @@ export function listMessages<T>(
     isCaughtUp = true;
     changed();
   };
+  let hasErasure = false;
+  let isFilling = false;
+  /** Erased records and orders take places among the latest records, so earlier messages make up for them. */
+  const fill = (): void => {
+    if (isFilling) return;
+    isFilling = hasErasure && messages.length < last;
+    if (!isFilling) {
+      markCaughtUp();
+      return;
+    }
+    const earlier = source.loadEarlier(last - messages.length, { signal: end.signal });
+    earlier.then(prepend, unlessOffline).then(markCaughtUp, fail);
+  };
   const prepend = (earlier: Message<T>[]): void => {
     messages.unshift(...earlier);
     changed();
   };
   const skipped: Skipped[] = [];
   const skip = (entry: Skipped): void => {
+    const { item } = entry;
+    hasErasure ||= entry.reason === "erased";
+    if (item.kind === "erasure-order") {
+      erase(item);
+      return;
+    }
     skipped.push(entry);
-    if (entry.reason === "gap") changed();
+    if (item.kind === "erased") unsent.forget(item.messageId);
+    if (entry.reason === "gap" || entry.reason === "erased") changed();
   };
-  const source = open({ onCaughtUp: markCaughtUp, onEarlier: prepend, onSkip: skip });
+  /** Leaves the list as a new reader would have it. */
+  const erase = (order: ErasureOrderItem): void => {
+    for (const [index, { item }] of skipped.entries()) {
+      const after = afterOrder(item, order);
+      if (after !== item) skipped[index] = { reason: "erased", item: after };
+    }
+    const erased = messages.filter(({ record }) => isErasedBy(order, record));
+    messages = messages.filter(({ record }) => !isErasedBy(order, record));
+    for (const { record } of erased) skip({ reason: "erased", item: afterOrder(record, order) });
+  };
+  const source = open({ onCaughtUp: fill, onEarlier: prepend, onSkip: skip });
   const [end, reader] = [new AbortController(), source[Symbol.asyncIterator]()];
-  const messages: Message<T>[] = [];
+  let messages: Message<T>[] = [];
   const failures: unknown[] = [];
   let [isChanged, wake] = [false, (): void => undefined];
   const changed = (): void => {
@@ -116,4 +151,9 @@ export function listMessages<T>(
       return earlier.length;
     },
   });
+}
+
+/** An offline list has the messages that the device has stored. */
+function unlessOffline(thrown: unknown): void {
+  if ((thrown as RemudaError | null)?.remedy !== "retry") throw thrown;
 }

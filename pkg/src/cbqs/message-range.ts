@@ -4,8 +4,8 @@
  */
 import { Backoff } from "../common/backoff.js";
 import { RemudaError } from "../common/error.js";
-import { placeKey } from "../common/place.js";
 import type { HistoryOptions } from "./pager.js";
+import { isAppended, placeOf } from "./placed.js";
 import { isThrough, POSITION, positionOf } from "./position.js";
 import type { Remuda } from "./remuda.js";
 import type { Subscription } from "./subscription.js";
@@ -67,9 +67,7 @@ export async function* readRange(
 }
 
 function positionIn({ session }: Remuda, item: Item): string | null {
-  if (!("record" in item) || item.record !== "application") return null;
-  const place = placeKey(item.kind === "record" ? item.brokerEpoch : null, item.sequence);
-  return positionOf(session, place, item.messageId);
+  return isAppended(item) ? positionOf(session, placeOf(item), item.messageId) : null;
 }
 
 async function* readAfter(remuda: Remuda, open: Open, mark: string, signal: AbortSignal): AsyncGenerator<Item> {

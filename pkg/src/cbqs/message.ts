@@ -27,8 +27,9 @@ export interface Skipped {
    * - `sealed`: the record cannot be decrypted.
    * - `author`: the record is unsigned or forged, is a copy of another, or its author had no right to write it.
    * - `invalid`: the payload is not JSON, or `parse` threw.
+   * - `erased`: the owner has erased the record. If `item` is the owner's order, it lists earlier records that you may still show.
    */
-  reason: "gap" | "sealed" | "author" | "invalid";
+  reason: "gap" | "sealed" | "author" | "invalid" | "erased";
   item: Item;
   /** With `invalid`, the error that was thrown. */
   error?: unknown;
@@ -76,7 +77,8 @@ export function decodeRecord<T, Source extends Decodable>(
 /** Null for an item that hides no message, such as a lane event. */
 export function decodeItem<T>(item: Item, parse: Parse<T> | undefined, lineage: Lineage): Message<T> | Skipped | null {
   if (item.kind === "gap" || item.kind === "snapshot") return { reason: "gap", item };
-  if (item.kind === "transition" || item.record !== "application") return null;
+  if (item.kind === "erased") return { reason: "erased", item };
+  if (!("record" in item) || item.record !== "application") return null;
   const decoded = decodeRecord(item, parse, lineage);
   return "reason" in decoded ? { ...decoded, item } : decoded;
 }

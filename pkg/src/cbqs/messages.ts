@@ -3,6 +3,7 @@ import { type Abortable, abortable } from "../common/abort.js";
 import { RemudaError } from "../common/error.js";
 import type { ItemIterator } from "../runtime/items.js";
 import { authorError } from "./author-error.js";
+import { ErasureReports } from "./erasure-reports.js";
 import type { Decodable, Message, Parse, Skipped } from "./message.js";
 import { decodeItem, decodeRecord, encodeData } from "./message.js";
 import { prepareLatest } from "./message-latest.js";
@@ -75,8 +76,9 @@ export function openMessages<T>(
   const start = range.after ? NEAR_END : (from ?? "start");
   const subscription = remuda.subscribe({ ...spec, from: start });
   const repeats = new Repeats();
+  const erasures = new ErasureReports();
   const toMessages = (item: Item): Message<T>[] => {
-    const decoded = decodeItem(item, parse, remuda.session);
+    const decoded = erasures.skipOf(item) ?? decodeItem(item, parse, remuda.session);
     if (decoded && !("reason" in decoded)) return repeats.isRepeat(item) ? [] : [decoded];
     if (!decoded) return [];
     listener?.onSkip(decoded);
@@ -111,7 +113,8 @@ export function openMessages<T>(
     }),
     list() {
       const open = (list: ListListener<T>): Messages<T> => openMessages(remuda, lane, options, list);
-      return listMessages(remuda, open, new UnsentMessages(remuda, lane, parse));
+      const last = typeof from === "object" && !after && !through ? (from?.last ?? 0) : 0;
+      return listMessages(remuda, open, new UnsentMessages(remuda, lane, parse), last);
     },
     decode(record) {
       const decoded = decodeRecord(record, parse, remuda.session);

@@ -25,6 +25,7 @@ export interface WorkerOptions extends ServiceOptions {
   /** See `ConnectOptions`. */
   readsEarly?: boolean | undefined;
   transport?: string | undefined;
+  authority: string | null;
   facts?: OwnerFacts | undefined;
   certificate?: AuthorCertificate | undefined;
   /** Whether the client has had a worker before. It may then have missed a grant or a key. */

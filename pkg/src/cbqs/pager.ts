@@ -3,6 +3,7 @@
 import { invalid } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
 import { type ItemSource, PAGE_BYTES } from "../runtime/items.js";
+import { isPlaced } from "./placed.js";
 import type { Port } from "./port.js";
 import type { Remuda } from "./remuda.js";
 import type { Failure, Item, SubscriptionSpec, SubscriptionStatus } from "./types.js";
@@ -34,7 +35,7 @@ export interface HistoryOptions {
 
 const MAX_COUNT = 10_000;
 
-const countRecords = (items: Item[]): number => items.filter((item) => "record" in item).length;
+const countRecords = (items: Item[]): number => items.filter(isPlaced).length;
 
 export class Pager implements ItemSource {
   readonly #port: Port<"acceptGap" | "boundary" | "earlierKey" | "loadEarlier">;

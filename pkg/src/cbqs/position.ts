@@ -27,6 +27,16 @@ export function positionOf(lineage: Lineage, place: PlaceKey, messageId: string)
   return streamPart(origin.generation, origin.streamId) + origin.place + messageId.slice(0, 8);
 }
 
+/** `streamId` is only the start of that id. */
+export function originOfPosition(position: string): Origin {
+  const generation = Number.parseInt(position.slice(0, GENERATION_END), 16);
+  return {
+    generation,
+    streamId: position.slice(GENERATION_END, STREAM_END),
+    place: position.slice(STREAM_END, PLACE_END),
+  };
+}
+
 /** Whether a lane whose last record is at `last` has one after `mark`. `streamIds` are the tenant's, oldest first. */
 export function isAfter(last: string, mark: string, streamIds: readonly string[]): boolean {
   const [lastStream, markStream] = [last.slice(0, STREAM_END), mark.slice(0, STREAM_END)];

@@ -43,6 +43,7 @@ export class Setup {
       endpoints: [given.endpoint ?? []].flat().map((endpoint) => toUrl(endpoint, "endpoint")),
       allowLoopback: given.allowLoopback ?? false,
       providerKey: given.providerKey === undefined ? null : toId(given.providerKey, "providerKey"),
+      authority: given.authority === undefined ? null : toId(given.authority, "authority"),
       readsChain: Boolean(readChain),
       transport: given.transport,
       readsEarly: given.readsEarly,

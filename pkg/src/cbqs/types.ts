@@ -1,4 +1,5 @@
 /** What an application sees of a stream. Every u64 is a `bigint`, every id 64 lower-case hex digits, every time in milliseconds. */
+import type { ErasedItem, ErasureOrderItem } from "./erasure-types.js";
 import type { Changes, Hold } from "./session.js";
 import type { AuthorCertificate, AuthorFields } from "./author-types.js";
 import type { Profile, StoragePath } from "../common/profile.js";
@@ -107,8 +108,8 @@ export interface SnapshotItem {
   assurance: "snapshot";
 }
 
-/** An entry that a subscription stores and yields: a record, an epoch transition, a gap or a snapshot. Check `kind`. */
-export type Item = RecordItem | StandardRecordItem | TransitionItem | GapItem | SnapshotItem;
+/** An entry that a subscription stores and yields: a record, an erased record, an erasure order, an epoch transition, a gap or a snapshot. Check `kind`. */
+export type Item = RecordItem | StandardRecordItem | ErasedItem | ErasureOrderItem | TransitionItem | GapItem | SnapshotItem;
 
 /** The durable position of a subscription: it moves in the same transaction as its rows, or not at all. */
 export interface Boundary {
@@ -465,6 +466,8 @@ export interface ConnectOptions {
   readChain?: ChainReader;
   /** The provider's public key. If the stream names another, the client halts with `client/provider-key-mismatch`. */
   providerKey?: string;
+  /** The result of the owner's `authority()`. Without it, an erased record ends its subscription. `connect(url)` needs none. */
+  authority?: string;
   /** The stream's class. With it, `subscribe` needs no `verification`. */
   class?: "fast" | "standard";
   /** Accepts names wherever a lane or group id is expected. `connect(url)` switches it on. */
@@ -560,6 +563,8 @@ export interface OwnerFacts {
   providerKey: string;
   /** The key that signs key batches. Null if the stream is not encrypted. */
   rotationKey: string | null;
+  /** How many erasure orders the provider has. Absent if there are none. */
+  erasures?: number;
   /** Every admin key that the stream has had. Null if the owner does not know the earlier ones. */
   adminKeys: string[] | null;
   /** By the stream's retention, only records from before this time can have expired. Zero if none can have, and absent if the owner does not know. */

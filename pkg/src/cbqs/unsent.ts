@@ -100,6 +100,11 @@ export class UnsentMessages<T> {
     return listed.concat([...this.#own.values()].filter(({ key }) => !keys.has(key)));
   }
 
+  /** Drops the user's confirmed message with this id, because the lane will never show it. */
+  forget(messageId: string): void {
+    if (this.#own.get(messageId)?.state === "confirmed") this.#own.delete(messageId);
+  }
+
   /** Returns whether anything has changed. */
   async #read(lane: string): Promise<boolean> {
     const entries = new Map<string, OutboxEntry>();

@@ -90,8 +90,11 @@ export const USAGE = `remuda stream ACTION ... [OPTIONS]
                         --lost: --node is a new provider
   delete NAME --yes     deletes the files of all the name's streams; the name cannot be used again
                         --force: also while the streams of earlier keys exist
-  delete-document NAME DOCUMENT --yes [--lane] [--now]
-                        --now also deletes its records within retention at once
+  delete-document NAME DOCUMENT --yes [--lane]
+                        erases its edits, snapshots and files
+  erase NAME POSITION... --yes [--files]
+                        erases messages by their positions; every proof stays valid, and an audit reports them
+                        --files: also the files that their authors have attached
   restore-document NAME DOCUMENT [--lane]
                         reopens it and merges its kept history; exits 1 if content may be lost; needs the package yjs
                         with --lane, DOCUMENT is the id of its lane, or the start of that id
@@ -115,6 +118,7 @@ const OPTIONS = {
   json: { type: "boolean" },
   lane: { type: "boolean" },
   now: { type: "boolean" },
+  files: { type: "boolean" },
   "admit-new": { type: "boolean" },
   lost: { type: "boolean" },
   force: { type: "boolean" },
@@ -270,10 +274,21 @@ const ACTIONS: Record<string, Action> = {
     warning: "This deletes the document with its history, and its name cannot be used again.",
     async run(values, name, document) {
       const admin = await open(values, name);
-      const deleted = await admin.deleteDocument(documentOf(values, document), { now: values.now ?? false });
-      const goneAt = new Date(deleted.goneAtMs).toJSON();
-      const rest = goneAt ? `It leaves the disk by ${goneAt}.` : "Its records stay until the stream is migrated.";
-      return report(values, deleted, `The document ${quoted(document)} is deleted. ${rest}`);
+      const deleted = await admin.deleteDocument(documentOf(values, document));
+      return report(values, deleted, `The document ${quoted(document)} is deleted. ${describeRemains(deleted)}`);
+    },
+  },
+  erase: {
+    counts: "one or more",
+    options: ["yes", "files"],
+    warning: "This erases the messages for good.",
+    async run(values, name, ...positions) {
+      if (positions.length === 0) throw new Error("Name the position of at least one message.");
+      const erased = await (await open(values, name)).erase(positions, { files: values.files ?? false });
+      const counts = `Messages erased: ${erased.messages}.${values.files ? ` Files erased: ${erased.files.length}.` : ""}`;
+      if (erased.keptFiles.length > 0)
+        console.error(`These files stay, because other members have uploaded them: ${erased.keptFiles.join(", ")}`);
+      return report(values, erased, `${counts} ${describeRemains(erased)}`);
     },
   },
   "restore-document": { counts: [2], options: ["lane"], run: restore },
@@ -321,6 +336,10 @@ export async function run(args: string[]): Promise<number> {
   if (action.warning && !values.yes && !values["dry-run"]) throw new Error(`${action.warning} Add --yes.`);
   const complete = await withOwnerFiles(values);
   return runAll ? runAll(complete) : action.run(complete, ...rest);
+}
+
+function describeRemains({ goneAtMs }: { goneAtMs: number }): string {
+  return `The provider's data folder has no remains from ${new Date(goneAtMs).toJSON()} on.`;
 }
 
 async function create(values: Values, name: string): Promise<number> {

@@ -6,6 +6,7 @@ export { DeadLetter } from "../cbqs/dead-letter.js";
 export { RemudaError } from "../common/error.js";
 export type { ClientCode, ErrorCode, KnownError, RemedyOf } from "../common/error.js";
 export type { ConsumeOptions } from "../cbqs/consume.js";
+export type { ErasedItem, ErasureOrderItem } from "../cbqs/erasure-types.js";
 export { Delivery, GroupIterator, UNDECRYPTABLE } from "../cbqs/group.js";
 export type * from "../cbqs/group-types.js";
 export { generateHolderKey, holderKey } from "../keys/holder-key.js";

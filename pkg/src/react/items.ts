@@ -1,5 +1,6 @@
 import { useEffect, useMemo, useSyncExternalStore } from "react";
 import type { HistoryOptions } from "../cbqs/pager.js";
+import { afterOrder } from "../cbqs/placed.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import type { Subscription } from "../cbqs/subscription.js";
 import type { Item, SubscriptionSpec } from "../cbqs/types.js";
@@ -47,6 +48,12 @@ export function useItems(remuda: Remuda | null, options: ItemsOptions): Items {
   return useSyncExternalStore(list.subscribe, list.read, () => NOTHING);
 }
 
+/** Joins the items, and erases those that a new order covers. */
+function withOrders(shown: readonly Item[], fresh: readonly Item[]): Item[] {
+  const orders = fresh.filter((item) => item.kind === "erasure-order");
+  return [...shown, ...fresh].map((item) => orders.reduce(afterOrder, item));
+}
+
 class ItemList {
   #state: Items = NOTHING;
   /** How many items `loadEarlier` has added beyond the limit. */
@@ -90,7 +97,7 @@ class ItemList {
     let fresh: Item[] = [];
     // Items that arrive together are drawn together.
     const show = (change: Partial<Items> = {}): void => {
-      if (!signal.aborted) this.#show({ items: [...this.#state.items, ...fresh], ...change });
+      if (!signal.aborted) this.#show({ items: withOrders(this.#state.items, fresh), ...change });
       fresh = [];
     };
     const fail = (thrown: unknown): void => show({ error: RemudaError.from(thrown) });
@@ -100,7 +107,7 @@ class ItemList {
       remuda.addEventListener("status", () => remuda.hasLostUser && show(), { signal });
       const onError = (thrown: unknown): unknown => remuda.status.connection === "closed" || fail(thrown);
       const prepend = (earlier: Item[]): void => {
-        const items = [...this.#state.items, ...fresh];
+        const items = withOrders(this.#state.items, fresh);
         // A full list may have dropped its first items, and would get a hole.
         if (this.#state.items.length < this.limit) show({ items: [...earlier, ...items] });
         else show({ hasEarlier: true });

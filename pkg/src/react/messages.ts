@@ -67,7 +67,10 @@ export function useMessages<T = unknown>(
     return () => end.abort();
   }, [own, unsent, remuda]);
   // biome-ignore lint/correctness/useExhaustiveDependencies: `version` stands for the contents of `own`.
-  const list = useMemo(() => own?.after(lists.messages) ?? [], [own, lists, version]);
+  const list = useMemo(() => {
+    for (const { item } of lists.skipped) if (item.kind === "erased") own?.forget(item.messageId);
+    return own?.after(lists.messages) ?? [];
+  }, [own, lists, version]);
   const append = useCallback<MessageList<T>["append"]>(
     async (data, { signal, ...record } = {}) => {
       if (!remuda) throw RemudaError.client("client/closed", "it is not open yet");

@@ -34,7 +34,7 @@ test("metrics and the log name the stream, and the operator's routes need the to
     await expect.poll(() => host.output.split("\n").find((line) => line.includes(text))).toContain(admin.streamId);
 
   const stream = `/admin/streams/${admin.streamId}`;
-  const routes = ["GET /metrics", "GET /admin/streams", `DELETE ${stream}`, `POST ${stream}/delete-lanes`];
+  const routes = ["GET /metrics", "GET /admin/streams", `DELETE ${stream}`, `POST ${stream}/erase`];
   for (const [method, path] of [...routes, "POST /admin/backups"].map((route) => route.split(" ")))
     expect((await call(host.url + path, method, "wrong")).status, path).toBe(401);
   expect((await (await call(`${host.url}/admin/backups`, "POST")).json()).code).toBe("no-backup-folder");

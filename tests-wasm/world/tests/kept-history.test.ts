@@ -73,8 +73,8 @@ test("deleting a document never takes the kept history with it", async (world) =
   const page = await team.load(writer);
   page.doc.getText().insert(0, "A plan");
   await page.whenArchived();
-  expect(await refusal(team.admin.deleteDocument("plan", { now: true }))).toMatch(/^admin\/refused.*retentionMs/);
-  expect((await team.admin.deleteDocument("plan")).goneAtMs).toBe(Infinity);
+  await team.admin.deleteDocument("plan", { now: true });
+  expect(team.provider.folder.filesWith("A plan")).toEqual([]);
   const { texts } = follow(await team.join("reader"), "chat", { from: "start" });
   await world.eventually(() => expect(texts).toEqual(["kept"]));
 });

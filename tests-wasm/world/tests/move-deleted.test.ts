@@ -1,4 +1,4 @@
-/** `moveDocument` and `deleteDocument` in each order. The stream keeps a deleted document's records until they expire. */
+/** `moveDocument` and `deleteDocument` in each order. */
 import { startOwned } from "../support/owner.js";
 import { follow, refusal } from "../support/team.js";
 import { expect, test } from "../support/test.js";

@@ -268,8 +268,7 @@ test("a deleted document and a deleted stream are in no file of the provider", a
       stderr: expect.stringContaining("Add --yes"),
     });
   expect(await refusal(team.admin.deleteDocument("Plan"))).toMatch(/^admin\/no-document/);
-  expect((await team.run(deleteDocument)).json.goneAtMs).toBeGreaterThan(world.now + 3_600_000);
-  expect((await team.admin.deleteDocument("plan", { now: true })).goneAtMs).toBeLessThanOrEqual(world.now);
+  expect((await team.run(deleteDocument)).json.goneAtMs).toBeLessThanOrEqual(world.now);
   expect(team.provider.folder.filesWith(SECRET)).toEqual([]);
   expect(await refusal(page.type(SECRET).whenDurable())).toMatch(/^provider\/lane-closed/);
   expect(await refusal(team.server.imports.keeper.restoreDocument(team.admin, "plan"))).toMatch(

@@ -328,7 +328,7 @@ test("only a floor from before the upgrade may lack its receipt", async (world) 
   expect(await outcome()).toBe(UNEXPLAINED);
 });
 
-test("deleting a document at once explains the gap in a chat", async (world) => {
+test("deleting a document leaves no gap in a chat", async (world) => {
   const team = await startTeam(world);
   const [writer, reader] = await Promise.all([team.join("writer"), team.join("reader")]);
   await write(writer, 0);
@@ -336,7 +336,7 @@ test("deleting a document at once explains the gap in a chat", async (world) => 
   await team.admin.deleteDocument("plan", { now: true });
   await write(writer, 1);
   const view = await read(reader);
-  await world.eventually(() => expect(view).toMatchObject({ shown: [1], skipped: ["gap"], failures: [] }));
+  await world.eventually(() => expect(view).toMatchObject({ shown: [0, 1], skipped: [], failures: [] }));
 });
 
 for (const from of ["start", "now", { last: 5 }])

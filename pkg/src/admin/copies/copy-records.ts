@@ -1,10 +1,12 @@
 /** Copies retained records in the order of their stream, and reads them back verified. */
 import { substituteId } from "../../access/place-map.js";
-import { placeBefore, placeOf } from "../../access/stored-items.js";
+import { placeBefore } from "../../access/stored-items.js";
+import type { ErasedItem } from "../../cbqs/erasure-types.js";
 import { REFUSED_AUTHORSHIPS } from "../../cbqs/message.js";
+import { erasedItem, isAppended, type PlacedItem, placeOf } from "../../cbqs/placed.js";
 import type { Remuda } from "../../cbqs/remuda.js";
 import { storeClient } from "../../cbqs/store/client.js";
-import type { AppendRecord, GapItem } from "../../cbqs/types.js";
+import type { AppendRecord, GapItem, RecordItem, StandardRecordItem } from "../../cbqs/types.js";
 import { RemudaError } from "../../common/error.js";
 import { randomId } from "../../common/hex.js";
 import { type PlaceKey, placeKey } from "../../common/place.js";
@@ -13,7 +15,7 @@ import type { StreamClass } from "../base/types.js";
 import { whenOpen } from "../provider/session.js";
 import { type Copy, requireChecked, signatureOf } from "../records/copy-authors.js";
 import { isEqual, type LaneCopy, requireListedAsCreated } from "../records/copy-lanes.js";
-import type { AnyRecord, PlaceRecorder } from "../records/copy-places.js";
+import type { PlaceRecorder } from "../records/copy-places.js";
 import type { Progress } from "../records/copy-progress.js";
 import { type End, markEnd, type ProvenPlace, provenPlaceOf } from "../records/end-place.js";
 import { readToEnd } from "../records/read-records.js";
@@ -22,8 +24,10 @@ import type { MigrationResult } from "../state/state.js";
 import type { Splitter } from "./copy-parts.js";
 
 /** `isLeading` marks every part of a split record but its last. */
-type Readable = AnyRecord & { payload: Uint8Array; isLeading?: boolean };
-type Records = AsyncGenerator<Readable | GapItem, void>;
+type Readable = (RecordItem | StandardRecordItem) & { payload: Uint8Array; isLeading?: boolean };
+/** An erased record gets an empty copy, which the target erases too. Its place and its order then survive the move. */
+type Original = Readable | ErasedItem;
+type Records = AsyncGenerator<Original | GapItem, void>;
 
 const RETRY_MS = 250;
 
@@ -55,6 +59,10 @@ export interface RecordCopy {
   hasBegun: boolean;
   /** Stores that fact for a later run. */
   begin(): Promise<void>;
+  /** When each message was erased that only its id identifies in this stream. */
+  erasedIds: Map<string, number>;
+  /** Erases records of the target. */
+  erase(records: { place: PlaceKey; atMs: number }[]): Promise<void>;
   /** Only a fast stream has documents. */
   splitter?: Splitter;
   places: PlaceRecorder;
@@ -92,7 +100,8 @@ export async function copyRecords(
   const counts = { records: 0, unreadable: 0, hasGap: false };
   if (!target) {
     const send = async ({ payload }: Copy): Promise<void> => progress.add("verify", 1, payload.length);
-    await new Originals(originalsOf(copy, lanes, counts)).drain(send, copyArchives, (record) => {
+    const sendOriginal = async (original: Original): Promise<void> => void (original.payload && (await send(original)));
+    await new Originals(originalsOf(copy, lanes, counts)).drain(sendOriginal, copyArchives, (record) => {
       counts.records += 1;
       return send(record);
     });
@@ -102,17 +111,21 @@ export async function copyRecords(
   const [present, expected] = [new Tally(), new Tally()];
   let originals = new Originals(originalsOf(copy, lanes));
   for await (const [original, { lane, payload }] of pairs(originals, target, lanes, copy)) {
-    if (!original) await present.add(lane, payload);
-    progress.add("copy", 1, payload.length);
+    if (!original && payload) await present.add(lane, payload);
+    progress.add("copy", 1, payload?.length ?? 0);
   }
   await copy.begin();
   const send = senderTo(target, progress);
-  const sendOriginal = (original: Readable): Promise<void> => {
+  const sendOriginal = (original: Original): Promise<void> => {
+    const lane = lanes.get(original.lane) as string;
+    if (original.kind === "erased") {
+      const empty = { lane, payload: new Uint8Array(), messageId: original.messageId, signedAtMs: null };
+      return send(empty, substituteOf(original));
+    }
     const { payload, expiresAtMs, messageId, authorship } = original;
     // Readers would accept such a record if the owner relayed it.
     const isUnverified = copy.isStrict && (authorship === "unsigned" || authorship === "unknown-key");
     const signature = isUnverified ? { unverified: authorship } : signatureOf(original);
-    const lane = lanes.get(original.lane) as string;
     return send({ lane, payload, expiresAtMs, messageId, ...signature }, substituteOf(original));
   };
   await originals.drain(sendOriginal, copyArchives, async (record) => {
@@ -121,17 +134,21 @@ export async function copyRecords(
   });
 
   originals = new Originals(originalsOf(copy, lanes, counts));
+  const erased: { place: PlaceKey; atMs: number }[] = [];
   for await (const [original, copied] of pairs(originals, target, lanes, { ...copy, hasBegun: true })) {
-    if (original && !original.isLeading) places.add(original, copied);
+    if (original && !(original.payload && original.isLeading)) places.add(original, copied);
+    if (original?.kind === "erased" && copied.payload)
+      erased.push({ place: placeOf(copied), atMs: Number(original.erasedAtMs) });
     if (!original) {
       places.skip(copied);
       counts.records += 1;
-      await expected.remove(copied.lane, copied.payload);
+      if (copied.payload) await expected.remove(copied.lane, copied.payload);
     }
-    progress.add("verify", 1, copied.payload.length);
+    progress.add("verify", 1, copied.payload?.length ?? 0);
   }
   if ((await originals.peek()) || !expected.isEmpty)
     throw adminError("admin/migration-mismatch", `record ${counts.records} is missing`);
+  if (erased.length > 0) await copy.erase(erased);
   return counts;
 }
 
@@ -141,13 +158,13 @@ class Originals {
   followsGap = false;
   /** The last stretch that has expired. */
   #gap = { after: "", floor: "" };
-  #next: Readable | undefined;
+  #next: Original | undefined;
 
   constructor(private readonly records: Records) {}
 
   /** Passes each remaining record to `send`, and each expired stretch to `copyArchives`, in the order of the stream. */
   async drain(
-    send: (original: Readable) => Promise<void>,
+    send: (original: Original) => Promise<void>,
     copyArchives: CopyArchives | undefined,
     sendArchived: ArchiveCopy["send"],
   ): Promise<void> {
@@ -160,7 +177,7 @@ class Originals {
     }
   }
 
-  async peek(): Promise<Readable | undefined> {
+  async peek(): Promise<Original | undefined> {
     while (!this.#next) {
       const { done, value } = await this.records.next();
       if (done) break;
@@ -175,7 +192,7 @@ class Originals {
     return this.#next;
   }
 
-  async take(): Promise<Readable | undefined> {
+  async take(): Promise<Original | undefined> {
     const next = await this.peek();
     [this.#next, this.followsGap] = [undefined, false];
     return next;
@@ -202,13 +219,20 @@ async function* originalsOf(copy: RecordCopy, lanes: Map<string, string>, counts
       yield item;
       continue;
     }
-    if (item.record === "lane-created" && item.payload)
+    if (item.kind === "erasure-order") continue;
+    if (item.kind !== "erased" && item.record === "lane-created" && item.payload)
       await requireListedAsCreated(copy.source, copy.lanes, item.payload);
-    if (item.record !== "application") continue;
+    if (!isAppended(item)) continue;
     if (!listed.has(item.lane))
       throw adminError("admin/copy-incomplete", `lane ${item.lane} has records, but is not listed`);
     if (!lanes.has(item.lane)) {
       drop("deleted");
+      continue;
+    }
+    const erasedAtMs = item.kind === "erased" ? item.erasedAtMs : copy.erasedIds.get(item.messageId);
+    if (item.kind === "erased" || erasedAtMs !== undefined) {
+      drop("erased");
+      yield item.kind === "erased" ? item : erasedItem(item, BigInt(erasedAtMs ?? 0));
       continue;
     }
     if (!item.payload && (!copy.skipsUnreadable || item.sealed === "encryption/no-key"))
@@ -233,7 +257,7 @@ async function* originalsOf(copy: RecordCopy, lanes: Map<string, string>, counts
 }
 
 /** Removes the places that `item` has reached. Returns one of them that has another digest. */
-function passRevocations(revocations: ProvenPlace[], item: AnyRecord | GapItem): ProvenPlace | undefined {
+function passRevocations(revocations: ProvenPlace[], item: PlacedItem | GapItem): ProvenPlace | undefined {
   const here =
     item.kind === "gap"
       ? { place: placeBefore(placeKey(item.before.brokerEpoch, item.before.sequence)), digest: null }
@@ -249,27 +273,27 @@ async function* pairs(
   target: Remuda,
   lanes: Map<string, string>,
   { deliveryClass, hasBegun }: RecordCopy,
-): AsyncGenerator<[original: Readable | null, copy: Readable]> {
+): AsyncGenerator<[original: Original | null, copy: Original]> {
   const copied = new Set(lanes.values());
   let count = 0;
   for await (const item of readToEnd(target, await markEnd(target, deliveryClass))) {
-    if (!("record" in item) || item.record !== "application" || !copied.has(item.lane)) continue;
+    if (!isAppended(item) || !copied.has(item.lane)) continue;
     const original = await originals.peek();
     count += 1;
     const mayHaveExpired = hasBegun && originals.followsGap;
-    const isCopy =
-      original &&
-      lanes.get(original.lane) === item.lane &&
-      isEqual(original.payload, item.payload ?? undefined) &&
-      // An expired record may have had the same payload.
-      (!mayHaveExpired || item.messageId === original.messageId || item.messageId === substituteOf(original));
-    if (!isCopy && !(mayHaveExpired && item.payload)) throw adminError("admin/migration-mismatch", `record ${count}`);
+    const hasId = original && [original.messageId, substituteOf(original)].includes(item.messageId);
+    // The original may have been erased since it was copied. An expired record may have had the same payload.
+    const hasContent =
+      original?.payload && isEqual(original.payload, item.payload ?? undefined) && (hasId || !mayHaveExpired);
+    const isCopy = original && lanes.get(original.lane) === item.lane && (original.payload ? hasContent : hasId);
+    const isReadable = item.kind === "erased" || item.payload;
+    if (!isCopy && !(mayHaveExpired && isReadable)) throw adminError("admin/migration-mismatch", `record ${count}`);
     if (isCopy) await originals.take();
-    yield [isCopy ? original : null, item as Readable];
+    yield [isCopy ? original : null, item as Original];
   }
 }
 
-function substituteOf(original: Readable): string {
+function substituteOf(original: Original): string {
   return substituteId(original.messageId, placeOf(original));
 }
 

@@ -3,6 +3,7 @@ import { storeClient } from "../../cbqs/store/client.js";
 import { abortable } from "../../common/abort.js";
 import { RemudaError } from "../../common/error.js";
 import { recallDeletions } from "../owner/deleted-documents.js";
+import { eraseAt } from "../owner/erasure-orders.js";
 import { provenPlaces } from "../owner/removal-place.js";
 import { copyLanes, finishLanes } from "../records/copy-lanes.js";
 import { PlaceRecorder } from "../records/copy-places.js";
@@ -68,7 +69,7 @@ async function copyContent(from: Side, to: Side | null, progress: Progress, purp
   const [source, target] = [from.remuda, to?.remuda ?? null];
   const { stream } = await from.admin.read();
   const { deliveryClass, config } = to ? (await to.admin.read()).stream : stream;
-  const { authors } = await from.admin.state.load();
+  const { authors, erasedMessages = [] } = await from.admin.state.load();
   const listed = await copyLanes(source, target);
   const closed = listed.filter(({ isClosed }) => isClosed).map((lane) => lane.from);
   const deleted = await recallDeletions(from.admin.owner, closed, to === null);
@@ -92,6 +93,8 @@ async function copyContent(from: Side, to: Side | null, progress: Progress, purp
         state.copiedFrom = from.admin.streamId;
       });
     },
+    erasedIds: new Map(erasedMessages.filter((it) => it.lacksOrigin).map((it) => [it.messageId, it.atMs])),
+    erase: (records: { place: string; atMs: number }[]) => eraseAt((to as Side).admin.owner, records),
     places,
     progress,
   };

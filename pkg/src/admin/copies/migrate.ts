@@ -7,7 +7,8 @@ import { invalid } from "../../common/arguments.js";
 import { inheritAdminKey } from "../members/admin-key.js";
 import { revoke, submitAccounted } from "../members/revocation.js";
 import { inheritAuthors } from "../owner/authors.js";
-import { deleteBeforeCopy, recallDeletions } from "../owner/deleted-documents.js";
+import { recallDeletions } from "../owner/deleted-documents.js";
+import { eraseBeforeCopy } from "../owner/inherited-erasures.js";
 import { announceSuccessor } from "../provider/heads.js";
 import { UNKNOWN_PLACES } from "../records/copy-places.js";
 import type { CopyOptions } from "../records/copy-progress.js";
@@ -95,7 +96,7 @@ async function runSteps(options: MigrateOptions): Promise<MigrationResult> {
     });
   if (!progress.result) {
     await inheritAuthors((await from.state.load()).authors, to.state);
-    await deleteBeforeCopy(from.owner, from.owner);
+    await eraseBeforeCopy(from.owner, from.owner);
     ({ result: progress.result, places: progress.places } = await copyData(options));
     await advance("redirect");
   }

@@ -10,7 +10,7 @@ import { publicKeyHex } from "../base/keys.js";
 import { sharedRead } from "../base/shared-read.js";
 import type { BrokerState, StreamRecord } from "../base/types.js";
 import { BackgroundTask } from "../owner/background-task.js";
-import { settleDeletions } from "../owner/deleted-documents.js";
+import { settleErasures } from "../owner/erasures.js";
 import type { Owner } from "../owner/owner.js";
 import { lacksRemovalPlace, placeRemovals } from "../owner/removal-place.js";
 import { DEFAULT_VERBS, type GrantRequest, type Permissions } from "../provider/grants.js";
@@ -122,6 +122,7 @@ export class Access {
       streamId: owner.streamId,
       class: stream.deliveryClass,
       providerKey: stream.providerSigningKey,
+      ...(await owner.authorityOption()),
       ...owner.chain.publicAddress(current),
       grant: bytesToHex(await owner.grant(stream, withRole(request))),
       user,
@@ -188,9 +189,9 @@ export class Access {
       else if (!findRollback(state, current.stream)) {
         if (isClosed(current.stream)) return { current, keyStream, state };
         // A server that has no operator token leaves this to the commands.
-        await settleDeletions(owner, state).catch(nullFor("admin/operator-token"));
+        const goneAtMs = await settleErasures(owner, state).catch(nullFor("admin/operator-token"));
         const [isDated] = await Promise.all([owner.heads.update(state), isPlaceOpen && this.#placing.run()]);
-        return { current, keyStream, state: isDated || isPlaceOpen ? await file.load() : state };
+        return { current, keyStream, state: isDated || isPlaceOpen || goneAtMs !== null ? await file.load() : state };
       } else {
         // A revocation may also have finished between the two reads.
         const rollback = findRollback(state, (await owner.read()).stream);

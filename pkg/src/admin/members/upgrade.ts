@@ -3,6 +3,7 @@ import { invalid } from "../../common/arguments.js";
 import { describe } from "../../common/common-error.js";
 import { type ConfigChanges, defaultConfig, FOREVER_MS } from "../base/config.js";
 import type { StreamRecord } from "../base/types.js";
+import { settleErasures } from "../owner/erasures.js";
 import type { Owner } from "../owner/owner.js";
 import { configure, hasOwnRetention } from "../owner/settings.js";
 import { hasAdmitted } from "../owner/stored-links.js";
@@ -47,6 +48,7 @@ async function takeSteps(owner: Owner, stream: StreamRecord, state: StreamState,
     await owner.state.exclusive((change) => requireStamps(owner, change, { keepsKey: true }));
   // An unfinished revocation frees the shares when it ends.
   if (!state.revoked && state.members.some(({ isRemoved }) => isRemoved)) await freeShares(owner);
+  await settleErasures(owner, await owner.state.load());
   await owner.state.change((stored) => {
     stored.isUpgraded = true;
   });

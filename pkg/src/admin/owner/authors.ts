@@ -112,6 +112,12 @@ export class Certificates {
     return { ...(await this.#signed(state, [own])), ...(stamp && { stamp }) };
   }
 
+  /** The user whom a certificate names. Null for an unknown one, and for the owner's own key. */
+  async userOf(id: string): Promise<string | null> {
+    const { authors } = await this.owner.state.load();
+    return (authors && (await this.#find([id], authors))[0]?.user) ?? null;
+  }
+
   /** Makes the owner's client sign and check payloads. */
   attach(remuda: Remuda, first: AuthorsState): void {
     const { publicKey, privateKey } = this.authority;

@@ -3,19 +3,16 @@ import { laneId } from "../../access/lineage.js";
 import type { Remuda } from "../../cbqs/remuda.js";
 import type { Lane } from "../../cbqs/types.js";
 import { invalid, toHex } from "../../common/arguments.js";
-import { keepsHistory } from "../base/config.js";
 import { adminError } from "../base/error.js";
 import type { StreamRecord } from "../base/types.js";
-import { deleteLanes } from "../provider/operator.js";
-import { allowExpiry } from "../state/facts.js";
 import { isClosed, requireCurrent } from "../state/generation.js";
 import { requireArrived, requireInCharge } from "../state/standing.js";
-import { markDeleted, noncesOf, noteApplied, settleDeletions } from "./deleted-documents.js";
+import { markDeleted, noncesOf } from "./deleted-documents.js";
+import { carryOut } from "./erasure-orders.js";
+import { settleErasures } from "./erasures.js";
+import { eraseInPredecessors } from "./inherited-erasures.js";
 import type { Owner } from "./owner.js";
 import { storeDeletion } from "./stored-deletions.js";
-
-const NOW_DELETES_HISTORY =
-  "`now` would also delete every earlier record of this stream, whose retention is over a day. Shorten retentionMs first, or delete without `now` and then migrate the stream.";
 
 /**
  * The name that `RemudaProvider` was given, which stands for the document's lane and its presence lane.
@@ -26,7 +23,7 @@ export type DocumentName = string | { lane: string };
 /** The result of `StreamAdmin.deleteDocument`: the document's lanes, and when their records leave the disk. */
 export interface DeletedDocument {
   lanes: string[];
-  /** The time, in milliseconds since 1970, by which the document's last records have left the provider's disk. Infinity if the stream keeps its records. */
+  /** The time, in milliseconds since 1970, by which the provider's data folder has no remains of the document. */
   goneAtMs: number;
 }
 
@@ -58,36 +55,26 @@ export async function findDocument(owner: Owner, remuda: Remuda, document: Docum
   return { lane: first.lane, existing };
 }
 
-export async function deleteDocument(
-  owner: Owner,
-  document: DocumentName,
-  { now = false }: { now?: boolean },
-): Promise<DeletedDocument> {
-  if (typeof now !== "boolean") throw invalid("now", "true or false", now);
+export async function deleteDocument(owner: Owner, document: DocumentName): Promise<DeletedDocument> {
   const { stream } = await owner.read();
   requireFast(stream);
   if (isClosed(stream))
     throw adminError("admin/stream-closed", "its documents can only be deleted together, with `deleteStream`");
   // A call that the provider would refuse must not leave a decision behind.
-  if (now && keepsHistory("fast", Number(stream.config.retentionMs)))
-    throw adminError("admin/refused", NOW_DELETES_HISTORY);
   await owner.chain.registry();
-  await settleDeletions(owner, await owner.state.load());
+  await owner.requireRoot(stream);
+  await settleErasures(owner, await owner.state.load());
   const { lane, existing } = await owner.withClient((remuda) => findDocument(owner, remuda, document));
   const lanes = [...new Set([lane, ...existing.map((entry) => entry.lane)])];
   const names = typeof document === "string" ? [document] : [];
-  const { count, wasSettled } = await owner.state.change((state) => {
-    requireInCharge(state);
-    const wasSettled = !state.deletedLanes?.length || state.appliedDeletions !== undefined;
-    markDeleted(state, lanes, names);
-    // `now` prunes the stream through the document's last record.
-    if (now) allowExpiry(state, 0);
-    return { count: state.deletedLanes?.length ?? 0, wasSettled };
+  const state = await owner.state.change((stored) => {
+    requireInCharge(stored);
+    markDeleted(stored, lanes, names);
+    return stored;
   });
   await storeDeletion(owner, lane, { lanes, names });
-  const goneAtMs = await deleteLanes(owner, lanes, now);
-  if (wasSettled) await noteApplied(owner, count);
-  return { lanes, goneAtMs: Number.isSafeInteger(goneAtMs) ? goneAtMs : Infinity };
+  const goneAtMs = (await settleErasures(owner, state)) ?? (await carryOut(owner, [])).goneAtMs;
+  return { lanes, goneAtMs: Math.max(goneAtMs, await eraseInPredecessors(owner, {}, names)) };
 }
 
 /** The ids of a named document's lanes, or the given start of a lane's id. */

@@ -54,6 +54,7 @@ export class Owner {
   readonly #tags = new Map<string, Promise<string>>();
   readonly #keys: OwnerKeys;
   readonly state: StateFile;
+  #authority: string | undefined;
   #certificates: Certificates | undefined;
   /** Only the fields that never change are used. */
   #facts: PinnedFacts | undefined;
@@ -161,12 +162,37 @@ export class Owner {
     );
   }
 
-  /** The authority's key derives from the root, so certificates outlast a change of the admin key. */
+  /** The authority's public key. It derives from the root, so certificates and orders outlast a change of the admin key. */
+  async authority(): Promise<string> {
+    this.#authority ??= await this.chain.platform.use(async (wasm) => wasm.publicKey(await this.#authoritySeed()));
+    return this.#authority;
+  }
+
+  /** The authority as an option of a client. An owner without `root` has none. */
+  async authorityOption(): Promise<{ authority?: string }> {
+    return this.#keys.root === undefined ? {} : { authority: await this.authority() };
+  }
+
+  #authoritySeed(): Promise<string> {
+    return deriveSecret(this.#keys.root, `remuda/author-authority/v1\n${this.streamId}`);
+  }
+
+  /** The signed orders, in hexadecimal. */
+  async signOrders(orders: readonly object[]): Promise<string[]> {
+    const [seed, { streamId }] = [await this.#authoritySeed(), this];
+    return this.chain.platform.use((wasm) =>
+      orders.map((order) => wasm.signErasureOrder({ ...order, streamId }, seed)),
+    );
+  }
+
+  /** Decodes and decrypts a record that the provider has located. */
+  describeRecord({ encrypted }: StreamRecord, record: Uint8Array): Promise<unknown> {
+    return this.chain.platform.use((wasm) => wasm.describeRecord(record, encrypted ? this.#keys.root : null));
+  }
+
   async certificates(): Promise<Certificates> {
     if (this.#certificates) return this.#certificates;
-    const seed = await deriveSecret(this.#keys.root, `remuda/author-authority/v1\n${this.streamId}`);
-    const publicKey = await this.chain.platform.use((wasm) => wasm.publicKey(seed));
-    const authority = { publicKey, privateKey: await signingKey(seed) };
+    const authority = { publicKey: await this.authority(), privateKey: await signingKey(await this.#authoritySeed()) };
     this.#certificates = new Certificates(this, authority);
     return this.#certificates;
   }
@@ -204,6 +230,7 @@ export class Owner {
       class: facts.class,
       providerKey: facts.providerKey,
       rotationKey: this.#rotationKey,
+      ...(state.appliedErasures && { erasures: state.appliedErasures.orders }),
       adminKeys: facts.hasAllAdminKeys ? [...facts.earlierAdminKeys, facts.adminKey] : null,
       ...(beforeMs !== undefined && { expiredBeforeMs: beforeMs }),
       ...(state.expiry?.hasPredecessors && { hasPredecessors: true }),
@@ -330,6 +357,7 @@ export class Owner {
       streamId,
       class: state.stream.deliveryClass,
       providerKey: state.stream.providerSigningKey,
+      ...(await this.authorityOption()),
       facts: await this.#ownFacts(own),
       signer: holder.privateKey,
       grant: await grantFor(state.stream),

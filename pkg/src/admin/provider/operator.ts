@@ -31,7 +31,7 @@ export interface StreamUsage {
   diskBytes: number;
   lanes: number;
   /** @internal */
-  deletedLanes: number;
+  erasureOrders: number;
   /** @internal See `generationsOf`. */
   generation?: number;
   sessions: number;
@@ -71,10 +71,43 @@ export async function isDeletedAtProvider({ chain, streamId }: Target): Promise<
   return !chain.isIndependent && chain.operate("GET", `/streams/${streamId}`).then(() => false, saysDeleted);
 }
 
-/** Returns the time by which the lanes' last records have left the disk. */
-export async function deleteLanes({ chain, streamId }: Target, lanes: string[], now: boolean): Promise<number> {
-  const answer = await chain.operate("POST", `/streams/${streamId}/delete-lanes`, { lanes, now }, SLOW_TIMEOUT_MS);
-  return expectField<{ goneAtMs: number }>(answer, "goneAtMs").goneAtMs;
+export interface LocatedRecord {
+  /** A `RecordDeliveryV1` in hexadecimal, without a proof. */
+  record: string;
+  /** Whether a reader has opened its lane as a document. */
+  isDocument: boolean;
+}
+
+export interface LocatedFile {
+  lane: string;
+  /** The uploader's tag. */
+  member: string;
+}
+
+interface Located {
+  records: (LocatedRecord | null)[];
+  files: (LocatedFile | null)[];
+}
+
+export async function locate(
+  { chain, streamId }: Target,
+  wanted: { places: string[] } | { files: string[] },
+): Promise<Located> {
+  return expectField<Located>(await chain.operate("POST", `/streams/${streamId}/locate`, wanted), "records");
+}
+
+interface OrdersResult {
+  /** The time by which the data folder has no remains. */
+  goneAtMs: number;
+  /** The number of all orders of the stream. */
+  erasureOrders: number;
+}
+
+export async function postOrders({ chain, streamId }: Target, orders: string[]): Promise<OrdersResult> {
+  return expectField<OrdersResult>(
+    await chain.operate("POST", `/streams/${streamId}/erase`, { orders }, SLOW_TIMEOUT_MS),
+    "goneAtMs",
+  );
 }
 
 export async function reopenLanes({ chain, streamId }: Target, lanes: string[]): Promise<void> {

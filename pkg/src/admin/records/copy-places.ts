@@ -2,7 +2,8 @@
 import { EVIDENCE_DIGITS } from "../../access/place-map.js";
 import { placeBefore } from "../../access/stored-items.js";
 import type { PlaceMap, Run } from "../../access/types.js";
-import type { GapItem, RecordItem, StandardRecordItem } from "../../cbqs/types.js";
+import { epochOf, evidenceOf, isAppended, type PlacedItem } from "../../cbqs/placed.js";
+import type { GapItem } from "../../cbqs/types.js";
 import { NEVER, placeKey } from "../../common/place.js";
 import type { Places } from "../state/state.js";
 
@@ -11,8 +12,6 @@ const MAX_RUNS = 512;
 const MAX_TAIL = 256;
 const MAX_MAPS = 4;
 
-export type AnyRecord = RecordItem | StandardRecordItem;
-
 /** The map of a stream whose provider is lost. */
 export const ALL_LOST: Places = { floor: "", known: "", runs: [], ends: [] };
 /** The map of a stream that a restored backup lacks. It may never have existed, so no loss is known. */
@@ -20,8 +19,8 @@ export const NOT_IN_BACKUP: Places = { ...ALL_LOST, tail: "" };
 /** The map after an application's own copy. Clients can only look for their message ids. */
 export const UNKNOWN_PLACES: Places = { floor: "", known: NEVER, runs: [] };
 
-function numbers(record: AnyRecord): [epoch: number, sequence: number] {
-  return [record.kind === "record" ? Number(record.brokerEpoch) : 0, Number(record.sequence)];
+function numbers(record: PlacedItem): [epoch: number, sequence: number] {
+  return [Number(epochOf(record) ?? 0), Number(record.sequence)];
 }
 
 export function withMap(earlier: readonly PlaceMap[] = [], map: PlaceMap): PlaceMap[] {
@@ -40,31 +39,31 @@ export class PlaceRecorder {
   #epoch = 0;
 
   /** Takes each record and gap of the source, in order. */
-  see(item: AnyRecord | GapItem): void {
+  see(item: PlacedItem | GapItem): void {
     if (item.kind === "gap") {
       this.#floor = placeBefore(placeKey(item.before.brokerEpoch, item.before.sequence));
       return;
     }
     const [epoch, sequence] = numbers(item);
-    if (item.record === "application") {
+    if (isAppended(item)) {
       if (epoch !== this.#epoch) this.#tail = [];
       this.#ends.set(epoch, sequence);
       [this.#epoch, this.#after] = [epoch, 0];
     } else this.#after += 1;
-    this.#tail.push((item.kind === "record" ? item.checkpoint : item.receipt).slice(0, EVIDENCE_DIGITS));
+    this.#tail.push(evidenceOf(item).slice(0, EVIDENCE_DIGITS));
     if (this.#after === 0 && this.#tail.length > 2 * MAX_TAIL) this.#tail = this.#tail.slice(-MAX_TAIL);
   }
 
-  add(original: AnyRecord, copy: AnyRecord): void {
+  add(original: PlacedItem, copy: PlacedItem): void {
     const [[epoch, sequence], [toEpoch, to]] = [numbers(original), numbers(copy)];
     const run = this.runs.at(-1);
     if (run?.[0] === epoch && run[1] + run[4] === sequence && run[2] === toEpoch && run[3] + run[4] === to) run[4] += 1;
     else this.runs.push([epoch, sequence, toEpoch, to, 1]);
-    if (original.kind === "record" && this.runs.length > 2 * MAX_RUNS) this.#trim();
+    if (epochOf(original) !== null && this.runs.length > 2 * MAX_RUNS) this.#trim();
   }
 
   /** Takes a copy whose original has expired since. An empty run moves readers and groups at earlier places past it. */
-  skip(copy: AnyRecord): void {
+  skip(copy: PlacedItem): void {
     const [toEpoch, to] = numbers(copy);
     const [epoch = 0, sequence = 0, , , count = 0] = this.runs.at(-1) ?? [];
     if (count === 0) this.runs.pop();

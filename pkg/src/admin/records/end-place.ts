@@ -1,5 +1,5 @@
 /** Finds the end of a stream with a signature, because the protocol has no signed end marker. */
-import { placeOf } from "../../access/stored-items.js";
+import { evidenceOf, type PlacedItem, placeOf } from "../../cbqs/placed.js";
 import type { Remuda } from "../../cbqs/remuda.js";
 import { storeClient } from "../../cbqs/store/client.js";
 import type { PlaceKey } from "../../cbqs/store/types.js";
@@ -9,7 +9,6 @@ import { adminError } from "../base/error.js";
 import { randomHex } from "../base/keys.js";
 import type { StreamClass } from "../base/types.js";
 import { DEFAULT_LANE, decodeLaneEvent } from "./copy-lanes.js";
-import type { AnyRecord } from "./copy-places.js";
 import type { Goal } from "./read-lane.js";
 
 /** A signed place that lies after every earlier record of a stream. */
@@ -27,8 +26,8 @@ export interface ProvenPlace {
   digest: string;
 }
 
-export function provenPlaceOf(record: AnyRecord): ProvenPlace {
-  return { place: placeOf(record), digest: record.kind === "record" ? record.checkpoint : record.receipt };
+export function provenPlaceOf(record: PlacedItem): ProvenPlace {
+  return { place: placeOf(record), digest: evidenceOf(record) };
 }
 
 /** Creates a lane. Its random id makes the receipt new, so every earlier record lies before it. */

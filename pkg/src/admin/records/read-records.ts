@@ -1,5 +1,5 @@
 /** Reads a stream from its oldest retained record to its end, with a bounded part of it in memory. */
-import { placeOf } from "../../access/stored-items.js";
+import { epochOf, evidenceOf, isPlaced, type PlacedItem, placeOf } from "../../cbqs/placed.js";
 import type { Remuda } from "../../cbqs/remuda.js";
 import { storeClient } from "../../cbqs/store/client.js";
 import type { Item } from "../../cbqs/types.js";
@@ -7,7 +7,6 @@ import { RemudaError } from "../../common/error.js";
 import { coverageAfter } from "../../documents/coverage.js";
 import { pointOf } from "../../documents/proof-mark.js";
 import { adminError } from "../base/error.js";
-import type { AnyRecord } from "./copy-places.js";
 import type { End } from "./end-place.js";
 
 const PAGE_BYTES = 1 << 20;
@@ -18,8 +17,7 @@ const EVERYTHING = { lanes: "all", from: "start" } as const;
 
 /** Without a signed `end`, it stops at the head that the provider claims. */
 export async function* readToEnd(remuda: Remuda, end: End | null): AsyncGenerator<Item, void> {
-  const isEnd = (item: Item): boolean =>
-    end !== null && (item.kind === "record" || item.kind === "standard-record") && placeOf(item) >= end.place;
+  const isEnd = (item: Item): boolean => end !== null && isPlaced(item) && placeOf(item) >= end.place;
   const subscription = remuda.subscribe(EVERYTHING);
   for (let after = 0n, isAtHead = false; ; ) {
     // A subscription downloads only while it is iterated, so a slow consumer reads stored items instead.
@@ -28,12 +26,12 @@ export async function* readToEnd(remuda: Remuda, end: End | null): AsyncGenerato
     if (items.length === 0) isAtHead = await download(remuda, after, isEnd, end === null);
     for (const item of items) {
       // After a signed floor, a gap item comes first.
-      if (after === 0n && item.kind === "standard-record" && item.sequence > 0n)
+      if (after === 0n && isPlaced(item) && epochOf(item) === null && item.sequence > 0n)
         throw adminError(
           "admin/copy-incomplete",
           `the stream starts at record ${item.sequence} without a signed floor`,
         );
-      if (end && isEnd(item)) await requireEnd(remuda, item as AnyRecord, end);
+      if (end && isEnd(item)) await requireEnd(remuda, item as PlacedItem, end);
       yield item;
       if (isEnd(item)) return subscription.remove();
       after = item.item;
@@ -43,8 +41,8 @@ export async function* readToEnd(remuda: Remuda, end: End | null): AsyncGenerato
 }
 
 /** The subscription has linked its items through `last`, and reported each gap. The lane reader joins them to the end. */
-async function requireEnd(remuda: Remuda, last: AnyRecord, { place, goal, receipt }: End): Promise<void> {
-  const read = { place: placeOf(last), checkpoint: last.kind === "record" ? last.checkpoint : last.receipt };
+async function requireEnd(remuda: Remuda, last: PlacedItem, { place, goal, receipt }: End): Promise<void> {
+  const read = { place: placeOf(last), checkpoint: evidenceOf(last) };
   const coverage = { ...coverageAfter(read), goal: pointOf(goal ?? { place, checkpoint: receipt }) };
   if ((await storeClient(remuda).judge([coverage])).verdicts[0]?.kind !== "proven")
     throw adminError("admin/copy-incomplete", "its records are of another history than its signed end");

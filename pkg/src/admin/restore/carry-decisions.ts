@@ -2,6 +2,7 @@
 import { derivedNonce, laneId } from "../../access/lineage.js";
 import { laneNonce } from "../../yjs/lanes.js";
 import { markDeleted } from "../owner/deleted-documents.js";
+import { addErasures } from "../state/erasures.js";
 import { markClosed, markTenantDeleted, wasClosed } from "../state/life-cycle.js";
 import { decisionCount, markRemoved, memberOf } from "../state/members.js";
 import { storeRemoval } from "../state/set-state.js";
@@ -36,6 +37,7 @@ export async function carryDeletions(chosen: TenantRecord, other: TenantRecord):
   const { state } = chosen;
   if (other.state.life.phase === "deleted") state.life = markTenantDeleted(state.life);
   if (wasClosed(other.state.life)) state.life = markClosed(state.life);
+  addErasures(state, other.state);
   const names = other.state.deletedDocuments ?? [];
   const newNames = names.filter((name) => !state.deletedDocuments?.includes(name));
   const lanes = await lanesOfNames(chosen, newNames);

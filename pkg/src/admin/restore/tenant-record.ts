@@ -1,5 +1,7 @@
 /** One tenant's entries in a copy of the owner's state, and the order of two such records. */
+
 import { Directory, isOwnKey } from "../state/directory.js";
+import { erasedKeys } from "../state/erasures.js";
 import { successorOf, wasClosed } from "../state/life-cycle.js";
 import { decisionCount } from "../state/members.js";
 import type { NameEntry } from "../state/names.js";
@@ -118,6 +120,7 @@ function hasDecisions(later: StreamState, earlier: StreamState): boolean {
   return (
     earlier.members.every((member) => decisionCount(member) <= (counts.get(member.user) ?? -1)) &&
     includesAll(later.deletedDocuments, earlier.deletedDocuments) &&
+    includesAll(erasedKeys(later), erasedKeys(earlier)) &&
     marks(earlier).every((mark, index) => !mark || reached[index])
   );
 }

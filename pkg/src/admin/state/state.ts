@@ -5,6 +5,7 @@ import { invalid } from "../../common/arguments.js";
 import { ceilingMs } from "../../common/backoff.js";
 import { describe } from "../../common/common-error.js";
 import { adminError } from "../base/error.js";
+import type { ErasureCounts, Erasures } from "./erasures.js";
 import type { PinnedFacts } from "./facts.js";
 import { ACTIVE, type Life } from "./life-cycle.js";
 import { decodeState, encodeState, STATE_VERSION, versionOf } from "./stored-format.js";
@@ -55,7 +56,7 @@ export interface StoredMember extends Member {
   readmissions?: number;
 }
 
-export interface StreamState {
+export interface StreamState extends Erasures {
   version: typeof STATE_VERSION;
   life: Life;
   members: StoredMember[];
@@ -101,8 +102,10 @@ export interface StreamState {
   configBlock?: { height: number; hash: string } | null;
   /** The names of deleted documents. */
   deletedDocuments?: string[];
-  /** How many deleted lanes the provider had after it applied `deletedLanes`. Absent until then. */
-  appliedDeletions?: number;
+  /** When each of `deletedLanes` was deleted. Release 0.7.0 stored no time. */
+  deletedAtMs?: Record<string, number>;
+  /** The erasures that the provider has applied, and how many orders it had then. */
+  appliedErasures?: ErasureCounts & { orders: number };
   /** A time before the stream's creation, and the time before which an earlier retention or a deletion may have removed records. */
   expiry?: {
     createdAtMs: number;
@@ -118,8 +121,6 @@ export interface StreamState {
     /** Oldest first. The records from `point` on were written after `atMs`, by the owner's clock. */
     heads?: { atMs: number; point: string }[];
   };
-  /** The lanes of deleted documents. Their retained records are in no index, and a copy leaves them out. */
-  deletedLanes?: string[];
   /** The provider has an encrypted note of `encrypted` and `authors`. */
   hasStoredNote?: true;
   /** The stream needs none of the steps in `members/upgrade.ts`. */
@@ -179,8 +180,8 @@ export interface MigrationResult {
   groups?: { count: number; waiting: number; deadLetters: number };
   /** What the source's provider could not export. Absent if nothing. */
   leftOut?: "groups"[];
-  /** The records that readers refuse and the copy therefore lacks, by their `authorship`. `deleted` counts those of deleted documents. Absent if there is none. */
-  dropped?: Partial<Record<"forged" | "repeated" | "removed" | "deleted", number>>;
+  /** The records that readers refuse and the copy therefore lacks, by their `authorship`. `deleted` counts those of deleted documents, and `erased` the erased messages. Absent if there is none. */
+  dropped?: Partial<Record<"forged" | "repeated" | "removed" | "deleted" | "erased", number>>;
   /** The new lanes of documents that had lost history. A member who has a copy adds the rest. A dry run names the old lanes. */
   incomplete?: string[];
   /**

@@ -29,11 +29,23 @@ export interface Version1 extends Omit<StreamState, "version" | "life">, LifeFie
   firstKeys?: Record<string, number>;
   /** The summary of a stream set had it once the members of release 0.4.0 were indexed. */
   isIndexed?: true;
+  /** The provider had closed the deleted lanes. They still need their erasure orders. */
+  appliedDeletions?: number;
 }
 
 /** Keeps unknown fields. It changes parts of `entry`. */
 export function fromVersion1(entry: Version1): StreamState {
-  const { awaits, migration, successor, isClosed, isDeleted, firstKeys = {}, isIndexed, ...rest } = entry;
+  const {
+    awaits,
+    migration,
+    successor,
+    isClosed,
+    isDeleted,
+    firstKeys = {},
+    isIndexed,
+    appliedDeletions,
+    ...rest
+  } = entry;
   for (const member of rest.members) describeDevices(member, firstKeys);
   delete rest.authors?.isUpgraded;
   return { ...rest, version: 2, life: lifeOf({ awaits, migration, successor, isClosed, isDeleted }) };

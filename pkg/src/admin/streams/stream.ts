@@ -31,6 +31,7 @@ import { freeShares } from "../members/shares.js";
 import { requireStamps } from "../members/upgrade.js";
 import type { DeletedDocument, DocumentName } from "../owner/documents.js";
 import { deleteDocument } from "../owner/documents.js";
+import { type Erased, erase } from "../owner/erase.js";
 import { acceptGap } from "../owner/expiry.js";
 import { publishKeys } from "../owner/key-batches.js";
 import type { Owner } from "../owner/owner.js";
@@ -318,17 +319,25 @@ export class StreamAdmin {
   }
 
   /**
-   * Closes a Yjs document for good, and deletes its snapshots and archived records from Remuda's provider.
-   * Records within retention leave the disk by `goneAtMs`. `now` prunes the stream through them at once, so a subscriber
-   * of another lane who is behind gets a gap. A stream with over a day of retention refuses `now`. It needs the operator token.
-   * Throws `admin/no-document`, and `admin/stream-closed`: a closed stream is deleted as a whole.
+   * Closes a Yjs document for good, and erases its edits, snapshots and files. It needs the operator token.
+   * Throws `admin/no-document`, and `admin/stream-closed`: a closed stream is deleted as a whole. `now` has no effect.
    */
   deleteDocument(document: DocumentName, options: { now?: boolean } & Abortable = {}): Promise<DeletedDocument> {
-    return this.#changeStream(options, async (owner) => {
-      // Readers accept an early deletion of records only if their owner's state has it.
-      if (options.now) await owner.requireKnown();
-      return deleteDocument(await owner.withAnyState(), document, options);
-    });
+    return this.#changeStream(options, async (owner) => deleteDocument(await owner.withAnyState(), document));
+  }
+
+  /**
+   * Erases messages for good, by their `position`. Every proof stays valid, and an audit reports the erasure.
+   * With `files`, the files that they name go too, unless another member has uploaded them. It needs the operator token.
+   * It resolves once no read gives them. Throws `admin/no-message`, and then erases nothing. After another error, call it again.
+   */
+  erase(positions: string | readonly string[], options: { files?: boolean } & Abortable = {}): Promise<Erased> {
+    return this.#changeStream(options, async (owner) => erase(await owner.withAnyState(), positions, options));
+  }
+
+  /** The public key that signs the stream's certificates and erasure orders. A client without an access endpoint needs it as `authority`. */
+  async authority(): Promise<string> {
+    return (await this.selected()).owner.authority();
   }
 
   /** Encodes any instruction and submits it as the owner. */

@@ -5,7 +5,7 @@ import { invalid } from "../../common/arguments.js";
 import { keepsHistory } from "../base/config.js";
 import { inheritAdminKey } from "../members/admin-key.js";
 import { revoke } from "../members/revocation.js";
-import { inheritDeletions } from "../owner/deleted-documents.js";
+import { inheritErasures } from "../owner/inherited-erasures.js";
 import type { Owner } from "../owner/owner.js";
 import { configure, hasOwnRetention, inheritConfigured, pick } from "../owner/settings.js";
 import { signPredecessors, storeRedirection } from "../owner/stored-links.js";
@@ -40,7 +40,7 @@ export interface Handover {
 }
 
 /**
- * Passes the settings, the admin key, the members and the deletions of `old` to the tenant's next stream.
+ * Passes the settings, the admin key, the members and the erasures of `old` to the tenant's next stream.
  * `signer` has the keys of the old stream. Calling it again does no harm.
  */
 export async function succeed(signer: Owner, old: StreamState, to: StreamAdmin, handover: Handover): Promise<void> {
@@ -64,7 +64,7 @@ export async function succeed(signer: Owner, old: StreamState, to: StreamAdmin, 
   await to.state.exclusive((change) => revoke(to.owner, change, inherit, { keepsKey: true }));
   await storeRedirection(to.owner);
   await storeNote(to.owner);
-  await inheritDeletions(old, to.owner, isCopiedById);
+  await inheritErasures(old, to.owner, isCopiedById);
   const state = await to.state.change((stored) => {
     stored.life = stopAwaiting(stored.life);
     return stored;

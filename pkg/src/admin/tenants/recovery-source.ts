@@ -93,6 +93,8 @@ export async function earlierDecisions(owner: Owner): Promise<Partial<StreamStat
         memberKeys: [],
       })),
       indexedMembers: old.indexedMembers && 0,
+      erasedMessages: old.erasedMessages,
+      erasedFiles: old.erasedFiles,
       deletedLanes: old.deletedLanes?.map((lane) => later.reduce((nonce, id) => laneId(id, nonce), lane)),
       authors: authors && {
         isStrict: true,

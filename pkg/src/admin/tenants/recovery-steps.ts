@@ -6,13 +6,14 @@ import { inheritAdminKey } from "../members/admin-key.js";
 import { revoke, submitAccounted } from "../members/revocation.js";
 import { enableAuthors, inheritAuthors } from "../owner/authors.js";
 import { type Creation, create } from "../owner/create.js";
-import { deleteBeforeCopy } from "../owner/deleted-documents.js";
+import { eraseBeforeCopy } from "../owner/inherited-erasures.js";
 import type { Owner } from "../owner/owner.js";
 import { configure, laterSettings, pick, submitConfig } from "../owner/settings.js";
 import { recallAuthors } from "../owner/stream-note.js";
 import { announceSuccessor } from "../provider/heads.js";
 import { isDeletedAtProvider } from "../provider/operator.js";
 import { ALL_LOST } from "../records/copy-places.js";
+import { erasedKeys } from "../state/erasures.js";
 import { storeConfig } from "../state/facts.js";
 import { isClosed } from "../state/generation.js";
 import { awaitedBy, migrationOf, recordCopy, replaceBy, stopAwaiting, successorOf } from "../state/life-cycle.js";
@@ -145,7 +146,7 @@ async function copyData(run: Run, to: StreamAdmin, { config }: Kind): Promise<Mi
 
 async function copySource(run: Run, to: StreamAdmin): Promise<Copied> {
   const { owner, current, options } = run;
-  await deleteBeforeCopy(owner, current);
+  await eraseBeforeCopy(owner, current);
   try {
     return await copyStream(await manage(owner, (await owner.read()).stream), to, "recovery", options);
   } catch (thrown) {
@@ -163,14 +164,19 @@ async function abandon({ names }: Run, to: StreamAdmin): Promise<void> {
 /** From here on, every server that shares the state serves the successor. */
 async function redirect(run: Run, to: StreamAdmin): Promise<void> {
   const { owner, current, open, options } = run;
-  const decisions = ({ members, deletedLanes, config }: StreamState): string =>
-    JSON.stringify([members, deletedLanes, config]);
+  const decisions = (state: StreamState): string =>
+    JSON.stringify([state.members, state.deletedLanes, erasedKeys(state), state.config]);
   for (let isDone = false; !isDone; ) {
     const old = await current.state.load();
     if (successorOf(old.life)) return correctMembers(run, to);
     // Lane ids and places continue those of the stream that was copied.
-    const { redirection, deletedLanes } = await owner.state.load();
-    const inherited = Object.assign({}, old, { name: options.name.normalize(), redirection, deletedLanes });
+    const { redirection, deletedLanes, deletedAtMs } = await owner.state.load();
+    const inherited = Object.assign({}, old, {
+      name: options.name.normalize(),
+      redirection,
+      deletedLanes,
+      deletedAtMs,
+    });
     await succeed(owner, inherited, to, { purpose: "recovery", isCopiedById: true, isSourceOpen: open !== null });
     isDone = await current.state.change((state) => {
       requireNotDeleted(state);

@@ -1,6 +1,6 @@
 /** Finds the file references in entries, and checks the exported files against them. */
-import { RemudaError } from "../../common/error.js";
-import { ChunkCipher, chunkIndexes, type FileReference, Manifest, sha256, toReference } from "../../files/format.js";
+import { ChunkCipher, chunkIndexes, type FileReference, Manifest, sha256 } from "../../files/format.js";
+import { findReferences } from "../../files/references.js";
 import type { ExportAuditOptions, ExportedFile } from "./types.js";
 
 interface Reading {
@@ -28,15 +28,9 @@ export class Attachments {
 
   /** Notes the references at any depth of a JSON value. */
   find(json: unknown): void {
-    const values = [json];
-    for (const value of values) {
-      if (typeof value !== "object" || value === null) continue;
-      for (const member of Object.values(value)) values.push(member);
-      const reference = "hash" in value && "key" in value && asReference(value);
-      if (!reference || this.#known.has(reference.hash)) continue;
-      const name = "name" in value && typeof value.name === "string" ? value.name : "file";
-      const file = { hash: reference.hash, name, size: reference.size, isVerified: false };
-      this.#known.set(file.hash, { reference, file });
+    for (const reference of findReferences(json)) {
+      const { hash, name = "file", size } = reference;
+      if (!this.#known.has(hash)) this.#known.set(hash, { reference, file: { hash, name, size, isVerified: false } });
     }
   }
 
@@ -65,14 +59,5 @@ export class Attachments {
       await this.onFile?.(reading.file, new Blob(reading.parts, { type: "application/octet-stream" }));
     }
     return true;
-  }
-}
-
-function asReference(value: object): FileReference | null {
-  try {
-    return toReference(value as FileReference);
-  } catch (thrown) {
-    if (RemudaError.is(thrown)) return null;
-    throw thrown;
   }
 }

@@ -1,0 +1,84 @@
+/** The body of `StreamAdmin.erase`. */
+import { ownPosition, placeIn } from "../../access/origin.js";
+import { POSITION } from "../../cbqs/position.js";
+import { invalid } from "../../common/arguments.js";
+import { decode, PART, UPDATE } from "../../documents/message.js";
+import { adminError } from "../base/error.js";
+import { addErasures, type ErasedMessage, type Erasures } from "../state/erasures.js";
+import { isClosed } from "../state/generation.js";
+import { requireArrived, requireInCharge } from "../state/standing.js";
+import { attachmentsOf } from "./attachments.js";
+import { carryOut, type FoundRecord, findRecords } from "./erasure-orders.js";
+import { settleErasures } from "./erasures.js";
+import { eraseInPredecessors } from "./inherited-erasures.js";
+import type { Owner } from "./owner.js";
+
+/** The result of `StreamAdmin.erase`. */
+export interface Erased {
+  /** How many messages the positions name. Those that were erased before count too. */
+  messages: number;
+  /** The hashes of the files that this call has erased. */
+  files: string[];
+  /** The hashes of the files that the messages name but that stay, because another member has uploaded them. */
+  keptFiles: string[];
+  /** The time, in milliseconds since 1970, by which the provider's data folder has no remains. */
+  goneAtMs: number;
+}
+
+/** The hexadecimal digits of a message id that end a position. */
+const ID_DIGITS = 8;
+
+export async function erase(owner: Owner, given: unknown, { files = false }: { files?: boolean }): Promise<Erased> {
+  const positions = toPositions(given);
+  if (typeof files !== "boolean") throw invalid("files", "true or false", files);
+  await owner.chain.registry();
+  const { stream } = await owner.read();
+  await owner.requireRoot(stream);
+  const state = await owner.state.load();
+  requireArrived(state);
+  const places = positions.map((position) => placeIn(owner.streamId, state.redirection, position));
+  const unplaced = positions.find((_, index) => !places[index]);
+  if (unplaced) throw adminError("admin/no-message", unplaced);
+  const found = await findRecords(owner, places as string[]);
+  const records = positions.map((position, index) => requireMessage(position, found[index]));
+  const atMs = Date.now();
+  const erasedMessages = records.map(({ place, messageId, erasedAtMs }, index): ErasedMessage => {
+    const position = positions[index] as string;
+    const entry = { messageId, atMs: erasedAtMs === null ? atMs : Number(erasedAtMs) };
+    if (!/^0{12}/.test(position)) return { position, ...entry };
+    return { position: ownPosition(owner.streamId, state.redirection, place, messageId), ...entry, lacksOrigin: true };
+  });
+  const { erasedFiles, keptFiles } = await attachmentsOf(owner, files ? records : [], atMs);
+  const goneAtMs = await decide(owner, { erasedMessages, erasedFiles }, isClosed(stream));
+  return { messages: positions.length, files: erasedFiles.map(({ hash }) => hash), keptFiles, goneAtMs };
+}
+
+/** Stores the decision, and applies it to every stream of the tenant. Returns the time by which the disk has no remains. */
+export async function decide(owner: Owner, erasures: Erasures, isStreamClosed = false): Promise<number> {
+  const state = await owner.state.change((stored) => {
+    if (!isStreamClosed) requireInCharge(stored);
+    addErasures(stored, erasures);
+    return stored;
+  });
+  const goneAtMs = (await settleErasures(owner, state)) ?? (await carryOut(owner, [])).goneAtMs;
+  return Math.max(goneAtMs, await eraseInPredecessors(owner, erasures));
+}
+
+function toPositions(given: unknown): string[] {
+  const positions: unknown[] = Array.isArray(given) ? given : [given];
+  for (const position of positions)
+    if (typeof position !== "string" || !POSITION.test(position))
+      throw invalid("positions", "the `position` of a message, or a list of them", position);
+  return [...new Set(positions as string[])];
+}
+
+function requireMessage(position: string, record: FoundRecord | null | undefined): FoundRecord {
+  if (!record?.isMessage || !record.messageId.startsWith(position.slice(-ID_DIGITS)))
+    throw adminError("admin/no-message", position);
+  const kind = record.isDocument && record.content ? decode(record.content)?.kind : undefined;
+  if (kind === UPDATE || kind === PART) {
+    const expected = "those of messages. Later edits depend on an edit, so erase its document with `deleteDocument`";
+    throw invalid("positions", expected, position);
+  }
+  return record;
+}

@@ -1,0 +1,84 @@
+/** Makes a stream's provider apply the erasures and deletions that the owner's state has. */
+import { placeIn } from "../../access/origin.js";
+import type { PlaceKey } from "../../common/place.js";
+import { nullFor } from "../base/error.js";
+import { readUsage } from "../provider/operator.js";
+import { countErasures, dateDeletions, type Erasures, erasuresAfter, isEmpty } from "../state/erasures.js";
+import type { StreamState } from "../state/state.js";
+import { createDeletedLanes } from "./deleted-documents.js";
+import { carryOut, fileOrders, findFiles, findRecords, type Order, recordOrders } from "./erasure-orders.js";
+import type { Owner } from "./owner.js";
+
+/** A closed stream gets no more records, so this place is its end. */
+const LAST_PLACE: PlaceKey = "f".repeat(32);
+
+/**
+ * Applies those that are new, and all of them again if the provider was restored to a time before one.
+ * Returns the time by which their data has left the provider's disk, or null if there was nothing to do.
+ */
+export async function settleErasures(owner: Owner, seen: StreamState): Promise<number | null> {
+  if (isEmpty(seen) || owner.chain.isIndependent) return null;
+  const { status, erasureOrders } = await readUsage(owner);
+  const { appliedErasures: applied } = seen;
+  const isRestored = applied !== undefined && erasureOrders < applied.orders;
+  if (isEmpty(erasuresAfter(seen, isRestored ? undefined : applied))) return null;
+  // Every order of a lane must have the same date, also after a crash.
+  const state = await owner.state.change((stored) => {
+    dateDeletions(stored, stored.deletedLanes ?? [], Date.now());
+    return stored;
+  });
+  const pending = erasuresAfter(state, isRestored ? undefined : state.appliedErasures);
+  // A stream that has lost commits cannot close a lane. Its successor deletes the lanes.
+  const isStopped = status === "quarantined";
+  const lanes = isStopped ? [] : await laneOrders(owner, state, pending.deletedLanes ?? [], status === "closed");
+  const result = await carryOut(owner, [...lanes, ...(await ordersOf(owner, pending))]);
+  if (isStopped) return result.goneAtMs;
+  await owner.state.change((stored) => {
+    stored.appliedErasures = { ...countErasures(state), orders: result.erasureOrders };
+  });
+  return result.goneAtMs;
+}
+
+/** The orders for the messages and files that this stream has. */
+export async function ordersOf(owner: Owner, { erasedMessages = [], erasedFiles = [] }: Erasures): Promise<Order[]> {
+  const { redirection } = await owner.state.load();
+  const placed = erasedMessages.flatMap((message) => {
+    const place = placeIn(owner.streamId, redirection, message.position);
+    return place ? [{ ...message, place }] : [];
+  });
+  const found = await findRecords(
+    owner,
+    placed.map(({ place }) => place),
+  );
+  const records = placed.flatMap(({ messageId, atMs }, index) => {
+    const record = found[index];
+    // After a restore, the place may have another record.
+    return record?.messageId === messageId && record.erasedAtMs === null ? [{ ...record, atMs }] : [];
+  });
+  const located = await findFiles(
+    owner,
+    erasedFiles.map(({ hash }) => hash),
+  );
+  // A device may have cached a file that the provider lacks.
+  const files = erasedFiles.map((file, index) => ({ ...file, lane: located[index]?.lane ?? file.lane }));
+  return [...recordOrders(records), ...fileOrders(files)];
+}
+
+export function closedLaneOrder(lane: string, atMs: number): Order {
+  return { lane, atMs, through: LAST_PLACE };
+}
+
+/** Closes each lane. The signed place of that event lies after all its records. */
+async function laneOrders(owner: Owner, state: StreamState, lanes: string[], isClosed: boolean): Promise<Order[]> {
+  const dateOf = (lane: string): number => state.deletedAtMs?.[lane] as number;
+  if (isClosed || lanes.length === 0) return lanes.map((lane) => closedLaneOrder(lane, dateOf(lane)));
+  return owner.withClient(async (remuda) => {
+    await createDeletedLanes(owner, remuda, state);
+    const orders: Order[] = [];
+    for (const lane of lanes) {
+      const closing = await remuda.closeLane(lane).catch(nullFor("provider/lane-not-found"));
+      if (closing) orders.push({ lane, atMs: dateOf(lane), through: closing.place });
+    }
+    return orders;
+  });
+}

@@ -1,0 +1,39 @@
+/** The items of an erasure (`spec/ERASURE.md`). */
+import type { Place } from "./snapshots.js";
+
+/** A record's place, and the digest of the checkpoint or the receipt that proves it. */
+type Proven = { sequence: bigint } & (
+  | { brokerEpoch: bigint; checkpoint: string }
+  | { brokerEpoch: null; receipt: string }
+);
+
+interface ErasureFields {
+  /** The local number of the item in its subscription. */
+  item: bigint;
+  lane: string;
+  messageId: string;
+  createdAtMs: bigint;
+  /** The date of the owner's order, in milliseconds since 1970. */
+  erasedAtMs: bigint;
+  payload: null;
+}
+
+/** A verified record whose payload the stream's owner has erased. The owner's signed order was verified too. */
+export type ErasedItem = ErasureFields &
+  Proven & {
+    kind: "erased";
+    assurance: "lane-set" | "claimed" | "full-batch" | "receipt";
+  };
+
+/** The owner's signed order to erase earlier records or files of its lane. This client's stored records are erased already. */
+export type ErasureOrderItem = ErasureFields &
+  Proven & {
+    kind: "erasure-order";
+    assurance: "order";
+    /** The places of the erased records. Remove those that you still show. */
+    records: readonly Place[];
+    /** Whether it erases every earlier record of the lane, as for a deleted document. */
+    isWholeLane: boolean;
+    /** The hashes of the erased files. */
+    files: readonly string[];
+  };

@@ -1,0 +1,51 @@
+/** The items that have a place in their stream: records, erased records and erasure orders. */
+import { type PlaceKey, placeKey } from "../common/place.js";
+import type { ErasedItem, ErasureOrderItem } from "./erasure-types.js";
+import type { Item, RecordItem, StandardRecordItem } from "./types.js";
+
+export type PlacedItem = RecordItem | StandardRecordItem | ErasedItem | ErasureOrderItem;
+
+export function isPlaced(item: Item): item is PlacedItem {
+  return "messageId" in item;
+}
+
+/** Whether a member has appended it, also if it is erased. */
+export function isAppended(item: Item): item is RecordItem | StandardRecordItem | ErasedItem {
+  return item.kind === "erased" || ("record" in item && item.record === "application");
+}
+
+/** Null on a standard stream. */
+export function epochOf(item: PlacedItem): bigint | null {
+  return item.kind === "standard-record" ? null : item.brokerEpoch;
+}
+
+export function placeOf(item: PlacedItem): PlaceKey {
+  return placeKey(epochOf(item), item.sequence);
+}
+
+/** The digest of its checkpoint on a fast stream, and of its receipt on a standard one. */
+export function evidenceOf(item: PlacedItem): string {
+  return "checkpoint" in item ? item.checkpoint : item.receipt;
+}
+
+export function isErasedBy(order: ErasureOrderItem, item: PlacedItem): boolean {
+  if (item.lane !== order.lane) return false;
+  if (order.isWholeLane) return placeOf(item) < placeOf(order);
+  return order.records.some(({ brokerEpoch, sequence }) => brokerEpoch === epochOf(item) && sequence === item.sequence);
+}
+
+/** The item that a new reader would get in place of `item`, now that `order` has arrived. */
+export function afterOrder(item: Item, order: ErasureOrderItem): Item {
+  if (!("record" in item) || item.record !== "application" || !isErasedBy(order, item)) return item;
+  return erasedItem(item, order.erasedAtMs);
+}
+
+export function erasedItem(item: RecordItem | StandardRecordItem, erasedAtMs: bigint): ErasedItem {
+  const { lane, messageId, sequence, createdAtMs, assurance } = item;
+  const proof =
+    item.kind === "record"
+      ? { brokerEpoch: item.brokerEpoch, checkpoint: item.checkpoint }
+      : { brokerEpoch: null, receipt: item.receipt };
+  const fields = { item: item.item, lane, messageId, sequence, createdAtMs, assurance, ...proof };
+  return { kind: "erased", ...fields, erasedAtMs, payload: null };
+}
