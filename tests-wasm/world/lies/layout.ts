@@ -7,6 +7,8 @@ const INTEGERS = { u8: 1, u16: 2, u32: 4, u64: 8, u128: 16 };
 const OPAQUE = { Bytes32: 32, Bytes24: 24, Address: 20, Signature: 64, SigningPublicKey: 33, HpkePublicKey: 33 };
 const ALIASES = {
   VersionOne: "u8",
+  PageVersion: "u8",
+  Payload: "Bytes<>",
   ProviderEpoch: "u64",
   Verbs: "u16",
   HpkeCiphertext: "Bytes<>",
@@ -78,6 +80,10 @@ export function fieldsOf(rootType: string, bytes: Buffer): Field[] {
       at += size;
       return add(shape);
     };
+    if (declared === "Payload" && bytes.toString("latin1", at, at + 4) === "ERS1") {
+      at += 4;
+      return read("Erased", path);
+    }
     if (type in INTEGERS) return skip(INTEGERS[type], "integer");
     if (type in OPAQUE) return skip(OPAQUE[type], "opaque");
     if (type === "bool") return skip(1, "boolean");
