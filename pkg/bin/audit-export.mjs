@@ -1,7 +1,7 @@
 // @ts-check
 /** `remuda audit` for a file of `remuda export`. */
 import { once } from "node:events";
-import { mkdir, open, writeFile } from "node:fs/promises";
+import { appendFile, mkdir, open, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 
 import { auditExport, csvLine, quotedName } from "remuda/inspect";
@@ -11,10 +11,10 @@ import { printable } from "./audit-summary.mjs";
 
 /** @import { ExportEntry, ExportedFile, ExportReport, ExportTrust } from "remuda/inspect" */
 /** @import { Input } from "./audit-input.mjs" */
-/** @typedef {{ authority?: string, "key-source"?: string, csv?: string, files?: string, json?: boolean }} Flags */
+/** @typedef {{ "erasure-key"?: string, "key-source"?: string, csv?: string, files?: string, json?: boolean }} Flags */
 
 export const EXPORT_OPTIONS = /** @type {const} */ ({
-  authority: { type: "string" },
+  "erasure-key": { type: "string" },
   "key-source": { type: "string" },
   csv: { type: "string" },
   files: { type: "string" },
@@ -22,7 +22,7 @@ export const EXPORT_OPTIONS = /** @type {const} */ ({
 
 export const EXPORT_USAGE = `  For a file of \`remuda export\`, it prints the entries and a report.
   It audits the last export, and compares it with the other files: remuda audit 2026.export 2027.export
-  --authority KEY     the owner's key that must have certified the authors
+  --erasure-key KEY   in place of --authority, for a stream without authors
   --key-source TEXT   where you got the keys, for the report
   --csv FILE          save the entries for a spreadsheet, and do not print them
   --files DIR         save the attached files`;
@@ -33,9 +33,10 @@ const EXIT_CODES = { verified: 0, violations: 1, incomplete: 4, unconfirmed: 4 }
 const print = async (text) => process.stdout.write(text) || once(process.stdout, "drain");
 
 /** @type {(blob: Blob, earlier: Input[], root: ExportTrust, flags: Flags) => Promise<number>} */
-export async function runExportAudit(blob, earlier, root, { authority, "key-source": source, csv, files, json }) {
+export async function runExportAudit(blob, earlier, root, flags) {
+  const { "erasure-key": erasureKey, "key-source": source, csv, files, json } = flags;
   const { optionalYjs } = await import("../dist/cli/export.js");
-  const trust = { ...root, authority: authority && (await fileOrValue(authority)), source };
+  const trust = { ...root, erasureKey: erasureKey && (await fileOrValue(erasureKey)), source };
   const [yjs, sheet] = [await optionalYjs(), csv ? await open(csv, "w", 0o600) : null];
   const wiki = yjs && (await import(new URL("../dist/wiki-reader.js", import.meta.url).href));
   // The entries come before the verdict, so JSON has one line for each, and then one for the report.
@@ -53,6 +54,7 @@ export async function runExportAudit(blob, earlier, root, { authority, "key-sour
     },
     onFile: files ? (file, content) => saveFile(files, file, content) : undefined,
   }).finally(() => sheet?.close());
+  if (csv) await appendFile(csv, report.erasures.map((text) => csvLine(text)).join(""));
   await print(`${json ? JSON.stringify(report) : reportLines(report, earlier).map(printable).join("\n")}\n`);
   if (hasBinary && !yjs) console.error("remuda: Some entries are binary. To read documents, run `npm install yjs`.");
   return EXIT_CODES[report.result];
@@ -75,34 +77,45 @@ const label = (text) => (text ? ` (${JSON.stringify(text)})` : "");
 const noteLine = (text) => `Note: ${text}`;
 
 /** @type {(entry: ExportEntry) => string} */
-function entryText({ number, lane, isDocument, author, authorLabel, authorship, signedAt, committedAt, kind, text }) {
+function entryText(entry) {
+  const { number, lane, isDocument, author, authorLabel, authorship, signedAt, committedAt, erasedAt, kind, text } =
+    entry;
   const writer =
     author === null ? `no verified author (${authorship})` : `by ${quotedName(author)}${label(authorLabel)}`;
   const facts = [
     `entry ${number} in ${isDocument ? "document " : ""}${quotedName(lane)}`,
-    writer,
+    kind !== "erased" && writer,
     signedAt && `signed ${signedAt}`,
     `stored ${committedAt}`,
-    kind,
+    kind !== "erased" && kind,
+    erasedAt && `erased by the owner ${erasedAt}`,
   ];
-  return [facts.filter(Boolean).join(", "), ...quoted(text)].map(printable).join("\n");
+  return [facts.filter(Boolean).join(", "), ...(kind === "erased" ? [] : quoted(text))].map(printable).join("\n");
+}
+
+/** @type {(file: ExportedFile) => string} */
+function fileState({ isVerified, erasedAt }) {
+  if (isVerified) return "matches its digest";
+  return erasedAt ? `erased by the owner ${erasedAt}` : "missing";
 }
 
 /** @type {(report: ExportReport, earlier: Input[]) => string[]} */
-function reportLines({ documents, files, checked, proven, notProven, problems, notices, headline }, earlier) {
+function reportLines(report, earlier) {
+  const { documents, files, checked, proven, notProven, problems, notices, comparisons, erasures, headline } = report;
   return [
+    ...comparisons.flatMap(({ erased }, index) =>
+      erased.flatMap((entry) => `Earlier file ${index + 1}, ${entryText(entry)}`.split("\n")),
+    ),
     ...notices.map(noteLine),
     ...documents.flatMap(({ lane, title, editors, text, data, isWhole, notices = [] }) => [
       `Document ${quotedName(lane)}${label(title)}${isWhole ? "" : " (partial)"}, with the editors [${editors.map(quotedName)}]`,
       ...notices.map(noteLine),
       ...quoted(text || data),
     ]),
-    ...files.map(
-      ({ name, size, isVerified }) =>
-        `File ${quotedName(name)}: ${size} bytes, ${isVerified ? "matches its digest" : "missing"}`,
-    ),
+    ...files.map((file) => `File ${quotedName(file.name)}: ${file.size} bytes, ${fileState(file)}`),
     ...checked.map(([label, value]) => `${label}: ${value}`),
     ...earlier.map(({ name }, index) => `Earlier file ${index + 1}: ${name}`),
+    ...erasures.map((text) => `Erased: ${text}`),
     ...proven.map((text) => `Proven: ${text}`),
     ...notProven.map((text) => `Not proven: ${text}`),
     ...problems.map((text) => `Problem: ${text}`),

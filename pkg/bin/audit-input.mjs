@@ -19,20 +19,29 @@ export const TRUST_OPTIONS = /** @type {const} */ ({
   context: { type: "string" },
   stream: { type: "string" },
   "provider-key": { type: "string" },
+  authority: { type: "string" },
   node: { type: "string", multiple: true },
 });
 
 export const TRUST_USAGE = `  --provider-key KEY  the key that must have signed: PEM, DER or hex, or a file with it
+  --authority KEY     the owner's key that must have signed certificates and erasure orders
   --node URL          a chain node that must confirm the key; may be repeated
   --stream ID         the stream that you expect
   --chain NUMBER      the chain that you expect; --context HEX also pins its instance`;
 
 /**
- * @param {{ chain?: string, context?: string, stream?: string, "provider-key"?: string, node?: string[] }} flags
+ * @param {{ chain?: string, context?: string, stream?: string, "provider-key"?: string, authority?: string, node?: string[] }} flags
  * @returns {Promise<import("remuda/verify").TrustRoot>}
  */
-export async function trustRoot({ chain, context, stream, "provider-key": key, node }) {
-  return { chainId: chain, context, streamId: stream, providerKey: key && (await fileOrValue(key)), node };
+export async function trustRoot({ chain, context, stream, "provider-key": key, authority, node }) {
+  return {
+    chainId: chain,
+    context,
+    streamId: stream,
+    providerKey: key && (await fileOrValue(key)),
+    authority: authority && (await fileOrValue(authority)),
+    node,
+  };
 }
 
 /** The content of a small file or of standard input, or else the argument itself. @type {(argument: string) => Promise<Uint8Array | string>} */

@@ -1,9 +1,10 @@
 /** The vectors of `spec/EXPORTS.md`, whole and damaged. The world's stories make exports. */
 import { spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
-import { readFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { describe, expect, test } from "vitest";
+import { describe, expect, onTestFinished, test } from "vitest";
 import {
   type Audited,
   audited,
@@ -147,6 +148,24 @@ test("the command compares the last export with the files before it", () => {
     stderr: expect.stringContaining("keys.json is not an export"),
   });
 });
+
+test.each(VECTORS.filter(({ earlier }) => earlier))(
+  "the command's headline, report and CSV have the erasures of $name",
+  ({ file, trust, earlier, erasedSince }) => {
+    const folder = mkdtempSync(join(tmpdir(), "remuda-"));
+    onTestFinished(() => rmSync(folder, { recursive: true }));
+    const [old, csv] = [join(folder, "old.export"), join(folder, "entries.csv")];
+    writeFileSync(old, Buffer.from(earlier, "hex"));
+    const keys = ["--provider-key", trust.providerKey, "--erasure-key", trust.erasureKey];
+    const { status, stdout } = remuda(["audit", old, "-", ...keys, "--csv", csv], file);
+    expect(status).toBe(0);
+    expect(stdout).toMatch(/\nVerified: 4 entries, 2 erased by the owner, unchanged since .*\n$/);
+    expect(stdout.match(/(?<=^Erased: Entry )\d+/gm).map(Number)).toEqual(erasedSince);
+    expect(stdout).toMatch(/erased by the owner .*\n {2}\| "the password is hunter2.*excerpt\. "\n/);
+    const kinds = readFileSync(csv, "utf8").match(/(?<=,")(erased|json|note)(?=",)/g);
+    expect(kinds.join(" ")).toBe("erased json erased json note note note note");
+  },
+);
 
 test("an export of another stream is not compared", async () => {
   const earlier = VECTORS.find(({ name }) => name === "standard-authors").file;

@@ -43,17 +43,21 @@ export function longText(text: string): HTMLElement[] {
 const dated = (label: string, iso: string): HTMLElement =>
   element("time", { datetime: iso }, `${label} ${iso.slice(0, -5).replace("T", " ")} UTC`);
 
-function row(entry: ExportEntry, names: Names): HTMLElement {
-  const { number, isDocument, author, authorLabel, authorship, signedAt, committedAt, kind, text } = entry;
+export function entryRow(entry: ExportEntry, names: Names): HTMLElement {
+  const { number, isDocument, author, authorLabel, authorship, signedAt, committedAt, erasedAt, kind, text } = entry;
   const lane = element("span", {}, isDocument ? "document " : null, names.plain(entry.lane));
   const writer =
     author === null
-      ? element("em", {}, WITHOUT_AUTHOR[authorship] ?? "Unknown author")
+      ? element("em", {}, kind === "erased" ? "Erased by the owner" : (WITHOUT_AUTHOR[authorship] ?? "Unknown author"))
       : names.labelled(author, authorLabel);
-  const dates = [signedAt && dated("Signed", signedAt), dated("Stored", committedAt)];
+  const dates = [
+    signedAt && dated("Signed", signedAt),
+    dated("Stored", committedAt),
+    erasedAt ? dated("Erased", erasedAt) : null,
+  ];
   return element(
     "li",
-    { "data-testid": "entry", "data-authorship": authorship },
+    { "data-testid": "entry", "data-authorship": authorship, "data-kind": kind },
     element("p", { class: "entry-head" }, element("span", {}, `${grouped(number)}.`), writer, lane, ...dates),
     kind in NOTES && element("p", { class: "fine" }, NOTES[kind] ?? null),
     ...longText(text),
@@ -76,7 +80,7 @@ export async function entriesView(job: Job, names: Names, csvName: string): Prom
     const last = first + entries.length;
     [shownFrom, previous.disabled, next.disabled] = [first, first === 0, last >= total];
     say(status, total === 0 ? "No entries" : `${grouped(first + 1)} to ${grouped(last)} of ${grouped(total)}`);
-    list.replaceChildren(...entries.map((entry) => row(entry, names)));
+    list.replaceChildren(...entries.map((entry) => entryRow(entry, names)));
   };
   const previous = button("entries-previous", "Previous", () => show(shownFrom - PAGE_ENTRIES));
   const next = button("entries-next", "Next", () => show(shownFrom + PAGE_ENTRIES));

@@ -20,6 +20,7 @@ export async function latestExport(files: Blob[]): Promise<number> {
 
 export class ExportStore {
   readonly #entries: ExportEntry[] = [];
+  #erasures: string[] = [];
 
   async audit(
     { file, earlier, trust }: Calls["export"]["in"],
@@ -47,15 +48,22 @@ export class ExportStore {
       onEntry: (entry) => this.#entries.push(entry),
       onFile: ({ hash }, content) => contents.set(hash, content),
     });
+    this.#erasures = report.erasures;
     const names = new Set(report.documents.flatMap(({ lane, editors }) => [lane, ...editors]));
-    for (const { lane, author } of this.#entries) names.add(lane).add(author ?? lane);
+    for (const { lane, author } of [...this.#entries, ...report.comparisons.flatMap(({ erased }) => erased)])
+      names.add(lane).add(author ?? lane);
     return { report, contents, pages, names };
   }
 
   search({ query, first, count }: Calls["entries"]["in"]): Calls["entries"]["out"] {
     const words = folded(query).split(/\s+/).filter(Boolean);
-    const matches = ({ text, lane, author, authorLabel, authorship, signedAt, committedAt }: ExportEntry): boolean => {
-      const all = folded([text, lane, author ?? authorship, authorLabel, signedAt, committedAt].join(" "));
+    const matches = (entry: ExportEntry): boolean => {
+      const { text, lane, author, authorLabel, authorship, signedAt, committedAt, erasedAt } = entry;
+      const all = folded(
+        [erasedAt ? `erased ${erasedAt}` : text, lane, author ?? authorship, authorLabel, signedAt, committedAt].join(
+          " ",
+        ),
+      );
       return words.every((word) => all.includes(word));
     };
     const found = words.length > 0 ? this.#entries.filter(matches) : this.#entries;
@@ -63,7 +71,9 @@ export class ExportStore {
   }
 
   csv(): Blob {
-    return new Blob([csvLine(), ...this.#entries.map((entry) => csvLine(entry))], { type: "text/csv" });
+    return new Blob([csvLine(), ...[...this.#entries, ...this.#erasures].map((row) => csvLine(row))], {
+      type: "text/csv",
+    });
   }
 }
 

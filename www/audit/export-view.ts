@@ -3,7 +3,7 @@ import type { ExportedDocument, ExportedFile, ExportReport } from "remuda/inspec
 import type { TrustRoot } from "remuda/verify";
 import { byTestId, type Child, element, facts, say } from "../shared/dom.js";
 import type { Opened } from "./audit-view.js";
-import { entriesView, foldedText, longText } from "./export-entries.js";
+import { entriesView, entryRow, foldedText, longText } from "./export-entries.js";
 import { Names } from "./export-names.js";
 import type { NamedFile } from "./files.js";
 import { button, field } from "./forms.js";
@@ -29,7 +29,7 @@ export class ExportView {
   async run(root: TrustRoot, again: HTMLElement): Promise<void> {
     const { job } = this;
     const { files, isRecorded = false, isOrdered, exportTrust } = this.opened;
-    const trust = exportTrust ?? { ...root, authority: field("trust-authority"), source: field("trust-source") };
+    const trust = exportTrust ?? { ...root, erasureKey: field("trust-erasure"), source: field("trust-source") };
     byTestId("progress").hidden = false;
     say(byTestId("progress-title"), `Auditing: ${this.name}`);
     const latest = isOrdered ? files.length - 1 : await job.ask("latest", { files: files.map(({ blob }) => blob) });
@@ -65,7 +65,10 @@ export class ExportView {
     const texts = [...documents]
       .sort((a, b) => Number(!a.text) - Number(!b.text))
       .map((it) => documentRow(it, pages.get(it.lane), names, labels));
+    const erased = report.comparisons.flatMap((it) => it.erased).map((entry) => entryRow(entry, names));
+    const origin = element("p", { class: "fine" }, "These entries have the numbers and the texts of the earlier file.");
     const parts = [
+      erased.length > 0 && section("erased-since", "Erased since the earlier file", warning(), origin, list(erased)),
       texts.length > 0 && section("documents", "Documents", warning(), list(texts)),
       section("entries", "Entries", warning(), ...entries),
       attached.length > 0 && section("attachments", "Attached files", warning(), list(attached)),
@@ -120,15 +123,23 @@ function documentRow(
 }
 
 function fileRow(file: ExportedFile, content: Blob | undefined, names: Names): HTMLElement {
-  const state = `${size(file.size)}, ${file.isVerified ? "matches its digest" : "missing or unreadable"}`;
+  const absence = file.erasedAt ? "erased by the owner" : "missing or unreadable";
+  const state = `${size(file.size)}, ${file.isVerified ? "matches its digest" : absence}`;
   const download = content ? button("save-attachment", "Save", () => save(file.name, content)) : null;
   return element("li", { class: "entry-head" }, names.labelled(file.name, undefined), state, download);
 }
 
-function reportView({ checked, proven, notProven }: ExportReport): HTMLElement {
+function reportView({ checked, erasures, proven, notProven }: ExportReport): HTMLElement {
   const list = (title: string, lines: string[]): Child[] =>
     lines.length === 0
       ? []
       : [element("h3", {}, title), element("ul", {}, ...lines.map((line) => element("li", {}, line)))];
-  return section("report", "Audit report", facts(checked), ...list("Proven", proven), ...list("Not proven", notProven));
+  return section(
+    "report",
+    "Audit report",
+    facts(checked),
+    ...list("Erased", erasures),
+    ...list("Proven", proven),
+    ...list("Not proven", notProven),
+  );
 }

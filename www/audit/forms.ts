@@ -13,6 +13,7 @@ export function trustRoot(): TrustRoot {
   const chain = field("trust-chain");
   return {
     providerKey: field("trust-key"),
+    authority: field("trust-authority"),
     streamId: field("trust-stream"),
     node: field("trust-node")?.split(/[\s,]+/),
     ...(chain && (chain.length > 20 ? { context: chain } : { chainId: chain })),

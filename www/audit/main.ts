@@ -24,6 +24,7 @@ function startRequestedAudit(): void {
   if (!request) return;
   const values = {
     "trust-key": request.providerKey,
+    "trust-authority": request.authority,
     "trust-stream": request.streamId,
     "trust-chain": request.context,
   };

@@ -92,7 +92,7 @@ async function checkPasted(): Promise<void> {
 setUpForms();
 onSubmit("paste", checkPasted);
 onSubmit("trust-form", () => {
-  const set = ["key", "authority", "node", "stream", "chain"].filter((name) => field(`trust-${name}`));
+  const set = ["key", "authority", "erasure", "node", "stream", "chain"].filter((name) => field(`trust-${name}`));
   say(byTestId("trust-state"), set.join(", ") || "not set");
   byTestId<HTMLDetailsElement>("trust").open = false;
   void current?.repeat();

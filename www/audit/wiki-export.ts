@@ -29,6 +29,7 @@ export async function exportWiki(
     const options = { lanes, labels, files: lanes === "all", yjs, write, signal };
     const { subject } = await exportEntries(remuda, options).finally(() => remuda.close());
     byTestId<HTMLInputElement>("trust-authority").value = subject?.authority ?? "";
+    byTestId<HTMLInputElement>("trust-erasure").value = subject?.erasureKey ?? "";
   } catch (thrown) {
     // A stopped export is a cut file, and its audit says so.
     if (!signal.aborted || bytes === 0)

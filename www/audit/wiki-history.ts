@@ -23,7 +23,7 @@ async function count(
     if (item.kind === "gap" && item.assurance === "none")
       coverage.shortfall ??= "The provider skipped records without signing that they had expired.";
     if (item.kind === "gap") coverage.hasExpired = true;
-    if ("lane" in item && item.record === "application" && pages.has(item.lane)) {
+    if ("record" in item && item.record === "application" && pages.has(item.lane)) {
       coverage.edits++;
       coverage.editedPages = edited.add(item.lane).size;
       if (empty.delete(item.lane)) coverage.emptyPages--;

@@ -66,6 +66,7 @@ export function verdictWords(report: Assessed, family: Family): VerdictWords {
     missingWords(report.missing),
     trust.confirmed_by.length > 0 ? `The signer is confirmed by ${trust.confirmed_by.join(" and ")}.` : "Anyone could have made this file with a key of their own.",
     ...trust.errors.map((error) => plain("", error)),
+    ...(result === "unconfirmed" && trust.confirmed_by.length > 0 ? trust.notes.map((note) => plain("", note)) : []),
   );
 }
 

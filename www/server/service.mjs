@@ -164,7 +164,12 @@ export function createService(wiki) {
     roleInSpace(c);
     const stream = await streams.ofSpace(spaceIn(c));
     const { stream: record } = await stream.read();
-    return c.json({ providerKey: record.providerSigningKey, streamId: stream.streamId, context: stream.context });
+    return c.json({
+      providerKey: record.providerSigningKey,
+      authority: await stream.authority(),
+      streamId: stream.streamId,
+      context: stream.context,
+    });
   });
 
   app.get("/members", (c) => c.json({ members: team.members(caller(c).person) }));

@@ -7,6 +7,7 @@ export interface AuditRequest {
   url: string;
   token: string;
   providerKey: string;
+  authority: string;
   streamId: string;
   context: string;
   /** The lanes of the wiki's pages. */

@@ -189,7 +189,7 @@ export class Service {
   }
 
   /** The trust root for an audit, as the wiki server knows it. */
-  async trust(space: string): Promise<{ providerKey: string; streamId: string; context: string }> {
+  async trust(space: string): Promise<{ providerKey: string; authority: string; streamId: string; context: string }> {
     return (await this.#request("GET", `${pathOfSpace(space)}trust`)).json();
   }
 

@@ -157,6 +157,11 @@ export class Session {
     this.options.facts = facts;
   }
 
+  /** The key that signs erasure orders. */
+  get authority(): string | undefined {
+    return this.options.authority ?? undefined;
+  }
+
   get grant(): Uint8Array {
     return this.options.grant;
   }

@@ -92,13 +92,14 @@ export async function run(args: string[]): Promise<number> {
 }
 
 function summary({ headline, problems, notices, entries, subject }: ExportReport, path: string): string {
-  const { streamId, providerKey, authority } = subject ?? {};
+  const { streamId, providerKey, authority, erasureKey } = subject ?? {};
+  const ownerKey = authority ? ` --authority ${authority}` : erasureKey ? ` --erasure-key ${erasureKey}` : "";
   return [
     `Saved ${path}. ${headline}.`,
     ...problems,
     ...notices,
     ...(entries === 0 ? ["If you expected entries, check the names and the dates."] : []),
     "Give the auditor these keys by another route than the file:",
-    `  --stream ${streamId} --provider-key ${providerKey}${authority ? ` --authority ${authority}` : ""}`,
+    `  --stream ${streamId} --provider-key ${providerKey}${ownerKey}`,
   ].join("\n");
 }

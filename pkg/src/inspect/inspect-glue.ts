@@ -25,6 +25,7 @@ export interface WasmExportReader {
   beginEarlier(isExport: boolean): void;
   pushEarlier(chunk: Uint8Array): string;
   endEarlier(lanes: string): string;
+  fileErasedAt(hash: string): bigint | undefined;
   verdict(lacksFiles: boolean): string;
   free(): void;
 }
@@ -44,6 +45,7 @@ export interface WasmExportWriter {
   page(bytes: Uint8Array): void;
   snapshot(lane: string, file: Uint8Array): Uint8Array | undefined;
   archive(lane: string, page: Uint8Array, floor: string): string | undefined;
+  fileOrders(page: Uint8Array, hashes: string): Uint8Array | undefined;
   missingKeys(): BigUint64Array;
   addKey(generation: bigint, key: Uint8Array): void;
   frames(): Uint8Array;

@@ -33,6 +33,8 @@ export interface OpenStream extends StreamName {
   remuda: Remuda;
   spec: SubscriptionSpec;
   providerKey: string;
+  /** The key that signs erasure orders: that of the trust root, or else that of the access endpoint. */
+  authority: string | undefined;
   /** The chain read that named the key. */
   read: Uint8Array;
   trust: TrustReport;
@@ -57,7 +59,7 @@ export async function openStream(
   const { token, signal } = access;
   const remuda = await (access.grant === undefined
     ? connect(url, { storage: "memory", ...(token && { token }), ...(signal && { signal }) })
-    : connectByGrant(connect, verifier, url, access));
+    : connectByGrant(connect, verifier, url, access, root.authority));
   try {
     const { grant, nodes, facts } = remuda.session;
     const { lanes: granted, ...name } = describeGrant(verifier, grant);
@@ -78,6 +80,9 @@ export async function openStream(
         details: detail,
       });
     }
+    const authority = remuda.session.authority;
+    if (root.authority && authority && root.authority !== authority)
+      throw invalid(`the stream's authority key is ${authority}, but your trust root has ${root.authority}`);
     for (const error of trust.errors) throw unreadable(error);
     let lanes: readonly string[] | undefined = granted;
     if (access.lanes !== "listed") lanes = access.lanes?.map(idOrName) ?? granted;
@@ -85,7 +90,7 @@ export async function openStream(
     const spec: SubscriptionSpec = lanes
       ? { lanes, verification: isFast ? "scoped-proofs" : "receipts" }
       : { lanes: "all", verification: isFast ? "full-stream" : "receipts" };
-    return { ...name, remuda, spec, providerKey, read, trust };
+    return { ...name, remuda, spec, providerKey, authority: root.authority ?? authority, read, trust };
   } catch (thrown) {
     await remuda.close();
     throw thrown;
@@ -139,6 +144,7 @@ async function connectByGrant(
   verifier: Verifier,
   node: string | URL,
   { grant: source = "", key = "", endpoint, signal }: StreamAccess,
+  authority: string | undefined,
 ): Promise<Remuda> {
   const renewGrant = async (): Promise<Uint8Array> =>
     new Uint8Array(toBytes(typeof source === "function" ? await source() : source, "the grant"));
@@ -153,6 +159,7 @@ async function connectByGrant(
     signer,
     storage: "memory",
     laneNames: true,
+    ...(authority && { authority }),
     ...(typeof source === "function" && { renewGrant }),
     // Proofs cover ciphertext, so a monitor needs no data key.
     ...(isEncrypted && { dataKeys: [] }),

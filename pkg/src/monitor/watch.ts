@@ -269,9 +269,9 @@ class Watch {
   async #save(recording: Recording | null): Promise<void> {
     this.#segment = { since: performance.now(), bytes: 0, batches: 0 };
     if (!recording) return;
-    const { providerKey, trust } = this.stream;
+    const { providerKey, authority, trust } = this.stream;
     const file = recording.file as Uint8Array<ArrayBuffer>;
-    const { report, recent } = await auditFiles(this.recorder.verifier, [file], { trust: { providerKey } });
+    const { report, recent } = await auditFiles(this.recorder.verifier, [file], { trust: { providerKey, authority } });
     if (report.signatures + report.records + report.findings.length === 0) return;
     // The key came from the provider's node unless the user's trust root confirmed it.
     report.trust = { ...trust, mismatches: report.trust.mismatches };
@@ -318,12 +318,12 @@ class Watch {
   }
 
   async #reportFault(fault: Fault): Promise<void> {
-    const { remuda, providerKey, read } = this.stream;
+    const { remuda, providerKey, authority, read } = this.stream;
     const { verifier, latest } = this.position;
     const reads = await chainReads(verifier, remuda.session.nodes, latest ? [latest] : [], providerKey);
     const position = latest ? heldFile([latest], reads.length > 0 ? reads : [read]) : null;
     const files = [position, this.#lastFile].flatMap((file) => (file ? [file] : []));
-    const audited = files.length > 0 && (await auditFiles(verifier, files, { trust: { providerKey } }));
+    const audited = files.length > 0 && (await auditFiles(verifier, files, { trust: { providerKey, authority } }));
     const [signed] = audited
       ? [...audited.joint.forks, ...audited.report.blame.contradictions, ...audited.report.blame.signed]
       : [];

@@ -2,7 +2,7 @@
 import { VERSION } from "../common/version.js";
 import type { AuditAssessment, AuditResult, CoveredRange, JointReport, MissingRange } from "./assessment-types.js";
 import type { FileDetails } from "./audit-glue.js";
-import type { AuditReport } from "./audit-types.js";
+import type { AuditFinding, AuditReport } from "./audit-types.js";
 import { chainIdOf, type Trust, type TrustReport } from "./trust.js";
 
 export const TOOL: AuditAssessment["tool"] = { name: "remuda", version: VERSION };
@@ -28,7 +28,9 @@ export async function assess(
   file: AuditAssessment["file"],
   root: Trust,
 ): Promise<AuditReport & AuditAssessment> {
-  let { report, readable = null } = details;
+  const lacksAuthority = (details.readable ?? details.report).findings.some(isUnchecked);
+  let report = withoutUnchecked(details.report);
+  let readable = details.readable ? withoutUnchecked(details.readable) : null;
   if (file.problem && report.verdict !== "undecodable") {
     const findings = [{ item: null, code: "decode/trailing-bytes", rule: "file encoding", detail: file.problem }];
     readable = report;
@@ -51,6 +53,10 @@ export async function assess(
     trust.notes.push(
       "some objects name blocks that the file has no chain read for. They were checked with the stream's key",
     );
+  if (lacksAuthority)
+    trust.notes.push(
+      "a record is erased, so the audit has stopped there. To check the owner's order, add the authority key to the trust root",
+    );
 
   const judged = report.verdict === "undecodable" ? readable : report;
   const evidence = judged?.evidence ?? [];
@@ -72,7 +78,7 @@ export async function assess(
   const { covered, missing } = details;
   return {
     ...report,
-    result: hasViolations ? "violations" : withHoles(resultWithoutViolations(report, trust), missing),
+    result: hasViolations ? "violations" : withHoles(resultWithoutViolations(report, trust, lacksAuthority), missing),
     subject: name && { chain_id: chainIdOf(name.context), ...name, provider_key: providerKey ?? null },
     trust,
     blame,
@@ -85,10 +91,23 @@ export async function assess(
   };
 }
 
-function resultWithoutViolations({ signatures, records, assurance }: AuditReport, trust: TrustReport): AuditResult {
+/** An auditor's lack of the owner's key is no fault of the provider or the file. */
+const isUnchecked = ({ code }: AuditFinding): boolean => code === "admission/erasure-authority";
+
+function withoutUnchecked(report: AuditReport): AuditReport {
+  if (!report.findings.some(isUnchecked)) return report;
+  const findings = report.findings.filter((finding) => !isUnchecked(finding));
+  return { ...report, findings, verdict: findings.length + report.evidence.length > 0 ? report.verdict : "consistent" };
+}
+
+function resultWithoutViolations(
+  { signatures, records, assurance }: AuditReport,
+  trust: TrustReport,
+  lacksAuthority: boolean,
+): AuditResult {
   // One genuine signature must not vouch for a file of unproven records.
   if (signatures === 0 || (records > 0 && assurance.every(({ verified }) => verified === 0))) return "nothing-verified";
-  return trust.confirmed_by.length > 0 ? "verified" : "unconfirmed";
+  return trust.confirmed_by.length > 0 && !lacksAuthority ? "verified" : "unconfirmed";
 }
 
 function limits(

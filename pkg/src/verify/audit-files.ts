@@ -27,12 +27,8 @@ export async function auditFiles(
   if (!Array.isArray(sources)) throw invalid("the files must be an array");
   const { signal, onProgress } = options;
   const trust = new Trust(verifier, options.trust, signal);
-  const audit = new verifier.Audit(
-    sources.length > 1,
-    trust.canConfirm,
-    hexToBytes(trust.providerKey ?? ""),
-    new Uint8Array(),
-  );
+  const [providerKey, authority] = [hexToBytes(trust.providerKey ?? ""), hexToBytes(trust.authority ?? "")];
+  const audit = new verifier.Audit(sources.length > 1, trust.canConfirm, providerKey, authority);
   const found: Pick<JointReport, "files" | "forks"> = { files: [], forks: [] };
   const breathe = breather();
   let details: FileDetails | undefined;

@@ -14,6 +14,8 @@ export interface TrustRoot {
   streamId?: Encoded | undefined;
   /** Ed25519, as PEM, DER, hex or base64. */
   providerKey?: Encoded | undefined;
+  /** The owner's key that signs erasure orders. A recording with an erased record is not verified without it. */
+  authority?: Encoded | undefined;
   /** Every node must agree. A self-hosted provider is its own node, so it can contradict but not confirm. */
   node?: ChainNode | readonly ChainNode[] | undefined;
 }
@@ -36,6 +38,7 @@ export const chainIdOf = (context: string): string => String(BigInt(`0x${context
 /** A validated trust root. */
 export class Trust {
   readonly providerKey: string | undefined;
+  readonly authority: string | undefined;
   readonly nodes: ChainNode[];
   readonly #chainId: string | undefined;
   readonly #context: string | undefined;
@@ -47,12 +50,12 @@ export class Trust {
     root: TrustRoot = {},
     readonly signal?: AbortSignal,
   ) {
-    const { chainId, context, streamId, providerKey, node = [], ...others } = root ?? {};
+    const { chainId, context, streamId, providerKey, authority, node = [], ...others } = root ?? {};
     // A misspelt pin must not be ignored.
     const [unknown] = Object.keys(others);
     if (unknown)
       throw invalid(
-        `a trust root is an object with chainId, context, streamId, providerKey or node, not \`${unknown}\``,
+        `a trust root is an object with chainId, context, streamId, providerKey, authority or node, not \`${unknown}\``,
       );
     if (chainId !== undefined) {
       if (!/^\s*(\d+|0x[\da-f]+)\s*$/i.test(String(chainId)))
@@ -62,6 +65,7 @@ export class Trust {
     if (context !== undefined) this.#context = toFixedHex(context, "the chain context", CONTEXT_BYTES);
     if (streamId !== undefined) this.#stream = toFixedHex(streamId, "the stream id");
     if (providerKey !== undefined) this.providerKey = toPublicKey(providerKey, "the provider key");
+    if (authority !== undefined) this.authority = toPublicKey(authority, "the authority key");
     this.nodes = [node].flat();
     for (const url of this.nodes) {
       const isValid = typeof url === "function" || (/^https?:\/\//i.test(String(url)) && URL.canParse(url));

@@ -6,7 +6,7 @@ import { look } from "../support/look.js";
 import { ROOT } from "../support/root.js";
 import { expect, SCREENS, test } from "../support/test.js";
 
-const VECTORS: { name: string; file: string; trust: { providerKey: string; authority: string } }[] = JSON.parse(
+const VECTORS: { name: string; file: string; earlier: string; trust: Record<string, string> }[] = JSON.parse(
   readFileSync(join(ROOT, "pkg/test/vectors/exports.json"), "utf8"),
 );
 
@@ -52,6 +52,28 @@ test("an export shows its entries and a report of one page, by file:// and offli
   await part("again").click();
   await open(file.slice(0, -600));
   await expectResult("incomplete");
+});
+
+test("erasures are in the headline, the entries, the CSV and the printed report", async ({ page }) => {
+  const { file, earlier, trust } = VECTORS.find(({ name }) => name === "fast-erased") as (typeof VECTORS)[number];
+  const part = page.getByTestId.bind(page);
+  const chosen = (name: string, hex: string) => ({ name, mimeType: "", buffer: Buffer.from(hex, "hex") });
+  await page.goto(pathToFileURL(join(ROOT, "pkg/dist/auditor.html")).href);
+  await part("file").setInputFiles(chosen("this-year.export", file));
+  await part("confirm-signer").click();
+  await part("trust-key").fill(trust.providerKey);
+  await part("trust-erasure").fill(trust.erasureKey);
+  await look(page, "export-erased-trust");
+  await part("trust-apply").click();
+  await expect(part("verdict-title")).toContainText("Verified: 4 entries, 2 erased by the owner");
+  await part("earlier-file").setInputFiles(chosen("last-year.export", earlier));
+  await expect(part("erased-since").getByTestId("entry")).toHaveText([/Erased .*pump 3/, /Erased .*hunter2/]);
+  await expect(part("entries").getByText("Erased by the owner")).toHaveCount(2);
+  await look(page, "export-erased");
+  const [download] = await Promise.all([page.waitForEvent("download"), part("save-csv").click()]);
+  expect(readFileSync(await download.path(), "utf8")).toMatch(/"erased","Erased by the owner.*"note","Entry 3 /s);
+  await page.emulateMedia({ media: "print" });
+  await expect(part("report").getByText(/Entry 3 of the earlier file.*hunter2/)).toBeVisible();
 });
 
 test("a rewritten log fails beside last year's export, as a sample and as chosen files", async ({ page, provide }) => {

@@ -9,6 +9,7 @@ export const [HEADER, CLAIM, START, RECORD, CHECKPOINT, TRANSITION, END, MANIFES
   1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11,
 ];
 export const SNAPSHOT = 12;
+export const ORDER = 14;
 
 export type Audited = ExportReport & { list: ExportEntry[]; texts: string[] };
 

@@ -145,23 +145,6 @@ for (const kind of [SIGNED, {}])
     });
   });
 
-test("a comparison says that a copy leaves out a deleted document", async (world) => {
-  const team = await startTeam(world);
-  const { imports } = team.server;
-  const alice = await team.join("alice");
-  await team.open(alice).type("Draft.").whenDurable();
-  const kept = await exported(team.node.imports, alice, { documents: ["page"] });
-  await alice.close();
-  await team.admin.deleteDocument("page");
-  const to = await imports.admin.createStream({ ...team.owner, name: "next" });
-  await imports.admin.migrateStream({ from: team.admin, to, redirect: () => Object.assign(team, { admin: to }) });
-  const { file, subject: trust } = await exported(imports, await to.connect(), { documents: ["page"] });
-  expect(await audited(imports, file, { trust, earlier: kept.file })).toMatchObject({
-    result: "violations",
-    problems: [expect.stringMatching(/lacks it\. A copy leaves out deleted documents/)],
-  });
-});
-
 for (const kind of ["fast", "standard"] as const)
   test(`${kind}: a mistyped lane is reported, and packed payloads count as entries`, async (world) => {
     const team = await startTeam(world, { class: kind });

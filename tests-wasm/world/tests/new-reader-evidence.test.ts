@@ -6,7 +6,14 @@ import { put, startTeam } from "../support/team.js";
 import { expect, test } from "../support/test.js";
 
 const TOLD = {
-  fast: ["withhold-record", "unlinked-receipt", "wrong-key", "void-without-transition"],
+  fast: [
+    "withhold-record",
+    "unlinked-receipt",
+    "wrong-key",
+    "void-without-transition",
+    "erase-without-order",
+    "erase-another-record",
+  ],
   standard: ["break-lane-chain", "forge-receipt-key"],
 };
 
@@ -37,7 +44,7 @@ for (const [kind, lies] of Object.entries(TOLD))
           const kept = await client.evidence();
           expect(kept[0]?.code, JSON.stringify(from)).toBe(LIES[lie]);
           const { findings } = await verify.audit(Uint8Array.from(kept[0].evidence), {
-            trust: { providerKey: client.setup.options.providerKey },
+            trust: { providerKey: client.setup.options.providerKey, authority: client.session.authority },
           });
           expect(
             findings.map(({ code }) => code),

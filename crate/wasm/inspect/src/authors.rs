@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use remuda_verify::authors::{
     point_after, AuthorVerifier, Authorship, Binding, Carrier, Certificate, Envelope, Subject,
 };
+use remuda_verify::erasure::signed_order;
 use remuda_wire::audit::AuditItem;
 use remuda_wire::delivery::RecordDelivery;
 use remuda_wire::frame::{ServerFrame, ServerMessage};
@@ -28,6 +29,7 @@ pub(crate) struct AuthorAudit {
 #[derive(Debug)]
 struct Tally {
     stream_id: Bytes32,
+    authority: Bytes32,
     verifier: AuthorVerifier,
     is_other_stream: bool,
     is_encrypted: bool,
@@ -44,14 +46,25 @@ impl AuthorAudit {
     pub fn new(directory: &str) -> Option<Self> {
         let directory: Value = serde_json::from_str(directory).ok()?;
         let stream_id = Bytes32(bytes(&directory["stream"])?);
-        let mut verifier = AuthorVerifier::new(stream_id, Bytes32(bytes(&directory["authority"])?));
+        let authority = Bytes32(bytes(&directory["authority"])?);
+        let mut verifier = AuthorVerifier::new(stream_id, authority);
         for given in directory["certificates"].as_array()? {
             admit(&mut verifier, &stream_id, given)?;
         }
         let (users, counts, rejected, unknown) = Default::default();
         let (is_other_stream, is_encrypted, counted) = (false, false, StreamPoint::START);
-        let tally =
-            Tally { stream_id, verifier, is_other_stream, is_encrypted, counted, users, counts, rejected, unknown };
+        let tally = Tally {
+            stream_id,
+            authority,
+            verifier,
+            is_other_stream,
+            is_encrypted,
+            counted,
+            users,
+            counts,
+            rejected,
+            unknown,
+        };
         Some(Self { cutter: Cutter::whole(), tally })
     }
 
@@ -83,9 +96,11 @@ impl Tally {
         }
     }
 
-    fn record(&mut self, item: u32, RecordDelivery { record_id, header, payload, .. }: &RecordDelivery) {
+    fn record(&mut self, item: u32, record: &RecordDelivery) {
+        let RecordDelivery { record_id, header, payload, .. } = record;
         let end = StreamPoint::before(*record_id).next();
-        if header.kind != RecordKind::Application {
+        let is_erasure = payload.order().is_some() || signed_order(Some(&self.authority), record).is_some();
+        if header.kind != RecordKind::Application || is_erasure {
             return;
         }
         let is_new = u32::from(end > self.counted);

@@ -12,6 +12,9 @@ interface Reading {
   parts: Blob[] | null;
 }
 
+/** Whether the export lacks a file that it should have. */
+export const isAbsent = ({ isVerified, erasedAt }: ExportedFile): boolean => !isVerified && !erasedAt;
+
 export class Attachments {
   readonly #known = new Map<string, { reference: FileReference; file: ExportedFile }>();
   #reading: Reading | null = null;

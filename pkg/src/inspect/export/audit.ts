@@ -6,11 +6,11 @@ import { type AuditSource, breather, chunks } from "../../verify/audit-core.js";
 import { invalid } from "../../verify/bytes.js";
 import { appearsToBe } from "../../verify/file-kind.js";
 import type { InspectModule, WasmExportReader } from "../inspect-glue.js";
-import { Attachments } from "./attachments.js";
+import { Attachments, isAbsent } from "./attachments.js";
 import { Catalog } from "./catalog.js";
 import { type Content, contentsOf } from "./content.js";
 import { Documents } from "./documents.js";
-import { compare } from "./earlier.js";
+import { compare, type ReadEntries } from "./earlier.js";
 import {
   eventsOf,
   type ReaderEvent,
@@ -24,7 +24,7 @@ import { areLabels, type Header, labelOf } from "./format.js";
 import { type LaneNames, namesOf } from "./lane-names.js";
 import { reportOf } from "./report.js";
 import { type Pins, toPins } from "./trust.js";
-import type { ExportAuditOptions, ExportComparison, ExportedDocument, ExportReport } from "./types.js";
+import type { ExportAuditOptions, ExportComparison, ExportedDocument, ExportedFile, ExportReport } from "./types.js";
 import { isoDate } from "./words.js";
 
 export async function auditExport(
@@ -62,7 +62,7 @@ export class ExportAudit {
   #references: FileReference[] | undefined;
 
   constructor(
-    wasm: InspectModule,
+    private readonly wasm: InspectModule,
     private readonly options: ExportAuditOptions,
   ) {
     this.#pins = toPins(options.trust);
@@ -85,7 +85,14 @@ export class ExportAudit {
   }
 
   verdict(): Verdict {
-    return JSON.parse(this.#reader.verdict(this.#attachments.files.some(({ isVerified }) => !isVerified)));
+    return JSON.parse(this.#reader.verdict(this.files().some(isAbsent)));
+  }
+
+  files(): ExportedFile[] {
+    return this.#attachments.files.map((file) => {
+      const atMs = this.#reader.fileErasedAt(file.hash);
+      return atMs === undefined ? file : { ...file, erasedAt: isoDate(Number(atMs)) };
+    });
   }
 
   /** The files that the export must have. Call it after the last record. */
@@ -100,8 +107,10 @@ export class ExportAudit {
   async compare(): Promise<ExportComparison[]> {
     const comparisons: ExportComparison[] = [];
     if (!this.#catalog || this.fault) return comparisons;
+    const { yjs, signal } = this.options;
+    const readEntries: ReadEntries = (file, onEntry) => auditExport(this.wasm, file, { yjs, signal, onEntry });
     for (const file of this.#earlier)
-      comparisons.push(await compare(this.#reader, this.#catalog, file, this.options.signal));
+      comparisons.push(await compare(this.#reader, this.#catalog, file, readEntries, signal));
     return comparisons;
   }
 
@@ -116,7 +125,7 @@ export class ExportAudit {
       sha256: bytesToHex(this.digest()),
       comparisons,
       documents: this.#listDocuments(),
-      files: this.#attachments.files,
+      files: this.files(),
     });
   }
 
@@ -173,8 +182,9 @@ export class ExportAudit {
   }
 
   #contents(event: RecordEvent, payload: Uint8Array): Content[] {
-    if (!event.isReadable) return [{ kind: "sealed", text: "" }];
     const inserted = this.#documents?.take(event, payload);
+    if (event.erasedAtMs !== undefined) return [{ kind: "erased", text: "" }];
+    if (!event.isReadable) return [{ kind: "sealed", text: "" }];
     return typeof inserted === "string" ? [{ kind: "edit", text: inserted }] : contentsOf(payload);
   }
 
@@ -197,6 +207,7 @@ export class ExportAudit {
       ...(authorLabel && { authorLabel }),
       signedAt: event.signedAtMs === null ? null : isoDate(event.signedAtMs),
       committedAt: isoDate(event.committedAtMs),
+      ...(event.erasedAtMs !== undefined && { erasedAt: isoDate(event.erasedAtMs) }),
     };
     for (const { kind, text, json } of contents) {
       tally.entries += 1;

@@ -64,18 +64,18 @@ export class Catalog {
     return { number: firstNumber + part, text: facts.join(", ") };
   }
 
-  /** A lane without a name may be a document too. */
-  mayBeInDocument(index: number): boolean {
-    const { lane } = this.#rows[index] as Row;
-    return this.names.get(lane)?.isDocument ?? this.header.isFast;
+  /** The numbers of a record's entries. */
+  numbersOf(index: number): number[] {
+    const { firstNumber, excerpts } = this.#rows[index] as Row;
+    return excerpts.map((_, part) => firstNumber + part);
   }
 
-  /** The ids that this file's lanes have in a copy, as far as they can be derived. */
-  async lanesIn(copy: Catalog): Promise<Record<string, string>> {
+  /** The ids that this file's lanes have in a copy, as far as they can be derived. `erased` are lanes with an order there. */
+  async lanesIn(copy: Catalog, erased: string[]): Promise<Record<string, string>> {
     const lanes = { [DEFAULT_LANE]: DEFAULT_LANE };
     const predecessors = copyOf(copy.header)?.predecessors ?? [];
     const later = predecessors.slice(predecessors.findIndex(({ streamId }) => streamId === this.header.streamId) + 1);
-    const existing = copy.#lanes();
+    const existing = new Set([...copy.#lanes(), ...erased]);
     for (const lane of this.#lanes()) {
       // A lane with a name does not derive from its earlier id.
       const derived = laneId(copy.header.streamId, derivedNonce(later, lane));

@@ -24,8 +24,10 @@ export const OBSTACLES: Record<Obstacle, string> = {
   split: "The copy has a large edit of a document in other parts. Compare the texts of the documents.",
 };
 
-/** `earlier` is undefined for a recording. */
-export function comparisonOf(outcome: Outcome, earlier: Catalog | undefined, later: Catalog): ExportComparison {
+type Wording = Omit<ExportComparison, "erased">;
+
+/** `earlier` is undefined for a recording. `erased` counts its entries that were erased since. */
+export function comparisonOf(outcome: Outcome, earlier: Catalog | undefined, later: Catalog, erased: number): Wording {
   if (outcome.result === "differs") return differenceOf(outcome, earlier, later);
   if (outcome.result === "incomparable")
     return { result: outcome.result, text: `The files cannot be compared. ${OBSTACLES[outcome.obstacle]}` };
@@ -33,7 +35,9 @@ export function comparisonOf(outcome: Outcome, earlier: Catalog | undefined, lat
   const sentences = present(
     `This export continues the earlier ${earlier ? "export" : "recording"}, which confirms the log up to ${time(sinceMs)}.`,
     madeMs !== null && `That file was made only at ${time(madeMs)}, so it cannot show a change before then.`,
-    isCopy(earlier, later) && "The copies have the content, the authors and the order of that file's entries.",
+    erased > 0 && `The owner has erased ${count(erased)} of that file since.`,
+    isCopy(earlier, later) &&
+      `The copies have the content, the authors and the order of that file's ${erased > 0 ? "other " : ""}entries.`,
     late > 0 &&
       `That file lacks ${count(late)} with a signed date in its period. Authors can send entries late, and the owner can add them to a copy.`,
     isPartial && "The files cover different lanes or periods, and only their common part is confirmed.",
@@ -44,10 +48,9 @@ export function comparisonOf(outcome: Outcome, earlier: Catalog | undefined, lat
 const isCopy = (earlier: Catalog | undefined, later: Catalog): boolean =>
   earlier !== undefined && earlier.header.streamId !== later.header.streamId;
 
-function differenceOf(found: Difference, earlier: Catalog | undefined, later: Catalog): ExportComparison {
+function differenceOf(found: Difference, earlier: Catalog | undefined, later: Catalog): Wording {
   const old = found.earlier === null ? undefined : earlier?.describe(found.earlier, later, found.later);
   const now = found.later === null ? undefined : later.describe(found.later, earlier, found.earlier);
-  const mayBeDeleted = !now && found.earlier !== null && earlier?.mayBeInDocument(found.earlier) === true;
   const isSigned = found.fork !== null || found.atMs !== null;
   const first = "The first entry that differs is entry";
   const sentences = present(
@@ -62,7 +65,6 @@ function differenceOf(found: Difference, earlier: Catalog | undefined, later: Ca
       !now &&
       "No entry that both files show differs. An export of more lanes or of the whole period may name one.",
     isCopy(earlier, later) && copyOf(later.header)?.isRestored !== false && "It may have been lost in a restore.",
-    isCopy(earlier, later) && mayBeDeleted && "A copy leaves out deleted documents.",
   );
   return {
     result: "differs",

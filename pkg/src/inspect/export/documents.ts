@@ -23,6 +23,8 @@ interface Lane {
   /** Other binary content can start like an edit. */
   hasEdit: boolean;
   hasUnsignedEdit: boolean;
+  /** Counts the erased records, which may have been edits. */
+  erased: number;
 }
 
 export class Documents {
@@ -40,7 +42,8 @@ export class Documents {
   }
 
   /** Returns the text that an edit inserts, or null if the payload is no edit. */
-  take({ type, lane: id, place, committedAtMs, editor }: RecordEvent, content: Uint8Array): string | null {
+  take({ type, lane: id, place, committedAtMs, editor, erasedAtMs }: RecordEvent, content: Uint8Array): string | null {
+    if (erasedAtMs !== undefined) this.#lane(id).erased += 1;
     const kind = decode(content)?.kind;
     if ((kind !== UPDATE && kind !== PART) || !mayApply(editor.authorship, this.isStrict)) return null;
     const lane = this.#lane(id);
@@ -71,6 +74,7 @@ export class Documents {
       const isDoubtful = lane.hasUnsignedEdit && Boolean(header.authority) && !verdict.hasSignedTerms;
       const notices = present(
         snapshot && snapshotNotice(snapshot, header),
+        lane.erased > 0 && `The owner has erased ${count(lane.erased, "record", "records")} of this document.`,
         !hasAll && "The export may lack edits of this document, so its text can be partial.",
         leftOut > 0 &&
           `The text lacks ${count(leftOut, "edit", "edits")} above the limits of a document, or of this process.`,
@@ -87,7 +91,7 @@ export class Documents {
         text: text ?? stored.text,
         data: stored.data,
         editors: [...built.editors].sort(),
-        isWhole: hasAll && leftOut === 0 && !isDoubtful,
+        isWhole: hasAll && leftOut === 0 && lane.erased === 0 && !isDoubtful,
         ...(snapshot && {
           snapshot: {
             author: snapshot.author,
@@ -102,7 +106,14 @@ export class Documents {
 
   #lane(id: string): Lane {
     if (!this.#lanes.has(id))
-      this.#lanes.set(id, { joiner: new Joiner(), archived: [], retained: [], hasEdit: false, hasUnsignedEdit: false });
+      this.#lanes.set(id, {
+        joiner: new Joiner(),
+        archived: [],
+        retained: [],
+        hasEdit: false,
+        hasUnsignedEdit: false,
+        erased: 0,
+      });
     return this.#lanes.get(id) as Lane;
   }
 

@@ -6,14 +6,15 @@ import type { InspectModule, WasmExportReader, WasmExportWriter } from "../inspe
 import { Catalog } from "./catalog.js";
 import { comparisonOf, OBSTACLES } from "./comparison.js";
 import { contentsOf } from "./content.js";
-import { eventsOf, type Obstacle } from "./events.js";
+import { type Conclusion, eventsOf, type Obstacle, type Verdict } from "./events.js";
 import type { Header } from "./format.js";
 import { namesOf } from "./lane-names.js";
 import { isExport } from "./magic.js";
-import type { ExportComparison } from "./types.js";
-import { time } from "./words.js";
+import type { ExportComparison, ExportEntry } from "./types.js";
+import { isoDate, time } from "./words.js";
 
 interface EarlierFile {
+  blob: Blob;
   isExport: boolean;
   read(take: (chunk: Uint8Array) => unknown): Promise<void>;
 }
@@ -30,6 +31,7 @@ async function open(source: AuditSource, signal: AbortSignal | undefined): Promi
   const blob = await toBlob(source, signal);
   const isExported = await isExport(blob);
   return {
+    blob,
     isExport: isExported,
     async read(take) {
       const breathe = breather();
@@ -43,11 +45,15 @@ async function open(source: AuditSource, signal: AbortSignal | undefined): Promi
   };
 }
 
+/** Passes each entry of an export to `onEntry`. */
+export type ReadEntries = (file: Blob, onEntry: (entry: ExportEntry) => void) => Promise<unknown>;
+
 /** Call it after `reader` has taken the whole export, whose entries are in `later`. */
 export async function compare(
   reader: WasmExportReader,
   later: Catalog,
   source: AuditSource,
+  readEntries: ReadEntries,
   signal: AbortSignal | undefined,
 ): Promise<ExportComparison> {
   const file = await open(source, signal);
@@ -62,8 +68,30 @@ export async function compare(
       earlier = new Catalog(event.header, typeof names === "string" ? new Map() : names);
     }
   });
-  const lanes = (await earlier?.lanesIn(later)) ?? {};
-  return comparisonOf(JSON.parse(reader.endEarlier(JSON.stringify(lanes))), earlier, later);
+  const { erasures }: Verdict = JSON.parse(reader.verdict(false));
+  const erasedLanes = erasures.map(({ lane }) => lane);
+  const lanes = (await earlier?.lanesIn(later, erasedLanes)) ?? {};
+  const conclusion: Conclusion = JSON.parse(reader.endEarlier(JSON.stringify(lanes)));
+  const erased = earlier ? await erasedEntries(file.blob, earlier, conclusion, readEntries) : [];
+  return { ...comparisonOf(conclusion.outcome, earlier, later, erased.length), erased };
+}
+
+/** A catalog has only excerpts, so the file is read again for the texts. */
+async function erasedEntries(
+  file: Blob,
+  catalog: Catalog,
+  { erased }: Conclusion,
+  readEntries: ReadEntries,
+): Promise<ExportEntry[]> {
+  const dates = new Map<number, string>();
+  for (const [index, atMs] of erased) for (const number of catalog.numbersOf(index)) dates.set(number, isoDate(atMs));
+  const entries: ExportEntry[] = [];
+  if (dates.size === 0) return entries;
+  await readEntries(file, (entry) => {
+    const erasedAt = dates.get(entry.number);
+    if (erasedAt) entries.push({ ...entry, erasedAt });
+  });
+  return entries;
 }
 
 /** Makes `writer` start where an earlier file ends. Returns the start of the period. */

@@ -19,6 +19,8 @@ export interface RecordEvent extends Placed {
   type: "entry" | "archived";
   messageId: string;
   isReadable: boolean;
+  /** Present if the record is erased. */
+  erasedAtMs?: number;
   signedAtMs: number | null;
   signer: Signer;
   /** The verdict by the rules of documents. */
@@ -67,6 +69,17 @@ export interface Retained {
   through: PlaceKey;
 }
 
+/** The erasures of one lane under one date. */
+export interface Erasure {
+  atMs: number;
+  lane: string;
+  /** Counts of records in the file, of records from before its start, and of files. */
+  entries: number;
+  earlier: number;
+  files: number;
+  isWholeLane: boolean;
+}
+
 export interface Verdict {
   result: ExportReport["result"];
   fault: string | null;
@@ -76,6 +89,7 @@ export interface Verdict {
   /** Counts of records. */
   sealed: number;
   uncertified: number;
+  erasures: Erasure[];
   hasSignedTerms: boolean;
   /** The owner has signed a record for a user. */
   hasCopies: boolean;
@@ -120,6 +134,12 @@ export interface Difference {
   later: number | null;
   atMs: number | null;
   fork: string | null;
+}
+
+export interface Conclusion {
+  outcome: Outcome;
+  /** The records of the earlier file that were erased since. */
+  erased: [index: number, atMs: number][];
 }
 
 export type Outcome =

@@ -1,6 +1,8 @@
 /** The findings about an export, and the first lines of its report: the headline, the problems and the notices. */
 import type { Authorship } from "../../cbqs/author-types.js";
 import { explain } from "../explain.js";
+import { isAbsent } from "./attachments.js";
+import { erasedSinceSentence, erasureCounts, erasureSentence } from "./erasures.js";
 import type { Shortfall, Verdict } from "./events.js";
 import { copyOf, type Header, labelOf } from "./format.js";
 import { type LaneNames, shownLane } from "./lane-names.js";
@@ -62,10 +64,23 @@ export function headline(findings: Findings): string {
   const unused = coverage?.unusedLanes.length ?? 0;
   const parts = present(
     (entries > 0 ? count(entries) : "no entries") + (isCopy(findings) ? copy : ""),
+    ...erasureCounts(findings),
     unused > 0 && `${count(unused, "lane", "lanes")} never used${isCopy(findings) ? " in that copy" : ""}`,
     confirmed ? unchangedText(confirmed) : "not compared with an earlier file",
   );
   return `Verified: ${parts.join(", ")}`;
+}
+
+export function erasures(findings: Findings): string[] {
+  const { comparisons, fault } = findings;
+  if (fault) return [];
+  const fileName = (index: number): string =>
+    comparisons.length > 1 ? `earlier file ${index + 1}` : "the earlier file";
+  const ordered = findings.erasures.flatMap((it) => erasureSentence(it, laneText(findings, it.lane)) || []);
+  const since = comparisons.flatMap(({ erased }, index) =>
+    erased.map((it) => erasedSinceSentence(it, fileName(index))),
+  );
+  return [...ordered, ...since];
 }
 
 export function problems(findings: Findings): string[] {
@@ -157,7 +172,7 @@ function mismatches({ header, pins, mismatches: names }: Findings): string[] {
 function shortfall(name: Shortfall, { header, coverage, entries, sealed, uncertified, files }: Findings): string {
   const early = coverage?.lateStartMs ? `Entries up to ${time(coverage.lateStartMs)}` : "Earlier entries";
   const copied = time((header && copyOf(header)?.atMs) ?? 0);
-  const absent = files.filter(({ isVerified }) => !isVerified).map((file) => file.name);
+  const absent = files.filter(isAbsent).map((file) => file.name);
   return {
     cut: `The file is cut off after ${count(entries)}. Ask for it again.`,
     start: `${early} are not covered. They have expired, or were left out.`,

@@ -10,6 +10,8 @@ export interface Header {
   streamId: string;
   providerKey: string;
   authority?: string | undefined;
+  /** The authority key of a stream without authors. */
+  erasureKey?: string | undefined;
   isFast: boolean;
   isEncrypted: boolean;
   isStrict?: boolean | undefined;

@@ -7,12 +7,13 @@ import { decompress } from "../../cbqs/store/compression.js";
 import { concatenate } from "../../common/concatenate.js";
 import { RemudaError } from "../../common/error.js";
 import { hasCode } from "../../common/failure.js";
-import { hexToBytes } from "../../common/hex.js";
+import { bytesToHex, hexToBytes } from "../../common/hex.js";
 import type { PlaceKey } from "../../common/place.js";
 import { chunkIndexes } from "../../files/format.js";
 import { Transfer } from "../../files/transfer.js";
 import { dataKeyOf } from "../../presence/keys.js";
 import type { WasmExportWriter } from "../inspect-glue.js";
+import { isAbsent } from "./attachments.js";
 import type { ExportAudit } from "./audit.js";
 import { frame, type Header, utf8 } from "./format.js";
 import { MAGIC } from "./magic.js";
@@ -21,6 +22,7 @@ import type { ExportOptions } from "./types.js";
 
 /** The export lacks such a file, and its report says so. */
 const UNAVAILABLE = ["client/file-not-found", "client/file-denied", "client/file-corrupt"];
+const ORDER_ID_BYTES = 32;
 
 /** Like the writer, its methods throw the code of a fault as a string. */
 export class Output {
@@ -102,6 +104,23 @@ export class Output {
       } catch (thrown) {
         if (!hasCode(RemudaError.from(thrown), UNAVAILABLE)) throw thrown;
       }
+    }
+    await this.#fileOrders();
+  }
+
+  /** The order of an erased file can be in a lane or a period that the export does not have. */
+  async #fileOrders(): Promise<void> {
+    const absent = this.audit.files().filter(isAbsent);
+    if (absent.length === 0 || !this.remuda.session.authority) return;
+    const hashes = JSON.stringify(absent.map(({ hash }) => hash));
+    const asked = new Set<string>();
+    let after: Uint8Array | undefined = new Uint8Array(ORDER_ID_BYTES);
+    // A list that goes round in a circle must not hold up the export.
+    while (after && !asked.has(bytesToHex(after))) {
+      asked.add(bytesToHex(after));
+      const { bytes } = await readPage(this.remuda, "erasures", after, this.options.signal);
+      after = this.writer.fileOrders(bytes, hashes);
+      await this.#flush();
     }
   }
 

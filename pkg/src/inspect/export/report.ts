@@ -1,6 +1,17 @@
 /** Puts Rust's verdict about an export into the sentences that every view shows. */
 import { VERSION } from "../../common/version.js";
-import { confirmation, type Findings, headline, isCopy, laneText, notices, problems, type Tally } from "./findings.js";
+import { total } from "./erasures.js";
+import {
+  confirmation,
+  erasures,
+  type Findings,
+  headline,
+  isCopy,
+  laneText,
+  notices,
+  problems,
+  type Tally,
+} from "./findings.js";
 import { copyOf, type Header, labelOf } from "./format.js";
 import { quoted, quotedName } from "./names.js";
 import type { ExportReport } from "./types.js";
@@ -10,12 +21,13 @@ export function reportOf(findings: Findings): ExportReport {
   const { result, header, coverage, fault, entries, documents, files, comparisons } = findings;
   const [fromMs, toMs] = [coverage?.lateStartMs ?? header?.fromMs, fault ? null : coverage?.toMs];
   const period = { from: fromMs ? isoDate(fromMs) : null, to: typeof toMs === "number" ? isoDate(toMs) : null };
-  const { streamId = "", providerKey = "", authority } = header ?? {};
+  const { streamId = "", providerKey = "", authority, erasureKey } = header ?? {};
   return {
     result,
     headline: headline(findings),
     notices: notices(findings),
     comparisons,
+    erasures: erasures(findings),
     problems: problems(findings),
     checked: [
       ...(header ? checked(header, period, findings) : []),
@@ -23,11 +35,12 @@ export function reportOf(findings: Findings): ExportReport {
     ],
     proven: result === "verified" ? proven(findings) : [],
     notProven: present(result !== "verified" && "That these are the true and complete entries.", ...limits(findings)),
-    subject: header && { streamId, providerKey, ...(authority && { authority }) },
+    subject: header && { streamId, providerKey, ...(authority ? { authority } : erasureKey && { erasureKey }) },
     lanes: header?.lanes ?? [],
     period,
     labels: header?.labels ?? {},
     entries,
+    erased: total(findings, "entries"),
     documents,
     files,
   };
@@ -35,7 +48,7 @@ export function reportOf(findings: Findings): ExportReport {
 
 function checked(header: Header, { from, to }: ExportReport["period"], findings: Findings): ExportReport["checked"] {
   const { pins, entries, authors, seal, fault, sha256 } = findings;
-  const pinned = (name: "providerKey" | "authority" | "streamId"): Sentence => {
+  const pinned = (name: "providerKey" | "authority" | "erasureKey" | "streamId"): Sentence => {
     const state = pins[name] === header[name] ? "matches the trust root" : "differs from the trust root";
     return header[name] && `${header[name]} (${pins[name] ? state : "named only by the file"})`;
   };
@@ -55,6 +68,7 @@ function checked(header: Header, { from, to }: ExportReport["period"], findings:
     "Copy of": copyOf(header)?.predecessors.at(-1)?.streamId,
     "Provider key": pinned("providerKey"),
     "Authority key": pinned("authority"),
+    "Erasure key": !header.authority && findings.erasures.length > 0 && pinned("erasureKey"),
     "Trust root from": (pins.providerKey ?? pins.authority) && (pins.source || "The auditor, who named no source"),
     "File's SHA-256": !fault && seal && sha256,
   };
@@ -64,11 +78,12 @@ function checked(header: Header, { from, to }: ExportReport["period"], findings:
 const signedCount = ({ authorships }: Tally): number => (authorships.verified ?? 0) + (authorships.owner ?? 0);
 
 function proven(findings: Findings): string[] {
-  const [{ files }, signed] = [findings, signedCount(findings)];
+  const [files, signed] = [findings.files.filter(({ isVerified }) => isVerified), signedCount(findings)];
   return present(
     "The provider has signed every entry, with its date and its place in the order.",
     "No entry of these lanes was removed, added or reordered between the signed start and the signed end.",
     confirmation(findings)?.text,
+    findings.erasures.length > 0 && "The owner has signed the order for each erasure.",
     signed > 0 && `A certified member or the owner has signed the exact content of ${count(signed)}.`,
     files.length > 0 &&
       `${count(files.length, "attached file matches its digest", "attached files match their digests")}.`,
@@ -77,7 +92,7 @@ function proven(findings: Findings): string[] {
 
 function limits(findings: Findings): Sentence[] {
   const { header, coverage, pins, entries, authorships, documents } = findings;
-  const unsigned = entries - signedCount(findings);
+  const unsigned = entries - signedCount(findings) - total(findings, "entries");
   const refused = (authorships.forged ?? 0) + (authorships.repeated ?? 0) + (authorships.removed ?? 0);
   return [
     "That the entries are true, or that the clocks of the provider and the authors were right.",
@@ -91,6 +106,8 @@ function limits(findings: Findings): Sentence[] {
     coverage?.isEndClaimed &&
       "That no later entry existed at the end of the period. That is the provider's signed statement.",
     !pins.streamId && "That this is the stream that you mean. Compare its id with the owner's.",
+    findings.erasures.length > 0 &&
+      "The text and the author of an erased entry, unless an earlier export has them. The date of an erasure is the owner's word.",
     unsigned > 0 && `Who wrote ${count(unsigned)} without a verified author.`,
     refused > 0 &&
       `That the application showed every entry. It skips ${count(refused)} as forged, repeated or written without the right.`,

@@ -81,6 +81,7 @@ export async function headerOf(remuda: Remuda, options: ExportOptions): Promise<
     streamId,
     ...(await signerOf(remuda, signal)),
     authority,
+    erasureKey: authority ? undefined : remuda.session.authority,
     isEncrypted,
     isStrict,
     lanes: lanes === "all" ? lanes : [...chosen.keys()],

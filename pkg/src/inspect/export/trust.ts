@@ -6,6 +6,7 @@ import type { ExportTrust } from "./types.js";
 export const PIN_NAMES = {
   providerKey: "provider key",
   authority: "authority key",
+  erasureKey: "erasure key",
   streamId: "stream",
   context: "chain context",
   chainId: "chain",
@@ -14,7 +15,7 @@ export const PIN_NAMES = {
 export type Pins = Record<keyof typeof PIN_NAMES | "source", string | undefined>;
 
 export function toPins(trust: ExportTrust | undefined): Pins {
-  const { providerKey, authority, streamId, context, chainId, source, ...others } = trust ?? {};
+  const { providerKey, authority, erasureKey, streamId, context, chainId, source, ...others } = trust ?? {};
   for (const [name, value] of Object.entries(others))
     if (value !== undefined) throw invalid(`an export is checked against keys and a stream id, not \`${name}\``);
   if (chainId !== undefined && !/^(\d+|0x[\da-f]+)$/i.test(String(chainId)))
@@ -22,6 +23,7 @@ export function toPins(trust: ExportTrust | undefined): Pins {
   return {
     providerKey: providerKey === undefined ? undefined : toPublicKey(providerKey, "the provider key"),
     authority: authority === undefined ? undefined : toPublicKey(authority, "the authority key"),
+    erasureKey: erasureKey === undefined ? undefined : toPublicKey(erasureKey, "the erasure key"),
     streamId: streamId === undefined ? undefined : toFixedHex(streamId, "the stream id"),
     context: context === undefined ? undefined : toFixedHex(context, "the chain context", CONTEXT_BYTES),
     chainId: chainId === undefined ? undefined : String(BigInt(chainId)),

@@ -34,6 +34,8 @@ export interface ExportTrust {
   providerKey?: Encoded | undefined;
   /** The owner's key that certifies authors. A stream with `authors` is not verified without it. */
   authority?: Encoded | undefined;
+  /** The same key for a stream without `authors`. An export that has an erasure is not verified without it. */
+  erasureKey?: Encoded | undefined;
   streamId?: Encoded | undefined;
   context?: Encoded | undefined;
   chainId?: bigint | number | string | undefined;
@@ -78,10 +80,12 @@ export interface ExportEntry {
   signedAt: string | null;
   /** The date that the provider has signed, in ISO 8601. */
   committedAt: string;
-  /** An `edit` changes a document. The file has no key for a `sealed` entry. */
-  kind: "json" | "text" | "edit" | "binary" | "sealed";
-  /** The content. For an edit it is the inserted text, and for binary content it is hexadecimal. */
+  /** An `edit` changes a document. The file has no key for a `sealed` entry. The owner has signed the order for an `erased` one. */
+  kind: "json" | "text" | "edit" | "binary" | "sealed" | "erased";
+  /** The content. For an edit it is the inserted text, and for binary content it is hexadecimal. An erased entry has none. */
   text: string;
+  /** The date of the owner's order to erase it, in ISO 8601. */
+  erasedAt?: string;
 }
 
 /** A file that an entry refers to. */
@@ -93,6 +97,8 @@ export interface ExportedFile {
   size: number;
   /** Whether the export has the whole file, and the file matches its digest. */
   isVerified: boolean;
+  /** The date of the owner's order to erase it, in ISO 8601. The export is complete without such a file. */
+  erasedAt?: string;
 }
 
 /** A Yjs document, built from the exported edits. */
@@ -129,6 +135,8 @@ export interface ExportComparison {
   entry?: number;
   /** The same in the earlier export. */
   earlierEntry?: number;
+  /** The entries that the owner has erased since, as the earlier export has them, each with its `erasedAt`. */
+  erased: ExportEntry[];
 }
 
 /** The result of auditing an export. The page, the printed report and the command show these same sentences. */
@@ -139,6 +147,8 @@ export interface ExportReport {
   notices: string[];
   /** One for each `earlier` file, in their order. Empty if the export fails a check of its own. */
   comparisons: ExportComparison[];
+  /** One sentence for each erasure, and for each entry of an earlier file that was erased since. Show them all. */
+  erasures: string[];
   /** Why the result is not `verified`. */
   problems: string[];
   /** What was checked, when, and with which keys. */
@@ -147,7 +157,7 @@ export interface ExportReport {
   proven: string[];
   notProven: string[];
   /** The stream and the keys that the file names. Null if its header is unreadable. */
-  subject: { streamId: string; providerKey: string; authority?: string } | null;
+  subject: { streamId: string; providerKey: string; authority?: string; erasureKey?: string } | null;
   /** The ids of the exported lanes. */
   lanes: string[] | "all";
   /** The period that the signatures cover. A null `from` is the start of the stream. A null `to` means no signed end. */
@@ -155,6 +165,8 @@ export interface ExportReport {
   /** The exporter's labels for ids. Nothing proves them. */
   labels: Record<string, string>;
   entries: number;
+  /** How many of `entries` are erased. */
+  erased: number;
   documents: ExportedDocument[];
   /** Empty unless the exporter asked for files. */
   files: ExportedFile[];

@@ -17,9 +17,9 @@ export async function exportEntries(
   options: ExportOptions,
 ): Promise<ExportReport> {
   const header = await headerOf(remuda, options);
-  const { providerKey, authority, streamId } = header;
+  const { providerKey, authority, erasureKey, streamId } = header;
   const source = remuda.session.facts ? "The stream's owner" : "The exporting client's chain node";
-  const trust = { providerKey, authority, streamId, source };
+  const trust = { providerKey, authority, erasureKey, streamId, source };
   const audit = new ExportAudit(wasm, { trust, yjs: options.yjs });
   const writer = new wasm.ExportWriter(JSON.stringify(header));
   try {
@@ -47,6 +47,10 @@ function faultError(code: string, { after }: ExportOptions): RemudaError {
   if (code === "expired") {
     const meaning = "Records expired while they were exported. Try again, or choose a later `from`.";
     return new RemudaError({ code: "provider/cursor-too-old", remedy: "retry", meaning });
+  }
+  if (code === "admission/erasure-authority") {
+    const meaning = "The owner has erased an entry. Pass the result of the owner's `authority()` to `connect`.";
+    return new RemudaError({ code, remedy: "fix-request", meaning });
   }
   const hint = after ? " The log may not continue the earlier file. Export without `after`, and audit both files." : "";
   const meaning = `The provider's answer failed a check, so the export has stopped. ${explain(code)}${hint}`;

@@ -46,7 +46,8 @@ export function checkEvidence(stage: Stage, visit: Visit): Promise<unknown> {
       if (isHonestTo(stage, visit) && !isEarlyExpiry) model.report(`accusations/honest-evidence:${code}`, `${visit}`);
       const { audit } = visit.tab.imports.verify;
       const { subject } = await audit(evidence);
-      const { verdict } = await audit(evidence, { trust: { providerKey: subject?.provider_key ?? undefined } });
+      const trust = { providerKey: subject?.provider_key ?? undefined, authority: visit.client.session.authority };
+      const { verdict } = await audit(evidence, { trust });
       if (!subject?.provider_key || (VERDICT.test(code) && verdict !== "violations"))
         model.report(`accusations/evidence-shows-nothing:${code}`, `${visit}: ${verdict}`);
     }

@@ -167,7 +167,8 @@ export const USER_STEPS: Record<string, StepKind> = {
       const [stop, before] = [await visit.chat.subscription.record(), visit.failures.length];
       await stage.lasting(ms);
       const { file } = await stop();
-      checkRecording(stage, visit, await visit.tab.imports.verify.audit(file), visit.failures.slice(before));
+      const trust = { authority: visit.client.session.authority };
+      checkRecording(stage, visit, await visit.tab.imports.verify.audit(file, { trust }), visit.failures.slice(before));
     }),
   },
 };

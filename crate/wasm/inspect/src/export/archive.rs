@@ -69,6 +69,6 @@ pub const fn archived_lane<'a>(header: &'a Header, lane_id: &'a Bytes32) -> Arch
         stream_id: &header.stream_id,
         lane_id,
         encrypted: header.is_encrypted,
-        authority: None,
+        authority: header.erasure_key,
     }
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::mem::take;
 
 use remuda_verify::authors::Envelope;
-use serde_json::Value;
+use serde_json::{json, Value};
 use wasm_bindgen::prelude::wasm_bindgen;
 
 use super::comparison::Comparison;
@@ -67,7 +67,7 @@ impl ExportReader {
     /// Begins an earlier export or recording.
     #[wasm_bindgen(js_name = beginEarlier)]
     pub fn begin_earlier(&mut self, is_export: bool) {
-        self.earlier = Some(Earlier::new(is_export));
+        self.earlier = Some(Earlier::new(is_export, self.reader.erasures.clone()));
     }
 
     /// As [`Self::push`], for the earlier file.
@@ -83,7 +83,8 @@ impl ExportReader {
         Ok(self.events(output))
     }
 
-    /// Ends the earlier file, and returns the outcome as JSON. `lanes` maps its lane ids to those of their copies.
+    /// Ends the earlier file, and returns the outcome and the records that were erased since, as JSON.
+    /// `lanes` maps its lane ids to those of their copies.
     #[wasm_bindgen(js_name = endEarlier)]
     pub fn end_earlier(&mut self, lanes: &str) -> Result<String, Fault> {
         let (Some(history), Some(comparison), Some(mut earlier)) =
@@ -94,7 +95,14 @@ impl ExportReader {
         let lanes: BTreeMap<String, String> = serde_json::from_str(lanes).map_err(|_| Fault::MALFORMED)?;
         let lanes = lanes.iter().map(|(old, new)| Ok((lane_id(old)?, lane_id(new)?))).collect::<Result<_, Fault>>()?;
         comparison.add_earlier(&mut earlier.push(&history.header, None));
-        Ok(comparison.conclude(history, &earlier, &lanes).to_json().to_string())
+        let (outcome, erased) = comparison.conclude(history, &self.reader.erasures, &earlier, &lanes);
+        Ok(json!({ "outcome": outcome.to_json(), "erased": erased }).to_string())
+    }
+
+    /// The date of the order that has erased an attached file, if the export has one.
+    #[wasm_bindgen(js_name = fileErasedAt)]
+    pub fn file_erased_at(&self, hash: &str) -> Result<Option<u64>, Fault> {
+        Ok(self.reader.erasures.date_of_file(&lane_id(hash)?))
     }
 
     /// The result so far and its reasons, as JSON.

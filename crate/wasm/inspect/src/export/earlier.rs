@@ -11,6 +11,7 @@ use remuda_wire::Bytes32;
 use wasm_bindgen::prelude::wasm_bindgen;
 
 use super::comparison::Obstacle;
+use super::erasures::Erasures;
 use super::format::{Chain, Fault, Header};
 use super::history::History;
 use super::ledger::Receipt;
@@ -54,9 +55,10 @@ impl Recording {
 }
 
 impl Earlier {
-    pub fn new(is_export: bool) -> Self {
+    /// `later` has the orders of the audited file.
+    pub fn new(is_export: bool, later: Erasures) -> Self {
         if is_export {
-            Self::Export(Reader::default())
+            Self::Export(Reader::before(later))
         } else {
             Self::Recording(Cutter::whole(), Recording::default())
         }
@@ -134,7 +136,8 @@ impl Resumption {
     /// `header` is the JSON of the new export's header.
     #[wasm_bindgen(constructor)]
     pub fn new(header: &str, is_export: bool) -> Result<Self, Fault> {
-        Ok(Self { header: Header::from_text(header)?, earlier: Earlier::new(is_export), last: BTreeMap::new() })
+        let earlier = Earlier::new(is_export, Erasures::default());
+        Ok(Self { header: Header::from_text(header)?, earlier, last: BTreeMap::new() })
     }
 
     /// Takes the next bytes of the earlier file.

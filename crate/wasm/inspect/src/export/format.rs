@@ -23,7 +23,7 @@ tags! {
     /// The kind of a frame.
     pub enum Tag: u8 {
         Header = 1, Claim = 2, Start = 3, Record = 4, Checkpoint = 5, Transition = 6, End = 7,
-        Manifest = 8, Chunk = 9, Certificate = 10, Seal = 11, Snapshot = 12, Archived = 13,
+        Manifest = 8, Chunk = 9, Certificate = 10, Seal = 11, Snapshot = 12, Archived = 13, Order = 14,
     }
 }
 
@@ -38,7 +38,7 @@ impl Tag {
             Self::Record | Self::Checkpoint | Self::Transition => Some(3),
             Self::End => Some(4),
             Self::Snapshot | Self::Archived => Some(5),
-            Self::Manifest | Self::Chunk => Some(6),
+            Self::Manifest | Self::Chunk | Self::Order => Some(6),
             Self::Seal => Some(7),
         }
     }
@@ -132,7 +132,10 @@ pub struct Header {
     pub context: SigningContext,
     pub stream_id: Bytes32,
     pub provider_key: Bytes32,
+    /// Only a stream with authors has it.
     pub authority: Option<Bytes32>,
+    /// The key that signs erasure orders: `authority`, or else the header's `erasureKey`.
+    pub erasure_key: Option<Bytes32>,
     pub is_fast: bool,
     pub is_encrypted: bool,
     pub scope: LaneScope,
@@ -155,11 +158,14 @@ impl Header {
             let lanes = json["lanes"].as_array().filter(|lanes| lanes.len() <= MAX_PROOF_LANES_PER_SUBSCRIPTION)?;
             scope_of(lanes.iter().map(id).collect::<Option<_>>()?)?
         };
+        let key = |value: &Value| if value.is_null() { Some(None) } else { id(value).map(Some) };
+        let authority = key(&json["authority"])?;
         Some(Self {
             context: SigningContext::from_bytes(&hex::decode(json["context"].as_str()?).ok()?).ok()?,
             stream_id: id(&json["streamId"])?,
             provider_key: id(&json["providerKey"])?,
-            authority: if json["authority"].is_null() { None } else { Some(id(&json["authority"])?) },
+            authority,
+            erasure_key: authority.or(key(&json["erasureKey"])?),
             is_fast: json["isFast"].as_bool()?,
             is_encrypted: json["isEncrypted"].as_bool()?,
             scope,

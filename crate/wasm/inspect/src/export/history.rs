@@ -162,6 +162,11 @@ impl History {
         self.coverage.spans.get(&lane_id.and_then(|lane_id| self.header.chain_of(lane_id)))
     }
 
+    /// The file has every record of a selected lane from this point on.
+    pub fn first_of(&self, lane_id: Bytes32) -> StreamPoint {
+        self.span_of(Some(lane_id)).map_or(StreamPoint::START, Span::first)
+    }
+
     /// Whether a receipt of this file only marks its end. The file does not have that receipt's records.
     pub fn is_end(&self, receipt: &Receipt) -> bool {
         self.span_of(receipt.lane_id).is_some_and(|span| receipt.after > span.reached)
@@ -189,7 +194,7 @@ impl History {
 }
 
 fn fast_after(header: Header, starts: &[HeldObject]) -> Verifier {
-    let Header { context, stream_id, is_encrypted: encrypted, scope, .. } = header;
+    let Header { context, stream_id, is_encrypted: encrypted, scope, erasure_key: authority, .. } = header;
     let state = match starts {
         [HeldObject::CheckpointReceipt(start)] => FastState {
             broker_epoch: Some(start.broker_epoch),
@@ -206,7 +211,7 @@ fn fast_after(header: Header, starts: &[HeldObject]) -> Verifier {
         context,
         stream_id,
         encrypted,
-        authority: None,
+        authority,
         subscription_id: Bytes32::ZERO,
         verification,
     };
@@ -214,7 +219,7 @@ fn fast_after(header: Header, starts: &[HeldObject]) -> Verifier {
 }
 
 fn standard_after(header: Header, starts: &[HeldObject]) -> Verifier {
-    let Header { context, stream_id, is_encrypted: encrypted, scope, .. } = header;
+    let Header { context, stream_id, is_encrypted: encrypted, scope, erasure_key: authority, .. } = header;
     let after = |tail| StandardState { global_tail: Some(tail), ..StandardState::after(None) };
     let state = match (&scope, starts) {
         (LaneScope::Any, [HeldObject::AppendReceipt(start)]) => after(start.digest()),
@@ -222,7 +227,7 @@ fn standard_after(header: Header, starts: &[HeldObject]) -> Verifier {
         (LaneScope::Any, _) => StandardState::genesis(&context, &stream_id, &scope),
         _ => StandardState::after_receipts(&context, &stream_id, &scope, starts),
     };
-    let shape = StreamShape { purpose: Purpose::Main, encrypted, authority: None };
+    let shape = StreamShape { purpose: Purpose::Main, encrypted, authority };
     let config = StandardReplayConfig { context, stream_id, shape, subscription_id: Bytes32::ZERO, scope };
     Verifier::Standard(StandardReplay::new(config, state))
 }

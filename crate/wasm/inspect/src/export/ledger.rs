@@ -1,6 +1,6 @@
 //! The digests of a file that a comparison needs. Payloads and proofs are not kept.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use remuda_verify::authors::Authorship;
 use remuda_wire::audit::HeldObject;
@@ -20,12 +20,26 @@ pub struct Entry {
     pub signed_at_ms: Option<u64>,
     /// The digest of the application's bytes.
     pub content: Bytes32,
-    /// `None` if the file lacks the record's key or certificate.
+    /// `None` if the record is erased, or the file lacks its key or certificate.
     pub authorship: Option<Authorship>,
     /// The owner's terms make readers skip it.
     pub is_excluded: bool,
     /// It starts like a part of a document's update.
     pub is_part: bool,
+    /// The date of its order, if this file has it as erased.
+    pub erased_at_ms: Option<u64>,
+    /// In an earlier file that has the payload: the date of an order in the later file that covers the record.
+    pub erased_later_ms: Option<u64>,
+}
+
+impl Entry {
+    pub const fn is_erased(&self) -> bool {
+        self.erased_at_ms.is_some()
+    }
+
+    pub const fn is_unreadable(&self) -> bool {
+        self.authorship.is_none() && !self.is_erased()
+    }
 }
 
 /// An entry, and its index among those of its file.
@@ -62,11 +76,14 @@ pub struct Ledger {
     pub entries: Vec<Entry>,
     /// By digest.
     pub receipts: BTreeMap<Bytes32, Receipt>,
+    /// The point after each record that carries an order.
+    pub orders: BTreeSet<StreamPoint>,
 }
 
 impl Ledger {
     pub fn add(&mut self, output: &mut Output) {
         self.entries.append(&mut output.entries);
+        self.orders.extend(&output.orders);
         self.receipts.extend(output.signed.iter().filter_map(|it| Some((it.digest(), Receipt::of(it)?))));
     }
 

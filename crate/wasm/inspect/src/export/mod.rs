@@ -12,6 +12,7 @@ mod audit;
 mod comparison;
 mod coverage;
 mod earlier;
+mod erasures;
 mod format;
 mod history;
 mod ledger;

@@ -4,7 +4,10 @@ use std::collections::BTreeSet;
 use std::mem::take;
 
 use remuda_verify::authors::{Authorship, Binding, Carrier, Envelope, Subject};
+use remuda_verify::erasure::{check_order, signed_order};
 use remuda_verify::evidence::AuthenticatedObject;
+use remuda_wire::delivery::RecordDelivery;
+use remuda_wire::erasure::{Order, Target};
 use remuda_wire::range::StreamPoint;
 use remuda_wire::record::RecordKind;
 use remuda_wire::verdict::VerifyError;
@@ -13,12 +16,14 @@ use serde_json::{json, Value};
 use sha2::{Digest, Sha256};
 
 use super::archive::Archive;
+use super::erasures::Erasures;
 use super::format::{place, Boundary, Disclosed, DisclosedSnapshot, Fault, Header, Seal, Tag, MAGIC};
 use super::history::History;
 use super::ledger::Entry;
 use super::signers::Signers;
 use super::subkey;
 use super::verdict::mismatches;
+use crate::authors::bytes;
 
 /// The first byte of a document's update, and of a part of one.
 const UPDATE: u8 = 0;
@@ -29,6 +34,8 @@ const PART: u8 = 1;
 pub struct Tally {
     pub sealed: usize,
     pub uncertified: usize,
+    /// A record has the shape of an order. Only the owner's true key shows whether it is one.
+    pub has_order_record: bool,
     /// The lanes that have an entry.
     pub lanes: BTreeSet<Bytes32>,
 }
@@ -40,6 +47,8 @@ pub struct Output {
     pub events: Vec<Value>,
     pub contents: Vec<u8>,
     pub entries: Vec<Entry>,
+    /// The point after each record that carries an order.
+    pub orders: Vec<StreamPoint>,
     pub signed: Vec<AuthenticatedObject>,
 }
 
@@ -52,6 +61,9 @@ pub struct Reader {
     pub seal: Option<Option<String>>,
     pub fault: Option<Fault>,
     pub tally: Tally,
+    pub erasures: Erasures,
+    /// For an earlier file: the orders of the audited one.
+    later_erasures: Erasures,
     /// The trust root.
     pub pins: Value,
     /// The start of a frame that has not arrived whole.
@@ -67,6 +79,11 @@ pub struct Reader {
 impl Reader {
     pub fn trusting(pins: Value) -> Self {
         Self { pins, ..Self::default() }
+    }
+
+    /// Reads an earlier file, beside a later one with these orders.
+    pub fn before(later_erasures: Erasures) -> Self {
+        Self { later_erasures, ..Self::default() }
     }
 
     /// Takes the next bytes, however they are cut.
@@ -165,6 +182,7 @@ impl Reader {
             Tag::Archived => proven = Some(self.archive.batch(history, Canonical::from_bytes(body)?)?),
             Tag::Manifest => self.emit(json!({ "type": "manifest" }), body),
             Tag::Chunk => self.emit(json!({ "type": "chunk" }), body),
+            Tag::Order => self.file_order(&Order::from_bytes(body)?)?,
             Tag::Certificate => self.signers.as_mut().ok_or(Fault::MALFORMED)?.certificate(&json()?)?,
             Tag::Seal => self.end(&Seal::from_bytes(body)?)?,
         }
@@ -173,7 +191,9 @@ impl Reader {
     }
 
     fn begin(&mut self, json: &Value) -> Result<(), Fault> {
-        let header = Header::parse(json).ok_or(Fault::MALFORMED)?;
+        let mut header = Header::parse(json).ok_or(Fault::MALFORMED)?;
+        // Release 0.7.0 wrote no such key, and an exporter could drop it to make an order pass for an entry.
+        header.erasure_key = header.erasure_key.or_else(|| bytes(&self.pins["erasureKey"]).map(Bytes32));
         self.signers = header.authority.map(|key| Signers::new(header.stream_id, key, json)).transpose()?;
         let is_trusted = mismatches(&header, &self.pins).is_empty();
         self.emit(json!({ "type": "header", "header": json, "isStrict": header.terms.is_strict }), &[]);
@@ -191,16 +211,74 @@ impl Reader {
         Ok(())
     }
 
+    /// The order of an erased file, whose own record can be in another lane or period.
+    fn file_order(&mut self, order: &Order) -> Result<(), Fault> {
+        let History { header, .. } = self.history.as_ref().ok_or(Fault::MALFORMED)?;
+        Fault::from(VerifyError::StreamMismatch).unless(order.stream_id == header.stream_id)?;
+        Fault::from(VerifyError::ErasureScope).unless(matches!(order.target, Target::Files(_)))?;
+        check_order(header.erasure_key.as_ref(), order)?;
+        self.erasures.add(order, StreamPoint::START);
+        Ok(())
+    }
+
+    /// Takes a proven record. The verifier has checked the order of an erased one.
+    fn record(&mut self, disclosed: &Disclosed, batch: Boundary, is_archived: bool) -> Result<(), Fault> {
+        let history = self.history.as_ref().ok_or(Fault::MALFORMED)?;
+        // The signed rights say nothing about a record after the claims.
+        Fault::TERMS.unless(!self.has_signed_terms() || is_archived || history.coverage.is_claimed(batch.after))?;
+        let Disclosed { record, subkey } = disclosed;
+        self.tally.has_order_record |= Order::in_record(&record.header, &record.payload).is_some();
+        let carried = signed_order(history.header.erasure_key.as_ref(), record);
+        let Some(order) = record.payload.order().or(carried.as_ref()) else {
+            return self.content(disclosed, batch, is_archived);
+        };
+        Fault::MALFORMED.unless(subkey.is_none())?;
+        self.erasures.add(order, history.first_of(order.lane_id));
+        if carried.is_some() {
+            self.output.orders.push(StreamPoint::before(record.record_id).next());
+        } else {
+            self.erased(record, order, batch, is_archived);
+        }
+        Ok(())
+    }
+
+    fn erased(&mut self, record: &RecordDelivery, order: &Order, batch: Boundary, is_archived: bool) {
+        let (lane_id, message_id) = (record.header.lane_id, record.header.client_message_id);
+        let event = json!({
+            "type": if is_archived { "archived" } else { "entry" }, "isReadable": false, "erasedAtMs": order.at_ms,
+            "lane": lane_id.to_string(), "messageId": message_id.to_string(),
+            "place": place(batch.after), "committedAtMs": batch.at_ms, "signedAtMs": null,
+            "signer": signer_json(None), "editor": signer_json(None),
+        });
+        self.emit(event, &[]);
+        if is_archived {
+            return;
+        }
+        self.erasures.count_entry(order);
+        self.tally.lanes.insert(lane_id);
+        self.output.entries.push(Entry {
+            lane_id,
+            message_id,
+            after: StreamPoint::before(record.record_id).next(),
+            at_ms: batch.at_ms,
+            signed_at_ms: None,
+            content: Bytes32::ZERO,
+            authorship: None,
+            is_excluded: false,
+            is_part: false,
+            erased_at_ms: Some(order.at_ms),
+            erased_later_ms: None,
+        });
+    }
+
     /// An archived record belongs to its document, and is no entry.
-    fn record(
+    fn content(
         &mut self,
         Disclosed { record, subkey }: &Disclosed,
         batch: Boundary,
         is_archived: bool,
     ) -> Result<(), Fault> {
-        let History { header, coverage, .. } = self.history.as_ref().ok_or(Fault::MALFORMED)?;
-        // The signed rights say nothing about a record after the claims.
-        Fault::TERMS.unless(!self.has_signed_terms() || is_archived || coverage.is_claimed(batch.after))?;
+        let History { header, .. } = self.history.as_ref().ok_or(Fault::MALFORMED)?;
         let is_strict = header.terms.is_strict;
         let payload = match subkey {
             Some(key) => Some(subkey::open(key, &record.header, &record.payload).ok_or(VerifyError::Aead)?),
@@ -250,6 +328,8 @@ impl Reader {
             authorship: authorship.filter(|_| !is_uncertified),
             is_excluded,
             is_part: content.first() == Some(&PART),
+            erased_at_ms: None,
+            erased_later_ms: self.later_erasures.date_of_record(record),
         });
         Ok(())
     }

@@ -14,6 +14,7 @@ pub fn mismatches(header: &Header, pins: &Value) -> Vec<&'static str> {
     let named = [
         ("providerKey", Some(header.provider_key.to_string())),
         ("authority", header.authority.map(|key| key.to_string())),
+        ("erasureKey", header.erasure_key.map(|key| key.to_string())),
         ("streamId", Some(header.stream_id.to_string())),
         ("context", Some(hex::encode(header.context.to_bytes()))),
         ("chainId", Some(header.context.chain_id.to_string())),
@@ -21,16 +22,18 @@ pub fn mismatches(header: &Header, pins: &Value) -> Vec<&'static str> {
     applying(named.map(|(name, value)| (name, !pins[name].is_null() && pins[name].as_str() != value.as_deref())))
 }
 
-/// `lacks_files` says that an attached file is missing or unreadable.
+/// `lacks_files` says that an attached file is missing or unreadable, and has no order.
 pub fn verdict(reader: &Reader, outcomes: &[Outcome], lacks_files: bool) -> Value {
     let Reader { history, pins, fault, tally, .. } = reader;
     let shortfalls = match history.as_ref().filter(|_| reader.seal.is_some()) {
         Some(history) => shortfalls(reader, history, lacks_files),
         None => vec!["cut"],
     };
+    let has_orders = tally.has_order_record || !reader.erasures.is_empty();
     let unconfirmed = applying([
         ("providerKey", history.is_some() && pins["providerKey"].is_null()),
         ("authority", reader.signers.is_some() && pins["authority"].is_null()),
+        ("erasureKey", reader.signers.is_none() && has_orders && pins["erasureKey"].is_null()),
     ]);
     let is_uncompared = !outcomes.is_empty() && outcomes.iter().all(|it| matches!(it, Outcome::Incomparable(_)));
     let result = if fault.is_some() || outcomes.iter().any(|it| matches!(it, Outcome::Differs(_))) {
@@ -45,7 +48,7 @@ pub fn verdict(reader: &Reader, outcomes: &[Outcome], lacks_files: bool) -> Valu
     json!({
         "result": result, "fault": fault.map(|it| it.0), "shortfalls": shortfalls, "unconfirmed": unconfirmed,
         "mismatches": history.as_ref().map(|it| mismatches(&it.header, pins)).unwrap_or_default(),
-        "sealed": tally.sealed, "uncertified": tally.uncertified,
+        "sealed": tally.sealed, "uncertified": tally.uncertified, "erasures": reader.erasures.to_json(),
         "hasSignedTerms": reader.has_signed_terms(), "hasCopies": reader.signers.as_ref().is_some_and(Signers::has_copies),
         "seal": reader.seal.as_ref().map(|user| json!({ "user": user })),
         "coverage": history.as_ref().map(|history| coverage(reader, history)),

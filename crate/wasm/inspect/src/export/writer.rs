@@ -9,6 +9,7 @@ use remuda_wire::archive::{HistoryPage, LaneBatch, SnapshotFile};
 use remuda_wire::audit::HeldObject;
 use remuda_wire::bound::MAX_BATCH_RECORDS;
 use remuda_wire::claim::{HeadClaim, MAX_HEADER_LANES};
+use remuda_wire::erasure::{Order, Target, MAX_PAGE_ORDERS};
 use remuda_wire::range::{RangeEnd, RangeEntry, RangePage, RangeQuery, RangeStart, StreamPoint};
 use remuda_wire::record::{RecordHeader, RecordKind};
 use remuda_wire::verdict::{AdmissionRefused, ProtocolViolation};
@@ -206,6 +207,21 @@ impl ExportWriter {
         Ok(last)
     }
 
+    /// Adds those orders of a page of the stream's list that name one of `hashes`, which is a JSON list of files.
+    /// Returns the id to continue after, if the page is full.
+    #[wasm_bindgen(js_name = fileOrders)]
+    pub fn file_orders(&mut self, page: &[u8], hashes: &str) -> Result<Option<Vec<u8>>, Fault> {
+        let orders = List::<Order, MAX_PAGE_ORDERS>::from_bytes(page)?;
+        let hashes: BTreeSet<String> = serde_json::from_str(hashes).map_err(|_| Fault::MALFORMED)?;
+        for order in orders.iter() {
+            let Target::Files(named) = &order.target else { continue };
+            if named.iter().any(|hash| hashes.contains(&hash.to_string())) {
+                self.write(Tag::Order, order);
+            }
+        }
+        Ok(orders.get(MAX_PAGE_ORDERS - 1).map(|last| last.id().0.to_vec()))
+    }
+
     /// The generations of the data keys that the next [`Self::frames`] lacks.
     #[wasm_bindgen(js_name = missingKeys)]
     pub fn missing_keys(&self) -> Vec<u64> {
@@ -214,7 +230,8 @@ impl ExportWriter {
             _ => None,
         });
         let records = selected.chain(self.archived.iter().flat_map(|(_, batch)| batch.records.iter()));
-        let entries = records.filter(|it| it.header.kind == RecordKind::Application);
+        let entries =
+            records.filter(|it| it.header.kind == RecordKind::Application && it.payload.is_content(&it.header));
         let generations = entries.map(|it| it.header.encryption_generation);
         let missing = generations.filter(|it| self.header.is_encrypted && !self.keys.contains_key(it));
         missing.collect::<BTreeSet<_>>().into_iter().collect()

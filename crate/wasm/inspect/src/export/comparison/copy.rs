@@ -3,10 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use remuda_verify::authors::Authorship;
+use remuda_wire::preimage::keccak256;
 use remuda_wire::scope::LaneScope;
 use remuda_wire::Bytes32;
 
-use super::{Difference, Export, Obstacle, Outcome};
+use super::{Difference, ErasedSince, Export, Obstacle, Outcome};
+use crate::export::erasures::Erasures;
+use crate::export::format::place;
 use crate::export::ledger::{Entry, Indexed, Ledger};
 
 type Lanes<'a> = BTreeMap<Bytes32, Vec<Indexed<'a>>>;
@@ -20,9 +23,19 @@ struct Pairing {
     pairs: BTreeMap<usize, usize>,
     differences: BTreeMap<usize, Option<usize>>,
     obstacle: Option<Obstacle>,
+    /// The owner has deleted a lane of the originals.
+    has_deleted_lane: bool,
+    erased: ErasedSince,
 }
 
-pub(super) fn compare(earlier: Export<'_>, later: Export<'_>, known: &BTreeMap<Bytes32, Bytes32>) -> Outcome {
+/// `erasures` are those of the copy. `erased` gets the originals that they explain.
+pub(super) fn compare(
+    earlier: Export<'_>,
+    later: Export<'_>,
+    known: &BTreeMap<Bytes32, Bytes32>,
+    erasures: &Erasures,
+    erased: &mut ErasedSince,
+) -> Outcome {
     if !later.history.has_all_copies() || later.history.end_ms().is_none() {
         return Outcome::Incomparable(Obstacle::PartialCopy);
     }
@@ -41,12 +54,18 @@ pub(super) fn compare(earlier: Export<'_>, later: Export<'_>, known: &BTreeMap<B
             None if *new_scope == LaneScope::Any => lane_with(&copies, &originals),
             _ => continue,
         };
-        pairing.lane(&originals, &target.and_then(|it| copies.remove(&it)).unwrap_or_default());
+        let copies = target.and_then(|it| copies.remove(&it)).unwrap_or_default();
+        match target.and_then(|it| erasures.date_of_lane(&it)) {
+            Some(at_ms) if copies.iter().all(|(_, it)| it.is_erased()) => pairing.deleted_lane(&originals, at_ms),
+            _ => pairing.lane(&originals, &copies),
+        }
     }
+    erased.append(&mut pairing.erased);
     if let Some((earlier, later)) = pairing.first_difference() {
         return Outcome::Differs(Difference { earlier: Some(earlier), later, ..Difference::default() });
     }
-    if let Some(obstacle) = pairing.obstacle.or(pairing.pairs.is_empty().then_some(Obstacle::NothingShared)) {
+    let shares_nothing = pairing.pairs.is_empty() && !pairing.has_deleted_lane;
+    if let Some(obstacle) = pairing.obstacle.or(shares_nothing.then_some(Obstacle::NothingShared)) {
         return Outcome::Incomparable(obstacle);
     }
     let copied_scope = old_scope.lanes().map(|lanes| lanes.iter().map(|it| known.get(it)).collect::<BTreeSet<_>>());
@@ -69,19 +88,29 @@ pub(super) fn compare(earlier: Export<'_>, later: Export<'_>, known: &BTreeMap<B
 }
 
 impl Pairing {
+    /// A copy leaves out a deleted document, and has the order for its lane.
+    fn deleted_lane(&mut self, originals: &[Indexed<'_>], at_ms: u64) {
+        self.has_deleted_lane = true;
+        self.erased.extend(originals.iter().filter(|(_, it)| !it.is_erased()).map(|(index, _)| (*index, at_ms)));
+    }
+
     fn lane(&mut self, originals: &[Indexed<'_>], copies: &[Indexed<'_>]) {
         let places: BTreeMap<_, _> = copies.iter().enumerate().rev().map(|(at, (_, it))| (it.message_id, at)).collect();
         let place = |entry: &Entry| places.get(&entry.message_id).copied();
         let mut next = self.is_aligned.then_some(0);
         for &(index, original) in originals {
-            let at = next.or_else(|| place(original));
+            // A record that readers skip has a copy too, once it is erased.
+            let is_extra = |(_, copy): &&Indexed<'_>| copy.is_erased() && !is_copy(original, copy);
+            let at =
+                next.map(|at| at + copies.iter().skip(at).take_while(is_extra).count()).or_else(|| place(original));
             let copy = at.and_then(|at| copies.get(at));
-            if let Some((other, _)) = copy.filter(|(_, copy)| is_copy(original, copy)) {
+            if let Some((other, copy)) = copy.filter(|(_, copy)| is_copy(original, copy)) {
                 self.pairs.insert(index, *other);
+                self.erased.extend(copy.erased_at_ms.filter(|_| !original.is_erased()).map(|at_ms| (index, at_ms)));
                 next = at.map(|at| at + 1);
             } else if at.is_none() && self.has_expired {
                 self.obstacle = Some(Obstacle::Expired);
-            } else if original.authorship.is_none() || copy.is_some_and(|(_, it)| it.authorship.is_none()) {
+            } else if original.is_unreadable() || copy.is_some_and(|(_, it)| it.is_unreadable()) {
                 self.obstacle = Some(Obstacle::Unreadable);
                 return;
             } else if place(original).is_some_and(|at| copies[at].1.is_part && copies[at].1.content != original.content)
@@ -112,12 +141,22 @@ fn copied_entries(ledger: &Ledger) -> Lanes<'_> {
 /// An export of all lanes has no names, so the copy of a named lane is found by its records.
 fn lane_with(copies: &Lanes<'_>, originals: &[Indexed<'_>]) -> Option<Bytes32> {
     let ids: BTreeSet<_> = originals.iter().map(|(_, it)| (it.message_id, it.content)).collect();
-    let has_copy = |lane: &[Indexed<'_>]| lane.iter().any(|(_, it)| ids.contains(&(it.message_id, it.content)));
-    copies.iter().find(|(_, lane)| has_copy(lane)).map(|(lane_id, _)| *lane_id)
+    let bare_ids: BTreeSet<_> = ids.iter().map(|(message_id, _)| *message_id).collect();
+    let find = |test: &dyn Fn(&Entry) -> bool| copies.iter().find(|(_, lane)| lane.iter().any(|(_, it)| test(it)));
+    let found = find(&|it| !it.is_erased() && ids.contains(&(it.message_id, it.content)));
+    found.or_else(|| find(&|it| it.is_erased() && bare_ids.contains(&it.message_id))).map(|(lane_id, _)| *lane_id)
 }
 
-/// A copy gets another message id if two authors have used the same one, so ids are not compared.
+/// The message id of a copy whose own id another copy has. Two authors may use one id, but the owner cannot.
+fn substitute_id(original: &Entry) -> Bytes32 {
+    keccak256(format!("remuda/substitute-id/v1\n{}{}", original.message_id, place(original.after)).as_bytes())
+}
+
+/// A copy can get another message id, so ids are compared only for an erased one, which has nothing else.
 fn is_copy(original: &Entry, copy: &Entry) -> bool {
+    if copy.is_erased() {
+        return copy.message_id == original.message_id || copy.message_id == substitute_id(original);
+    }
     let Some((one, other)) = original.authorship.as_ref().zip(copy.authorship.as_ref()) else { return false };
     let has_date = original.signed_at_ms.is_none() || original.signed_at_ms == copy.signed_at_ms;
     original.content == copy.content && one.author() == other.author() && has_date

@@ -12,6 +12,7 @@ use remuda_wire::Bytes32;
 use serde_json::{json, Value};
 
 use super::earlier::Earlier;
+use super::erasures::Erasures;
 use super::history::History;
 use super::ledger::Ledger;
 use super::reader::Output;
@@ -98,6 +99,9 @@ impl Outcome {
     }
 }
 
+/// The records of an earlier export that were erased since: the index of each, and the date of its order.
+pub type ErasedSince = Vec<(usize, u64)>;
+
 /// An export that has been read.
 #[derive(Clone, Copy, Debug)]
 struct Export<'a> {
@@ -134,21 +138,33 @@ impl Comparison {
     }
 
     /// Ends an earlier file. For a copy, `lanes` has the later id of each earlier lane whose id can be derived.
-    pub fn conclude(&mut self, history: &History, file: &Earlier, lanes: &BTreeMap<Bytes32, Bytes32>) -> Outcome {
+    pub fn conclude(
+        &mut self,
+        history: &History,
+        erasures: &Erasures,
+        file: &Earlier,
+        lanes: &BTreeMap<Bytes32, Bytes32>,
+    ) -> (Outcome, ErasedSince) {
         let ledger = &take(&mut self.earlier);
+        let covered = ledger.entries.iter().enumerate().filter_map(|(index, it)| Some((index, it.erased_later_ms?)));
+        let mut erased: ErasedSince = covered.collect();
         let later = Export { history, ledger: &self.later };
         let fork = self.fork.take();
         let outcome = match (file.obstacle(&history.header), file.history()) {
             // A fork needs only two signatures, so even a damaged file can show one.
-            (Some(obstacle), _) if fork.is_none() => Outcome::Incomparable(obstacle),
+            (Some(obstacle), _) if fork.is_none() => {
+                erased.clear();
+                Outcome::Incomparable(obstacle)
+            }
             (_, Some(original)) if history.header.succeeds(&original.header) => {
-                copy::compare(Export { history: original, ledger }, later, lanes)
+                copy::compare(Export { history: original, ledger }, later, lanes, erasures, &mut erased)
             }
             (_, Some(history)) => stream::compare_exports(Export { history, ledger }, later, fork),
             (_, None) => stream::compare_recording(ledger, later, fork),
         };
         self.outcomes.push(outcome);
-        outcome
+        erased.sort_unstable();
+        (outcome, erased)
     }
 
     fn detect_forks(&mut self, file: usize, output: &Output) {

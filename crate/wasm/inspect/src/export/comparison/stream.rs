@@ -133,7 +133,10 @@ fn is_lost(span: &Span, receipt: &Receipt) -> bool {
 fn first_difference(earlier: Export<'_>, later: Export<'_>, is_forked: bool) -> Option<Difference> {
     let span = |export: Export<'_>, entry: &Entry| {
         let span = export.history.span_of(Some(entry.lane_id)).copied();
-        span.filter(|span| export.history.header.scope.contains(&entry.lane_id) && entry.after > span.first())
+        // An order is an entry in a file that has it as erased, or that lacks the owner's key.
+        let is_order = export.ledger.orders.contains(&entry.after);
+        let is_selected = export.history.header.scope.contains(&entry.lane_id) && !is_order;
+        span.filter(|span| is_selected && entry.after > span.first())
     };
     let is_due = |entry: &Entry, span: Span| {
         let is_in_period = span.claimed_end().is_some() || entry.at_ms < later.history.header.to_ms;
