@@ -9,9 +9,10 @@ import { isDurable } from "../keys/user-store.js";
 import { AccessCache, lastUser } from "./cache.js";
 import { deviceKeys, type MemberKeys } from "./device-keys.js";
 import { requireAuthor } from "./disputes.js";
+import { provesDeletion } from "./endpoint.js";
 import { firstAnswer } from "./first-answer.js";
 import { Opener, storeOf, userOf } from "./opener.js";
-import { type LastVisit, Start } from "./start.js";
+import { type ForgetTenant, type LastVisit, Start } from "./start.js";
 import type { StartGuard } from "./start-guard.js";
 import { usesCookie } from "./start-plan.js";
 import type { AccessOptions } from "./types.js";
@@ -19,6 +20,7 @@ import type { AccessOptions } from "./types.js";
 /** The functions of an entry point that this module uses. */
 interface Client extends MemberKeys {
   connect(options: ConnectOptions): Promise<Remuda>;
+  forgetTenant: ForgetTenant;
 }
 
 /** Node has no `guard`, because its sign-out runs in the storage folder's thread. */
@@ -39,19 +41,23 @@ export async function connectThrough(
   pageStart.confirmed ??= last?.answer?.cookies ?? [];
   pageStart.mayBeForeign ??= usesCookie(options) && globalThis.navigator?.onLine !== false;
 
+  const { forgetTenant } = api;
+  const opener = new Opener(api.connect, url, options, keys);
   const asking = abortable(options, () =>
     firstAnswer(url, keys.publicKeys, options, last?.answer ?? null, last?.cache),
   );
   const first = await asking.catch(async (thrown) => {
     pageStart.isAnonymous ??= thrown?.code === "client/access-denied";
     await guard?.refused(thrown, last);
-    throw thrown;
+    throw last?.answer && thrown && provesDeletion(thrown, last.answer)
+      ? await forgetTenant(opener, last.cache, thrown)
+      : thrown;
   });
   guard?.name(userOf(options, first.answer));
   const hasEarlyEdits = isRetry && !pageStart.isAnonymous && page.earlyEditors.size > 0;
   if (hasEarlyEdits && first.plan === "endpoint" && usesCookie(options) && first.answer.user !== undefined)
     await requireAuthor(url, pageStart, first.answer, options);
-  return new Start(new Opener(api.connect, url, options, keys), { ...first, last, pageStart, firstRead, guard }).run();
+  return new Start(opener, { ...first, last, pageStart, firstRead, guard, forgetTenant }).run();
 }
 
 async function lastVisit(url: URL, options: AccessOptions): Promise<LastVisit | undefined> {

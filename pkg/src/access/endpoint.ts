@@ -28,7 +28,7 @@ const REQUIRED = {
 type OnToken = (token: string | null | undefined) => void;
 
 /** The `cause` of an HTTP refusal. The endpoint names a signed-in user who is no member, or whom it has failed to serve. */
-export type Refusal = Response & { user?: string };
+export type Refusal = Response & { user?: string; deletedStream?: unknown };
 
 function withUser(response: Response, user: unknown): Refusal {
   return typeof user === "string" ? Object.assign(response, { user }) : response;
@@ -43,6 +43,11 @@ export function refusedUser(error: RemudaError | undefined): string | undefined 
 export function hasFailedOther(error: RemudaError, answer: AccessAnswer | null): boolean {
   const [named, known] = [refusedUser(error), answer?.user];
   return error.code === "client/access-unreachable" && named !== undefined && known !== undefined && named !== known;
+}
+
+/** Whether a refusal says that the owner's state has the deletion of this answer's stream. Other refusals may rest on the provider's word. */
+export function provesDeletion({ cause }: RemudaError, { streamId }: AccessAnswer): boolean {
+  return (cause as Refusal | undefined)?.deletedStream === streamId;
 }
 
 /** The pause that a refusal asks for, or zero. */
@@ -67,21 +72,28 @@ export async function requestAccess(
   return requestAnswer(url, { ...keys, hasLostRights: true }, options, timeoutMs, stored);
 }
 
-/** Whether the endpoint would give the rights of `stored` again. Throws as {@link requestAccess}. */
+export interface Check {
+  /** Whether the endpoint would give the same rights again. */
+  isCurrent: boolean;
+  /** The number of erasure orders, if the endpoint has named one. */
+  erasures?: unknown;
+}
+
+/** Compares `stored` with the answer that the endpoint would give now. Throws as {@link requestAccess}. */
 export async function checkAccess(
   url: URL,
   keys: object,
   options: AccessOptions,
   timeoutMs: number,
   stored: AccessAnswer,
-): Promise<boolean> {
+): Promise<Check> {
   const { response, body, details } = await exchange(url, { ...keys, isCheck: true }, options, timeoutMs, stored);
-  if (typeof body?.isCurrent === "boolean") return body.isCurrent;
+  if (typeof body?.isCurrent === "boolean") return { isCurrent: body.isCurrent, erasures: body.erasures };
   // An endpoint that calls `access` itself gives a whole answer.
   if (typeof body?.grant !== "string") throw RemudaError.client("client/access-invalid", details, response);
-  return (
-    body.user === stored.user && body.streamId === stored.streamId && termsOf(body.grant) === termsOf(stored.grant)
-  );
+  const isCurrent =
+    body.user === stored.user && body.streamId === stored.streamId && termsOf(body.grant) === termsOf(stored.grant);
+  return { isCurrent, erasures: (body as Partial<AccessAnswer>).facts?.erasures };
 }
 
 /** The user whom the cookies with these digests of their names sign in by themselves. After a failure it is unknown, so the page asks. */
@@ -119,8 +131,10 @@ async function exchange(
   // A 403 page of HTML comes from a proxy, and says nothing about the user.
   const isDenied = status === 401 || (status === 403 && !headers.get("content-type")?.includes("html"));
   if (isDenied) throw RemudaError.client("client/access-denied", details, withUser(response, body?.user));
-  if (status === 410 && body?.code === "stream-deleted")
-    throw RemudaError.client("client/stream-deleted", placeOf(url), response);
+  if (status === 410 && body?.code === "stream-deleted") {
+    const refusal = Object.assign(withUser(response, body.user), { deletedStream: body.deletedStream });
+    throw RemudaError.client("client/stream-deleted", placeOf(url), refusal);
+  }
   if (status >= 500 || [403, 408, 429].includes(status))
     throw RemudaError.client("client/access-unreachable", details, withUser(response, body?.user));
   return reply;

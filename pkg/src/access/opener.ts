@@ -48,7 +48,8 @@ export class Opener {
 
   /** Opens the stored data of an earlier stream. */
   readonly openOffline = (answer: AccessAnswer): Promise<Remuda> =>
-    this.open(answer, { ...background(), readChain: readNoChain });
+    // A document takes the first client that is created for its own.
+    this.open(answer, { ...background(), readChain: readNoChain, onCreated: () => undefined });
 
   /** Opens a second client of an open one's stream, in memory. */
   openReader(remuda: Remuda, answer: AccessAnswer): Promise<Remuda> {

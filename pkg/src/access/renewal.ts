@@ -1,5 +1,6 @@
 /** Keeps an open client's grant and data keys current: from the endpoint, and from the answers that other tabs have stored. */
 
+import type { FileErasure } from "../cbqs/erasure-types.js";
 import { haltIfDeleted, isDeleted, watchConnection } from "../cbqs/outages.js";
 import type { Port } from "../cbqs/port.js";
 import type { Remuda } from "../cbqs/remuda.js";
@@ -9,7 +10,7 @@ import { Backoff } from "../common/backoff.js";
 import { RemudaError } from "../common/error.js";
 import { hexToBytes } from "../common/hex.js";
 import type { AccessCache } from "./cache.js";
-import { retryAfterMs } from "./endpoint.js";
+import { type Check, retryAfterMs, TIMEOUT_MS } from "./endpoint.js";
 import { generationOf, holderKeyOf } from "./own-grant.js";
 import type { AccessAnswer } from "./types.js";
 import { watchRights } from "./watch-rights.js";
@@ -76,6 +77,8 @@ export class Renewal {
   /** Resolves once `answer` is as new as the grant that another tab last announced. */
   reading: Promise<unknown> | undefined;
   held: Promise<Confirmation | undefined> | undefined;
+  /** Runs once a refusal has halted the client. */
+  afterHalt: ((error: RemudaError) => Promise<void>) | undefined;
   #pending: Promise<AccessAnswer> | undefined;
   #hasRenewed = false;
 
@@ -83,7 +86,7 @@ export class Renewal {
     public answer: AccessAnswer,
     private readonly request: (timeoutMs?: number, more?: object) => Promise<AccessAnswer>,
     /** Asks whether the endpoint would give the rights of `answer` again. */
-    private readonly check: (timeoutMs: number) => Promise<boolean>,
+    private readonly check: (timeoutMs: number) => Promise<Check>,
     private readonly cache: AccessCache | null,
     /** A token belongs to one tab, while all tabs have the same cookies. */
     private readonly hasToken: boolean,
@@ -115,9 +118,9 @@ export class Renewal {
       session.facts = this.answer.facts;
     };
     const canRenew = (): Promise<boolean> => this.#canRenew(remuda);
-    session.extend({ refresh, canRenew });
+    session.extend({ refresh, canRenew, eraseFile: (hash) => this.#eraseFile(remuda, hash) });
     askers.set(session, (authorIds) => this.#askForTab(remuda, authorIds));
-    watchRights(remuda, () => this.#isCurrent());
+    watchRights(remuda, () => this.#isCurrent(remuda));
     watchConnection(remuda, async (signal) => {
       if ((this.#pending || remuda.status.connection === "open") && !(await isDeleted(session))) return;
       // The endpoint may name a successor. Its other failures are not reported, because it usually fails with the provider.
@@ -137,10 +140,7 @@ export class Renewal {
   /** Asks once who is signed in. It halts the client if that is another user. */
   async checkUser(remuda: Remuda): Promise<AccessAnswer> {
     const known = this.answer;
-    const answer = await this.#ask(remuda, CHECK_TIMEOUT_MS).catch(async (thrown: unknown) => {
-      const error = RemudaError.from(thrown);
-      throw isFinal(error) && !remuda.ended ? await this.#halt(remuda, error) : error;
-    });
+    const answer = await this.#askOrHalt(remuda, CHECK_TIMEOUT_MS);
     await this.#adopt(remuda, requireNoRollback(known, answer));
     return answer;
   }
@@ -158,11 +158,27 @@ export class Renewal {
   }
 
   /** A refusal counts as a change, so that the renewal halts the client. */
-  async #isCurrent(): Promise<boolean> {
+  async #isCurrent(remuda: Remuda): Promise<boolean> {
     if (this.#pending || !this.#isConfirmed || !this.answer.renewalToken) return true;
-    return this.check(CHECK_TIMEOUT_MS).catch((thrown: unknown) => {
-      if (isFinal(RemudaError.from(thrown))) return false;
+    const { isCurrent, erasures } = await this.check(CHECK_TIMEOUT_MS).catch((thrown: unknown): Check => {
+      if (isFinal(RemudaError.from(thrown))) return { isCurrent: false };
       throw thrown;
+    });
+    // A whole answer has the new number, and is stored for the other tabs. The grant stays in use.
+    if (isCurrent && Number(erasures) > (this.answer.facts?.erasures ?? 0)) await this.checkUser(remuda);
+    return isCurrent;
+  }
+
+  /** An endpoint that calls `access` itself erases nothing. */
+  async #eraseFile(remuda: Remuda, eraseFile: string): Promise<FileErasure> {
+    if (!this.#isConfirmed) throw RemudaError.client("client/access-unreachable", "it has not confirmed the user yet");
+    return (await this.#askOrHalt(remuda, TIMEOUT_MS, { eraseFile })).fileErasure ?? "not-erased";
+  }
+
+  #askOrHalt(remuda: Remuda, timeoutMs: number, more?: object): Promise<AccessAnswer> {
+    return this.#ask(remuda, timeoutMs, more).catch(async (thrown: unknown) => {
+      const error = RemudaError.from(thrown);
+      throw isFinal(error) && !remuda.ended ? await this.#halt(remuda, error) : error;
     });
   }
 
@@ -238,8 +254,8 @@ export class Renewal {
   }
 
   /** Returns an answer for this client's user and stream. */
-  async #ask(remuda: Remuda, timeoutMs?: number): Promise<AccessAnswer> {
-    const answer = await this.request(timeoutMs);
+  async #ask(remuda: Remuda, timeoutMs?: number, more?: object): Promise<AccessAnswer> {
+    const answer = await this.request(timeoutMs, more);
     // A client that was signed out meanwhile must not store anything.
     if (remuda.status.connection === "closed") throw RemudaError.client("client/closed");
     if (answer.user !== this.answer.user) throw RemudaError.client("client/user-changed");
@@ -259,6 +275,7 @@ export class Renewal {
     for (const key of dataKeysOf(answer)) if (!remuda.session.hasDataKey(key.generation)) await remuda.addDataKey(key);
     this.answer = answer;
     remuda.session.facts = answer.facts;
+    remuda.dispatchEvent(new Event("facts"));
   }
 
   async #halt(remuda: Remuda, error: RemudaError): Promise<RemudaError> {
@@ -267,6 +284,7 @@ export class Renewal {
     const held = error.code === "client/user-changed" ? await this.held : undefined;
     await held?.takeBack(halt).catch((thrown) => remuda.port.isClosed || remuda.report(thrown));
     if (!remuda.ended) await halt();
+    await this.afterHalt?.(error);
     return error;
   }
 }

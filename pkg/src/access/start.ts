@@ -9,7 +9,7 @@ import { hexToBytes } from "../common/hex.js";
 import { isDurable } from "../keys/user-store.js";
 import { askInDialog } from "./ask-user.js";
 import { AccessCache, setLastUser } from "./cache.js";
-import { checkAccess, hasFailedOther, requestAccess, TIMEOUT_MS } from "./endpoint.js";
+import { type Check, checkAccess, hasFailedOther, provesDeletion, requestAccess, TIMEOUT_MS } from "./endpoint.js";
 import type { FirstAnswer } from "./first-answer.js";
 import { isSetAside, type ListedPage } from "./held-pages.js";
 import { loadFollow } from "./load-follow.js";
@@ -40,7 +40,19 @@ interface Given extends FirstAnswer {
   pageStart: PageStart;
   firstRead: FirstRead | undefined;
   guard: StartGuard | undefined;
+  forgetTenant: ForgetTenant;
 }
+
+/**
+ * Deletes the data of a deleted tenant, unless it has unsent work that the user has not heard of.
+ * Returns `error`, or one that also names that work. `halted` is the open client that has learned of the deletion.
+ */
+export type ForgetTenant = (
+  opener: Opener,
+  cache: AccessCache,
+  error: RemudaError,
+  halted?: Remuda,
+) => Promise<RemudaError>;
 
 export class Start {
   readonly #options: AccessOptions;
@@ -62,6 +74,7 @@ export class Start {
     this.#user = userOf(options, given.answer);
     this.#cache = isDurable(options) ? new AccessCache(storeOf(options, this.#user), url) : null;
     this.#renewal = new Renewal(given.answer, this.#request, this.#check, this.#cache, Boolean(options.token));
+    this.#renewal.afterHalt = (error) => this.#forgetIfDeleted(error);
     this.#offerFirstRead();
     this.#opening = this.#open();
   }
@@ -116,10 +129,17 @@ export class Start {
     return fresh;
   };
 
-  readonly #check = (timeoutMs: number): Promise<boolean> => {
+  readonly #check = (timeoutMs: number): Promise<Check> => {
     const { url, keys, options } = this.opener;
     return checkAccess(url, keys.publicKeys, options, timeoutMs, this.#renewal.answer);
   };
+
+  async #forgetIfDeleted(error: RemudaError): Promise<void> {
+    if (!this.#cache || !provesDeletion(error, this.given.answer)) return;
+    const remuda = await this.#opening;
+    const explained = await this.given.forgetTenant(this.opener, this.#cache, error, remuda);
+    if (explained !== error) remuda.report(explained);
+  }
 
   #offerFirstRead(): void {
     const { answer, plan, firstRead } = this.given;

@@ -1,4 +1,5 @@
 import type { AuthorsAnswer } from "../cbqs/author-types.js";
+import type { FileErasure } from "../cbqs/erasure-types.js";
 import type { ConnectOptions, DurableAppend, OwnerFacts } from "../cbqs/types.js";
 
 export type { OwnerFacts };
@@ -118,6 +119,10 @@ export interface AccessAnswer {
   signedInAtMs?: number;
   /** @internal The endpoint has refused this user since. Its next answer replaces this. */
   refusal?: "client/access-denied" | "client/stream-deleted";
+  /** @internal A `connect` has failed with the deletion of this stream, and has named its unsent work. */
+  isLossReported?: boolean;
+  /** @internal The answer to a request with `eraseFile`. */
+  fileErasure?: FileErasure;
   /** @internal The client adds the token that obtained this answer. */
   credential?: Credential | undefined;
   /**

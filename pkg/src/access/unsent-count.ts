@@ -1,7 +1,7 @@
 /** Counts the work that a user would lose by signing out. */
 
-import { earlyEdits, type Typists } from "../documents/database.js";
-import { rescuedIds } from "../documents/rescued-edits.js";
+import { earlyEdits, isOwnEdit, type Typists } from "../documents/database.js";
+import { laneOfRescued, rescuedIds } from "../documents/rescued-edits.js";
 import type { Row } from "../documents/row-store.js";
 import { documentTableOf } from "../documents/table.js";
 import { partitionsOf, type UserStore } from "../keys/user-store.js";
@@ -45,7 +45,7 @@ export async function countWork(account: Account, unsentLanes: UnsentLanes): Pro
     if (owner === `${store.id}files`) files += 1;
     else if (!edited.has(lane) && (await table.values<Row>(key)).some(isOwnEdit)) edited.add(lane);
   }
-  for (const key of rescuedIds(store.id)) edited.add(/(\w{64})[\w-]{36}(@\d+)?$/.exec(key)?.[1] ?? key);
+  for (const key of rescuedIds(store.id)) edited.add(laneOfRescued(key));
   for (const owner of [{ name: user, store }, ...(shared ? [shared] : [])])
     for (const partition of ["", ...(await partitionsOf(owner.store).names())]) {
       const lanes = await unsentLanes(owner.name + partition);
@@ -53,8 +53,4 @@ export async function countWork(account: Account, unsentLanes: UnsentLanes): Pro
       appends += lanes.filter((lane) => !edited.has(lane) && !documentLanes.has(lane)).length;
     }
   return { appends, documents: edited.size, files };
-}
-
-function isOwnEdit({ isPainted, isCarried }: Row): boolean {
-  return !isPainted && !isCarried;
 }

@@ -25,6 +25,12 @@ export type ErasedItem = ErasureFields &
     assurance: "lane-set" | "claimed" | "full-batch" | "receipt";
   };
 
+/** @internal What a verified order deletes on a device, besides stored records. */
+export type VerifiedOrder = Pick<ErasureOrderItem, "lane" | "isWholeLane" | "files">;
+
+/** @internal The owner's answer to a member who deletes a file. Without an erasure, only the provider deletes it. */
+export type FileErasure = "erased" | "denied" | "not-erased";
+
 /** The owner's signed order to erase earlier records or files of its lane. This client's stored records are erased already. */
 export type ErasureOrderItem = ErasureFields &
   Proven & {

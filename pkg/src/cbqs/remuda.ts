@@ -529,7 +529,7 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
       acquire: () => this.#holdings.acquire(spec),
       release: (key) => this.#holdings.release(key),
       // The worker reads whatever was subscribed to.
-      read: (...args) => this.worker.call("read", args).then(unpack) as Promise<Numbered[]> as Promise<T[]>,
+      read: (...args) => this.worker.call("read", args).then((page) => this.#noteOrders(unpack(page))) as Promise<Numbered[]> as Promise<T[]>,
       watch: (key, changed) => this.#holdings.watch(key, changed),
       failure: (key) => {
         const status = this.#status.subscriptions.find((subscription) => subscription.key === key);
@@ -537,6 +537,13 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
       },
       isClosed: () => this.worker.isClosed,
     };
+  }
+
+  /** The worker has erased the stored records. Documents and files are the page's to delete. */
+  #noteOrders(items: Item[]): Item[] {
+    const detail = items.filter((item) => item.kind === "erasure-order" && item.records.length === 0);
+    if (detail.length > 0) this.dispatchEvent(new CustomEvent("orders", { detail }));
+    return items;
   }
 
   #happened(event: ClientEvent): void {

@@ -2,6 +2,7 @@
 import { openVault, vaultName } from "../keys/member-vault.js";
 import { type Table, UserStore } from "../keys/user-store.js";
 import type { ChainReader } from "./chain-reader.js";
+import type { FileErasure } from "./erasure-types.js";
 import type { WorkerOptions } from "./options.js";
 import type { Lineage } from "./position.js";
 import type { ConnectOptions, DataKey, GapItem, OwnerFacts } from "./types.js";
@@ -51,6 +52,8 @@ interface Extensions {
   refresh?: () => Promise<void>;
   /** Whether the access endpoint admits this tab now. It is asked when the leader's renewal fails. */
   canRenew?: () => Promise<boolean>;
+  /** Asks the owner to erase a stored file. */
+  eraseFile?: (hash: string) => Promise<FileErasure>;
   /** On a successor stream: the nonce of the copy of the lane that a nonce had before. `isLookup` is set for `laneId`. */
   laneNonce?: (nonce: string, isLookup: boolean) => Promise<string>;
   /** On a successor stream: where a record was first appended. */
@@ -129,6 +132,15 @@ export class Session {
     return this.#extensions.canRenew;
   }
 
+  get eraseFile(): Extensions["eraseFile"] {
+    return this.#extensions.eraseFile;
+  }
+
+  /** The key that signs erasure orders. */
+  get authority(): string | null {
+    return this.options.authority;
+  }
+
   get laneNonce(): Extensions["laneNonce"] {
     return this.#extensions.laneNonce;
   }
@@ -192,8 +204,18 @@ export class Session {
   }
 
   /** This user's rows of one kind about a stream. */
-  table(kind: "lane" | "author" | "items" | "evidence" | "provider", streamId: string = this.streamId): Table {
+  table(
+    kind: "lane" | "author" | "items" | "evidence" | "provider" | "erasures",
+    streamId: string = this.streamId,
+  ): Table {
     return this.#records.table(`${kind}:${streamId}:`);
+  }
+
+  /** Deletes this user's tables and vaults of the stream. */
+  async deleteTables(): Promise<void> {
+    const rows = this.#records.table();
+    for (const name of await rows.names()) if (name.includes(`:${this.streamId}`)) await rows.delete(name);
+    if (this.options.mayAdopt) await this.store.use((keys) => keys.delete(`stream:${vaultName(this.options, true)}`));
   }
 
   hasDataKey(generation: bigint): boolean {

@@ -26,6 +26,7 @@ import { Remuda } from "../cbqs/remuda.js";
 import type { ConnectOptions } from "../cbqs/types.js";
 import { SharedModule } from "../common/shared-module.js";
 import type { WasmSource } from "../common/wasm.js";
+import { followErasures, forgetTenant } from "./erasures.js";
 
 /** The functions of an entry of the client. */
 export interface ClientApi {
@@ -125,9 +126,10 @@ export function clientApi(wasm: (() => WasmSource | Promise<WasmSource>) | null,
         })
         .catch(() => undefined);
       page.usesMemory ||= !isDurable(options);
-      if (isNode) return connectThrough(api, target, options);
+      const client = { ...api, forgetTenant };
+      if (isNode) return connectThrough(client, target, options).then(followErasures);
       const guard = new StartGuard(options);
-      return guard.run((guarded) => connectThrough(api, target, guarded, guard)).finally(() => void delayed.then(discardWorker));
+      return guard.run((guarded) => connectThrough(client, target, guarded, guard)).then(followErasures).finally(() => void delayed.then(discardWorker));
     },
     signOut: (user, { database = "remuda", signal } = {}) =>
       abortable({ signal }, () => {
@@ -198,5 +200,6 @@ async function connect(options: ConnectOptions, start: () => Worker | WorkerLike
     void remuda.close();
     throw thrown;
   }
-  return remuda;
+  // `connect(url)` first takes over the data of earlier streams.
+  return options.keyName ? remuda : followErasures(remuda);
 }

@@ -15,7 +15,7 @@ const CLIENT_CODES = {
   "client/route-conflict": ["retry", "Another tab has other rights from another access URL. Close it, or connect again."],
   "client/reader-failed": ["retry", "The application's reader failed. It will be called again."],
   "client/stream-changed": ["surface", "The access endpoint now names another stream. Connect again; `offline: 'previous'` opens the old stream's unsent appends."],
-  "client/stream-deleted": ["surface", "The stream's owner has deleted it. Nothing more can be sent; `offline: true` opens the stored data."],
+  "client/stream-deleted": ["surface", "The stream's owner has deleted it. Nothing more can be sent, and its data leaves this device."],
   "client/user-changed": ["surface", "The access endpoint now names another user. Connect again; the first user's unsent appends stay stored."],
   "client/closed": ["fix-request", "The client is closed. Connect again."],
   "client/unsent-work": ["surface", "The client closed with unsent work in memory, which may be lost. Use durable storage, or pass `discard: true` to `close`."],

@@ -27,6 +27,11 @@ export function isSameUser(one: string, other: string): boolean {
   return one.startsWith(other.slice(0, other.lastIndexOf("]") + 1));
 }
 
+/** Whether a stored edit is the user's own, and not one that it builds on. */
+export function isOwnEdit({ isPainted, isCarried }: { isPainted?: boolean; isCarried?: boolean }): boolean {
+  return !isPainted && !isCarried;
+}
+
 /** Deletes a user's documents and files. */
 export function deleteDocuments({ id }: UserStore): Promise<void> {
   for (const each of rescuedIds(id)) removeRescued(each);

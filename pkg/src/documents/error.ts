@@ -14,9 +14,17 @@ export function documentError(code: DocumentCode, details = ""): RemudaError {
   return new RemudaError({ code, remedy: "surface", meaning: MEANINGS[code], details });
 }
 
-export function deletedError(): RemudaError {
-  const meaning = "The provider says that the owner has deleted this document. Remove your application's links to it.";
+/** Without `isVerified`, it is the word of the provider's index. */
+export function deletedError(isVerified = false): RemudaError {
+  const source = isVerified ? "The" : "The provider says that the";
+  const meaning = `${source} owner has deleted this document. Remove your application's links to it.`;
   return new RemudaError({ code: "client/history-missing", remedy: "surface", meaning });
+}
+
+/** It has the code with which the provider refuses such changes. */
+export function droppedChangesError(details = ""): RemudaError {
+  const meaning = "The owner has deleted this document. Its unsent changes cannot be saved, and leave this device.";
+  return new RemudaError({ code: "provider/lane-closed", remedy: "surface", meaning, details });
 }
 
 /** The provider refuses a document's subscription with this code if the stream is a standard one. */

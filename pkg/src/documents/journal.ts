@@ -16,20 +16,21 @@ export class Journal {
   constructor(
     readonly store: RowStore,
     private readonly lane: string,
-    private readonly owner: { signal: AbortSignal; rows(): Row[]; changed(): void },
+    private readonly owner: { signal: AbortSignal; isErased: boolean; rows(): Row[]; changed(): void },
   ) {
     this.#generation = store.table.generation;
     this.#retry = new Alarm(owner.signal, this.save);
   }
 
-  /** Passes the stored rows to `take`, which must make them the owner's. */
-  async load(take: (states: Row[], edits: Row[]) => void): Promise<void> {
-    const [found, foundStates] = await this.store.readDocument(this.lane);
+  /** Passes the stored rows to `take`, which must make them the owner's. Returns whether the document is marked as erased. */
+  async load(take: (states: Row[], edits: Row[]) => void): Promise<boolean> {
+    const [found, foundStates, isErased] = await this.store.readDocument(this.lane);
     const own = new Set([...this.owner.rows(), ...this.#stored].map(({ id }) => id));
     const edits = found.filter(({ id }) => !own.has(id));
     const states = foundStates.filter(({ id }) => !own.has(id));
     take(states, edits);
     for (const row of [...states, ...edits]) this.#stored.add(row);
+    return isErased;
   }
 
   /** Deletes the edits of other tabs that the owner's rows include. */
@@ -41,7 +42,7 @@ export class Journal {
   }
 
   has(row: Row): boolean {
-    return this.#stored.has(row) && this.#generation === this.store.table.generation;
+    return !this.owner.isErased && this.#stored.has(row) && this.#generation === this.store.table.generation;
   }
 
   /** Writes the rows again if the database was opened anew, because it may have lost them. */
@@ -51,6 +52,7 @@ export class Journal {
 
   /** Stores edits now, without waiting for earlier writes. */
   append(rows: Row[]): void {
+    if (this.owner.isErased) return;
     const written = this.#write(rows, []).then(() => {
       for (const row of rows) this.#appends.delete(row);
       this.save();
@@ -61,7 +63,7 @@ export class Journal {
   /** Writes the new rows and deletes the replaced ones in one transaction. */
   readonly save = serialized(async () => {
     await Promise.all(this.#appends.values());
-    const wanted = new Set(this.owner.rows());
+    const wanted = new Set(this.owner.isErased ? [] : this.owner.rows());
     const deleted = [...this.#stored].filter((row) => !wanted.has(row));
     if (this.#generation !== this.store.table.generation) this.#stored.clear();
     this.#generation = this.store.table.generation;

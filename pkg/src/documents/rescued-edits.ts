@@ -54,6 +54,11 @@ export function rescuedIds(name: string): string[] {
   return [...new Set([...idsUnder(CLEAR, name), ...idsUnder(ENCRYPTED, name)])];
 }
 
+/** An id ends with its lane, a UUID and perhaps a time. */
+export function laneOfRescued(id: string): string {
+  return /(\w{64})[\w-]{36}(@\d+)?$/.exec(id)?.[1] ?? id;
+}
+
 export function removeRescued(id: string): void {
   const key = localStorage.getItem(ENCRYPTED + id)?.split(" ", 1)[0];
   for (const prefix of [CLEAR, ENCRYPTED]) localStorage.removeItem(prefix + id);

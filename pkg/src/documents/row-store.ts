@@ -26,8 +26,9 @@ export interface Row {
   /**
    * An `edit` is an update that is not verified yet. A `state` is a list of verified entries.
    * A `disputed` edit was made before the endpoint had confirmed its user. Releases through 0.6.0 stored an `append` so too.
+   * An `erased` row has no bytes, and marks a document that the owner has deleted.
    */
-  kind: "edit" | "state" | "disputed" | "append";
+  kind: "edit" | "state" | "disputed" | "append" | "erased";
   /** The page that made a `disputed` edit. */
   page?: string;
   bytes: Uint8Array;
@@ -149,16 +150,16 @@ export class RowStore {
   }
 
   /** One transaction reads all kinds, because another tab may turn an edit into state. Only an unconfirmed page sees held edits. */
-  async readDocument(lane: string): Promise<[edits: Row[], states: Row[]]> {
+  async readDocument(lane: string): Promise<[edits: Row[], states: Row[], isErased: boolean]> {
     const { hold, holder } = this;
-    const rows = await this.read(lane, "edit", "state", ...(hold ? (["disputed"] as const) : []));
+    const rows = await this.read(lane, "edit", "state", "erased", ...(hold ? (["disputed"] as const) : []));
     const edits = rows.filter(({ kind }) => kind === "edit");
     for (const { page, ...row } of rows) {
       if (!page || !(page === hold?.page || (holder && this.holder)) || hold?.hidden.includes(page)) continue;
       hold?.shown.add(page);
       edits.push({ ...row, kind: "edit" });
     }
-    return [edits, rows.filter(({ kind }) => kind === "state")];
+    return [edits, rows.filter(({ kind }) => kind === "state"), rows.some(({ kind }) => kind === "erased")];
   }
 
   write(lane: string, added: Row[], deleted: Row[] = []): Promise<void> {

@@ -11,9 +11,11 @@ const MIN_ENTRY_BYTES = 64 << 10;
 /** A file's manifest, or the index of a chunk. */
 export type Part = "manifest" | number;
 
-interface Entry extends FileId {
+export interface Entry extends FileId {
   version: 1;
   usedAtMs: number;
+  /** The stream in which it was last used. Release 0.7.0 stored none. */
+  streamId?: string;
 }
 
 /** The cached parts of one file. */
@@ -54,12 +56,13 @@ export class CachedFile {
 
   #put(parts: (store: RowStore) => Change[]): Promise<unknown> {
     const { hash, size } = this.file;
-    const entry: Entry = { version: 1, hash, size, usedAtMs: Date.now() };
+    const { streamId } = this.local.remuda.session;
+    const entry: Entry = { version: 1, hash, size, usedAtMs: Date.now(), streamId };
     return this.local.use((store) => store.table.write([[entryKey(store, hash), entry], ...parts(store)]));
   }
 
   async #evict(store: RowStore): Promise<void> {
-    const entries = await store.table.values<Entry>([store.owner, "entries"]);
+    const entries = await cachedFiles(store);
     const others = entries.filter(({ hash }) => hash !== this.file.hash).sort((a, b) => b.usedAtMs - a.usedAtMs);
     let left = this.#limit - Math.max(this.file.size, MIN_ENTRY_BYTES);
     const evicted = others.filter(({ size }) => {
@@ -74,7 +77,11 @@ export async function uncache(local: LocalStore, hash: string): Promise<void> {
   await local.use(async (store) => remove(store, await store.table.values<Entry>(entryKey(store, hash))));
 }
 
-async function remove(store: RowStore, entries: Entry[]): Promise<void> {
+export function cachedFiles({ table, owner }: RowStore): Promise<Entry[]> {
+  return table.values<Entry>([owner, "entries"]);
+}
+
+export async function remove(store: RowStore, entries: Entry[]): Promise<void> {
   const keys = entries.flatMap(({ hash, size }) => [
     entryKey(store, hash),
     ...["manifest" as const, ...chunkIndexes(size)].map((part) => partKey(store, hash, part)),

@@ -30,8 +30,11 @@ export interface ListFilesOptions extends FileRequestOptions {
 export type ListedFile = StoredFile & { member: string };
 
 /**
- * Deletes a file from the provider and from this client's cache and queue, and frees its quota. A missing file is no error.
+ * Deletes a file for good, and frees its quota. A missing file is no error.
  * Its uploader may delete it, and so may a grant for its lane with both `LANE_ADMIN` and `GROUP_ADMIN`.
+ *
+ * The access endpoint stores the erasure, so no restore brings the file back, and every device drops its cached copy.
+ * A client with explicit options has no endpoint. It deletes only the provider's copy and its own.
  *
  * Throws `client/file-denied`, `client/file-unreachable` after `retryMs`, `client/file-unsupported`,
  * `client/invalid-argument`, the error that ended the client, or the reason of `signal`.
@@ -45,8 +48,17 @@ export async function deleteFile(
   const hash = toHash(toOptions(reference, "reference").hash, "reference.hash");
   const [local, queue] = [new LocalStore(remuda), new QueueStore(remuda)];
   await local.use(() => queue.remove(hash));
-  await transfer.request(`files/delete/${hash}`, new Uint8Array(), 0);
+  const { eraseFile } = remuda.session;
+  const erasure = eraseFile && (await transfer.askOwner(() => eraseFile(hash)));
+  if (erasure === "denied")
+    throw fileError("client/file-denied", "only its uploader with APPEND, or an admin of its lane, may delete a file");
+  if (erasure !== "erased") await deleteUpload(transfer, hash);
   await uncache(local, hash);
+}
+
+/** Deletes only the provider's copy. That is enough for an upload which was given up. */
+export async function deleteUpload(transfer: Transfer, hash: string): Promise<void> {
+  await transfer.request(`files/delete/${hash}`, new Uint8Array(), 0);
 }
 
 /**
@@ -62,8 +74,10 @@ export async function* listFiles(remuda: Remuda, options: ListFilesOptions = {})
     if (wanted === null || wanted === lane) yield { hash, lane, size, storedAtMs };
 }
 
-export async function* listAll(transfer: Transfer): AsyncIterableIterator<ListedFile> {
-  for (let after = ""; ; ) {
+/** With `from`, the list starts at that hash. */
+export async function* listAll(transfer: Transfer, from?: string): AsyncIterableIterator<ListedFile> {
+  const before = BigInt(`0x${from ?? 0}`) - 1n;
+  for (let after = before < 0n ? "" : before.toString(16).padStart(64, "0"); ; ) {
     const { files, next } = await transfer.json("files", new TextEncoder().encode(after));
     const advances = next === null || (typeof next === "string" && next > after);
     if (!Array.isArray(files) || !files.every(isListed) || !advances)

@@ -7,10 +7,11 @@ import { onOnline } from "../common/backoff.js";
 import { RemudaError } from "../common/error.js";
 import { allowProxy } from "../common/proxy.js";
 import type { Backlog } from "../runtime/unsent-work.js";
+import { uncache } from "./cache.js";
 import { fileError } from "./error.js";
 import { type FileReference, Manifest, toHash } from "./format.js";
 import { LocalStore } from "./local.js";
-import { deleteFile } from "./manage.js";
+import { deleteUpload } from "./manage.js";
 import { encrypt, toLabels, toSource } from "./prepare.js";
 import { type Discarded, type Entry, QueueStore } from "./queue-store.js";
 import { Transfer } from "./transfer.js";
@@ -259,7 +260,8 @@ export class FileQueue extends EventTarget {
   async #delete({ hash, forget }: Discarded): Promise<void> {
     this.#isDeleting = true;
     try {
-      await deleteFile(this.#remuda, { hash }).catch((thrown: unknown) => {
+      await uncache(new LocalStore(this.#remuda), hash);
+      await deleteUpload(new Transfer(this.#remuda, {}), hash).catch((thrown: unknown) => {
         if (this.#remuda.ended || RemudaError.from(thrown).remedy === "retry") throw thrown;
         // The provider would refuse a repetition too.
         this.#report(thrown);

@@ -4,6 +4,7 @@ import { post } from "../cbqs/store/page-request.js";
 import { abortable } from "../common/abort.js";
 import { invalid, toOptions } from "../common/arguments.js";
 import { Backoff, pauseUntilOnline } from "../common/backoff.js";
+import { RemudaError } from "../common/error.js";
 import { jsonObject, requestedPauseMs } from "../common/http.js";
 import { type FileErrorCode, fileError, hasCode } from "./error.js";
 import { chunkIndexes, chunkSize, type FileId, Manifest, TAG_BYTES } from "./format.js";
@@ -117,6 +118,26 @@ export class Transfer {
 
   async json(route: string, body: Uint8Array = NOTHING): Promise<Record<string, unknown>> {
     return parse(await this.request(route, body, MAX_JSON_BYTES));
+  }
+
+  /** Repeats a request to the owner during an outage of at most `retryMs`. */
+  async askOwner<T>(ask: () => Promise<T>): Promise<T> {
+    const { remuda, signal } = this;
+    const backoff = new Backoff(RETRIES, remuda);
+    const endMs = performance.now() + this.#retryMs;
+    for (;;) {
+      if (remuda.ended) throw remuda.ended;
+      try {
+        return await abortable({ signal }, ask);
+      } catch (thrown) {
+        if (signal.aborted || remuda.ended || !RemudaError.is(thrown)) throw thrown;
+        if (thrown.code === "client/access-denied") throw fileError("client/file-denied", thrown.message, thrown);
+        if (thrown.remedy !== "retry") throw thrown;
+        const atMostMs = Math.ceil(endMs - performance.now());
+        if (atMostMs <= 0) throw fileError("client/file-unreachable", thrown.message, thrown);
+        await backoff.wait({ signal, atMostMs });
+      }
+    }
   }
 
   /** With `mayArrive`, a missing file counts as an outage, unless it was deleted. */

@@ -9,10 +9,10 @@ import { RemudaError } from "../common/error.js";
 import { isInterruption } from "../common/failure.js";
 import { bytesToHex } from "../common/hex.js";
 import { CachedFile, uncache } from "./cache.js";
-import { fileError } from "./error.js";
+import { fileError, hasCode } from "./error.js";
 import { type FileReference, type Manifest, sha256 } from "./format.js";
 import { LocalStore } from "./local.js";
-import { deleteFile } from "./manage.js";
+import { deleteUpload } from "./manage.js";
 import { encrypt, type Prepared, type Source, toLabels, toSource } from "./prepare.js";
 import { Transfer, type TransferOptions } from "./transfer.js";
 import { UploadRecord } from "./unfinished.js";
@@ -52,8 +52,13 @@ export async function putFile(
   let file: Prepared | undefined;
   try {
     const lane = toHex(await remuda.lane(options.lane, transfer));
-    file = await prepare(transfer, source, lane, record);
-    await send(transfer, local, file, options);
+    const fingerprint = `${lane}:${source.size}:${await sha256(await source.read(0))}`;
+    file = await resume(transfer, source, fingerprint, record);
+    if (!file || !(await send(transfer, local, file, options).then(() => true, unlessErased))) {
+      file = await encrypt(transfer, source);
+      await record.save({ fingerprint, key: file.key, hash: file.manifest.hash });
+      await send(transfer, local, file, options);
+    }
     await record.delete();
     transfer.signal.throwIfAborted();
     return { version: 1, hash: file.manifest.hash, key: file.key, size: source.size, ...labels };
@@ -94,14 +99,21 @@ export async function send(
 }
 
 /** An earlier upload's key is used only if it gives that upload's hash, which proves that the data is the same. */
-async function prepare(transfer: Transfer, source: Source, lane: string, record: UploadRecord): Promise<Prepared> {
-  const fingerprint = `${lane}:${source.size}:${await sha256(await source.read(0))}`;
+async function resume(
+  transfer: Transfer,
+  source: Source,
+  fingerprint: string,
+  record: UploadRecord,
+): Promise<Prepared | undefined> {
   const earlier = await record.find(fingerprint);
   const resumed = earlier && (await encrypt(transfer, source, earlier.key));
-  if (resumed && resumed.manifest.hash === earlier.hash) return resumed;
-  const file = await encrypt(transfer, source);
-  await record.save({ fingerprint, key: file.key, hash: file.manifest.hash });
-  return file;
+  return resumed && resumed.manifest.hash === earlier.hash ? resumed : undefined;
+}
+
+/** The provider refuses an erased hash for good. The same data has another hash under a new key. */
+function unlessErased(thrown: unknown): false {
+  if (hasCode(thrown, "client/file-not-found")) return false;
+  throw thrown;
 }
 
 /** Creates a named lane as its first append would. The request is idempotent, so it is repeated while the session opens. */
@@ -128,5 +140,5 @@ async function discard(local: LocalStore, record: UploadRecord, { hash }: Manife
   const { remuda } = local;
   await record.delete();
   await uncache(local, hash);
-  deleteFile(remuda, { hash }).catch((thrown: unknown) => remuda.ended || remuda.report(thrown));
+  deleteUpload(new Transfer(remuda, {}), hash).catch((thrown: unknown) => remuda.ended || remuda.report(thrown));
 }

@@ -134,6 +134,8 @@ export class CatchUps {
   async #hasLost(link: Link, heads: Heads, known: Known): Promise<boolean> {
     const { lane, replica, document } = link;
     const head = heads.lanes.find((entry) => entry.lane === lane);
+    // Erased records are no evidence against the provider.
+    if (head?.deleted) return false;
     if (isRolledBack(heads, head, known)) return true;
     // A replay compares checkpoints. Among many documents, one whose last batch is in its place costs no request.
     const isReplayed = !document.state.setback?.problem && replica.place >= heads.replayFrom;

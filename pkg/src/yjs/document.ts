@@ -63,6 +63,8 @@ export class Document {
   /** Whether it has the stored rows. */
   isLoaded = false;
   hasEdited = false;
+  /** Whether a verified order has deleted it. Nothing of it is stored or sent then. */
+  isErased = false;
   /** The last broker epoch that the observer was told of. */
   epoch: number | null = null;
   /** Present once the view has stopped emitting its updates. It may then have edits that nothing here knows. */
@@ -180,11 +182,11 @@ export class Document {
     else this.addVerified(marks.map(updateEntry));
   }
 
-  /** Takes the stored rows, the `recent` edits of other documents of this page, and then what `importMore` adds. */
-  async load(link: DocumentLink, recent: Edit[], importMore: () => Promise<void>): Promise<void> {
+  /** Takes the stored rows, the `recent` edits of other documents of this page, and then what `importMore` adds. Returns whether they are marked as erased. */
+  async load(link: DocumentLink, recent: Edit[], importMore: () => Promise<void>): Promise<boolean> {
     this.link = link;
     link.journal.save();
-    await link.journal.load((states, edits) => {
+    const hasErasedMark = await link.journal.load((states, edits) => {
       const updates = this.replica.restore(states);
       // The rows do not say whether they have batches after their end.
       this.replica.noteAhead(this.replica.last);
@@ -203,6 +205,7 @@ export class Document {
     this.epoch = this.replica.end && Number(this.replica.end.brokerEpoch);
     this.isLoaded = true;
     this.showVerified([]);
+    return hasErasedMark;
   }
 
   /** Gives the replica the content that every member starts from. The log does not have it. */
@@ -261,7 +264,7 @@ export class Document {
   /** Shows a record before its proof. Parts of large updates wait for theirs. */
   paint(place: PlaceKey, payload: Uint8Array, signer?: RecordSigner): void {
     const message = decode(payload);
-    if (!this.view || this.options.paint === false || message?.kind !== UPDATE) return;
+    if (!this.view || this.isErased || this.options.paint === false || message?.kind !== UPDATE) return;
     const update = message.bytes;
     // A malformed record is reported when it is verified.
     if (!isUpdate(update) || contains(this.view, update)) return;
@@ -335,6 +338,23 @@ export class Document {
     if (view) this.#observed(() => clear(view, this.observer?.origin));
     this.#show([encodeState(this.replica.doc), ...this.unaccepted.updates, ...edits.all.map(({ row }) => row.bytes)]);
     this.#observed(() => this.observer?.refilled());
+    this.link?.journal.save();
+    this.changed();
+  }
+
+  /** The owner has deleted the document. A view with unsaved edits stays, so that the user can copy them. */
+  dropContent(): void {
+    this.flush();
+    const { edits, replica, view } = this;
+    this.isErased = true;
+    replica.clear();
+    replica.hasAcceptedGap = false;
+    edits.dropRelayed();
+    this.unaccepted.clear();
+    if (view && edits.all.length === 0) {
+      this.#observed(() => clear(view, this.observer?.origin));
+      this.#observed(() => this.observer?.refilled());
+    }
     this.link?.journal.save();
     this.changed();
   }

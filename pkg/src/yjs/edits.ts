@@ -120,6 +120,11 @@ export class Edits {
     return this.all.length < length;
   }
 
+  /** Removes all but the user's own edits. */
+  dropRelayed(): void {
+    this.all = this.all.filter((edit) => !isRelayed(edit));
+  }
+
   /** Replaces the update of an unsent edit. Returns whether it differs. */
   rewrite(edit: Edit, bytes: Uint8Array): boolean {
     if (bytes === edit.row.bytes) return false;

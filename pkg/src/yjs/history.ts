@@ -40,8 +40,10 @@ export class History {
   proofWaiters = 0;
   /** Why that proof has failed in this connection. */
   proofError: RemudaError | undefined;
-  /** Set while the provider's index calls the document deleted. That claim ends waits, and deletes nothing. */
+  /** Set after the owner's order, and while the provider's index calls the document deleted. That claim ends waits, and deletes nothing. */
   deletion: RemudaError | null = null;
+  /** Whether `acceptGap()` has continued without the content of the deleted document. */
+  #acceptsDeletion = false;
   /** The index entry under which history was found missing. A retry under the same one downloads nothing again. */
   #missingAt: string | null = null;
   /** Whether the last records did not fit into this process. */
@@ -57,6 +59,11 @@ export class History {
     private readonly wakeProver: () => void,
   ) {
     this.#alarm = new Alarm(document.signal, () => this.evaluate());
+  }
+
+  /** The deletion, if an order proves it. Unlike a setback, it also holds offline. */
+  get erasure(): RemudaError | null {
+    return this.document.isErased && !this.#acceptsDeletion ? this.deletion : null;
   }
 
   /** Whether other members are to be asked for content. */
@@ -107,6 +114,22 @@ export class History {
     this.seen = "";
     this.publisher.forgetPlaces();
     document.showVerified([]);
+  }
+
+  /** Takes the owner's verified order to delete the document. */
+  erase(): void {
+    const { document } = this;
+    this.deletion = deletedError(true);
+    this.seen = "";
+    document.dropContent();
+    this.publisher.forgetPlaces();
+    document.miss(this.deletion, !this.#acceptsDeletion);
+    if (this.#acceptsDeletion) document.apply("dismiss-error", true);
+  }
+
+  /** The application continues without the missing content. */
+  acceptGap(): void {
+    this.#acceptsDeletion = this.deletion !== null;
   }
 
   /** Reports whether the replica has reached its target, while a subscription follows the document. */
@@ -169,12 +192,15 @@ export class History {
     const { replica, options, state } = this.document;
     const head = heads.lanes.find(({ lane }) => lane === this.lane);
     if (!head) throw RemudaError.client("client/snapshot-store", `it did not answer for lane ${this.lane}`);
-    this.deletion = head.deleted ? deletedError() : null;
+    const { isErased } = this.document;
+    // The provider's list of orders may have the proof.
+    if (head.deleted && !this.deletion) this.stream.remuda.dispatchEvent(new Event("orders-claimed"));
+    this.deletion = head.deleted || isErased ? deletedError(isErased) : null;
     replica.note({ last: head.last });
     this.publisher.noteIndex(head);
     const acceptsGap = state.setback?.acceptsGap;
-    // A recovery or migration leaves a deleted document's lane empty, so no record is missing there.
-    if (this.deletion && !head.last && !replica.place && !acceptsGap) throw this.deletion;
+    // A deleted document's records are erased, so none seems to be missing.
+    if (this.deletion && !this.#acceptsDeletion) throw this.deletion;
     const isRetry = (): unknown => this.document.state.setback?.problem;
     // A replay proves that no batch was left out. It is preferred while it is short.
     const canReplay = (): boolean => !isRetry() && !acceptsGap && replica.place >= heads.replayFrom;
@@ -244,7 +270,7 @@ export class History {
     const { replica } = this.document;
     try {
       const file = bundled ?? (await publisher.withStore((store) => store.get(lane)));
-      if (!file) return null;
+      if (!file || this.document.isErased) return null;
       const { end, generation, content } = await stream.archive.openSnapshot(lane, file);
       if (this.#restartIfMisordered(() => entriesOf(content) ?? [])) return null;
       const updates = replica.hydrate(content, end);
@@ -289,7 +315,8 @@ export class History {
     if (refusal) return refusal;
     if (isContinuous && this.#restartIfMisordered(() => fresh.flatMap(readableEntries))) return null;
     for (const batch of fresh) {
-      for (const record of batch.records) {
+      // A restored provider may have the records of a deleted document again.
+      for (const record of this.document.isErased ? [] : batch.records) {
         const { payload, sealed, generation } = record;
         replica.note({ last: batch.end.place });
         this.publisher.noteKey(batch.end.place, Number(generation));

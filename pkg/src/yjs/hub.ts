@@ -4,6 +4,7 @@ import { backoffMs, onOnline } from "../common/backoff.js";
 import { RemudaError } from "../common/error.js";
 import { mayPass } from "../common/restart.js";
 import { Alarm, inParallel, REPORTED_ATTEMPT, share } from "../common/scheduling.js";
+import { documentsOf, onErased } from "../documents/erased.js";
 import { WRONG_CLASS, wrongClassError } from "../documents/error.js";
 import { RowStore } from "../documents/row-store.js";
 import { followDiscards } from "./discard.js";
@@ -50,12 +51,13 @@ export class Hub extends Stream implements Links {
 
   private constructor(remuda: Remuda) {
     super(remuda);
-    this.store = RowStore.of(remuda);
+    this.store = documentsOf(remuda);
     hubs.set(remuda, this);
     remuda.addEventListener("status", () => this.#onStatus());
     // Another page's held edits have become the user's own.
     remuda.addEventListener("settled", () => this.#connection && this.#sendStoredEdits(this.#connection.end.signal));
     followDiscards(remuda, () => [...this.provided, ...this.attached]);
+    onErased(remuda, (lanes) => this.erase(lanes));
     remuda.addEventListener("key", () => {
       for (const link of new Set([...this.attached, ...this.provided])) {
         if (link.outbox.awaitsKey) link.outbox.import().catch((thrown: unknown) => link.document.report(thrown));
@@ -101,6 +103,11 @@ export class Hub extends Stream implements Links {
     link.document.apply("detach", failure?.code === WRONG_CLASS ? wrongClassError() : failure);
     this.attached.delete(link);
     for (const follower of this.#connection?.followers ?? []) follower.remove(link);
+  }
+
+  erase(lanes: ReadonlySet<string>): void {
+    for (const { lane, document, history } of new Set([...this.provided, ...this.attached]))
+      if (lanes.has(lane) && !document.isErased) history.erase();
   }
 
   /** Gives the document to a follower that has room. */

@@ -19,6 +19,8 @@ export interface Links extends Stream {
   readonly prover: { wake(): void; wantsOutline(link: Link): boolean } | undefined;
   follow(link: Link): void;
   detach(link: Link, failure?: RemudaError): void;
+  /** Takes the lanes that a verified order has erased. */
+  erase(lanes: ReadonlySet<string>): void;
   /** Lets documents catch up again. */
   wake(): void;
 }
@@ -59,7 +61,8 @@ export class Link<Owner extends Links = Links> {
     const recent = [...others].flatMap((it) => (it !== this && it.lane === this.lane ? it.document.edits.own : []));
     const unsent = UnsentEdits.of(this.stream.remuda);
     unsent.add(this.document);
-    await this.document.load(this, recent, () => this.outbox.import());
+    const isMarked = await this.document.load(this, recent, () => this.outbox.import());
+    if (isMarked || this.document.isErased) this.history.erase();
     unsent.loaded(this.lane);
   }
 
@@ -91,9 +94,9 @@ export class Link<Owner extends Links = Links> {
     const until = (isDone: () => boolean): Promise<void> =>
       document.until(() => isDone() || !isAttached(document.state) || stream.isOffline || obstacle());
     if (isAttached(document.state) && document.pending > 0 && !this.history.isCurrent) this.outbox.write();
-    await document.until(() => document.isStored || journal.error);
+    await document.until(() => document.isStored || document.isErased || journal.error);
     if (journal.error && !document.isStored) document.report(journal.error);
-    await document.until(() => document.isStored || journal.store.hasEnded);
+    await document.until(() => document.isStored || document.isErased || journal.store.hasEnded);
     onStored?.();
     await until(() => document.pending === 0);
     if (publishes) {

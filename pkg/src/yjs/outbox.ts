@@ -94,16 +94,16 @@ export class OutboxCopy {
 
   /** Called after each change of the document. */
   schedule(): void {
-    const { edits, state } = this.document;
-    const isOutdated =
-      edits.own.length > 0 ? !this.stream.isOpen && edits.count > this.#copiedNumber : this.#entries.length > 0;
+    const { edits, state, isErased } = this.document;
+    const needsCopy = edits.own.length > 0 && !isErased;
+    const isOutdated = needsCopy ? !this.stream.isOpen && edits.count > this.#copiedNumber : this.#entries.length > 0;
     if (isAttached(state) && isOutdated) this.#alarm.within(COPY_MS);
   }
 
   readonly write = serialized(async () => {
-    const { edits } = this.document;
+    const { edits, isErased } = this.document;
     const { remuda, archive } = this.stream;
-    const own = edits.own.filter((edit) => !(archive.hasAuthors && isRelayed(edit)));
+    const own = isErased ? [] : edits.own.filter((edit) => !(archive.hasAuthors && isRelayed(edit)));
     this.#copiedNumber = edits.count;
     // Large edits are not decoded again for each keystroke.
     const copied = fitsOneRecord(own) ? withBases(own, edits.all) : own;

@@ -240,7 +240,7 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
   get historyError(): RemudaError | null {
     const { state, edits, leftOutError } = this.#document;
     const lost = edits.lost.length > 0 ? ROLLED_BACK : null;
-    return state.setback?.error ?? lost ?? leftOutError ?? this.#unacceptedError;
+    return this.#link?.history.erasure ?? state.setback?.error ?? lost ?? leftOutError ?? this.#unacceptedError;
   }
 
   /** The checkpoint through which `durableDoc` is complete; null before there is one. */
@@ -322,7 +322,11 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
 
   /** Resolves when every own edit survives closing the page. Rejects with the storage error. */
   async whenStored(options: Abortable = {}): Promise<void> {
-    const obstacle = (): unknown => this.#document.viewError ?? this.#link?.journal.error ?? this.#startFailure;
+    const obstacle = (): unknown =>
+      (this.#document.isErased ? this.saveError : null) ??
+      this.#document.viewError ??
+      this.#link?.journal.error ??
+      this.#startFailure;
     const stored = this.#until(options, () => this.#document.isStored, obstacle);
     await Promise.all([stored, ...this.#children.map((child) => child.whenStored(options))]);
   }
@@ -377,6 +381,7 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
       this.#document.unaccepted.dismiss();
       this.#document.acceptLeftOut();
     }
+    this.#link?.history.acceptGap();
     this.#document.showVerified([]);
     this.#document.apply("dismiss-error", hasGap);
     this.connect();

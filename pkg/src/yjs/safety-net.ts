@@ -86,7 +86,7 @@ export class SafetyNet {
     const found = link.journal.store.table === documentTable ? await this.#find(link) : [];
     for (const { bytes } of found) if (isWellFormed(bytes)) document.adopt(bytes);
     const clear = async (): Promise<void> => {
-      await Promise.allSettled([...this.#writes, document.until(() => document.isStored)]);
+      await Promise.allSettled([...this.#writes, document.until(() => document.isStored || document.isErased)]);
       // Held edits may never be sent, so the originals stay.
       if (!isHeld) await Promise.all(found.map(({ remove }) => remove()));
       if (this.#name && this.#rows.length > 0) await unclaimed.write(this.#name, [], this.#rows.splice(0));
@@ -165,9 +165,9 @@ export class SafetyNet {
   }
 
   #rescue(): void {
-    const { link, edits, isStored } = this.document;
+    const { link, edits, isStored, isErased } = this.document;
     const store = link?.journal.store ?? unclaimed;
-    if (isStored || (link && (store.table !== documentTable || store.hasEnded))) return;
+    if (isStored || isErased || (link && (store.table !== documentTable || store.hasEnded))) return;
     const updates = edits.rows
       .filter((row) => !row.isPainted && !row.isUnaccepted && !link?.journal.has(row))
       .map(({ bytes }) => bytes);

@@ -5,7 +5,7 @@ import { hasCode } from "../common/failure.js";
 import { NEVER } from "../common/place.js";
 import { Alarm, type Failures, oneMore, serialized } from "../common/scheduling.js";
 import { costOf } from "../documents/cost.js";
-import { tooLargeError } from "../documents/error.js";
+import { droppedChangesError, tooLargeError } from "../documents/error.js";
 import { ABANDONED_MS, PART_BYTES, split } from "../documents/message.js";
 import { withBases } from "./bases.js";
 import type { Document } from "./document.js";
@@ -21,6 +21,7 @@ const REFUSALS = [
   "provider/stream-*",
   "client/document-too-large",
 ];
+const DROPPED = /* @__PURE__ */ droppedChangesError();
 const MIN_PART_BYTES = 500;
 /** Small updates that may await their answer, so that a keystroke does not wait a round trip for the one before it. */
 const WINDOW = 4;
@@ -51,6 +52,7 @@ export class Sender {
 
   /** Why edits are not being sent. Sending is retried. */
   get error(): RemudaError | undefined {
+    if (this.document.isErased) return this.document.pending > 0 ? DROPPED : undefined;
     return this.#failures.error ?? (this.document.edits.lost.length > 0 ? this.#relays.error : undefined);
   }
 
@@ -72,7 +74,7 @@ export class Sender {
   }
 
   readonly wake = serialized(async () => {
-    const isHeldUp = this.#pace === "paused" || this.#inFlight >= WINDOW;
+    const isHeldUp = this.#pace === "paused" || this.#inFlight >= WINDOW || this.document.isErased;
     if (!this.stream.isOpen || !this.history.isCurrent || isHeldUp || this.document.edits.all.length === 0) return;
     try {
       if (!(await this.#sendPart())) return;

@@ -116,6 +116,11 @@ export class Unaccepted {
     return update;
   }
 
+  clear(): void {
+    this.#items = [];
+    this.#hasMovedEdits = false;
+  }
+
   dismiss(): void {
     this.#hasMovedEdits = false;
     for (const item of this.#in("refused")) {

@@ -80,14 +80,14 @@ test("a job that moves a document and then deletes it can run again", async (wor
   expect(await readCopy()).toEqual(["one two", "proven"]);
 });
 
-test("a move copies the last edit if `redirect` deletes the original", async (world) => {
+test("a move reports that the last edits may be lost if `redirect` deletes the original", async (world) => {
   const { page, move, deleteOriginal, readCopy } = await prepareMove(world);
   async function redirect(): Promise<void> {
     await page.type(" three").whenDurable();
     await deleteOriginal();
   }
-  await move({ redirect });
-  expect(await readCopy()).toEqual(["one two three", "proven"]);
+  expect(await refusal(move({ redirect }))).toMatch(DELETED);
+  expect((await readCopy())[0]).toBe("one two");
 });
 
 test("a false deletion refuses a move, and the original stays open", async (world) => {

@@ -55,6 +55,15 @@ pub async fn list_dead_letters(
     transaction.complete().await
 }
 
+/// Deletes the orders of a stream whose records are deleted too.
+///
+/// # Errors
+/// [`StoreError`].
+pub fn delete_orders(transaction: &impl HistoryTransaction, stream_id: Bytes32) -> Result<(), StoreError> {
+    transaction.delete_rows(orders_key(stream_id), u64::MAX)?;
+    transaction.delete_rows(dead_letters_key(stream_id), u64::MAX)
+}
+
 pub(super) async fn stored_orders(
     transaction: &impl HistoryTransaction,
     stream_id: Bytes32,

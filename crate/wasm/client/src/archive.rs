@@ -242,9 +242,10 @@ pub fn settled(outcome: &Result<Box<Archive>, Failure>) -> Result<JsValue, JsVal
 /// The `followed` event.
 pub fn followed(key: PositionKey, followed: &FollowedBatch, keyring: Option<&Keyring>) -> JsValue {
     let mut records = followed.records.iter().map(DeliveredRecord::delivery);
+    let erased = followed.records.iter().filter(|record| erases_lane(record));
     batch(&followed.receipt, followed.link.previous(), &mut records, keyring)
         .with("type", "followed")
-        .with("isErased", &followed.records.iter().any(erases_lane))
+        .with_value("erasedLanes", &erased.map(|it| it.delivery().header.lane_id.to_js()).collect::<Array>())
         .with("key", &key.0)
         .with("after", &followed.after.map(|id| place(id.broker_epoch, id.sequence)))
         .with("step", &Step::Batch(followed.link).export()[..])

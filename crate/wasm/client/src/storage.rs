@@ -66,6 +66,16 @@ impl Client {
         Ok(adopted.iter().map(|id| JsValue::from(id.to_string())).collect())
     }
 
+    /// Deletes this user's stored records and outbox of the stream. Close the client afterwards.
+    ///
+    /// # Errors
+    /// Throws a `store/…`.
+    #[wasm_bindgen(js_name = removeStream)]
+    pub async fn remove_stream(&self) -> Result<(), JsValue> {
+        let Some(store) = self.0.store.database() else { return Ok(()) };
+        store.remove_stream(self.0.stream_id).await.map_err(|error| store_error(&error))
+    }
+
     /// Whether this user adopted the stream's data from database version 2.
     #[wasm_bindgen(getter, js_name = isAdopted)]
     pub fn is_adopted(&self) -> bool {

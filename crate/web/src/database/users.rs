@@ -4,7 +4,7 @@
 //! The first user who opens a stream adopts its unprefixed data. Unprefixed topics, feeds and broadcasts belong to the default user.
 
 use remuda_position::feed::prune::{cursor_keys, has_no_items};
-use remuda_position::history::{stream_of, HistoryTransaction};
+use remuda_position::history::{delete_orders, stream_of, HistoryTransaction};
 use remuda_position::outbox::rows::unsent_lane;
 use remuda_position::outbox::OutboxKey;
 use remuda_position::{PositionKey, StoreError};
@@ -148,12 +148,23 @@ impl IdbStore {
         let mut adopted = Vec::new();
         for (key, adoption) in adoptions(&meta, user).await? {
             history.stream = adoption.stream;
-            history.delete_unprefixed_stream(adoption.stream_id).await?;
+            history.delete_stream(adoption.stream_id).await?;
             adopted.push(adoption.stream_id);
             meta.put(&key, &Adoption { user: Bytes32::ZERO, ..adoption }.to_bytes())?;
         }
         history.complete().await?;
         Ok(adopted)
+    }
+
+    /// Deletes this user's records, positions and outbox of this handle's stream in one transaction.
+    ///
+    /// # Errors
+    /// [`StoreError`]: nothing was deleted.
+    pub async fn remove_stream(&self, stream_id: Bytes32) -> Result<(), StoreError> {
+        let transaction = self.begin(&[META, POSITIONS, ROWS, OUTBOX, CATALOG], Mode::WriteStrict)?;
+        let history = IdbHistory { transaction, stream: self.stream };
+        history.delete_stream(stream_id).await?;
+        history.complete().await
     }
 }
 
@@ -174,19 +185,22 @@ impl IdbHistory {
         self.transaction.store(store)?.delete_range(prefix, &[prefix, &END].concat())
     }
 
-    async fn delete_unprefixed_stream(&self, stream_id: Bytes32) -> Result<(), StoreError> {
+    async fn delete_stream(&self, stream_id: Bytes32) -> Result<(), StoreError> {
         let mut doomed: Vec<_> = self.catalog().await?.iter().map(|coverage| coverage.key()).collect();
         let keys = self.transaction.store(POSITIONS)?.keys(&[0], &END, usize::MAX).await?;
-        // Only unprefixed keys are exactly 32 bytes long.
+        // The keys of other users are longer than 32 bytes.
         for key in keys.into_iter().filter_map(|key| Some(PositionKey(Bytes32(key.try_into().ok()?)))) {
             if stream_of(self, key).await?.is_some_and(|id| id == stream_id || id == key_stream_id(&stream_id)) {
                 doomed.push(key);
             }
         }
         for key in doomed {
-            self.delete_rows(key, u64::MAX)?;
-            self.delete_position(key)?;
+            for key in [key, key.earlier(), key.receipts()] {
+                self.delete_rows(key, u64::MAX)?;
+                self.delete_position(key)?;
+            }
         }
+        delete_orders(self, stream_id)?;
         [OUTBOX, META].into_iter().try_for_each(|store| self.delete_prefix(store, &self.stream.0))
     }
 

@@ -81,7 +81,9 @@ export function moveDocument(options: MoveDocumentOptions): Promise<MovedDocumen
       const { hasAuthors } = target.client;
       const standIn = snapshot && hasDeletions(snapshot) ? snapshot : null;
       const kept = standIn ? recordsBeside(standIn, source, batches) : recordsOf(source, batches);
-      // A deleted document has lost its snapshot, but the stream keeps its records until they expire.
+      // A deletion during the move has erased any edit since the first copy.
+      if (index.deleted && !wasDeletedAtStart && kept.length === 0 && !include) throw deletedError();
+      // An earlier release keeps a deleted document's records, and a provider may claim a deletion falsely.
       const needed = index.deleted ? await editsLackedBy(target, kept) : kept;
       // A move that has copied the document can be repeated after its deletion.
       const isWithheld = wasDeletedAtStart && (needed.length > 0 || !(await hasLane(to, lane)));

@@ -1,7 +1,11 @@
 /** The server side of `connect(url)`. */
 
+import type { Check } from "../../access/endpoint.js";
+import type { AccessAnswer } from "../../access/types.js";
+import type { FileErasure } from "../../cbqs/erasure-types.js";
 import { invalid } from "../../common/arguments.js";
 import { RemudaError } from "../../common/error.js";
+import { hexToBytes } from "../../common/hex.js";
 import { jsonObject, readBounded } from "../../common/http.js";
 import { limited } from "../../common/scheduling.js";
 import { adminError } from "../base/error.js";
@@ -10,7 +14,9 @@ import { type AccessRequest, type Admission, checkAuthorIds } from "../members/a
 import { isSameAdmission, parseToken, type RenewalToken } from "../members/renewal-token.js";
 import { ownRevocations } from "../members/revocation.js";
 import { resumeWithdrawal, withdraw } from "../members/withdrawals.js";
-import { isDeletion, requireNotDeleted } from "../state/standing.js";
+import { eraseFile } from "../owner/delete-file.js";
+import { lastOrderCount } from "../state/order-counts.js";
+import { findCurrent, isDeletion, requireNotDeleted } from "../state/standing.js";
 import { findInSets, findOpened, noteOpened } from "../streams/opened.js";
 import type { StreamAdmin } from "../streams/stream.js";
 import { cookieDigests, userOfCookies } from "./cookies.js";
@@ -54,6 +60,8 @@ export type Reply = [status: number, body: object];
 /** What is known of the visitor. A failure's answer repeats it, because the page must know whose data to show and to delete. */
 interface Visitor {
   user?: string | undefined;
+  /** The stream of the visitor's last answer, if the owner's state has its deletion. The device then deletes its data. */
+  deletedStream?: string | undefined;
 }
 
 /** A `Request` to `Response` function for Hono, Next.js, SvelteKit and similar servers. */
@@ -138,6 +146,8 @@ async function reply(options: AccessHandlerOptions, request: Request, visitor: V
     try {
       return await (hasRevoked ? oneAtATime(run) : run());
     } catch (thrown) {
+      if (isDeletion(RemudaError.from(thrown)))
+        visitor.deletedStream = await findDeleted(options.stream, parseToken(jsonObject(bytes)?.renewalToken));
       if (!isOutdated) throw thrown;
     }
     hasRevoked ||= own.size > 0;
@@ -177,8 +187,11 @@ async function admit(
   visitor.user = admission.user;
   request.signal.throwIfAborted();
   const admin = await (typeof stream === "function" ? stream(request, admission) : stream);
-  if (token && body?.isCheck) return [200, { isCurrent: await isCurrent(admin, token, admission) }];
+  if (token && body?.isCheck) return [200, await check(admin, token, admission)];
   if (token && body?.hasLostRights) await withdrawReduced(await admin.latest(), token, admission);
+  const hash = body?.eraseFile;
+  if (hash !== undefined && (typeof hash !== "string" || !/^[\da-f]{64}$/.test(hash)))
+    return refusal(400, "invalid-hash", "`eraseFile` must be the hash of a file.");
   let keys: { holderKey: string; memberKey: string; authorIds: string[] };
   try {
     keys = {
@@ -203,6 +216,7 @@ async function admit(
   };
   const answer = await admin.access(asked);
   noteOpened(admin, answer.streamId);
+  if (hash !== undefined) answer.fileErasure = await eraseFor(admin, answer, hash, body?.renews);
   // A page reaches a `node` of its own origin whatever its `connect-src` is, which need not hold for the provider's `--url`.
   const { node } = admin.owner.chain;
   if (new URL(node).origin === request.headers.get("origin")) answer.node = node;
@@ -228,10 +242,34 @@ async function withdrawReduced({ owner }: StreamAdmin, token: RenewalToken, admi
 }
 
 /** Every open client asks this each minute, so it signs nothing and does not ask the provider. */
-async function isCurrent(admin: StreamAdmin, token: RenewalToken, admission: Admission): Promise<boolean> {
+async function check(admin: StreamAdmin, token: RenewalToken, admission: Admission): Promise<Check> {
   const { streamId, owner } = admin.streamId === token.streamId ? admin : await admin.latest();
   await resumeWithdrawal(streamId);
-  return streamId === token.streamId && isSameAdmission(owner, token, admission);
+  const isCurrent = streamId === token.streamId && (await isSameAdmission(owner, token, admission));
+  return { isCurrent, erasures: lastOrderCount(streamId) };
+}
+
+/** A deletion that only the provider claims does not count. */
+async function findDeleted(
+  stream: AccessHandlerOptions["stream"],
+  token: RenewalToken | null,
+): Promise<string | undefined> {
+  if (!token) return undefined;
+  const owner =
+    (typeof stream === "function" ? findOpened(token.streamId) : stream)?.owner ?? (await findInSets(token));
+  const current = owner && (await findCurrent(owner.directory, token.streamId));
+  return current?.state.life.phase === "deleted" ? token.streamId : undefined;
+}
+
+/** Only the user and the stream of the page's own grant count, because its cookie may have become another's. */
+async function eraseFor(admin: StreamAdmin, answer: AccessAnswer, hash: string, renews: unknown): Promise<FileErasure> {
+  const { owner } = await admin.latest();
+  const [, streamId, tag] = RENEWS.exec(String(renews)) ?? [];
+  const isOwnSeat =
+    streamId === answer.streamId &&
+    streamId === owner.streamId &&
+    tag === (await owner.memberTag(answer.user as string));
+  return isOwnSeat ? eraseFile(owner, hash, hexToBytes(answer.grant), tag) : "denied";
 }
 
 /** An application often stops knowing a user whom it has removed. Only a holder of that user's grant knows the tag. */

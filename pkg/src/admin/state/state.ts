@@ -8,6 +8,7 @@ import { adminError } from "../base/error.js";
 import type { ErasureCounts, Erasures } from "./erasures.js";
 import type { PinnedFacts } from "./facts.js";
 import { ACTIVE, type Life } from "./life-cycle.js";
+import { noteOrderCount } from "./order-counts.js";
 import { decodeState, encodeState, STATE_VERSION, versionOf } from "./stored-format.js";
 
 /** Where a copy has put the records of its source. */
@@ -244,7 +245,9 @@ export class StateFile {
   }
 
   async load(): Promise<StreamState> {
-    return parse(await this.#get());
+    const state = parse(await this.#get());
+    noteOrderCount(this.key, state.appliedErasures?.orders);
+    return state;
   }
 
   /** Stores an entry of an earlier version in today's. Returns the state, or null if the entry is missing or damaged. */
@@ -290,6 +293,7 @@ export class StateFile {
         const expected = await this.#get();
         const state = parse(expected);
         result = mutate(state);
+        noteOrderCount(this.key, state.appliedErasures?.orders);
         const value = encodeState(state);
         return value === expected || this.#swap(this.key, expected, value);
       });

@@ -29,6 +29,7 @@ import {
 } from "../members/revocation.js";
 import { freeShares } from "../members/shares.js";
 import { requireStamps } from "../members/upgrade.js";
+import { eraseFile } from "../owner/delete-file.js";
 import type { DeletedDocument, DocumentName } from "../owner/documents.js";
 import { deleteDocument } from "../owner/documents.js";
 import { type Erased, erase } from "../owner/erase.js";
@@ -366,6 +367,7 @@ export class StreamAdmin {
       const client = inheritLanes(await owner.connect(), await owner.predecessors());
       const { redirection } = await owner.state.load();
       client.session.extend({ redirection, originOf: origins(owner.streamId, redirection) });
+      client.session.extend({ eraseFile: (hash) => eraseFile(owner, hash, client.session.grant) });
       if (options.signal?.aborted) await client.close();
       return client;
     });

@@ -54,6 +54,8 @@ export interface FollowedEvent extends Batch {
   key: string;
   /** The end of the previous batch or of a passed floor; null for the first batch from the head or from genesis. */
   after: PlaceKey | null;
+  /** The lanes that the owner has erased as a whole, by the verified orders in this batch. */
+  erasedLanes: string[];
   /** The batch's evidence for the lane reader. */
   step: Uint8Array;
   /** In a replay, a range page with the batch's lane proofs and the transitions before it. */

@@ -1,0 +1,53 @@
+/** Deletes the documents, unsent appends and files that verified orders name. The worker erases stored records itself. */
+import { unsentAppends } from "../access/carry-appends.js";
+import type { VerifiedOrder } from "../cbqs/erasure-types.js";
+import type { Remuda } from "../cbqs/remuda.js";
+import type { OutboxEntry } from "../cbqs/types.js";
+import { Backoff } from "../common/backoff.js";
+import { limited } from "../common/scheduling.js";
+import { announceErased, documentsOf } from "../documents/erased.js";
+import { droppedChangesError } from "../documents/error.js";
+import { findRemains } from "../documents/forget.js";
+import { forgetFiles } from "../files/forget.js";
+
+/** An order often arrives twice at once, in its lane and in the list. Its losses are then reported once. */
+const inTurn = limited(1);
+
+/** For orders that have come in their lanes. A reader meets those again at each start. */
+export async function takeOrders(remuda: Remuda, orders: VerifiedOrder[]): Promise<void> {
+  const marked = new Set(await documentsOf(remuda).lanesWith("erased"));
+  const news = orders.filter(({ lane, isWholeLane }) => !isWholeLane || !marked.has(lane));
+  await forget(remuda, news);
+}
+
+/** It can be repeated after an interruption. */
+export async function forget(remuda: Remuda, orders: VerifiedOrder[]): Promise<void> {
+  const lanes = new Set(orders.filter(({ isWholeLane }) => isWholeLane).map(({ lane }) => lane));
+  const hashes = new Set(orders.flatMap(({ files }) => files));
+  if (lanes.size > 0) await inTurn(() => forgetDocuments(remuda, lanes));
+  if (lanes.size + hashes.size > 0) await forgetFiles(remuda, hashes, lanes);
+  if (lanes.size > 0) await dismissAll(remuda, lanes);
+}
+
+async function forgetDocuments(remuda: Remuda, lanes: Set<string>): Promise<void> {
+  const { editedLanes, remove } = await findRemains(documentsOf(remuda), lanes);
+  for (const { lane } of await unsentIn(remuda, lanes)) editedLanes.add(lane);
+  // Nobody listens to a client that has ended, and its user may be signed out.
+  if (remuda.ended) throw remuda.ended;
+  for (const lane of editedLanes) remuda.report(droppedChangesError(`in lane ${lane}`));
+  await remove();
+  announceErased(remuda, lanes);
+}
+
+/** An entry that is on its way can be dismissed only after the provider has refused it. */
+async function dismissAll(remuda: Remuda, lanes: Set<string>): Promise<void> {
+  const backoff = new Backoff({}, remuda);
+  for (let left = await unsentIn(remuda, lanes); left.length > 0; left = await unsentIn(remuda, lanes)) {
+    for (const { entry, state } of left) if (state === "queued" || state === "failed") await remuda.dismiss(entry);
+    await backoff.wait();
+  }
+}
+
+async function unsentIn(remuda: Remuda, lanes: Set<string>): Promise<OutboxEntry[]> {
+  return (await unsentAppends(remuda)).filter(({ lane }) => lanes.has(lane));
+}

@@ -1,0 +1,83 @@
+/** Applies the provider's list of a stream's orders, for the data that a device does not read at the moment. */
+import type { Port } from "../cbqs/port.js";
+import type { Remuda } from "../cbqs/remuda.js";
+import { post } from "../cbqs/store/page-request.js";
+import { Backoff } from "../common/backoff.js";
+import { RemudaError } from "../common/error.js";
+import { hexToBytes } from "../common/hex.js";
+import { type Limited, limited, REPORTED_ATTEMPT } from "../common/scheduling.js";
+import { forget } from "./forget-lanes.js";
+
+/** The most orders in a page (`spec/ERASURE.md`). */
+const PAGE_ORDERS = 1_024;
+const MAX_PAGE_BYTES = 2 << 20;
+const RETRIES = { firstMs: 500, longestMs: 300_000 };
+
+/** Everything that the first `listed` orders name is deleted. */
+interface Cursor {
+  version: 1;
+  /** The id of the last of them. */
+  last: string;
+  listed: number;
+  /** The owner's number of orders when the list last had them all. */
+  announced: number;
+}
+
+const START: Cursor = { version: 1, last: "0".repeat(64), listed: 0, announced: 0 };
+
+const turns = new WeakMap<Remuda, Limited>();
+
+/** Tries until it succeeds or the client ends. With `isClaimed` it asks even if the owner has announced no new order. */
+export function fetchOrders(remuda: Remuda, isClaimed: boolean): Promise<void> {
+  const inTurn = turns.get(remuda) ?? limited(1);
+  turns.set(remuda, inTurn);
+  return inTurn(() => untilApplied(remuda, isClaimed)).catch((thrown) => void (remuda.ended || remuda.report(thrown)));
+}
+
+async function untilApplied(remuda: Remuda, isClaimed: boolean): Promise<void> {
+  const backoff = new Backoff(RETRIES, remuda);
+  for (let failures = 0; !remuda.ended; await backoff.wait()) {
+    try {
+      return await applyNew(remuda, isClaimed);
+    } catch (thrown) {
+      const isOutage = remuda.status.connection !== "open";
+      const isTransient = RemudaError.from(thrown).remedy === "retry";
+      if (!isOutage && ++failures === (isTransient ? REPORTED_ATTEMPT : 1)) remuda.report(thrown);
+    }
+  }
+}
+
+async function applyNew(remuda: Remuda, isClaimed: boolean): Promise<void> {
+  const table = remuda.session.table("erasures");
+  const announced = remuda.session.facts?.erasures ?? 0;
+  const stored = (await table.get<Cursor>("cursor")) ?? START;
+  if (stored.announced === announced && !isClaimed) return;
+  const store = (cursor: Cursor): Promise<void> =>
+    remuda.ended ? Promise.reject(remuda.ended) : table.put("cursor", cursor);
+  // A restored provider gets its orders again, perhaps fewer and in another sequence. New ones may then lie before the cursor.
+  let cursor = await applyAfter(remuda, announced < stored.announced && !isClaimed ? START : stored, store);
+  if (cursor.listed < announced) cursor = await applyAfter(remuda, START, store);
+  if (cursor.listed < announced) {
+    const details = `it lists ${cursor.listed} of the owner's ${announced} erasure orders`;
+    throw RemudaError.client("client/snapshot-store", details);
+  }
+  await store({ ...cursor, announced });
+}
+
+async function applyAfter(remuda: Remuda, from: Cursor, store: (cursor: Cursor) => Promise<void>): Promise<Cursor> {
+  const port: Port<"applyOrders"> = remuda.port;
+  const passed = new Set<string>();
+  for (let cursor = from; ; ) {
+    const { status, bytes, cause } = await post(remuda, "erasures", hexToBytes(cursor.last), {
+      maxBytes: MAX_PAGE_BYTES,
+    });
+    if (status !== 200) throw RemudaError.client("client/snapshot-store", `the erasure orders: ${cause}`);
+    const orders = await port.call("applyOrders", [bytes, remuda.session.authority as string]);
+    await forget(remuda, orders);
+    passed.add(cursor.last);
+    cursor = { ...cursor, last: orders.at(-1)?.id ?? cursor.last, listed: cursor.listed + orders.length };
+    if (orders.length < PAGE_ORDERS) return cursor;
+    if (passed.has(cursor.last)) throw RemudaError.client("client/snapshot-store", "its list of orders repeats itself");
+    await store(cursor);
+  }
+}
