@@ -215,7 +215,7 @@ export class Session {
   async deleteTables(): Promise<void> {
     const rows = this.#records.table();
     for (const name of await rows.names()) if (name.includes(`:${this.streamId}`)) await rows.delete(name);
-    if (this.options.mayAdopt) await this.store.use((keys) => keys.delete(`stream:${vaultName(this.options, true)}`));
+    if (this.options.mayAdopt) await this.store.deleteVault(vaultName(this.options, true));
   }
 
   hasDataKey(generation: bigint): boolean {

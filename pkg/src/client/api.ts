@@ -127,9 +127,10 @@ export function clientApi(wasm: (() => WasmSource | Promise<WasmSource>) | null,
         .catch(() => undefined);
       page.usesMemory ||= !isDurable(options);
       const client = { ...api, forgetTenant };
-      if (isNode) return connectThrough(client, target, options).then(followErasures);
+      const follow = (remuda: Remuda): Remuda => followErasures(remuda, isDurable(options));
+      if (isNode) return connectThrough(client, target, options).then(follow);
       const guard = new StartGuard(options);
-      return guard.run((guarded) => connectThrough(client, target, guarded, guard)).then(followErasures).finally(() => void delayed.then(discardWorker));
+      return guard.run((guarded) => connectThrough(client, target, guarded, guard)).then(follow).finally(() => void delayed.then(discardWorker));
     },
     signOut: (user, { database = "remuda", signal } = {}) =>
       abortable({ signal }, () => {
@@ -201,5 +202,5 @@ async function connect(options: ConnectOptions, start: () => Worker | WorkerLike
     throw thrown;
   }
   // `connect(url)` first takes over the data of earlier streams.
-  return options.keyName ? remuda : followErasures(remuda);
+  return options.keyName ? remuda : followErasures(remuda, store.isDurable);
 }

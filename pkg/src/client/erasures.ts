@@ -11,7 +11,8 @@ function load(): Promise<typeof import("./forget.js")> {
   });
 }
 
-export function followErasures(remuda: Remuda): Remuda {
+/** A client that starts without stored data needs only the orders that come later. */
+export function followErasures(remuda: Remuda, hasStoredData: boolean): Remuda {
   const { session } = remuda;
   const report = (thrown: unknown): unknown => remuda.ended || remuda.report(thrown);
   const fetchOrders = (isClaimed: boolean): unknown =>
@@ -21,8 +22,7 @@ export function followErasures(remuda: Remuda): Remuda {
     load()
       .then((module) => module.takeOrders(remuda, orders))
       .catch(report);
-  // A client in memory starts without data.
-  let known = session.store.isDurable ? undefined : session.facts?.erasures;
+  let known = hasStoredData ? undefined : session.facts?.erasures;
   const compare = (): void => {
     if (session.facts?.erasures === known || remuda.status.connection !== "open") return;
     known = session.facts?.erasures;

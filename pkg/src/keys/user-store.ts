@@ -66,6 +66,10 @@ export class UserStore {
     }, this.profile);
   }
 
+  deleteVault(name: string): Promise<void> {
+    return this.use((store) => store.delete(`stream:${name}`));
+  }
+
   /** Differs after each sign-out on this device. Undefined if the browser has deleted the data since the last one. */
   lastSignOut(): Promise<unknown> {
     return this.use((store) => store.get(SIGN_OUT));

@@ -348,7 +348,6 @@ export class Document {
     const { edits, replica, view } = this;
     this.isErased = true;
     replica.clear();
-    replica.hasAcceptedGap = false;
     edits.dropRelayed();
     this.unaccepted.clear();
     if (view && edits.all.length === 0) {
