@@ -136,11 +136,6 @@ export class Session {
     return this.#extensions.eraseFile;
   }
 
-  /** The key that signs erasure orders. */
-  get authority(): string | null {
-    return this.options.authority;
-  }
-
   get laneNonce(): Extensions["laneNonce"] {
     return this.#extensions.laneNonce;
   }
