@@ -8,6 +8,7 @@ function client() {
   const records = [];
   const remuda = {
     refusal: null,
+    beforeClose: new Set(),
     checkLane: (lane) => lane,
     async append({ payload }) {
       if (remuda.refusal) throw remuda.refusal;

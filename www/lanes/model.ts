@@ -68,8 +68,8 @@ export class Model {
       this.holes.unshift(item);
       return;
     }
-    // This page is about a fast stream, and publishes no snapshots.
-    if (item.kind === "standard-record" || item.kind === "snapshot") return;
+    // This page is about a fast stream. It publishes no snapshots, and erases nothing.
+    if (item.kind !== "record") return;
     this.records += 1;
     const lane = this.#lane(item.lane);
     lane.count += 1;

@@ -55,6 +55,10 @@ function isFinal({ code, cause }: RemudaError): boolean {
   return FINAL.includes(code) || (code === "client/access-denied" && (cause as Response | undefined)?.status === 403);
 }
 
+function isSignedOut(error: RemudaError): boolean {
+  return error.code === "client/access-denied" && !isFinal(error);
+}
+
 /** Whether another token may do better. A token function that fails has the code of a failed network. */
 function isTokenFault(error: RemudaError): boolean {
   if (error.code === "client/access-unreachable") return !(error.cause instanceof Response);
@@ -79,6 +83,8 @@ export class Renewal {
   held: Promise<Confirmation | undefined> | undefined;
   /** Runs once a refusal has halted the client. */
   afterHalt: ((error: RemudaError) => Promise<void>) | undefined;
+  /** Starts to hold the page's changes. It is set if the next person at this page could be another than its user. */
+  startHold: (() => Promise<Confirmation>) | undefined;
   #pending: Promise<AccessAnswer> | undefined;
   #hasRenewed = false;
 
@@ -255,7 +261,10 @@ export class Renewal {
 
   /** Returns an answer for this client's user and stream. */
   async #ask(remuda: Remuda, timeoutMs?: number, more?: object): Promise<AccessAnswer> {
-    const answer = await this.request(timeoutMs, more);
+    const answer = await this.request(timeoutMs, more).catch(async (thrown: unknown) => {
+      if (isSignedOut(RemudaError.from(thrown))) await this.#hold(remuda);
+      throw thrown;
+    });
     // A client that was signed out meanwhile must not store anything.
     if (remuda.status.connection === "closed") throw RemudaError.client("client/closed");
     if (answer.user !== this.answer.user) throw RemudaError.client("client/user-changed");
@@ -263,6 +272,16 @@ export class Renewal {
     // The next client carries the changes to the new stream.
     await (await this.held)?.confirm(answer);
     throw RemudaError.client("client/stream-changed");
+  }
+
+  /** Anybody may write in a page whose sign-in has ended. Its changes wait until a renewal has confirmed them. */
+  async #hold(remuda: Remuda): Promise<void> {
+    if (!this.startHold || !this.#isConfirmed || remuda.ended) return;
+    this.#hasRenewed = false;
+    this.held = this.startHold().catch((thrown: unknown) => void remuda.report(thrown));
+    await this.held;
+    // A renewal reports its own failure.
+    void Promise.allSettled([this.renew(remuda)]);
   }
 
   async #adopt(remuda: Remuda, answer: AccessAnswer): Promise<void> {

@@ -1,7 +1,7 @@
 /** Performs a start: opens the client, stores the answer, and takes over what earlier pages and streams have left. */
 
 import type { Remuda } from "../cbqs/remuda.js";
-import { newHold } from "../cbqs/session.js";
+import { type Hold, newHold } from "../cbqs/session.js";
 import type { ConnectOptions } from "../cbqs/types.js";
 import { abortable } from "../common/abort.js";
 import { RemudaError } from "../common/error.js";
@@ -23,7 +23,7 @@ import type { StartGuard } from "./start-guard.js";
 import { knowsUser } from "./start-plan.js";
 import type { AccessAnswer, AccessOptions, FirstRead, FormerAnswer, PageStart } from "./types.js";
 import { UnconfirmedPage } from "./unconfirmed-page.js";
-import { watchHeld } from "./watch-held.js";
+import { announceOtherUser, watchHeld } from "./watch-held.js";
 
 /** What the device had stored for its last user, before the endpoint was asked. */
 export interface LastVisit {
@@ -154,8 +154,7 @@ export class Start {
   #open(): Promise<Remuda> {
     const { answer, plan, last } = this.given;
     const { offline, onDisputed = askInDialog } = this.#options;
-    const hidden = last?.pages.filter(({ row }) => isSetAside(row) || row.verdict === "discard");
-    const hold = plan === "stored-unconfirmed" ? newHold(hidden?.map(({ page }) => page)) : undefined;
+    const hold = plan === "stored-unconfirmed" ? holdBeside(last?.pages) : undefined;
     if (offline) return this.opener.open(answer, { hold, readChain: readNoChain, isRefused: Boolean(answer.refusal) });
     const { holder, memberKey } = this.opener.keys;
     const renewed = (name: "grant" | "keyGrant") => async (): Promise<Uint8Array> =>
@@ -192,6 +191,7 @@ export class Start {
     const options = this.#options;
     if (!last || plan !== "endpoint") return;
     if (last.user !== this.#user || (last.answer && last.answer.user !== answer.user)) {
+      if (!options.token) announceOtherUser(storeOf(options, last.user));
       if (last.pages.length > 0 || last.answer) await last.cache.pages.contest().catch(this.#report);
       if (last.answer?.unconfirmed) await this.#setAside(last.answer, last.cache).catch(this.#report);
     }
@@ -222,6 +222,17 @@ export class Start {
     const credentials = knowsUser(options, answer.user) ? undefined : pageStart;
     const page = hold && (await UnconfirmedPage.open(settler, hold, credentials));
     if (!options.offline) watchHeld(settler, this.#renewal);
+    if (credentials && !options.token) this.#renewal.startHold = () => this.#startHold(settler);
+    return page;
+  }
+
+  async #startHold(settler: Settler): Promise<UnconfirmedPage> {
+    const hold = holdBeside(await settler.pages());
+    const { cookies: confirmed = [] } = this.#renewal.answer;
+    const start = { atMs: Date.now(), cookie: globalThis.document?.cookie, confirmed };
+    // A held change needs its page's row.
+    const page = await UnconfirmedPage.open(settler, hold, start);
+    settler.settling.remuda.session.hold = hold;
     return page;
   }
 
@@ -256,6 +267,11 @@ export class Start {
       await settler.judge(answer, earlier, () => true).catch(this.#report);
     await settler.apply(plan === "endpoint");
   }
+}
+
+function holdBeside(pages: readonly ListedPage[] = []): Hold {
+  const hidden = pages.filter(({ row }) => isSetAside(row) || row.verdict === "discard");
+  return newHold(hidden.map(({ page }) => page));
 }
 
 /** Caches an answer, and keeps the last answer for each earlier stream. */

@@ -1,4 +1,4 @@
-/** A client that has started from a cached answer. Its changes are held until the endpoint confirms who is signed in. */
+/** A client that has started from a cached answer, or whose sign-in has ended. Its changes are held until the endpoint confirms who is signed in. */
 
 import type { Hold } from "../cbqs/session.js";
 import { disputedError } from "../documents/error.js";

@@ -5,6 +5,7 @@ import type { Remuda } from "../cbqs/remuda.js";
 import { Backoff } from "../common/backoff.js";
 import { RemudaError } from "../common/error.js";
 import { Alarm, serialized } from "../common/scheduling.js";
+import type { UserStore } from "../keys/user-store.js";
 import { retryAfterMs } from "./endpoint.js";
 import { type ListedPage, pageLock } from "./held-pages.js";
 import type { Renewal } from "./renewal.js";
@@ -12,15 +13,27 @@ import type { Settler } from "./settler.js";
 
 const RETRIES = { firstMs: 1_000, longestMs: 15_000 };
 
-function openChannel({ session }: Remuda): BroadcastChannel {
-  return new BroadcastChannel(`remuda/held/${session.store.id}`);
+/** Any other message is the id of a stream. */
+const OTHER_USER = "other user";
+
+function openChannel(store: UserStore): BroadcastChannel {
+  return new BroadcastChannel(`remuda/held/${store.id}`);
+}
+
+function announce(store: UserStore, message: string): void {
+  const tabs = openChannel(store);
+  tabs.postMessage(message);
+  tabs.close();
+}
+
+/** Tells a user's tabs that the browser's cookies have signed in another user. */
+export function announceOtherUser(store: UserStore): void {
+  announce(store, OTHER_USER);
 }
 
 /** Tells the user's tabs that the held changes of a stream need a look. */
 export function announceHeld(remuda: Remuda, streamId: string = remuda.session.streamId): void {
-  const tabs = openChannel(remuda);
-  tabs.postMessage(streamId);
-  tabs.close();
+  announce(remuda.session.store, streamId);
 }
 
 /** An open page asks about its own changes. Only the tab with the focus asks about a closed page's. */
@@ -30,7 +43,7 @@ function mayAsk({ isOpen }: ListedPage): boolean {
 
 export function watchHeld(settler: Settler, renewal: Renewal): void {
   const { remuda, cache, report } = settler.settling;
-  const { hold, store, streamId } = remuda.session;
+  const { store, streamId } = remuda.session;
   const end = new AbortController();
   const { signal } = end;
   const backoff = new Backoff(RETRIES);
@@ -40,7 +53,7 @@ export function watchHeld(settler: Settler, renewal: Renewal): void {
   let askAtMs = 0;
 
   const settle = async (): Promise<void> => {
-    if (remuda.ended || hold?.isActive) return;
+    if (remuda.ended || remuda.session.hold?.isActive) return;
     await settler.apply();
     const pages = await settler.pages();
     for (const { page, isOpen } of pages) if (isOpen && !watched.has(page)) checkWhenClosed(page);
@@ -79,12 +92,14 @@ export function watchHeld(settler: Settler, renewal: Renewal): void {
   });
 
   remuda.addEventListener("held", () => {
-    isBlocked = !hold?.isActive;
+    isBlocked = !remuda.session.hold?.isActive;
     announceHeld(remuda);
   });
   if (remuda.ended) return;
-  const tabs = openChannel(remuda);
+  const tabs = openChannel(store);
   tabs.onmessage = ({ data }: MessageEvent<string>) => {
+    // The renewal halts the client if its user is gone, and reports its own failure.
+    if (data === OTHER_USER && renewal.startHold) void Promise.allSettled([renewal.renew(remuda)]);
     if (!settler.isOfTenant(data)) return;
     haltIfMoved();
     // A halted page can release entries, but its worker no longer reaches the leader.

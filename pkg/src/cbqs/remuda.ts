@@ -223,7 +223,8 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
   /** @internal Whether the user was signed out, or turned out to be another. Views must then show nothing. */
   get hasLostUser(): boolean {
     const code = this.#status.halted?.code;
-    return code === "client/signed-out" || (code === "client/user-changed" && this.session.hold?.isActive === true);
+    // Memory storage ends with its client, so nothing that it takes can be sent under the first user's name.
+    return code === "client/signed-out" || (code === "client/user-changed" && this.session.store.isDurable);
   }
 
   /** @internal Why the client makes no more requests, or null while it does. */
@@ -415,6 +416,7 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
   /** @internal As `append`, for a copy of work that its feature counts as unsent. */
   async appendCopy(record: AppendRecord | TextRecord, options: { signal?: AbortSignal } = {}): Promise<AppendTicket> {
     if (this.#haltedBy?.code === "client/stream-deleted") throw this.#haltedBy;
+    if (this.hasLostUser) throw this.ended;
     const hold = this.session.hold?.isActive ? this.session.hold : undefined;
     if (hold && this.ended && this.ended.code !== "client/stream-changed") throw this.ended;
     const storing = enqueue(this.worker, { heldBy: hold?.page, ...this.setup.record(record) }, authorTimeMs(this), options.signal);
@@ -469,6 +471,9 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
     this.worker.suspend();
   }
 
+  /** @internal Each one moves work that waits in memory to the outbox, and gives its callers any failure. */
+  readonly beforeClose: Set<() => Promise<unknown>> = new Set();
+
   /** @internal The page is back. */
   resume(): void {
     this.worker.resume();
@@ -483,6 +488,7 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
    * unless you have dismissed it or read its ticket's rejection.
    */
   async close(options: CloseOptions = {}): Promise<void> {
+    if (this.beforeClose.size > 0 && !options?.discard) await Promise.allSettled([...this.beforeClose].map((store) => store()));
     if (options?.discard || this.session.store.isDurable) return this.#shutDown();
     if (this.#draining) return void (await Promise.allSettled([this.#draining]));
     this.#appends.forgetReported();

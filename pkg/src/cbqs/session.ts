@@ -7,7 +7,7 @@ import type { WorkerOptions } from "./options.js";
 import type { Lineage } from "./position.js";
 import type { ConnectOptions, DataKey, GapItem, OwnerFacts } from "./types.js";
 
-/** The changes of a page that started before the endpoint had confirmed its user. No tab sends them before then. */
+/** The changes of a page that does not know who is signed in. No tab sends them before the endpoint has confirmed the user. */
 export interface Hold {
   /** Marks this page's rows. */
   readonly page: string;
@@ -79,7 +79,7 @@ export class Session {
   readonly readChain: ChainReader | undefined;
   readonly renewsGrant: boolean;
   readonly followsKeyStream: boolean;
-  readonly hold: Hold | undefined;
+  hold: Hold | undefined;
   /** The lanes of documents that have edits which are set aside. */
   readonly disputedLanes: Set<string> = new Set();
   /** Asks the user whether changes are theirs. Undefined unless an access endpoint has named the user. */

@@ -85,14 +85,19 @@ export class RowStore {
     readonly owner: string,
     readonly isEncrypted: boolean,
     private readonly remuda?: Remuda,
-    private readonly hold?: Hold,
+    private readonly mayHold: boolean = false,
   ) {}
+
+  private get hold(): Hold | undefined {
+    return this.mayHold ? this.remuda?.session.hold : undefined;
+  }
 
   /** The documents of a client. Its edits are held until the endpoint has confirmed its user. */
   static of(remuda: Remuda): RowStore {
     const store = RowStore.confirmed(remuda);
-    const { hold } = remuda.session;
-    return hold ? new RowStore(store.table, store.owner, store.isEncrypted, remuda, hold) : store;
+    return remuda.session.store.isDurable
+      ? new RowStore(store.table, store.owner, store.isEncrypted, remuda, true)
+      : store;
   }
 
   /** Rows of a client's user that are never held. `scope` is another stream, or a kind of data without one. */

@@ -45,7 +45,7 @@ export class Packer {
 
   /**
    * Resolves to the ticket of the record that has the payload, once that record is in the outbox.
-   * Until then the payload is only in memory. If `Remuda.append` refuses the record, each of its payloads rejects with that error.
+   * Until then the payload is only in memory. `close()` moves it there. If `Remuda.append` refuses the record, each of its payloads rejects with that error.
    * Aborting `signal` ends the wait. The payload is still appended.
    */
   append(payload: Uint8Array | string, options: Abortable = {}): Promise<AppendTicket> {
@@ -72,10 +72,16 @@ export class Packer {
       if (this.#open !== open) return;
       this.#open = null;
       clearTimeout(timer);
+      this.#remuda.beforeClose.delete(flush);
       resolve(this.#remuda.append({ lane, payload: pack(open.parts) }));
       // The callers get the failures, from `stored` and from the ticket.
       this.#taken = Promise.allSettled([stored.then(({ taken }) => taken)]);
     };
+    const flush = (): Promise<unknown> => {
+      store();
+      return stored;
+    };
+    this.#remuda.beforeClose.add(flush);
     const open: Pack = { parts: [], bytes: HEADER_BYTES, stored, store };
     const timer = setTimeout(store, maxDelayMs);
     void this.#taken.then(store);

@@ -56,9 +56,10 @@ export class Members {
     private readonly awareness: Awareness,
   ) {
     const [{ remuda }, { document }, { signal }] = [hub, link, this.#end];
-    const { store, hold } = remuda.session;
+    const { store } = remuda.session;
     this.#tabs = documentChannel(remuda, link.lane);
     this.#tabs?.addEventListener("message", ({ data }: MessageEvent<TabMessage>) => {
+      const { hold } = remuda.session;
       if (!("unconfirmed" in data)) this.hear(data, true);
       else if (hold?.isActive) {
         hold.shown.add(data.page);

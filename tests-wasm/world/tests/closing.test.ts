@@ -136,3 +136,21 @@ for (const [browser, userAgent, requests] of [
       }
       await alice.close();
     });
+
+test("`close()` sends the payloads that wait in a packer", async (world) => {
+  const team = await startTeam(world);
+  const { Packer, unpack } = team.node.imports.pack;
+  const writer = await team.join("writer");
+  const packer = new Packer(writer, { lane: "packed" });
+  const appends = [packer.append("0")];
+  await appends[0];
+  appends.push(...["1", "2", "3"].map((text) => packer.append(text)));
+  await writer.close();
+  await Promise.all(appends);
+  const texts = [];
+  for await (const item of (await team.join("reader")).subscribe({ lanes: ["packed"], from: "start" })) {
+    if (item.record === "application") texts.push(...unpack(item.payload).map((part) => Buffer.from(part).toString()));
+    if (texts.length === 4) break;
+  }
+  expect(texts).toEqual(["0", "1", "2", "3"]);
+});

@@ -123,3 +123,66 @@ test("a running tab asks about a closed page's changes once it has the focus", a
   scope.dispatchEvent(new Event("focus"));
   expect(await read()).toEqual(SENT);
 });
+
+/** Alice's session ends while two of her pages are open. Somebody writes in one of them a day later. */
+async function writeInAbandonedPage(world: World, tab: 0 | 1, answer: boolean) {
+  const user = await BrowserUser.start(world, { encrypted: true, authors: true, config: { retentionMs: Infinity } });
+  const questions: string[] = [];
+  user.device.confirm = (question) => questions.push(question) > 0 && answer;
+  const visits = [await user.open(), await user.open()];
+  await world.sleep(5_000);
+  user.device.cookie = "";
+  await world.skip(86_400_000);
+  await world.sleep(120_000);
+  await visits[tab].page.type(" Offline.").whenStored();
+  await visits[tab].remuda.append({ lane: "chat", payload: "offline" });
+  return { user, visits, questions };
+}
+
+for (const tab of [0, 1] as const)
+  for (const isClosed of [false, true])
+    for (const answer of [true, false])
+      test(`changes after the sign-in has ended wait for the answer ${answer}: tab ${tab}, closed ${isClosed}`, async (world) => {
+        const { user, visits, questions } = await writeInAbandonedPage(world, tab, answer);
+        for (const visit of isClosed ? visits : []) await visit.tab.close();
+        user.device.cookie = user.team.signIn("alice");
+        if (isClosed) await user.open();
+        await world.sleep(60_000);
+        expect([questions.length > 0, await user.read()]).toEqual([true, answer ? SENT : KEPT]);
+      });
+
+test("a page asks nothing if its own session works again, twice", async (world) => {
+  const user = await BrowserUser.start(world, { encrypted: true, authors: true, config: { retentionMs: Infinity } });
+  user.device.confirm = () => expect.fail("The page has asked.");
+  const { page, remuda } = await user.open();
+  for (const text of ["one", "two"]) {
+    user.team.decisions.alice = null;
+    await world.skip(86_400_000);
+    await world.sleep(120_000);
+    await page.type(` ${text}`).whenStored();
+    const { durable } = await remuda.append({ lane: "chat", payload: text });
+    delete user.team.decisions.alice;
+    await Promise.all([durable, page.whenDurable()]);
+  }
+  expect(await user.read()).toEqual(["Online. one two", "one", "two"]);
+});
+
+test("an open page takes no change once another user has connected in the browser", async (world) => {
+  const user = await BrowserUser.start(world, { encrypted: true, authors: true });
+  const { page, remuda, tab } = await user.open();
+  await world.sleep(5_000);
+  user.device.cookie = user.team.signIn("bob");
+  const bob = await user.open();
+  await world.sleep(3_000);
+  await expect(remuda.append({ lane: "chat", payload: "by Bob" })).rejects.toMatchObject({
+    code: "client/user-changed",
+  });
+  expect([page.text, page.error?.code]).toEqual(["", "client/user-changed"]);
+  page.type("By Bob.");
+  await world.sleep(1_000);
+  await Promise.all([tab.close(), bob.tab.close()]);
+  user.device.cookie = user.team.signIn("alice");
+  await user.open();
+  await world.sleep(30_000);
+  expect(await user.read()).toEqual(KEPT);
+});

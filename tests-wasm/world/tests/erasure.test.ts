@@ -211,7 +211,7 @@ test("the files of a message go with it, unless another member has uploaded them
     keptFiles: [foreign.hash],
   });
   const reader = await team.join("reader");
-  expect(await refusal(getFileBlob(reader, own))).toMatch(/^client\/file-missing/);
+  expect(await refusal(getFileBlob(reader, own))).toMatch(/^client\/file-not-found.*deleted/);
   expect(await (await getFileBlob(reader, foreign)).text()).toBe("foreign");
 });
 
