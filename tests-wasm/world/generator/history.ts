@@ -59,6 +59,8 @@ const HABITS = {
   passive: 0.5,
   /** Its users send more messages at once than the first page of a reader has. */
   chatty: 0.2,
+  /** Its owner erases messages, between any two steps. */
+  erasing: 0.35,
 };
 const DEFAULTS = ["encrypted", "authors", "kept"];
 /** The share of the seeds that enable an option of `options.ts`. */
@@ -115,7 +117,9 @@ export function generate(seed: number): History {
     name === "defaults" && DEFAULTS.some((it) => theme?.avoids?.includes(it));
   const habits = [...Object.keys(HABITS), ...OPTION_FEATURES].filter((it) => isChosen(it) && !isAvoided(it));
   if (habits.includes("defaults")) features.push(...DEFAULTS.filter((it) => !features.includes(it)));
-  const possible = Object.keys(STEPS).filter((kind) => (STEPS[kind].streamClass ?? streamClass) === streamClass);
+  const possible = Object.keys(STEPS).filter(
+    (kind) => !STEPS[kind].isHabit && (STEPS[kind].streamClass ?? streamClass) === streamClass,
+  );
   const everyday = possible.filter((kind) => STEPS[kind].isEveryday);
   // With few kinds, each happens several times and in every order.
   const enabled = several(1, theme ? 1 : random.pick([2, 6, 12]), ACTORS)
@@ -168,6 +172,11 @@ export function generate(seed: number): History {
   if (random.chance(0.35)) probes.push(stepOf(last, 200));
   // A later edit or reload repairs a lost edit, so the crash also comes as the last fault.
   if (enabled.includes("pasteAndCrash")) steps.push(stepOf("pasteAndCrash", 3_000));
+  const erasing = new Random(`erasures ${seed}`);
+  for (let left = habits.includes("erasing") ? erasing.between(1, 4) : 0; left > 0; left--) {
+    const step = ["erase", ...STEPS.erase.args.map((domain) => erasing.pick(domain)), "+0"].join(" ");
+    steps.splice(erasing.between(warmUp, steps.length), 0, step);
+  }
   return { seed, setup: [streamClass, ...features, ...habits].join(" "), steps: [...steps, `${CALM} +0`, ...probes] };
 }
 

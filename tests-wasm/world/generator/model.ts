@@ -61,7 +61,7 @@ export interface Item {
   isOversized?: boolean;
   /** Its signer had no right to write it, or it lacks a signature that its stream needs. */
   isUnauthorized?: boolean;
-  /** Of a file: its uploader has deleted it. */
+  /** Its uploader has deleted the file, or the owner has erased the message. */
   deletion?: Decision & { device: string };
   /** Its user has dismissed it from the outbox. Unless its ticket then says so, it was on its way already. */
   isDismissed?: boolean;
@@ -210,6 +210,11 @@ export class Model {
 
   of(tenant: Tenant, kind?: Item["kind"]): Item[] {
     return [...this.items.values()].filter((item) => item.tenant === tenant && (!kind || item.kind === kind));
+  }
+
+  /** Whether the owner has begun to erase the message with this text. */
+  isErased(text: string): boolean {
+    return this.items.get(text)?.deletion !== undefined;
   }
 
   /** Whether a dishonest member has written under the Yjs id of an edit, before the edit's end. */

@@ -1,4 +1,5 @@
 /** The questions that end every history, once everything has been delivered. To ask another, add it to `QUESTIONS`. */
+import { checkErased } from "./checks/erasure.js";
 import { checkSeen } from "./checks/offline.js";
 import { checkDecisions } from "./checks/owner-calls.js";
 import { checkSettings } from "./checks/settings.js";
@@ -69,6 +70,7 @@ export const QUESTIONS: Question[] = [
   forEach(checkDecisions),
   forEach(checkSettings),
   forEach(readAgain),
+  forEach(checkErased),
   async (stage, tenants) => {
     for (const device of ["a", "b", "w"]) await goOffline(stage, device, tenants);
   },

@@ -26,7 +26,7 @@ export function expectOfflineStart(stage: Stage, visit: Visit): () => void {
   const stored = model.of(visit.tenant, "edit").filter((it) => it.page === earlier && it.storedAtMs);
   return () => {
     if (!earlier || !visit.isOpen || mayLackData(stage, visit, earlier.openedAtMs)) return;
-    const message = shown.find((text) => !visit.messages.some(({ data }) => data === text));
+    const message = shown.find((text) => !model.isErased(text) && !visit.messages.some(({ data }) => data === text));
     const edit = stored.find((it) => !reflects(visit.edits, it));
     if (!visit.chat) model.report(`offline/no-start:${visit.error ?? "silent"}`, `${visit}`);
     else if (message) model.report("offline/lacks-message", `${visit} lacks ${message}`);
@@ -50,7 +50,8 @@ export async function checkSeen(stage: Stage, visit: Visit, earlier: Visit[], la
 
   // Each value of `from` has its own stored messages.
   const messages = pages.filter((it) => it.options.from === visit.options.from).flatMap((it) => it.messages);
-  const lackedMessage = () => messages.find(({ data }) => !visit.messages.some((it) => it.data === data));
+  const lackedMessage = () =>
+    messages.find(({ data }) => !model.isErased(data) && !visit.messages.some((it) => it.data === data));
   if (visit.options.from === "last" && lackedMessage()) visit.messages.unshift(...(await chat.loadEarlier(1_000)));
   visit.hasNews = true;
   report(model.items.get(lackedMessage()?.data));

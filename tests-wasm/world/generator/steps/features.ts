@@ -57,14 +57,18 @@ export const resume: Action = async ({ model, features, options }, visit, choice
   const expected = later.slice(0, later.findIndex(({ position }) => position === drawn.through) + 1 || undefined);
   // The page's own reader has judged each skipped record.
   const onSkip = (): void => {};
+  const isRead = (): boolean => expected.every(({ data }) => model.isErased(data));
+  if (isRead() && !drawn.through) return;
   let previous = last.data;
   for await (const { data } of await visit.client.messages("chat", { after, onSkip, ...prove, ...drawn })) {
+    while (expected.length > 0 && expected[0].data !== data && model.isErased(expected[0].data)) expected.shift();
+    if (expected.length === 0 && !drawn.through) return;
     if (data !== expected.shift()?.data)
       return model.report("delivery/resumes-elsewhere", `${visit} gets ${data} after ${previous}`);
-    if (expected.length === 0 && !drawn.through) return;
+    if (isRead() && !drawn.through) return;
     previous = data;
   }
-  if (expected.length > 0 && !visit.isClosing) model.report("delivery/ends-early", `${visit} ends after ${previous}`);
+  if (!isRead() && !visit.isClosing) model.report("delivery/ends-early", `${visit} ends after ${previous}`);
 };
 
 /** A member with assigned lanes appends to another lane. The provider must not log it. */

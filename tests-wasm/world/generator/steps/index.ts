@@ -1,6 +1,7 @@
 import { ADMISSION_STEPS } from "./admission.js";
 import { DEVICE_STEPS } from "./device.js";
 import { EDITOR_STEPS } from "./editor.js";
+import { ERASURE_STEPS } from "./erasure.js";
 import { FEATURE_STEPS } from "./features.js";
 import { FILE_STEPS } from "./files.js";
 import { HOUSEKEEPING_STEPS } from "./housekeeping.js";
@@ -34,6 +35,7 @@ export const STEPS: Record<string, StepKind> = Object.assign(
   {},
   ...ACTORS,
   ADMISSION_STEPS,
+  ERASURE_STEPS,
   HOUSEKEEPING_STEPS,
   INVENTORY_STEPS,
   LARGE_LIMIT_STEPS,

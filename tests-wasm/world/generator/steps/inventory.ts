@@ -69,7 +69,7 @@ async function readThrough({ stage, tenant, stream, check }: Probe): Promise<voi
   const mayBeGone = item.mayExpire || item.mayExpireEarly || item.loss || item.records.some(({ isLost }) => isLost);
   try {
     const read = await collect(chat);
-    if (!mayBeGone) check("through", read.at(-1)?.data, item.text);
+    if (!mayBeGone && !item.deletion) check("through", read.at(-1)?.data, item.text);
   } catch (thrown) {
     // A restore can lose a whole successor. A client cannot tell its positions from those of another tenant.
     const isOfLostStream = item.records.some((it) => it.isLost && it.stream !== client.session.streamId);

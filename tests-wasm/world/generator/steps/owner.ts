@@ -11,7 +11,7 @@ const USERS = ["alice", "bob", "carol", "mallory"];
 const AUTHORIZE_MS = 65_000;
 
 /** Runs one call for a tenant, unless the same one is still pending. `begin` notes its start, and may refuse it with false. */
-function decide(
+export function decide(
   { model, site, world }: Stage,
   [subject, name, via]: string[],
   begin: (tenant: Tenant, decision: Decision) => unknown,

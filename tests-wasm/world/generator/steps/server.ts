@@ -85,6 +85,7 @@ const unread: Action = async (stage, visit) => {
   const before = await ask(messages.at(-2)?.position ?? null);
   const after = before && (await ask(before.position));
   const hasNews = model.of(tenant, "message").some(({ records }) => records.some(({ atMs }) => atMs >= startMs));
+  if (last.deletion) return;
   if ((!before?.isUnread || (after?.isUnread && !hasNews)) && !wasDisturbed(stage, visit, visit.openedAtMs))
     model.report("delivery/unread-mark", `${visit} gets ${JSON.stringify([before, after])}`);
 };

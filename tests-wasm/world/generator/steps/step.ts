@@ -13,6 +13,8 @@ export interface StepKind {
   isCommon?: boolean;
   /** It can take more processor time than a whole history, so few seeds have it. */
   isRare?: boolean;
+  /** Only a habit adds it to a history. */
+  isHabit?: boolean;
   /** It is an honest call. Any seed may also make it after the faults, when it must succeed at once. */
   isProbe?: boolean;
   /** It applies only after the faults, so it overlaps no other step. */
