@@ -26,7 +26,8 @@ test("one message of many", async ({ programs }) => {
     const stream = await createStream({ ...owner, ...PLAIN, name: `log ${count}` });
     const writer = await programs.own(stream.connect());
     await put(writer, JSON.stringify(SECRET));
-    const [{ position }] = await Array.fromAsync(await writer.messages("chat", { through: "now" }));
+    let position: string;
+    for await (const message of await writer.messages("chat", { through: "now" })) position = message.position;
     const add = async () => (await writer.append({ lane: "log", payload: randomBytes(50), ordered: false })).durable;
     for (let sent = 0; sent < count; sent += 1_000) await Promise.all(Array.from({ length: 1_000 }, add));
 
