@@ -20,6 +20,22 @@ export function origins(streamId: string, redirection: Redirection | undefined):
   return (place) => originIn(predecessors.length, place);
 }
 
+/** The place of a record's original in the predecessor `streamId`. Undefined for a later record, or beyond the maps. */
+export function originalIn(
+  streamId: string,
+  redirection: Redirection | undefined,
+  copy: PlaceKey,
+): PlaceKey | undefined {
+  const { predecessors = [], places } = redirection ?? {};
+  let place: PlaceKey | undefined = copy;
+  for (const from of [...predecessors].reverse()) {
+    const move = reversed(places?.maps.find((map) => map.streamId === from.streamId));
+    place = place && move && copyAt(move.runs, place);
+    if (from.streamId === streamId) return place;
+  }
+  return undefined;
+}
+
 /** The place of a position's record in this stream. Undefined for a position of another history, or beyond the maps. */
 export function placeIn(
   streamId: string,

@@ -28,6 +28,9 @@ export type ErasedItem = ErasureFields &
 /** @internal What a verified order deletes on a device, besides stored records. */
 export type VerifiedOrder = Pick<ErasureOrderItem, "lane" | "isWholeLane" | "files">;
 
+/** @internal A verified order of the provider's list. `places` has 16 bytes for each record that it lists. */
+export type ListedOrder = VerifiedOrder & { id: string; bytes: Uint8Array; places: Uint8Array };
+
 /** @internal The owner's answer to a member who deletes a file. Without an erasure, only the provider deletes it. */
 export type FileErasure = "erased" | "denied" | "not-erased";
 

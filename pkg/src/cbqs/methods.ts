@@ -3,7 +3,7 @@ import { WorkerError } from "../common/worker-error.js";
 import type { Wrapped } from "../keys/wrapping.js";
 import { bind } from "../runtime/rpc.js";
 import type { MethodsOf, MethodTable } from "../runtime/service.js";
-import type { VerifiedOrder } from "./erasure-types.js";
+import type { ListedOrder } from "./erasure-types.js";
 import type { ClientEvent, Enqueued, TabMessage } from "./events.js";
 import { groupMethods } from "./group-methods.js";
 import type { GroupMutation, GroupName, Redriven } from "./group-types.js";
@@ -78,9 +78,9 @@ export function streamMethods(service: StreamService) {
       },
       prune: (...args: Parameters<typeof client.prune>): Promise<bigint> =>
         client.prune(...args).finally(() => context.broadcast({ type: "pruned" } satisfies TabMessage)),
-      applyOrders: (page: Uint8Array, authority: string): Promise<(VerifiedOrder & { id: string })[]> =>
+      applyOrders: (page: Uint8Array, authority: string): Promise<ListedOrder[]> =>
         client.applyOrders(page, authority).finally(() => context.broadcast({ type: "pruned" } satisfies TabMessage)),
-      ...bind(client, "removeStream"),
+      ...bind(client, "removeStream", "eraseOriginals"),
       ...bind(held, "dismiss", "decideHeld"),
       ...bind(client, "heldEntries", "outboxAddress", "takeOverOutbox", "reopenOutbox", "setAsideAfter"),
       async addDataKey(dataKey: DataKey): Promise<void> {

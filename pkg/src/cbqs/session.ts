@@ -5,6 +5,7 @@ import type { ChainReader } from "./chain-reader.js";
 import type { FileErasure } from "./erasure-types.js";
 import type { WorkerOptions } from "./options.js";
 import type { Lineage } from "./position.js";
+import type { Remuda } from "./remuda.js";
 import type { ConnectOptions, DataKey, GapItem, OwnerFacts } from "./types.js";
 
 /** The changes of a page that does not know who is signed in. No tab sends them before the endpoint has confirmed the user. */
@@ -52,6 +53,8 @@ interface Extensions {
   refresh?: () => Promise<void>;
   /** Whether the access endpoint admits this tab now. It is asked when the leader's renewal fails. */
   canRenew?: () => Promise<boolean>;
+  /** Opens the replaced streams that this device has data of, by their ids. */
+  formers?: ReadonlyMap<string, () => Promise<Remuda>>;
   /** Asks the owner to erase a stored file. */
   eraseFile?: (hash: string) => Promise<FileErasure>;
   /** On a successor stream: the nonce of the copy of the lane that a nonce had before. `isLookup` is set for `laneId`. */
@@ -130,6 +133,10 @@ export class Session {
 
   get canRenew(): Extensions["canRenew"] {
     return this.#extensions.canRenew;
+  }
+
+  get formers(): Extensions["formers"] {
+    return this.#extensions.formers;
   }
 
   get eraseFile(): Extensions["eraseFile"] {

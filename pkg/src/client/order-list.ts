@@ -7,6 +7,7 @@ import { RemudaError } from "../common/error.js";
 import { hexToBytes } from "../common/hex.js";
 import { type Limited, limited, REPORTED_ATTEMPT } from "../common/scheduling.js";
 import { forget } from "./forget-lanes.js";
+import { forgetOriginals } from "./forget-originals.js";
 
 /** The most orders in a page (`spec/ERASURE.md`). */
 const PAGE_ORDERS = 1_024;
@@ -74,6 +75,7 @@ async function applyAfter(remuda: Remuda, from: Cursor, store: (cursor: Cursor) 
     if (status !== 200) throw RemudaError.client("client/snapshot-store", `the erasure orders: ${cause}`);
     const orders = await port.call("applyOrders", [bytes, remuda.session.authority as string]);
     await forget(remuda, orders);
+    await forgetOriginals(remuda, orders);
     passed.add(cursor.last);
     cursor = { ...cursor, last: orders.at(-1)?.id ?? cursor.last, listed: cursor.listed + orders.length };
     if (orders.length < PAGE_ORDERS) return cursor;

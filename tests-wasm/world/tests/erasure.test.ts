@@ -119,6 +119,9 @@ for (const kind of ["fast", "standard"] as const) {
   test(`an erasure reaches a ${kind} stream's copy and its original, before and after a migration`, async (world) => {
     const { team, positions } = await startChat(world, { class: kind });
     const { createStream, migrateStream } = team.server.imports.admin;
+    const tab = team.device("ben").open();
+    await (await openList(world, await tab.imports.remuda.connect("/access")))(...CHAT);
+    await tab.close();
     await team.admin.erase(positions[1]);
     const to = await createStream({ ...team.owner, authors: true, class: kind, name: "next" });
     await migrateStream({ from: team.admin, to, redirect: () => (team.admin = to) });
@@ -126,6 +129,9 @@ for (const kind of ["fast", "standard"] as const) {
     await to.erase(positions[2]);
     expect(await read(team)).toMatchObject({ texts: ["first"], positions: [positions[0]] });
     expect(team.provider.folder.filesWith('"third"')).toEqual([]);
+    const returned = tab.device.open();
+    await (await openList(world, await returned.imports.remuda.connect("/access")))("first");
+    await world.eventually(async () => expect(await storedText(returned)).not.toMatch(/hunter2|"third"/));
   });
 }
 
@@ -263,3 +269,17 @@ test("a deleted document leaves the disk at once, and other lanes stay", async (
   expect(texts.join()).toContain("Soup");
   expect(texts.join()).not.toContain("accused");
 });
+
+for (const by of ["name", "lane"])
+  test(`a document that is deleted by its ${by} leaves the streams that two recoveries have replaced`, async (world) => {
+    const { team } = await startChat(world);
+    const author = await team.join("ada");
+    await (await team.load(author, "complaint")).type("Dana has accused Eli").whenDurable();
+    await author.close();
+    for (const _ of [1, 2])
+      team.admin = (await team.server.imports.admin.recoverStream({ ...team.owner, confirm })).stream;
+    expect(team.provider.folder.filesWith("accused").length).toBeGreaterThan(2);
+    const { document: lane } = await team.node.imports.yjs.lanesOf(await team.join("ada"), "complaint");
+    await team.admin.deleteDocument(by === "name" ? "complaint" : { lane });
+    expect(team.provider.folder.filesWith("accused")).toEqual([]);
+  });

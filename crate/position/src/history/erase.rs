@@ -2,18 +2,24 @@
 //!
 //! The orders stay, because a page of earlier records may have left the provider before its order arrived.
 
+use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use remuda_wire::erasure::{Order, Target};
+use remuda_wire::payload::Erased;
 use remuda_wire::range::StreamPoint;
-use remuda_wire::record::RecordId;
-use remuda_wire::{Bytes32, Canonical};
+use remuda_wire::record::{RecordHeader, RecordId};
+use remuda_wire::scope::LaneScope;
+use remuda_wire::{Bytes32, Canonical, Payload};
 
 use super::read::PAGE_BYTES;
 use super::row::{self, Entry, Row};
 use super::share::seek;
 use super::{HistoryStore, HistoryTransaction};
 use crate::{PositionKey, RowBytes, StoreError, StoredItem, StoredItemBody};
+
+/// Returns whether it has erased the item's payload.
+type EraseItem<'a> = &'a dyn Fn(&mut StoredItem) -> bool;
 
 /// Stores orders of one stream, and erases every stored payload that they cover. Their signatures must have been checked.
 ///
@@ -24,16 +30,51 @@ pub async fn erase(transaction: &impl HistoryTransaction, orders: &[Order]) -> R
     for order in orders {
         transaction.put_row(orders_key(stream_id), &list_row(order.id(), order.to_bytes()))?;
     }
-    for coverage in transaction.catalog().await? {
-        let spans = orders.iter().filter(|order| coverage.scope.contains(&order.lane_id)).filter_map(span);
-        let Some((first, last)) = spans.reduce(|one, other| (one.0.min(other.0), one.1.max(other.1))) else { continue };
-        if let Some(after) = seek(transaction, coverage.key(), row::Order::at(first)).await? {
-            erase_rows(transaction, coverage.key(), (after, Some(row::Order::at(last))), orders).await?;
+    let span_in = |scope: &LaneScope| {
+        let spans = orders.iter().filter(|order| scope.contains(&order.lane_id)).filter_map(span);
+        spans.reduce(|one, other| (one.0.min(other.0), one.1.max(other.1)))
+    };
+    erase_everywhere(transaction, stream_id, &span_in, &|item| erase_item(item, orders)).await
+}
+
+/// Erases the records at `places` of a replaced stream. `order` has erased their copies in a successor.
+///
+/// # Errors
+/// [`StoreError`].
+pub async fn erase_originals(
+    transaction: &impl HistoryTransaction,
+    stream_id: Bytes32,
+    order: &Order,
+    places: &[StreamPoint],
+) -> Result<(), StoreError> {
+    let span = places.iter().copied().min().zip(places.iter().copied().max());
+    let erase = |item: &mut StoredItem| {
+        let Some((id, header, payload)) = record_of(item) else { return false };
+        let is_meant = places.contains(&StreamPoint::before(id)) && payload.is_content(header);
+        if is_meant {
+            *payload = Payload::Erased(Box::new(Erased { payload_hash: payload.hash(), order: order.clone() }));
         }
-        erase_rows(transaction, coverage.key().earlier(), (0, None), orders).await?;
+        is_meant
+    };
+    erase_everywhere(transaction, stream_id, &|_| span, &erase).await
+}
+
+/// `span_in` gives the first and the last place that `erase` can change in a scope.
+async fn erase_everywhere(
+    transaction: &impl HistoryTransaction,
+    stream_id: Bytes32,
+    span_in: &dyn Fn(&LaneScope) -> Option<(StreamPoint, StreamPoint)>,
+    erase: EraseItem<'_>,
+) -> Result<(), StoreError> {
+    for coverage in transaction.catalog().await? {
+        let Some((first, last)) = span_in(&coverage.scope) else { continue };
+        if let Some(after) = seek(transaction, coverage.key(), row::Order::at(first)).await? {
+            erase_rows(transaction, coverage.key(), (after, Some(row::Order::at(last))), erase).await?;
+        }
+        erase_rows(transaction, coverage.key().earlier(), (0, None), erase).await?;
     }
     for key in list(transaction, dead_letters_key(stream_id)).await? {
-        erase_rows(transaction, PositionKey(key), (0, None), orders).await?;
+        erase_rows(transaction, PositionKey(key), (0, None), erase).await?;
     }
     Ok(())
 }
@@ -50,7 +91,8 @@ pub async fn list_dead_letters(
     let transaction = store.history(true)?;
     if !list(&transaction, dead_letters_key(stream_id)).await?.contains(&key.0) {
         transaction.put_row(dead_letters_key(stream_id), &list_row(key.0, key.0.to_bytes()))?;
-        erase_rows(&transaction, key, (0, None), &stored_orders(&transaction, stream_id).await?).await?;
+        let orders = stored_orders(&transaction, stream_id).await?;
+        erase_rows(&transaction, key, (0, None), &|item| erase_item(item, &orders)).await?;
     }
     transaction.complete().await
 }
@@ -73,15 +115,19 @@ pub(super) async fn stored_orders(
 
 /// Returns whether one of the orders has erased the item's payload.
 pub(super) fn erase_item(item: &mut StoredItem, orders: &[Order]) -> bool {
-    let (id, header, payload) = match &mut item.body {
-        StoredItemBody::Record(it) => (RecordId::Fast(it.record_id), &it.header, &mut it.payload),
-        StoredItemBody::StandardRecord(it) => (RecordId::Standard(it.record_id), &it.header, &mut it.payload),
-        StoredItemBody::DeadLetter(it) => {
-            (RecordId::Standard(it.record.record_id), &it.record.header, &mut it.record.payload)
-        }
-        _ => return false,
-    };
+    let Some((id, header, payload)) = record_of(item) else { return false };
     orders.iter().any(|order| payload.erase(id, header, order).is_some())
+}
+
+fn record_of(item: &mut StoredItem) -> Option<(RecordId, &RecordHeader, &mut Payload)> {
+    match &mut item.body {
+        StoredItemBody::Record(it) => Some((RecordId::Fast(it.record_id), &it.header, &mut it.payload)),
+        StoredItemBody::StandardRecord(it) => Some((RecordId::Standard(it.record_id), &it.header, &mut it.payload)),
+        StoredItemBody::DeadLetter(it) => {
+            Some((RecordId::Standard(it.record.record_id), &it.record.header, &mut it.record.payload))
+        }
+        _ => None,
+    }
 }
 
 /// The places of the first and the last record that an order can cover.
@@ -100,7 +146,7 @@ async fn erase_rows(
     transaction: &impl HistoryTransaction,
     key: PositionKey,
     (mut after, last): (u64, Option<row::Order>),
-    orders: &[Order],
+    erase: EraseItem<'_>,
 ) -> Result<(), StoreError> {
     loop {
         let before = after;
@@ -111,7 +157,7 @@ async fn erase_rows(
             let mut is_changed = false;
             for entry in &mut row.entries {
                 if let Entry::Item(item) = entry {
-                    is_changed |= erase_item(item, orders);
+                    is_changed |= erase(item);
                 }
             }
             if is_changed {

@@ -4,10 +4,12 @@ use js_sys::{Array, Uint8Array};
 use remuda_position::history::{self, HistoryStore, HistoryTransaction};
 use remuda_position::{StoreError, StoredItem};
 use remuda_verify::erasure::check_order;
+use remuda_wire::bound::MAX_ERASURE_TARGETS;
 use remuda_wire::erasure::{NamedRecord, Order, Target, MAX_PAGE_ORDERS};
+use remuda_wire::range::StreamPoint;
 use remuda_wire::record::RecordId;
 use remuda_wire::verdict::{Refusal, VerifyError};
-use remuda_wire::{Bytes32, List};
+use remuda_wire::{Bytes32, Canonical, List};
 use wasm_bindgen::prelude::wasm_bindgen;
 use wasm_bindgen::JsValue;
 
@@ -33,7 +35,25 @@ impl Client {
         };
         orders.iter().try_for_each(check).map_err(|refusal| thrown(&refusal.into()))?;
         self.erase(&orders).await.map_err(|error| store_error(&error))?;
-        Ok(orders.iter().map(|order| order_members(Builder::new().with("id", &order.id()), order).build()).collect())
+        Ok(orders.iter().map(|order| order_members(listed_members(order), order).build()).collect())
+    }
+
+    /// Erases stored records of this replaced stream. `order` is a successor's verified order for their copies, and `places` an encoded list.
+    ///
+    /// # Errors
+    /// Throws a `decode/…` or `store/…`.
+    #[wasm_bindgen(js_name = eraseOriginals)]
+    pub async fn erase_originals(&self, order: Uint8Array, places: Uint8Array) -> Result<(), JsValue> {
+        let (order, places): (Order, List<StreamPoint, MAX_ERASURE_TARGETS>) =
+            (object(&order.to_vec())?, object(&places.to_vec())?);
+        let erase = async {
+            let transaction = self.0.store.history(true)?;
+            history::erase_originals(&transaction, self.0.stream_id, &order, &places).await?;
+            transaction.complete().await
+        };
+        erase.await.map_err(|error| store_error(&error))?;
+        self.0.store.forget_recent();
+        Ok(())
     }
 
     async fn erase(&self, orders: &[Order]) -> Result<(), StoreError> {
@@ -49,7 +69,9 @@ impl Client {
 pub fn item_members(object: Builder, item: &StoredItem) -> Result<Builder, Builder> {
     let Some((id, evidence, header, payload)) = item.record() else { return Err(object) };
     let object = match (payload.order(), item.erasure_order()) {
-        (Some(order), _) => object.with("kind", "erased").with("lane", &order.lane_id).with("erasedAtMs", &order.at_ms),
+        (Some(order), _) => {
+            object.with("kind", "erased").with("lane", &header.lane_id).with("erasedAtMs", &order.at_ms)
+        }
         (None, Some(order)) => {
             order_members(object.with("kind", "erasure-order"), &order).with_value("records", &places(&order, id))
         }
@@ -66,6 +88,13 @@ pub fn item_members(object: Builder, item: &StoredItem) -> Result<Builder, Build
         .with("messageId", &header.client_message_id)
         .with("createdAtMs", &header.created_at_ms)
         .with_value("payload", &JsValue::NULL))
+}
+
+/// `places` has 16 bytes for each record that the order lists.
+fn listed_members(order: &Order) -> Builder {
+    let records: &[NamedRecord] = if let Target::Records(records) = &order.target { records } else { &[] };
+    let places: Vec<u8> = records.iter().flat_map(|it| it.place.to_bytes()).collect();
+    Builder::new().with("id", &order.id()).with("bytes", &order.to_bytes()[..]).with("places", &places[..])
 }
 
 fn order_members(object: Builder, order: &Order) -> Builder {

@@ -74,7 +74,7 @@ export async function deleteDocument(owner: Owner, document: DocumentName): Prom
   });
   await storeDeletion(owner, lane, { lanes, names });
   const goneAtMs = (await settleErasures(owner, state)) ?? (await carryOut(owner, [])).goneAtMs;
-  return { lanes, goneAtMs: Math.max(goneAtMs, await eraseInPredecessors(owner, {}, names)) };
+  return { lanes, goneAtMs: Math.max(goneAtMs, await eraseInPredecessors(owner, {}, { names, lanes })) };
 }
 
 /** The ids of a named document's lanes, or the given start of a lane's id. */

@@ -50,23 +50,31 @@ export async function eraseBeforeCopy(source: Owner, current: Owner): Promise<vo
   await settleErasures(source, decided);
 }
 
+/** The id that a lane has after its copies to these streams. */
+function copyOf(lane: string, streamIds: string[]): string {
+  return streamIds.reduce((nonce, streamId) => laneId(streamId, nonce), lane);
+}
+
 /** The lanes of `source` whose copies `state` has deleted. `later` are the ids of the streams since. */
 async function originalLanes(source: Owner, state: StreamState, later: string[]): Promise<string[]> {
   const deleted = new Set(state.deletedLanes);
   if (deleted.size === 0) return [];
   const lanes = (await documentNonces(source, state)).map((nonce) => laneId(source.streamId, nonce));
   await source.withClient(async (remuda) => {
-    for await (const { lane } of remuda.lanes())
-      if (deleted.has(later.reduce((nonce, streamId) => laneId(streamId, nonce), lane))) lanes.push(lane);
+    for await (const { lane } of remuda.lanes()) if (deleted.has(copyOf(lane, later))) lanes.push(lane);
   });
   return lanes;
 }
 
 /**
  * A replaced stream is closed, but keeps its data for up to 30 days. Only those at this provider are reached.
- * `documents` are names. Returns the time by which the data has left the disk, or zero.
+ * `document` has the names and lanes of a deleted one. Returns the time by which the data has left the disk, or zero.
  */
-export async function eraseInPredecessors(owner: Owner, erasures: Erasures, documents: string[] = []): Promise<number> {
+export async function eraseInPredecessors(
+  owner: Owner,
+  erasures: Erasures,
+  document: { names: string[]; lanes: string[] } = { names: [], lanes: [] },
+): Promise<number> {
   const predecessors = await owner.predecessors();
   let goneAtMs = 0;
   for (const [index, { streamId }] of predecessors.entries()) {
@@ -74,10 +82,14 @@ export async function eraseInPredecessors(owner: Owner, erasures: Erasures, docu
     const found = await earlier.read().catch(nullFor("admin/no-stream"));
     if (!found) continue;
     const orders = await ordersOf(earlier, erasures);
-    for (const name of found.stream.deliveryClass === "fast" ? documents : []) {
+    const later = [...predecessors.slice(index + 1).map((it) => it.streamId), owner.streamId];
+    const copied = Object.keys(migrationOf((await earlier.state.load()).life)?.result?.lanes ?? {});
+    const lanes = new Set(copied.filter((lane) => document.lanes.includes(copyOf(lane, later))));
+    for (const name of document.names) {
       const nonce = derivedNonce(predecessors.slice(0, index), (await laneNonce(name, "document")) as string);
-      orders.push(closedLaneOrder(laneId(streamId, nonce), Date.now()));
+      lanes.add(laneId(streamId, nonce));
     }
+    if (found.stream.deliveryClass === "fast") for (const lane of lanes) orders.push(closedLaneOrder(lane, Date.now()));
     goneAtMs = Math.max(goneAtMs, (await carryOut(earlier, orders)).goneAtMs);
   }
   return goneAtMs;

@@ -1,0 +1,29 @@
+/** Erases the originals of erased messages, which a device keeps of the streams that this one has replaced. */
+import { originalIn } from "../access/origin.js";
+import type { Redirection } from "../access/types.js";
+import type { ListedOrder } from "../cbqs/erasure-types.js";
+import type { Port } from "../cbqs/port.js";
+import type { Remuda } from "../cbqs/remuda.js";
+import { bytesToHex, hexToBytes } from "../common/hex.js";
+
+export async function forgetOriginals({ session }: Remuda, orders: ListedOrder[]): Promise<void> {
+  const redirection = session.redirection as Redirection | undefined;
+  for (const [streamId, open] of session.formers ?? []) {
+    const mapped = orders.flatMap(({ bytes, places }) => {
+      const copies = bytesToHex(places).match(/.{32}/g) ?? [];
+      const originals = copies.flatMap((copy) => originalIn(streamId, redirection, copy) ?? []);
+      return originals.length > 0 ? [{ bytes, originals }] : [];
+    });
+    if (mapped.length === 0) continue;
+    const former = await open();
+    const port: Port<"eraseOriginals"> = former.port;
+    try {
+      for (const { bytes, originals } of mapped) {
+        const list = originals.length.toString(16).padStart(8, "0") + originals.join("");
+        await port.call("eraseOriginals", [bytes, hexToBytes(list)]);
+      }
+    } finally {
+      await former.close();
+    }
+  }
+}
