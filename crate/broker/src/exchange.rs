@@ -54,6 +54,8 @@ pub use lane_heads::{LaneHead, TakenHeads};
 pub use maintenance::Usage;
 pub use monitor::Counters;
 
+pub use crate::unpublished::LastRecord;
+
 use self::append::AppendWindow;
 use self::monitor::Monitor;
 

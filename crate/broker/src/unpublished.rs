@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, PoisonError};
 
+use remuda_wire::erasure::{Order, Target};
 use remuda_wire::record::{RecordHeader, RecordKind};
 use remuda_wire::{object, Bytes32, Payload};
 
@@ -34,6 +35,8 @@ pub(crate) struct Changed {
     pub lanes: BTreeMap<Bytes32, Option<LastRecord>>,
     /// The lanes whose last record may have been erased.
     pub erased: BTreeSet<Bytes32>,
+    /// The record of each lane's last order.
+    pub orders: BTreeMap<Bytes32, LastRecord>,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -46,6 +49,9 @@ impl Unpublished {
         changed.through = Some(place);
         if let Some(last) = LastRecord::of(header, payload, place, committed_at_ms) {
             changed.lanes.insert(header.lane_id, Some(last));
+        } else if Order::in_record(header, payload).is_some_and(|order| matches!(order.target, Target::Records(_))) {
+            let message_id = header.client_message_id;
+            changed.orders.insert(header.lane_id, LastRecord { place, message_id, committed_at_ms });
         }
     }
 

@@ -1,5 +1,6 @@
 /** Tells when an iterator has given every item up to a goal. A subscription's status says only that they are stored. */
 import type { ItemSource } from "../runtime/items.js";
+import type { Remuda } from "./remuda.js";
 import type { Boundary, Item } from "./types.js";
 
 /** Whether a subscription at this boundary has stored every wanted item. */
@@ -10,6 +11,8 @@ export interface CatchUp {
   goal: Promise<Goal>;
   /** Called once, when the consumer has taken every wanted item and asks for the next. */
   onReached(): void;
+  /** While this client is online, items that were stored earlier wait for the goal. An order may erase them on the way. */
+  holdsBack?: Remuda;
 }
 
 /** Wraps the source of one iterator, which reads ahead after a page of more than `backlog` items. */
@@ -17,7 +20,7 @@ export function watchCatchUp(
   source: ItemSource,
   boundaryOf: (key: string) => Promise<Boundary | null>,
   backlog: number,
-  { goal, onReached }: CatchUp,
+  { goal, onReached, holdsBack }: CatchUp,
 ): ItemSource {
   let outcome: PromiseSettledResult<Goal> | undefined;
   const settled = Promise.allSettled([goal]).then(([result]) => {
@@ -27,6 +30,7 @@ export function watchCatchUp(
   let lastItem: bigint | undefined;
   let isReached = false;
   let isAhead = false;
+  let isHeld: boolean | undefined;
 
   async function read(key: string, after: bigint, maxBytes: number): Promise<Item[]> {
     if (isReached) return source.read(key, after, maxBytes);
@@ -34,6 +38,13 @@ export function watchCatchUp(
       const isMet = outcome.value;
       const boundary = await boundaryOf(key);
       if (isMet(boundary)) lastItem = boundary?.lastItem ?? 0n;
+    }
+    if (holdsBack) {
+      isHeld ??= ((await boundaryOf(key))?.lastItem ?? 0n) > 0n;
+      const isStuck =
+        outcome?.status === "rejected" || source.failure(key) || holdsBack.status.connection === "waiting";
+      isHeld &&= lastItem === undefined && !isStuck;
+      if (isHeld) return [];
     }
     const isPassed = lastItem !== undefined && after > lastItem;
     // The consumer still has items during a read ahead. The iterator repeats an empty one when they are taken.
@@ -56,7 +67,13 @@ export function watchCatchUp(
     isClosed: () => source.isClosed(),
     watch(key, changed) {
       void settled.then(changed);
-      return source.watch(key, changed);
+      const unwatch = source.watch(key, changed);
+      const onStatus = (): unknown => isHeld && changed();
+      holdsBack?.addEventListener("status", onStatus);
+      return () => {
+        holdsBack?.removeEventListener("status", onStatus);
+        unwatch();
+      };
     },
   };
 }

@@ -67,7 +67,7 @@ export async function* readRange(
 }
 
 function positionIn({ session }: Remuda, item: Item): string | null {
-  return isAppended(item) ? positionOf(session, placeOf(item), item.messageId) : null;
+  return isAppended(item) || item.kind === "erasure-order" ? positionOf(session, placeOf(item), item.messageId) : null;
 }
 
 async function* readAfter(remuda: Remuda, open: Open, mark: string, signal: AbortSignal): AsyncGenerator<Item> {

@@ -78,6 +78,7 @@ export function openMessages<T>(
   const repeats = new Repeats();
   const erasures = new ErasureReports();
   const toMessages = (item: Item): Message<T>[] => {
+    if (repeats.followsErased(item)) return [];
     const decoded = erasures.skipOf(item) ?? decodeItem(item, parse, remuda.session);
     if (decoded && !("reason" in decoded)) return repeats.isRepeat(item) ? [] : [decoded];
     if (!decoded) return [];
@@ -89,7 +90,11 @@ export function openMessages<T>(
   const itemsOf = (source: Subscription, signal: AbortSignal): ItemIterator => {
     if (through === "now") {
       const goal = presentEnd(remuda, source, lane, signal);
-      const items: ItemIterator = source.iterateTowards({ goal, onReached: () => void items.return() });
+      const items: ItemIterator = source.iterateTowards({
+        goal,
+        onReached: () => void items.return(),
+        holdsBack: remuda,
+      });
       return items;
     }
     if (!listener) return source[Symbol.asyncIterator]();

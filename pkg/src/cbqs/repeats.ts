@@ -14,6 +14,14 @@ export function fingerprint({ messageId, payload }: { messageId: string; payload
 export class Repeats {
   /** The item that stands for each message, oldest first. */
   readonly #items = new Map<string, bigint>();
+  /** The ids of erased records. Their payload is unknown, so the id must stand for it. */
+  readonly #erased = new Set<string>();
+
+  /** Takes each item. Whether it has the id of an erased one, which may have hidden it as a repeat. */
+  followsErased(item: Item): boolean {
+    if (item.kind === "erased") this.#erased.add(item.messageId);
+    return "record" in item && this.#erased.has(item.messageId);
+  }
 
   /** Whether another item has the same author, id and payload. An id alone proves nothing, because any member can use it. */
   isRepeat(item: Item): boolean {

@@ -103,6 +103,58 @@ for (const kind of ["fast", "standard"] as const) {
     await world.eventually(() => expect(shown).toEqual(kept));
   });
 
+  test(`a read of a ${kind} stream through now gives no stored message that was erased before`, async (world) => {
+    const { team, positions } = await startChat(world, { class: kind });
+    const textsOf = async (remuda: Remuda) => {
+      const texts = [];
+      for await (const { data } of await remuda.messages("chat", { through: "now", onSkip() {} })) texts.push(data);
+      return texts;
+    };
+    const device = team.device("ben");
+    const [tab, own] = [device.open(), await team.admin.connect()];
+    expect([await textsOf(await tab.imports.remuda.connect("/access")), await textsOf(own)]).toEqual([CHAT, CHAT]);
+    await tab.close();
+    await team.admin.erase(positions[1]);
+    expect(await textsOf(own)).toEqual(["first", "third"]);
+    expect(await textsOf(await device.open().imports.remuda.connect("/access"))).toEqual(["first", "third"]);
+  });
+
+  test(`an erasure in a ${kind} stream is a change, whose read reports it`, async (world) => {
+    const { team, positions } = await startChat(world, { class: kind });
+    const streams = team.server.imports.admin.streamSet({ ...team.owner, authors: true, class: kind });
+    const bot = await team.admin.connect();
+    let [cursor, after] = [null, null];
+    const follow = async () => {
+      const seen = [];
+      const onSkip = ({ reason }) => seen.push(reason);
+      for await (const page of streams.changes({ cursor })) {
+        for (const { lane, position } of page.changes) {
+          for await (const { data } of await bot.messages(lane, { after, through: position, onSkip })) seen.push(data);
+          after = position;
+        }
+        cursor = page.cursor;
+      }
+      return seen;
+    };
+    expect(await follow()).toEqual(CHAT);
+    for (const position of [positions[0], positions[2]]) {
+      await team.admin.erase(position);
+      expect([await follow(), await follow()]).toEqual([["erased"], []]);
+    }
+  });
+
+  test(`an erasure in a ${kind} stream uncovers no repeat of its message`, async (world) => {
+    const { team } = await startChat(world, { class: kind });
+    for (const _ of [1, 2]) {
+      await using bot = await team.admin.connect();
+      await (await (await bot.messages("chat")).append("twice", { messageId: "ab".repeat(32) })).durable;
+    }
+    const { positions, texts } = await read(team);
+    expect(texts).toEqual([...CHAT, "twice"]);
+    await team.admin.erase(positions[3]);
+    expect((await read(team)).texts).toEqual(CHAT);
+  });
+
   test(`a restore of a ${kind} stream's provider does not bring a message back`, async (world) => {
     const { team, positions } = await startChat(world, { class: kind });
     await world.sleep(5_000);
@@ -124,8 +176,10 @@ for (const kind of ["fast", "standard"] as const) {
     await tab.close();
     await team.admin.erase(positions[1]);
     const to = await createStream({ ...team.owner, authors: true, class: kind, name: "next" });
-    await migrateStream({ from: team.admin, to, redirect: () => (team.admin = to) });
+    const from = team.admin;
+    await migrateStream({ from, to, redirect: () => (team.admin = to) });
     await expectErased(team);
+    expect(await refusal(from.erase(positions[2]))).toMatch(/^admin\/migrating.*has moved/);
     await to.erase(positions[2]);
     expect(await read(team)).toMatchObject({ texts: ["first"], positions: [positions[0]] });
     expect(team.provider.folder.filesWith('"third"')).toEqual([]);
@@ -211,11 +265,11 @@ test("the files of a message go with it, unless another member has uploaded them
   const own = await putFile(ada, new TextEncoder().encode("own"), { lane: "chat" });
   const foreign = await putFile(ben, new TextEncoder().encode("foreign"), { lane: "chat" });
   await (await (await ada.messages("chat")).append({ attached: [own, foreign] })).durable;
+  await (await (await (await team.admin.connect()).messages("chat")).append({ quoted: foreign })).durable;
   const { positions } = await read(team);
-  expect(await team.admin.erase(positions, { files: true })).toMatchObject({
-    files: [own.hash],
-    keptFiles: [foreign.hash],
-  });
+  expect(await team.admin.erase(positions[1], { files: true })).toMatchObject({ files: [], keptFiles: [foreign.hash] });
+  expect(await team.admin.erase(positions[0])).toMatchObject({ files: [] });
+  expect(await team.admin.erase(positions[0], { files: true })).toMatchObject({ files: [own.hash] });
   const reader = await team.join("reader");
   expect(await refusal(getFileBlob(reader, own))).toMatch(/^client\/file-not-found.*deleted/);
   expect(await (await getFileBlob(reader, foreign)).text()).toBe("foreign");

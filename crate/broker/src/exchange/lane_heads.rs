@@ -1,6 +1,6 @@
 //! Where each lane ends, for a caller that keeps a copy outside the stream's store.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::Result;
 use remuda_wire::chain::DeliveryClass;
@@ -31,6 +31,8 @@ pub struct TakenHeads {
     pub lanes: Vec<(Bytes32, LaneHead)>,
     /// The lanes that have had records erased. Their earlier `last` no longer holds.
     pub erased: BTreeSet<Bytes32>,
+    /// The record of each lane's last new order for single records.
+    pub orders: BTreeMap<Bytes32, LastRecord>,
 }
 
 impl Exchange {
@@ -54,7 +56,10 @@ impl Exchange {
     pub fn take_heads(&self, all: bool) -> Result<TakenHeads> {
         let store = &*self.env.store;
         let unpublished = if self.is_fast() { &self.broker.unpublished } else { &self.log.unpublished };
-        let Changed { through, mut lanes, erased } = unpublished.take();
+        let Changed { through, mut lanes, erased, orders } = unpublished.take();
+        for lane in orders.keys() {
+            lanes.entry(*lane).or_default();
+        }
         for lane in &erased {
             lanes.insert(*lane, self.find_last(*lane)?.flatten());
         }
@@ -69,7 +74,7 @@ impl Exchange {
             let (state, deletion) = (LaneState::read(store, lane)?, DELETED.get(store, lane)?);
             Ok((lane, LaneHead { last, is_document: state.is_document, is_deleted: deletion.is_some() }))
         };
-        Ok(TakenHeads { through, lanes: lanes.into_iter().map(head).collect::<Result<_>>()?, erased })
+        Ok(TakenHeads { through, lanes: lanes.into_iter().map(head).collect::<Result<_>>()?, erased, orders })
     }
 
     pub(super) fn is_fast(&self) -> bool {

@@ -4,9 +4,8 @@ import { POSITION } from "../../cbqs/position.js";
 import { invalid } from "../../common/arguments.js";
 import { decode, PART, UPDATE } from "../../documents/message.js";
 import { adminError } from "../base/error.js";
-import { addErasures, type ErasedMessage, type Erasures } from "../state/erasures.js";
-import { isClosed } from "../state/generation.js";
-import { requireArrived, requireInCharge } from "../state/standing.js";
+import { addErasures, type ErasedFile, type ErasedMessage, type Erasures } from "../state/erasures.js";
+import { requireInCharge } from "../state/standing.js";
 import { attachmentsOf } from "./attachments.js";
 import { carryOut, type FoundRecord, findRecords } from "./erasure-orders.js";
 import { settleErasures } from "./erasures.js";
@@ -35,28 +34,43 @@ export async function erase(owner: Owner, given: unknown, { files = false }: { f
   const { stream } = await owner.read();
   await owner.requireRoot(stream);
   const state = await owner.state.load();
-  requireArrived(state);
+  requireInCharge(state);
   const places = positions.map((position) => placeIn(owner.streamId, state.redirection, position));
   const unplaced = positions.find((_, index) => !places[index]);
   if (unplaced) throw adminError("admin/no-message", unplaced);
   const found = await findRecords(owner, places as string[]);
   const records = positions.map((position, index) => requireMessage(position, found[index]));
   const atMs = Date.now();
-  const erasedMessages = records.map(({ place, messageId, erasedAtMs }, index): ErasedMessage => {
+  const known = new Map(state.erasedMessages?.map(({ messageId, attached }) => [messageId, attached]));
+  const erasures = { erasedMessages: [] as ErasedMessage[], erasedFiles: [] as ErasedFile[] };
+  const foreign = new Set<string>();
+  for (const [index, record] of records.entries()) {
+    const { place, messageId, erasedAtMs, lane } = record;
+    const attachments = await attachmentsOf(owner, record);
+    const attached = erasedAtMs === null ? attachments.own : (known.get(messageId) ?? []);
     const position = positions[index] as string;
-    const entry = { messageId, atMs: erasedAtMs === null ? atMs : Number(erasedAtMs) };
-    if (!/^0{12}/.test(position)) return { position, ...entry };
-    return { position: ownPosition(owner.streamId, state.redirection, place, messageId), ...entry, lacksOrigin: true };
-  });
-  const { erasedFiles, keptFiles } = await attachmentsOf(owner, files ? records : [], atMs);
-  const goneAtMs = await decide(owner, { erasedMessages, erasedFiles }, isClosed(stream));
-  return { messages: positions.length, files: erasedFiles.map(({ hash }) => hash), keptFiles, goneAtMs };
+    const lacksOrigin = /^0{12}/.test(position);
+    erasures.erasedMessages.push({
+      position: lacksOrigin ? ownPosition(owner.streamId, state.redirection, place, messageId) : position,
+      messageId,
+      atMs: erasedAtMs === null ? atMs : Number(erasedAtMs),
+      ...(attached.length > 0 && { attached }),
+      ...(lacksOrigin && { lacksOrigin }),
+    });
+    if (!files) continue;
+    erasures.erasedFiles.push(...attached.map((hash) => ({ hash, lane, atMs })));
+    for (const hash of attachments.foreign) foreign.add(hash);
+  }
+  const goneAtMs = await decide(owner, erasures);
+  const erased = new Set(erasures.erasedFiles.map(({ hash }) => hash));
+  const keptFiles = [...foreign].filter((hash) => !erased.has(hash));
+  return { messages: positions.length, files: [...erased], keptFiles, goneAtMs };
 }
 
 /** Stores the decision, and applies it to every stream of the tenant. Returns the time by which the disk has no remains. */
-export async function decide(owner: Owner, erasures: Erasures, isStreamClosed = false): Promise<number> {
+export async function decide(owner: Owner, erasures: Erasures): Promise<number> {
   const state = await owner.state.change((stored) => {
-    if (!isStreamClosed) requireInCharge(stored);
+    requireInCharge(stored);
     addErasures(stored, erasures);
     return stored;
   });

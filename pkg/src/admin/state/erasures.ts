@@ -5,6 +5,8 @@ export interface ErasedMessage {
   position: string;
   messageId: string;
   atMs: number;
+  /** The hashes of its files, for a later call that erases those too. */
+  attached?: string[];
   /** The message is a copy, and the place of its original is no longer known. Earlier streams have only its id. */
   lacksOrigin?: true;
 }

@@ -31,7 +31,7 @@ export interface ChangesOptions extends Abortable {
  * A hint that something should be read again. It has no content, and may repeat.
  *
  * - `document`: the document was edited. Pass the change to `readDocument`.
- * - `lane`: the lane has new records.
+ * - `lane`: the lane has new records, or an erasure. A read through `position` gives that to `onSkip`.
  * - `document-deleted`, `tenant-deleted`: the owner's state has the deletion.
  * - `tenant-reset`: a recovery or migration has replaced the tenant's stream. Its lanes have new ids, and a change for each follows.
  */

@@ -1,16 +1,17 @@
 //! Copying the heads of open streams to the root. Heads that a crash has kept from it are found at the next opening.
 
+use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use anyhow::Result;
 use remuda_broker::documents::Place;
-use remuda_broker::exchange::{Exchange, LaneHead};
+use remuda_broker::exchange::{Exchange, LaneHead, LastRecord};
 use remuda_broker::signer::random32;
 use remuda_store::Transaction;
 use remuda_wire::Bytes32;
 
 use super::rows::{
-    owner_key, whole, Head, Published, FIRST_GENERATION, GENERATIONS, HEADS, LANE, LAST_ID, PENDING, STREAMS,
+    owner_key, whole, Head, Published, FIRST_GENERATION, GENERATIONS, HEADS, LANE, LAST_ID, ORDERS, PENDING, STREAMS,
 };
 use crate::registry::{Entry, Registry, Serving};
 
@@ -57,6 +58,7 @@ struct Update {
     generation: u64,
     was_generation: u64,
     heads: Vec<(Bytes32, Head)>,
+    orders: BTreeMap<Bytes32, LastRecord>,
 }
 
 impl Update {
@@ -71,6 +73,9 @@ impl Update {
         }
         for (lane, head) in &self.heads {
             HEADS.put(transaction, (id, *lane), head);
+            if let Some(order) = self.orders.get(lane) {
+                ORDERS.put(transaction, (id, *lane), order);
+            }
             if let Some(before) = head.version.checked_sub(1) {
                 PENDING.delete(transaction, (owner, (id, LANE, *lane), before));
             }
@@ -131,6 +136,7 @@ impl Registry {
         self.root.write(|transaction| {
             for ((_, lane), head) in heads {
                 HEADS.delete(transaction, (*id, lane));
+                ORDERS.delete(transaction, (*id, lane));
                 PENDING.delete(transaction, (stream.owner, (*id, LANE, lane), head.version));
             }
             PENDING.put(transaction, (stream.owner, whole(*id), DELETED), &true);
@@ -169,7 +175,7 @@ impl Registry {
             let head = LaneHead { last, ..head };
             // A reader has opened a document that nobody has written.
             let is_empty = known.is_some() && stored.is_none() && head.last.is_none() && !head.is_deleted;
-            if !is_empty && stored.as_ref().is_none_or(|it| it.head != head) {
+            if taken.orders.contains_key(&lane) || !is_empty && stored.as_ref().is_none_or(|it| it.head != head) {
                 heads.push((lane, Head { head, version: stored.map_or(0, |it| it.version + 1) }));
             }
         }
@@ -187,6 +193,7 @@ impl Registry {
             generation,
             was_generation,
             heads,
+            orders: taken.orders,
         }))
     }
 

@@ -15,7 +15,7 @@ use serde::Deserialize;
 use serde_json::{json, Value};
 
 use super::log::{Cursor, Entry};
-use super::rows::{owner_key, GENERATIONS, HEADS, STREAMS};
+use super::rows::{owner_key, GENERATIONS, HEADS, ORDERS, STREAMS};
 use crate::http::bytes32;
 use crate::problem::Problem;
 use crate::registry::Registry;
@@ -80,11 +80,16 @@ impl Registry {
     /// `None` for a lane whose stream has been deleted since.
     fn describe_entry(&self, Entry { stream, lane }: Entry) -> Result<Option<Value>> {
         let change = match lane {
-            Some(lane) => HEADS.get(&*self.root, (stream, lane))?.map(|row| {
-                let mut change = describe(row.head);
-                change["lane"] = lane.to_string().into();
-                change
-            }),
+            Some(lane) => {
+                let order = ORDERS.get(&*self.root, (stream, lane))?;
+                HEADS.get(&*self.root, (stream, lane))?.map(|row| {
+                    let last = row.head.last.clone().into_iter().chain(order).max_by_key(|it| it.place);
+                    let mut change = describe(LaneHead { last, ..row.head });
+                    change["lane"] = lane.to_string().into();
+                    change
+                })
+            }
+
             None => STREAMS.get(&*self.root, stream)?.map(|row| json!({ "isDeleted": row.is_deleted })),
         };
         Ok(change.map(|mut change| {

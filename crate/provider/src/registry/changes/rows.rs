@@ -1,7 +1,7 @@
 //! The rows that a stream's node writes to the root.
 
 use remuda_broker::documents::Place;
-use remuda_broker::exchange::LaneHead;
+use remuda_broker::exchange::{LaneHead, LastRecord};
 use remuda_broker::table::Table;
 use remuda_wire::{object, Address, Bytes32};
 
@@ -18,6 +18,8 @@ pub(super) const GENERATIONS: Table<Bytes32, u64> = Table::new("published-genera
 pub(super) const FIRST_GENERATION: u64 = 1;
 /// By stream and lane.
 pub(super) const HEADS: Table<(Bytes32, Bytes32), Head> = Table::new("published-heads");
+/// By stream and lane: the record of its last erasure order. It is a change, but no head.
+pub(super) const ORDERS: Table<(Bytes32, Bytes32), LastRecord> = Table::new("published-orders");
 /// (owner, subject, version) -> true. A reader deletes the rows that it has logged, so each change needs a key of its own.
 pub(super) const PENDING: Table<(Bytes32, Subject, u64), bool> = Table::new("pending-changes");
 
