@@ -33,10 +33,14 @@ export async function countWork(account: Account, unsentLanes: UnsentLanes): Pro
   const table = documentTableOf(store.profile);
   const keys = await table.keys([]);
   const documentLanes = new Set<string>();
-  const edited = new Set<string>(earlyEdits(keys, typists).names);
+  const ownKeys = keys.filter(([owner]) => owner?.startsWith(store.id));
+  // An early edit stays under its document's name while its copy is held under the lane. Its key ends with that copy's id.
+  const ids = new Set(ownKeys.map(([, , , id]) => id));
+  const uncopied = keys.filter(([, , , id]) => !ids.has(id?.split(" ").at(-1)));
+  const edited = new Set<string>(earlyEdits(uncopied, typists).names);
   let appends = 0;
   let files = 0;
-  for (const key of keys.filter(([owner]) => owner?.startsWith(store.id))) {
+  for (const key of ownKeys) {
     const [owner, kind, lane = ""] = key;
     // Release 0.6.0 stored held appends here.
     if (kind === "append") appends += 1;
