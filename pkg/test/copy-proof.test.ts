@@ -32,13 +32,19 @@ test.each([
     { place: at(0), checkpoint: "end" },
   ],
 ])("a $kind at or after the end must have the end's digest", async (item, goal) => {
-  const remuda = { port, subscribe: () => ({ read: async () => [{ ...item, item: 1n }] }) };
+  const remuda = { port, subscribe: () => ({ read: async () => [{ ...item, item: 1n, messageId: "id" }] }) };
   const items = readToEnd(remuda as never, { place: at(0), receipt: "end", goal });
   await expect(items.next()).rejects.toThrow(/copy-incomplete.*another history/);
 });
 
 test("a standard stream starts with its first record, or with a gap", async () => {
-  const record = (item: bigint, sequence: bigint) => ({ kind: "standard-record", item, sequence, receipt: "end" });
+  const record = (item: bigint, sequence: bigint) => ({
+    kind: "standard-record",
+    item,
+    sequence,
+    messageId: "id",
+    receipt: "end",
+  });
   const count = async (...items: object[]): Promise<number> => {
     const remuda = { port, subscribe: () => ({ read: async () => items, remove: async () => {} }) };
     let length = 0;

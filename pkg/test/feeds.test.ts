@@ -11,6 +11,12 @@ import { Publisher } from "../src/bps/cohort.js";
 import { ThreadLocks } from "../src/node/storage/locks.js";
 import "./stepped-clock.js";
 
+
+// These tests have no database, which would say whose stored feed an endpoint has.
+vi.mock("../src/runtime/source-user.js", async (original) => ({
+  ...(await original()),
+  userOfFeed: async ({ user }) => user,
+}));
 afterEach(() => vi.useRealTimers());
 
 /** A database, and the sources that are open on it. */

@@ -161,6 +161,8 @@ export type Cause =
   | "backdating"
   /** Of a tenant: a member misused its rights, and may have left records that readers skip. */
   | "litter"
+  /** Of a tenant with authors: a bot without a certificate has appended to the chat. */
+  | "unsigned-message"
   /** Of a tenant: from an editor's false snapshot to the owner's repair. */
   | "overwrite"
   /** Of `owner`: a server or command had a missing or older state, or a replaced key. */

@@ -160,8 +160,13 @@ test("attached files are included on request, and checked by digest", async (wor
   frames.find(([tag]) => tag === CHUNK)[1][0] ^= 1;
   expect((await audited(imports, resealed(frames), { trust })).result).toBe("violations");
   await imports.files.deleteFile(alice, photo);
+  expect(await exported(imports, alice, { lanes: ["log"], files: true })).toMatchObject({
+    headline: expect.stringContaining("1 file erased"),
+    problems: [],
+  });
+  await put(alice, JSON.stringify({ ...photo, hash: "ab".repeat(32), name: "lost.jpg" }), "log");
   expect((await exported(imports, alice, { lanes: ["log"], files: true })).problems).toEqual([
-    expect.stringContaining("pump.jpg"),
+    expect.stringContaining("lost.jpg"),
   ]);
 });
 

@@ -19,7 +19,8 @@ for (const party of ["network", "endpoint", "provider"])
     const [remuda, { getFile, putFile, deleteFile, listFiles }] = [await connect(tab), tab.imports.files];
     for (const retryMs of [0, 2_000, undefined]) {
       const [startMs, options] = [world.now, { lane: "chat", retryMs }];
-      const calls = [getFile, deleteFile].map((call) => call(remuda, file, options));
+      // The owner answers for a stored file. The deletion of any other needs the provider too.
+      const calls = [getFile(remuda, file, options), deleteFile(remuda, { hash: "ab".repeat(32) }, options)];
       const codes = await Promise.all(
         [...calls, putFile(remuda, "text", options), listFiles(remuda, options).next()].map(outcome),
       );

@@ -65,6 +65,7 @@ function causesOf({ device, user, shownUser, tenant }: Visit): [Cause, subject: 
     ["restore", tenant.name, "page", [ANY]],
     ["backdating", tenant.name, "call", [anyOf("client/(unexplained-gap|history-missing)", "outbox/unverified")]],
     ["litter", tenant.name, "ever", [/^client\/(not-an-update|author-rejected)$/]],
+    ["unsigned-message", tenant.name, "ever", [/^client\/author-rejected$/]],
     ["overwrite", tenant.name, "page", [/^client\/history-missing$/]],
   ];
 }

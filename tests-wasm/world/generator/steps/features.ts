@@ -89,6 +89,7 @@ async function bot(stage: Stage): Promise<void> {
   const talk = async (): Promise<void> => {
     const [client, item] = [await rawClient(stage, visit), stage.model.add("message", visit)];
     item.isUnauthorized = stage.features.has("authors");
+    if (item.isUnauthorized) stage.model.note("unsigned-message", visit.tenant.name);
     await (await client.append({ lane: await visit.client.lane("chat"), payload: JSON.stringify(item.text) })).durable;
     confirmDurable(stage, visit.device, item);
   };
