@@ -71,7 +71,7 @@ function asJson(item) {
 
 /** Text where it is text, else hex. */
 function asText(item) {
-  if (!("payload" in item)) return `${item.kind}: ${asJson(item)}`;
+  if (!("record" in item)) return `${item.kind}: ${asJson(item)}`;
   const place = `${item.brokerEpoch === undefined ? "" : `${item.brokerEpoch}:`}${item.sequence}`;
   let payload = item.sealed ?? hex(item.payload);
   try {

@@ -71,3 +71,6 @@ export const MAX_AUDIT_CHAIN_READS = 65_536;
 
 /** `RESOLUTIONS.md` §10: bytes of one snapshot in an audit file. */
 export const MAX_AUDIT_SNAPSHOT_BYTES = 268_435_456;
+
+/** `ERASURE.md`: the records or files of one order. Each erased record carries its order. */
+export const MAX_ERASURE_TARGETS = 32;

@@ -31,6 +31,7 @@ function isBefore(one: Place, other: Place): boolean {
 export class UnsentMessages<T> {
   /** By message id. The outbox drops the payload of a durable entry, which stays here until the lane shows it. */
   readonly #own = new Map<string, Own<T>>();
+  readonly #erased = new Set<string>();
   readonly #listed = new WeakMap<Message<T>, ListedMessage<T>>();
   /** The failed entries whose key the device has lost. They have no `data`, so they are no messages. */
   unreadable: readonly OutboxEntry[] = [];
@@ -97,12 +98,14 @@ export class UnsentMessages<T> {
       this.#listed.set(message, shown);
       return shown;
     });
-    return listed.concat([...this.#own.values()].filter(({ key }) => !keys.has(key)));
+    return listed.concat(
+      [...this.#own.values()].filter(({ key, outbox }) => !keys.has(key) && !this.#erased.has(outbox.messageId)),
+    );
   }
 
-  /** Drops the user's confirmed message with this id, because the lane will never show it. */
+  /** Leaves out the user's message with this id, because the lane will never show it. */
   forget(messageId: string): void {
-    if (this.#own.get(messageId)?.state === "confirmed") this.#own.delete(messageId);
+    this.#erased.add(messageId);
   }
 
   /** Returns whether anything has changed. */

@@ -5,6 +5,7 @@ export interface Verdicts {
   "admission/after-group-receipt": "fix-request";
   "admission/authorization-generation": "fix-request";
   "admission/batch-too-large": "re-enter-at-boundary";
+  "admission/erasure-authority": "fix-request";
   "admission/grant-bounds": "fix-request";
   "admission/grant-expired": "fix-request";
   "admission/grant-not-yet-valid": "retry";
@@ -132,6 +133,8 @@ export interface Verdicts {
   "verify/envelope-digest": "halt";
   "verify/envelope-order": "halt";
   "verify/envelope-root": "halt";
+  "verify/erasure-order": "halt";
+  "verify/erasure-scope": "halt";
   "verify/final-append-receipt": "halt";
   "verify/global-chain": "halt";
   "verify/group-chain": "halt";
@@ -227,6 +230,7 @@ export type FailureCode =
   | "admin/migrating"
   | "admin/migration-mismatch"
   | "admin/no-document"
+  | "admin/no-message"
   | "admin/no-stream"
   | "admin/not-confirmed"
   | "admin/not-finalized"

@@ -68,7 +68,9 @@ for (const kind of ["fast", "standard"] as const) {
   });
 }
 
-test("a document that the last release has deleted is erased at the first start", async ({ programs }) => {
+test("a document that the last release has deleted leaves each stream of its tenant at the first start", async ({
+  programs,
+}) => {
   const flags = ["dev", "--port", String(await freePort()), "--data", "data"];
   const oldHost = await programs.start([process.execPath, join(lastReleasePackage(), "bin/remuda.mjs"), ...flags]);
   const old: typeof today = await importOld("admin-node.js");
@@ -83,7 +85,8 @@ test("a document that the last release has deleted is erased at the first start"
   const keeper: { editDocument: typeof editDocument } = await importOld("yjs-keeper.js");
   await keeper.editDocument(before, "complaint", (doc) => doc.getText().insert(0, SECRET));
   await keeper.editDocument(before, "menu", (doc) => doc.getText().insert(0, "Soup"));
-  await before.deleteDocument("complaint");
+  const { stream: recovered } = await old.recoverStream({ ...options, confirm: () => true });
+  await recovered.deleteDocument("complaint");
   await oldHost.end("SIGTERM");
   expect(isOnDisk(join(programs.folder, "data"), SECRET)).toBe(true);
 

@@ -1,5 +1,6 @@
 /** The owner erases messages and documents. The streams are not encrypted, so a search of a disk can find the text. */
 import type { Remuda } from "remuda";
+import { runCommand } from "../support/command.js";
 import { outcome, textOf } from "../support/demo-user.js";
 import { Folder } from "../support/folder.js";
 import { type OwnedTeam, startOwned } from "../support/owner.js";
@@ -227,8 +228,8 @@ test("a wrong position erases nothing, and its error names it", async (world) =>
   expect((await read(team)).texts).toEqual(CHAT);
 });
 
-test("the command erases only with --yes", async (world) => {
-  const { team, positions } = await startChat(world);
+test("the command erases only with --yes and in the current stream, and `tail` shows it", async (world) => {
+  const { team, positions } = await startChat(world, { class: "standard" });
   expect((await team.run(`stream erase team ${positions[1]} --json`)).code).not.toBe(0);
   expect((await read(team)).texts).toEqual(CHAT);
   expect(await team.run(`stream erase team ${positions[1]} --yes --json`)).toMatchObject({
@@ -236,6 +237,18 @@ test("the command erases only with --yes", async (world) => {
     json: { messages: 1 },
   });
   await expectErased(team);
+  const tail = ["tail", team.url, "--token", "reader", "--lanes", "chat", "--count", "4"];
+  expect(await runCommand(world, tail)).toMatchObject({
+    code: 0,
+    stdout: expect.stringMatching(/erased: .*erasure-order: /s),
+  });
+
+  const { streamId } = team.admin;
+  await team.server.imports.admin.recoverStream({ ...team.owner, confirm });
+  expect(await team.run(`stream erase ${streamId} ${positions[0]} --yes`)).toMatchObject({
+    code: 3,
+    stderr: expect.stringContaining("A recovery has replaced this stream"),
+  });
 });
 
 test("an order with a false signature erases nothing", async (world) => {
@@ -336,4 +349,22 @@ for (const by of ["name", "lane"])
     const { document: lane } = await team.node.imports.yjs.lanesOf(await team.join("ada"), "complaint");
     await team.admin.deleteDocument(by === "name" ? "complaint" : { lane });
     expect(team.provider.folder.filesWith("accused")).toEqual([]);
+  });
+
+for (const kind of ["fast", "standard"] as const)
+  test(`the sender's list of a ${kind} stream drops an erased message whose answer it had missed`, async (world) => {
+    const { team } = await startChat(world, { class: kind });
+    const tab = team.device("ben").open();
+    const chat = await (await tab.imports.remuda.connect("/access")).messages("chat");
+    await (await chat.append("own")).durable;
+    team.provider.folder.onWrite = (bytes) => bytes.includes("missed") && tab.device.setOnline(false);
+    await chat.append("missed");
+    await world.sleep(5_000);
+    await tab.close();
+    team.provider.folder.onWrite = undefined;
+    await team.admin.erase((await read(team)).positions[4]);
+    tab.device.setOnline(true);
+    const shows = await openList(world, await tab.device.open().imports.remuda.connect("/access"));
+    await world.sleep(10_000);
+    await shows(...CHAT, "own");
   });

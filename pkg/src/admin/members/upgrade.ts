@@ -4,6 +4,7 @@ import { describe } from "../../common/common-error.js";
 import { type ConfigChanges, defaultConfig, FOREVER_MS } from "../base/config.js";
 import type { StreamRecord } from "../base/types.js";
 import { settleErasures } from "../owner/erasures.js";
+import { eraseInPredecessors } from "../owner/inherited-erasures.js";
 import type { Owner } from "../owner/owner.js";
 import { configure, hasOwnRetention } from "../owner/settings.js";
 import { hasAdmitted } from "../owner/stored-links.js";
@@ -49,6 +50,8 @@ async function takeSteps(owner: Owner, stream: StreamRecord, state: StreamState,
   // An unfinished revocation frees the shares when it ends.
   if (!state.revoked && state.members.some(({ isRemoved }) => isRemoved)) await freeShares(owner);
   await settleErasures(owner, await owner.state.load());
+  const { deletedDocuments: names = [], deletedLanes: lanes = [] } = state;
+  if (lanes.length > 0) await eraseInPredecessors(owner, {}, { names, lanes });
   await owner.state.change((stored) => {
     stored.isUpgraded = true;
   });

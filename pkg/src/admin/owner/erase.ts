@@ -5,6 +5,7 @@ import { invalid } from "../../common/arguments.js";
 import { decode, PART, UPDATE } from "../../documents/message.js";
 import { adminError } from "../base/error.js";
 import { addErasures, type ErasedFile, type ErasedMessage, type Erasures } from "../state/erasures.js";
+import { successorOf } from "../state/life-cycle.js";
 import { requireInCharge } from "../state/standing.js";
 import { attachmentsOf } from "./attachments.js";
 import { carryOut, type FoundRecord, findRecords } from "./erasure-orders.js";
@@ -35,6 +36,12 @@ export async function erase(owner: Owner, given: unknown, { files = false }: { f
   await owner.requireRoot(stream);
   const state = await owner.state.load();
   requireInCharge(state);
+  const successor = successorOf(state.life);
+  if (successor)
+    throw adminError(
+      "admin/refused",
+      `A recovery has replaced this stream. Erase in ${successor}, or by the tenant's name.`,
+    );
   const places = positions.map((position) => placeIn(owner.streamId, state.redirection, position));
   const unplaced = positions.find((_, index) => !places[index]);
   if (unplaced) throw adminError("admin/no-message", unplaced);

@@ -337,8 +337,8 @@ export class StreamAdmin {
   }
 
   /** The public key that signs the stream's certificates and erasure orders. A client without an access endpoint needs it as `authority`. */
-  async authority(): Promise<string> {
-    return (await this.selected()).owner.authority();
+  authority(options: Abortable = {}): Promise<string> {
+    return abortable(options, async () => (await this.selected()).owner.authority());
   }
 
   /** Encodes any instruction and submits it as the owner. */
