@@ -26,7 +26,11 @@ export function declaredState() {
   const places = {
     broker: tables("broker"),
     provider: tables("provider"),
-    owner: [...fields("state.ts", "StreamState"), ...fields("names.ts", "NameState")],
+    owner: [
+      ...fields("state.ts", "StreamState"),
+      ...fields("erasures.ts", "Erasures"),
+      ...fields("names.ts", "NameState"),
+    ],
     client: matches(read("crate/web/src/database/schema.rs"), /const \w+: &str = "(.*)"/g),
     wiki: ["page-index.ts", "transfer/interruption.ts"].flatMap((file) =>
       JSON.parse(/const STORES = (.*);/.exec(read(`www/wiki/${file}`))[1]),
