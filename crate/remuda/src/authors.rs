@@ -9,8 +9,9 @@ use remuda_verify::authors::{
     point_after, signed_payload, AuthorVerifier, Authorship, Binding, Carrier, Certificate, CertificateId, Envelope,
     Subject, OWNER_ID,
 };
+use remuda_web::network::Pause;
 use remuda_wire::range::StreamPoint;
-use remuda_wire::{Bytes32, Signature};
+use remuda_wire::{Bytes32, Remedy, Signature};
 use serde_json::Value;
 
 use crate::access::{decode, invalid, text, Source};
@@ -100,6 +101,19 @@ impl Authors {
         Ok(id)
     }
 
+    /// Outlasts an outage while the connection is open.
+    async fn look_up(&self, ids: &[CertificateId]) -> Result<Value, Failure> {
+        let mut failures = 0;
+        loop {
+            match self.source.look_up(ids).await {
+                Err(failure) if failure.remedy == Remedy::Retry => Pause::after(failures).wait().await,
+                outcome => return outcome,
+            }
+            self.source.link().client()?;
+            failures += 1;
+        }
+    }
+
     async fn fetch(&self, mut ids: BTreeSet<CertificateId>) -> Result<(), Failure> {
         let revision = self.source.authors()["revision"].as_u64().ok_or_else(|| invalid("revision"))?;
         {
@@ -110,8 +124,8 @@ impl Authors {
             ids.retain(|id| *id != OWNER_ID && !fetched.1.contains(id));
         }
         for asked in Vec::from_iter(ids).chunks(MAX_LOOKUP) {
-            let answer = self.source.fetch_patiently(asked).await?;
-            let found = answer["authors"]["certificates"].as_array().ok_or_else(|| invalid("authors"))?;
+            let answer = self.look_up(asked).await?;
+            let found = answer["certificates"].as_array().ok_or_else(|| invalid("authors"))?;
             let ids: Vec<_> = found.iter().map(|given| self.admit(given)).collect::<Result<_, _>>()?;
             let mut fetched = self.fetched.borrow_mut();
             if fetched.0 == revision {

@@ -4,14 +4,13 @@ use std::collections::BTreeMap;
 
 use remuda_client::{Append, Keyring};
 use remuda_verify::authors::Envelope;
-use remuda_verify::redirection::{Predecessor, Redirection};
+use remuda_verify::redirection::Redirection;
 use remuda_wire::grant::StreamGrant;
 use remuda_wire::preimage::lane_id;
 use remuda_wire::request::AppendRequest;
 use remuda_wire::{Bytes, Bytes32, Remedy};
-use serde_json::Value;
 
-use super::{decode, keyring_of};
+use super::answer::StoredAnswer;
 use crate::authors::Authors;
 use crate::item::plaintext;
 use crate::{too_large, Failure};
@@ -29,16 +28,16 @@ pub struct Former {
 
 impl Former {
     /// `None` unless the owner has signed that the stream of the `stored` answer is replaced.
-    pub fn verify(stored: &Value, now: &Redirection, nonces: &[Bytes32]) -> Result<Option<Self>, Failure> {
-        let grant: StreamGrant = decode(stored, "grant")?;
-        let earlier = redirection(stored);
-        if grant.stream_id == now.stream_id || now.signer(&grant, earlier.as_ref()).is_none() {
+    pub fn verify(stored: &StoredAnswer, now: &Redirection, nonces: &[Bytes32]) -> Result<Option<Self>, Failure> {
+        let grant = stored.grant.clone();
+        let earlier = stored.redirection.as_ref();
+        if grant.stream_id == now.stream_id || now.signer(&grant, earlier).is_none() {
             return Ok(None);
         }
         Ok(Some(Self {
             since_ms: earlier.map_or(0, |it| it.issued_at_ms),
-            keyring: keyring_of(stored)?,
-            has_authors: stored["hasAuthors"] == true,
+            keyring: stored.keyring()?,
+            has_authors: stored.has_authors,
             nonces: nonces.iter().map(|nonce| (lane_id(&grant.stream_id, nonce), *nonce)).collect(),
             replaced_by: now.clone(),
             grant,
@@ -73,22 +72,6 @@ impl Former {
         let nonce = moves[1..].iter().fold(lane, |nonce, next| lane_id(&next.stream_id, &nonce));
         moves.iter().all(|it| it.is_copied_by_id).then(|| lane_id(stream_id, &nonce))
     }
-}
-
-/// A malformed statement proves nothing, so it counts as none.
-pub fn redirection(answer: &Value) -> Option<Redirection> {
-    let given = &answer["redirection"];
-    let predecessor = |it: &Value| {
-        Some(Predecessor { stream_id: decode(it, "streamId").ok()?, is_copied_by_id: it["isCopiedById"] == true })
-    };
-    let signature = |it: &Value| Some((decode(it, "adminKey").ok()?, decode(it, "signature").ok()?));
-    Some(Redirection {
-        context: answer["context"].as_str()?.to_owned(),
-        stream_id: decode(answer, "streamId").ok()?,
-        issued_at_ms: given["issuedAtMs"].as_u64()?,
-        predecessors: given["predecessors"].as_array()?.iter().map(predecessor).collect::<Option<_>>()?,
-        signatures: given["signatures"].as_array()?.iter().map(signature).collect::<Option<_>>()?,
-    })
 }
 
 pub fn no_lane() -> Failure {

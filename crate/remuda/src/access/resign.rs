@@ -8,19 +8,18 @@ use remuda_web::IdbStore;
 use remuda_wire::grant::StreamGrant;
 use remuda_wire::request::AppendRequest;
 use remuda_wire::Bytes;
-use serde_json::Value;
 
-use super::{decode, keyring_of, user_of};
+use super::answer::Answer;
 use crate::authors::Authors;
 use crate::earlier_key::{needs_new_signatures, outdated_content};
 use crate::{too_large, Client, Failure};
 
 /// Holds the user's open entries if one has an earlier key's signature. Call it before the client starts to send.
-pub async fn hold_outdated(database: &str, answer: &Value, authors: &Authors) -> Result<(), Failure> {
-    let StreamGrant { context, stream_id, .. } = decode(answer, "grant")?;
-    let store = AnyStore::durable(IdbStore::open_stream(database, user_of(answer), &context, stream_id, false).await?);
+pub async fn hold_outdated(database: &str, answer: &Answer, authors: &Authors) -> Result<(), Failure> {
+    let StreamGrant { context, stream_id, .. } = answer.grant;
+    let store = AnyStore::durable(IdbStore::open_stream(database, answer.user(), &context, stream_id, false).await?);
     let outbox = store.outbox(OutboxKey::derive(&context, &stream_id), stream_id)?;
-    let keyring = keyring_of(answer)?;
+    let keyring = answer.keyring()?;
     let listed = outbox.list(&store.outboxes(false)?, HEAD, usize::MAX).await?;
     if needs_new_signatures(&listed, keyring.as_ref(), &authors.own()?) {
         // Another tab must not write its entries back.

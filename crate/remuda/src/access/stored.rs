@@ -10,6 +10,7 @@ use remuda_wire::{Bytes32, Canonical};
 use serde_json::{json, Value};
 use zeroize::Zeroizing;
 
+use super::answer::{Answer, StoredAnswer};
 use crate::{random, Failure, Storage, DATABASE};
 
 /// The endpoint names the user only after it has seen the keys, so they are stored under this name.
@@ -61,16 +62,16 @@ impl DeviceKeys {
 }
 
 /// Stores the part of an answer that a successor needs to verify the succession and to open unsent appends.
-pub async fn save_answer(notes: &Notes, stream_id: Bytes32, answer: &Value) -> Result<(), StoreError> {
+pub async fn save_answer(notes: &Notes, answer: &Answer) -> Result<(), StoreError> {
     let merge = |stored: Option<&[u8]>| {
         let mut note = stored.map_or(Ok(json!({})), parse)?;
         for name in ["context", "streamId", "grant", "redirection"] {
-            note[name] = answer[name].clone();
+            note[name] = answer.json[name].clone();
         }
-        note["hasAuthors"] = answer["authors"].is_object().into();
+        note["hasAuthors"] = answer.authors.is_object().into();
         // After a restore the endpoint can lack the key of an unsent append.
         let mut keys = note["dataKeys"].as_array().cloned().unwrap_or_default();
-        for key in answer["dataKeys"].as_array().into_iter().flatten() {
+        for key in answer.json["dataKeys"].as_array().into_iter().flatten() {
             if keys.iter().all(|known| known["generation"] != key["generation"]) {
                 keys.push(key.clone());
             }
@@ -78,11 +79,11 @@ pub async fn save_answer(notes: &Notes, stream_id: Bytes32, answer: &Value) -> R
         note["dataKeys"] = keys.into();
         Ok(note.to_string().into_bytes())
     };
-    notes.update_secret(&[ANSWER, &stream_id.0].concat(), merge).await.map(drop)
+    notes.update_secret(&[ANSWER, &answer.stream_id().0].concat(), merge).await.map(drop)
 }
 
-pub async fn answers(notes: &Notes) -> Result<Vec<Value>, StoreError> {
-    notes.list_secrets(ANSWER).await?.iter().map(|note| parse(note)).collect()
+pub async fn answers(notes: &Notes) -> Result<Vec<StoredAnswer>, Failure> {
+    notes.list_secrets(ANSWER).await?.iter().map(|note| StoredAnswer::parse(&parse(note)?)).collect()
 }
 
 /// A lane's id does not reveal its nonce, and a successor derives the new id from that.

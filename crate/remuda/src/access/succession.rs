@@ -12,10 +12,10 @@ use remuda_web::store::AnyStore;
 use remuda_web::{IdbStore, Notes};
 use remuda_wire::request::AppendRequest;
 use remuda_wire::Bytes32;
-use serde_json::Value;
 
+use super::answer::Answer;
 use super::find_copies::find_copies;
-use super::former::{no_lane, redirection, Former};
+use super::former::{no_lane, Former};
 use super::resign::resigned;
 use super::{stored, Member};
 use crate::authors::Authors;
@@ -30,12 +30,12 @@ pub struct Succession {
 
 impl Succession {
     /// Finds the stored streams that the stream of `answer` has replaced.
-    pub async fn load(notes: &Notes, answer: &Value) -> Result<Self, Failure> {
+    pub async fn load(notes: &Notes, answer: &Answer) -> Result<Self, Failure> {
         let lane_nonces = stored::lane_nonces(notes).await?;
         let mut formers = Vec::new();
-        let Some(now) = redirection(answer) else { return Ok(Self { formers, lane_nonces }) };
+        let Some(now) = &answer.redirection else { return Ok(Self { formers, lane_nonces }) };
         for stored in stored::answers(notes).await? {
-            formers.extend(Former::verify(&stored, &now, &lane_nonces)?);
+            formers.extend(Former::verify(&stored, now, &lane_nonces)?);
         }
         formers.sort_by_key(|former| Reverse(former.since_ms));
         Ok(Self { formers, lane_nonces })

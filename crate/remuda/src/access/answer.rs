@@ -1,0 +1,202 @@
+//! The answer of an access endpoint, parsed once.
+
+use remuda_verify::redirection::{Predecessor, Redirection};
+use remuda_verify::secret::SecretBytes;
+use remuda_wire::chain::DeliveryClass;
+use remuda_wire::grant::StreamGrant;
+use remuda_wire::{Bytes32, Canonical, Refusal, Remedy};
+use serde_json::Value;
+
+use super::stored::DEFAULT_USER;
+use crate::{Failure, Keyring, OwnerFacts};
+
+pub struct Answer {
+    pub grant: StreamGrant,
+    pub class: DeliveryClass,
+    pub provider_key: Bytes32,
+    /// The key that signs erasure orders.
+    pub authority: Option<Bytes32>,
+    /// The base URL of chain reads. It may be relative to the endpoint.
+    pub node: String,
+    /// The provider's transport URL without TLS. Used on loopback only.
+    pub endpoint: Option<String>,
+    /// `None` for an unencrypted stream.
+    pub data_keys: Option<Vec<DataKey>>,
+    /// `None` from an endpoint that has only one user.
+    pub named_user: Option<String>,
+    pub redirection: Option<Redirection>,
+    /// Null for a stream without authors.
+    pub authors: Value,
+    /// `None` on a real chain.
+    pub facts: Option<Facts>,
+    /// The answer as it arrived, for storing it.
+    pub json: Value,
+}
+
+pub struct DataKey {
+    pub generation: u64,
+    pub key: SecretBytes,
+}
+
+/// The owner's word on a stream.
+pub struct Facts {
+    /// The part that never changes while a client is open.
+    pub fixed: OwnerFacts,
+    /// Only records from before this time can have expired.
+    pub expired_before_ms: Option<u64>,
+    /// Whether the provider must show the receipt before a floor.
+    pub has_predecessors: bool,
+    /// The floors through this sequence lack that receipt.
+    pub undated_floor: u64,
+    /// The owner has accepted the loss of the records before this point.
+    pub accepted_floor: Option<String>,
+    /// The records from this point on are too young to have expired.
+    pub retained_from: Option<String>,
+    /// The owner's time.
+    pub now_ms: Option<i64>,
+}
+
+/// The part of a stream's answers that a device stores for its successor.
+pub struct StoredAnswer {
+    pub grant: StreamGrant,
+    pub redirection: Option<Redirection>,
+    /// Every key that an answer for this stream has had.
+    pub data_keys: Vec<DataKey>,
+    pub has_authors: bool,
+}
+
+impl Answer {
+    pub fn parse(json: Value) -> Result<Self, Failure> {
+        Ok(Self {
+            grant: decode(&json, "grant")?,
+            class: class(&json),
+            provider_key: decode(&json, "providerKey")?,
+            authority: optional(&json, "authority")?,
+            node: text(&json, "node")?.to_owned(),
+            endpoint: json["endpoint"].as_str().map(str::to_owned),
+            data_keys: data_keys(&json)?,
+            named_user: json["user"].as_str().map(str::to_owned),
+            redirection: redirection(&json),
+            authors: json["authors"].clone(),
+            facts: json.get("facts").map(Facts::parse).transpose()?,
+            json,
+        })
+    }
+
+    pub fn stream_id(&self) -> Bytes32 {
+        self.grant.stream_id
+    }
+
+    pub fn user(&self) -> &str {
+        self.named_user.as_deref().unwrap_or(DEFAULT_USER)
+    }
+
+    pub fn keys(&self) -> &[DataKey] {
+        self.data_keys.as_deref().unwrap_or_default()
+    }
+
+    /// `None` for an answer without data keys.
+    pub fn keyring(&self) -> Result<Option<Keyring>, Failure> {
+        keyring(self.keys())
+    }
+}
+
+impl Facts {
+    fn parse(json: &Value) -> Result<Self, Failure> {
+        let admin_key = |key| decode_value(key, "adminKeys");
+        let admin_keys = json["adminKeys"].as_array().map(|keys| keys.iter().map(admin_key).collect());
+        let fixed = OwnerFacts {
+            provider_key: decode(json, "providerKey")?,
+            delivery_class: class(json),
+            rotation_key: optional(json, "rotationKey")?,
+            admin_keys: admin_keys.transpose()?,
+        };
+        Ok(Self {
+            fixed,
+            expired_before_ms: json["expiredBeforeMs"].as_u64(),
+            has_predecessors: json["hasPredecessors"] == true,
+            undated_floor: json["undatedFloor"].as_u64().unwrap_or(0),
+            accepted_floor: json["acceptedFloor"].as_str().map(str::to_owned),
+            retained_from: json["retainedFrom"].as_str().map(str::to_owned),
+            now_ms: json["nowMs"].as_i64(),
+        })
+    }
+}
+
+impl StoredAnswer {
+    pub fn parse(json: &Value) -> Result<Self, Failure> {
+        Ok(Self {
+            grant: decode(json, "grant")?,
+            redirection: redirection(json),
+            data_keys: data_keys(json)?.unwrap_or_default(),
+            has_authors: json["hasAuthors"] == true,
+        })
+    }
+
+    /// `None` for a stream without data keys.
+    pub fn keyring(&self) -> Result<Option<Keyring>, Failure> {
+        keyring(&self.data_keys)
+    }
+}
+
+fn keyring(keys: &[DataKey]) -> Result<Option<Keyring>, Failure> {
+    let mut keyring: Option<Keyring> = None;
+    for DataKey { generation, key } in keys {
+        keyring.get_or_insert_default().insert(*generation, key.clone())?;
+    }
+    Ok(keyring)
+}
+
+fn data_keys(json: &Value) -> Result<Option<Vec<DataKey>>, Failure> {
+    let data_key = |entry| {
+        let generation = text(entry, "generation")?.parse().map_err(|_| invalid("generation"))?;
+        Ok(DataKey { generation, key: SecretBytes::new(decode::<Bytes32>(entry, "key")?.0) })
+    };
+    json["dataKeys"].as_array().map(|keys| keys.iter().map(data_key).collect()).transpose()
+}
+
+fn class(json: &Value) -> DeliveryClass {
+    if json["class"] == "fast" {
+        DeliveryClass::Fast
+    } else {
+        DeliveryClass::Standard
+    }
+}
+
+/// A malformed statement proves nothing, so it counts as none.
+fn redirection(json: &Value) -> Option<Redirection> {
+    let given = &json["redirection"];
+    let predecessor = |it: &Value| {
+        Some(Predecessor { stream_id: decode(it, "streamId").ok()?, is_copied_by_id: it["isCopiedById"] == true })
+    };
+    let signature = |it: &Value| Some((decode(it, "adminKey").ok()?, decode(it, "signature").ok()?));
+    Some(Redirection {
+        context: json["context"].as_str()?.to_owned(),
+        stream_id: decode(json, "streamId").ok()?,
+        issued_at_ms: given["issuedAtMs"].as_u64()?,
+        predecessors: given["predecessors"].as_array()?.iter().map(predecessor).collect::<Option<_>>()?,
+        signatures: given["signatures"].as_array()?.iter().map(signature).collect::<Option<_>>()?,
+    })
+}
+
+pub fn text<'a>(json: &'a Value, name: &str) -> Result<&'a str, Failure> {
+    json[name].as_str().ok_or_else(|| invalid(name))
+}
+
+pub fn decode<T: Canonical>(json: &Value, name: &str) -> Result<T, Failure> {
+    decode_value(&json[name], name)
+}
+
+fn optional<T: Canonical>(json: &Value, name: &str) -> Result<Option<T>, Failure> {
+    (!json[name].is_null()).then(|| decode(json, name)).transpose()
+}
+
+fn decode_value<T: Canonical>(value: &Value, name: &str) -> Result<T, Failure> {
+    let bytes = value.as_str().and_then(|digits| hex::decode(digits).ok()).ok_or_else(|| invalid(name))?;
+    T::from_bytes(&bytes).map_err(|error| Failure::from(Refusal::from(error)).with_version(bytes.first().copied()))
+}
+
+pub fn invalid(name: &str) -> Failure {
+    let meaning = format!("The access endpoint's answer has no valid `{name}`. Check its URL.");
+    Failure::new("client/access-invalid", Remedy::FixRequest, &meaning)
+}

@@ -1,0 +1,177 @@
+//! The latest answer of an access endpoint, and the clients that are opened with it.
+
+use std::cell::{OnceCell, RefCell};
+use std::collections::BTreeSet;
+use std::future::ready;
+use std::rc::Rc;
+
+use ed25519_dalek::Signer;
+use remuda_web::clock::now_ms;
+use remuda_web::dial::{Endpoint, Transport};
+use remuda_web::driver::Command;
+use remuda_web::Notes;
+use remuda_wire::{Bytes32, Signature};
+use serde_json::Value;
+use web_sys::Url;
+
+use super::answer::{invalid, Answer, DataKey};
+use super::request::Route;
+use super::succession::{settle_uncertain, Succession};
+use super::{resign, stored, Member};
+use crate::authors::Authors;
+use crate::connection::link::Link;
+use crate::{
+    Addresses, Callback, ChainNodes, Client, Config, Credentials, Failure, Keyring, PlainLoopback, Remuda, StalePolicy,
+    Storage, VoidPolicy,
+};
+
+/// The application's choices of how to reach the provider.
+pub struct Reach {
+    pub plain: PlainLoopback,
+    pub transport: Option<Transport>,
+    pub provider_key: Option<Bytes32>,
+}
+
+pub struct Source {
+    pub(super) route: Route,
+    reach: Reach,
+    /// The latest answer that gave the client a grant.
+    pub(super) latest: RefCell<Rc<Answer>>,
+    pub(super) link: RefCell<Link>,
+    /// Empty with [`Storage::Memory`].
+    pub(super) notes: OnceCell<Notes>,
+    saved_lanes: RefCell<BTreeSet<Bytes32>>,
+}
+
+impl Source {
+    pub(super) fn new(route: Route, answer: Answer, reach: Reach) -> Rc<Self> {
+        Rc::new(Self {
+            route,
+            reach,
+            latest: RefCell::new(Rc::new(answer)),
+            link: RefCell::default(),
+            notes: OnceCell::new(),
+            saved_lanes: RefCell::default(),
+        })
+    }
+
+    pub fn answer(&self) -> Rc<Answer> {
+        Rc::clone(&self.latest.borrow())
+    }
+
+    pub fn authors(&self) -> Value {
+        self.answer().authors.clone()
+    }
+
+    /// The application's connection.
+    pub fn link(&self) -> Link {
+        self.link.borrow().clone()
+    }
+
+    /// Opens the application's connection with the first answer.
+    pub(super) async fn start(self: &Rc<Self>, storage: Storage) -> Result<Remuda, Failure> {
+        let answer = self.answer();
+        let authors = Authors::of(self, answer.stream_id(), &self.route.keys.holder)?;
+        let mut succession = Succession::default();
+        if let Storage::Durable { database, user, .. } = &storage {
+            let notes = Notes::open(database, user).await?;
+            stored::save_answer(&notes, &answer).await?;
+            succession = Succession::load(&notes, &answer).await?;
+            self.notes.get_or_init(|| notes);
+            // Storage under another name can hold the appends of another user.
+            if let Some(authors) = authors.as_ref().filter(|_| user == answer.user()) {
+                resign::hold_outdated(database, &answer, authors).await?;
+            }
+        }
+        let remuda = self.open(storage).await?;
+        self.link.replace(remuda.link());
+        if let Storage::Durable { database, user, .. } = remuda.storage() {
+            succession.take_over(remuda.client(), authors.as_ref(), database, user).await?;
+        }
+        let member = Rc::new(Member::new(Rc::clone(self), authors, succession.has_formers()));
+        remuda.admit(Rc::clone(&member));
+        let client = Rc::clone(remuda.client());
+        remuda.link().spawn(async move {
+            match settle_uncertain(&member, &client).await {
+                Ok(()) => member.is_settling.set(false),
+                Err(failure) => member.source.link.borrow().halt(failure),
+            }
+        });
+        Ok(remuda)
+    }
+
+    /// Opens a client with the latest answer.
+    pub(super) async fn open(self: &Rc<Self>, storage: Storage) -> Result<Remuda, Failure> {
+        let answer = self.answer();
+        let provider_key = self.reach.provider_key.unwrap_or(answer.provider_key);
+        let owner_facts = answer.facts.as_ref().map(|facts| facts.fixed.clone());
+        let addresses = self.addresses(&answer)?.over(self.reach.transport);
+        let holder = self.route.keys.holder.clone();
+        let renewing = Rc::clone(self);
+        let config = Config {
+            context: answer.grant.context,
+            stream_id: answer.stream_id(),
+            addresses: addresses.pinned(Some(provider_key)).trusting(owner_facts).with_authority(answer.authority),
+            credentials: Credentials {
+                grant: answer.grant.clone(),
+                sign: Callback::new(move |digest: Bytes32| ready(Some(Signature(holder.sign(&digest.0).to_bytes())))),
+                renew_grant: Some(Callback::new(move |()| Rc::clone(&renewing).renew())),
+            },
+            storage,
+            keyring: answer.data_keys.is_some().then(Keyring::default),
+            key_stream: None,
+            void_appends: VoidPolicy::Resend,
+            stale_appends: StalePolicy::Reseal,
+        };
+        let remuda = Remuda::open(config, answer.class).await?;
+        apply(remuda.client(), &answer)?;
+        if let Some(facts) = answer.facts.as_ref().filter(|facts| facts.has_predecessors) {
+            remuda.client().commands.send(Command::RequirePredecessors(facts.undated_floor));
+        }
+        Ok(remuda)
+    }
+
+    /// Stores the lanes that the application has named since the last call.
+    pub(super) async fn save_lanes(&self, client: &Client) -> Result<(), Failure> {
+        let Some(notes) = self.notes.get() else { return Ok(()) };
+        if client.named_lanes.borrow().len() > self.saved_lanes.borrow().len() {
+            let new: Vec<_> = client.named_lanes.borrow().difference(&self.saved_lanes.borrow()).copied().collect();
+            self.link.borrow().client()?;
+            stored::save_lanes(notes, &new).await?;
+            self.saved_lanes.borrow_mut().extend(new);
+        }
+        Ok(())
+    }
+
+    fn addresses(&self, answer: &Answer) -> Result<Addresses, Failure> {
+        let plain = self.reach.plain;
+        let resolve = |name: &str, given: &str| -> Result<String, Failure> {
+            let url = Url::new_with_base(given, &self.route.url).map_err(|_| invalid(name))?.href();
+            Endpoint::admit(&url, Transport::LongPoll, plain).map_err(|_| invalid(name))?;
+            Ok(url)
+        };
+        let nodes = ChainNodes::new(vec![resolve("node", &answer.node)?], None).ok_or_else(|| invalid("node"))?;
+        let mut endpoints = Vec::new();
+        if let Some(given) = answer.endpoint.as_ref().filter(|_| plain == PlainLoopback::Allow) {
+            let endpoint = resolve("endpoint", given)?;
+            endpoints = vec![endpoint.replacen("http", "ws", 1), endpoint];
+        }
+        Ok(Addresses::new(nodes, endpoints, plain).map_err(|_| invalid("endpoint"))?.reading_early(true))
+    }
+}
+
+/// Gives a client the data keys and the facts of an answer.
+pub fn apply(client: &Client, answer: &Answer) -> Result<(), Failure> {
+    for DataKey { generation, key } in answer.keys() {
+        client.add_data_key(*generation, key.clone())?;
+    }
+    let facts = answer.facts.as_ref();
+    client.note_expiry(
+        facts.and_then(|it| it.expired_before_ms),
+        facts.and_then(|it| it.accepted_floor.as_deref()),
+        facts.and_then(|it| it.retained_from.as_deref()),
+    );
+    let owner_ms = facts.and_then(|it| it.now_ms);
+    client.owner_offset_ms.set(owner_ms.map(|owner_ms| owner_ms.saturating_sub_unsigned(now_ms())));
+    Ok(())
+}
