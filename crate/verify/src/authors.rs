@@ -204,6 +204,50 @@ fn split_date(body: &[u8]) -> Option<(&[u8], u64)> {
     Some((content, digits.iter().try_fold(0, |sum: u64, digit| Some(sum << 2 | value(digit)?))?))
 }
 
+/// A record of a certificate's holder, before it has its signature.
+#[derive(Debug)]
+pub struct UnsignedRecord {
+    binding: Binding,
+    certificate_id: CertificateId,
+    body: Vec<u8>,
+}
+
+impl UnsignedRecord {
+    /// With `at_ms`, the signature covers a date even if the message id has none.
+    pub fn new(binding: Binding, certificate_id: CertificateId, content: &[u8], at_ms: Option<u64>) -> Self {
+        let mut body = content.to_vec();
+        let in_id = date_in(&binding.message_id);
+        // Readers would take the end of such content for its date.
+        if split_date(content).is_some() || (at_ms.is_some() && in_id.is_none()) {
+            let date = at_ms.or(in_id).unwrap_or_default();
+            body.extend((0..24).rev().filter_map(|at| DATE_DIGITS.get(usize::try_from((date >> (2 * at)) & 3).ok()?)));
+            body.extend(DATE_END);
+        }
+        Self { binding, certificate_id, body }
+    }
+
+    /// The bytes to sign with Ed25519.
+    pub fn message(&self, stream_id: &Bytes32) -> Vec<u8> {
+        let Self { binding, certificate_id, body } = self;
+        let (magic, certificate_id, signature) = (self.magic(), *certificate_id, Signature::ZERO);
+        let envelope = Envelope { magic, kind: RECORD, certificate_id, signature, body, date: None, content: body };
+        envelope.message(stream_id, binding)
+    }
+
+    /// The payload to append.
+    pub fn with_signature(&self, signature: &Signature) -> Vec<u8> {
+        [&self.magic()[..], &[RECORD], &self.certificate_id, &signature.0, &self.body].concat()
+    }
+
+    fn magic(&self) -> [u8; 3] {
+        if self.body.len() > MAX_DIRECTLY_SIGNED_BYTES {
+            SIGNS_DIGEST
+        } else {
+            SIGNS_CONTENT
+        }
+    }
+}
+
 /// The payload of a record that the holder of a certificate has written. `sign` makes its Ed25519 signature.
 pub fn signed_payload(
     stream_id: &Bytes32,
@@ -212,18 +256,8 @@ pub fn signed_payload(
     content: &[u8],
     sign: impl FnOnce(&[u8]) -> Signature,
 ) -> Vec<u8> {
-    let mut body = content.to_vec();
-    // Readers would take the end of such content for its date.
-    if split_date(content).is_some() {
-        let date = date_in(&binding.message_id).unwrap_or_default();
-        body.extend((0..24).rev().filter_map(|at| DATE_DIGITS.get(usize::try_from((date >> (2 * at)) & 3).ok()?)));
-        body.extend(DATE_END);
-    }
-    let magic = if body.len() > MAX_DIRECTLY_SIGNED_BYTES { SIGNS_DIGEST } else { SIGNS_CONTENT };
-    let signature = Signature::ZERO;
-    let unsigned = Envelope { magic, kind: RECORD, certificate_id, signature, body: &body, date: None, content };
-    let signature = sign(&unsigned.message(stream_id, binding));
-    [&magic[..], &[RECORD], &certificate_id, &signature.0, &body].concat()
+    let record = UnsignedRecord::new(*binding, certificate_id, content, None);
+    record.with_signature(&sign(&record.message(stream_id)))
 }
 
 /// Who wrote a payload. Only [`Self::User`] names a user.
