@@ -25,19 +25,20 @@ mod turns;
 pub use access::{connect, sign_out, Access, DATABASE};
 pub use client::{Client, Notice, Outcome};
 pub use config::{Config, Credentials, KeyStream, Signer, Storage};
-pub use connection::{Remuda, Ticket};
+pub use connection::{Connection, Event, Remuda, Status, Ticket};
 pub use earlier_key::needs_new_signatures;
 pub use item::{Erased, Item, Record};
 pub use publication::{KeyBatch, KeyTail};
 pub use remuda_client::{
-    Failure, FetchedSnapshot, Keyring, OwnerFacts, SnapshotGeneration, StalePolicy, Start, SubscriptionSpec, VoidPolicy,
+    ErrorKind, Failure, FetchedSnapshot, Keyring, OwnerFacts, SnapshotGeneration, StalePolicy, Start, SubscriptionSpec,
+    VoidPolicy,
 };
 pub use remuda_verify::authors::{AuthorVerifier, Authorship};
 pub use remuda_web::chain_nodes::ChainNodes;
 pub use remuda_web::dial::{PlainLoopback, Transport};
 pub use remuda_web::driver::{Addresses, Command};
 pub use remuda_web::Callback;
-pub use remuda_wire as wire;
+pub use remuda_wire::{self as wire, Remedy};
 
 /// An item, and who wrote it if it is a readable record of a stream with authors.
 pub type Authored = (Item, Option<Authorship>);

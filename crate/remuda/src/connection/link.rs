@@ -8,6 +8,7 @@ use futures_util::future::abortable;
 use futures_util::FutureExt;
 use wasm_bindgen_futures::spawn_local;
 
+use super::news::News;
 use super::{Progress, Remuda};
 use crate::{closed, Client, Failure};
 
@@ -32,14 +33,20 @@ impl Link {
 
     /// Whether the provider could tell this client of a change now.
     pub fn is_reachable(&self) -> bool {
-        self.progress.borrow().is_reachable
+        self.progress.borrow().network.is_reachable
+    }
+
+    /// Emits a failure that does not end the connection.
+    #[allow(dead_code, reason = "for the access endpoint's failures")]
+    pub fn report(&self, failure: Failure) {
+        self.progress.borrow_mut().apply(News::Failure(failure));
     }
 
     /// Ends the connection. This failure replaces an earlier one.
     pub fn halt(&self, failure: Failure) {
         let mut progress = self.progress.borrow_mut();
         progress.ended = None;
-        progress.failed.clear();
+        progress.readings.values_mut().for_each(|reading| reading.failure = None);
         progress.end(failure);
         if let Some(client) = self.client.upgrade() {
             client.close();

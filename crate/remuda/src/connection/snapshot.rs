@@ -6,7 +6,9 @@ use remuda_wire::audit::HeldObject;
 use remuda_wire::record::RecordId;
 use remuda_wire::Bytes32;
 
-use super::{accepted, Reader, Remuda, PAGE_BYTES};
+use super::reader::{Reader, PAGE_BYTES};
+use super::subscribe::accepted;
+use super::Remuda;
 use crate::{closed, Command, Failure, Item, Outcome, SnapshotGeneration, Start};
 
 impl Remuda {

@@ -1,0 +1,141 @@
+//! The state of one connection. News updates it, and wakes only the waiters that it concerns.
+
+use std::collections::BTreeMap;
+use std::future::Future;
+
+use futures_channel::oneshot;
+use futures_util::future::AbortHandle;
+use futures_util::FutureExt;
+use remuda_position::outbox::DurableAppend;
+use remuda_position::PositionKey;
+use remuda_wire::Bytes32;
+
+use super::events::{Connection, Listeners, Status};
+use super::news::{Network, News, Position};
+use crate::{closed, Failure, Start, SubscriptionSpec};
+
+/// Tasks that wait for the next change of something. Dropping it wakes them too.
+#[derive(Default)]
+pub(super) struct Waiters(Vec<oneshot::Sender<()>>);
+
+impl Waiters {
+    /// Resolves at the first [`Self::wake`] after this call.
+    pub fn next(&mut self) -> impl Future<Output = ()> + Unpin + use<> {
+        let (waiter, woken) = oneshot::channel();
+        self.0.retain(|waiter| !waiter.is_canceled());
+        self.0.push(waiter);
+        woken.map(drop)
+    }
+
+    pub fn wake(&mut self) {
+        self.0.clear();
+    }
+}
+
+/// A subscription that this tab reads.
+pub(super) struct Reading {
+    pub spec: SubscriptionSpec,
+    pub start: Start,
+    pub readers: usize,
+    pub position: Position,
+    pub failure: Option<Failure>,
+    pub waiters: Waiters,
+}
+
+impl Reading {
+    pub fn new(spec: SubscriptionSpec, start: Start) -> Self {
+        Self { spec, start, readers: 0, position: Position::default(), failure: None, waiters: Waiters::default() }
+    }
+}
+
+#[derive(Default)]
+pub(super) struct Progress {
+    pub readings: BTreeMap<PositionKey, Reading>,
+    /// By message id.
+    pub tickets: BTreeMap<Bytes32, oneshot::Sender<Result<DurableAppend, Failure>>>,
+    pub outbox_waiters: Waiters,
+    pub network: Network,
+    pub listeners: Listeners,
+    pub ended: Option<Failure>,
+    /// Background work that ends with the connection.
+    pub tasks: Vec<AbortHandle>,
+}
+
+impl Progress {
+    pub fn apply(&mut self, news: News) {
+        if self.ended.is_some() {
+            return;
+        }
+        match news {
+            News::Network(network) => {
+                self.network = network;
+                self.listeners.set_status(network.status);
+            }
+            News::Position(key, position) => {
+                if let Some(reading) = self.readings.get_mut(&key).filter(|it| it.position != position) {
+                    reading.position = position;
+                    reading.waiters.wake();
+                }
+            }
+            News::Failure(failure) => self.listeners.report(failure),
+            News::SubscriptionFailed(key, failure) => {
+                if let Some(reading) = self.readings.get_mut(&key) {
+                    reading.failure = Some(failure.clone());
+                    reading.waiters.wake();
+                }
+                self.listeners.report(failure);
+            }
+            News::Settled(message_id, outcome) => {
+                if let Some(ticket) = self.tickets.remove(&message_id) {
+                    // The ticket may have been dropped. A failed append stays in the outbox.
+                    drop(ticket.send(outcome));
+                }
+            }
+            News::Outbox => self.outbox_waiters.wake(),
+        }
+    }
+
+    /// Wakes every reader of the store.
+    pub fn wake_all(&mut self) {
+        self.readings.values_mut().for_each(|reading| reading.waiters.wake());
+        self.outbox_waiters.wake();
+    }
+
+    /// The first cause counts.
+    pub fn end(&mut self, failure: Failure) {
+        if self.ended.is_some() {
+            return;
+        }
+        if failure != closed() {
+            self.listeners.report(failure.clone());
+        }
+        self.listeners.set_status(Status { connection: Connection::Closed, ..self.network.status });
+        self.ended = Some(failure);
+        self.wake_all();
+        self.tickets.clear();
+        self.tasks.drain(..).for_each(|task| task.abort());
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn news_wakes_only_the_readers_of_a_position_that_has_moved() {
+        let mut progress = Progress::default();
+        let keys = [1, 2].map(|byte| PositionKey(Bytes32([byte; 32])));
+        let [mut first, mut second] = keys.map(|key| {
+            let reading = Reading::new(SubscriptionSpec::FullStream, Start::First);
+            progress.readings.entry(key).or_insert(reading).waiters.next()
+        });
+        progress.apply(News::Outbox);
+        progress.apply(News::Failure(Failure::stalled()));
+        progress.apply(News::Position(keys[0], Position { last_item: 1, is_caught_up: false }));
+        progress.apply(News::Position(keys[1], Position::default()));
+        assert_eq!((&mut first).now_or_never(), Some(()));
+        assert_eq!((&mut second).now_or_never(), None);
+        progress.end(closed());
+        assert_eq!(second.now_or_never(), Some(()));
+    }
+}
