@@ -3,7 +3,7 @@ import * as Y from "yjs";
 import { Replica, updateEntry } from "../src/yjs/replica.js";
 import { DOCUMENTS } from "./honest-documents.js";
 
-vi.mock("../src/documents/capacity.js", () => ({ capacity: () => 1_000_000 }));
+vi.mock("../src/documents/capacity.js", () => ({ hasHeapLimit: () => true, fitsHeap: (bytes) => bytes <= 1_000_000 }));
 
 /** One row takes about 10 kB of heap. */
 function sheet(rows: number) {

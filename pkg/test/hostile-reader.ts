@@ -1,6 +1,6 @@
 /** A process that reads ever larger input of one shape as the owner's server does, up to the largest that it accepts. */
 import * as Y from "yjs";
-import { capacity } from "../src/documents/capacity.js";
+import { fitsHeap } from "../src/documents/capacity.js";
 import { costOfContent } from "../src/documents/cost.js";
 import { Replica } from "../src/yjs/replica.js";
 import { applyAll, encodeState } from "../src/yjs/updates.js";
@@ -11,7 +11,7 @@ const [name, seed] = [process.argv[2], Number(process.argv[3])];
 function fits(count: number): boolean {
   try {
     const { verdict, heapBytes } = costOfContent(SNAPSHOTS[name](count));
-    return verdict === "within-limits" && 2 * heapBytes <= capacity();
+    return verdict === "within-limits" && fitsHeap(2 * heapBytes);
   } catch (error) {
     if (error.code === "client/document-too-large") return false;
     throw error;

@@ -1,6 +1,6 @@
 /** The content of a snapshot or a stored row: a list of entries. */
 import { concatenate } from "../common/concatenate.js";
-import { capacity } from "./capacity.js";
+import { fitsHeap } from "./capacity.js";
 import { tooLargeError } from "./error.js";
 import { type Entry, encode, Joiner, PART, UPDATE } from "./message.js";
 
@@ -80,5 +80,5 @@ function countEntries(bytes: Uint8Array): number {
 }
 
 function requireHeap(bytes: number): void {
-  if (bytes > capacity()) throw tooLargeError("it does not fit into this process");
+  if (!fitsHeap(bytes)) throw tooLargeError("it does not fit into this process");
 }

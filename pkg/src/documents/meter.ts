@@ -1,5 +1,5 @@
 /** Measures Yjs updates without decoding their content. `spec/SNAPSHOTS.md` has the limits. */
-import { capacity } from "./capacity.js";
+import { fitsHeap } from "./capacity.js";
 
 export interface Cost {
   /** `excessive` content may be honest. Yjs cannot have written `malformed` content. No reader decodes either. */
@@ -143,7 +143,7 @@ export class Meter {
   }
 
   get #fitsHeap(): boolean {
-    return this.#cost.heapBytes <= capacity();
+    return fitsHeap(this.#cost.heapBytes);
   }
 
   #update(): void {

@@ -1,7 +1,7 @@
 /** Keeps a document within the heap of a Node process, which would otherwise crash. */
 import type * as Y from "yjs";
 import type { RemudaError } from "../common/error.js";
-import { capacity } from "../documents/capacity.js";
+import { fitsHeap, hasHeapLimit } from "../documents/capacity.js";
 import { costOf } from "../documents/cost.js";
 import { tooLargeError } from "../documents/error.js";
 import type { ClockOf, Cost } from "../documents/meter.js";
@@ -31,7 +31,7 @@ export class HeapBudget {
 
   /** Returns an error if the content that `measure` describes does not fit. */
   admit(measure: (clockOf?: ClockOf) => Cost[]): RemudaError | null {
-    if (capacity() === Infinity || this.#reserve(measure())) return null;
+    if (!hasHeapLimit() || this.#reserve(measure())) return null;
     // The exact count costs a pass over the document.
     const doc = this.doc();
     this.#heapBytes = costOf(encodeState(this.yjs, doc)).heapBytes;
@@ -56,7 +56,7 @@ export class HeapBudget {
     const others = shared.has(this) ? [...shared].filter((other) => other !== this) : [];
     const open = others.reduce((sum, other) => sum + other.copies * other.#heapBytes, 0);
     const taken = Math.max(open, this.#retainedBytes);
-    if (taken + this.copies * total + transient > capacity()) {
+    if (!fitsHeap(taken + this.copies * total + transient)) {
       this.#retainedBytes = taken;
       return false;
     }

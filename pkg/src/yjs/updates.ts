@@ -1,7 +1,7 @@
 /** Operations on Yjs updates. */
 
 import * as Y from "yjs";
-import { capacity } from "../documents/capacity.js";
+import { fitsHeap } from "../documents/capacity.js";
 import { costOf } from "../documents/cost.js";
 import * as rules from "../documents/update-rules.js";
 import { hasDeletedContent, MARK_CLIENT } from "./history-mark.js";
@@ -15,7 +15,7 @@ export const isWellFormed = rules.isWellFormed.bind(null, YJS);
 /** Whether a member's update is within the limits, fits into this process and is well formed. */
 export function isUpdate(bytes: Uint8Array): boolean {
   const { verdict, heapBytes } = costOf(bytes);
-  return verdict === "within-limits" && heapBytes <= capacity() && isWellFormed(bytes);
+  return verdict === "within-limits" && fitsHeap(heapBytes) && isWellFormed(bytes);
 }
 
 /** The whole state of `doc`, without the deleted content that only an undo manager keeps there. */

@@ -3,7 +3,7 @@
 import * as Y from "yjs";
 import type { Batch, Checkpoint, PlaceKey } from "../../cbqs/store/types.js";
 import { later, NEVER } from "../../common/place.js";
-import { capacity } from "../../documents/capacity.js";
+import { fitsHeap } from "../../documents/capacity.js";
 import { unpack, updatesOf } from "../../documents/content.js";
 import { costOfContent } from "../../documents/cost.js";
 import { tooLargeError } from "../../documents/error.js";
@@ -109,7 +109,7 @@ export function addBatches(replica: Replica, batches: Batch[]): void {
 export function isContent(bytes: Uint8Array): boolean {
   const { verdict, heapBytes } = costOfContent(bytes);
   if (verdict !== "within-limits") return false;
-  if (2 * heapBytes > capacity()) throw tooLargeError("a snapshot does not fit into this process");
+  if (!fitsHeap(2 * heapBytes)) throw tooLargeError("a snapshot does not fit into this process");
   const updates = updatesOf(unpack(bytes));
   return updates.length > 0 && updates.every(isUpdate) && applyAll(new Y.Doc(), updates).length === 0;
 }

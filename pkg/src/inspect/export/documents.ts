@@ -1,7 +1,7 @@
 /** Collects the exported edits of Yjs documents. The caller brings Yjs, which is an optional dependency. */
 import type * as Yjs from "yjs";
 import { mayApply } from "../../authors/documents.js";
-import { capacity } from "../../documents/capacity.js";
+import { fitsHeap } from "../../documents/capacity.js";
 import { costOf } from "../../documents/cost.js";
 import { decode, Joiner, PART, UPDATE } from "../../documents/message.js";
 import { hasOrphans, isWellFormed } from "../../documents/update-rules.js";
@@ -120,7 +120,7 @@ export class Documents {
   #inserted(update: Uint8Array): string | null {
     const Y = this.#Y;
     const { verdict, heapBytes } = costOf(update);
-    if (verdict !== "within-limits" || heapBytes > capacity() || !isWellFormed(Y, update)) return null;
+    if (verdict !== "within-limits" || !fitsHeap(heapBytes) || !isWellFormed(Y, update)) return null;
     const { structs, ds } = Y.decodeUpdate(update);
     if (structs.length + ds.clients.size === 0) return null;
     const contents = structs.map((it) => it instanceof Y.Item && it.content);
