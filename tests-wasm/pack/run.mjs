@@ -15,6 +15,7 @@ import { deploy } from "./deploy.mjs";
 import { nextGuide, nodeGuides, pageGuide, viteSetting } from "./guides.mjs";
 import { init } from "./init.mjs";
 import { POLICY, expect, show, showFolder } from "./pages.mjs";
+import { lowestPeers } from "./peers.mjs";
 import { platform } from "./platform.mjs";
 import { quickstart } from "./quickstart.mjs";
 import { checkViteDev } from "./secrets.mjs";
@@ -33,6 +34,7 @@ const projects = {
   quickstart: () => quickstart(tarball),
   platform: () => platform(tarball, platformTarball),
   deploy: () => deploy(tarball, platformTarball),
+  peers: () => lowestPeers(tarball),
   guides: () => nodeGuides(tarball, platformTarball),
   init: () => init(tarball, platformTarball),
   tutorial: () => pageGuide("tutorial", tarball, platformTarball),

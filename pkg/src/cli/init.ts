@@ -63,7 +63,7 @@ function filesFor({ remuda, ...platforms }: Record<string, string>): Map<string,
       "@hono/node-server": "^2.1.0",
       hono: "^4.13.0",
       "y-protocols": "^1.0.5",
-      yjs: "^13.6.0",
+      yjs: "^13.6.23",
       remuda,
     },
     // npm skips an optional package of another system.

@@ -64,6 +64,8 @@ export class Replica {
     private readonly gc?: boolean,
     copies = 2,
   ) {
+    // Some package managers only warn of a peer that is too old.
+    if (!Y.getItemCleanStart) throw RemudaError.client("client/invalid-argument", "install yjs 13.6.23 or later");
     this.#doc = new Y.Doc({ gc: gc ?? true });
     this.heap = new HeapBudget(YJS, () => this.doc, copies);
   }
