@@ -8,6 +8,8 @@ import { Transfer, type TransferOptions, WINDOW } from "./transfer.js";
 
 /** Media types under which a browser runs no script. */
 const PASSIVE_TYPES = /^(image\/(png|jpeg|gif|webp|avif)|(audio|video)\/(mp4|mpeg|ogg|wav|webm)|text\/plain)$/;
+/** Parameters without a slash, which therefore cannot name a second type. */
+const PARAMETERS = /^;[\w .,;="+-]*$/;
 
 /**
  * Resolves to a stream of a file's bytes, from the queue or the cache where they have them. It reads at most 1.5 MiB ahead.
@@ -75,8 +77,16 @@ export async function getFileBlob(remuda: Remuda, reference: FileReference, opti
   // A browser can move each part out of the page's memory.
   const parts: Blob[] = [];
   for (let next = await reader.read(); !next.done; next = await reader.read()) parts.push(new Blob([next.value]));
-  const { type = "" } = toReference(reference);
-  return new Blob(parts, { type: PASSIVE_TYPES.test(type) ? type : "application/octet-stream" });
+  return new Blob(parts, { type: passiveType(toReference(reference).type) });
+}
+
+/** Keeps parameters such as those of `audio/webm;codecs=opus`. */
+export function passiveType(type = ""): string {
+  const [start = ""] = type.split(";", 1);
+  const essence = start.trim().toLowerCase();
+  if (!PASSIVE_TYPES.test(essence)) return "application/octet-stream";
+  const parameters = type.slice(start.length);
+  return PARAMETERS.test(parameters) ? essence + parameters : essence;
 }
 
 async function loadManifest(
