@@ -44,6 +44,11 @@ export async function deploy(tarball, platformTarball) {
       assert.deepEqual({ error, status, stderr }, { error: undefined, status: 0, stderr: "" });
     }
 
+    // systemd hands over only the folders that the unit names. A new disk at any other would belong to root.
+    const owned = /^StateDirectory=(.*)/m.exec(unit)[1].split(" ");
+    const [, disk] = /mount a second disk at `(.*?)`/.exec(manual);
+    assert.ok(owned.includes(disk.replace(`${root}/state`, "remuda")), `the unit does not own ${disk}`);
+
     const flags = /^REMUDA_FLAGS=(.*)/m.exec(manual)[1];
     await serves(`${/^ExecStart=(.*)/m.exec(unit)[1].replace("$REMUDA_FLAGS", flags)} --listen 127.0.0.1:0`.split(" "));
     assert.ok(existsSync(join(root, "state/data/provider.redb")));
