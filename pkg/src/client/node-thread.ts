@@ -13,9 +13,11 @@ import { StreamService, streamService } from "../cbqs/service.js";
 import { RemudaError } from "../common/error.js";
 import { feedsService } from "../feeds/service.js";
 import { keepRequestsAbortable } from "../node/fetch.js";
+import { hasPlainProxy, tunnellingAgent } from "../node/network-settings.js";
 import { CAN_SIGN_INLINE, signInline } from "../node/sign.js";
 import type { ToThread } from "../node/spawn.js";
 import type { Location } from "../node/storage/sqlite.js";
+import { onThaw } from "../node/thaw.js";
 import { currentOrigin, Host } from "../runtime/host.js";
 import type { Service, ServiceContext } from "../runtime/service.js";
 import { ThreadStorage } from "./thread-storage.js";
@@ -25,7 +27,11 @@ class BoundedWebSocket extends WebSocket {
   #socket: Socket | undefined;
 
   constructor(url: string) {
-    super(url, { maxPayload: MAX_WIRE_FRAME_BYTES, perMessageDeflate: false });
+    super(url, {
+      maxPayload: MAX_WIRE_FRAME_BYTES,
+      perMessageDeflate: false,
+      agent: url.startsWith("wss:") ? tunnellingAgent() : undefined,
+    });
     this.once("upgrade", ({ socket }) => {
       this.#socket = socket;
     });
@@ -41,7 +47,18 @@ class BoundedWebSocket extends WebSocket {
     super.send(message);
   }
 }
-Object.assign(globalThis, { WebSocket: BoundedWebSocket });
+
+/** Only Node's own WebSocket tunnels a `ws:` URL through a proxy. Such a URL is on this machine. */
+function openSocket(Own: typeof globalThis.WebSocket, url: string): object {
+  return url.startsWith("ws:") ? new Own(url) : new BoundedWebSocket(url);
+}
+
+function webSocketClass(): object {
+  if (!hasPlainProxy()) return BoundedWebSocket;
+  return new Proxy(globalThis.WebSocket, { construct: (Own, [url]) => openSocket(Own, url) });
+}
+
+Object.assign(globalThis, { WebSocket: webSocketClass() });
 keepRequestsAbortable();
 
 const sign: Environment["sign"] = CAN_SIGN_INLINE ? signInline : workerEnvironment.sign;
@@ -88,6 +105,8 @@ function serve(port: MessagePort, feeds: WebAssembly.Module | undefined): void {
   const origin = storage?.origin(closed) ?? currentOrigin();
   const host = new Host(open, origin, (message) => port.postMessage(message), setImmediate);
   port.on("message", (message) => host.receive(message));
+  // The network may have dropped the connections of a frozen process without a reset.
+  void closed.then(onThaw(() => host.receive({ type: "online", isChanged: true })));
   void closed.then(() => host.abandon(RemudaError.client("client/closed")));
 }
 

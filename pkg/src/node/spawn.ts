@@ -7,6 +7,7 @@ import type { MessagePort } from "node:worker_threads";
 import { MessageChannel, Worker } from "node:worker_threads";
 import type { WorkerLike } from "../runtime/supervisor.js";
 import { installedPath } from "./files.js";
+import { networkSettings } from "./network-settings.js";
 import type { Location } from "./storage/sqlite.js";
 
 /** A new client's port, or the request to end. A feed or broadcast brings its WebAssembly. */
@@ -57,8 +58,7 @@ export class ClientThread {
     const starting = this.#stopped.then(async () => {
       const path = installedPath("dist/client/node-thread.js");
       const source = path ?? (await import("../../generated/inline/node.js")).THREAD;
-      // Flags such as `--input-type` would stop the thread from loading its file.
-      const started = new Worker(source, { execArgv: [], eval: !path, workerData: this.location });
+      const started = new Worker(source, { ...networkSettings(), eval: !path, workerData: this.location });
       started.on("error", (error) => this.#fail(starting, error));
       // Only an open client's port keeps the process alive.
       started.unref();

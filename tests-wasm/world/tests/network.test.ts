@@ -1,6 +1,7 @@
 /** Proxies, dead connections and a device without a network. */
 import { outcome, startDemo, write } from "../support/demo-user.js";
 import { captivePortal } from "../support/middleboxes.js";
+import { put, startTeam } from "../support/team.js";
 import { expect, test } from "../support/test.js";
 
 for (const status of [200, 403, 404]) {
@@ -124,4 +125,17 @@ test("a long-poll that the browser repeats after a cut is no replay", async (wor
   await write(provider, "after");
   await reader.sees("after");
   expect(user.failures).toEqual(["transport/aborted"]);
+});
+
+test("a Node process that was frozen replaces its dead connection at once", async (world) => {
+  const team = await startTeam(world);
+  const client = await team.join("alice");
+  await put(client, "before");
+  team.node.realm.pause();
+  team.node.link.stall(3_600_000);
+  await world.sleep(65_000);
+  team.node.realm.resume();
+  const startMs = world.now;
+  await put(client, "after");
+  expect(world.now - startMs).toBeLessThan(15_000);
 });

@@ -6,6 +6,7 @@ import { keepRequestsAbortable } from "../../node/fetch.js";
 import { installGlobally, SqliteFactory } from "../../node/storage/factory.js";
 import { ThreadLocks } from "../../node/storage/locks.js";
 import type { Location } from "../../node/storage/sqlite.js";
+import { onThaw } from "../../node/thaw.js";
 import { Host } from "../../runtime/host.js";
 import type { Channel } from "../../runtime/leader.js";
 import type { FromWorker, OpenService } from "../../runtime/service.js";
@@ -25,6 +26,7 @@ export function serveInThread(open: OpenService): void {
   const channel = (): Channel => new BroadcastChannel(crypto.randomUUID()) as Channel;
   const origin = { locks: locks.until(new Promise(() => undefined)), channel };
   const host = new Host(open, origin, (message) => port.postMessage(message));
+  onThaw(() => host.receive({ type: "online", isChanged: true }));
   // A panic in a wasm task rejects no promise of ours.
   process.on("uncaughtException", (thrown) => host.report(thrown));
   process.on("unhandledRejection", (thrown) => host.report(thrown));

@@ -1,0 +1,45 @@
+/// <reference types="node" />
+/** Makes a client's thread reach the network as its process does. */
+import http from "node:http";
+import https from "node:https";
+import type { WorkerOptions } from "node:worker_threads";
+
+/** Node's network flags that apply to one thread. The others apply to the whole process. */
+const FLAG =
+  /^--(no-)?(use-env-proxy|dns-result-order|(enable-)?network-family-autoselection|tls-(min|max|keylog)|insecure-http-parser)/;
+const TAKES_VALUE = /-(order|timeout|keylog)$/;
+const PROXY_VARIABLES = ["HTTP_PROXY", "HTTPS_PROXY", "NO_PROXY"].flatMap((name) => [name, name.toLowerCase()]);
+
+type Variables = Record<string, string | undefined>;
+
+/** Options for `new Worker`. It inherits no other flag, because `--input-type` or a preload would break it. */
+export function networkSettings(): Pick<WorkerOptions, "execArgv" | "env"> {
+  const execArgv = process.execArgv.flatMap((given, index, all) => {
+    const name = given.replaceAll("_", "-");
+    if (!FLAG.test(name)) return [];
+    return TAKES_VALUE.test(name) && !name.includes("=") ? all.slice(index, index + 2) : [given];
+  });
+  const env = { ...process.env };
+  if (process.execArgv.includes("--use-system-ca")) env.NODE_USE_SYSTEM_CA = "1";
+  const proxy = proxyOf(https.globalAgent) ?? proxyOf(http.globalAgent);
+  if (!proxy) return { execArgv, env };
+  for (const name of PROXY_VARIABLES) delete env[name];
+  for (const name of PROXY_VARIABLES) if (proxy[name] !== undefined) env[name] = proxy[name];
+  return { execArgv, env: { ...env, NODE_USE_ENV_PROXY: "1" } };
+}
+
+/** The agent that takes a TLS connection through this thread's proxy, if it has one. Without it, `ws` connects directly. */
+export function tunnellingAgent(): https.Agent | undefined {
+  return proxyOf(https.globalAgent) && https.globalAgent;
+}
+
+/** Whether this thread has a proxy for plain HTTP. Node's agent opens no tunnel through that one. */
+export function hasPlainProxy(): boolean {
+  const { HTTP_PROXY, http_proxy } = proxyOf(http.globalAgent) ?? {};
+  return Boolean(HTTP_PROXY || http_proxy);
+}
+
+/** Node sets it for `--use-env-proxy`, `NODE_USE_ENV_PROXY` and `http.setGlobalProxyFromEnv`. */
+function proxyOf(agent: http.Agent): Variables | undefined {
+  return (agent as { options?: { proxyEnv?: Variables } }).options?.proxyEnv;
+}
