@@ -2,7 +2,8 @@
 import { hasLostRights } from "../cbqs/access.js";
 import { RemudaError } from "../common/error.js";
 import { hexToBytes } from "../common/hex.js";
-import { isLoopback, requestedPauseMs } from "../common/http.js";
+import { isLoopback } from "../common/http.js";
+import { requestedPauseMs } from "../common/retry-after.js";
 import { credentialOf, hasToken } from "./credential.js";
 import { generationOf, issuedAtMs, termsOf } from "./own-grant.js";
 import { placeOf, post, type Reply } from "./post.js";

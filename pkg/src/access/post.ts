@@ -3,6 +3,7 @@ import { abortable } from "../common/abort.js";
 import { describe } from "../common/common-error.js";
 import { RemudaError } from "../common/error.js";
 import { bearer, isRedirect, jsonObject, readBounded } from "../common/http.js";
+import { pacedFetch } from "../common/retry-after.js";
 import type { AccessOptions } from "./types.js";
 
 /** The time limit of the request that tells a hidden redirect from a failed network. */
@@ -97,7 +98,9 @@ async function fetchAndFollow(url: URL, init: RequestInit, maxBytes: number): Pr
 
 /** Null for a redirect. */
 async function fetchDirectly(url: URL, init: RequestInit, maxBytes: number): Promise<Fetched | null> {
-  const response = await fetch(url.href, { ...init, redirect: "manual" });
+  // One user's limit must not hold up the other users of this process.
+  const scope = `${url.href} ${new Headers(init.headers).get("authorization")}`;
+  const response = await pacedFetch(url.href, { ...init, redirect: "manual" }, scope);
   if (!isRedirect(response)) return { response, bytes: await readBounded(response, maxBytes), isRedirected: false };
   await response.body?.cancel();
   return null;

@@ -56,7 +56,13 @@ export async function pauseUntilOnline(ms: number, options: Abortable = {}, cloc
   await pause(ms, options, clock, [online]).finally(stop);
 }
 
-async function pause(ms: number, options: Abortable, clock: Clock, ends: Promise<void>[] = []): Promise<void> {
+/** Waits for `ms`, or for the first of `ends`. Throws as {@link pauseUntilOnline}. */
+export async function pause(
+  ms: number,
+  options: Abortable,
+  clock = THREAD_CLOCK,
+  ends: Promise<void>[] = [],
+): Promise<void> {
   const end = new AbortController();
   const first = (): Promise<unknown> => Promise.race([clock.wait(ms, { signal: end.signal }), ...ends]);
   await abortable(options, first).finally(() => end.abort());

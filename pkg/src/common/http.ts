@@ -22,11 +22,6 @@ export function isRedirect({ type, status }: Response): boolean {
   return type === "opaqueredirect" || (status > 300 && status < 400);
 }
 
-/** The pause that an answer asks for, up to five minutes, or zero. */
-export function requestedPauseMs(headers: Headers | undefined): number {
-  return Math.min(Number(headers?.get("retry-after")) * 1_000 || 0, 300_000);
-}
-
 export function bearer(token: string | null | undefined): Record<string, string> {
   if (!token) return {};
   const isValid = typeof token === "string" && /^[!-~]+$/.test(token.trim());

@@ -5,7 +5,8 @@ import { abortable } from "../common/abort.js";
 import { invalid, toOptions } from "../common/arguments.js";
 import { Backoff, pauseUntilOnline } from "../common/backoff.js";
 import { RemudaError } from "../common/error.js";
-import { jsonObject, requestedPauseMs } from "../common/http.js";
+import { jsonObject } from "../common/http.js";
+import { requestedPauseMs } from "../common/retry-after.js";
 import { type FileErrorCode, fileError, hasCode } from "./error.js";
 import { chunkIndexes, chunkSize, type FileId, Manifest, TAG_BYTES } from "./format.js";
 

@@ -108,3 +108,39 @@ for (const headers of [{}, { "retry-after": "20" }])
     client.online(true);
     expect([await exporting, refused === 1]).toEqual(["accepted", "retry-after" in headers]);
   });
+
+const FORMS = { seconds: () => "40", "a date": (nowMs: number) => new Date(nowMs + 41_000).toUTCString() };
+
+for (const [form, pause] of Object.entries(FORMS)) {
+  const busy = (world: World) => new Response(null, { status: 503, headers: { "retry-after": pause(world.now) } });
+
+  for (const [sender, { route, send }] of Object.entries(SENDERS))
+    test(`${sender} sends nothing during a Retry-After in ${form}`, async (world) => {
+      const atMs: number[] = [];
+      const { team, client } = await start(world, route, async () =>
+        atMs.push(world.now) > 1 ? undefined : busy(world),
+      );
+      while ((await refusal(send(team, client))) !== "accepted") await world.sleep(1_000);
+      expect(atMs[1] - atMs[0]).toBeGreaterThanOrEqual(40_000);
+    });
+
+  test(`\`changes\` sends nothing during a Retry-After in ${form}`, async (world) => {
+    const atMs: number[] = [];
+    const { team } = await start(world, /changes/, async () => (atMs.push(world.now) > 1 ? undefined : busy(world)));
+    const { name: _, ...owner } = team.owner;
+    const pages = team.server.imports.admin.streamSet(owner).changes({ follow: true, onError() {} });
+    await pages.next();
+    expect(atMs[1] - atMs[0]).toBeGreaterThanOrEqual(40_000);
+  });
+
+  test(`a Retry-After in ${form} of the access endpoint holds up only its user`, async (world) => {
+    const team = await startTeam(world);
+    let requests = 0;
+    world.network.wrap(team.url, (server) => ({
+      fetch: async (request, from) =>
+        request.headers.get("authorization") === "Bearer bob" && ++requests ? busy(world) : server.fetch(request, from),
+    }));
+    for (const _ of [1, 2, 3]) expect(await refusal(team.join("bob"))).toMatch(/access-unreachable.*503/);
+    expect([requests, await refusal(team.join("alice"))]).toEqual([1, "accepted"]);
+  });
+}

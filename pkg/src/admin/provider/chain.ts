@@ -5,6 +5,7 @@ import { toHex, toId } from "../../common/arguments.js";
 import { describe } from "../../common/common-error.js";
 import type { RemudaError } from "../../common/error.js";
 import { bearer, isRedirect, jsonObject, readBounded, secureUrl } from "../../common/http.js";
+import { pacedFetch } from "../../common/retry-after.js";
 import { adminError } from "../base/error.js";
 import { sha256Hex } from "../base/keys.js";
 import type { BrokerState, Instruction } from "../base/types.js";
@@ -232,7 +233,7 @@ export class Chain {
     const unreachable = (thrown: unknown): never => {
       throw this.#unreachable(thrown);
     };
-    const response = await fetch(this.node + path, {
+    const response = await pacedFetch(this.node + path, {
       ...init,
       redirect: "manual",
       signal: AbortSignal.timeout(timeoutMs),

@@ -7,6 +7,7 @@ import { describe } from "../../common/common-error.js";
 import { concatenate } from "../../common/concatenate.js";
 import { bytesToHex } from "../../common/hex.js";
 import { isRedirect, readBounded } from "../../common/http.js";
+import { pacedFetch } from "../../common/retry-after.js";
 import { WorkerError } from "../../common/worker-error.js";
 import { TimeLimit } from "./time-limit.js";
 
@@ -138,7 +139,7 @@ async function exchange(
   limit: TimeLimit,
 ): Promise<Answer> {
   const { signal } = limit;
-  const response = await fetch(url, { method: "POST", body, signal, credentials: "omit", redirect: "manual" });
+  const response = await pacedFetch(url, { method: "POST", body, signal, credentials: "omit", redirect: "manual" });
   const { ok, status, headers } = response;
   limit.restart();
   const bytes = await readBounded(response, ok ? maxBytes : MAX_REFUSAL_BYTES, () => limit.restart());

@@ -4,7 +4,7 @@ import { MAX_SNAPSHOT_BYTES, REFUSED } from "../../cbqs/store/http.js";
 import { post } from "../../cbqs/store/page-request.js";
 import { Backoff } from "../../common/backoff.js";
 import { RemudaError } from "../../common/error.js";
-import { requestedPauseMs } from "../../common/http.js";
+import { requestedPauseMs } from "../../common/retry-after.js";
 
 /** The largest snapshot, with its grant and its manifest. */
 const MAX_PAGE_BYTES = MAX_SNAPSHOT_BYTES + (16 << 20);

@@ -1,7 +1,9 @@
 /** Remuda's own routes for actor calls: the default `read` and `submit`. */
 import { tokenCache } from "../../common/authorization.js";
+import { pause } from "../../common/backoff.js";
 import { bytesToHex } from "../../common/hex.js";
 import { jsonObject, readBounded, secureUrl } from "../../common/http.js";
+import { pacedFetch, requestedPauseMs } from "../../common/retry-after.js";
 import type { ActorAnswer, FeedActorOptions } from "./types.js";
 
 export const TIMEOUT_MS = 30_000;
@@ -21,12 +23,12 @@ async function send(url: string, body: BodyInit, signal: AbortSignal, tokens?: T
   for (let rejected: string | undefined; ; ) {
     const authorization = await tokens?.(rejected);
     const headers = { "content-type": CBOR, ...(authorization && { authorization }) };
-    const response = await fetch(url, { method: "POST", headers, body, redirect: "manual", signal });
-    const delayMs = response.status === 429 ? Number(response.headers.get("retry-after")) * 1_000 : 0;
+    const response = await pacedFetch(url, { method: "POST", headers, body, redirect: "manual", signal });
+    const delayMs = response.status === 429 ? requestedPauseMs(response.headers) : 0;
     const isLimited = delayMs > 0 && delayMs < TIMEOUT_MS;
     if (!isLimited && !(response.status === 401 && authorization && rejected === undefined)) return response;
     await response.body?.cancel();
-    if (isLimited) await new Promise((resolve) => setTimeout(resolve, delayMs));
+    if (isLimited) await pause(delayMs, { signal });
     else rejected = authorization;
   }
 }
