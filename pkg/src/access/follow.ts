@@ -6,7 +6,7 @@ import { oldestFirst } from "./cache.js";
 import { DEFAULT_LANE } from "./carry-appends.js";
 import type { Former } from "./carry-subscription.js";
 import { inheritLanes, successorLane } from "./lineage.js";
-import { origins } from "./origin.js";
+import { lineageOf } from "./origin.js";
 import type { Moves } from "./place-map.js";
 import { verifiedMoves } from "./redirection.js";
 import { chooseBase, Renumbering, storedBase } from "./renumber.js";
@@ -24,7 +24,7 @@ export async function follow(remuda: Remuda, answer: AccessAnswer, settler: Sett
   const successor = settler && new Successor(settler, earlier);
   remuda.session.extend({
     redirection: answer.redirection,
-    originOf: origins(answer.streamId, answer.redirection),
+    ...lineageOf(answer.streamId, answer.redirection),
     formers: new Map(settler ? verified.map((old) => [old.streamId, () => settler.settling.openOffline(old)]) : []),
     predecessors: [...predecessors, ...verified].map(({ streamId }) => streamId),
   });

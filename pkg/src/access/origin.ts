@@ -1,23 +1,48 @@
 /** Follows a copied record back to its original, so that its position outlasts a recovery or a migration. */
-import { type Origin, originOfPosition, positionOf } from "../cbqs/position.js";
+import {
+  countedPrefix,
+  type Lineage,
+  type Origin,
+  originOfPosition,
+  positionOf,
+  rankedPrefix,
+  UNKNOWN_PREFIX,
+} from "../cbqs/position.js";
 import type { PlaceKey } from "../common/place.js";
 import { copyAt, copyThrough } from "./place-map.js";
 import type { PlaceMap, Redirection, Run } from "./types.js";
 
-const UNKNOWN_STREAM = "0".repeat(64);
 const LAST_PLACE = "f".repeat(32);
 
-export function origins(streamId: string, redirection: Redirection | undefined): (place: PlaceKey) => Origin {
+/** The digits that start the positions of each predecessor, oldest first, and last those of this stream. */
+export function prefixesOf(streamId: string, redirection: Redirection | undefined): string[] {
+  return idsOf(streamId, redirection).map((id, generation) => {
+    const rank = redirection?.ranks?.[id];
+    return rank ? rankedPrefix(rank) : countedPrefix(generation, id);
+  });
+}
+
+export function lineageOf(streamId: string, redirection: Redirection | undefined): Omit<Lineage, "streamId"> {
   const { predecessors = [], places } = redirection ?? {};
   const moves = predecessors.map((from) => reversed(places?.maps.find((map) => map.streamId === from.streamId)));
-  const ids = [...predecessors.map((from) => from.streamId), streamId];
+  const prefixes = prefixesOf(streamId, redirection);
   const originIn = (generation: number, place: PlaceKey): Origin => {
     const move = moves[generation - 1];
-    if (!move || place > move.lastCopy) return { generation, streamId: ids[generation] as string, place };
+    if (!move || place > move.lastCopy) return { prefix: prefixes[generation] as string, place };
     const original = copyAt(move.runs, place);
-    return original ? originIn(generation - 1, original) : { generation: 0, streamId: UNKNOWN_STREAM, place };
+    return original ? originIn(generation - 1, original) : { prefix: UNKNOWN_PREFIX, place };
   };
-  return (place) => originIn(predecessors.length, place);
+  return {
+    originOf: (place) => originIn(predecessors.length, place),
+    currentForm: (position) => currentForm(streamId, redirection, position),
+  };
+}
+
+/** A client of release 0.7.0 knows no ranks, so it counts generations in every stream. */
+export function currentForm(streamId: string, redirection: Redirection | undefined, position: string): string {
+  const generation = idsOf(streamId, redirection).findIndex((id, at) => position.startsWith(countedPrefix(at, id)));
+  const prefix = prefixesOf(streamId, redirection)[generation] ?? "";
+  return prefix + position.slice(prefix.length);
 }
 
 /** The place of a record's original in the predecessor `streamId`. Undefined for a later record, or beyond the maps. */
@@ -43,12 +68,12 @@ export function placeIn(
   position: string,
 ): PlaceKey | undefined {
   const { predecessors = [], places } = redirection ?? {};
-  const origin = originOfPosition(position);
-  if (UNKNOWN_STREAM.startsWith(origin.streamId)) return predecessors.length > 0 ? origin.place : undefined;
-  const ids = [...predecessors.map((from) => from.streamId), streamId];
-  if (!ids[origin.generation]?.startsWith(origin.streamId)) return undefined;
+  const origin = originOfPosition(currentForm(streamId, redirection, position));
+  if (origin.prefix === UNKNOWN_PREFIX) return predecessors.length > 0 ? origin.place : undefined;
+  const generation = prefixesOf(streamId, redirection).indexOf(origin.prefix);
+  if (generation < 0) return undefined;
   let place: PlaceKey | undefined = origin.place;
-  for (const from of ids.slice(origin.generation, -1)) {
+  for (const { streamId: from } of predecessors.slice(generation)) {
     const map = places?.maps.find((it) => it.streamId === from);
     place = place && map && copyAt(map.runs, place);
   }
@@ -62,8 +87,12 @@ export function ownPosition(
   place: PlaceKey,
   messageId: string,
 ): string {
-  const generation = redirection?.predecessors.length ?? 0;
-  return positionOf({ streamId, originOf: () => ({ generation, streamId, place }) }, place, messageId);
+  const prefix = prefixesOf(streamId, redirection).at(-1) as string;
+  return positionOf({ streamId, originOf: () => ({ prefix, place }) }, place, messageId);
+}
+
+function idsOf(streamId: string, redirection: Redirection | undefined): string[] {
+  return [...(redirection?.predecessors ?? []).map((from) => from.streamId), streamId];
 }
 
 /** The runs from the copies to their originals. */

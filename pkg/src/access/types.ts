@@ -142,6 +142,8 @@ export interface Redirection {
   issuedAtMs: number;
   /** Ed25519, by the current and earlier admin keys of the last predecessor. */
   signatures: { adminKey: string; signature: string }[];
+  /** @internal By stream id: the number that starts its positions. A first stream has none, nor has a successor from 0.7.0 or before. */
+  ranks?: Record<string, number>;
   /** @internal The maps of the latest moves, oldest first. The same keys sign them. Releases before 0.4.0 made none. */
   places?: { maps: PlaceMap[]; signatures: Redirection["signatures"] };
 }

@@ -6,7 +6,7 @@ import { Backoff } from "../common/backoff.js";
 import { RemudaError } from "../common/error.js";
 import type { HistoryOptions } from "./pager.js";
 import { isAppended, placeOf } from "./placed.js";
-import { isThrough, POSITION, positionOf } from "./position.js";
+import { isThrough, type Lineage, POSITION, positionOf } from "./position.js";
 import type { Remuda } from "./remuda.js";
 import type { Subscription } from "./subscription.js";
 import type { Item } from "./types.js";
@@ -30,13 +30,16 @@ export interface Reader {
 type Open = (from?: HistoryOptions["from"]) => Reader;
 
 /** An `after` that is no position is an item number, which the subscription checks. */
-export function toRange({ from, after, through }: Record<"from" | "after" | "through", unknown>): Range {
+export function toRange(
+  { from, after, through }: Record<"from" | "after" | "through", unknown>,
+  lineage: Lineage,
+): Range {
   const refuse = (details: string): never => {
     throw RemudaError.client("client/invalid-argument", details);
   };
   const check = (name: string, value: unknown): string =>
     typeof value === "string" && POSITION.test(value)
-      ? value
+      ? (lineage.currentForm?.(value) ?? value)
       : refuse(`\`${name}\` is not the \`position\` of a message or a change`);
   const isPosition = typeof after === "string" && !/^\d{1,20}$/.test(after);
   if (isPosition && from !== undefined && from !== "start") refuse("leave out `from` when `after` is a position");

@@ -70,7 +70,7 @@ export function openMessages<T>(
   for (const [name, value] of Object.entries({ parse, onSkip }))
     if (value !== undefined && typeof value !== "function")
       throw RemudaError.client("client/invalid-argument", `\`${name}\` must be a function, not this ${typeof value}`);
-  const range = toRange({ from, after, through });
+  const range = toRange({ from, after, through }, remuda.session);
   const afterItem = range.after ? 0 : ((after ?? 0) as bigint);
   const spec = { ...rest, lanes: [remuda.checkLane(lane)], after: afterItem, onGap };
   const start = range.after ? NEAR_END : (from ?? "start");

@@ -3,10 +3,8 @@ import { NEVER, type PlaceKey } from "../common/place.js";
 
 /** The stream in which a record was first appended, and its place there. */
 export interface Origin {
-  /** How many streams that stream has replaced. */
-  generation: number;
-  /** All zeros for a copy whose original is no longer known. `place` is then the copy's. */
-  streamId: string;
+  /** The digits that stand for that stream. All zeros for a copy whose original is unknown. `place` is then the copy's. */
+  prefix: string;
   place: PlaceKey;
 }
 
@@ -15,32 +13,39 @@ export interface Lineage {
   readonly streamId: string;
   /** Set on a stream that has replaced another. */
   readonly originOf?: ((place: PlaceKey) => Origin) | undefined;
+  /** Set with `originOf`. Gives today's form of a position that a client of an earlier release has made. */
+  readonly currentForm?: ((position: string) => string) | undefined;
 }
 
 export const POSITION = /^[0-9a-f]{52}$/;
+/** A prefix from this number on is a rank. A smaller one starts with a generation. */
+export const MIN_RANK = 2 ** 40;
 const GENERATION_END = 4;
 const STREAM_END = 12;
 const PLACE_END = 44;
+export const UNKNOWN_PREFIX = "0".repeat(STREAM_END);
+
+export function rankedPrefix(rank: number): string {
+  return rank.toString(16).padStart(STREAM_END, "0");
+}
+
+/** `generation` is the number of streams that this one has replaced. */
+export function countedPrefix(generation: number, streamId: string): string {
+  return generation.toString(16).padStart(GENERATION_END, "0") + streamId.slice(0, STREAM_END - GENERATION_END);
+}
 
 export function positionOf(lineage: Lineage, place: PlaceKey, messageId: string): string {
-  const origin = lineage.originOf?.(place) ?? { generation: 0, streamId: lineage.streamId, place };
-  return streamPart(origin.generation, origin.streamId) + origin.place + messageId.slice(0, 8);
+  const origin = originIn(lineage, place);
+  return origin.prefix + origin.place + messageId.slice(0, 8);
 }
 
-/** `streamId` is only the start of that id. */
 export function originOfPosition(position: string): Origin {
-  const generation = Number.parseInt(position.slice(0, GENERATION_END), 16);
-  return {
-    generation,
-    streamId: position.slice(GENERATION_END, STREAM_END),
-    place: position.slice(STREAM_END, PLACE_END),
-  };
+  return { prefix: position.slice(0, STREAM_END), place: position.slice(STREAM_END, PLACE_END) };
 }
 
-/** Whether a lane whose last record is at `last` has one after `mark`. `streamIds` are the tenant's, oldest first. */
-export function isAfter(last: string, mark: string, streamIds: readonly string[]): boolean {
+/** Whether a lane whose last record is at `last` has one after `mark`. `known` are the prefixes of the tenant's streams. */
+export function isAfter(last: string, mark: string, known: readonly string[]): boolean {
   const [lastStream, markStream] = [last.slice(0, STREAM_END), mark.slice(0, STREAM_END)];
-  const known = streamIds.map((id, generation) => streamPart(generation, id));
   if (lastStream === markStream && known.includes(lastStream))
     return last.slice(0, PLACE_END) > mark.slice(0, PLACE_END);
   // A copy whose original is unknown has another place than it had, but the same id.
@@ -50,30 +55,37 @@ export function isAfter(last: string, mark: string, streamIds: readonly string[]
 
 /** Whether the record at `position` is known to be the one at `mark`, or an earlier one. */
 export function isThrough(position: string, mark: string): boolean {
-  const [stream, markStream] = [position.slice(0, STREAM_END), mark.slice(0, STREAM_END)];
   // A copy whose original is unknown can be recognised only by its id.
-  if (/^0+$/.test(stream)) return position.slice(PLACE_END) === mark.slice(PLACE_END);
-  const end = stream === markStream ? PLACE_END : GENERATION_END;
-  return position.slice(0, end) < mark.slice(0, end) || position === mark;
+  if (position.startsWith(UNKNOWN_PREFIX)) return position.slice(PLACE_END) === mark.slice(PLACE_END);
+  if (!mark.startsWith(position.slice(0, STREAM_END))) return orderOf(position) < orderOf(mark);
+  return position.slice(0, PLACE_END) < mark.slice(0, PLACE_END) || position === mark;
 }
 
 /** Whether `position` names a record of the client's own stream before `place`. */
-export function liesBefore({ streamId }: Lineage, position: string, place: PlaceKey): boolean {
-  const isOwn = streamId.startsWith(position.slice(GENERATION_END, STREAM_END));
-  return isOwn && position.slice(STREAM_END, PLACE_END) < place;
+export function liesBefore(lineage: Lineage, position: string, place: PlaceKey): boolean {
+  return position.startsWith(ownPrefix(lineage)) && position.slice(STREAM_END, PLACE_END) < place;
 }
 
 /** Whether `position` names a record of a stream that the client's own has replaced. */
-export function isInherited({ originOf }: Lineage, position: string): boolean {
-  return Number.parseInt(position.slice(0, GENERATION_END), 16) < (originOf?.(NEVER).generation ?? 0);
+export function isInherited(lineage: Lineage, position: string): boolean {
+  return orderOf(position) < orderOf(ownPrefix(lineage));
 }
 
 /** Whether `position` names a record of a stream that is not the client's own, and neither precedes nor follows it. */
 export function isForeign(lineage: Lineage, position: string): boolean {
-  const generation = Number.parseInt(position.slice(0, GENERATION_END), 16);
-  return generation === (lineage.originOf?.(NEVER).generation ?? 0) && !liesBefore(lineage, position, NEVER);
+  return orderOf(position) === orderOf(ownPrefix(lineage)) && !liesBefore(lineage, position, NEVER);
 }
 
-function streamPart(generation: number, streamId: string): string {
-  return generation.toString(16).padStart(4, "0") + streamId.slice(0, 8);
+function originIn({ streamId, originOf }: Lineage, place: PlaceKey): Origin {
+  return originOf?.(place) ?? { prefix: countedPrefix(0, streamId), place };
+}
+
+function ownPrefix(lineage: Lineage): string {
+  return originIn(lineage, NEVER).prefix;
+}
+
+/** The rank of a position's stream, or else its generation. Two streams of one generation have no order. */
+function orderOf(position: string): number {
+  const rank = Number.parseInt(position.slice(0, STREAM_END), 16);
+  return rank >= MIN_RANK ? rank : Number.parseInt(position.slice(0, GENERATION_END), 16);
 }

@@ -61,6 +61,7 @@ interface Extensions {
   laneNonce?: (nonce: string, isLookup: boolean) => Promise<string>;
   /** On a successor stream: where a record was first appended. */
   originOf?: Lineage["originOf"];
+  currentForm?: Lineage["currentForm"];
   /** On a successor stream: the owner's `Redirection`. */
   redirection?: object | undefined;
   /** The ids of the streams that this one has replaced. */
@@ -153,6 +154,10 @@ export class Session {
 
   get originOf(): Extensions["originOf"] {
     return this.#extensions.originOf;
+  }
+
+  get currentForm(): Extensions["currentForm"] {
+    return this.#extensions.currentForm;
   }
 
   get redirection(): Extensions["redirection"] {

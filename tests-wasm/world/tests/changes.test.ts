@@ -214,3 +214,61 @@ for (const count of [30, 300]) {
     expect(await portal.requestsOf(load)).toEqual(["POST /unread", "POST /admin/lane-heads"]);
   });
 }
+
+test("a later message has a greater position after each restore of the same backup", async (world) => {
+  const portal = startPortal(world, { encrypted: true, authors: true });
+  await portal.say("acme", "saved");
+  const [backup, rows] = [portal.provider.folder.copy(), new Map(portal.owner.state.rows)];
+  const [saved] = await portal.positions("acme", "saved");
+  let last = saved;
+  for (const recoveries of [1, 2, 1, 1, 1]) {
+    portal.provider.restart(backup);
+    portal.owner.state.rows = new Map(rows);
+    for (let done = 0; done < recoveries; done++) await portal.recover("acme");
+    portal.streams = portal.admin.streamSet(portal.owner);
+    await portal.say("acme", "new");
+    const [first, next] = await portal.positions("acme", "new");
+    expect([first, next > last]).toEqual([saved, true]);
+    expect(await readAfter(portal, last)).toEqual(["new"]);
+    last = next;
+  }
+});
+
+async function readAfter(portal: Portal, after: string): Promise<unknown[]> {
+  await using client = await portal.join("acme");
+  const texts: unknown[] = [];
+  for await (const { data } of await client.messages("chat", { after, through: "now" })) texts.push(data);
+  return texts;
+}
+
+test("a position that a client of 0.7.0 makes in a new successor is valid", async (world) => {
+  const portal = startPortal(world, { encrypted: true, authors: true });
+  await portal.say("acme", "one");
+  const { streamId } = (await portal.recover("acme")).stream;
+  for (const text of ["two", "three"]) await portal.say("acme", text);
+  const [, two, three] = (await portal.positions("acme", "three")).map(
+    (position) => `0001${streamId.slice(0, 8)}${position.slice(12)}`,
+  );
+  for (const _ of ["in that stream", "in the next"]) {
+    expect(await readAfter(portal, two)).toEqual(["three"]);
+    expect([await isUnread(portal, two), await isUnread(portal, three)]).toEqual([true, false]);
+    await portal.recover("acme");
+  }
+  await (await portal.streams.get("acme")).erase(three);
+  expect(await readAfter(portal, two)).toEqual([]);
+});
+
+test("a successor from 0.7.0 keeps its positions", async (world) => {
+  const portal = startPortal(world);
+  await portal.say("acme", "one");
+  const { stream } = await portal.recover("acme");
+  await stream.state.change((state) => delete state.redirection.ranks);
+  await portal.say("acme", "two");
+  const [one, two] = await portal.positions("acme", "two");
+  expect(two.slice(0, 12)).toBe(`0001${stream.streamId.slice(0, 8)}`);
+  await portal.recover("acme");
+  await portal.say("acme", "three");
+  const positions = await portal.positions("acme", "three");
+  expect([...positions].sort()).toEqual([one, two, positions[2]]);
+  expect(await readAfter(portal, two)).toEqual(["three"]);
+});

@@ -1,4 +1,6 @@
 /** The server side of `fetchUnread`. It opens and creates no stream, and asks the provider once. */
+
+import { currentForm, prefixesOf } from "../../access/origin.js";
 import { checkMarks, MAX_BODY_BYTES, MAX_MARKS, type ReadMark, type UnreadState } from "../../access/read-marks.js";
 import { isAfter } from "../../cbqs/position.js";
 import { invalid } from "../../common/arguments.js";
@@ -167,7 +169,8 @@ function stateOf({ mark, stream }: Question, head: Head | null | undefined): Unr
   const position = positionsIn(stream)(head);
   // Nobody could read such a message, and so nobody could mark it.
   const hasExpired = (head.last?.committedAtMs ?? 0) < (expiredBeforeMs(state) ?? 0);
-  const streamIds = [...(state.redirection?.predecessors ?? []).map((it) => it.streamId), streamId];
-  const isUnread = position !== null && !hasExpired && (!mark.position || isAfter(position, mark.position, streamIds));
+  const read = mark.position && currentForm(streamId, state.redirection, mark.position);
+  const known = prefixesOf(streamId, state.redirection);
+  const isUnread = position !== null && !hasExpired && (!read || isAfter(position, read, known));
   return { tenant, lane, isUnread, position };
 }

@@ -4,6 +4,7 @@
  */
 import { redirectionMessage } from "../../access/redirection.js";
 import type { Predecessor, Redirection } from "../../access/types.js";
+import { MIN_RANK } from "../../cbqs/position.js";
 import { describe } from "../../common/common-error.js";
 import type { StreamRecord } from "../base/types.js";
 import { isClosed, isStale } from "../state/generation.js";
@@ -42,13 +43,18 @@ export function isLost(state: StreamState): boolean {
   return isBlank(state) || (Boolean(state.isStale ?? state.isDoubted) && !hasAdmitted(state));
 }
 
+/** `earlier` are the ranks of the predecessors. */
 export async function signPredecessors(
   signer: Owner,
   to: { context: string; streamId: string },
   predecessors: Predecessor[],
+  earlier: Redirection["ranks"] = {},
 ): Promise<Redirection> {
   const statement = { predecessors, issuedAtMs: Date.now() };
-  return { ...statement, signatures: await signer.signAsAdmin(redirectionMessage(to, statement)) };
+  // A restore forgets the successors since its backup. Only the time still ranks this stream after them.
+  const rank = Math.max(statement.issuedAtMs, MIN_RANK, ...Object.values(earlier).map((before) => before + 1));
+  const ranks = { [to.streamId]: rank, ...earlier };
+  return { ...statement, ranks, signatures: await signer.signAsAdmin(redirectionMessage(to, statement)) };
 }
 
 export function storeLinks(owner: Owner, links: Links): Promise<boolean> {

@@ -1,5 +1,5 @@
 /** The provider's routes for changes and for the heads of lanes (`spec/CHANGES.md`). Their answers are unsigned hints. */
-import { origins } from "../../access/origin.js";
+import { lineageOf } from "../../access/origin.js";
 import { positionOf } from "../../cbqs/position.js";
 import { isName, toId } from "../../common/arguments.js";
 import { adminError } from "../base/error.js";
@@ -78,7 +78,7 @@ export async function announceSuccessor(successor: Target): Promise<void> {
 
 /** Returns a function that gives the position of a lane's last record. */
 export function positionsIn({ streamId, state }: StoredStream): (head: Head) => string | null {
-  const lineage = { streamId, originOf: origins(streamId, state.redirection) };
+  const lineage = { streamId, ...lineageOf(streamId, state.redirection) };
   return ({ last }) => (last ? positionOf(lineage, last.place, last.messageId) : null);
 }
 

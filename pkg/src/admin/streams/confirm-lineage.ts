@@ -43,7 +43,7 @@ export async function confirmLineage(owner: Owner, stream: StreamRecord, options
     );
   if (added.length === 0) return;
   const to = { context: await owner.chain.context(), streamId: owner.streamId };
-  const redirection = await signPredecessors(owner, to, predecessors);
+  const redirection = await signPredecessors(owner, to, predecessors, (await owner.state.load()).redirection?.ranks);
   await owner.state.change((state) => {
     state.redirection = redirection;
     delete state.hasStoredLinks;

@@ -1,6 +1,6 @@
 /** One stream, as its owner manages it. */
 import { inheritLanes } from "../../access/lineage.js";
-import { origins } from "../../access/origin.js";
+import { lineageOf } from "../../access/origin.js";
 import type { AccessAnswer } from "../../access/types.js";
 import type { Remuda } from "../../cbqs/remuda.js";
 import type { Abortable } from "../../common/abort.js";
@@ -366,7 +366,7 @@ export class StreamAdmin {
       requireArrived(await owner.state.load());
       const client = inheritLanes(await owner.connect(), await owner.predecessors());
       const { redirection } = await owner.state.load();
-      client.session.extend({ redirection, originOf: origins(owner.streamId, redirection) });
+      client.session.extend({ redirection, ...lineageOf(owner.streamId, redirection) });
       client.session.extend({ eraseFile: (hash) => eraseFile(owner, hash, client.session.grant) });
       if (options.signal?.aborted) await client.close();
       return client;

@@ -24,7 +24,7 @@ export async function signRedirection(
   isCopiedById: boolean,
 ): Promise<Redirection> {
   const predecessors = [...(old.redirection?.predecessors ?? []), { streamId: signer.streamId, isCopiedById }];
-  const redirection = await signPredecessors(signer, to, predecessors);
+  const redirection = await signPredecessors(signer, to, predecessors, old.redirection?.ranks);
   const { target, places } = migrationOf(old.life) ?? {};
   if (!places || target !== to.streamId) return redirection;
   const maps = withMap(old.redirection?.places?.maps, { streamId: signer.streamId, ...places });
@@ -57,7 +57,9 @@ export async function succeed(signer: Owner, old: StreamState, to: StreamAdmin, 
     }
     if (old.isListOnly) state.isListOnly = true;
     if (old.indexedMembers !== undefined && old.name === state.name) state.indexedMembers ??= 0;
-    state.redirection = redirection;
+    // Clients may have stored positions since an earlier call.
+    const isRepeat = state.redirection?.predecessors.at(-1)?.streamId === signer.streamId;
+    state.redirection = isRepeat ? { ...redirection, ranks: state.redirection?.ranks ?? {} } : redirection;
     delete state.hasStoredLinks;
   };
   // The new generation shows on the chain that the stream has state, so a loss of that state is noticed.

@@ -1,4 +1,7 @@
 /** A state from before the end of a migration to this provider. It still takes the old stream for the tenant's. */
+
+import { nullIfLost } from "../base/error.js";
+import { recallLineage } from "../owner/stored-links.js";
 import type { Platform } from "../provider/platform.js";
 import { awaitedBy, awaitTenant, migrationOf, recordCopy, stopAwaiting, successorOf } from "../state/life-cycle.js";
 import { findCurrentOf } from "../state/standing.js";
@@ -30,6 +33,8 @@ export async function adoptMigration(platform: Platform, options: OwnerOptions &
   await first.state.change((state) => {
     state.life = awaitTenant(state.life, old.streamId);
   });
+  // Only the stream's own copy has the rank and the places that its positions rest on.
+  await recallLineage(first).catch(nullIfLost);
   await names.add(first.chain, stream, false);
   await first.of(old.streamId).state.change((state) => {
     const result = migrationOf(state.life)?.result ?? { records: 0, hasGap: false, lanes: {} };
