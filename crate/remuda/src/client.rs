@@ -168,9 +168,25 @@ impl Client {
     /// # Errors
     /// `misuse/already-started`, or a `misuse/…` for a grant of another stream. Later failures go to the observer.
     pub async fn run(self: &Rc<Self>, fence: Fence) -> Result<(), Failure> {
-        let inputs = self.inputs.borrow_mut().take().ok_or(ApiMisuse::AlreadyStarted)?;
+        let ran = self.run_term(fence, self.commands.clone(), self.take_inputs()?).await;
+        self.refuse_calls();
+        ran
+    }
+
+    /// Takes the receiving end of [`Self::commands`].
+    pub(crate) fn take_inputs(&self) -> Result<Inputs, Failure> {
+        Ok(self.inputs.borrow_mut().take().ok_or(ApiMisuse::AlreadyStarted)?)
+    }
+
+    /// Runs one engine until its queue has [`Command::Close`]. Call [`Self::end_term`] before the next.
+    pub(crate) async fn run_term(
+        self: &Rc<Self>,
+        fence: Fence,
+        commands: Commands,
+        inputs: Inputs,
+    ) -> Result<(), Failure> {
         let (store, holder) = (Rc::clone(&self.store), Rc::clone(&self.credentials));
-        let driver = Driver::new(store, holder, self.addresses.clone(), self.commands.clone(), inputs);
+        let driver = Driver::new(store, holder, self.addresses.clone(), commands, inputs);
         Members::run(self, fence);
         let configure = |transports| EngineConfig {
             context: self.context,
@@ -189,8 +205,19 @@ impl Client {
         self.store.keep_recent(true);
         let ran = driver.run(configure, |engine, event| self.observe(engine, event)).await;
         self.store.keep_recent(false);
-        self.pending.take();
         Ok(ran?)
+    }
+
+    /// Another tab may write from now on. The calls that wait for this engine fail.
+    pub(crate) fn end_term(&self) {
+        self.store.keep_recent(false);
+        self.pending.borrow_mut().iter_mut().for_each(VecMap::clear);
+        self.members.iter().for_each(|members| members.end_term());
+    }
+
+    /// Fails every waiting and later call with `client/closed`.
+    pub(crate) fn refuse_calls(&self) {
+        self.pending.take();
     }
 
     /// The id of the lane with this name. The first append that finds the lane missing creates it.
@@ -305,7 +332,12 @@ impl Client {
         after: Option<KeyTail>,
     ) -> Result<KeyBatchReceipt, Failure> {
         let missing = || Failure::argument("Pass `keyStream` when connecting to publish key batches.");
-        self.members.as_ref().ok_or_else(missing)?.publish(batch, after).await
+        let members = self.members.as_ref().ok_or_else(missing)?;
+        if !members.is_running() {
+            // A tab that follows takes over the network for this command.
+            self.commands.send(Command::ReadChain);
+        }
+        members.publish(batch, after).await
     }
 
     /// Takes the audit file of the [`Notice::KeyFailure`] that the observer is being told.
@@ -329,7 +361,7 @@ impl Client {
     /// Sends a command and waits for its result.
     ///
     /// # Errors
-    /// `client/closed`.
+    /// `client/closed`, or `command/outcome-unknown` if another tab has taken over the network.
     pub async fn call(&self, command: impl FnOnce(CommandId) -> Command) -> Result<Outcome, Failure> {
         self.call_with(|id| self.commands.send(command(id))).await
     }
@@ -340,7 +372,7 @@ impl Client {
         let (id, (sender, outcome)) = (self.command_id(), oneshot::channel());
         self.pending.borrow_mut().as_mut().ok_or_else(closed)?.insert(id, sender);
         send(id);
-        outcome.await.map_err(|_| closed())
+        outcome.await.map_err(|_| if self.pending.borrow().is_some() { Failure::outcome_unknown() } else { closed() })
     }
 
     /// Retries now instead of after the current backoff.

@@ -2,11 +2,10 @@
 
 mod append;
 mod events;
-pub(crate) mod lead;
 #[cfg(feature = "access")]
 pub(crate) mod link;
-mod news;
-mod progress;
+pub(crate) mod news;
+pub(crate) mod progress;
 pub(crate) mod reader;
 mod snapshot;
 mod subscribe;
@@ -15,20 +14,19 @@ mod ticket;
 use std::cell::RefCell;
 use std::rc::Rc;
 
-use remuda_position::StoreError;
 use remuda_wire::chain::DeliveryClass;
 use remuda_wire::Bytes32;
 
 pub use self::events::{Connection, Event, Status};
-use self::news::Reporter;
 use self::progress::Progress;
 pub use self::ticket::Ticket;
+use crate::tabs::{Duty, Tab};
 #[cfg(feature = "access")]
 use crate::{access::Member, authors::Authors, Storage};
-use crate::{Client, Config, Failure, Notice};
+use crate::{Client, Config, Failure};
 
 struct Shared {
-    client: Rc<Client>,
+    tab: Rc<Tab>,
     class: DeliveryClass,
     progress: Rc<RefCell<Progress>>,
     #[cfg(feature = "access")]
@@ -39,13 +37,13 @@ struct Shared {
 
 impl Drop for Shared {
     fn drop(&mut self) {
-        self.client.close();
+        self.tab.client.close();
     }
 }
 
 /// A connection to one stream. It closes when its last clone, subscription and ticket are dropped.
 ///
-/// With durable storage, a second tab of the same user takes over, and the first ends with `store/fenced`.
+/// With durable storage, all tabs of a user read and append. One of them runs the network, and another continues after it.
 /// After a lost database connection it ends with `store/evicted`, and after a recovery with `client/stream-changed`.
 /// Connect again to resume. Unsent appends stay stored, and the next connection sends them.
 #[derive(Clone)]
@@ -62,38 +60,25 @@ impl Remuda {
         Ok(remuda)
     }
 
-    /// Opens the store for reads and appends. Nothing is sent or fetched before [`Self::join`].
+    /// Opens the store for reads and appends. This tab runs no network before [`Self::join`].
     pub(crate) async fn open_stored(config: Config, class: DeliveryClass) -> Result<Self, Failure> {
-        let progress = Rc::<RefCell<Progress>>::default();
-        let (observed, reporter) = (Rc::clone(&progress), RefCell::new(Reporter::default()));
-        let observe = move |_: &Client, notice: Notice<'_>| {
-            // A missing data key shows in `Record::payload` and in the result of `append`.
-            let Notice::Stream(engine, event) = notice else { return };
-            let mut progress = observed.borrow_mut();
-            match (event, engine.halted_by()) {
-                // The connection to the database is dead, so no ticket could ever settle.
-                (remuda_client::Event::Failure { failure, .. }, _) if failure.code == StoreError::Evicted.code() => {
-                    progress.end(failure.clone());
-                }
-                (_, halted_by) => {
-                    reporter.borrow_mut().observe(engine, event).into_iter().for_each(|news| progress.apply(news));
-                    halted_by.into_iter().for_each(|failure| progress.end(failure.clone()));
-                }
-            }
-        };
         #[cfg(feature = "access")]
         let storage = config.storage.clone();
-        let client = Client::open(config, observe).await?;
-        client.restore_keys().await?;
+        let tab = Tab::open(config).await?;
         Ok(Self(Rc::new(Shared {
-            client,
+            progress: Rc::clone(&tab.progress),
+            tab,
             class,
-            progress,
             #[cfg(feature = "access")]
             member: std::cell::OnceCell::new(),
             #[cfg(feature = "access")]
             storage,
         })))
+    }
+
+    /// Lets this tab lead when its turn comes. Call it once. If that is now, it returns after [`Duty::prepare`].
+    pub(crate) async fn join(&self, duty: impl Duty) -> Result<(), Failure> {
+        self.0.tab.join(duty).await
     }
 
     /// Signs every later append, and checks every record that is read.
@@ -126,8 +111,10 @@ impl Remuda {
     }
 
     /// The lower-level client, for lanes, groups, snapshots and keys.
+    ///
+    /// A command that needs the provider's answer moves the network to this tab.
     pub fn client(&self) -> &Rc<Client> {
-        &self.0.client
+        &self.0.tab.client
     }
 
     /// The id of the lane with this name. The first append creates the lane.

@@ -16,6 +16,7 @@ mod group_commit;
 mod item;
 mod members;
 mod publication;
+mod tabs;
 #[cfg(feature = "topics")]
 pub mod topics;
 #[cfg(any(feature = "access", feature = "topics"))]

@@ -39,7 +39,7 @@ pub struct Members {
     agree: Callback<Bytes32, Option<SecretBytes>>,
     load: Callback<(), Option<Zeroizing<Vec<u8>>>>,
     keep: Callback<Zeroizing<Vec<u8>>, ()>,
-    commands: Commands,
+    commands: RefCell<Commands>,
     inputs: RefCell<Option<Inputs>>,
     uploads: Uploads,
     pub only_publishes: Cell<bool>,
@@ -63,7 +63,7 @@ impl Members {
             agree,
             load,
             keep,
-            commands,
+            commands: RefCell::new(commands),
             inputs: RefCell::new(Some(inputs)),
             uploads: Uploads::default(),
             only_publishes: Cell::new(false),
@@ -81,7 +81,7 @@ impl Members {
         let kept = self.load.call(()).await.unwrap_or_default();
         let stored = inner.store.load(self.position).await?;
         let last_item = stored.map_or(0, |stored| stored.last_item());
-        if self.inputs.borrow().is_some() {
+        if !self.is_running() {
             let restored = MemberKeys::restore(self.config.clone(), &kept, last_item, &mut keyring.borrow_mut());
             self.keys.replace(restored);
         }
@@ -96,12 +96,12 @@ impl Members {
             Rc::clone(&inner.store),
             Rc::clone(&members.holder),
             inner.addresses.clone(),
-            members.commands.clone(),
+            members.commands(),
             inputs,
         )
         .for_key_stream();
         if !members.only_publishes.get() {
-            members.commands.send(Command::Subscribe(EVERYTHING));
+            members.commands().send(Command::Subscribe(EVERYTHING));
         }
         let members = Rc::clone(members);
         let inner = Rc::clone(inner);
@@ -138,7 +138,7 @@ impl Members {
             Event::Failure { key: Some(key), .. }
                 if engine.subscriptions().get(key).is_some_and(|it| it.floor().is_some()) =>
             {
-                self.commands.send(Command::AcceptGap(*key));
+                self.commands().send(Command::AcceptGap(*key));
             }
             Event::Failure { key, failure } => {
                 self.evidence.set(engine.evidence(*key, failure).map(<[u8]>::to_vec));
@@ -154,7 +154,7 @@ impl Members {
 
     /// A disk that fails again and again ends a subscription, and may be well later. While it has not ended this changes nothing.
     fn subscribe_later(&self) {
-        let commands = self.commands.clone();
+        let commands = self.commands();
         spawn_local(async move {
             sleep_until(now_ms().saturating_add(RESUBSCRIBE_MS)).await;
             commands.send(Command::Subscribe(EVERYTHING));
@@ -174,17 +174,33 @@ impl Members {
     /// # Errors
     /// Its own.
     pub async fn publish(&self, batch: KeyBatch, after: Option<KeyTail>) -> Result<KeyBatchReceipt, Failure> {
-        self.uploads.publish(&self.keys, &self.commands, batch, after).await
+        self.uploads.publish(&self.keys, &self.commands(), batch, after).await
+    }
+
+    fn commands(&self) -> Commands {
+        self.commands.borrow().clone()
+    }
+
+    pub fn is_running(&self) -> bool {
+        self.inputs.borrow().is_none()
+    }
+
+    /// As [`Self::close`], but [`Self::run`] can start another engine.
+    pub fn end_term(&self) {
+        self.close();
+        let (commands, inputs) = channel();
+        self.commands.replace(commands);
+        self.inputs.replace(Some(inputs));
     }
 
     /// Closes the engine of the key stream.
     pub fn close(&self) {
-        self.commands.send(Command::Close);
+        self.commands().send(Command::Close);
     }
 
     /// The browser's word on the network.
     pub fn online(&self) {
-        self.commands.send(Command::Online);
+        self.commands().send(Command::Online);
     }
 
     /// Takes the rows that there are; one after the other, however often it is called.

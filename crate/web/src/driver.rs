@@ -4,8 +4,10 @@
 mod clock_watch;
 mod connections;
 mod ranges;
+mod relay;
 
 pub use ranges::decode_claim;
+pub use relay::{Queued, Relay};
 
 use std::cell::RefCell;
 use std::future::Future;

@@ -23,6 +23,7 @@ mod ordered_store;
 mod poll_slots;
 mod script;
 pub mod store;
+pub mod tabs;
 pub mod topics;
 pub mod web_socket;
 

@@ -3,6 +3,7 @@
 //! `manual.rs` has the manual's example of a stream.
 
 pub mod manual;
+mod tabs;
 
 use futures_util::TryStreamExt;
 use remuda::{Access, Failure, Item, Remuda, Transport};

@@ -48,7 +48,7 @@ impl Remuda {
         let append = Append { lane_id, client_message_id, client_created_at_ms, expires_at_ms: 0, payload };
         let stored = self.store(append, order).await.map_err(|failure| self.ended().unwrap_or(failure));
         stored.inspect_err(|_| drop(progress.borrow_mut().tickets.remove(&client_message_id)))?;
-        progress.borrow_mut().outbox_waiters.wake();
+        progress.borrow_mut().note_stored(client_message_id);
         self.client().commands.send(Command::Enqueued);
         Ok(Ticket { remuda: self.clone(), outcome })
     }
@@ -56,6 +56,11 @@ impl Remuda {
     async fn store(&self, append: Append, order: AppendOrder) -> Result<u64, Failure> {
         #[cfg(feature = "access")]
         if let Some(member) = self.0.member.get() {
+            if member.has_formers {
+                // The appends that the leader moves from an earlier stream come first.
+                self.0.tab.led().await;
+                self.ended().map_or(Ok(()), Err)?;
+            }
             return member.enqueue(self.client(), append, order).await;
         }
         self.client().enqueue(append, order).await

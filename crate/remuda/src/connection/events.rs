@@ -76,6 +76,7 @@ pub(super) struct Listeners {
     /// The failures for the first listener.
     backlog: Queue,
     has_listened: bool,
+    last_failure: Option<Failure>,
     queues: Vec<Weak<RefCell<Queue>>>,
 }
 
@@ -92,11 +93,16 @@ impl Listeners {
     }
 
     pub fn report(&mut self, failure: Failure) {
+        self.last_failure = Some(failure.clone());
         let event = Event::Failure(failure);
         self.emit(&event);
         if !self.has_listened {
             self.backlog.push(event);
         }
+    }
+
+    pub fn has_just_reported(&self, failure: &Failure) -> bool {
+        self.last_failure.as_ref() == Some(failure)
     }
 
     fn emit(&mut self, event: &Event) {

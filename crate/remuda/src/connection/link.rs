@@ -4,23 +4,22 @@ use std::cell::RefCell;
 use std::future::Future;
 use std::rc::{Rc, Weak};
 
-use futures_util::future::abortable;
-use futures_util::FutureExt;
-use wasm_bindgen_futures::spawn_local;
-
 use super::news::News;
 use super::{Progress, Remuda};
+use crate::tabs::Tab;
 use crate::{closed, Client, Failure};
 
 #[derive(Clone, Default)]
 pub struct Link {
     client: Weak<Client>,
+    tab: Weak<Tab>,
     progress: Rc<RefCell<Progress>>,
 }
 
 impl Remuda {
     pub(crate) fn link(&self) -> Link {
-        Link { client: Rc::downgrade(self.client()), progress: Rc::clone(&self.0.progress) }
+        let tab = Rc::downgrade(&self.0.tab);
+        Link { client: Rc::downgrade(self.client()), tab, progress: Rc::clone(&self.0.progress) }
     }
 }
 
@@ -36,10 +35,19 @@ impl Link {
         self.progress.borrow().network.is_reachable
     }
 
-    /// Emits a failure that does not end the connection.
+    /// Whether this tab runs the network now.
+    #[allow(dead_code, reason = "for the check of rights")]
+    pub fn is_leading(&self) -> bool {
+        self.tab.upgrade().is_some_and(|tab| tab.is_leading())
+    }
+
+    /// Emits a failure that does not end the connection. The leader's failures reach every tab.
     #[allow(dead_code, reason = "for the access endpoint's failures")]
     pub fn report(&self, failure: Failure) {
-        self.progress.borrow_mut().apply(News::Failure(failure));
+        match self.tab.upgrade().filter(|tab| tab.is_leading()) {
+            Some(leader) => leader.publish(vec![News::Failure(failure)]),
+            None => self.progress.borrow_mut().apply(News::Failure(failure)),
+        }
     }
 
     /// Ends the connection. This failure replaces an earlier one.
@@ -64,11 +72,6 @@ impl Link {
 
     /// Runs a task until the connection ends.
     pub fn spawn(&self, task: impl Future<Output = ()> + 'static) {
-        let mut progress = self.progress.borrow_mut();
-        if progress.ended.is_none() {
-            let (task, handle) = abortable(task);
-            progress.tasks.push(handle);
-            spawn_local(task.map(drop));
-        }
+        self.progress.borrow_mut().spawn(task);
     }
 }

@@ -1,14 +1,15 @@
 //! The state of one connection. News updates it, and wakes only the waiters that it concerns.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::future::Future;
 
 use futures_channel::oneshot;
-use futures_util::future::AbortHandle;
+use futures_util::future::{abortable, AbortHandle};
 use futures_util::FutureExt;
 use remuda_position::outbox::DurableAppend;
 use remuda_position::PositionKey;
 use remuda_wire::Bytes32;
+use wasm_bindgen_futures::spawn_local;
 
 use super::events::{Connection, Listeners, Status};
 use super::news::{Network, News, Position};
@@ -16,7 +17,7 @@ use crate::{closed, Failure, Start, SubscriptionSpec};
 
 /// Tasks that wait for the next change of something. Dropping it wakes them too.
 #[derive(Default)]
-pub(super) struct Waiters(Vec<oneshot::Sender<()>>);
+pub struct Waiters(Vec<oneshot::Sender<()>>);
 
 impl Waiters {
     /// Resolves at the first [`Self::wake`] after this call.
@@ -32,8 +33,28 @@ impl Waiters {
     }
 }
 
+/// Background work. Dropping it aborts the tasks.
+#[derive(Default)]
+pub struct Tasks(Vec<AbortHandle>);
+
+impl Tasks {
+    pub fn spawn(&mut self, task: impl Future<Output = ()> + 'static) {
+        let (task, handle) = abortable(task);
+        self.0.retain(|other| !other.is_aborted());
+        self.0.push(handle.clone());
+        // A task that is done counts as aborted, so that its handle is dropped.
+        spawn_local(task.map(move |_| handle.abort()));
+    }
+}
+
+impl Drop for Tasks {
+    fn drop(&mut self) {
+        self.0.iter().for_each(AbortHandle::abort);
+    }
+}
+
 /// A subscription that this tab reads.
-pub(super) struct Reading {
+pub struct Reading {
     pub spec: SubscriptionSpec,
     pub start: Start,
     pub readers: usize,
@@ -49,16 +70,20 @@ impl Reading {
 }
 
 #[derive(Default)]
-pub(super) struct Progress {
+pub struct Progress {
     pub readings: BTreeMap<PositionKey, Reading>,
     /// By message id.
     pub tickets: BTreeMap<Bytes32, oneshot::Sender<Result<DurableAppend, Failure>>>,
     pub outbox_waiters: Waiters,
     pub network: Network,
-    pub listeners: Listeners,
+    pub(super) listeners: Listeners,
     pub ended: Option<Failure>,
     /// Background work that ends with the connection.
-    pub tasks: Vec<AbortHandle>,
+    tasks: Tasks,
+    /// How many renewals of this tab's access the readers wait for.
+    pub renewals: usize,
+    /// The entries of the outbox that tickets wait for, by message id.
+    pub stored: BTreeSet<Bytes32>,
 }
 
 impl Progress {
@@ -86,6 +111,7 @@ impl Progress {
                 self.listeners.report(failure);
             }
             News::Settled(message_id, outcome) => {
+                self.stored.remove(&message_id);
                 if let Some(ticket) = self.tickets.remove(&message_id) {
                     // The ticket may have been dropped. A failed append stays in the outbox.
                     drop(ticket.send(outcome));
@@ -93,6 +119,26 @@ impl Progress {
             }
             News::Outbox => self.outbox_waiters.wake(),
         }
+    }
+
+    /// Runs a task until the connection ends.
+    pub fn spawn(&mut self, task: impl Future<Output = ()> + 'static) {
+        if self.ended.is_none() {
+            self.tasks.spawn(task);
+        }
+    }
+
+    /// Notes that the entry of a ticket is in the outbox. Its outcome may have come already.
+    pub fn note_stored(&mut self, message_id: Bytes32) {
+        if self.tickets.contains_key(&message_id) {
+            self.stored.insert(message_id);
+        }
+    }
+
+    /// No engine runs until the next leader reports.
+    pub fn lose_network(&mut self) {
+        let status = Status { connection: Connection::Connecting, ..self.network.status };
+        self.apply(News::Network(Network { status, is_reachable: false, ..self.network }));
     }
 
     /// Wakes every reader of the store.
@@ -106,14 +152,14 @@ impl Progress {
         if self.ended.is_some() {
             return;
         }
-        if failure != closed() {
+        if failure != closed() && !self.listeners.has_just_reported(&failure) {
             self.listeners.report(failure.clone());
         }
         self.listeners.set_status(Status { connection: Connection::Closed, ..self.network.status });
         self.ended = Some(failure);
         self.wake_all();
         self.tickets.clear();
-        self.tasks.drain(..).for_each(|task| task.abort());
+        self.tasks = Tasks::default();
     }
 }
 

@@ -8,6 +8,7 @@ use remuda_position::PositionKey;
 
 use super::progress::Reading;
 use super::Remuda;
+use crate::tabs::{Earlier, Wish};
 use crate::{Authored, Command, Failure, Item, Start, SubscriptionSpec};
 
 pub(super) const PAGE_BYTES: usize = 1 << 20;
@@ -63,6 +64,7 @@ impl Reader {
         let client = self.remuda.client();
         let page =
             client.read(self.key, after, PAGE_BYTES).await.map_err(|failure| self.remuda.ended().unwrap_or(failure))?;
+        self.renewed().await;
         let (last, keyring) = (page.last().map(|(last, _)| *last), client.keyring());
         let items = page.into_iter().map(|(number, item)| Item::new(number, item, keyring.as_deref()));
         Ok(last.map(|last| (last, items.collect())))
@@ -78,6 +80,13 @@ impl Reader {
             after = last;
         }
         Ok(())
+    }
+
+    /// Waits until this tab has the data keys and the removals that the leader had when it stored the rows.
+    async fn renewed(&self) {
+        while self.remuda.0.progress.borrow().renewals > 0 && self.failure().is_none() {
+            self.changed().await;
+        }
     }
 
     fn reading<T>(&self, look: impl FnOnce(&mut Reading) -> T) -> T {
@@ -133,8 +142,9 @@ impl Reader {
     /// Stores one earlier range, as [`crate::Client::load_earlier`] does.
     #[allow(dead_code, reason = "for message lists")]
     pub async fn load_earlier(&self, count: u32) -> Result<bool, Failure> {
-        let spec = self.reading(|it| it.spec.clone());
-        let loaded = self.remuda.client().load_earlier(self.key, &spec, count).await;
+        let wish = self.reading(|it| Wish { spec: it.spec.clone(), start: it.start });
+        let loaded = self.remuda.0.tab.load_earlier(Earlier { wish, count }).await;
+        self.renewed().await;
         loaded.map_err(|failure| self.remuda.ended().unwrap_or(failure))
     }
 }

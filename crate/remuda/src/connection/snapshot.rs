@@ -30,7 +30,8 @@ impl Remuda {
         let contents = generation.snapshots.iter().map(|snapshot| snapshot.bytes.clone()).collect();
         let mut reader = self.reader(spec.clone(), Start::default_of(&spec), 0);
         let outcome = self.client().call(|id| Command::Hydrate(id, spec, Box::new(generation))).await;
-        let Ok(Outcome::Hydrated(hydrated)) = outcome else { return Err(self.ended().unwrap_or_else(closed)) };
+        let outcome = outcome.map_err(|failure| self.ended().unwrap_or(failure))?;
+        let Outcome::Hydrated(hydrated) = outcome else { return Err(closed()) };
         reader.after = match (hydrated, anchor) {
             (Ok(hydrated), _) => hydrated.last_item,
             // The engine gives this only for verified snapshots, if the position has reached their anchor.
