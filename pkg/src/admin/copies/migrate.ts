@@ -95,6 +95,9 @@ async function runSteps(options: MigrateOptions): Promise<MigrationResult> {
       state.life = recordCopy(state.life, Object.assign(progress, { step }));
     });
   if (!progress.result) {
+    await to.state.change((state) => {
+      state.incoming = from.streamId;
+    });
     await inheritAuthors((await from.state.load()).authors, to.state);
     await eraseBeforeCopy(from.owner, from.owner);
     ({ result: progress.result, places: progress.places } = await copyData(options));

@@ -87,6 +87,8 @@ export interface StreamState extends Erasures {
   isListOnly?: true;
   /** The stream whose records are copied into this one. It is set once this one is known to hold no others. */
   copiedFrom?: string;
+  /** The source of a migration into this stream, until the tenant has arrived. */
+  incoming?: string;
   /** Held by the call that is migrating or recovering the stream. */
   copyLease?: { holder: string; renewals: number };
   /** Present if this stream has replaced another. */

@@ -69,6 +69,7 @@ export async function succeed(signer: Owner, old: StreamState, to: StreamAdmin, 
   await inheritErasures(old, to.owner, isCopiedById);
   const state = await to.state.change((stored) => {
     stored.life = stopAwaiting(stored.life);
+    delete stored.incoming;
     return stored;
   });
   await to.owner.directory.indexMembers(to.state, state);

@@ -2,16 +2,18 @@
 import { derivedNonce, laneId } from "../../access/lineage.js";
 import { type Abortable, abortable } from "../../common/abort.js";
 import { invalid, isName, toOptions } from "../../common/arguments.js";
+import { pause } from "../../common/backoff.js";
 import { RemudaError } from "../../common/error.js";
 import { laneNonce } from "../../yjs/lanes.js";
+import { hasAdmitted } from "../owner/stored-links.js";
 import type { Chain } from "../provider/chain.js";
 import { CURSOR, type LogEntry, type LogPage, positionsIn, readLog, resolveLane } from "../provider/heads.js";
 import type { Directory } from "../state/directory.js";
-import { awaitedBy } from "../state/life-cycle.js";
+import { awaitedBy, migrationOf } from "../state/life-cycle.js";
 import { findCurrentOf, type StoredStream } from "../state/standing.js";
 
 /** The pause between two requests while nothing changes. */
-const POLL_MS = 1_000;
+export const POLL_MS = 1_000;
 /** The pause while another node extends the log. */
 const BUSY_MS = 100;
 
@@ -78,7 +80,7 @@ export async function* followChanges(
   }
 }
 
-function checkOptions(options: ChangesOptions): ChangesOptions {
+export function checkOptions(options: ChangesOptions): ChangesOptions {
   const { cursor = null, follow = false, names, onError } = toOptions(options);
   if (cursor !== null && !(typeof cursor === "string" && CURSOR.test(cursor)))
     throw invalid("cursor", "the `cursor` of an earlier page, or null", cursor);
@@ -100,13 +102,6 @@ async function nextPage(read: () => Promise<LogPage>, options: ChangesOptions): 
       await pause(POLL_MS, options);
     }
   }
-}
-
-async function pause(ms: number, options: Abortable): Promise<void> {
-  let timer: ReturnType<typeof setTimeout> | undefined;
-  await abortable(options, () => new Promise((resolve) => (timer = setTimeout(resolve, ms)))).finally(() =>
-    clearTimeout(timer),
-  );
 }
 
 class ChangeReader {
@@ -139,6 +134,7 @@ class ChangeReader {
       return hasWhole || life.phase === "deleted" ? [{ type: "tenant-deleted", tenant, streamId }] : [];
     // A copy is announced again once it has replaced its source.
     if (current.streamId !== streamId || awaitedBy(life) || life.phase === "closed") return [];
+    if (await this.#isUnfinishedCopy(current)) return [];
     const isReset = current.state.redirection && entries.some(({ lane, isDeleted }) => !lane && !isDeleted);
     const changes: TenantChange[] = isReset ? [{ type: "tenant-reset", tenant, streamId }] : [];
     if (entries.every(({ lane }) => lane === undefined)) return changes;
@@ -152,6 +148,13 @@ class ChangeReader {
       changes.push({ type, tenant, streamId, lane, name, position: positionOf(head) });
     }
     return changes;
+  }
+
+  /** The target of a cancelled migration counts as a tenant again once it has a member. */
+  async #isUnfinishedCopy({ streamId, state }: StoredStream): Promise<boolean> {
+    if (!state.incoming) return false;
+    const source = await this.directory.stream(state.incoming).load();
+    return migrationOf(source.life)?.target === streamId || !hasAdmitted(state);
   }
 
   async #namedLanes(tenant: string, { streamId, state }: StoredStream): Promise<Map<string, Named>> {

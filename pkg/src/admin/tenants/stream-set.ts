@@ -25,6 +25,8 @@ import { type CreateStreamOptions, createStream, findOwner, openStream } from ".
 import { addFinder } from "../streams/opened.js";
 import type { StreamAdmin } from "../streams/stream.js";
 import { type ChangePages, type ChangesOptions, followChanges } from "./changes.js";
+import type { TenantMessage } from "./message-visit.js";
+import { followMessages, type TenantMessagesOptions } from "./messages.js";
 import { storeLineages } from "./stored-lineages.js";
 import { upgradeTenants } from "./upgrade-tenants.js";
 
@@ -58,6 +60,12 @@ export interface StreamSet {
    * Iterating throws `client/invalid-argument`, `admin/operator-token`, `admin/state`, and without `follow` `admin/unreachable`.
    */
   changes(options?: ChangesOptions): ChangePages;
+  /**
+   * The verified messages of every tenant since a cursor, in the order of each lane. Store each one's `cursor` after handling it.
+   * A recovery or a migration repeats none and skips none. A tenant that is being copied waits until the copy has ended.
+   * It needs what {@link changes} needs, and throws as that does. Without `follow`, it also throws the failure of a tenant, after serving the others.
+   */
+  messages<T = unknown>(options?: TenantMessagesOptions<T>): AsyncIterableIterator<TenantMessage<T>>;
   /**
    * A `Request` to `Response` function that answers a page's `fetchUnread`. It opens and creates no stream.
    * It needs Remuda's provider and its operator token.
@@ -201,15 +209,17 @@ export function streamSet(platform: Platform, given: StreamSetOptions): StreamSe
   }
   addFinder(streams, findIssuer);
 
-  return {
+  const set: StreamSet = {
     get: (name, options = {}) => abortable(options, async () => (await get(checkName(name))).latest()),
     removeMember: (user, options = {}) =>
       abortable(options, () => state.exclusive(checkUser(user), () => removeMember(user, options))),
     addMember: (member) =>
       abortable({ ...member }, () => state.exclusive(checkUser(member?.user), () => addMember(member.user))),
     changes: (given) => followChanges(new Chain(platform, options), state.directory, migrate, given),
+    messages: (given) => followMessages({ ...set, directory: state.directory }, given),
     unreadHandler: (given) => unreadHandler(new Chain(platform, options), state, given),
   };
+  return set;
 }
 
 function checkName(name: string): string {
