@@ -3,7 +3,7 @@ import { laneId } from "../../access/lineage.js";
 import type { Message, Parse, Skipped } from "../../cbqs/message.js";
 import { isThrough } from "../../cbqs/position.js";
 import type { Remuda } from "../../cbqs/remuda.js";
-import { type Abortable, abortable } from "../../common/abort.js";
+import { abortable } from "../../common/abort.js";
 import { adminError } from "../base/error.js";
 import { DEFAULT_LANE } from "../records/copy-lanes.js";
 import type { StoredStream } from "../state/standing.js";
@@ -48,7 +48,7 @@ export class Visit<T> {
     private readonly stream: StoredStream,
     private readonly open: () => Promise<StreamAdmin>,
     private readonly cursor: MessageCursor,
-    private readonly options: VisitOptions<T> & Required<Abortable>,
+    private readonly options: VisitOptions<T> & { signal: AbortSignal },
   ) {}
 
   /** The messages after the lane's mark. The mark moves with each one. */
@@ -71,7 +71,7 @@ export class Visit<T> {
       yield { ...message, ...place, remuda, cursor: cursor.toString() };
     }
     // An iteration also ends quietly with its client, which the application may have closed.
-    signal?.throwIfAborted();
+    signal.throwIfAborted();
     if (remuda.ended) throw remuda.ended;
     cursor.set(stream, key, lane, through);
   }
