@@ -191,7 +191,8 @@ impl<'a> Envelope<'a> {
     }
 }
 
-pub(crate) fn date_in(message_id: &Bytes32) -> Option<u64> {
+/// The date of an id of [`dated_id`].
+pub fn date_in(message_id: &Bytes32) -> Option<u64> {
     let date = message_id.0.get(18..)?.strip_prefix(&DATED_ID)?;
     Some(date.iter().fold(0, |sum, byte| sum << 8 | u64::from(*byte)))
 }
@@ -336,6 +337,9 @@ pub struct Subject<'a> {
     pub payload: &'a [u8],
 }
 
+/// Whether a key has made a signature of a message.
+pub type SignatureCheck<'a> = &'a mut dyn FnMut(&Bytes32, &[u8], &Signature) -> bool;
+
 /// The certificates of one stream, and the signatures that were seen in it.
 #[derive(Debug)]
 pub struct AuthorVerifier {
@@ -387,6 +391,13 @@ impl AuthorVerifier {
 
     /// As [`Self::judge`]. For a snapshot, `receipt` is the encoding of its checkpoint.
     pub fn judge_anchored(&mut self, subject: &Subject<'_>, receipt: &[u8]) -> Authorship {
+        self.judge_with(subject, receipt, &mut |key, message, signature| {
+            verify_signature(key, message, signature).is_ok()
+        })
+    }
+
+    /// As [`Self::judge_anchored`]. `is_valid` judges the payload's signature, so a caller can reuse its work.
+    pub fn judge_with(&mut self, subject: &Subject<'_>, receipt: &[u8], is_valid: SignatureCheck<'_>) -> Authorship {
         let Some(envelope) = Envelope::parse(subject.payload) else { return Authorship::Unsigned };
         let is_legal = match subject.carrier {
             Carrier::Snapshot => envelope.kind == SNAPSHOT,
@@ -401,7 +412,7 @@ impl AuthorVerifier {
             return Authorship::UnknownKey;
         }
         let key = certificate.map_or(&self.authority, |it| &it.key);
-        if verify_signature(key, &envelope.message(&self.stream_id, &subject.binding), &envelope.signature).is_err() {
+        if !is_valid(key, &envelope.message(&self.stream_id, &subject.binding), &envelope.signature) {
             return Authorship::Forged;
         }
         let (lane_id, place) = (&subject.binding.lane_id, number(subject.end));

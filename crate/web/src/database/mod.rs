@@ -1,6 +1,7 @@
 //! IndexedDB, through the `idb` crate. `pkg/docs/reference/storage.md` describes its behaviour.
 
 mod backends;
+mod cache;
 mod deadline;
 mod history;
 mod notes;
