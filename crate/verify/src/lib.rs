@@ -21,6 +21,7 @@
 //! | [`key_derivation`] | §9.2 derived keys (feature `open`) |
 //! | [`response`], [`group_config`] | §13.2 whether a result answers its request, §13.1 group configurations |
 //! | [`snapshot`] | §15 everything that a reader checks before it hydrates |
+//! | [`bundle`] | one receipt, lane proof or snapshot anchor by itself |
 //! | [`archive`] | `spec/SNAPSHOTS.md` the snapshot and the batches of one lane |
 //! | [`authors`] | `spec/AUTHORS.md` certificates and signed payloads |
 //! | [`erasure`] | `spec/ERASURE.md` the orders of erased payloads |
@@ -37,6 +38,7 @@ pub mod archive;
 pub mod audit;
 pub mod authentic;
 pub mod authors;
+pub mod bundle;
 pub mod chain_view;
 pub mod coverage;
 #[cfg(feature = "endpoint")]
