@@ -77,13 +77,12 @@ impl Workspace {
 impl Package {
     /// Whether some of it is compiled only for wasm32.
     pub fn is_for_wasm(&self) -> bool {
-        self.is_wasm_only() || self.name == "remuda-web"
+        self.is_wasm_only() || ["remuda", "remuda-web"].contains(&self.name.as_str())
     }
 
     /// Whether it is of use only in wasm32, so that testing it natively would test nothing.
     pub fn is_wasm_only(&self) -> bool {
-        self.name == "remuda"
-            || ["remuda-wasm-", "remuda-tests-wasm"].iter().any(|prefix| self.name.starts_with(prefix))
+        ["remuda-wasm-", "remuda-tests-wasm"].iter().any(|prefix| self.name.starts_with(prefix))
     }
 
     fn from_metadata(package: &Value) -> Result<Self> {
