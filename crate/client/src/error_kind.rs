@@ -39,6 +39,8 @@ const REASONS: &[(&str, &[&str], ErrorKind)] = {
         ("client", &["signed-out", "user-changed"], SignedOut),
         ("client", &["access-denied", "grant-not-renewed"], AccessDenied),
         ("client", &["access-unreachable", "author-unchecked", "no-session", "range-read", "stalled"], Offline),
+        ("client", &["snapshot-store"], Offline),
+        ("client", &["snapshot-refused"], AccessDenied),
         ("client", &["stream-changed"], StreamChanged),
         ("client", &["stream-deleted"], Gone),
         ("client", &["data-lost", "key-not-kept", "key-store"], Storage),

@@ -236,6 +236,8 @@ pub enum Event {
     },
     /// A recording ended; `None` when there was none.
     Recorded(Option<Recording>),
+    /// This verified receipt or checkpoint proves own appends durable. It precedes their [`Event::Append`], and is not stored.
+    Receipt(HeldObject),
     /// An append stands elsewhere, and the database holds that.
     Append(AppendUpdate),
     /// An append stays provisional, because this client cannot subscribe to its lane.

@@ -66,7 +66,7 @@ pub use load::load_position;
 pub use outbox::{AppendUpdate, OutboxCounts, StalePolicy, VoidPolicy};
 pub use outcome::ChainReadError;
 pub use owner_facts::OwnerFacts;
-pub use range_read::{RangeAsker, RangeFault, RangeRequest};
+pub use range_read::{RangeAsker, RangeFault, RangeRequest, StoreRequest};
 pub use recorder::Recording;
 pub use remuda_verify::snapshot_generation::{FetchedSnapshot, SnapshotGeneration};
 pub use skips::OutlineRequest;

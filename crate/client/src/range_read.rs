@@ -60,18 +60,47 @@ impl RangeRequest {
         target
     }
 
+    fn signed_part(&self) -> StoreRequest<'_> {
+        StoreRequest { path: self.path(), content: self.query.to_bytes(), grant: &self.grant, time_ms: self.time_ms }
+    }
+
     /// The digest that the holder signs.
     pub fn digest(&self) -> Bytes32 {
-        let line = format!("remuda/snapshots/v1\nPOST {}\n", self.path());
-        let hash = Sha256::new().chain_update(line).chain_update(self.time_ms.to_be_bytes());
-        Bytes32(hash.chain_update(Sha256::digest(self.query.to_bytes())).finalize().into())
+        self.signed_part().digest()
     }
 
     /// The body: the proof of the grant, then the query.
     pub fn body(&self, signature: Signature) -> Vec<u8> {
-        let (grant, query, mut writer) = (self.grant.to_bytes(), self.query.to_bytes(), Writer::new());
+        self.signed_part().body(signature)
+    }
+}
+
+/// A request to a route of the snapshot store (`spec/SNAPSHOTS.md`).
+#[derive(Clone, Debug)]
+pub struct StoreRequest<'a> {
+    /// The path to post to, below a node's URL.
+    pub path: alloc::string::String,
+    /// What is asked for.
+    pub content: Vec<u8>,
+    /// The holder's grant.
+    pub grant: &'a StreamGrant,
+    /// The time by the provider's clock.
+    pub time_ms: u64,
+}
+
+impl StoreRequest<'_> {
+    /// The digest that the holder signs.
+    pub fn digest(&self) -> Bytes32 {
+        let line = format!("remuda/snapshots/v1\nPOST {}\n", self.path);
+        let hash = Sha256::new().chain_update(line).chain_update(self.time_ms.to_be_bytes());
+        Bytes32(hash.chain_update(Sha256::digest(&self.content)).finalize().into())
+    }
+
+    /// The body: the proof of the grant, then the content.
+    pub fn body(&self, signature: Signature) -> Vec<u8> {
+        let (grant, content, mut writer) = (self.grant.to_bytes(), &self.content, Writer::new());
         writer.length(grant.len());
-        for part in [&grant[..], &self.time_ms.to_be_bytes(), &Sha256::digest(&query), &signature.0, &query] {
+        for part in [&grant[..], &self.time_ms.to_be_bytes(), &Sha256::digest(content), &signature.0, content] {
             writer.raw(part);
         }
         writer.as_slice().to_vec()

@@ -19,7 +19,7 @@ use remuda_wire::Bytes32;
 
 pub use self::events::{Connection, Event, Status};
 use self::progress::Progress;
-pub use self::ticket::Ticket;
+pub use self::ticket::{Receipt, Ticket};
 use crate::tabs::{Duty, Tab};
 #[cfg(feature = "access")]
 use crate::{access::Member, authors::Authors, Storage};
@@ -95,6 +95,11 @@ impl Remuda {
     #[cfg(feature = "access")]
     pub(crate) fn storage(&self) -> &Storage {
         &self.0.storage
+    }
+
+    /// The time by the provider's clock.
+    pub(crate) fn provider_ms(&self) -> u64 {
+        remuda_web::clock::now_ms().saturating_add_signed(self.0.progress.borrow().network.clock_offset_ms)
     }
 
     pub(crate) fn ended(&self) -> Option<Failure> {

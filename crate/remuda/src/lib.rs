@@ -5,6 +5,7 @@
 
 #[cfg(feature = "access")]
 mod access;
+pub mod audit;
 #[cfg(feature = "access")]
 mod authors;
 mod client;
@@ -26,7 +27,7 @@ mod turns;
 pub use access::{connect, sign_out, Access, DATABASE};
 pub use client::{Client, Notice, Outcome};
 pub use config::{Config, Credentials, KeyStream, Signer, Storage};
-pub use connection::{Connection, Event, Remuda, Status, Ticket};
+pub use connection::{Connection, Event, Receipt, Remuda, Status, Ticket};
 pub use earlier_key::needs_new_signatures;
 pub use item::{Erased, Item, Record};
 pub use publication::{KeyBatch, KeyTail};

@@ -114,6 +114,18 @@ impl Addresses {
         Self { device_ahead_ms, ..self }
     }
 
+    /// The provider key that [`Self::pinned`] has set.
+    pub const fn provider_key(&self) -> Option<Bytes32> {
+        self.provider_key
+    }
+
+    /// The endpoint of `path` at each node that may be dialled.
+    pub fn at_nodes(&self, path: &str) -> Vec<Endpoint> {
+        let nodes = self.nodes.urls();
+        let uris = nodes.iter().map(|node| format!("{}{path}", node.trim_end_matches('/')));
+        uris.filter_map(|uri| Endpoint::admit(&uri, Transport::LongPoll, self.plain).ok()).collect()
+    }
+
     /// Whether the owner is the trust root.
     pub const fn trusts_owner(&self) -> bool {
         self.owner_facts.is_some()

@@ -2,8 +2,12 @@
 //!
 //! `manual.rs` has the manual's example of a stream.
 
+pub mod audit;
 pub mod manual;
+mod server;
+pub mod snapshot;
 mod tabs;
+pub mod topic;
 
 use futures_util::TryStreamExt;
 use remuda::{Access, Failure, Item, Remuda, Transport};

@@ -9,6 +9,7 @@ use remuda_position::{CheckpointEnd, DeliveredRecord, PositionKey, StoreError, S
 use remuda_session::{ErrorKind, ProviderError, Slot};
 use remuda_verify::fast::VerifiedBatch;
 use remuda_verify::response::AnsweredResult;
+use remuda_wire::audit::HeldObject;
 use remuda_wire::bound::MAX_CLOCK_SKEW_MS;
 use remuda_wire::chain::DeliveryClass;
 use remuda_wire::record::FastRecordId;
@@ -350,6 +351,7 @@ impl Engine {
             }
             Ok(AnsweredResult::Appended(receipt)) => {
                 let durable = DurableAppend { record_id: receipt.record_id, evidence: receipt.digest() };
+                self.tell(Event::Receipt(HeldObject::AppendReceipt(*receipt)));
                 self.outbox.accepted(number, OutboxState::Durable(durable), now_ms);
             }
             // The verifier lets nothing else answer an append.
@@ -379,6 +381,9 @@ impl Engine {
                 let (number, _) = sent.remove(first + place);
                 shown.push((number, DurableAppend { record_id: record.record_id, evidence }));
             }
+        }
+        if !shown.is_empty() {
+            self.tell(Event::Receipt(HeldObject::CheckpointReceipt(**receipt)));
         }
         for (number, durable) in shown {
             self.outbox.place(number, OutboxState::Durable(durable));

@@ -33,7 +33,7 @@ impl Remuda {
         if let Some(failure) = self.ended() {
             return Err(self.explain(failure).await);
         }
-        let client_created_at_ms = now_ms().saturating_add_signed(progress.borrow().network.clock_offset_ms);
+        let client_created_at_ms = self.provider_ms();
         let owner_ms = self.client().owner_offset_ms.get().map(|offset_ms| now_ms().saturating_add_signed(offset_ms));
         let client_message_id =
             remuda_verify::authors::dated_id(owner_ms.unwrap_or(client_created_at_ms), Bytes32(random()?));
@@ -50,7 +50,7 @@ impl Remuda {
         stored.inspect_err(|_| drop(progress.borrow_mut().tickets.remove(&client_message_id)))?;
         progress.borrow_mut().note_stored(client_message_id);
         self.client().commands.send(Command::Enqueued);
-        Ok(Ticket { remuda: self.clone(), outcome })
+        Ok(Ticket { remuda: self.clone(), lane_id, outcome })
     }
 
     async fn store(&self, append: Append, order: AppendOrder) -> Result<u64, Failure> {

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use remuda_client::{Connection as Session, Engine, Event, Failure, OutboxCounts, SubscriptionState};
 use remuda_position::outbox::{DurableAppend, OutboxState};
 use remuda_position::PositionKey;
+use remuda_wire::audit::HeldObject;
 use remuda_wire::{Bytes32, Remedy};
 
 use super::events::{Connection, Status};
@@ -18,6 +19,8 @@ pub enum News {
     /// A failure that the engine retries.
     Failure(Failure),
     SubscriptionFailed(PositionKey, Failure),
+    /// A verified receipt or checkpoint of own appends. It precedes their outcomes, and the store does not hold it.
+    Receipt(Box<HeldObject>),
     /// The outcome of the append with this message id.
     Settled(Bytes32, Result<DurableAppend, Failure>),
     /// An entry of the outbox was added, changed or deleted.
@@ -86,6 +89,7 @@ fn news_of(engine: &Engine, event: &Event) -> Option<News> {
             Some(News::SubscriptionFailed(*key, failure.clone()))
         }
         Event::Failure { failure, .. } => Some(News::Failure(failure.clone())),
+        Event::Receipt(receipt) => Some(News::Receipt(Box::new(*receipt))),
         Event::Append(update) => Some(News::Settled(update.client_message_id, outcome_of(&update.state)?)),
         Event::Unconfirmed(update) => Some(News::Settled(update.client_message_id, Err(Failure::unverified_append()))),
         _ => None,

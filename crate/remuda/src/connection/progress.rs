@@ -6,13 +6,13 @@ use std::future::Future;
 use futures_channel::oneshot;
 use futures_util::future::{abortable, AbortHandle};
 use futures_util::FutureExt;
-use remuda_position::outbox::DurableAppend;
 use remuda_position::PositionKey;
 use remuda_wire::Bytes32;
 use wasm_bindgen_futures::spawn_local;
 
 use super::events::{Connection, Listeners, Status};
 use super::news::{Network, News, Position};
+use super::ticket::{Receipts, Settled};
 use crate::{closed, Failure, Start, SubscriptionSpec};
 
 /// Tasks that wait for the next change of something. Dropping it wakes them too.
@@ -73,7 +73,8 @@ impl Reading {
 pub struct Progress {
     pub readings: BTreeMap<PositionKey, Reading>,
     /// By message id.
-    pub tickets: BTreeMap<Bytes32, oneshot::Sender<Result<DurableAppend, Failure>>>,
+    pub tickets: BTreeMap<Bytes32, oneshot::Sender<Result<Settled, Failure>>>,
+    receipts: Receipts,
     pub outbox_waiters: Waiters,
     pub network: Network,
     pub(super) listeners: Listeners,
@@ -110,11 +111,13 @@ impl Progress {
                 }
                 self.listeners.report(failure);
             }
+            News::Receipt(receipt) if !self.tickets.is_empty() => self.receipts.push(*receipt),
+            News::Receipt(_) => {}
             News::Settled(message_id, outcome) => {
                 self.stored.remove(&message_id);
                 if let Some(ticket) = self.tickets.remove(&message_id) {
                     // The ticket may have been dropped. A failed append stays in the outbox.
-                    drop(ticket.send(outcome));
+                    drop(ticket.send(outcome.map(|durable| self.receipts.join(durable))));
                 }
             }
             News::Outbox => self.outbox_waiters.wake(),

@@ -158,7 +158,7 @@ fields!(Wish: spec, start);
 variants!(Connection: 0 Connecting, 1 Open, 2 Offline, 3 Closed);
 variants!(Message: 0 Request(tab, request), 1 Report(fence, report));
 variants!(News: 0 Network(network), 1 Position(key, position), 2 Failure(failure), 3 SubscriptionFailed(key, failure),
-    4 Settled(id, outcome), 5 Outbox);
+    4 Settled(id, outcome), 5 Outbox, 6 Receipt(receipt));
 variants!(Remedy: 0 Halt, 1 Retry, 2 ReEnterAtBoundary, 3 SplitScope, 4 FixRequest, 5 Surface);
 variants!(Report: 0 News(generations, news), 1 Loaded(id, outcome), 2 AwaitsAccess(awaits));
 variants!(Request: 0 Ping, 1 Subscribe(wish), 2 Unsubscribe(key), 3 Lane(nonce), 4 Enqueued, 5 Dismiss(number),

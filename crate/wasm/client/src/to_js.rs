@@ -347,6 +347,7 @@ pub fn event(event: &Event) -> Option<JsValue> {
         | Event::Floor { .. }
         | Event::Archive { .. }
         | Event::Range { .. }
+        | Event::Receipt(_)
         | Event::Recorded(_)
         | Event::Void(_)
         | Event::Stale(_)

@@ -5,23 +5,23 @@ use std::rc::Rc;
 use remuda_client::{RangeAsker, RangeFault, RangeRequest};
 use remuda_position::history::HistoryStore;
 use remuda_position::Store;
-use remuda_session::{Transport, TransportError};
+use remuda_session::TransportError;
 use remuda_wire::claim::{HeadClaim, CLAIM_HEADER};
 use remuda_wire::range::MAX_ENCODED_PAGE_BYTES;
 use remuda_wire::Canonical;
 
 use super::{transport_error, Driver, Holder, Input};
-use crate::dial::{Endpoint, PlainLoopback};
+use crate::dial::Endpoint;
 use crate::fetch::{self, ExchangeLimits, HttpFault};
 
 const LIMITS: ExchangeLimits = ExchangeLimits { max_body_bytes: MAX_ENCODED_PAGE_BYTES, timeout_ms: 20_000 };
 
 impl<S: Store + HistoryStore + 'static, H: Holder + 'static> Driver<S, H> {
     pub(super) fn read_range(&self, asker: RangeAsker, request: Box<RangeRequest>) {
-        let (holder, nodes, plain) = (Rc::clone(&self.holder), self.addresses.nodes.urls(), self.addresses.plain);
+        let (holder, endpoints) = (Rc::clone(&self.holder), self.addresses.at_nodes(&request.target()));
         self.beside(async move {
             let answer = match holder.sign(request.digest()).await {
-                Some(signature) => post(&nodes, &request.target(), &request.body(signature), plain).await,
+                Some(signature) => post(&endpoints, &request.body(signature)).await,
                 None => Err(RangeFault::Transport(TransportError::Other)),
             };
             let claim = answer.as_ref().ok().and_then(|(_, claim)| decode_claim(claim.as_ref()?));
@@ -38,17 +38,10 @@ pub fn decode_claim(text: &str) -> Option<Box<HeadClaim>> {
 }
 
 /// Returns the page and its claim. Tries each node in turn. The route is missing only if no node might have it.
-async fn post(
-    nodes: &[String],
-    path: &str,
-    body: &[u8],
-    plain: PlainLoopback,
-) -> Result<(Vec<u8>, Option<String>), RangeFault> {
+async fn post(endpoints: &[Endpoint], body: &[u8]) -> Result<(Vec<u8>, Option<String>), RangeFault> {
     let mut failure = RangeFault::Unsupported;
-    for node in nodes {
-        let uri = format!("{}{path}", node.trim_end_matches('/'));
-        let Ok(endpoint) = Endpoint::admit(&uri, Transport::LongPoll, plain) else { continue };
-        match fetch::post_with_header(&endpoint, body, LIMITS, CLAIM_HEADER).await {
+    for endpoint in endpoints {
+        match fetch::post_with_header(endpoint, body, LIMITS, CLAIM_HEADER).await {
             Ok(page) => return Ok(page),
             Err(
                 HttpFault::Http { status: 400 | 403..=405 | 501 }
