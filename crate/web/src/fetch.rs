@@ -4,7 +4,9 @@
 //! dialled ──▶ status ──▶ body, piece by piece ──▶ Ok(bytes)
 //!    └────────────┴──────────────┴── silence or too many bytes: the request is aborted ──▶ Err
 //! ```
-//! Dropping the future aborts the request. No credentials are sent, no redirect is followed, nothing is cached.
+//! Dropping the future aborts the request. Only [`post_to_site`] sends cookies or follows a redirect. Nothing is cached.
+
+mod site;
 
 use std::fmt;
 use std::rc::Rc;
@@ -19,6 +21,7 @@ use web_sys::{
     ResponseType,
 };
 
+pub use self::site::{post_to_site, SiteAnswer};
 use crate::clock::sleep_until;
 use crate::dial::Endpoint;
 use crate::network::{self, Watchdog};
@@ -214,19 +217,7 @@ async fn exchange(
         let is_page = answer.header("content-type").is_some_and(|media_type| media_type.starts_with("text/html"));
         return Err(if is_page { HttpFault::Page { status } } else { HttpFault::Http { status } });
     }
-    let declared = answer.header("content-length").and_then(|length| length.parse::<usize>().ok());
-    if declared.is_some_and(|length| length > limits.max_body_bytes) {
-        return Err(HttpFault::BodyTooLarge);
-    }
-    let mut body = Vec::new();
-    while let Some(piece) = answer.next_piece().await? {
-        let length = usize::try_from(piece.length()).unwrap_or(usize::MAX);
-        if length > limits.max_body_bytes.saturating_sub(body.len()) {
-            return Err(HttpFault::BodyTooLarge);
-        }
-        body.extend_from_slice(&piece.to_vec());
-        on_progress();
-    }
+    let body = answer.read(limits.max_body_bytes, on_progress).await?;
     Ok((Answer { status, body }, answer.response.headers()))
 }
 
@@ -245,18 +236,36 @@ impl OpenAnswer {
             sleep_until(at_ms).await;
         }
         let attempt = Attempt::new(timeout_ms.saturating_add(upload.as_ref().map_or(0, |it| it.allowance_ms)))?;
-        let response = attempt.send(endpoint, upload).await.map_err(|error| match error {
-            gloo_net::Error::JsError(error) => attempt.fault(&error.name, &error.message),
-            error => HttpFault::Other(error.to_string()),
-        })?;
+        let response = attempt.send(endpoint, upload).await.map_err(|error| attempt.failure(error))?;
         if response.redirected() || response.type_() == ResponseType::Opaqueredirect {
             return Err(HttpFault::Redirected);
         }
         if let Some(header) = response.headers().get("retry-after").filter(|_| !response.ok()) {
             network::retry_after(endpoint, &header, response.headers().get("date").as_deref());
         }
+        Ok(Self::new(response, attempt, timeout_ms))
+    }
+
+    fn new(response: Response, attempt: Attempt, timeout_ms: u64) -> Self {
         let reader = response.body().map(|stream| stream.get_reader().unchecked_into());
-        Ok(Self { response, reader, attempt, timeout_ms })
+        Self { response, reader, attempt, timeout_ms }
+    }
+
+    async fn read(&mut self, max_bytes: usize, on_progress: &dyn Fn()) -> Result<Vec<u8>, HttpFault> {
+        let declared = self.header("content-length").and_then(|length| length.parse::<usize>().ok());
+        if declared.is_some_and(|length| length > max_bytes) {
+            return Err(HttpFault::BodyTooLarge);
+        }
+        let mut body = Vec::new();
+        while let Some(piece) = self.next_piece().await? {
+            let length = usize::try_from(piece.length()).unwrap_or(usize::MAX);
+            if length > max_bytes.saturating_sub(body.len()) {
+                return Err(HttpFault::BodyTooLarge);
+            }
+            body.extend_from_slice(&piece.to_vec());
+            on_progress();
+        }
+        Ok(body)
     }
 
     /// Aborts the request from outside, while a read is pending.
@@ -323,6 +332,13 @@ impl Attempt {
             None => configure(Request::get(endpoint.as_str())).build(),
         };
         request?.send().await
+    }
+
+    fn failure(&self, error: gloo_net::Error) -> HttpFault {
+        match error {
+            gloo_net::Error::JsError(error) => self.fault(&error.name, &error.message),
+            error => HttpFault::Other(error.to_string()),
+        }
     }
 
     fn fault(&self, name: &str, message: &str) -> HttpFault {

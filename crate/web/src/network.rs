@@ -118,14 +118,18 @@ impl Watchdog {
     }
 }
 
-/// Records a `Retry-After` header, in seconds or as a date. `date` is the response's `Date` header.
-pub(crate) fn retry_after(endpoint: &Endpoint, header: &str, date: Option<&str>) {
+/// The pause of a `Retry-After` header, in seconds or as a date. `date` is the response's `Date` header.
+pub(crate) fn requested_pause_ms(header: &str, date: Option<&str>) -> u64 {
     let parse = |date| milliseconds(js_sys::Date::parse(date));
-    let delay_ms = match header.parse::<u64>() {
+    match header.parse::<u64>() {
         Ok(seconds) => seconds.saturating_mul(1_000),
         Err(_) => parse(header).saturating_sub(date.map_or_else(|| date_ms(now_ms()), parse)),
     }
-    .min(MAX_RETRY_AFTER_MS);
+}
+
+/// Records a `Retry-After` header.
+pub(crate) fn retry_after(endpoint: &Endpoint, header: &str, date: Option<&str>) {
+    let delay_ms = requested_pause_ms(header, date).min(MAX_RETRY_AFTER_MS);
     // Clients that were refused together must not return together.
     let at_ms = now_ms() + delay_ms + jitter() % (delay_ms / 10 + 1);
     RETRY_AT_MS.with_borrow_mut(|hosts| hosts.insert(endpoint.authority().to_owned(), at_ms));
