@@ -10,6 +10,7 @@ mod member;
 mod renewal;
 mod request;
 mod resign;
+pub mod rules;
 mod sign_out;
 mod source;
 mod stored;

@@ -13,7 +13,6 @@ use remuda_position::outbox::rows::Address;
 use remuda_position::outbox::writes::{Added, NewEntry};
 use remuda_position::outbox::{AppendOrder, OutboxKey};
 use remuda_position::{history, AdmissionBudget, Fence, PositionKey, StoreError, StoredItem};
-use remuda_registry::name_digest;
 use remuda_session::{ApiMisuse, CreditTarget};
 use remuda_verify::secret::SecretBytes;
 use remuda_web::clock::now_ms;
@@ -24,7 +23,6 @@ use remuda_wire::context::SigningContext;
 use remuda_wire::grant::StreamGrant;
 use remuda_wire::group::DeliveryResultState;
 use remuda_wire::key_batch::KeyBatchReceipt;
-use remuda_wire::preimage::lane_id;
 use remuda_wire::range::RangePage;
 use remuda_wire::request::AppendRequest;
 use remuda_wire::{Bytes24, Bytes32};
@@ -90,6 +88,8 @@ pub struct Client {
     /// The nonce of each lane that the application has named.
     #[cfg(feature = "access")]
     pub(crate) named_lanes: RefCell<std::collections::BTreeSet<Bytes32>>,
+    /// The lanes that release 0.7.0 derived from the application's names, each with the lane of that name today.
+    pub(crate) former_lanes: RefCell<VecMap<Bytes32, Bytes32>>,
     observer: Observer,
     appends: GroupCommit,
     /// Random nonces that were not used yet.
@@ -131,6 +131,7 @@ impl Client {
             credentials: Rc::new(config.credentials),
             #[cfg(feature = "access")]
             named_lanes: RefCell::default(),
+            former_lanes: RefCell::default(),
             observer: Box::new(observer),
             appends: GroupCommit::default(),
             nonces: RefCell::default(),
@@ -218,15 +219,6 @@ impl Client {
     /// Fails every waiting and later call with `client/closed`.
     pub(crate) fn refuse_calls(&self) {
         self.pending.take();
-    }
-
-    /// The id of the lane with this name. The first append that finds the lane missing creates it.
-    pub fn lane(&self, name: &str) -> Bytes32 {
-        let nonce = name_digest(name);
-        #[cfg(feature = "access")]
-        self.named_lanes.borrow_mut().insert(nonce);
-        self.commands.send(Command::CreateOnDemand(nonce));
-        lane_id(&self.stream_id, &nonce)
     }
 
     /// About `max_bytes` of stored items after item number `after`, in order.

@@ -4,7 +4,13 @@
 //! [`Client`] is the layer below it, with every command and event. The npm package's exports call [`Client`] too.
 
 #[cfg(feature = "access")]
-mod access;
+#[doc(hidden)]
+pub mod access;
+#[cfg(not(feature = "access"))]
+#[doc(hidden)]
+pub mod access {
+    pub mod rules;
+}
 pub mod audit;
 #[cfg(feature = "access")]
 mod authors;
@@ -16,6 +22,7 @@ mod earlier_key;
 mod group_commit;
 mod item;
 mod members;
+mod names;
 mod publication;
 mod tabs;
 #[cfg(feature = "topics")]
@@ -30,6 +37,8 @@ pub use config::{Config, Credentials, KeyStream, Signer, Storage};
 pub use connection::{Connection, Event, Receipt, Remuda, Status, Ticket};
 pub use earlier_key::needs_new_signatures;
 pub use item::{Erased, Item, Record};
+#[doc(hidden)]
+pub use names::digest_of_name;
 pub use publication::{KeyBatch, KeyTail};
 pub use remuda_client::{
     ErrorKind, Failure, FetchedSnapshot, Keyring, OwnerFacts, SnapshotGeneration, StalePolicy, Start, SubscriptionSpec,

@@ -52,6 +52,8 @@ fn project_files(dir: &Path) -> Result<Vec<PathBuf>> {
     let entries = std::fs::read_dir(dir).with_context(|| format!("cannot list {}", dir.display()))?;
     let mut files: Vec<_> = entries.flatten().map(|entry| entry.path()).collect();
     files.retain(|file| file.extension().is_some_and(|extension| extension == "json"));
+    // That table has its own format, and the tests of the crate and the package run it.
+    files.retain(|file| !file.ends_with("access.json"));
     files.sort();
     Ok(files)
 }

@@ -1,12 +1,12 @@
 /** One request to an access endpoint. */
-import { hasLostRights } from "../cbqs/access.js";
+import type { ReplyVerdict } from "../cbqs/access-rules.js";
 import { RemudaError } from "../common/error.js";
-import { hexToBytes } from "../common/hex.js";
 import { isLoopback } from "../common/http.js";
 import { requestedPauseMs } from "../common/retry-after.js";
 import { credentialOf, hasToken } from "./credential.js";
-import { generationOf, issuedAtMs, termsOf } from "./own-grant.js";
-import { placeOf, post, type Reply } from "./post.js";
+import { issuedAtMs } from "./own-grant.js";
+import { placeOf, post, type Reply, redirectRefusal } from "./post.js";
+import type { Rules } from "./rules.js";
 import { continuesSignIn, withReadable } from "./sign-in.js";
 import type { AccessAnswer, AccessOptions } from "./types.js";
 
@@ -14,17 +14,12 @@ export const TIMEOUT_MS = 30_000;
 const PROBE_TIMEOUT_MS = 15_000;
 /** A certificate lists every lane that its device could ever write. This is above 64 of them with 16,384 lanes each. */
 const MAX_ANSWER_BYTES = 64 << 20;
-const ID = /^[0-9a-f]{64}$/;
-const HEX = /^[0-9a-f]+$/;
-const REQUIRED = {
-  version: /^1$/,
-  context: HEX,
-  streamId: ID,
-  class: /^(fast|standard)$/,
-  providerKey: ID,
-  node: /./,
-  grant: HEX,
-};
+
+export interface Endpoint {
+  url: URL;
+  options: AccessOptions;
+  rules: Rules;
+}
 
 type OnToken = (token: string | null | undefined) => void;
 
@@ -61,16 +56,15 @@ export function retryAfterMs({ cause }: RemudaError): number {
  * If the answer has fewer rights, it first has the endpoint revoke the stored grant.
  */
 export async function requestAccess(
-  url: URL,
+  endpoint: Endpoint,
   keys: object,
-  options: AccessOptions,
   timeoutMs: number,
   stored?: AccessAnswer | null,
   onToken?: OnToken,
 ): Promise<AccessAnswer> {
-  const answer = await requestAnswer(url, keys, options, timeoutMs, stored, onToken);
-  if (!stored?.renewalToken || !isReduction(stored, answer)) return answer;
-  return requestAnswer(url, { ...keys, hasLostRights: true }, options, timeoutMs, stored);
+  const answer = await requestAnswer(endpoint, keys, timeoutMs, stored, onToken);
+  if (!stored?.renewalToken || (await endpoint.rules.admit(stored, answer)) !== "fewer-rights") return answer;
+  return requestAnswer(endpoint, { ...keys, hasLostRights: true }, timeoutMs, stored);
 }
 
 export interface Check {
@@ -82,39 +76,31 @@ export interface Check {
 
 /** Compares `stored` with the answer that the endpoint would give now. Throws as {@link requestAccess}. */
 export async function checkAccess(
-  url: URL,
+  endpoint: Endpoint,
   keys: object,
-  options: AccessOptions,
   timeoutMs: number,
   stored: AccessAnswer,
 ): Promise<Check> {
-  const { response, body, details } = await exchange(url, { ...keys, isCheck: true }, options, timeoutMs, stored);
+  const { body } = await exchange(endpoint, { ...keys, isCheck: true }, timeoutMs, stored);
   if (typeof body?.isCurrent === "boolean") return { isCurrent: body.isCurrent, erasures: body.erasures };
   // An endpoint that calls `access` itself gives a whole answer.
-  if (typeof body?.grant !== "string") throw RemudaError.client("client/access-invalid", details, response);
-  const isCurrent =
-    body.user === stored.user && body.streamId === stored.streamId && termsOf(body.grant) === termsOf(stored.grant);
-  return { isCurrent, erasures: (body as Partial<AccessAnswer>).facts?.erasures };
+  const answer = body as unknown as AccessAnswer;
+  const isCurrent = (await endpoint.rules.admit(stored, answer)) === "same-rights";
+  return { isCurrent, erasures: answer.facts?.erasures };
 }
 
 /** The user whom the cookies with these digests of their names sign in by themselves. After a failure it is unknown, so the page asks. */
 export async function userOfCookies(url: URL, options: AccessOptions, onlyCookies: string[]): Promise<unknown> {
-  const [reply] = await Promise.allSettled([exchange(url, { isCheck: true, onlyCookies }, options, PROBE_TIMEOUT_MS)]);
-  return reply.status === "fulfilled" ? reply.value.body?.userOfCookies : undefined;
+  const body = { isCheck: true, onlyCookies };
+  const probe = { body, timeoutMs: PROBE_TIMEOUT_MS, maxBytes: MAX_ANSWER_BYTES, isKnown: Boolean };
+  const [reply] = await Promise.allSettled([post(url, options, probe)]);
+  return reply.status === "fulfilled" && reply.value.response.ok ? reply.value.body?.userOfCookies : undefined;
 }
 
-/** A later generation has voided the stored grant already. */
-function isReduction(stored: AccessAnswer, answer: AccessAnswer): boolean {
-  const isSameSeat = stored.user === answer.user && stored.streamId === answer.streamId;
-  if (!isSameSeat || generationOf(stored.grant) !== generationOf(answer.grant)) return false;
-  return hasLostRights(hexToBytes(stored.grant), hexToBytes(answer.grant));
-}
-
-/** Throws for a refusal or an outage. */
+/** Throws for every reply but a well-formed answer. */
 async function exchange(
-  url: URL,
+  { url, options, rules }: Endpoint,
   fields: object,
-  options: AccessOptions,
   timeoutMs: number,
   stored?: AccessAnswer | null,
   onToken?: OnToken,
@@ -123,49 +109,53 @@ async function exchange(
     body: { ...fields, envelopes: false, renewalToken: stored?.renewalToken },
     timeoutMs,
     maxBytes: MAX_ANSWER_BYTES,
-    field: "isCheck" in fields ? "isCurrent" : "grant",
     onToken: (sent) => onToken?.(sent),
     isKnown: (sent) => hasToken(stored, sent),
   });
-  const { response, body, details } = reply;
-  const { status, headers } = response;
-  // A 403 page of HTML comes from a proxy, and says nothing about the user.
-  const isDenied = status === 401 || (status === 403 && !headers.get("content-type")?.includes("html"));
-  if (isDenied) throw RemudaError.client("client/access-denied", details, withUser(response, body?.user));
-  if (status === 410 && body?.code === "stream-deleted") {
-    const refusal = Object.assign(withUser(response, body.user), { deletedStream: body.deletedStream });
-    throw RemudaError.client("client/stream-deleted", placeOf(url), refusal);
-  }
-  if (status >= 500 || [403, 408, 429].includes(status))
-    throw RemudaError.client("client/access-unreachable", details, withUser(response, body?.user));
+  const { status, body, redirect, response } = reply;
+  const isHtml = Boolean(response.headers.get("content-type")?.includes("html"));
+  const isLocal = isLoopback(url.hostname);
+  const verdict = await rules.classify({ status, body, redirect, isHtml, isLocal, isCheck: "isCheck" in fields });
+  if (verdict.kind !== "answer") throw errorOf(verdict, url, reply);
   return reply;
 }
 
+function errorOf({ kind, wrongMember }: ReplyVerdict, url: URL, reply: Reply): RemudaError {
+  const { body, details } = reply;
+  const refusal = withUser(reply.response, body?.user);
+  switch (kind) {
+    case "redirected":
+      return redirectRefusal(url, reply.outcome);
+    case "signed-out":
+    case "forbidden":
+      return RemudaError.client("client/access-denied", details, refusal);
+    case "deleted":
+      refusal.deletedStream = body?.deletedStream;
+      return RemudaError.client("client/stream-deleted", placeOf(url), refusal);
+    case "outage":
+      return RemudaError.client("client/access-unreachable", details, refusal);
+    case "private-node":
+      return RemudaError.client("client/access-invalid", `${body?.node} is private; start the provider with --url`);
+    default: {
+      const cause = wrongMember ? `${details} without a valid \`${wrongMember}\`` : details;
+      return RemudaError.client("client/access-invalid", cause, reply.response);
+    }
+  }
+}
+
 async function requestAnswer(
-  url: URL,
+  endpoint: Endpoint,
   keys: object,
-  options: AccessOptions,
   timeoutMs: number,
   stored?: AccessAnswer | null,
   onToken?: OnToken,
 ): Promise<AccessAnswer> {
   const askedAtMs = Date.now();
   let readable: string | undefined;
-  const { response, body, token, details } = await exchange(url, keys, options, timeoutMs, stored, (sent) => {
+  const { body, token } = await exchange(endpoint, keys, timeoutMs, stored, (sent) => {
     onToken?.(sent);
     readable = globalThis.document?.cookie;
   });
-  const { ok } = response;
-  if (/^http:/.test(String(body?.node)) && !isLoopback(url.hostname))
-    throw RemudaError.client("client/access-invalid", `${body?.node} is private; start the provider with --url`);
-  const wrong = Object.entries(REQUIRED).find(([name, pattern]) => !pattern.test(String(body?.[name] ?? "")))?.[0];
-  const dataKeys = body?.dataKeys ?? [];
-  const hasValidKeys =
-    Array.isArray(dataKeys) && dataKeys.every((it) => /^\d+$/.test(it?.generation) && ID.test(it.key));
-  if (!ok || wrong || !hasValidKeys) {
-    const cause = ok ? `${details} without a valid \`${wrong ?? "dataKeys"}\`` : details;
-    throw RemudaError.client("client/access-invalid", cause, response);
-  }
   const answer = body as unknown as AccessAnswer;
   const { facts } = answer;
   if (facts) facts.deviceAheadMs = Date.now() - issuedAtMs(answer.grant);

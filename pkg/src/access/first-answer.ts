@@ -6,8 +6,9 @@ import { endsWithin } from "../common/scheduling.js";
 import type { AccessCache } from "./cache.js";
 import { credentialOf, hasToken } from "./credential.js";
 import { hasFailedOther, requestAccess, retryAfterMs, TIMEOUT_MS } from "./endpoint.js";
+import { admit } from "./first-rules.js";
 import { HIDDEN_TARGET } from "./post.js";
-import { requireNoRollback } from "./renewal.js";
+import { FIRST_RULES, rolledBack } from "./rules.js";
 import { type Plan, planStart, type Reply, type StoredAccess, usesCookie } from "./start-plan.js";
 import type { AccessAnswer, AccessOptions } from "./types.js";
 
@@ -64,7 +65,7 @@ export async function firstAnswer(
   let token: Token;
   // webpack 5.114 minifies this wrongly if the callback has a variable of its own.
   const ask = (): Promise<FirstAnswer> =>
-    requestAccess(url, keys, options, TIMEOUT_MS, cached, (sent) => {
+    requestAccess({ url, options, rules: FIRST_RULES }, keys, TIMEOUT_MS, cached, (sent) => {
       token = sent;
       options.onToken?.(sent);
     }).then((now) => ({ answer: requireNoRollback(cached, now), plan: "endpoint" }));
@@ -84,6 +85,11 @@ export async function firstAnswer(
     noteDate(cached, error);
     return { answer: cached, plan };
   });
+}
+
+function requireNoRollback(cached: AccessAnswer | null, answer: AccessAnswer): AccessAnswer {
+  if (cached && admit(cached, answer) === "rolled-back") throw rolledBack();
+  return answer;
 }
 
 function usesCache(plan: Plan): plan is "stored" | "stored-unconfirmed" {

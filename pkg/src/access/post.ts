@@ -1,4 +1,5 @@
-/** One POST to a route of the application's server, and the meaning of a redirect on the way. */
+/** One POST to a route of the application's server. */
+import type { AccessReply } from "../cbqs/access-rules.js";
 import { abortable } from "../common/abort.js";
 import { describe } from "../common/common-error.js";
 import { RemudaError } from "../common/error.js";
@@ -8,10 +9,6 @@ import type { AccessOptions } from "./types.js";
 
 /** The time limit of the request that tells a hidden redirect from a failed network. */
 const RECHECK_MS = 5_000;
-/** A route that has moved gives these refusals itself, each with a `code`. */
-const OWN_REFUSALS = [401, 403, 408, 410, 429];
-/** A page that is drawn by a script has no password field yet. These words can only confirm a refusal. */
-const SIGN_IN_ADDRESS = /\b(log.?[io]n|sign.?[io]n|o?auth2?|authorize|sso|saml)\b/i;
 
 /** The `cause` of a refusal by a redirect whose target the page cannot read, such as one on another site. */
 export const HIDDEN_TARGET = "the target of the redirect is hidden";
@@ -22,18 +19,17 @@ export interface Post {
   body: object;
   timeoutMs: number;
   maxBytes: number;
-  /** A field that each successful answer of the route has. */
-  field: string;
   /** Runs directly before the request. */
   onToken?(token: Token): void;
   /** Whether the server has accepted this very token before. */
   isKnown(token: Token): boolean | Promise<boolean>;
 }
 
-export interface Reply {
+export interface Reply extends Pick<AccessReply, "status" | "body" | "redirect"> {
   response: Response;
-  body: Record<string, unknown> | null;
   token: Token;
+  /** The status and the server's message. */
+  outcome: string;
   /** The route, the status and the server's message, for an error. */
   details: string;
 }
@@ -49,7 +45,7 @@ export function placeOf(url: URL): string {
   return url.origin + url.pathname;
 }
 
-/** Throws `client/access-unreachable`, or `client/access-denied` for a redirect that shows no outage. */
+/** Throws `client/access-unreachable`, or `client/access-denied` for a redirect whose target is hidden. */
 export async function post(
   url: URL,
   options: Pick<AccessOptions, "token" | "credentials">,
@@ -73,12 +69,14 @@ export async function post(
   const body = jsonObject(bytes);
   const message = typeof body?.message === "string" ? `: ${body.message.slice(0, 300)}` : "";
   const outcome = `HTTP ${response.status}${message}`;
-  const isOwnAnswer = body?.[request.field] !== undefined || (body?.code && OWN_REFUSALS.includes(response.status));
-  if (!isRedirected || isOwnAnswer) return { response, body, token, details: `${placeOf(url)}: ${outcome}` };
-  const isOutage = response.status >= 500 || ((await request.isKnown(token)) && !isSignInPage(url, fetched));
-  if (!isOutage) throw refusal(url, outcome);
-  const details = `${placeOf(url)} redirects to another page (${outcome})`;
-  throw RemudaError.client("client/access-unreachable", details, response);
+  const reply = { response, status: response.status, body, token, outcome };
+  if (!isRedirected) return { ...reply, details: `${placeOf(url)}: ${outcome}` };
+  const redirect = {
+    address: (response.headers.get("location") ?? response.url).replace(url.origin, "").replace(/\?.*/, ""),
+    page: new TextDecoder().decode(bytes ?? undefined),
+    isTokenKnown: await request.isKnown(token),
+  };
+  return { ...reply, redirect, details: `${placeOf(url)} redirects to another page (${outcome})` };
 }
 
 /** A page that follows a redirect to another site sees only a network error, so the first request follows none. */
@@ -92,7 +90,7 @@ async function fetchAndFollow(url: URL, init: RequestInit, maxBytes: number): Pr
     // The network may have failed just then. The route itself is then out of reach too.
     const again = await fetchDirectly(url, { ...init, signal: AbortSignal.timeout(RECHECK_MS) }, maxBytes);
     if (again) return again;
-    throw refusal(url, describe(thrown), HIDDEN_TARGET);
+    throw redirectRefusal(url, describe(thrown), HIDDEN_TARGET);
   }
 }
 
@@ -106,14 +104,8 @@ async function fetchDirectly(url: URL, init: RequestInit, maxBytes: number): Pro
   return null;
 }
 
-function isSignInPage(route: URL, { response, bytes }: Fetched): boolean {
-  const address = (response.headers.get("location") ?? response.url).replace(route.origin, "").replace(/\?.*/, "");
-  const hasPassword = /type=.?password/i.test(new TextDecoder().decode(bytes ?? undefined));
-  return response.status === 401 || hasPassword || SIGN_IN_ADDRESS.test(address);
-}
-
 /** It has no `Response` as its cause, because a 403 of the target does not say that the user is forbidden. */
-function refusal(url: URL, outcome: string, cause?: string): RemudaError {
+export function redirectRefusal(url: URL, outcome: string, cause?: string): RemudaError {
   const details = `${placeOf(url)} redirects, probably to a sign-in page (${outcome}); a maintenance page needs the status 503`;
   return RemudaError.client("client/access-denied", details, cause);
 }

@@ -1,5 +1,6 @@
 /** Keeps an open client's grant and data keys current: from the endpoint, and from the answers that other tabs have stored. */
 
+import type { Admission } from "../cbqs/access-rules.js";
 import type { FileErasure } from "../cbqs/erasure-types.js";
 import { haltIfDeleted, isDeleted, watchConnection } from "../cbqs/outages.js";
 import type { Port } from "../cbqs/port.js";
@@ -11,7 +12,8 @@ import { RemudaError } from "../common/error.js";
 import { hexToBytes } from "../common/hex.js";
 import type { AccessCache } from "./cache.js";
 import { type Check, retryAfterMs, TIMEOUT_MS } from "./endpoint.js";
-import { generationOf, holderKeyOf } from "./own-grant.js";
+import { holderKeyOf } from "./own-grant.js";
+import { type Rules, rolledBack } from "./rules.js";
 import type { AccessAnswer } from "./types.js";
 import { watchRights } from "./watch-rights.js";
 
@@ -22,33 +24,17 @@ const LOOKUP_TIMEOUT_MS = 5_000;
 /** Errors that halt the client. So does HTTP 403. */
 const FINAL = ["client/user-changed", "client/stream-changed", "client/stream-deleted", "client/changes-disputed"];
 
+/** Such an answer has the same user and stream, and is from before no rotation or revocation. */
+const NOT_OLDER: (Admission | undefined)[] = ["same-rights", "new-rights", "fewer-rights"];
+
 export function dataKeysOf({ dataKeys }: AccessAnswer): DataKey[] {
   return (dataKeys ?? []).map(({ generation, key }) => ({ generation: BigInt(generation), key: hexToBytes(key) }));
 }
 
-const newestKey = ({ dataKeys }: AccessAnswer): number => Number(dataKeys?.at(-1)?.generation ?? -1);
-const isSameSeat = (one: AccessAnswer, other: AccessAnswer): boolean =>
-  one.streamId === other.streamId && one.user === other.user;
-
-/** Refuses an answer that lacks the newest known data key, also one without any. A removed member may hold an older key. */
-export function requireNoRollback(known: AccessAnswer | null | undefined, answer: AccessAnswer): AccessAnswer {
-  if (!known || !isSameSeat(known, answer) || newestKey(answer) >= newestKey(known)) return answer;
-  const meaning =
-    "The stream is back at an earlier key, as after a restore. Its owner must run `remuda stream recover`.";
-  throw new RemudaError({ code: "client/stream-rolled-back", remedy: "surface", meaning });
-}
-
-/** Whether a rotation or a revocation lies between `answer` and `other`. */
-function isOlder(answer: AccessAnswer, other: AccessAnswer): boolean {
-  const isRevoked = generationOf(answer.grant) < generationOf(other.grant);
-  return isSameSeat(answer, other) && (isRevoked || newestKey(answer) < newestKey(other));
-}
-
 /** Stores an answer, unless another tab has stored a later key while it was on its way. */
-export async function storeAnswer(cache: AccessCache, answer: AccessAnswer): Promise<void> {
+export async function storeAnswer(cache: AccessCache, answer: AccessAnswer, rules: Rules): Promise<void> {
   const stored = await cache.get("current");
-  if (!stored || !isSameSeat(stored, answer) || newestKey(answer) >= newestKey(stored))
-    await cache.put("current", answer);
+  if (!stored || (await rules.admit(stored, answer)) !== "rolled-back") await cache.put("current", answer);
 }
 
 function isFinal({ code, cause }: RemudaError): boolean {
@@ -93,6 +79,7 @@ export class Renewal {
     private readonly request: (timeoutMs?: number, more?: object) => Promise<AccessAnswer>,
     /** Asks whether the endpoint would give the rights of `answer` again. */
     private readonly check: (timeoutMs: number) => Promise<Check>,
+    private readonly rules: Rules,
     private readonly cache: AccessCache | null,
     /** A token belongs to one tab, while all tabs have the same cookies. */
     private readonly hasToken: boolean,
@@ -145,9 +132,8 @@ export class Renewal {
 
   /** Asks once who is signed in. It halts the client if that is another user. */
   async checkUser(remuda: Remuda): Promise<AccessAnswer> {
-    const known = this.answer;
     const answer = await this.#askOrHalt(remuda, CHECK_TIMEOUT_MS);
-    await this.#adopt(remuda, requireNoRollback(known, answer));
+    await this.#adopt(remuda, answer);
     return answer;
   }
 
@@ -216,7 +202,10 @@ export class Renewal {
 
   async #readStored(): Promise<void> {
     const [stored, { answer }] = [await this.cache?.get("current"), this];
-    if (!stored || stored.grant === answer.grant || !isSameSeat(stored, answer) || isOlder(stored, answer)) return;
+    if (!stored || stored.grant === answer.grant) return;
+    const admission = await this.rules.admit(answer, stored);
+    if (this.answer !== answer) return this.#readStored();
+    if (!NOT_OLDER.includes(admission)) return;
     // After a sign-out of the keys' name, a later tab has another holder key.
     const isOwn = holderKeyOf(stored.grant) === holderKeyOf(answer.grant);
     this.answer = isOwn ? stored : { ...answer, ...(stored.dataKeys && { dataKeys: stored.dataKeys }) };
@@ -225,17 +214,15 @@ export class Renewal {
   /** A failure is not reported, because this tab needs no grant yet. An unconfirmed tab is already asking. */
   async #canRenew(remuda: Remuda): Promise<boolean> {
     if (this.#pending) return false;
-    const asking = this.#ask(remuda, CHECK_TIMEOUT_MS).then((answer) => requireNoRollback(this.answer, answer));
-    return asking.then(Boolean, () => false);
+    return this.#ask(remuda, CHECK_TIMEOUT_MS).then(Boolean, () => false);
   }
 
   async #retry(remuda: Remuda): Promise<AccessAnswer> {
     const backoff = new Backoff(RETRIES, remuda);
     for (let hasFailed = false; ; hasFailed = true) {
       try {
-        const known = this.answer;
         const answer = await this.#ask(remuda);
-        await this.#adopt(remuda, requireNoRollback(known, answer));
+        await this.#adopt(remuda, answer);
         if (hasFailed) setFailing(remuda, false);
         await (await this.held)?.confirm(answer);
         this.#hasRenewed = true;
@@ -259,16 +246,20 @@ export class Renewal {
     }
   }
 
-  /** Returns an answer for this client's user and stream. */
+  /** Returns an answer for this client's user and stream, with its newest data key. */
   async #ask(remuda: Remuda, timeoutMs?: number, more?: object): Promise<AccessAnswer> {
+    // Another tab may get a later key while this answer is on its way.
+    const known = this.answer;
     const answer = await this.request(timeoutMs, more).catch(async (thrown: unknown) => {
       if (isSignedOut(RemudaError.from(thrown))) await this.#hold(remuda);
       throw thrown;
     });
+    const admission = await this.rules.admit(known, answer);
     // A client that was signed out meanwhile must not store anything.
     if (remuda.status.connection === "closed") throw RemudaError.client("client/closed");
-    if (answer.user !== this.answer.user) throw RemudaError.client("client/user-changed");
-    if (answer.streamId === this.answer.streamId) return answer;
+    if (admission === "other-user") throw RemudaError.client("client/user-changed");
+    if (admission === "rolled-back") throw rolledBack();
+    if (admission !== "other-stream") return answer;
     // The next client carries the changes to the new stream.
     await (await this.held)?.confirm(answer);
     throw RemudaError.client("client/stream-changed");
@@ -286,7 +277,7 @@ export class Renewal {
 
   async #adopt(remuda: Remuda, answer: AccessAnswer): Promise<void> {
     // Stored first, so that a tab which starts now gets the keys.
-    if (this.cache) await storeAnswer(this.cache, answer).catch((thrown: unknown) => remuda.report(thrown));
+    if (this.cache) await storeAnswer(this.cache, answer, this.rules).catch((thrown: unknown) => remuda.report(thrown));
     await this.#use(remuda, answer);
   }
 

@@ -18,6 +18,7 @@ import { setAside } from "./migration/set-aside.js";
 import { type Opener, readNoChain, storeOf, userOf } from "./opener.js";
 import { renewalTagOf } from "./own-grant.js";
 import { Renewal, storeAnswer } from "./renewal.js";
+import { FIRST_RULES, type Rules, rulesOf } from "./rules.js";
 import { Settler } from "./settler.js";
 import type { StartGuard } from "./start-guard.js";
 import { knowsUser } from "./start-plan.js";
@@ -58,6 +59,7 @@ export class Start {
   readonly #options: AccessOptions;
   readonly #user: string;
   readonly #cache: AccessCache | null;
+  readonly #rules: Rules = rulesOf(() => this.#opening);
   readonly #renewal: Renewal;
   readonly #opening: Promise<Remuda>;
   /** Resolves once the endpoint has answered a client that started from the cache. */
@@ -73,7 +75,14 @@ export class Start {
     this.#options = options;
     this.#user = userOf(options, given.answer);
     this.#cache = isDurable(options) ? new AccessCache(storeOf(options, this.#user), url) : null;
-    this.#renewal = new Renewal(given.answer, this.#request, this.#check, this.#cache, Boolean(options.token));
+    this.#renewal = new Renewal(
+      given.answer,
+      this.#request,
+      this.#check,
+      this.#rules,
+      this.#cache,
+      Boolean(options.token),
+    );
     this.#renewal.afterHalt = (error) => this.#forgetIfDeleted(error);
     this.#offerFirstRead();
     this.#opening = this.#open();
@@ -113,13 +122,14 @@ export class Start {
     else void this.#opening.then((remuda) => setTimeout(() => remuda.ended || remuda.report(thrown)));
   };
 
-  readonly #request = async (timeoutMs = TIMEOUT_MS, more?: object): Promise<AccessAnswer> => {
+  readonly #request = async (timeoutMs = TIMEOUT_MS, more?: object, rules = this.#rules): Promise<AccessAnswer> => {
     const { url, keys, options } = this.opener;
     const { answer, last, plan, guard } = this.given;
     const isUnconfirmed = plan === "stored-unconfirmed" && (await this.#opening).session.hold?.isActive;
     // The stream's id and the member's tag let the endpoint tell a removed member from one who is not signed in.
     const body = { ...keys.publicKeys, renews: renewalTagOf(answer.grant), ...more };
-    const fresh = await requestAccess(url, body, options, timeoutMs, this.#renewal.answer).catch(async (error) => {
+    const asking = requestAccess({ url, options, rules }, body, timeoutMs, this.#renewal.answer);
+    const fresh = await asking.catch(async (error) => {
       await this.#cache?.noteRefusal(error).catch(this.#report);
       if (!isUnconfirmed) throw error;
       await guard?.refused(error, last, true);
@@ -131,7 +141,7 @@ export class Start {
 
   readonly #check = (timeoutMs: number): Promise<Check> => {
     const { url, keys, options } = this.opener;
-    return checkAccess(url, keys.publicKeys, options, timeoutMs, this.#renewal.answer);
+    return checkAccess({ url, options, rules: this.#rules }, keys.publicKeys, timeoutMs, this.#renewal.answer);
   };
 
   async #forgetIfDeleted(error: RemudaError): Promise<void> {
@@ -148,7 +158,11 @@ export class Start {
     // A real chain or the application's own reader names the keys otherwise. A successor stream has other lanes.
     const isPlain = facts?.class === "fast" && !answer.redirection && !readChain;
     if (firstRead && isPlain && plan === "endpoint" && facts.providerKey === providerKey)
-      firstRead.access = { answer, facts, lookUp: (authorIds) => this.#request(TIMEOUT_MS, { authorIds }) };
+      firstRead.access = {
+        answer,
+        facts,
+        lookUp: (authorIds) => this.#request(TIMEOUT_MS, { authorIds }, FIRST_RULES),
+      };
   }
 
   #open(): Promise<Remuda> {
@@ -281,5 +295,5 @@ async function remember(cache: AccessCache, answer: AccessAnswer): Promise<void>
     const former: FormerAnswer = { ...current, before: await cache.get("previous") };
     await cache.put("previous", former);
   }
-  await storeAnswer(cache, answer);
+  await storeAnswer(cache, answer, FIRST_RULES);
 }

@@ -3,7 +3,8 @@ import { abortable } from "../common/abort.js";
 import { invalid } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
 import { secureUrl } from "../common/http.js";
-import { post } from "./post.js";
+import { classifyRedirect } from "./first-rules.js";
+import { post, redirectRefusal } from "./post.js";
 import { checkMarks, MAX_BODY_BYTES, MAX_MARKS, type ReadMark, type UnreadState } from "./read-marks.js";
 import type { AccessOptions } from "./types.js";
 
@@ -32,14 +33,17 @@ export async function fetchUnread(
 }
 
 async function ask(url: URL, marks: ReadMark[], options: UnreadOptions): Promise<UnreadState[]> {
-  const { response, body, details } = await post(url, options, {
+  const reply = await post(url, options, {
     body: { marks },
     timeoutMs: TIMEOUT_MS,
     maxBytes: 2 * MAX_BODY_BYTES,
-    field: "states",
     // An outage of this route shows no stored data, so any token will do.
     isKnown: Boolean,
   });
+  const { response, body, details } = reply;
+  const redirected = classifyRedirect(reply, "states");
+  if (redirected === "redirected") throw redirectRefusal(url, reply.outcome);
+  if (redirected) throw RemudaError.client("client/access-unreachable", details, response);
   const { status, ok } = response;
   if (ok && Array.isArray(body?.states)) return body.states;
   if (status === 401 || status === 403) throw RemudaError.client("client/access-denied", details, response);

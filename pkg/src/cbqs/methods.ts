@@ -3,6 +3,7 @@ import { WorkerError } from "../common/worker-error.js";
 import type { Wrapped } from "../keys/wrapping.js";
 import { bind } from "../runtime/rpc.js";
 import type { MethodsOf, MethodTable } from "../runtime/service.js";
+import type { AccessReply, Admission, ReplyVerdict } from "./access-rules.js";
 import type { ListedOrder } from "./erasure-types.js";
 import type { ClientEvent, Enqueued, TabMessage } from "./events.js";
 import { groupMethods } from "./group-methods.js";
@@ -48,6 +49,8 @@ export function streamMethods(service: StreamService) {
         "checkAuthors",
       ),
       judgeLanes: (lanes: LaneCoverage[], steps: Uint8Array[]): Judgement => client.judgeLanes(lanes, steps),
+      classifyReply: (reply: AccessReply): ReplyVerdict => client.classifyReply(reply),
+      admitAnswer: (stored: object, fresh: object): Admission => client.admitAnswer(stored, fresh) as Admission,
       ...bind(names, "lane"),
       ...bind(keyWait, "keyChange"),
       ...bind(context, "halt"),

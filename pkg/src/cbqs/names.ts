@@ -25,8 +25,8 @@ export class Names {
   ) {}
 
   lane(lane: string): string {
-    if (!this.options.laneNames || !isName(lane)) return lane;
-    if (this.#last?.[0] !== lane) this.#last = [lane, this.client.namedLane(lane.normalize())];
+    if (!this.options.laneNames || typeof lane !== "string") return lane;
+    if (this.#last?.[0] !== lane) this.#last = [lane, this.client.namedLane(lane) ?? lane];
     return this.#last[1];
   }
 
@@ -37,7 +37,7 @@ export class Names {
     const resolved = { ...target };
     if (lane) resolved.lane = this.lane(lane);
     if (Array.isArray(lanes)) resolved.lanes = lanes.map((one: string) => this.lane(one));
-    if (isName(group)) resolved.group = this.client.namedGroup(group.normalize());
+    if (typeof group === "string") resolved.group = this.client.namedGroup(group) ?? group;
     return resolved;
   }
 

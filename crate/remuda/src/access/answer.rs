@@ -7,6 +7,7 @@ use remuda_wire::grant::StreamGrant;
 use remuda_wire::{Bytes32, Canonical, Refusal, Remedy};
 use serde_json::Value;
 
+use super::rules::Json;
 use super::stored::DEFAULT_USER;
 use crate::{Failure, Keyring, OwnerFacts};
 
@@ -136,6 +137,28 @@ impl StoredAnswer {
     /// `None` for a stream without data keys.
     pub fn keyring(&self) -> Result<Option<Keyring>, Failure> {
         keyring(&self.data_keys)
+    }
+}
+
+impl Json for &Value {
+    fn member(&self, name: &str) -> Option<Self> {
+        self.get(name).filter(|value| !value.is_null())
+    }
+
+    fn text(&self) -> Option<String> {
+        self.as_str().map(str::to_owned)
+    }
+
+    fn number(&self) -> Option<f64> {
+        self.as_f64()
+    }
+
+    fn flag(&self) -> Option<bool> {
+        self.as_bool()
+    }
+
+    fn items(&self) -> Option<Vec<Self>> {
+        Some(self.as_array()?.iter().collect())
     }
 }
 

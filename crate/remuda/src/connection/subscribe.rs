@@ -16,7 +16,7 @@ impl Remuda {
     ///
     /// On a stream with authors, it leaves out forged and repeated records, and those whose author had no right to write.
     pub fn subscribe(&self, lanes: &[Bytes32]) -> LocalBoxStream<'static, Result<Item, Failure>> {
-        match self.spec(lanes) {
+        match self.spec(&self.client().with_former_lanes(lanes)) {
             Ok(spec) => self.subscribe_after(spec, 0),
             Err(failure) => stream::iter([Err(failure)]).boxed_local(),
         }
@@ -40,7 +40,7 @@ impl Remuda {
         lanes: &[Bytes32],
         after: u64,
     ) -> LocalBoxStream<'static, Result<Authored, Failure>> {
-        match self.spec(lanes) {
+        match self.spec(&self.client().with_former_lanes(lanes)) {
             Ok(spec) => self.items(spec, after),
             Err(failure) => stream::iter([Err(failure)]).boxed_local(),
         }

@@ -229,14 +229,14 @@ impl Client {
 
     /// The id of the lane with this name. The first append that finds the lane missing creates it.
     #[wasm_bindgen(js_name = namedLane)]
-    pub fn named_lane(&self, name: &str) -> JsString {
-        id_text(self.0.lane(name))
+    pub fn named_lane(&self, name: &str) -> Option<JsString> {
+        self.0.named_lane(name).map(id_text)
     }
 
-    /// The id of the group with this name.
+    /// The id of the group with this name. Undefined if the text is no name.
     #[wasm_bindgen(js_name = namedGroup)]
-    pub fn named_group(&self, name: &str) -> JsString {
-        id_text(remuda_registry::name_digest(name))
+    pub fn named_group(&self, name: &str) -> Option<JsString> {
+        remuda::digest_of_name(name).map(id_text)
     }
 
     /// Tells the owner that the outbox has more.

@@ -1,5 +1,6 @@
 //! The client's exports: every one converts, calls and converts. What they mean is in the crates that they call.
 
+mod access;
 mod archive;
 mod authors;
 mod client;
