@@ -17,10 +17,22 @@ const NOTHING = { value: null, error: null };
 /**
  * Opens a connection once the component is there, closes it when it is gone, and opens another one when `dependencies` change:
  * `const { value: remuda, error } = useConnection(() => connect(options), [options])`.
- * After a failure that may pass, `error` is set and `open` is called again with back-off.
+ * After a failure that may pass, `error` is set and `open` is called again with back-off. So it is after a recovery or a migration.
  */
 export function useConnection(open: () => Promise<Remuda>, dependencies: DependencyList): Opened<Remuda> {
-  return useOpened(open, (remuda) => void remuda.close(), dependencies);
+  const [replaced, setReplaced] = useState<Remuda | null>(null);
+  const opened = useOpened(open, (remuda) => void remuda.close(), [...dependencies, replaced]);
+  const remuda = opened.value;
+  useEffect(() => {
+    if (!remuda) return;
+    const follow = (): void => {
+      if (remuda.status.halted?.code === "client/stream-changed") setReplaced(remuda);
+    };
+    remuda.addEventListener("status", follow);
+    follow();
+    return () => remuda.removeEventListener("status", follow);
+  }, [remuda]);
+  return opened;
 }
 
 /**

@@ -77,3 +77,33 @@ test("a document is made once, shows its state, and is destroyed with its compon
   view.unmount();
   await world.eventually(() => expect(made.map(({ isDestroyed }) => isDestroyed)).toEqual([true]));
 });
+
+test("a connection follows each recovery, with its unsent message", async (world) => {
+  const team = await startTeam(world, { encrypted: true, authors: true });
+  const device = team.device("ada");
+  const tab = device.open();
+  const view = renderHook(tab, ({ useConnection, useMessages }) => {
+    const { value: remuda } = useConnection(() => tab.imports.remuda.connect("/access"), []);
+    return { remuda, chat: useMessages(remuda, "chat") };
+  });
+  const texts = () => view.latest().chat.messages.map(({ data }) => data);
+  await world.eventually(() => expect(view.latest().remuda.status.connection).toBe("open"));
+  await (await view.latest().chat.append("saved")).durable;
+  const backup = team.provider.folder.copy();
+  for (const isRestored of [true, false]) {
+    const before = texts();
+    await world.sleep(2_000);
+    if (isRestored) team.provider.restart(backup);
+    else {
+      device.setOnline(false);
+      await view.latest().chat.append("unsent");
+    }
+    const { stream } = await team.server.imports.admin.recoverStream({ ...team.owner, confirm: () => true });
+    team.admin = stream;
+    device.setOnline(true);
+    await world.eventually(() => {
+      expect(view.latest().remuda.session.streamId).toBe(stream.streamId);
+      expect(texts()).toEqual(isRestored ? ["saved"] : [...before, "unsent"]);
+    }, 120_000);
+  }
+});

@@ -1,6 +1,7 @@
 /** A server reads every new message of every tenant in one loop, from one cursor. */
+import { Folder } from "../support/folder.js";
 import { type Portal, startPortal } from "../support/portal.js";
-import { refusal } from "../support/team.js";
+import { follow as followLane, put, refusal } from "../support/team.js";
 import { expect, test } from "../support/test.js";
 import type { World } from "../support/world.js";
 
@@ -179,3 +180,24 @@ test("a deleted tenant leaves the cursor, and a bad cursor is refused", async (w
   for (const cursor of ["", "0".repeat(80), portal.cursor.slice(0, -1), 7])
     expect(await refusal(run(portal, { cursor }))).toMatch(/^client\/invalid-argument.*`cursor`/s);
 });
+
+const MOVES = {
+  "a recovery": (portal: Portal) => portal.recover("a"),
+  "a migration": (portal: Portal) => migrate(portal, "a", "a2"),
+  "the loss of its provider"(portal: Portal) {
+    portal.provider.restart(new Folder());
+    return portal.recover("a", { lost: true });
+  },
+};
+
+for (const kind of [SAFE, { class: "standard" as const }])
+  for (const [name, move] of Object.entries(MOVES))
+    test(`the owner's client reports ${name} as a change of stream: ${JSON.stringify(kind)}`, async (world) => {
+      const portal = startPortal(world, kind);
+      const client = await (await portal.streams.get("a")).connect();
+      await put(client, "1");
+      const { ended } = followLane(client);
+      await move(portal);
+      expect([await ended, client.status.halted.code]).toEqual(["client/stream-changed", "client/stream-changed"]);
+      expect(await refusal(put(client, "2"))).toMatch(/^client\/stream-changed.*Call `connect` again/);
+    });

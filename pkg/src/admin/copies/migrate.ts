@@ -119,14 +119,17 @@ async function runSteps(options: MigrateOptions): Promise<MigrationResult> {
   return progress.result;
 }
 
-/** A restore of the source may have revived its grants. Only a client whose grant is refused asks for the successor. */
+/**
+ * Only a client whose grant is refused asks for the successor.
+ * The owner's clients have read during the copy, and a restore of the source may have revived other grants.
+ */
 async function closeSource(from: StreamAdmin): Promise<void> {
   const { streamId } = from;
   const { generation = 0 } = await from.state.load();
   const { stream } = await from.read();
   if (isClosed(stream)) return;
   const revocation = { type: "UpdateStream", streamId, bumpAuthorizationGeneration: true } as const;
-  for (let lost = generation - Number(stream.authorizationGeneration); lost > 0; lost--)
+  for (let left = Math.max(generation - Number(stream.authorizationGeneration), 1); left > 0; left--)
     await from.state.exclusive((change) => submitAccounted(from.owner, change, revocation));
   await from.submit({ type: "CloseStream", streamId });
 }

@@ -23,6 +23,7 @@ import { unknownStream } from "../state/standing.js";
 import { isBlank, type StateFile, type StateStore, type StreamState, scratchStore, toStore } from "../state/state.js";
 import { Certificates } from "./authors.js";
 import { DatedHeads, youngHeads } from "./dated-heads.js";
+import { haltIfReplaced, watchForReplacement } from "./replacement.js";
 import { mayHaveLinks, recallLinks, recallMissedLinks, storeMissingLinks } from "./stored-links.js";
 import { recallAuthors, storeNote } from "./stream-note.js";
 
@@ -330,9 +331,10 @@ export class Owner {
     ]);
     const request = { holderKey: holder.publicKey, memberKey: member.publicKey, verbs: ALL_VERBS };
     const kind = isOwner ? "owner" : "server";
+    const isApplication = !onlyReads && !isOwner && !follower;
     // A record that the application appends during a copy could miss it.
     const grantFor = async (stream: StreamRecord): Promise<Uint8Array> => {
-      const stored = onlyReads || isOwner || follower ? null : await this.state.load();
+      const stored = isApplication ? await this.state.load() : null;
       if (stored) await this.heads.update(stored);
       const isLocked = onlyReads || (stored && migrationOf(stored.life));
       return this.grant(stream, isLocked ? { ...request, verbs: ["CONSUME", "REPLAY"] } : request, kind);
@@ -362,6 +364,8 @@ export class Owner {
       signer: holder.privateKey,
       grant: await grantFor(state.stream),
       renewGrant: async () => {
+        const replaced = isApplication && (await haltIfReplaced(await connecting, this.state));
+        if (replaced) throw replaced;
         const { stream } = await this.read();
         (await connecting).session.facts = await this.#ownFacts(await this.state.load());
         if (stream.encrypted) for (const key of await keysFor(stream)) await (await connecting).addDataKey(key);
@@ -378,6 +382,7 @@ export class Owner {
       }),
     });
     if (authors) certificates?.attach(await connecting, authors);
+    if (isApplication) watchForReplacement(await connecting, this.state);
     return connecting;
   }
 

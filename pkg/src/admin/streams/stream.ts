@@ -359,7 +359,10 @@ export class StreamAdmin {
       });
   }
 
-  /** A client with memory storage, every verb and every data key. It only reads while the stream is copied. Close it when you are done. */
+  /**
+   * A client with memory storage, every verb and every data key. Close it when you are done.
+   * It only reads while the stream is copied, and halts with `client/stream-changed` once the copy has replaced the stream.
+   */
   connect(options: Abortable = {}): Promise<Remuda> {
     return abortable(options, async () => {
       const { owner } = await this.selected();
