@@ -33,7 +33,7 @@ for (const path of readdirSync(at("dist"), { recursive: true })) {
 
 // A page without a bundler cannot resolve a package's name.
 const licence = readFileSync(new URL("LICENSE", import.meta.resolve("@noble/hashes/sha3.js")), "utf8");
-await bundle("dist/access/keccak.js", `/*! Includes @noble/hashes.\n\n${licence}*/`);
+await bundle("dist/common/keccak.js", `/*! Includes @noble/hashes.\n\n${licence}*/`);
 const cipherLicence = readFileSync(new URL("LICENSE", import.meta.resolve("@noble/ciphers/aes.js")), "utf8");
 await bundle("dist/documents/encrypt-now.js", `/*! Includes @noble/ciphers.\n\n${cipherLicence}*/`);
 const joseLicence = readFileSync(new URL("LICENSE.md", import.meta.resolve("jose/package.json")), "utf8");

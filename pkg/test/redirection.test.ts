@@ -1,8 +1,8 @@
 import { randomBytes } from "node:crypto";
 import { expect, test } from "vitest";
 import * as wasm from "../generated/admin/remuda_admin.js";
-import { keccak256 } from "../src/access/keccak.js";
 import { derivedNonce, laneId } from "../src/access/lineage.js";
+import { keccak256 } from "../src/common/keccak.js";
 import { readWasm } from "../src/node/files.js";
 
 await wasm.default({ module_or_path: await readWasm("admin") });

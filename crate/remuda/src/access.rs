@@ -4,6 +4,7 @@
 
 mod answer;
 mod connect;
+mod device_keys;
 mod find_copies;
 mod former;
 mod member;

@@ -88,6 +88,11 @@ impl Remuda {
     }
 
     #[cfg(feature = "access")]
+    pub(crate) fn member(&self) -> Option<&Rc<Member>> {
+        self.0.member.get()
+    }
+
+    #[cfg(feature = "access")]
     fn authors(&self) -> Option<&Authors> {
         self.0.member.get()?.authors.as_ref()
     }

@@ -28,5 +28,5 @@ pub mod topics;
 pub mod web_socket;
 
 pub use callback::Callback;
-pub use database::{IdbStore, Notes};
+pub use database::{IdbStore, Notes, Sessions, SignOut};
 pub use ordered_store::OrderedStore;

@@ -11,11 +11,7 @@ import type { AccessAnswer, FormerAnswer } from "./types.js";
 /** `previous` is the last answer that named another stream. Release 0.4.0 stored changes of unknown authors as `disputed`. */
 type Slot = "current" | "previous" | "disputed";
 
-/** The user whom an endpoint last named for the keys that `store` is named after. A doubted one may have been replaced by a refused visitor. */
-export function lastUser(store: UserStore): Promise<{ user: string; isDoubted?: boolean } | undefined> {
-  return store.table().get("user");
-}
-
+/** Stores the row that `lastUser` reads. */
 export function setLastUser(store: UserStore, user: string, isDoubted = false): Promise<void> {
   return store.table().put("user", { version: 1, user, isDoubted });
 }

@@ -5,8 +5,8 @@ import type { ConnectOptions } from "../cbqs/types.js";
 import { abortable } from "../common/abort.js";
 import { secureUrl } from "../common/http.js";
 import { page } from "../documents/database.js";
-import { isDurable } from "../keys/user-store.js";
-import { AccessCache, lastUser } from "./cache.js";
+import { isDurable, lastUser } from "../keys/user-store.js";
+import { AccessCache } from "./cache.js";
 import { deviceKeys, type MemberKeys } from "./device-keys.js";
 import { requireAuthor } from "./disputes.js";
 import { provesDeletion } from "./endpoint.js";
@@ -23,7 +23,7 @@ interface Client extends MemberKeys {
   forgetTenant: ForgetTenant;
 }
 
-/** Node has no `guard`, because its sign-out runs in the storage folder's thread. */
+/** Node has no `guard`, because it has no page whose user a sign-out could mean. */
 export async function connectThrough(
   api: Client,
   given: string | URL,
@@ -36,8 +36,10 @@ export async function connectThrough(
   // A document repeats a failed attempt by itself, perhaps after another user has signed in.
   const isRetry = Boolean(pageStart.confirmed);
   const firstRead = isRetry ? undefined : options.firstRead;
-  const [keys, last] = await Promise.all([deviceKeys(api, options, firstRead?.isRequested), lastVisit(url, options)]);
-  if (last) guard?.watch(last.user);
+  const [keys, last] = await afterSessions(options, () =>
+    Promise.all([deviceKeys(api, options, firstRead?.isRequested), lastVisit(url, options)]),
+  );
+  if (last) guard?.expect(last.user);
   pageStart.confirmed ??= last?.answer?.cookies ?? [];
   pageStart.mayBeForeign ??= usesCookie(options) && globalThis.navigator?.onLine !== false;
 
@@ -53,11 +55,30 @@ export async function connectThrough(
       ? await forgetTenant(opener, last.cache, thrown)
       : thrown;
   });
-  guard?.name(userOf(options, first.answer));
+  const user = userOf(options, first.answer);
+  if (await hasLostKeys(options, user)) return connectThrough(api, given, options, guard);
+  guard?.name(user);
   const hasEarlyEdits = isRetry && !pageStart.isAnonymous && page.earlyEditors.size > 0;
   if (hasEarlyEdits && first.plan === "endpoint" && usesCookie(options) && first.answer.user !== undefined)
     await requireAuthor(url, pageStart, first.answer, options);
   return new Start(opener, { ...first, last, pageStart, firstRead, guard, forgetTenant }).run();
+}
+
+/** Reads while the sessions are read. It reads again if an interrupted sign-out has been finished meanwhile. */
+async function afterSessions<T>({ sessions }: AccessOptions, read: () => Promise<T>): Promise<T> {
+  const [ready, early] = [sessions?.ready(), read()];
+  void Promise.allSettled([early]);
+  await ready;
+  return sessions?.hasDeleted ? read() : early;
+}
+
+/** Whether another user's sign-out may have deleted the keys that this start has sent. It then asks again. */
+async function hasLostKeys(options: AccessOptions, user: string): Promise<boolean> {
+  const { sessions } = options;
+  const ofKeys = sessions?.of(userOf(options));
+  if (!isDurable(options) || !ofKeys?.hasEnded || sessions?.of(user).hasEnded) return false;
+  await ofKeys.renew();
+  return true;
 }
 
 async function lastVisit(url: URL, options: AccessOptions): Promise<LastVisit | undefined> {

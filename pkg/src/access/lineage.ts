@@ -6,7 +6,7 @@ import type { Remuda } from "../cbqs/remuda.js";
 import { toId } from "../common/arguments.js";
 import { concatenate } from "../common/concatenate.js";
 import { bytesToHex, hexToBytes } from "../common/hex.js";
-import { keccak256 } from "./keccak.js";
+import { keccak256 } from "../common/keccak.js";
 import type { AccessAnswer, Predecessor } from "./types.js";
 
 /** Marks a stored nonce that is already the current stream's, so that `createLane` does not derive it again. */

@@ -21,8 +21,10 @@ export function userOf(options: AccessOptions, answer?: Pick<AccessAnswer, "user
   return options.user ?? answer?.user ?? "default";
 }
 
-export function storeOf({ database = "remuda", storage, profile }: AccessOptions, user: string): UserStore {
-  return new UserStore({ database, user, storage }, profile);
+/** Its writes belong to the session of `writer`. */
+export function storeOf(options: AccessOptions, user: string, writer: string = user): UserStore {
+  const { database = "remuda", storage, profile, sessions } = options;
+  return new UserStore({ database, user, storage, session: sessions?.of(writer) }, profile);
 }
 
 export class Opener {

@@ -1,18 +1,16 @@
 /** The user of this tab. `signOut()` ends that user's session, whoever has signed in last in another tab. */
 import { type UserStore, withTabStorage } from "../keys/user-store.js";
-
-/**
- * The name of a client's keys, and the name of its data. That is null if the endpoint has refused a visitor without naming them.
- * After such a refusal, the user of the tab's earlier page is doubted.
- */
-type Names = [keyName: string, user: string | null, isDoubted?: boolean];
+import type { UserSession } from "../runtime/sign-out/sessions.js";
+import type { Names } from "../runtime/sign-out/target.js";
 
 const PREFIX = "remuda/user/";
 /** By database. The tab's later pages find them in sessionStorage. */
 const users = new Map<string, Names>();
+const sessions = new Map<string, UserSession | undefined>();
 
-export function setPageUser(database: string, names: Names, store: UserStore): void {
+export function setPageUser(database: string, names: Names, store: UserStore, session?: UserSession): void {
   users.set(database, names);
+  sessions.set(database, session);
   store.noteForTab(PREFIX + database, JSON.stringify(names));
 }
 
@@ -22,8 +20,14 @@ export function hasClient(database: string): boolean {
   return names !== undefined && names[2] === undefined;
 }
 
+/** The session of this page's latest client. */
+export function pageSession(database: string): UserSession | undefined {
+  return sessions.get(database);
+}
+
 export function forgetPageUser(database: string): void {
   users.delete(database);
+  sessions.delete(database);
   withTabStorage((storage) => storage.removeItem(PREFIX + database));
 }
 

@@ -1,7 +1,7 @@
 /** Where the records of a stream are in its successor. The owner signs it beside the redirection. */
 import { bytesToHex } from "../common/hex.js";
+import { keccak256 } from "../common/keccak.js";
 import { type PlaceKey, placeKey } from "../common/place.js";
-import { keccak256 } from "./keccak.js";
 import type { AccessAnswer, PlaceMap, Run } from "./types.js";
 
 /** The digits that the map holds of a receipt's or a checkpoint's digest. */

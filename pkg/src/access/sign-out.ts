@@ -1,194 +1,135 @@
-/** Removing one user's data and keys from this browser. */
+/** `signOut` and `countUnsent`: finds out whom the page means. `runtime/sign-out/` ends that user's session. */
 
 import type { RemovalMethods } from "../cbqs/removal.js";
 import { invalid } from "../common/arguments.js";
 import type { Profile } from "../common/profile.js";
 import { endsWithin } from "../common/scheduling.js";
-import { deleteDocuments, earlyEdits, type Typists, UNCLAIMED } from "../documents/database.js";
-import { documentTable } from "../documents/table.js";
-import { deleteHolderKey } from "../keys/holder-key.js";
-import { deleteMemberKey } from "../keys/member-key.js";
-import { partitionsOf, UserStore } from "../keys/user-store.js";
-import { userLocks } from "../runtime/locks.js";
-import { pollUntil, type RequirePermit, withSignOutLock } from "../runtime/sign-out-lock.js";
-import type { Spawn } from "../runtime/supervisor.js";
-import { Supervisor } from "../runtime/supervisor.js";
-import { AccessCache, lastUser } from "./cache.js";
-import { forgetPageUser, pageUser } from "./page-user.js";
-import { announceSignOut, starts, subjects } from "./start-guard.js";
-import { type Account, countWork, type UnsentCounts, type UnsentLanes } from "./unsent-count.js";
+import { lastUser, UserStore } from "../keys/user-store.js";
+import { Records } from "../runtime/sign-out/records.js";
+import { perform, settle, storeRequest } from "../runtime/sign-out/requests.js";
+import { Sessions } from "../runtime/sign-out/sessions.js";
+import { findTarget, keyNameOf, namesOf, planSignOut, type Request, type Target } from "../runtime/sign-out/target.js";
+import { forgetPeople, peopleOfTab } from "../runtime/source-user.js";
+import { type Spawn, Supervisor } from "../runtime/supervisor.js";
+import { forgetPageUser, pageSession, pageUser } from "./page-user.js";
+import { type StartGuard, starts, subjects } from "./start-guard.js";
+import { countWork, type UnsentCounts } from "./unsent-count.js";
 
-/** How long open clients get to end. A frozen tab never answers, and its fence is deleted with the data. */
-const GRACE_MS = 3_000;
 /** How long a user without unsent work waits for the endpoint to name them. */
 const ANSWER_MS = 3_000;
 
-/**
- * Deletes a user's records, and returns the streams that the user had adopted from database version 2.
- * It calls `requirePermit` once its code has loaded.
- */
-type RemoveRows = (user: string, requirePermit: RequirePermit) => Promise<string[]>;
-
-interface Target extends Account {
-  keyName: string;
-  /** The user whom the endpoint last named for those keys. */
-  last: string | undefined;
-  /** The endpoint has refused this page's visitor without naming them. */
-  isDoubted: boolean;
-}
+/** Calls a method of the WebAssembly on the rows of one name. */
+export type CallOnRows = <Method extends keyof RemovalMethods>(
+  method: Method,
+  user: string,
+) => ReturnType<RemovalMethods[Method]>;
 
 /** Signs out the user called `name`, or the user of the keys called so. Without a name, it is the user of this page. */
 export async function signOut(
   name: string | undefined,
   database: string,
-  removeRows: RemoveRows,
-  unsentLanes: UnsentLanes,
+  call: CallOnRows,
+  profile: Profile = globalThis,
 ): Promise<void> {
-  const target = await findTarget(name, database, unsentLanes);
-  if (!target) return;
-  announceSignOut(database, target.user);
-  const removal = { database, removeRows, typists: target.typists };
-  await removeUser(target.user, removal, (inner) => removeKeys(target, inner));
-}
-
-/** Deletes what the users of one set of keys share. */
-async function removeKeys({ user, keyName, last = user }: Target, removal: Removal): Promise<void> {
-  const { database } = removal;
-  // Another user who has signed in since still needs the keys, and must not be taken for this page's.
-  const latest = await lastUser(new UserStore({ database, user: keyName }));
-  if (last !== user || (latest && latest.user !== user)) return;
-  await removal.requirePermit?.();
-  if (user !== keyName) await removeUser(keyName, removal);
-  const shared = new UserStore({ database, user: "default" });
-  const next = (await lastUser(shared))?.user;
-  if (next === user) await shared.table().delete("user");
-  if (user === pageUser(database)?.[1] && (next ?? user) === user) forgetPageUser(database);
+  const asked = newRequest(name, database);
+  // Nothing is awaited before a certain request is stored.
+  const request = isCertain(asked) ? asked : await resolveDoubts(asked, call, profile);
+  if (!request) return;
+  for (const start of startsOf(request)) start.isLeaving = true;
+  storeRequest(request, profile);
+  const names = [request.page?.[1], (await findTarget(request, profile))?.user, keyNameOf(request)];
+  await perform(request, profile);
+  const { rows, failures } = await settle(profile);
+  const failed = rows.find(({ ending }) => ending?.database === database);
+  if (failed) throw failures.get(failed.key);
+  await forgetUser(request, profile);
+  const records = new Records(database, profile);
+  const known = [...new Set(names)].filter((it) => typeof it === "string");
+  for (const user of await records.markedLeftovers(known).finally(() => records.close()))
+    await call("removeLeftovers", user);
 }
 
 /** Counts the unsent work that {@link signOut} would delete with the same `name`. */
 export async function countUnsent(
   name: string | undefined,
   database: string,
-  unsentLanes: UnsentLanes,
-  profile?: Profile,
+  call: CallOnRows,
+  profile: Profile = globalThis,
 ): Promise<UnsentCounts> {
-  const target = await findTarget(name, database, unsentLanes, profile);
-  return target ? countWork(target, unsentLanes) : { appends: 0, documents: 0, files: 0 };
+  const asked = newRequest(name, database);
+  await settle(profile);
+  const isOver = name === undefined && pageSession(database)?.hasEnded;
+  const request = isCertain(asked) ? asked : await resolveDoubts(asked, call, profile);
+  const target = request && !isOver && (await findTarget(request, profile));
+  return target ? count(request, target, call) : { appends: 0, documents: 0, files: 0 };
 }
 
-/** Null if no fact names the user. `connect(url)` stores data under the name that the access endpoint gave. */
-async function findTarget(
-  name: string | undefined,
-  database: string,
-  unsentLanes: UnsentLanes,
-  profile?: Profile,
-): Promise<Target | null> {
-  const keyName = name === undefined ? (pageUser(database)?.[0] ?? "default") : name;
-  if (typeof keyName !== "string") throw invalid("user", "a string", keyName);
+function newRequest(name: string | undefined, database: string): Request {
+  if (name !== undefined && typeof name !== "string") throw invalid("user", "a string", name);
   if (typeof database !== "string") throw invalid("database", "a string", database);
-  const keys = new UserStore({ database, user: keyName }, profile);
-  const read = (): Promise<Target | null> => readTarget(name, keyName, database, keys);
-  // If the visitor may be a colleague, only a copy that the provider has too is deleted.
-  const isOnlyCopy = async (target: Target): Promise<boolean> =>
-    Object.values(await countWork(target, unsentLanes)).every((count) => count === 0);
-  const starting = [...starts].filter((it) => it.database === database && (name ?? it.keyName) === it.keyName);
-  // The endpoint may be about to name another user than the stored one.
-  if (starting.length > 0 && (await lastUser(keys))) {
+  const session = name === undefined ? pageSession(database)?.known : undefined;
+  const [page, subject, people] = [pageUser(database), subjects.get(database), peopleOfTab(database)];
+  return { id: crypto.randomUUID(), database, name, page, subject, people, session };
+}
+
+function startsOf({ database, name }: Request): StartGuard[] {
+  return [...starts].filter((it) => it.database === database && (name ?? it.keyName) === it.keyName);
+}
+
+/** False while the endpoint may be about to name another user, and after it has refused a visitor without a name. */
+function isCertain(request: Request): boolean {
+  const { name, page } = request;
+  const isOfPage = page && (name ?? page[0]) === page[0];
+  const isDoubted = isOfPage && (page[1] === null || page[2]);
+  return !isDoubted && startsOf(request).every((start) => start.isIdentified);
+}
+
+/** Null if the visitor may be a colleague, and the stored user has work that exists nowhere else. */
+async function resolveDoubts(asked: Request, call: CallOnRows, profile: Profile): Promise<Request | null> {
+  const { name, database } = asked;
+  // This tab may freeze while it waits. It must not end a session that starts meanwhile.
+  const sessions = new Sessions({ database }, profile);
+  await sessions.ready();
+  const read = async (mayBeColleague: boolean): Promise<Request | null> => {
+    const request = newRequest(name, database);
+    const target = await findTarget(request, profile);
+    if (!target) return null;
+    const counts = mayBeColleague || target.isDoubted ? await count(request, target, call) : {};
+    if (Object.values(counts).some((it) => it !== 0)) return null;
+    return { ...request, session: request.session ?? sessions.of(target.user).known };
+  };
+  const starting = startsOf(asked);
+  if (starting.length > 0 && (await lastUser(new UserStore({ database, user: keyNameOf(asked) }, profile)))) {
     const identified = Promise.all(starting.map((start) => start.identified()));
-    const stored = (await endsWithin(identified, ANSWER_MS)) ? null : await read();
-    if (stored && (await isOnlyCopy(stored))) return stored;
+    const stored = (await endsWithin(identified, ANSWER_MS)) ? null : await read(true);
+    if (stored) return stored;
     await identified;
   }
-  const target = await read();
-  return target && (!target.isDoubted || (await isOnlyCopy(target))) ? target : null;
+  return read(false);
 }
 
-async function readTarget(
-  name: string | undefined,
-  keyName: string,
-  database: string,
-  keys: UserStore,
-): Promise<Target | null> {
-  const last = await lastUser(keys);
-  const [ownKeys, own, hasOtherSignIn = false] = pageUser(database) ?? [];
-  const isOfPage = name === undefined ? ownKeys !== undefined : name === ownKeys;
-  const named = isOfPage ? own : undefined;
-  if (!named && (last?.isDoubted || (isOfPage && hasOtherSignIn))) return null;
-  const user = named ?? last?.user ?? keyName;
-  const store = new UserStore({ database, user }, keys.profile);
-  const typists: Typists = [`user ${user}`, ...(await cachedSubjects(store))];
-  const subject = (own ?? user) === user && (await subjects.get(database));
-  if (subject) typists.push(subject);
-  const shared = new UserStore({ database, user: "default" }, keys.profile);
-  if (keyName === "default" || ((await lastUser(shared))?.user ?? user) === user) typists.push(undefined);
-  const isDoubted = isOfPage && (own === null || hasOtherSignIn);
-  const ofKeys = user !== keyName && (last?.user ?? user) === user ? { name: keyName, store: keys } : undefined;
-  return { user, keyName, shared: ofKeys, last: last?.user, store, typists, isDoubted };
+async function count(request: Request, { store, ...target }: Target, call: CallOnRows): Promise<UnsentCounts> {
+  const plans = await planSignOut(request, { store, ...target });
+  const names = await Promise.all(plans.map((plan) => namesOf(plan, store.profile)));
+  return countWork({ store, typists: target.typists, names: names.flat() }, (name) => call("unsentLanes", name));
 }
 
-/** An answer that cannot be read must not prevent a sign-out, which is the way out of that error. */
-async function cachedSubjects(store: UserStore): Promise<string[]> {
-  const answers = await Promise.allSettled((await AccessCache.all(store)).map((cache) => cache.get("current")));
-  return answers.flatMap((it) => (it.status === "fulfilled" && it.value?.credential?.[1]) || []);
-}
-
-interface Removal {
-  database: string;
-  removeRows: RemoveRows;
-  typists: Typists;
-  /** Checks the permits of the removals that this one is a part of. */
-  requirePermit?: RequirePermit;
-}
-
-/** `next` runs while the user's clients are still kept out. */
-function removeUser(user: string, outer: Removal, next?: (removal: Removal) => Promise<void>): Promise<void> {
-  const { database, removeRows, typists } = outer;
-  const store = new UserStore({ database, user });
-  const { session, presence } = userLocks(database, user);
-  const requireOuter = outer.requirePermit;
-  return withSignOutLock(session, async (requireOwn) => {
-    const requirePermit = async (): Promise<void> => {
-      await requireOuter?.();
-      await requireOwn();
-    };
-    const removal = { ...outer, requirePermit };
-    for (const partition of await partitionsOf(store).names()) {
-      await requirePermit();
-      await removeUser(user + partition, removal);
-    }
-    await untilClientsEnd(presence);
-    const adopted = await removeRows(user, requirePermit);
-    const deletions = [
-      () => store.clear(adopted.map((streamId) => `${database}:${streamId}`)),
-      () => deleteDocuments(store),
-      async () => earlyEdits(await documentTable.keys([UNCLAIMED]), typists).remove(),
-      () => deleteMemberKey(user),
-      () => deleteHolderKey(user),
-    ];
-    for (const deletion of deletions) {
-      await requirePermit();
-      await deletion();
-    }
-    await next?.(removal);
-  });
-}
-
-function untilClientsEnd(presence: string): Promise<void> {
-  const grace = AbortSignal.timeout(GRACE_MS);
-  return pollUntil(async () => {
-    const { held = [] } = await navigator.locks.query();
-    return grace.aborted || !held.some(({ name }) => name === presence);
-  });
+/** The page remembers its user while another one is the device's last, so that a second call does not take that one. */
+async function forgetUser({ database, name, page }: Request, profile: Profile): Promise<void> {
+  if (name === undefined) forgetPeople(database);
+  const isOfPage = page && (name === undefined || page.includes(name));
+  if (!isOfPage || `${page}` !== `${pageUser(database)}` || pageSession(database)?.hasEnded === false) return;
+  if (!(await lastUser(new UserStore({ database, user: "default" }, profile)))) forgetPageUser(database);
 }
 
 /** Calls a method on a user's rows in a worker. That works after a deploy, because the page retains the worker's files. */
-export async function callInWorker(
+export async function callInWorker<Method extends keyof RemovalMethods>(
   spawn: Spawn,
   wasm: () => Promise<WebAssembly.Module>,
-  method: keyof RemovalMethods,
+  method: Method,
   database: string,
   user: string,
-): Promise<string[]> {
+): Promise<Awaited<ReturnType<RemovalMethods[Method]>>> {
   const options = { database, storage: "memory", user: null, isRemoval: true } as const;
   // A failure of the worker rejects the one call.
   const ignore = async (): Promise<void> => undefined;
@@ -203,7 +144,7 @@ export async function callInWorker(
   });
   try {
     await worker.open();
-    return await worker.call(method, [database, user]);
+    return await worker.call(method, [database, user] as never);
   } finally {
     await worker.close();
   }

@@ -1,10 +1,10 @@
-/** Ties a `connect(url)` in progress to `signOut`. The client has no worker yet, which would hold its user's locks. */
+/** Ties a `connect(url)` in progress to `signOut`. The start may not know its user yet. */
 
-import { abortable } from "../common/abort.js";
 import { RemudaError } from "../common/error.js";
 import { endsWithin } from "../common/scheduling.js";
-import { hold, lockName, untilAborted, userLocks } from "../runtime/locks.js";
-import { outlastSignOuts } from "../runtime/sign-out-lock.js";
+import { page } from "../documents/database.js";
+import { untilAborted } from "../runtime/locks.js";
+import type { Sessions } from "../runtime/sign-out/sessions.js";
 import { setLastUser } from "./cache.js";
 import { credentialOf } from "./credential.js";
 import { type Refusal, refusedUser } from "./endpoint.js";
@@ -19,34 +19,34 @@ const TOKEN_MS = 3_000;
 /** The starts of this page that have not ended. */
 export const starts: Set<StartGuard> = new Set();
 /** By database, the subject of this page's latest token. Edits are filed under it before a client is open. */
-export const subjects: Map<string, Promise<string | undefined>> = new Map();
-
-const signOutChannel = (database: string): BroadcastChannel => new BroadcastChannel(lockName(database, "sign-outs"));
-
-/** Tells the starts of every tab. A start that does not know its user yet holds none of that user's locks. */
-export function announceSignOut(database: string, user: string): void {
-  const channel = signOutChannel(database);
-  channel.postMessage(user);
-  channel.close();
-  for (const start of starts) if (start.database === database) start.signedOut(user);
-}
+export const subjects: Map<string, string | undefined> = new Map();
 
 export class StartGuard {
   readonly database: string;
   readonly keyName: string;
+  /** This page has called `signOut` during the start. */
+  isLeaving = false;
   readonly #end = new AbortController();
   readonly #done = new AbortController();
   readonly #asked = new AbortController();
   readonly #answered = new AbortController();
-  /** By user, whether they have signed out during this start. */
-  readonly #watched = new Map<string, boolean>();
-  #user: string | undefined;
+  /** The device's last user. */
+  #expected: string | undefined;
   #subject: Promise<string | undefined> | undefined;
-  #writes: Promise<unknown> | undefined;
+  /** The id under which this page files its early edits. */
+  #typist: string | undefined;
 
-  constructor(private readonly options: AccessOptions) {
+  constructor(
+    private readonly options: AccessOptions,
+    private readonly sessions: Sessions,
+  ) {
     this.database = options.database ?? "remuda";
     this.keyName = userOf(options);
+  }
+
+  /** Whether the endpoint has named the user. */
+  get isIdentified(): boolean {
+    return this.#answered.signal.aborted;
   }
 
   /** Signing out aborts `start` with `client/signed-out`. */
@@ -56,72 +56,56 @@ export class StartGuard {
     signal?.throwIfAborted();
     signal?.addEventListener("abort", () => this.#end.abort(signal.reason), { signal: this.#done.signal });
     const onToken = (token: string | null | undefined): void => {
-      this.#subject = credentialOf(token).then((credential) => credential?.[1]);
-      subjects.set(this.database, this.#subject);
+      this.#subject = credentialOf(token).then((credential) => {
+        this.#typist = credential?.[1];
+        subjects.set(this.database, this.#typist);
+        return this.#typist;
+      });
       this.#asked.abort();
       options.onToken?.(token);
     };
     starts.add(this);
-    // A browser that refuses the channel also refuses storage, and the start reports that.
-    void Promise.allSettled([this.#watchOtherTabs()]);
-    const watching = Promise.all([this.watch(this.keyName), this.#outlastSignOuts(this.keyName)]);
-    if (typeof user === "string") this.name(user);
     try {
-      await abortable({ signal: this.#end.signal }, () => watching);
+      this.sessions.watch(() => this.#endIfSignedOut(), this.#done.signal);
+      if (typeof user === "string") this.name(user);
       return await start({ ...options, onToken, signal: this.#end.signal });
+    } catch (thrown) {
+      // A document repeats a failed start, and must not do so after a sign-out.
+      this.#endIfSignedOut();
+      throw this.#end.signal.aborted ? this.#end.signal.reason : thrown;
     } finally {
       starts.delete(this);
-      this.#asked.abort();
-      this.#answered.abort();
-      void Promise.resolve(this.#writes).then(() => this.#done.abort());
+      for (const controller of [this.#asked, this.#answered, this.#done]) controller.abort();
     }
   }
 
-  async #watchOtherTabs(): Promise<void> {
-    const channel = signOutChannel(this.database);
-    channel.onmessage = ({ data }: MessageEvent<string>): void => this.signedOut(data);
-    await untilAborted(this.#done.signal);
-    channel.close();
-  }
-
-  /** Notices a sign-out of this user, and makes it wait for this start's writes. */
-  async watch(user: string): Promise<void> {
-    if (this.#watched.has(user)) return;
-    this.#watched.set(user, false);
-    const { session, presence } = userLocks(this.database, user);
-    const done = untilAborted(this.#done.signal);
-    const lock = (name: string): Promise<unknown> =>
-      hold(navigator.locks, name, { mode: "shared" }, done, () => this.signedOut(user));
-    // A worker reports why locks are refused.
-    await Promise.allSettled([lock(session)]);
-    void Promise.allSettled([lock(presence)]);
-  }
-
-  /** Call it only for a user whose data this start needs. A frozen sign-out of another user may still finish. */
-  #outlastSignOuts(user: string): Promise<unknown> {
-    return Promise.allSettled([outlastSignOuts(navigator.locks, userLocks(this.database, user).session)]);
+  expect(user: string): void {
+    this.#expected = user;
   }
 
   /** The start is this user's. Throws if they have signed out meanwhile. */
   name(user: string): void {
-    this.#user = user;
-    if (this.#watched.get(user)) this.signedOut(user);
+    const session = this.sessions.of(user);
+    this.sessions.own = session;
+    this.#endIfSignedOut();
     this.#end.signal.throwIfAborted();
-    setPageUser(this.database, [this.keyName, user], storeOf(this.options, user));
-    if (user !== this.keyName) void this.#outlastSignOuts(user);
-    void this.watch(user).then(() => {
-      this.#asked.abort();
-      this.#answered.abort();
-    });
+    session.requireOpen();
+    setPageUser(this.database, [this.keyName, user], storeOf(this.options, user), session);
+    this.#asked.abort();
+    this.#answered.abort();
   }
 
-  signedOut(user: string): void {
-    this.#watched.set(user, true);
-    if (user === this.keyName || user === this.#user) this.#end.abort(RemudaError.client("client/signed-out"));
+  #endIfSignedOut(): void {
+    const { own } = this.sessions;
+    const hasEnded = own ? own.hasEnded : this.#mayBeSignedOut();
+    if (hasEnded) this.#end.abort(RemudaError.client("client/signed-out"));
   }
 
-  writesUntil(writes: Promise<unknown>): void {
-    this.#writes = writes;
+  /** A start without a user waits for the endpoint to name one, unless it holds early edits that the sign-out has claimed. */
+  #mayBeSignedOut(): boolean {
+    const endings = [this.keyName, this.#expected ?? this.keyName].map((name) => this.sessions.of(name).ending);
+    const hasEdits = page.earlyEditors.size > 0;
+    return endings.some((it) => it && (this.isLeaving || (hasEdits && it.typists.includes(this.#typist))));
   }
 
   /** Resolves once the endpoint has named the user or has failed. */
@@ -150,6 +134,6 @@ export class StartGuard {
     else if (isDenied && !earlier) this.setPageUser(null);
     // The caller gets the refusal even if this cannot be stored.
     if ((isForbidden || named) && named !== last.user)
-      await Promise.allSettled([setLastUser(storeOf(this.options, this.keyName), last.user, true)]);
+      await Promise.allSettled([setLastUser(storeOf(this.options, this.keyName, last.user), last.user, true)]);
   }
 }

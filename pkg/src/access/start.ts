@@ -98,7 +98,6 @@ export class Start {
       await switching;
       return this.#takeOver(remuda).catch((thrown: unknown) => Promise.reject(RemudaError.from(thrown)));
     });
-    this.given.guard?.writesUntil(Promise.allSettled([switching, starting]));
     if (this.given.plan === "stored-unconfirmed") this.#renewal.held = starting;
     if (this.given.plan !== "endpoint" && !this.#options.offline) this.#confirmed = this.#confirm();
     // The renewal reports its own failure, and `starting` throws that of the start.
@@ -210,7 +209,8 @@ export class Start {
       if (last.answer?.unconfirmed) await this.#setAside(last.answer, last.cache).catch(this.#report);
     }
     options.signal?.throwIfAborted();
-    if (!last.isCertain || last.user !== this.#user) await setLastUser(storeOf(options, userOf(options)), this.#user);
+    if (!last.isCertain || last.user !== this.#user)
+      await setLastUser(storeOf(options, userOf(options), this.#user), this.#user);
   }
 
   async #setAside(cached: AccessAnswer, cache: AccessCache): Promise<void> {

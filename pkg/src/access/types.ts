@@ -1,6 +1,7 @@
 import type { AuthorsAnswer } from "../cbqs/author-types.js";
 import type { FileErasure } from "../cbqs/erasure-types.js";
 import type { ConnectOptions, DurableAppend, OwnerFacts } from "../cbqs/types.js";
+import type { Sessions } from "../runtime/sign-out/sessions.js";
 
 export type { OwnerFacts };
 
@@ -41,6 +42,8 @@ export interface AccessOptions extends Pick<ConnectOptions, Shared | "transport"
   pageStart?: PageStart;
   /** @internal */
   firstRead?: FirstRead;
+  /** @internal Shared by the attempts of one `connect`. */
+  sessions?: Sessions | undefined;
 }
 
 /** @internal What a `connect` shares with the first reader. */

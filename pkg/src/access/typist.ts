@@ -1,6 +1,7 @@
 /** Who makes the edits of a page that has not connected yet, as far as the options of `connect(url)` say. */
 
 import type { Remuda } from "../cbqs/remuda.js";
+import type { Sessions, UserSession } from "../runtime/sign-out/sessions.js";
 import { credentialOf } from "./credential.js";
 import type { AccessOptions, FirstRead } from "./types.js";
 
@@ -9,6 +10,8 @@ export interface Typist {
   id: Promise<string | undefined>;
   /** Whether edits without an id are stored, so that a later page can ask whose they are. */
   storesAnonymous: boolean;
+  /** The user's session, once the start knows its user. */
+  session(): UserSession | undefined;
 }
 
 /** The members of a promise of `connect(url)`. */
@@ -18,6 +21,7 @@ export interface EarlyConnection {
   token?: Promise<string | null | undefined>;
   created?: Promise<Remuda>;
   firstRead?: FirstRead;
+  sessions?: Sessions | undefined;
   /** Present once the first reader has shown a document. It resolves when that one has synced, or takes too long. */
   lead?: Promise<unknown>;
   /** The worker starts once this has resolved. */
@@ -31,6 +35,7 @@ export function typistOf(connection: object & EarlyConnection): Typist {
   const typist = typists.get(connection) ?? {
     id: identify(connection),
     storesAnonymous: connection.options?.unconfirmed !== "hide",
+    session: () => connection.sessions?.own,
   };
   typists.set(connection, typist);
   void connection.created?.then((client) => typists.set(client, typist));

@@ -1,10 +1,11 @@
 /** Counts the work that a user would lose by signing out. */
 
-import { earlyEdits, isOwnEdit, type Typists } from "../documents/database.js";
-import { laneOfRescued, rescuedIds } from "../documents/rescued-edits.js";
+import { isOwnEdit } from "../documents/database.js";
+import { laneOfRescued } from "../documents/rescued-edits.js";
 import type { Row } from "../documents/row-store.js";
 import { documentTableOf } from "../documents/table.js";
-import { partitionsOf, type UserStore } from "../keys/user-store.js";
+import { earlyEdits, rescuedIds, type Typists } from "../keys/document-rows.js";
+import type { UserStore } from "../keys/user-store.js";
 
 /** What a user has stored on this device, and no provider has confirmed. */
 export interface UnsentCounts {
@@ -20,16 +21,14 @@ export interface UnsentCounts {
 export type UnsentLanes = (user: string) => Promise<string[]>;
 
 export interface Account {
-  user: string;
-  /** The ids under which the user's edits are filed before a client is open. */
   typists: Typists;
   store: UserStore;
-  /** The store of the user's keys, if signing out deletes its data too. Topics without a `user` are stored there. */
-  shared: { name: string; store: UserStore } | undefined;
+  /** The names whose outboxes a sign-out deletes. */
+  names: string[];
 }
 
 export async function countWork(account: Account, unsentLanes: UnsentLanes): Promise<UnsentCounts> {
-  const { user, typists, store, shared } = account;
+  const { typists, store, names } = account;
   const table = documentTableOf(store.profile);
   const keys = await table.keys([]);
   const documentLanes = new Set<string>();
@@ -50,11 +49,10 @@ export async function countWork(account: Account, unsentLanes: UnsentLanes): Pro
     else if (!edited.has(lane) && (await table.values<Row>(key)).some(isOwnEdit)) edited.add(lane);
   }
   for (const key of rescuedIds(store.id)) edited.add(laneOfRescued(key));
-  for (const owner of [{ name: user, store }, ...(shared ? [shared] : [])])
-    for (const partition of ["", ...(await partitionsOf(owner.store).names())]) {
-      const lanes = await unsentLanes(owner.name + partition);
-      // A document copies its offline edits to the outbox.
-      appends += lanes.filter((lane) => !edited.has(lane) && !documentLanes.has(lane)).length;
-    }
+  for (const name of names) {
+    const lanes = await unsentLanes(name);
+    // A document copies its offline edits to the outbox.
+    appends += lanes.filter((lane) => !edited.has(lane) && !documentLanes.has(lane)).length;
+  }
   return { appends, documents: edited.size, files };
 }

@@ -31,7 +31,7 @@ export class Subscriber extends CohortSource<SubscriberStatus> {
   /** @internal Use `openSubscriber`. */
   static async open(options: SubscriberOptions, spawn: Spawn = spawnWorker, folder?: Profile): Promise<Subscriber> {
     const { topic, owner, broker, bridgeRevision, identity, cursor } = toOptions(options);
-    const common = commonOptions(options, "ws");
+    const common = commonOptions(options, "ws", folder);
     const signedIn = folder ? { ...options, user: common.user } : await userOfToken(common, options);
     const authorization = tokenFunction(signedIn);
     const opening = { kind: "Subscriber", ...common, user: signedIn.user, topic, owner, broker, bridgeRevision, identity, cursor, hasToken: Boolean(authorization) };
@@ -96,7 +96,7 @@ export class Publisher extends CohortSource<PublisherStatus> {
     const [named, methods] = key instanceof Uint8Array ? [{ secretKey: key }, {}] : [{ owner: key.owner }, { sign: key.signer }];
     const authorization = tokenFunction(options);
     // The next index belongs to the key, not to a user. Losing it at sign-out would sign one index twice.
-    const opening = { kind: "Publisher", ...commonOptions(options, "ws"), user: null, topic, broker, bridgeRevision, nextIndex, ...named, hasToken: Boolean(authorization) };
+    const opening = { kind: "Publisher", ...commonOptions(options, "ws"), user: null, userSession: undefined, topic, broker, bridgeRevision, nextIndex, ...named, hasToken: Boolean(authorization) };
     const publisher = await new Publisher(spawn, opening, { ...methods, ...(authorization && { authorization }) }).start(options);
     publisher.#owner = await publisher.#worker.call("owner", []).catch((thrown) => publisher.close().then(() => Promise.reject(thrown)));
     return publisher;

@@ -15,7 +15,7 @@ import { FORGETFUL, vault } from "../keys/member-vault.js";
 import type { ServiceContext } from "../runtime/service.js";
 
 export interface Environment {
-  load(context: ServiceContext): Promise<Pick<typeof Client, "open" | "removeUser" | "unsentLanes">>;
+  load(context: ServiceContext): Promise<Pick<typeof Client, "open" | "removeLeftovers" | "unsentLanes">>;
   networkChanged(): void;
   sign(key: CryptoKey, digest: Uint8Array): Promise<Uint8Array>;
   agree(key: MemberKey, publicKey: Uint8Array): Promise<Uint8Array>;

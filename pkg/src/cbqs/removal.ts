@@ -2,16 +2,16 @@
 import type { Client } from "../../generated/client/remuda_client.js";
 import type { Service } from "../runtime/service.js";
 
-export type RemovalMethods = Pick<typeof Client, "removeUser" | "unsentLanes">;
+export type RemovalMethods = Pick<typeof Client, "removeLeftovers" | "unsentLanes">;
 
 /** A service without a network or other tabs. */
-export function removalService({ removeUser, unsentLanes }: RemovalMethods): Service {
+export function removalService({ removeLeftovers, unsentLanes }: RemovalMethods): Service {
   const nothing = async (): Promise<void> => undefined;
   let close!: () => void;
   const closed = new Promise<void>((resolve) => {
     close = resolve;
   });
-  const methods = { idempotent: {}, once: { removeUser, unsentLanes }, leader: {} };
+  const methods = { idempotent: {}, once: { removeLeftovers, unsentLanes }, leader: {} };
   return {
     key: "",
     methods,

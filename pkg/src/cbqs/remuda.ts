@@ -163,6 +163,7 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
     this.identity = isDurable ? lockName(database, user, context) : lockName(user, context);
     this.worker = new Supervisor(spawn, {
       options: this.setup.options,
+      session: this.session.stored,
       methods: { ...this.setup.methods, whenConfirmed: () => this.#whenConfirmed(), haltAsMoved: () => this.haltAsMoved() },
       event: (event: ClientEvent) => this.#happened(event),
       role: (role) => this.#emit("role", role),

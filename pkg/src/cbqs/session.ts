@@ -1,6 +1,7 @@
 /** A client's user, grant, keys and tables. Features read them here, and keep no copy. */
 import { openVault, vaultName } from "../keys/member-vault.js";
 import { type Table, UserStore } from "../keys/user-store.js";
+import { Sessions, type UserSession } from "../runtime/sign-out/sessions.js";
 import type { ChainReader } from "./chain-reader.js";
 import type { FileErasure } from "./erasure-types.js";
 import type { WorkerOptions } from "./options.js";
@@ -77,6 +78,8 @@ export class Session {
   readonly keyName: string;
   readonly database: string;
   readonly store: UserStore;
+  /** The stored session, which a sign-out ends. */
+  readonly stored: UserSession;
   readonly context: string;
   readonly streamId: string;
   readonly nodes: string[];
@@ -106,8 +109,10 @@ export class Session {
     this.user = user;
     this.keyName = options.keyName ?? user;
     this.database = options.database;
-    this.store = new UserStore({ ...options, user }, given.profile);
-    this.#records = new UserStore(options, given.profile);
+    const session = (given.sessions ?? new Sessions(options, given.profile)).of(user);
+    this.stored = session;
+    this.store = new UserStore({ ...options, user, session }, given.profile);
+    this.#records = new UserStore({ ...options, session }, given.profile);
     this.context = options.context;
     this.streamId = options.streamId;
     this.nodes = options.nodes;

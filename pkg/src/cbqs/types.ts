@@ -3,6 +3,7 @@ import type { ErasedItem, ErasureOrderItem } from "./erasure-types.js";
 import type { Changes, Hold } from "./session.js";
 import type { AuthorCertificate, AuthorFields } from "./author-types.js";
 import type { Profile, StoragePath } from "../common/profile.js";
+import type { Sessions } from "../runtime/sign-out/sessions.js";
 import type { MemberKey } from "../keys/agreement.js";
 
 import type { ChainReader } from "./chain-reader.js";
@@ -532,6 +533,8 @@ export interface ConnectOptions {
   storage?: "durable" | "memory" | StoragePath;
   /** @internal */
   profile?: Profile;
+  /** @internal Those at the start of `connect`. */
+  sessions?: Sessions | undefined;
   /**
    * Says that the stream is encrypted, with the data keys that are known so far. A stream that is encrypted without it, or not although it
    * is given, is refused as `encryption/mismatch`.

@@ -15,7 +15,7 @@ import { invalid, toId } from "../common/arguments.js";
 import { sharedWorker } from "../runtime/shared-worker.js";
 import { requireBrowser } from "../runtime/supervisor.js";
 import { page } from "../documents/database.js";
-import { callInWorker, countUnsent, signOut } from "../access/sign-out.js";
+import { type CallOnRows, callInWorker, countUnsent, signOut } from "../access/sign-out.js";
 import { StartGuard } from "../access/start-guard.js";
 import type { UnsentCounts } from "../access/unsent-count.js";
 import type { RemovalMethods } from "../cbqs/removal.js";
@@ -26,6 +26,8 @@ import { Remuda } from "../cbqs/remuda.js";
 import type { ConnectOptions } from "../cbqs/types.js";
 import { SharedModule } from "../common/shared-module.js";
 import type { WasmSource } from "../common/wasm.js";
+import { Sessions } from "../runtime/sign-out/sessions.js";
+import { afterSignOuts } from "./stored-keys.js";
 import { followErasures, forgetTenant } from "./erasures.js";
 
 /** The functions of an entry of the client. */
@@ -63,10 +65,9 @@ export interface ClientApi {
   /**
    * Deletes a user's records, positions, unsent appends and data keys, and the holder and member keys of that name. The user's open clients end with
    * `client/signed-out`, in every tab. Other users are untouched. Without `user`, it is the user of this tab's latest `connect`.
-   * After a refusal that names nobody, it deletes no unsent work.
+   * After a refusal that names nobody, it deletes no unsent work. Keys that another user of the browser needs stay. It needs no network.
    *
-   * Throws `RemudaError`: a `store/…` code, `client/key-store`, what `init` throws; or the reason of `signal`. Call it again to finish.
-   * After `client/owner-replaced`, ask the user first: this tab was frozen, and they may be working in another.
+   * Throws `RemudaError`: a `store/…` code, `client/key-store`, what `init` throws; or the reason of `signal`. Call it again, or the next start finishes it.
    */
   signOut(user?: string, options?: { database?: string } & KeyOptions): Promise<void>;
 
@@ -104,12 +105,11 @@ export function clientApi(wasm: (() => WasmSource | Promise<WasmSource>) | null,
     await client.default({ module_or_path: await shared.load() });
     return client;
   };
-  const onRows = (method: keyof RemovalMethods, database: string) => async (user: string, beforeCall?: () => Promise<void>): Promise<string[]> => {
+  const onRows = (database: string): CallOnRows => (async (method: keyof RemovalMethods, user: string) => {
     // A browser remembers a failed import until the page reloads. A failure of the WebAssembly itself recurs in the worker.
     const client = await software().catch(() => undefined);
-    await beforeCall?.();
     return client ? client.Client[method](database, user) : callInWorker(takeWorker, () => shared.load(), method, database, user);
-  };
+  }) as CallOnRows;
   const api: ClientApi = {
     init: (source, options = {}) => abortable(options, async () => void (await shared.load(source))),
     async connect(target: ConnectOptions | string | URL, options: AccessOptions = {}) {
@@ -129,20 +129,20 @@ export function clientApi(wasm: (() => WasmSource | Promise<WasmSource>) | null,
       const client = { ...api, forgetTenant };
       const follow = (remuda: Remuda): Remuda => followErasures(remuda, isDurable(options));
       if (isNode) return connectThrough(client, target, options).then(follow);
-      const guard = new StartGuard(options);
+      const guard = new StartGuard(options, options.sessions as Sessions);
       return guard.run((guarded) => connectThrough(client, target, guarded, guard)).then(follow).finally(() => void delayed.then(discardWorker));
     },
     signOut: (user, { database = "remuda", signal } = {}) =>
       abortable({ signal }, () => {
         requireBrowser();
-        return signOut(user, database, onRows("removeUser", database), onRows("unsentLanes", database)).catch((thrown) => Promise.reject(RemudaError.from(thrown)));
+        return signOut(user, database, onRows(database)).catch((thrown) => Promise.reject(RemudaError.from(thrown)));
       }),
     countUnsent: (user, { database = "remuda", signal } = {}) =>
       abortable({ signal }, () => {
         requireBrowser();
-        return countUnsent(user, database, onRows("unsentLanes", database)).catch((thrown) => Promise.reject(RemudaError.from(thrown)));
+        return countUnsent(user, database, onRows(database)).catch((thrown) => Promise.reject(RemudaError.from(thrown)));
       }),
-    memberKey: (name = "default", options = {}) => abortable(options, () => storedMemberKey(name, software, options)),
+    memberKey: (name = "default", options = {}) => afterSignOuts(options, () => storedMemberKey(name, software, options)),
     generateMemberKey: (options = {}) => abortable(options, () => newMemberKey(software)),
   };
   const connectOrRestart = (target: string, options?: AccessOptions): Promise<Remuda> => {
@@ -162,7 +162,8 @@ export function clientApi(wasm: (() => WasmSource | Promise<WasmSource>) | null,
         return isFirst ? reader?.() : undefined;
       },
     };
-    const connection: Promise<Remuda> & { delay?: unknown } = Object.assign(restartable(() => api.connect(target, { ...options, onCreated, onToken, pageStart, firstRead, delay: () => connection.delay } as AccessOptions)), { created, token, options, firstRead });
+    const sessions = new Sessions(options ?? {}, options?.profile);
+    const connection: Promise<Remuda> & { delay?: unknown } = Object.assign(restartable(() => api.connect(target, { ...options, onCreated, onToken, pageStart, firstRead, sessions, delay: () => connection.delay } as AccessOptions)), { created, token, options, firstRead, sessions });
     return connection;
   };
   return { ...api, connect: connectOrRestart as ClientApi["connect"] };
@@ -188,9 +189,9 @@ async function connect(options: ConnectOptions, start: () => Worker | WorkerLike
     return (options.worker ?? start)() as WorkerLike;
   };
   const remuda = new Remuda(Object.assign(spawn, { isCustom: Boolean(options.worker), factory: options.worker ?? start }), options, () => loading);
-  const { database, keyName, user, store } = remuda.session;
+  const { database, keyName, user, store, stored } = remuda.session;
   // `connect(url)` names the page's user itself.
-  if (!isNode && !options.keyName) setPageUser(database, [keyName, user], store);
+  if (!isNode && !options.keyName) setPageUser(database, [keyName, user], store, stored);
   // Only a client of an access endpoint has `keyName`. It asks there, because the stream may have a successor.
   if (!options.keyName) watchConnection(remuda, () => haltIfDeleted(remuda));
   options.onCreated?.(remuda);

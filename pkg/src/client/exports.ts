@@ -9,7 +9,8 @@ export type { ConsumeOptions } from "../cbqs/consume.js";
 export type { ErasedItem, ErasureOrderItem } from "../cbqs/erasure-types.js";
 export { Delivery, GroupIterator, UNDECRYPTABLE } from "../cbqs/group.js";
 export type * from "../cbqs/group-types.js";
-export { generateHolderKey, holderKey } from "../keys/holder-key.js";
+export { generateHolderKey } from "../keys/holder-key.js";
+export { holderKey } from "./stored-keys.js";
 export type { HolderKey } from "../keys/holder-key.js";
 /** The fixed limits of the protocol, such as the largest payload in bytes. A stream or grant may set lower ones. */
 export * as limits from "../cbqs/limits.js";

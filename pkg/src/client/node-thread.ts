@@ -73,18 +73,6 @@ function inTurn<T>(load: () => Promise<T>, closed: Promise<void>): Promise<T> {
   return loading;
 }
 
-async function loadClient(context: ServiceContext): ReturnType<Environment["load"]> {
-  const { open, removeUser, unsentLanes } = await workerEnvironment.load(context);
-  return {
-    open,
-    unsentLanes,
-    async removeUser(database, user) {
-      await storage?.signOut(database, user, { removeUser, unsentLanes });
-      return [];
-    },
-  };
-}
-
 async function loadFeeds(module: WebAssembly.Module): Promise<typeof feedsGlue> {
   feedsGlue.initSync({ module });
   return feedsGlue;
@@ -94,7 +82,11 @@ function serve(port: MessagePort, feeds: WebAssembly.Module | undefined): void {
   const closed = new Promise<void>((resolve) => port.once("close", resolve));
   const openService = feeds
     ? feedsService(() => loadFeeds(feeds))
-    : streamService({ ...workerEnvironment, sign, load: (context) => inTurn(() => loadClient(context), closed) });
+    : streamService({
+        ...workerEnvironment,
+        sign,
+        load: (context) => inTurn(() => workerEnvironment.load(context), closed),
+      });
   const open = async (options: WorkerOptions, context: ServiceContext): Promise<Service> => {
     const service = await openService(options as never, context);
     // A browser ends a broken client with its worker. This thread lives on.

@@ -3,21 +3,12 @@
 import { deserialize, serialize } from "node:v8";
 import type Sqlite from "better-sqlite3";
 import type { Sent } from "../access/types.js";
-import { WorkerError } from "../common/worker-error.js";
+import { explained, openSentFile } from "../node/storage/sent-file.js";
 import type { Location } from "../node/storage/sqlite.js";
-import { EXTENSION, openDurable, toDomException } from "../node/storage/sqlite.js";
 
 /** How many appends are remembered for each user and stream. */
 const REMEMBERED = 100_000n;
-/** A name that no `database` option can give. */
-const FILE = `sent.messages${EXTENSION}`;
 const PAGE_ROWS = 2_000;
-const SCHEMA = `
-  CREATE TABLE IF NOT EXISTS outboxes (id INTEGER PRIMARY KEY, user TEXT NOT NULL, stream TEXT NOT NULL, UNIQUE (user, stream));
-  CREATE TABLE IF NOT EXISTS sent (
-    outbox INTEGER NOT NULL REFERENCES outboxes ON DELETE CASCADE, entry INTEGER NOT NULL, message BLOB NOT NULL, record BLOB NOT NULL,
-    PRIMARY KEY (outbox, entry), UNIQUE (outbox, message)
-  ) WITHOUT ROWID;`;
 const OUTBOX = "(SELECT id FROM outboxes WHERE user = @user AND stream = @stream)";
 
 /** Whose outbox it is. `user` includes the database's name. */
@@ -86,18 +77,12 @@ export class SentMessages {
     });
   }
 
-  deleteUser(user: string): void {
-    explained(() => {
-      this.#statement("DELETE FROM outboxes WHERE user = ?").run(user);
-    });
-  }
-
   close(): void {
     this.#sql?.close();
   }
 
   #statement(source: string): Sqlite.Statement {
-    this.#sql ??= openDurable(this.location, FILE, `PRAGMA foreign_keys = ON; ${SCHEMA}`);
+    this.#sql ??= openSentFile(this.location);
     const statement = this.#statements.get(source) ?? this.#sql.prepare(source);
     this.#statements.set(source, statement);
     return statement;
@@ -107,15 +92,4 @@ export class SentMessages {
 function decoded({ entry, message, record: bytes }: Row): Sent {
   const { place, ...record } = deserialize(bytes);
   return { entry: BigInt(entry), message, record, ...(place !== undefined && { place }) };
-}
-
-function explained<T>(task: () => T): T {
-  try {
-    return task();
-  } catch (cause) {
-    const { name, message: details } = toDomException(cause);
-    const code = name === "QuotaExceededError" ? "store/quota" : "store/unavailable";
-    const meaning = "The sent message ids cannot be read or stored. Check the disk of the storage path.";
-    throw new WorkerError({ code, remedy: "surface", meaning, details }, { cause });
-  }
 }

@@ -1,9 +1,7 @@
 /// <reference types="node" />
 /** What the clients in a folder's thread share. The application's thread holds the folder's lock for them. */
 
-import { signOut } from "../access/sign-out.js";
 import type { WorkerOptions } from "../cbqs/options.js";
-import type { RemovalMethods } from "../cbqs/removal.js";
 import type { StreamService } from "../cbqs/service.js";
 import { UserStore } from "../keys/user-store.js";
 import { installGlobally, SqliteFactory } from "../node/storage/factory.js";
@@ -17,7 +15,7 @@ export class ThreadStorage {
   readonly #factory: SqliteFactory;
   readonly #locks = new ThreadLocks();
   readonly #sent: SentMessages;
-  /** By user, then by stream. */
+  /** By user and session, then by stream. */
   readonly #outboxes = new Map<string, Map<string, Deduplication>>();
 
   /** Gives this thread the globals that a browser's worker has. */
@@ -39,22 +37,10 @@ export class ThreadStorage {
 
   deduplicate(service: StreamService, options: WorkerOptions): Promise<void> {
     const [user, stream] = [new UserStore(options).id, service.key];
-    const streams = this.#outboxes.get(user) ?? new Map<string, Deduplication>();
+    const streams = this.#outboxes.get(user + options.session) ?? new Map<string, Deduplication>();
     const deduplication = streams.get(stream) ?? new Deduplication(this.#sent, { user, stream });
-    this.#outboxes.set(user, streams.set(stream, deduplication));
+    this.#outboxes.set(user + options.session, streams.set(stream, deduplication));
     return deduplication.attach(service);
-  }
-
-  /** The whole sign-out runs in this thread, because the locks of the user's clients are here. */
-  signOut(database: string, user: string, { removeUser, unsentLanes }: RemovalMethods): Promise<void> {
-    const removeRows = (name: string): Promise<string[]> => {
-      // First, because a new outbox numbers its entries from 1 again.
-      const { id } = new UserStore({ database, user: name });
-      this.#sent.deleteUser(id);
-      this.#outboxes.delete(id);
-      return removeUser(database, name);
-    };
-    return signOut(user, database, removeRows, (name) => unsentLanes(database, name));
   }
 
   async close(): Promise<void> {

@@ -1,5 +1,6 @@
-/** An IndexedDB database with one object store. It replaces a dead connection, and limits every wait. */
+/** An IndexedDB database with one main object store. It replaces a dead connection, and limits every wait. */
 import type { Profile } from "./profile.js";
+import { checkByAdding, checkByReading, type Guard, SessionEnded } from "./tombstone.js";
 
 const TICK_MS = 1_000;
 /** The time limit in ticks. It doubles after each timeout, so that a large write on a slow disk ends eventually. */
@@ -9,27 +10,37 @@ const MAX_TICKS = 80;
 /** Why the browser has deleted databases. The next client that opens reports it. */
 export const losses: string[] = [];
 
+/** Makes the requests of a transaction. `isFull` says that the disk has just refused them, and that no tombstone is added. */
+export type Work<T> = (store: IDBObjectStore, connection: IDBDatabase, isFull: boolean) => T;
+
 export class Database {
   /** Rises when the stored rows may have been deleted from outside. */
   generation = 0;
   #opening: Promise<IDBDatabase> | undefined;
   #wasOpen = false;
-  #ticks = MIN_TICKS;
+  #ticks: number;
 
+  /** A list of stores is for a database whose version is set elsewhere. Each transaction covers those that exist. */
   constructor(
     private readonly name: string,
-    private readonly store: string,
+    private readonly store: string | string[],
     private readonly profile: Profile = globalThis,
-  ) {}
+    private readonly minTicks: number = MIN_TICKS,
+  ) {
+    this.#ticks = minTicks;
+  }
 
   /**
    * Runs `work` in one strict transaction, and returns its result after the commit. `work` must make all its requests at once.
    * After a failure it runs once more on a new connection, so it must be safe to repeat.
+   * It throws `SessionEnded`, and writes nothing, if the database has a tombstone of `guard`.
    */
-  transact<T>(mode: IDBTransactionMode, work: (store: IDBObjectStore) => T): Promise<T> {
-    return this.#attempt(mode, work).catch((thrown: unknown) => {
+  transact<T>(mode: IDBTransactionMode, work: Work<T>, guard?: Guard): Promise<T> {
+    return this.#attempt(mode, work, guard).catch((thrown: unknown) => {
+      if (guard && (thrown as Error | null)?.name === "QuotaExceededError")
+        return this.#attempt(mode, work, guard, true);
       if (isOfRequest(thrown)) throw thrown;
-      return this.#attempt(mode, work);
+      return this.#attempt(mode, work, guard);
     });
   }
 
@@ -43,7 +54,7 @@ export class Database {
     );
   }
 
-  async #attempt<T>(mode: IDBTransactionMode, work: (store: IDBObjectStore) => T): Promise<T> {
+  async #attempt<T>(mode: IDBTransactionMode, work: Work<T>, guard?: Guard, isFull = false): Promise<T> {
     this.#opening ??= this.#open();
     const opening = this.#opening;
     const limit = this.#ticks;
@@ -70,9 +81,15 @@ export class Database {
         }, TICK_MS);
         const run = (connection: IDBDatabase): void => {
           if (isOver) return;
-          transaction = connection.transaction(this.store, mode, { durability: "strict" });
+          const [main = "", ...others] = [this.store].flat();
+          const existing = others.filter((name) => Array.from(connection.objectStoreNames).includes(name));
+          transaction = connection.transaction([main, ...existing], mode, { durability: "strict" });
+          // Firefox would report a refused request to the page as an uncaught error.
+          transaction.onerror = (event) => event.stopPropagation();
           transaction.onabort = () => reject(transaction?.error ?? new Error("The transaction was aborted"));
-          const result = work(transaction.objectStore(this.store));
+          const store = transaction.objectStore(main);
+          if (guard) (isFull ? checkByReading : checkByAdding)(store, guard, () => fail(new SessionEnded()));
+          const result = work(store, connection, isFull);
           const complete = (): void => {
             const request = result as IDBRequest | undefined;
             // Chromium completes a committed transaction before it has read a value of over 64 KiB from its file.
@@ -81,12 +98,12 @@ export class Database {
               request.onerror = () => reject(request.error);
               return;
             }
-            this.#ticks = MIN_TICKS;
+            this.#ticks = this.minTicks;
             resolve(result);
           };
           transaction.oncomplete = complete;
           // Otherwise the commit needs another turn of this page. It may be unloading, or showing a dialog while other tabs wait.
-          transaction.commit();
+          if (!isFull) transaction.commit();
         };
         opening.then(run).catch(fail);
       });
@@ -100,12 +117,13 @@ export class Database {
 
   #open(): Promise<IDBDatabase> {
     const opening = new Promise<IDBDatabase>((resolve, reject) => {
-      const request = this.profile.indexedDB.open(this.name, 1);
+      const { indexedDB } = this.profile;
+      const request = Array.isArray(this.store) ? indexedDB.open(this.name) : indexedDB.open(this.name, 1);
       request.onupgradeneeded = (event: Event & { dataLoss?: string; dataLossMessage?: string }) => {
         // Chromium deletes the damaged databases of an origin, and says so only here.
         if (event.dataLoss === "total") losses.push(`${event.dataLossMessage}`);
         if (this.#wasOpen) this.generation += 1;
-        request.result.createObjectStore(this.store);
+        for (const name of [this.store].flat()) request.result.createObjectStore(name);
       };
       request.onerror = () => reject(request.error);
       request.onsuccess = () => {
@@ -125,5 +143,5 @@ export class Database {
 
 /** Whether a new connection would fail in the same way. */
 function isOfRequest(thrown: unknown): boolean {
-  return /^(QuotaExceeded|Constraint|DataClone)Error$/.test((thrown as Error | null)?.name ?? "");
+  return /^((QuotaExceeded|Constraint|DataClone)Error|SessionEnded)$/.test((thrown as Error | null)?.name ?? "");
 }

@@ -24,4 +24,6 @@ export interface Profile {
   navigator: { locks: Pick<LockManager, "request"> };
   /** A file can hold only the bytes of a key. A key that is read back is still not extractable. */
   needsExtractableKeys?: boolean;
+  /** Deletes what only a folder stores of a user. */
+  deleteSentMessages?(userId: string): void;
 }

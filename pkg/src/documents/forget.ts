@@ -1,6 +1,8 @@
 /** Deletes stored documents: those that the owner has deleted, or all of a deleted stream. */
+
+import { removeRescued, rescuedIds } from "../keys/document-rows.js";
 import { isOwnEdit } from "./database.js";
-import { laneOfRescued, removeRescued, rescuedIds } from "./rescued-edits.js";
+import { laneOfRescued } from "./rescued-edits.js";
 import type { Row, RowStore } from "./row-store.js";
 import type { Change, RowKey } from "./table.js";
 

@@ -1,9 +1,10 @@
 /** The key under which a page encrypts its last edits while it unloads. */
 import { bytesToHex } from "../common/hex.js";
+import { TAB_KEY } from "../keys/document-rows.js";
 import { transferKey } from "../keys/member-vault.js";
 import { type Wrapped, wrap } from "../keys/wrapping.js";
 import { encryptNow } from "./encrypt-now.js";
-import { type Encrypter, joinWrapped, PURPOSE, TAB_KEY } from "./rescued-edits.js";
+import { type Encrypter, joinWrapped, PURPOSE } from "./rescued-edits.js";
 
 /** The browser's own key works only asynchronously. It therefore wraps this one in advance, and the edits carry the result. */
 export class RescueKey implements Encrypter {

@@ -5,15 +5,11 @@
 import { concatenate } from "../common/concatenate.js";
 import { RemudaError } from "../common/error.js";
 import { hexToBytes } from "../common/hex.js";
+import { CLEAR, ENCRYPTED, idsUnder, removeRescued, rescuedIds, TAB_KEY } from "../keys/document-rows.js";
 import { transferKey } from "../keys/member-vault.js";
 import { withTabStorage } from "../keys/user-store.js";
 import { unwrap, type Wrapped } from "../keys/wrapping.js";
 
-const CLEAR = "remuda/edits/";
-/** Release 0.7.0 would take these for damaged updates and delete them, so they have another prefix. */
-const ENCRYPTED = "remuda/encrypted-edits/";
-/** Starts the name of a key in sessionStorage. */
-export const TAB_KEY = "remuda/edits-key/";
 export const PURPOSE = "remuda/rescued-edits/v1";
 
 /** localStorage holds about five million characters. */
@@ -49,20 +45,9 @@ export function encryptRescued(name: string, encrypter: Encrypter): void {
   }
 }
 
-/** The ids of the rescued updates whose name starts with `name`. An id starts with the name. */
-export function rescuedIds(name: string): string[] {
-  return [...new Set([...idsUnder(CLEAR, name), ...idsUnder(ENCRYPTED, name)])];
-}
-
 /** An id ends with its lane, a UUID and perhaps a time. */
 export function laneOfRescued(id: string): string {
   return /(\w{64})[\w-]{36}(@\d+)?$/.exec(id)?.[1] ?? id;
-}
-
-export function removeRescued(id: string): void {
-  const key = localStorage.getItem(ENCRYPTED + id)?.split(" ", 1)[0];
-  for (const prefix of [CLEAR, ENCRYPTED]) localStorage.removeItem(prefix + id);
-  if (key?.startsWith(TAB_KEY)) withTabStorage((storage) => storage.removeItem(key));
 }
 
 /** The rescued updates whose name starts with `name`. One that this page has no key for is left out, and stays stored. */
@@ -114,11 +99,6 @@ async function secretOf(key: string): Promise<Uint8Array<ArrayBuffer> | null> {
     return new Uint8Array(await unwrap(await transferKey(), splitWrapped(hexToBytes(key)), PURPOSE));
   const hex = withTabStorage((storage) => storage.getItem(key));
   return hex ? hexToBytes(hex) : null;
-}
-
-function idsUnder(prefix: string, name: string): string[] {
-  const keys = Object.keys(globalThis.window?.localStorage ?? {});
-  return keys.filter((key) => key.startsWith(prefix + name)).map((key) => key.slice(prefix.length));
 }
 
 function toText(bytes: Uint8Array): string {

@@ -4,10 +4,9 @@ import type { Remuda } from "../cbqs/remuda.js";
 import type { Hold } from "../cbqs/session.js";
 import type { Checkpoint, Claimed, PlaceKey } from "../cbqs/store/types.js";
 import { RemudaError } from "../common/error.js";
-import { transferKey } from "../keys/member-vault.js";
+import { transferKey, withVaultStore } from "../keys/member-vault.js";
 import { unwrap, type Wrapped, wrap } from "../keys/wrapping.js";
 import { isSameUser } from "./database.js";
-import { deleteLateRowsOnSignOut } from "./late-rows.js";
 import type { ProofState } from "./proof-mark.js";
 import { type Change, documentTableOf, type RowKey, type Table } from "./table.js";
 
@@ -66,7 +65,7 @@ interface StoredRow extends Omit<Row, "bytes"> {
 }
 
 let lastTime = 0;
-const cachedKeys = new WeakMap<Table, { generation: number; key: Promise<CryptoKey> }>();
+const cachedKeys = new WeakMap<object, { generation: number; key: Promise<CryptoKey> }>();
 
 /** Ids are unique across tabs and sort roughly by time. */
 export function rowId(): string {
@@ -104,9 +103,8 @@ export class RowStore {
   static confirmed(remuda: Remuda, scope?: string, isEncrypted: boolean = remuda.session.isEncrypted): RowStore {
     const { store, context, streamId } = remuda.session;
     if (!store.isDurable) return RowStore.inMemory();
-    deleteLateRowsOnSignOut(remuda);
     const owner = store.id + (scope ?? `${context}:${streamId}`);
-    return new RowStore(documentTableOf(store.profile), owner, isEncrypted, remuda);
+    return new RowStore(documentTableOf(store.profile, store.session), owner, isEncrypted, remuda);
   }
 
   static inMemory(): RowStore {
@@ -126,7 +124,7 @@ export class RowStore {
 
   /** Whether the user's session is over for this client. Nothing is stored after that. */
   get hasEnded(): boolean {
-    return Boolean(this.remuda?.hasLostUser);
+    return Boolean(this.remuda?.hasLostUser || this.remuda?.session.stored.hasEnded);
   }
 
   /** Whether `owner` has the same user's rows of this stream, or of one that it has replaced. */
@@ -188,7 +186,7 @@ export class RowStore {
       return [rowKey(row), { ...row, version: 1, bytes } satisfies StoredRow];
     };
     const puts = await Promise.all(added.map(put));
-    if (this.hasEnded) throw this.remuda?.ended;
+    if (this.hasEnded) throw this.remuda?.ended ?? RemudaError.client("client/signed-out");
     await this.table.write([...deleted.map((row): Change => [rowKey(row), undefined]), ...puts]);
   }
 
@@ -214,13 +212,13 @@ export class RowStore {
   /** A key of this browser that no script can read. It needs no data key, so an edit is stored before one arrives. */
   async #key(): Promise<CryptoKey | null> {
     if (!this.isEncrypted) return null;
-    const { generation } = this.table;
-    let cached = cachedKeys.get(this.table);
+    const { generation, database = this.table } = this.table;
+    let cached = cachedKeys.get(database);
     if (cached?.generation !== generation) {
-      cached = { generation, key: transferKey(this.remuda?.session.store.use) };
-      cachedKeys.set(this.table, cached);
+      cached = { generation, key: transferKey((task) => withVaultStore(task, this.remuda?.session.store.profile)) };
+      cachedKeys.set(database, cached);
       // The caller gets the error, and the next one tries again.
-      cached.key.catch(() => cachedKeys.delete(this.table));
+      cached.key.catch(() => cachedKeys.delete(database));
     }
     return cached.key;
   }

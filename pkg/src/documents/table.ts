@@ -1,8 +1,10 @@
 /** The rows of Yjs documents. The page writes them, so an edit is stored without waiting for a worker. */
-import { Database } from "../common/database.js";
+import type { Database } from "../common/database.js";
 import { RemudaError } from "../common/error.js";
 import type { Profile } from "../common/profile.js";
-import { DOCUMENTS, documents, transact } from "./database.js";
+import { documentDatabase } from "../keys/document-rows.js";
+import { inSession, type StoreSession } from "../keys/key-store.js";
+import { transact } from "./database.js";
 
 /** An owner, a kind of row, a lane and an id. */
 export type RowKey = string[];
@@ -10,6 +12,8 @@ export type RowKey = string[];
 export type Change = [RowKey, unknown];
 
 export interface Table {
+  /** The same for all tables of one browser or folder. Undefined in memory. */
+  readonly database?: Database;
   /** Changes when the stored rows may have been deleted from outside. */
   readonly generation: number;
   keys(prefix: RowKey, count?: number): Promise<RowKey[]>;
@@ -19,24 +23,32 @@ export interface Table {
   write(changes: Change[]): Promise<void>;
 }
 
-const tables = new WeakMap<Profile, Table>();
+const tables = new WeakMap<StoreSession, Table>();
 
-/** The documents of a browser. */
-export const documentTable: Table = /* @__PURE__ */ newTable(documents, globalThis);
+/** The documents of a browser, for reading and for rows that belong to no session. */
+export const documentTable: Table = /* @__PURE__ */ newTable(globalThis);
 
-export function documentTableOf(profile: Profile): Table {
-  if (profile === globalThis) return documentTable;
-  const table = tables.get(profile) ?? newTable(new Database(DOCUMENTS, "rows", profile), profile);
-  tables.set(profile, table);
+/** The table refuses its writes with `client/signed-out` once `session` has ended. */
+export function documentTableOf(profile: Profile, session?: StoreSession): Table {
+  if (!session) return newTable(profile);
+  const table = tables.get(session) ?? newTable(profile, session);
+  tables.set(session, table);
   return table;
 }
 
-function newTable(database: Database, profile: Profile): Table {
+/** Whether a table is in this browser's own database. */
+export function isInBrowser({ database }: Table): boolean {
+  return database === documentTable.database;
+}
+
+function newTable(profile: Profile, session?: StoreSession): Table {
+  const database = documentDatabase(profile);
   /** The writes of one turn share a transaction. */
   let next: { changes: Change[]; written: Promise<void> } | undefined;
   const writing = new Set<Promise<void>>();
   const range = (prefix: RowKey): IDBKeyRange => profile.IDBKeyRange.bound(prefix, [...prefix, []]);
   return {
+    database,
     get generation(): number {
       return database.generation;
     },
@@ -59,11 +71,11 @@ function newTable(database: Database, profile: Profile): Table {
         const detach = (): void => {
           if (next?.changes === all) next = undefined;
         };
-        const start = (): Promise<void> =>
-          transact(database, "readwrite", (store) => {
-            detach();
-            for (const [key, value] of all) value === undefined ? store.delete(key) : store.put(value, key);
-          });
+        const work = (store: IDBObjectStore): void => {
+          detach();
+          for (const [key, value] of all) value === undefined ? store.delete(key) : store.put(value, key);
+        };
+        const start = (): Promise<void> => inSession(session, (guard) => transact(database, "readwrite", work, guard));
         // An unloading page loses its queued transactions, so a burst must not queue many.
         const turn = (): Promise<unknown> => Promise.race([...writing, new Promise((resolve) => setTimeout(resolve))]);
         const written: Promise<void> = (writing.size < 2 ? start() : turn().then(start, start)).finally(() => {

@@ -1,6 +1,5 @@
 /** Uploading a file. */
 
-import { keccak256 } from "../access/keccak.js";
 import type { Port } from "../cbqs/port.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import { isName, toHex } from "../common/arguments.js";
@@ -8,6 +7,7 @@ import { Backoff } from "../common/backoff.js";
 import { RemudaError } from "../common/error.js";
 import { isInterruption } from "../common/failure.js";
 import { bytesToHex } from "../common/hex.js";
+import { keccak256 } from "../common/keccak.js";
 import { CachedFile, uncache } from "./cache.js";
 import { fileError, hasCode } from "./error.js";
 import { type FileReference, type Manifest, sha256 } from "./format.js";

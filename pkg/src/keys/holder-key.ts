@@ -3,8 +3,8 @@ import type { Abortable } from "../common/abort.js";
 import { abortable } from "../common/abort.js";
 import { invalid } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
-import type { KeyOptions } from "../common/profile.js";
-import { deleteKeys, openKeyStore } from "./key-store.js";
+import type { KeyOptions, Profile } from "../common/profile.js";
+import { openKeyStore, transactKeys } from "./key-store.js";
 
 /** An Ed25519 key pair that proves a client holds its grant. Get one from `holderKey` or `generateHolderKey`. */
 export interface HolderKey {
@@ -28,8 +28,15 @@ export function holderOrigin(privateKey: CryptoKey): KeyOrigin | undefined {
   return origins.get(privateKey);
 }
 
-export function deleteHolderKey(name: string): Promise<void> {
-  return deleteKeys(DATABASE, name);
+/** The public key of that name, if one is stored. */
+export async function storedPublicKey(name: string, profile: Profile): Promise<Uint8Array | undefined> {
+  const { result } = await transactKeys(DATABASE, profile, "readonly", (store) => store.get(name));
+  return (result as HolderKey | null | undefined)?.publicKey;
+}
+
+/** Deletes the key once for each session. A second call throws `client/signed-out`. */
+export function deleteHolderKey(name: string, session: string, profile: Profile): Promise<void> {
+  return transactKeys(DATABASE, profile, "readwrite", (store) => void store.delete(name), { ends: [session] });
 }
 
 /**
@@ -50,14 +57,7 @@ async function newHolderKey(isExtractable = false): Promise<HolderKey> {
   }
 }
 
-/**
- * The holder key of that name, made at the first call and kept in a database of its own. Two tabs that call at once get the same one.
- *
- * Browsers have lost keys that they said they stored, so what comes back is tried: it has to make a signature that its public key verifies.
- *
- * @throws {RemudaError} `client/no-ed25519` if the browser lacks Ed25519; `client/key-not-kept` when the stored key is gone or does not sign;
- *   `client/key-store` when IndexedDB refuses; the reason of `signal`.
- */
+/** Reads or makes the holder key of that name, and tries it. `client/stored-keys.ts` has the public function. */
 export function holderKey(name = "default", options: KeyOptions = {}): Promise<HolderKey> {
   return abortable(options, () => storedHolderKey(name, options));
 }

@@ -5,9 +5,9 @@
 import type { MemberKey, SoftwareX25519 } from "./agreement.js";
 import { MEMBER_KEY, agree } from "./agreement.js";
 import { RemudaError } from "../common/error.js";
-import type { KeyOptions } from "../common/profile.js";
+import type { KeyOptions, Profile } from "../common/profile.js";
 import type { KeyStore } from "./key-store.js";
-import { deleteKeys, openKeyStore } from "./key-store.js";
+import { openKeyStore, transactKeys } from "./key-store.js";
 import { wrap, wrappingKey } from "./wrapping.js";
 
 const DATABASE = "remuda-member-keys";
@@ -40,8 +40,9 @@ export async function storedMemberKey(name: string, software: LoadSoftware, { pr
   }
 }
 
-export function deleteMemberKey(name: string): Promise<void> {
-  return deleteKeys(DATABASE, `member:${name}`);
+/** Deletes the key once for each session. A second call throws `client/signed-out`. */
+export function deleteMemberKey(name: string, session: string, profile: Profile): Promise<void> {
+  return transactKeys(DATABASE, profile, "readwrite", (store) => void store.delete(`member:${name}`), { ends: [session] });
 }
 
 /** What comes back from a store is tried: browsers have lost keys that they said they stored. */

@@ -1,7 +1,7 @@
 /** The data keys that a member has, at rest: wrapped, in a database apart from the records that they open. */
 import type { Profile } from "../common/profile.js";
 import { WorkerError } from "../common/worker-error.js";
-import type { KeyStore } from "./key-store.js";
+import type { KeyStore, StoreSession } from "./key-store.js";
 import { openKeyStore } from "./key-store.js";
 import type { Wrapped } from "./wrapping.js";
 import { unwrap, wrap, wrappingKey } from "./wrapping.js";
@@ -13,7 +13,7 @@ export interface Vault {
   keep(secret: Uint8Array): Promise<boolean>;
 }
 
-const DATABASE = "remuda-data-keys";
+export const VAULTS = "remuda-data-keys";
 
 /** Keeps nothing: every start follows the key stream again from the rows of the database. */
 export const FORGETFUL: Vault = {
@@ -27,7 +27,7 @@ export const FORGETFUL: Vault = {
 /** The vault of that name; {@link FORGETFUL} where this browser keeps no key that no script can read. */
 export async function openVault(name: string, open: (database: string) => Promise<KeyStore> = openKeyStore): Promise<Vault> {
   try {
-    const store = await open(DATABASE);
+    const store = await open(VAULTS);
     const key = await wrappingKey(store, "wrapping");
     return key ? vault(store, key, name) : FORGETFUL;
   } catch {
@@ -43,8 +43,8 @@ export function vaultName({ database, user, context, streamId }: Record<"databas
 /** Runs a task with the rows of the vaults. */
 export type UseKeys = <T>(task: (store: KeyStore) => Promise<T>) => Promise<T>;
 
-export async function withVaultStore<T>(task: (store: KeyStore) => Promise<T>, profile?: Profile): Promise<T> {
-  const store = await openKeyStore(DATABASE, profile);
+export async function withVaultStore<T>(task: (store: KeyStore) => Promise<T>, profile?: Profile, session?: StoreSession): Promise<T> {
+  const store = await openKeyStore(VAULTS, profile, session);
   return task(store).finally(store.close);
 }
 

@@ -1,6 +1,9 @@
 /** What one user stores on this device, beside the records. Only this module knows the names, and which storage is memory. */
 import type { Profile } from "../common/profile.js";
+import type { StoreSession } from "./key-store.js";
 import { type UseKeys, withVaultStore } from "./member-vault.js";
+
+export type { StoreSession };
 
 /** Small rows by name. */
 export interface Table {
@@ -18,6 +21,8 @@ export interface StoreOptions {
   database: string;
   user: string | null;
   storage?: unknown;
+  /** Writes are refused once it has ended. A worker has only its id. */
+  session?: StoreSession | string | undefined;
 }
 
 /** Whether data outlives the client, and other tabs can read it. */
@@ -25,13 +30,11 @@ export function isDurable({ storage }: { storage?: unknown }): boolean {
   return storage !== "memory";
 }
 
-/** The row that each sign-out changes. It names no user. */
-const SIGN_OUT = "token-of-sign-out";
-
 export class UserStore {
   /** The same in all clients of this user and database. It starts the keys of the user's documents and files. */
   readonly id: string;
   readonly isDurable: boolean;
+  readonly session: StoreSession | undefined;
   readonly #memory = new Map<string, unknown>();
 
   constructor(
@@ -40,6 +43,8 @@ export class UserStore {
   ) {
     this.id = JSON.stringify([options.database, options.user ?? "default"]);
     this.isDurable = isDurable(options);
+    const { session } = options;
+    this.session = typeof session === "string" ? { id: session, join: async () => session } : session;
   }
 
   /** The rows whose names start with `name`. Signing out deletes them. */
@@ -55,30 +60,8 @@ export class UserStore {
     };
   }
 
-  /** Deletes all tables, and the vaults with these earlier names. */
-  async clear(vaults: string[]): Promise<void> {
-    const all = this.table().entry("");
-    const names = [IDBKeyRange.bound(all, `${all}\uffff`), ...vaults.map((name) => `stream:${name}`)];
-    await withVaultStore(async (store) => {
-      // A full disk must not stop the deletion.
-      await Promise.allSettled([store.put(SIGN_OUT, crypto.randomUUID())]);
-      await Promise.all(names.map(store.delete));
-    }, this.profile);
-  }
-
   deleteVault(name: string): Promise<void> {
     return this.use((store) => store.delete(`stream:${name}`));
-  }
-
-  /** Differs after each sign-out on this device. Undefined if the browser has deleted the data since the last one. */
-  lastSignOut(): Promise<unknown> {
-    return this.use((store) => store.get(SIGN_OUT));
-  }
-
-  /** Whether a sign-out has deleted this user's tables, and no later session has written to them. */
-  async isSignedOut(): Promise<boolean> {
-    const [signOut, names] = await Promise.all([this.lastSignOut(), this.table().names()]);
-    return signOut !== undefined && names.length === 0;
   }
 
   /** Reaches this user's other tabs. Null if they cannot see this client's data. */
@@ -97,7 +80,7 @@ export class UserStore {
   }
 
   readonly use: UseKeys = (task) => {
-    if (this.isDurable) return withVaultStore(task, this.profile);
+    if (this.isDurable) return withVaultStore(task, this.profile, this.session);
     const rows = this.#memory;
     return task({
       get: async (name) => rows.get(name),
@@ -113,6 +96,11 @@ export class UserStore {
 /** The rows that name a user's partitions. A partition stores the data of one access URL, feed or token subject apart. */
 export function partitionsOf(store: UserStore): Table {
   return store.table("partition:");
+}
+
+/** The user whom an endpoint last named for the keys that `store` is named after. A doubted one may have been replaced by a refused visitor. */
+export function lastUser(store: UserStore): Promise<{ user: string; isDoubted?: boolean } | undefined> {
+  return store.table().get("user");
 }
 
 /** Runs `use` with the storage that this tab's pages share. */

@@ -9,7 +9,7 @@ import { type AfterTurn, batchTurns } from "./batching.js";
 import { DATABASE_VERSION } from "./database-version.js";
 import type { Channel, Origin } from "./leader.js";
 import { Election } from "./leader.js";
-import { hold, lockName, userLocks } from "./locks.js";
+import { hold, lockName } from "./locks.js";
 import type { Call } from "./rpc.js";
 import { Caller, invoke, respond } from "./rpc.js";
 import type {
@@ -23,7 +23,6 @@ import type {
   WorkerMessage,
 } from "./service.js";
 import { EVICTED } from "./service.js";
-import { outlastSignOuts } from "./sign-out-lock.js";
 import type { Obstacle } from "./takeover.js";
 
 /** How long the network gets to close. */
@@ -155,7 +154,6 @@ export class Host implements ServiceContext {
   /** Does for one client of a shared worker what terminating the worker would do. */
   end(): void {
     this.#isBroken = true;
-    // A sign-out deletes the user's rows once the locks are free, so no write may follow.
     this.#service?.end?.();
     this.#stop(WorkerError.client("client/closed"));
     this.#release();
@@ -177,35 +175,20 @@ export class Host implements ServiceContext {
 
   /** Returns the names of the idempotent methods. */
   async #start(options: ServiceOptions): Promise<string[]> {
-    const { database, user, keyName, route } = options;
-    const { locks, isBrowser } = this.#origin;
-    const signedOut = (): void => this.abandon(WorkerError.client("client/signed-out"));
-    const holdForLife = (name: string): Promise<unknown> =>
-      hold(locks, name, { mode: "shared" }, this.#released, signedOut).catch((thrown: unknown) => {
-        throw WorkerError.client("client/no-locks", String(thrown), thrown);
-      });
-    const hasSession = isDurable(options) && user !== null;
-    const joinSession = (name: string): Promise<unknown> => {
-      const { session } = userLocks(database, name);
-      // The request for the lock reports why locks are refused.
-      return Promise.all([holdForLife(session), isBrowser && Promise.allSettled([outlastSignOuts(locks, session)])]);
-    };
-    if (hasSession) {
-      await joinSession(user);
-      await holdForLife(userLocks(database, user).presence);
-    } else if (isBrowser) {
-      for (const name of [user, keyName]) if (name) await joinSession(name);
-    }
+    const { database, user, route } = options;
+    const { locks } = this.#origin;
     if (route) {
       const [stream = "", ...parts] = route;
       const prefix = lockName(database, user, stream, "route");
-      await holdForLife(prefix + parts);
+      await hold(locks, prefix + parts, { mode: "shared" }, this.#released).catch((thrown: unknown) => {
+        throw WorkerError.client("client/no-locks", String(thrown), thrown);
+      });
       const { held = [] } = await locks.query();
       if (held.some(({ name }) => name?.startsWith(prefix) && !parts.some((part) => name.includes(part))))
         throw WorkerError.client("client/route-conflict");
     }
-    if (hasSession && isBrowser) await this.callPage("checkSession");
-    const service = await this.#open(options as never, this);
+    const session = user === null ? undefined : await this.callPage<string | undefined>("checkSession");
+    const service = await this.#open({ ...options, session } as never, this);
     this.#service = service;
     if (this.#stopped) {
       service.end?.();
@@ -290,9 +273,7 @@ export function currentOrigin(): Origin {
 /** Serves one protocol in this dedicated worker. */
 export function serve(open: OpenService): void {
   const create = (client?: number): Host =>
-    new Host(open, { ...currentOrigin(), isBrowser: true }, (message) =>
-      self.postMessage(client ? { client, message } : message),
-    );
+    new Host(open, currentOrigin(), (message) => self.postMessage(client ? { client, message } : message));
   /** It serves a page that has the worker to itself, and reports what belongs to no client. */
   const host = create();
   const clients = new Map<number, Host>();

@@ -43,8 +43,6 @@ export interface Channel {
 export interface Origin {
   locks: Locks;
   channel(name: string): Channel;
-  /** Whether the worker serves a page, which can be suspended and signed out. */
-  isBrowser?: boolean;
 }
 
 export interface Candidate {

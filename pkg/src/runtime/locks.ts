@@ -13,18 +13,11 @@ export interface Locks {
 export interface HeldLock {
   name?: string;
   mode?: string;
-  /** The page or worker that holds it. */
-  clientId?: string;
 }
 
 /** Parts are JSON-encoded, so no database or user name can collide with another. */
 export function lockName(...parts: (string | null)[]): string {
   return `remuda:${JSON.stringify(parts)}`;
-}
-
-/** Every open client of a user shares both. Signing out steals `session` to end them, then waits for `presence`. */
-export function userLocks(database: string, user: string): { session: string; presence: string } {
-  return { session: lockName(database, user, "session"), presence: lockName(database, user, "presence") };
 }
 
 export function untilAborted(signal: AbortSignal): Promise<void> {

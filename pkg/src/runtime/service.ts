@@ -14,7 +14,9 @@ export interface ServiceOptions {
   storage: "durable" | "memory";
   /** Null for data that belongs to no user. */
   user: string | null;
-  /** Another name under which signing out ends the client. */
+  /** In a worker: the id of the user's session. The database refuses every write after its end. */
+  session?: string | undefined;
+  /** The name of the device keys, for a client of an access endpoint. */
   keyName?: string | undefined;
   /** A stream, and digests of its access URL and of the rights that this grants. Clients that differ in both cannot share a grant. */
   route?: string[] | undefined;

@@ -10,7 +10,7 @@ export type SharedWorker = [prepare: () => void, take: () => WorkerLike, discard
 const MAX_CLOSED = 32;
 
 /**
- * A worker ends with its last client. After a client has broken in it, as at a sign-out or a lost database, new clients get
+ * A worker ends with its last client. After a sign-out, and after a client has broken in it, new clients get
  * a new worker. A trap breaks all of its clients, because they share one WebAssembly instance.
  */
 export function sharedWorker(start: () => WorkerLike): SharedWorker {
@@ -31,6 +31,7 @@ export function sharedWorker(start: () => WorkerLike): SharedWorker {
           onmessage: null,
           onerror: null,
           postMessage: (message) => handles.has(client) && worker.postMessage({ client, message }),
+          retire,
           terminate() {
             handles.delete(client);
             worker.postMessage({ client });

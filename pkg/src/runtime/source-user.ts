@@ -9,8 +9,9 @@ import { digest } from "../common/digest.js";
 import { RemudaError } from "../common/error.js";
 import type { Profile } from "../common/profile.js";
 import { claimsOf } from "../common/token-claims.js";
-import { partitionsOf, type Table, UserStore } from "../keys/user-store.js";
+import { partitionsOf, type Table, UserStore, withTabStorage } from "../keys/user-store.js";
 import type { ServiceOptions } from "./service.js";
+import type { UserSession } from "./sign-out/sessions.js";
 
 /** The digest of a user or of an address. */
 interface Row {
@@ -18,7 +19,11 @@ interface Row {
   id: string;
 }
 
+/** By database, the people whose data this tab has opened. Its later pages find them in sessionStorage. */
+const PEOPLE = "remuda/people/";
+
 export interface Address {
+  userSession?: UserSession | undefined;
   endpoint: string;
   movedFrom?: string | URL | undefined;
 }
@@ -43,8 +48,9 @@ export function userOfToken(
 async function findUser(options: ServiceOptions & Address, given: Partial<SourceUser>): Promise<SourceUser> {
   const { authorization } = given;
   const ask = tokenFunction(given);
-  const store = new UserStore(options);
+  const store = new UserStore({ ...options, session: options.userSession });
   if (!ask || given.user != null || !store.isDurable) return { user: options.user, authorization };
+  await options.userSession?.sessions.ready();
 
   // One person may have another name at each backend.
   const [rows, earlierRows] = (await addressIds(options)).map((id) => store.table(`users:${id}:`)) as [Table, Table?];
@@ -55,7 +61,8 @@ async function findUser(options: ServiceOptions & Address, given: Partial<Source
   // The worker asks again after a failure, and reports it.
   let early = isDue ? await tokenCache(ask)().catch(() => undefined) : undefined;
   let own = early === undefined ? last?.id : await subjectId(early);
-  const partition = own === undefined || (await enter(rows, own)) ? "" : await addPartition(store, own);
+  const partition = own === undefined ? "" : await partitionOfPerson(store, rows, own);
+  if (own !== undefined) notePerson(options.database, own);
   const user = options.user + partition;
   if (typeof authorization === "string") return { user, authorization };
 
@@ -63,8 +70,9 @@ async function findUser(options: ServiceOptions & Address, given: Partial<Source
     const token = (early ?? (await ask?.())) as string;
     early = undefined;
     const subject = await subjectId(token);
-    if (own === undefined && subject !== undefined && (await claim(rows, subject))) {
-      await enter(rows, subject);
+    if (own === undefined && subject !== undefined && (await mayClaim(store, rows, subject))) {
+      await partitionOfPerson(store, rows, subject);
+      notePerson(options.database, subject);
       own = subject;
     }
     if (subject !== undefined && subject !== own) throw RemudaError.client("client/user-changed");
@@ -79,8 +87,9 @@ export function userOfFeed(options: ServiceOptions & Address, stream: string, pr
 }
 
 async function findFeed(options: ServiceOptions & Address, stream: string, profile?: Profile): Promise<string> {
-  const store = new UserStore(options, profile);
+  const store = new UserStore({ ...options, session: options.userSession }, profile);
   if (!store.isDurable) return `${options.user}`;
+  await options.userSession?.sessions.ready();
   const rows = store.table(`feed:${await digest(stream)}:`);
   const [address, earlier] = await addressIds(options);
   const moved = earlier && (await rows.get<Row>(earlier))?.id;
@@ -116,16 +125,36 @@ async function claim(rows: Table, id: string): Promise<boolean> {
   return (await rows.get<Row>("first"))?.id === id;
 }
 
-/** Notes the present user. Returns whether the plain name is theirs. */
-async function enter(rows: Table, id: string): Promise<boolean> {
-  const isFirst = await claim(rows, id);
-  if ((await rows.get<Row>("last"))?.id !== id) await rows.put("last", rowOf(id));
-  return isFirst;
+/** A person with a partition stays there, also after the first claimant has signed out. */
+async function mayClaim(store: UserStore, rows: Table, id: string): Promise<boolean> {
+  if ((await rows.get<Row>("first"))?.id === id) return true;
+  return !(await partitionsOf(store).get(`\n${id}`)) && claim(rows, id);
 }
 
-/** A sign-out deletes the listed partitions too. */
-async function addPartition(store: UserStore, id: string): Promise<string> {
+/** Notes the present user. Their partition is empty if the plain name is theirs. */
+async function partitionOfPerson(store: UserStore, rows: Table, id: string): Promise<string> {
+  const isFirst = await mayClaim(store, rows, id);
+  if ((await rows.get<Row>("last"))?.id !== id) await rows.put("last", rowOf(id));
+  return isFirst ? "" : addPartition(store, id, true);
+}
+
+/** The digest of the subject whose topics or feeds this tab has opened last, if any. `signOut()` means that person. */
+export function peopleOfTab(database: string): string[] {
+  const id = withTabStorage((storage) => storage.getItem(PEOPLE + database));
+  return id ? [id] : [];
+}
+
+export function forgetPeople(database: string): void {
+  withTabStorage((storage) => storage.removeItem(PEOPLE + database));
+}
+
+function notePerson(database: string, id: string): void {
+  withTabStorage((storage) => storage.setItem(PEOPLE + database, id));
+}
+
+/** A sign-out deletes the listed partitions too, except those of other people. */
+async function addPartition(store: UserStore, id: string, isOfPerson = false): Promise<string> {
   const [partitions, partition] = [partitionsOf(store), `\n${id}`];
-  if (!(await partitions.get(partition))) await partitions.put(partition, { version: 1 });
+  if (!(await partitions.get(partition))) await partitions.put(partition, { version: 1, isOfPerson });
   return partition;
 }

@@ -5,20 +5,30 @@ import { abortable } from "../common/abort.js";
 import { toUrl } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
 import type { Failure } from "../common/failure.js";
+import type { Profile } from "../common/profile.js";
 import { TypedEventTarget } from "../common/typed-event-target.js";
 import type { Numbered } from "./items.js";
 import { ItemIterator } from "./items.js";
 import type { Methods } from "./rpc.js";
 import type { Role, ServiceOptions } from "./service.js";
+import { Sessions, type UserSession } from "./sign-out/sessions.js";
 import type { CommonStatus, DialOptions, ItemsOptions, SourceStanding, StorageOptions } from "./source-types.js";
 import type { Spawn } from "./supervisor.js";
 import { Supervisor } from "./supervisor.js";
 
-export type SourceOptions = ServiceOptions & { endpoint: string } & Record<string, unknown>;
+export type SourceOptions = ServiceOptions & { endpoint: string; userSession?: UserSession | undefined } & Record<
+    string,
+    unknown
+  >;
 
-/** The members that every kind of source is opened with. */
-export function commonOptions(options: StorageOptions & DialOptions, scheme?: "ws"): SourceOptions {
+/** The members that every kind of source is opened with. `folder` is its storage in Node. */
+export function commonOptions(
+  options: StorageOptions & DialOptions & { sessions?: Sessions },
+  scheme?: "ws",
+  folder?: Profile,
+): SourceOptions {
   return {
+    userSession: (options.sessions ?? new Sessions(options, folder)).of(options.user ?? "default"),
     database: options.database ?? "remuda",
     // Node has replaced a path, and the worker refuses one.
     storage: (options.storage ?? "durable") as ServiceOptions["storage"],
@@ -59,10 +69,11 @@ export class Source<Status extends CommonStatus, Events extends SourceEvents<Sta
   readonly #watchers = new Set<() => void>();
 
   /** @internal `methods` are what the worker may call in the page. */
-  protected constructor(spawn: Spawn, options: SourceOptions, methods: Methods = {}) {
+  protected constructor(spawn: Spawn, { userSession: session, ...options }: SourceOptions, methods: Methods = {}) {
     super();
     this.supervisor = new Supervisor(spawn, {
       options,
+      session,
       methods,
       event: (event: SourceEvent) => this.#happened(event),
       role: (role) => this.#emit("role", role),

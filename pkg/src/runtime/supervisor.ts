@@ -8,12 +8,13 @@ import { RemudaError } from "../common/error.js";
 import { hasCode } from "../common/failure.js";
 import { isDurable } from "../keys/user-store.js";
 import { batchCalls } from "./batching.js";
+import { LossDetector } from "./data-loss.js";
 import { followPage } from "./page-life.js";
 import { RetainedFiles } from "./retained-files.js";
 import type { Call, Methods } from "./rpc.js";
 import { Caller, invoke, respond } from "./rpc.js";
 import type { FromWorker, Role, ServiceOptions, ToWorker, WorkerMessage } from "./service.js";
-import { SessionMark } from "./session-mark.js";
+import type { UserSession } from "./sign-out/sessions.js";
 import { type Alternative, FailedTurns } from "./takeover.js";
 
 /** The part of `Worker` that is used. */
@@ -22,6 +23,8 @@ export interface WorkerLike {
   onmessage: ((event: { data: FromWorker }) => void) | null;
   onerror: ((event: { message?: string; preventDefault?(): void }) => void) | null;
   terminate(): void;
+  /** @internal Gives later clients another worker, so that this one's memory is freed. */
+  retire?(): void;
 }
 
 /**
@@ -39,6 +42,8 @@ export interface Holdable {
 export interface Facade {
   /** What each worker opens with. */
   readonly options: ServiceOptions;
+  /** Its end ends the client. Undefined for data that belongs to no user, and where nobody can sign out. */
+  readonly session?: UserSession | undefined;
   /** What the worker may call in the page. */
   readonly methods: Methods;
   event(event: never): void;
@@ -114,8 +119,9 @@ export class Supervisor<Table extends Methods = Methods> {
   #isSuspended = false;
   #awaitsRestart = false;
   #restarts = 0;
-  /** Present once a worker has asked for it. */
-  #session: SessionMark | undefined;
+  /** Present for a user's data in a browser. */
+  readonly #lossDetector: LossDetector | undefined;
+  #hasOpened = false;
   #startedAtMs = 0;
   #release: (() => Promise<void>) | undefined;
   #closing: Promise<void> | undefined;
@@ -125,9 +131,14 @@ export class Supervisor<Table extends Methods = Methods> {
     this.#spawn = spawn;
     this.#facade = facade;
     this.#files = RetainedFiles.of(spawn.factory ?? spawn);
-    const checkSession = (): Promise<void> => {
-      this.#session ??= new SessionMark(facade.options);
-      return this.#session.check();
+    const { options, session } = facade;
+    if (isDurable(options) && session?.sessions.profile === globalThis)
+      this.#lossDetector = new LossDetector({ ...options, session });
+    const checkSession = async (): Promise<string | undefined> => {
+      // An interrupted sign-out deletes the detector's mark.
+      await session?.sessions.ready();
+      const [id] = await Promise.all([session?.check(), this.#lossDetector?.check()]);
+      return id;
     };
     const mayLead = (alternative: Alternative): boolean => this.#failedTurns.allows(alternative);
     this.#methods = { ...facade.methods, checkSession, mayLead, module: this.#files.module, ping: () => undefined };
@@ -137,7 +148,14 @@ export class Supervisor<Table extends Methods = Methods> {
   async open(): Promise<void> {
     this.#end.signal.throwIfAborted();
     this.#release = (this.#spawn.factory ?? this.#spawn).hold?.();
+    const { sessions } = this.#facade.session ?? {};
+    sessions?.watch(() => this.#endIfSignedOut(), this.#end.signal);
+    // The worker's call reports a failure.
+    void Promise.allSettled([sessions?.ready()]);
     await this.#start();
+    this.#hasOpened = true;
+    this.#endIfSignedOut();
+    this.#end.signal.throwIfAborted();
     followPage(this, this.#end.signal);
   }
 
@@ -259,7 +277,7 @@ export class Supervisor<Table extends Methods = Methods> {
       if (this.#worker === worker) this.#broke(RemudaError.client("client/no-worker", event.message));
     };
     this.#idempotent = await this.#calls.call("open", [plain(this.#facade.options)]);
-    const loss = await this.#session?.join();
+    const loss = await this.#lossDetector?.opened();
     this.#isOpen = this.#worker === worker;
     this.#calls.resend();
     // The caller of `connect` adds its listeners first.
@@ -315,8 +333,25 @@ export class Supervisor<Table extends Methods = Methods> {
     else this.#terminate(error);
   }
 
-  #recover(error: RemudaError): void {
-    if (this.#session) this.#session.isEvicted ||= error.code === "store/evicted";
+  #endIfSignedOut(): void {
+    if (this.#end.signal.aborted || !this.#isSignedOut) return;
+    const error = RemudaError.client("client/signed-out");
+    this.#worker?.retire?.();
+    if (this.#hasOpened) this.#recover(error);
+    else this.#terminate(error);
+  }
+
+  get #isSignedOut(): boolean {
+    const { session, options } = this.#facade;
+    if (session?.hasEnded) return true;
+    // A device that has only clients in memory knows no last user, so a sign-out there has only the name of the keys.
+    const isUnnamed = !isDurable(options) && options.keyName !== undefined;
+    return isUnnamed && session?.sessions.of(options.keyName as string).ending?.isOfKeys === false;
+  }
+
+  #recover(cause: RemudaError): void {
+    // The worker takes a refused write for a lost database.
+    const error = this.#isSignedOut ? RemudaError.client("client/signed-out") : cause;
     if (error.code === "store/evicted" && this.#isOpen) {
       this.#calls.reject(error, (call) => {
         const losses = (this.#losses.get(call) ?? 0) + 1;

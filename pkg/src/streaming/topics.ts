@@ -113,7 +113,9 @@ export class Topics extends Source<TopicsStatus, TopicsEvents> {
       return worker() as WorkerLike;
     };
     const common = { ...commonOptions(options), ...(movedFrom !== undefined && { movedFrom: toUrl(movedFrom, "movedFrom") }) };
-    if (!isThread) ({ user: common.user, authorization } = await userOfToken(common, { ...options, authorization }));
+    // Nobody can sign out of a folder that only these topics open.
+    if (isThread) common.userSession = undefined;
+    else ({ user: common.user, authorization } = await userOfToken(common, { ...options, authorization }));
     const [token, methods] = typeof authorization === "function" ? [{ hasTokenFunction: true }, { authorization }] : [{ authorization }, {}];
     const topics = new Topics(Object.assign(spawn, { isCustom: true, factory: worker }), { ...common, ...processorOptions, ...token, appVersion }, { ...processorMethods, ...methods });
     return topics.start(options);

@@ -50,7 +50,7 @@ export class Feed extends Source<FeedStatus, FeedEvents> {
   static async open(options: FeedOptions | CustomFeedOptions, spawn: Spawn = spawnWorker, folder?: Profile): Promise<Feed> {
     const { stream, start = "floor", schedule = [], filter, mode = "pull", cadence, whenTooOld } = toOptions(options);
     const read = "read" in options ? options.read : undefined;
-    const common = commonOptions({ endpoint: "custom:", ...options });
+    const common = commonOptions({ endpoint: "custom:", ...options }, undefined, folder);
     const address = { ...common, movedFrom: options.movedFrom };
     const signedIn = folder ? { ...options, user: common.user } : await userOfToken(address, options);
     const authorization = tokenFunction(signedIn);

@@ -109,7 +109,9 @@ export class Preview {
     const client = await this.connection.created;
     if (!client || this.#isConnected()) return;
     const store = RowStore.of(client);
-    const isGuessed = guess?.table === store.table && guess.owner === store.owner;
+    // The start may have finished a sign-out since the guess was read.
+    const isSameTable = guess?.table.database === store.table.database && !client.session.stored.sessions.hasDeleted;
+    const isGuessed = isSameTable && guess?.owner === store.owner;
     // A first visit has no rows, and a read would wait until their key is written.
     const { edits = [], states = [] } =
       usesDisk && !guess ? {} : await ((isGuessed && guessed) || this.#read(store, nonce));

@@ -662,6 +662,7 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
   #erase(): void {
     if (!this.#document.view || this.isDestroyed) return;
     for (const child of this.#children) child.#erase();
+    this.#safetyNet?.discard();
     this.#document.erase();
   }
 

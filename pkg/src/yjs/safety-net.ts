@@ -1,12 +1,13 @@
 import type { Typist } from "../access/typist.js";
 import { Alarm } from "../common/scheduling.js";
-import { isSameUser, page, UNCLAIMED } from "../documents/database.js";
+import { isSameUser, page } from "../documents/database.js";
 import { disputedError } from "../documents/error.js";
 import { IdSet } from "../documents/id-set.js";
 import { RescueKey } from "../documents/rescue-key.js";
 import { encryptRescued, type Rescued, rescue, rescued } from "../documents/rescued-edits.js";
 import { type Row, RowStore, rowId } from "../documents/row-store.js";
-import { documentTable } from "../documents/table.js";
+import { documentTable, documentTableOf, isInBrowser } from "../documents/table.js";
+import { UNCLAIMED } from "../keys/document-rows.js";
 import { hold, untilAborted } from "../runtime/locks.js";
 import type { Document, DocumentLink } from "./document.js";
 import type { Room } from "./types.js";
@@ -41,6 +42,7 @@ export class SafetyNet {
   readonly #unwritten: Row[] = [];
   readonly #retry = new Alarm(this.#released.signal, () => this.#write(this.#unwritten.splice(0)));
   #hasFailed = false;
+  #isDiscarded = false;
   readonly #key = new RescueKey();
   readonly #writes: Promise<unknown>[] = [];
   /** The names whose edits this page may adopt. They are looked up while the worker starts. */
@@ -49,7 +51,7 @@ export class SafetyNet {
   constructor(
     private readonly document: Document,
     room: Room,
-    typist: Typist,
+    private readonly typist: Typist,
   ) {
     const place = [globalThis.location?.pathname, room];
     this.#name = this.#anonymous = typist.storesAnonymous ? JSON.stringify(place) : null;
@@ -70,6 +72,7 @@ export class SafetyNet {
   }
 
   add(edit: Row): void {
+    if (this.#isDiscarded) return;
     const row = { ...edit, id: `${this.#lock} ${edit.id}` };
     if (this.#rows.push(row) === 1) {
       page.earlyEditors.add(this);
@@ -83,7 +86,7 @@ export class SafetyNet {
   async recover(link: DocumentLink): Promise<void> {
     const { document } = this;
     const isHeld = link.journal.store.holder !== undefined;
-    const found = link.journal.store.table === documentTable ? await this.#find(link) : [];
+    const found = isInBrowser(link.journal.store.table) ? await this.#find(link) : [];
     for (const { bytes } of found) if (isWellFormed(bytes)) document.adopt(bytes);
     const clear = async (): Promise<void> => {
       await Promise.allSettled([...this.#writes, document.until(() => document.isStored || document.isErased)]);
@@ -93,6 +96,18 @@ export class SafetyNet {
       this.release();
     };
     clear().catch((thrown: unknown) => document.report(thrown));
+  }
+
+  /** The user has signed out. A page that did not know its user yet may have stored edits after that. */
+  discard(): void {
+    this.#isDiscarded = true;
+    const rows = this.#rows.splice(0);
+    const remove = async (): Promise<void> => {
+      await Promise.allSettled(this.#writes);
+      if (this.#name && rows.length > 0) await unclaimed.write(this.#name, [], rows);
+    };
+    remove().catch((thrown: unknown) => this.document.report(thrown));
+    this.release();
   }
 
   /** Lets another provider claim the edits. */
@@ -152,22 +167,28 @@ export class SafetyNet {
 
   /** A failed write is repeated until the journal takes over. */
   #write(rows: Row[]): void {
-    if (this.document.link) return;
+    if (this.document.link || this.#isDiscarded) return;
     const failed = (thrown: unknown): void => {
+      if (this.typist.session()?.hasEnded) return;
       if (!this.#hasFailed) this.document.report(thrown);
       this.#hasFailed = true;
       this.#unwritten.push(...rows);
       this.#retry.within(RETRY_MS);
     };
     // Later edits build on earlier ones, so all of them need the same name.
-    const written = this.#named.then(() => (this.#name ? unclaimed.write(this.#name, rows) : undefined));
+    const written = this.#named.then(() => {
+      const session = this.typist.session();
+      const store = session ? new RowStore(documentTableOf(globalThis, session), UNCLAIMED, true) : unclaimed;
+      return this.#name ? store.write(this.#name, rows) : undefined;
+    });
     this.#writes.push(written.catch(failed));
   }
 
   #rescue(): void {
     const { link, edits, isStored, isErased } = this.document;
     const store = link?.journal.store ?? unclaimed;
-    if (isStored || isErased || (link && (store.table !== documentTable || store.hasEnded))) return;
+    if (this.#isDiscarded || (!link && this.typist.session()?.hasEnded)) return;
+    if (isStored || isErased || (link && (!isInBrowser(store.table) || store.hasEnded))) return;
     const updates = edits.rows
       .filter((row) => !row.isPainted && !row.isUnaccepted && !link?.journal.has(row))
       .map(({ bytes }) => bytes);

@@ -144,8 +144,8 @@ test("an old tab's sign-out fails, and the new tab does not claim that the data 
   const today = await load(context, team, "today");
   expect(await open(today)).toBe("open");
   await expect(old.evaluate(() => window.tab.signOut())).rejects.toThrow("store/newer-version");
-  await expect.poll(() => today.evaluate(() => window.tab.halted())).toBe("client/signed-out");
-  await expect(today.evaluate(() => window.tab.say("late"))).rejects.toThrow(/ended this user's session\. Connect/);
+  await today.evaluate(() => window.tab.say("late"));
+  expect(await today.evaluate(() => window.tab.halted())).toBeFalsy();
 });
 
 test("an old page that opens after a new one is told to reload", async ({ context, programs }) => {

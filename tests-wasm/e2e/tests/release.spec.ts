@@ -86,8 +86,9 @@ test("c33c22d: signing out deletes the data that its user adopted", async ({ pag
     const counts = () =>
       Promise.all([
         count("remuda", "rows"),
-        count("remuda", "outbox"),
-        count("remuda-data-keys", "keys", IDBKeyRange.upperBound("t")),
+        // Tombstones have text keys, which sort before these.
+        count("remuda", "outbox", IDBKeyRange.lowerBound(new Uint8Array(0))),
+        count("remuda-data-keys", "keys", IDBKeyRange.bound("stream:", "t")),
       ]);
     return [await counts(), await app.remuda.signOut("named").then(counts)];
   });

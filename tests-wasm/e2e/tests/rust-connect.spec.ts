@@ -31,14 +31,29 @@ async function recover(team: Team): Promise<void> {
   team.admin = (await recoverStream({ ...team.owner, confirm: () => true })).stream;
 }
 
+/** Release 0.7.0 deleted the shared keys at any user's sign-out. */
+function loseDeviceKeys(page: Page): Promise<void> {
+  return page.evaluate(async () => {
+    const result = <T>(request: IDBRequest<T>): Promise<T> =>
+      new Promise((resolve) => request.addEventListener("success", () => resolve(request.result)));
+    const database = await result(indexedDB.open("remuda-rust"));
+    const meta = database.transaction("meta", "readwrite").objectStore("meta");
+    const keys = (await result(meta.getAllKeys())).filter((key) => typeof key !== "string") as ArrayBuffer[];
+    await result(meta.delete(keys.find((key) => new TextDecoder().decode(key).endsWith("/keys")) as ArrayBuffer));
+    database.close();
+  });
+}
+
 function countRows(page: Page): Promise<number> {
   return page.evaluate(async () => {
     const result = <T>(request: IDBRequest<T>): Promise<T> =>
       new Promise((resolve) => request.addEventListener("success", () => resolve(request.result)));
     const database = await result(indexedDB.open("remuda-rust"));
+    // Tombstones have text keys, which sort before these.
+    const binary = IDBKeyRange.lowerBound(new Uint8Array(0));
     let rows = 0;
     for (const name of database.objectStoreNames)
-      rows += await result(database.transaction(name).objectStore(name).count());
+      rows += await result(database.transaction(name).objectStore(name).count(binary));
     return rows;
   });
 }
@@ -233,9 +248,8 @@ test("the appends of an earlier key are read once after a revocation", async ({ 
   await before.evaluate(() => Promise.all([app.queue("chat", "unsent"), app.queue("other", "dropped")]));
   await expect.poll(() => network.dropped).toBeGreaterThan(0);
   await before.close();
-  // Users of one browser share its key, so Bob's sign-out replaces Alice's too.
   const after = await visit(context, team);
-  await after.evaluate(() => rust.signOut("bob"));
+  await loseDeviceKeys(after);
   await team.admin.revokeGrants();
 
   await (await start(after)).evaluate(() => app.put("chat", "last"));

@@ -86,10 +86,17 @@ test("without `user`, each token's subject has its own installation", async ({ p
   );
   expect(refusal).toBe("client/user-changed");
 
-  await page.evaluate(async () => (await import(`${location.origin}/pkg/dist/index.js`)).signOut());
-  await visit("alice");
+  const signOut = () => page.evaluate(async () => (await import(`${location.origin}/pkg/dist/index.js`)).signOut());
+  await signOut();
+  expect(await visit("alice")).toBe(ofAlice);
   await publish();
-  expect(await visit("bob")).not.toBe(ofBob);
+  const ofBobAgain = await visit("bob");
+  expect(ofBobAgain).not.toBe(ofBob);
+
+  await visit("alice");
+  await signOut();
+  expect(await visit("bob")).toBe(ofBobAgain);
+  expect(await visit("alice")).not.toBe(ofAlice);
 });
 
 test("a group continues over its rate limit, and on a restored backup", async ({ programs, context, site }) => {

@@ -1,16 +1,19 @@
-/** A colleague's sign-out replaces the device's key, while a user still has appends that the old key has signed. */
+/** The device's key is replaced, while a user still has appends that the old key has signed. */
 import { BrowserUser } from "../support/browser-user.js";
+import { deleteDatabase } from "../support/storage-faults.js";
 import { put } from "../support/team.js";
 import { expect, test } from "../support/test.js";
 
 const SIGNED = { encrypted: true, authors: true };
 const say = ({ remuda }, payload) => remuda.append({ lane: "chat", payload });
 
+/** In release 0.7.0, a colleague's sign-out deleted the shared keys. */
 async function visitAsColleague(user) {
   const { device, team } = user;
   device.cookie = team.signIn("bob");
   const { tab } = await user.open();
   await tab.imports.remuda.signOut();
+  for (const name of ["remuda-holder-keys", "remuda-member-keys"]) await deleteDatabase(tab, name);
   await tab.close();
   device.cookie = team.signIn("alice");
 }

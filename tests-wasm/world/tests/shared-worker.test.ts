@@ -67,7 +67,8 @@ test("appends that wait for the database at a sign-out leave nothing behind", as
   }
   isSigningOut = true;
   await tab.imports.remuda.signOut("a");
-  expect(await resultOf(outbox().count())).toBe(before);
+  // The one new row is the session's tombstone.
+  expect(await resultOf(outbox().count())).toBe(before + 1);
   await b.works("after the sign-out");
   expect(b.failures).toEqual([]);
 });

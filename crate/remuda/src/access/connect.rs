@@ -1,15 +1,12 @@
 //! The start of a connection through an access endpoint.
 
-use std::pin::pin;
-
-use futures_util::future::{select, Either};
 use remuda_web::dial::{Endpoint, Transport};
 use remuda_wire::Bytes32;
 use web_sys::Url;
 
+use super::device_keys::DeviceKeys;
 use super::request::Route;
 use super::source::Reach;
-use super::stored::DeviceKeys;
 use super::{SignOuts, Source};
 use crate::{Callback, Failure, PlainLoopback, Remuda, Storage};
 
@@ -58,10 +55,7 @@ impl Access {
         let url = access_url(url)?;
         let plain = if url.starts_with("http:") { PlainLoopback::Allow } else { PlainLoopback::Refuse };
         Endpoint::admit(&url, Transport::LongPoll, plain).map_err(|refused| Failure::argument(&refused.to_string()))?;
-        let mut sign_outs = SignOuts::listen(match &self.storage {
-            Some(Storage::Durable { database, .. }) => database,
-            _ => DATABASE,
-        })?;
+        let mut sign_outs = SignOuts::listen(self.storage.as_ref()).await?;
         let keys = DeviceKeys::load(self.storage.as_ref()).await?;
         let route = Route { url, token: self.token.clone(), keys };
         let answer = route.ask(&[]).await?;
@@ -73,11 +67,7 @@ impl Access {
             Storage::Durable { user, .. } => user.clone(),
             Storage::Memory => named,
         };
-        // A user who has signed out since the request must not get new data on this device.
-        let remuda = match select(pin!(sign_outs.of(&user)), pin!(source.start(storage))).await {
-            Either::Left((failure, _)) => return Err(failure),
-            Either::Right((started, _)) => started?,
-        };
+        let remuda = sign_outs.unless_signed_out(&user, source.start(storage)).await?;
         let link = remuda.link();
         remuda.link().spawn(async move { link.discard(sign_outs.of(&user).await) });
         remuda.link().spawn(source.watch());

@@ -7,7 +7,7 @@ use serde_json::Value;
 use web_sys::AbortSignal;
 
 use super::answer::Answer;
-use super::stored::DeviceKeys;
+use super::device_keys::DeviceKeys;
 use crate::{Callback, Failure};
 
 const TIMEOUT_MS: u32 = 20_000;

@@ -76,6 +76,7 @@ impl Source {
         if let Storage::Durable { database, user, .. } = &storage {
             let notes = Notes::open(database, user).await?;
             stored::save_answer(&notes, &answer).await?;
+            self.route.keys.retain().await?;
             succession = Succession::load(&notes, &answer).await?;
             self.notes.get_or_init(|| notes);
             // Storage under another name can hold the appends of another user.

@@ -60,7 +60,9 @@ impl Topics {
         // A sign-out during the opening deletes the default key, so it must end these topics too.
         #[cfg(feature = "access")]
         let sign_outs = match &options.storage {
-            Storage::Durable { database, user, .. } => Some((crate::access::SignOuts::listen(database)?, user.clone())),
+            Storage::Durable { user, .. } => {
+                Some((crate::access::SignOuts::listen(Some(&options.storage)).await?, user.clone()))
+            }
             Storage::Memory => None,
         };
         let storage_key = match (options.storage_key, &options.storage) {

@@ -40,6 +40,7 @@ impl Client {
     pub async fn open(options: JsValue) -> Result<Client, JsValue> {
         let observer = Rc::new(Observer::new(function(&options, "onEvent")?));
         let observing = Rc::clone(&observer);
+        let _session = remuda_wasm_js::source::session(&options)?;
         let client = remuda::Client::open(config(&options)?, move |client, notice| observing.notify(client, notice));
         let client = client.await.map_err(|failure| thrown(&failure))?;
         configure(&client, &options);

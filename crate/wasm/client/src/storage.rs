@@ -56,14 +56,14 @@ impl Client {
             .build())
     }
 
-    /// Deletes a user's data. Returns the ids of the streams that the user had adopted from database version 2.
+    /// Deletes the data of a signed-out user that has no prefix: adopted streams, and the default user's topics and feeds.
     ///
     /// # Errors
     /// Throws a `store/…`.
-    #[wasm_bindgen(js_name = removeUser, unchecked_return_type = "string[]")]
-    pub async fn remove_user(database: String, user: String) -> Result<Array, JsValue> {
-        let adopted = IdbStore::remove_user(&database, &user).await.map_err(|error| store_error(&error))?;
-        Ok(adopted.iter().map(|id| JsValue::from(id.to_string())).collect())
+    #[wasm_bindgen(js_name = removeLeftovers)]
+    pub async fn remove_leftovers(database: String, user: String) -> Result<(), JsValue> {
+        let store = IdbStore::open(&database).await.map_err(|error| store_error(&error))?;
+        store.remove_leftovers(&user).await.map_err(|error| store_error(&error))
     }
 
     /// Deletes this user's stored records and outbox of the stream. Close the client afterwards.

@@ -7,12 +7,18 @@ use remuda_client::Failure;
 use remuda_position::topic::memory::MemoryTopicStore;
 use remuda_web::clock::now_ms;
 use remuda_web::dial::{Endpoint, PlainLoopback, Transport};
-use remuda_web::{IdbStore, OrderedStore};
+use remuda_web::{IdbStore, OrderedStore, Sessions};
 use wasm_bindgen::JsValue;
 
 use crate::object::Builder;
 use crate::options::{flag, optional_text, text};
 use crate::thrown::{bad_argument, failure_object, store_error};
+
+/// The session that the page has joined. The stores that are opened while the result lives belong to it.
+pub fn session(options: &JsValue) -> Result<Option<Sessions>, JsValue> {
+    let Some(session) = optional_text(options, "session")? else { return Ok(None) };
+    Ok(Some(Sessions::given(&text(options, "database")?, &text(options, "user")?, session)))
+}
 
 /// Opens the store that the options name.
 pub async fn store(options: &JsValue) -> Result<Rc<OrderedStore>, JsValue> {
@@ -24,6 +30,7 @@ pub async fn open_store(options: &JsValue) -> Result<OrderedStore, JsValue> {
     let store = match text(options, "storage")?.as_str() {
         "durable" => {
             let database = text(options, "database")?;
+            let _session = session(options)?;
             OrderedStore::Idb(
                 IdbStore::open_sources(&database, optional_text(options, "user")?.as_deref())
                     .await

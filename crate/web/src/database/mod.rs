@@ -11,6 +11,8 @@ mod outbox;
 mod outline;
 mod ranges;
 mod schema;
+mod sessions;
+mod sign_out;
 mod store;
 mod transaction;
 mod users;
@@ -18,4 +20,6 @@ mod wrapping;
 
 pub use notes::Notes;
 pub(crate) use outbox::IdbOutboxes;
+pub use sessions::Sessions;
+pub use sign_out::SignOut;
 pub use store::IdbStore;

@@ -5,20 +5,38 @@ use wasm_bindgen::JsValue;
 
 use super::schema::META;
 use super::transaction::Mode;
-use super::users::{prefix, END, PREFIXED};
+use super::users::{prefix, DEFAULT_USER, END, PREFIXED};
 use super::{wrapping, IdbStore};
 
 /// The other keys of a user in [`META`] start with a hash.
-const NOTE: &[u8] = b"remuda/note/v1/";
+pub(super) const NOTE: &[u8] = b"remuda/note/v1/";
+
+pub(super) fn note_prefix(user: &str) -> Vec<u8> {
+    [&prefix(user), NOTE].concat()
+}
 
 /// One user's notes in one database. Every method fails with a [`StoreError`], and has then changed nothing.
 pub struct Notes(IdbStore);
 
 impl Notes {
+    /// The key of a device's keys. The users without their own share those of the default user.
+    pub const DEVICE_KEYS: &'static [u8] = b"keys";
+    /// Starts the keys of a user's access answers. A sign-out spares the shared keys while another user has one.
+    pub const ANSWERS: &'static [u8] = b"answer/";
+    /// The default user's note that names the device's last user. That user's sign-out deletes it.
+    pub const LAST_USER: &'static [u8] = b"user";
+
     /// Opens the database, or creates it.
     pub async fn open(database: &str, user: &str) -> Result<Self, StoreError> {
+        let mut store = IdbStore::open_as(database, user).await?;
+        store.prefix = note_prefix(user).into();
+        Ok(Self(store))
+    }
+
+    /// Opens the default user's notes for a value that all users share. No sign-out ends this handle.
+    pub async fn open_shared(database: &str) -> Result<Self, StoreError> {
         let mut store = IdbStore::open(database).await?;
-        store.prefix = [&prefix(user), NOTE].concat().into();
+        store.prefix = note_prefix(DEFAULT_USER).into();
         Ok(Self(store))
     }
 

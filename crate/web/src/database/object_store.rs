@@ -56,9 +56,25 @@ impl ObjectStore {
         self.inner.put(value, Some(&self.key(key))).map(drop).map_err(error)
     }
 
-    /// Whether a string key exists. Only versions 1 and 2 wrote one.
+    /// Whether a string key exists. Such a key has no prefix.
     pub async fn has_name(&self, name: &str) -> Result<bool, StoreError> {
         Ok(answer(self.inner.get(JsValue::from_str(name)))?.await?.is_some())
+    }
+
+    pub fn put_name(&self, name: &str) -> Result<(), StoreError> {
+        self.inner.put(&JsValue::TRUE, Some(&JsValue::from_str(name))).map(drop).map_err(error)
+    }
+
+    pub fn delete_name(&self, name: &str) -> Result<(), StoreError> {
+        self.inner.delete(JsValue::from_str(name)).map(drop).map_err(error)
+    }
+
+    /// The string keys that begin with `start`.
+    pub async fn names(&self, start: &str) -> Result<Vec<String>, StoreError> {
+        let last = [start, "\u{ffff}"].concat();
+        let range = KeyRange::bound(&start.into(), &last.into(), None, None).map_err(error)?;
+        let keys = answer(self.inner.get_all_keys(Some(range.into()), None))?.await?;
+        Ok(keys.iter().filter_map(JsValue::as_string).collect())
     }
 
     /// Requests many values now. IndexedDB answers in order, so only the last request needs a listener.

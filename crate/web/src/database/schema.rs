@@ -27,6 +27,7 @@ pub const OUTBOX: &str = "outbox";
 pub const ORDERED: &str = "ordered";
 /// The lanes of each position, by stream and position key.
 pub const CATALOG: &str = "catalog";
+pub const ALL: [&str; 6] = [META, POSITIONS, ROWS, OUTBOX, ORDERED, CATALOG];
 
 /// The version that this library writes. Raising it closes the connections of earlier releases, which then halt.
 ///
@@ -80,6 +81,12 @@ async fn awaits_upgrade(name: &str) -> bool {
     let Some(Ok(listed)) = in_time(list_databases()).await else { return false };
     let is_earlier = |it: DatabaseInfo| it.name() == name && it.version() < VERSION;
     listed.unchecked_into::<Array>().iter().map(JsCast::unchecked_into).any(is_earlier)
+}
+
+/// Whether the database may exist. It is not created.
+pub async fn may_exist(name: &str) -> bool {
+    let Some(Ok(listed)) = in_time(list_databases()).await else { return Factory::new().is_ok() };
+    listed.unchecked_into::<Array>().iter().any(|it| it.unchecked_into::<DatabaseInfo>().name() == name)
 }
 
 /// Deletes a database. After [`StoreError::Blocked`], the deletion still happens when the last connection closes.

@@ -17,6 +17,7 @@ use web_sys::IdbDatabase;
 use super::history::IdbHistory;
 use super::object_store::ObjectStore;
 use super::schema::{self, numbered_key, CATALOG, META, OUTBOX, POSITIONS, ROWS};
+use super::sessions::{tombstone, GUARDED};
 use super::transaction::{Mode, Transaction};
 use crate::event::Listener;
 
@@ -25,6 +26,8 @@ use crate::event::Listener;
 /// When another connection deletes or upgrades the database, or the browser closes it, the connection is closed at once
 /// after what is in flight, and every later call is [`StoreError::Evicted`]. It does not reopen by itself: what was
 /// durable may be gone, so the caller has to open anew and read its position again.
+///
+/// The first write after its user's sign-out is refused, and closes the handle in the same way.
 ///
 /// Its futures must be polled in the microtask that their event wakes, as `wasm_bindgen_futures` does: later the
 /// transaction has ended by itself, and the call is [`StoreError::Aborted`]. Dropping one aborts its transaction.
@@ -38,6 +41,8 @@ pub struct IdbStore {
     pub(super) catalog: RefCell<Rc<[Coverage]>>,
     /// A key and value of [`META`] that did not fit into the quota yet.
     pub(super) pending_adoption: Option<(Vec<u8>, Vec<u8>)>,
+    /// Writes are refused once this session has ended.
+    pub(super) session: Option<String>,
     _listeners: [Listener; 2],
 }
 
@@ -65,6 +70,7 @@ impl IdbStore {
             stream: Bytes32::ZERO,
             catalog: RefCell::default(),
             pending_adoption: None,
+            session: None,
             _listeners: listeners,
         })
     }
@@ -76,6 +82,11 @@ impl IdbStore {
     /// still happens when that closes.
     pub async fn delete(name: &str) -> Result<(), StoreError> {
         schema::delete(name).await
+    }
+
+    /// Whether the database `name` may exist. It is not created.
+    pub async fn may_exist(name: &str) -> bool {
+        schema::may_exist(name).await
     }
 
     /// Whether the connection is gone: the database was deleted, upgraded or closed under us.
@@ -97,7 +108,12 @@ impl IdbStore {
         if self.closed.get() {
             return Err(StoreError::Evicted);
         }
-        Transaction::open(&self.database, stores, mode, Rc::clone(&self.prefix))
+        let mut transaction = Transaction::open(&self.database, stores, mode, Rc::clone(&self.prefix))?;
+        if let (Mode::WriteStrict, Some(session), Some(store)) = (mode, &self.session, stores.first()) {
+            debug_assert!(GUARDED.contains(store));
+            transaction.abort_if_stored(store, &tombstone(session), Rc::clone(&self.closed))?;
+        }
+        Ok(transaction)
     }
 
     /// An abort without a cause of its own is an eviction where the connection has gone with it.

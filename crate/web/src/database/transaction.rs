@@ -7,13 +7,13 @@
 //! ```
 //! The database commits a transaction as soon as it is idle, so nothing but its own requests may be awaited in one.
 
-use std::cell::OnceCell;
+use std::cell::{Cell, OnceCell};
 use std::rc::Rc;
 
 use js_sys::{Array, Function, Object, Reflect};
 use remuda_position::StoreError;
 use wasm_bindgen::{JsCast, JsValue};
-use web_sys::{IdbDatabase, IdbTransaction};
+use web_sys::{IdbDatabase, IdbRequest, IdbTransaction};
 
 use super::deadline::{in_time, Deletion};
 use super::object_store::ObjectStore;
@@ -37,6 +37,7 @@ pub struct Transaction {
     prefix: Rc<[u8]>,
     deletion: Rc<OnceCell<Deletion>>,
     _listeners: [Listener; 3],
+    check: Option<Listener>,
 }
 
 impl Transaction {
@@ -80,7 +81,22 @@ impl Transaction {
                 let _ = aborted.fill(Err(cause));
             }),
         ];
-        Self { inner, end, ended: false, prefix, deletion: Rc::default(), _listeners: listeners }
+        Self { inner, end, ended: false, prefix, deletion: Rc::default(), _listeners: listeners, check: None }
+    }
+
+    /// Aborts with [`StoreError::Evicted`] and sets `is_refused` if `store` has this text key. Later requests do not wait for the answer.
+    pub fn abort_if_stored(&mut self, store: &str, name: &str, is_refused: Rc<Cell<bool>>) -> Result<(), StoreError> {
+        let request: IdbRequest = self.store(store)?.inner.get(JsValue::from_str(name)).map_err(error)?.into();
+        let (answered, end, transaction) = (request.clone(), self.end.clone(), self.inner.clone());
+        self.check = Some(Listener::new(&request, "success", move |_| {
+            if !member(&answered, "result").is_undefined() {
+                is_refused.set(true);
+                let _ = end.fill(Err(StoreError::Evicted));
+                // Throws where it has ended already.
+                let _ = transaction.abort();
+            }
+        }));
+        Ok(())
     }
 
     /// One of its object stores.

@@ -15,11 +15,12 @@ use remuda_wire::{object, Bytes32, Canonical};
 
 use super::history::IdbHistory;
 use super::object_store::ObjectStore;
-use super::schema::{CATALOG, META, ORDERED, OUTBOX, POSITIONS, ROWS};
+use super::schema::{ALL, CATALOG, META, ORDERED, OUTBOX, POSITIONS, ROWS};
+use super::sessions::user_id;
 use super::transaction::Mode;
 use super::IdbStore;
 
-const DEFAULT_USER: &str = "default";
+pub(super) const DEFAULT_USER: &str = "default";
 /// Starts every prefix. No table of [`ORDERED`] starts with this byte.
 pub(super) const PREFIXED: u8 = 0xff;
 const ADOPTION: &[u8] = b"adoption";
@@ -58,7 +59,7 @@ impl IdbStore {
         stream_id: Bytes32,
         may_adopt: bool,
     ) -> Result<Self, StoreError> {
-        let mut store = Self::open(name).await?;
+        let mut store = Self::open_as(name, user).await?;
         store.stream = OutboxKey::derive(context, &stream_id).0;
         if !store
             .adopt(Adoption { version: VersionOne, user: user_hash(user), stream: store.stream, stream_id }, may_adopt)
@@ -74,7 +75,7 @@ impl IdbStore {
     /// # Errors
     /// As [`IdbStore::open`].
     pub async fn open_sources(name: &str, user: Option<&str>) -> Result<Self, StoreError> {
-        let mut store = Self::open(name).await?;
+        let mut store = Self::open_as(name, user.unwrap_or(DEFAULT_USER)).await?;
         if let Some(user) = user.filter(|user| *user != DEFAULT_USER) {
             store.prefix = prefix(user).into();
         }
@@ -118,7 +119,7 @@ impl IdbStore {
     /// # Errors
     /// [`StoreError`].
     pub async fn unsent_lanes(name: &str, user: &str) -> Result<Vec<Bytes32>, StoreError> {
-        let store = Self::open(name).await?;
+        let store = Self::open_as(name, user).await?;
         let transaction = store.begin(&[META, OUTBOX], Mode::Read)?;
         let own = prefix(user);
         let adopted = adoptions(&transaction.store(META)?, user).await?;
@@ -132,28 +133,26 @@ impl IdbStore {
         Ok(lanes)
     }
 
-    /// Deletes all data of a user in one transaction. Returns the streams whose unprefixed data was among it.
+    /// Deletes the unprefixed data of a user whom the package has signed out.
+    ///
+    /// The package's page deletes only by prefix, and leaves a mark. Each handle of that user calls this before it is used.
     ///
     /// # Errors
     /// [`StoreError`]: nothing was deleted.
-    pub async fn remove_user(name: &str, user: &str) -> Result<Vec<Bytes32>, StoreError> {
-        const ALL: [&str; 6] = [META, POSITIONS, ROWS, OUTBOX, ORDERED, CATALOG];
-        let store = Self::open(name).await?;
-        let mut history = IdbHistory { transaction: store.begin(&ALL, Mode::WriteStrict)?, stream: Bytes32::ZERO };
-        ALL.into_iter().try_for_each(|name| history.delete_prefix(name, &prefix(user)))?;
-        if user == DEFAULT_USER {
-            history.delete_unprefixed_sources().await?;
+    pub async fn remove_leftovers(&self, user: &str) -> Result<(), StoreError> {
+        let mark = ["leftovers/", &user_id(user)].concat();
+        let reading = self.begin(&[META], Mode::Read)?;
+        if !reading.store(META)?.has_name(&mark).await? {
+            return Ok(());
         }
+        let history = IdbHistory { transaction: self.begin(&ALL, Mode::WriteStrict)?, stream: Bytes32::ZERO };
         let meta = history.transaction.store(META)?;
-        let mut adopted = Vec::new();
-        for (key, adoption) in adoptions(&meta, user).await? {
-            history.stream = adoption.stream;
-            history.delete_stream(adoption.stream_id).await?;
-            adopted.push(adoption.stream_id);
-            meta.put(&key, &Adoption { user: Bytes32::ZERO, ..adoption }.to_bytes())?;
+        // Another tab may have been first, and have stored the data of a later session since.
+        if !meta.has_name(&mark).await? {
+            return Ok(());
         }
-        history.complete().await?;
-        Ok(adopted)
+        meta.delete_name(&mark)?;
+        history.delete_unprefixed(user).await?.complete().await
     }
 
     /// Deletes this user's records, positions and outbox of this handle's stream in one transaction.
@@ -181,6 +180,24 @@ async fn adoptions(meta: &ObjectStore, user: &str) -> Result<Vec<(Vec<u8>, Adopt
 }
 
 impl IdbHistory {
+    pub(super) async fn delete_user(self, user: &str) -> Result<Self, StoreError> {
+        ALL.into_iter().try_for_each(|name| self.delete_prefix(name, &prefix(user)))?;
+        self.delete_unprefixed(user).await
+    }
+
+    async fn delete_unprefixed(mut self, user: &str) -> Result<Self, StoreError> {
+        if user == DEFAULT_USER {
+            self.delete_unprefixed_sources().await?;
+        }
+        let meta = self.transaction.store(META)?;
+        for (key, adoption) in adoptions(&meta, user).await? {
+            self.stream = adoption.stream;
+            self.delete_stream(adoption.stream_id).await?;
+            meta.put(&key, &Adoption { user: Bytes32::ZERO, ..adoption }.to_bytes())?;
+        }
+        Ok(self)
+    }
+
     fn delete_prefix(&self, store: &str, prefix: &[u8]) -> Result<(), StoreError> {
         self.transaction.store(store)?.delete_range(prefix, &[prefix, &END].concat())
     }

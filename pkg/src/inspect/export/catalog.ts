@@ -1,8 +1,8 @@
 /** Remembers enough of each entry of a file to name the one that a comparison finds. */
 
-import { keccak256 } from "../../access/keccak.js";
 import { derivedNonce, laneId } from "../../access/lineage.js";
 import { bytesToHex } from "../../common/hex.js";
+import { keccak256 } from "../../common/keccak.js";
 import type { Content } from "./content.js";
 import type { RecordEvent } from "./events.js";
 import { copyOf, type Header, utf8 } from "./format.js";

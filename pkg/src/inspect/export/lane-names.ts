@@ -1,9 +1,10 @@
 /** The names from which the ids of lanes derive. Without this check, any empty lane could pass for the log. */
-import { keccak256 } from "../../access/keccak.js";
+
 import { derivedNonce, laneId } from "../../access/lineage.js";
 import type { Predecessor } from "../../access/types.js";
 import { isName } from "../../common/arguments.js";
 import { bytesToHex } from "../../common/hex.js";
+import { keccak256 } from "../../common/keccak.js";
 import { laneNonce } from "../../yjs/lanes.js";
 import { areLabels, copyOf, type Header, MAX_LANES, utf8 } from "./format.js";
 import { quotedName } from "./names.js";

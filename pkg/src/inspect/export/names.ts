@@ -1,6 +1,7 @@
 /** Shows names so that different ones look different. A member or the exporter chooses them. */
-import { keccak256 } from "../../access/keccak.js";
+
 import { bytesToHex } from "../../common/hex.js";
+import { keccak256 } from "../../common/keccak.js";
 
 const MAX_CHARACTERS = 64;
 const FINGERPRINT_DIGITS = 16;

@@ -21,6 +21,10 @@ export class Connection extends Emitter {
     this.#stores = file.statement("SELECT name FROM stores ORDER BY name").all() as string[];
   }
 
+  get version(): number {
+    return this.file.version;
+  }
+
   get objectStoreNames(): readonly string[] {
     return this.#stores;
   }

@@ -7,6 +7,7 @@ import { SqliteFactory } from "./factory.js";
 import { lockFolder, prepareFolder } from "./folder-lock.js";
 import { KeyRange } from "./keys.js";
 import { ThreadLocks } from "./locks.js";
+import { deleteSentMessages } from "./sent-file.js";
 import type { Location } from "./sqlite.js";
 import { findDriver } from "./sqlite.js";
 
@@ -45,6 +46,7 @@ export class Folder {
       IDBKeyRange: KeyRange,
       navigator: { locks: new ThreadLocks() },
       needsExtractableKeys: true,
+      deleteSentMessages: (user: string) => deleteSentMessages(this.location, user),
     } as unknown as Profile;
     return this.#profile;
   }

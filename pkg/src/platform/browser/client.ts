@@ -2,7 +2,7 @@
 import { type ClientApi, clientApi } from "../../client/api.js";
 import { startWorker } from "../../spawn.js";
 
-export { holderKey } from "../../keys/holder-key.js";
+export { holderKey } from "../../client/stored-keys.js";
 
 export const client: ClientApi = clientApi(
   () => new URL("../../../generated/client/remuda_client_bg.wasm", import.meta.url),

@@ -3,6 +3,7 @@ import type { Abortable } from "../../common/abort.js";
 import { invalid } from "../../common/arguments.js";
 import { loadBeforeOpening } from "../../common/lazy.js";
 import type { Profile, StoragePath } from "../../common/profile.js";
+import { withSessions } from "../../runtime/sign-out/sessions.js";
 import type { StorageOptions } from "../../runtime/source-types.js";
 import type { Spawn } from "../../runtime/supervisor.js";
 
@@ -10,8 +11,9 @@ export async function openSource<Options extends StorageOptions & Abortable, Sou
   open: (options: Options, spawn?: Spawn, folder?: Profile) => Promise<Source>,
   options: Options,
 ): Promise<Source> {
+  const starting = withSessions(options);
   await loadBeforeOpening(options);
-  return open(options);
+  return open(starting);
 }
 
 export async function openFolder<Client>(

@@ -1,18 +1,18 @@
 /** The functions of `remuda` in Node. They add the `storage` option to those of a browser. */
 
-import { callInWorker, countUnsent } from "../../access/sign-out.js";
+import { type CallOnRows, callInWorker, countUnsent, signOut } from "../../access/sign-out.js";
 import type { AccessOptions } from "../../access/types.js";
 import type { Remuda } from "../../cbqs/remuda.js";
 import type { ConnectOptions } from "../../cbqs/types.js";
 import type { ClientApi } from "../../client/api.js";
 import { clientApi } from "../../client/api.js";
+import { holderKey as storedHolderKey } from "../../client/stored-keys.js";
 import { abortable } from "../../common/abort.js";
 import { invalid } from "../../common/arguments.js";
 import { RemudaError } from "../../common/error.js";
 import type { KeyOptions } from "../../common/profile.js";
 import { restartable } from "../../common/restart.js";
 import type { HolderKey } from "../../keys/holder-key.js";
-import { holderKey as storedHolderKey } from "../../keys/holder-key.js";
 import { readWasm } from "../../node/files.js";
 import { openClient, withFolder } from "../../node/open.js";
 import { spawn } from "../../node/spawn.js";
@@ -59,16 +59,20 @@ export const client: ClientApi = {
     restartable(() => connect(target, options)),
   memberKey: inFolder(base.memberKey),
   signOut: (user = "default", options = {}) =>
-    withUser(user, options, async ({ spawn }, database) => {
-      await callInWorker(spawn, wasm, "removeUser", database, user);
-    }),
+    withUser(user, options, (folder, database) =>
+      signOut(user, database, onRows(folder, database), folder.durable.profile),
+    ),
   countUnsent: (user = "default", options = {}) =>
-    withUser(user, options, ({ spawn, durable }, database) =>
-      countUnsent(user, database, (name) => callInWorker(spawn, wasm, "unsentLanes", database, name), durable?.profile),
+    withUser(user, options, (folder, database) =>
+      countUnsent(user, database, onRows(folder, database), folder.durable.profile),
     ),
 };
 
 type Folder = Parameters<Parameters<typeof withFolder>[1]>[0];
+
+function onRows({ spawn }: Folder, database: string): CallOnRows {
+  return ((method, user) => callInWorker(spawn, wasm, method, database, user)) as CallOnRows;
+}
 
 function withUser<T>(
   user: string,
