@@ -23,6 +23,7 @@ mod group_commit;
 mod item;
 mod members;
 mod names;
+pub mod parts;
 mod publication;
 mod tabs;
 #[cfg(feature = "topics")]
@@ -44,6 +45,7 @@ pub use remuda_client::{
     ErrorKind, Failure, FetchedSnapshot, Keyring, OwnerFacts, SnapshotGeneration, StalePolicy, Start, SubscriptionSpec,
     VoidPolicy,
 };
+pub use remuda_position::ItemAssurance;
 pub use remuda_verify::authors::{AuthorVerifier, Authorship};
 pub use remuda_web::chain_nodes::ChainNodes;
 pub use remuda_web::dial::{PlainLoopback, Transport};

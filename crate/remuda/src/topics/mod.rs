@@ -55,7 +55,7 @@ pub use remuda_position::topic::processor::{
     Applied, Attempt, Block, IdentityReference, Join, JoinAnchor, Outcome, Preparation, PrepareRefused, Prepared,
     Processor, RejectionReason,
 };
-pub use remuda_streaming::{SequenceId, Topic, TopicKind};
+pub use remuda_streaming::{Bytes, OrderedPrefix, SequenceId, Topic, TopicKind};
 pub use remuda_web::topics::TopicsStatus;
 
 /// For the npm package, which elects one tab to connect and reads across a worker's boundary.
