@@ -216,6 +216,11 @@ impl Client {
         self.members.iter().for_each(|members| members.end_term());
     }
 
+    /// Whether anybody waits for the result of a [`Self::call`].
+    pub(crate) fn has_calls(&self) -> bool {
+        self.pending.borrow().iter().flat_map(VecMap::values).any(|caller| !caller.is_canceled())
+    }
+
     /// Fails every waiting and later call with `client/closed`.
     pub(crate) fn refuse_calls(&self) {
         self.pending.take();

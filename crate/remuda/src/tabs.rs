@@ -18,9 +18,10 @@ use std::future::Future;
 use std::rc::{Rc, Weak};
 
 use futures_channel::oneshot;
-use remuda_position::PositionKey;
+use remuda_position::{PositionKey, StoreError};
 use remuda_web::driver::{Inputs, Queued, Relay};
 use remuda_web::tabs::Channel;
+use remuda_web::IdbStore;
 use remuda_wire::grant::StreamGrant;
 use remuda_wire::Bytes32;
 
@@ -226,6 +227,10 @@ impl Tab {
     }
 
     fn receive(self: &Rc<Self>, message: Message) {
+        // An idle leader would report the positions of a deleted database to a tab that has opened a new one.
+        if self.client.store.database().is_some_and(IdbStore::is_evicted) {
+            return self.end(StoreError::Evicted.into());
+        }
         match message {
             Message::Request(_, Request::Lane(nonce)) => self.relay.borrow_mut().pass(Command::CreateOnDemand(nonce)),
             Message::Request(tab, request) if self.is_leading() => self.serve(Some(tab), request),

@@ -1,4 +1,5 @@
 /** Several tabs of one user share a stream through `remuda::connect`. */
+import { generateKeyPairSync, sign } from "node:crypto";
 import type { BrowserContext, Page } from "@playwright/test";
 import { put, startHosted } from "../support/hosted.js";
 import { expect, test } from "../support/programs.js";
@@ -200,4 +201,61 @@ test("idle tabs start no transaction, and a record wakes only its lane's readers
   await send(tabs[0], "one");
   await shows(tabs[1], ...lines, "one");
   expect(await tabs[1].evaluate(() => transactions)).toBeLessThan(10);
+});
+
+test("tabs with their own grant share a stream", async ({ context, programs }) => {
+  const team = await startHosted(programs, { class: "standard" });
+  const { publicKey, privateKey } = generateKeyPairSync("ed25519");
+  const hex = (key: typeof publicKey) => Buffer.from(key.export({ format: "jwk" }).x, "base64url").toString("hex");
+  const data = { holderKey: hex(publicKey), memberKey: hex(generateKeyPairSync("x25519").publicKey) };
+  const response = await context.request.post(`${team.url}/access`, { data, headers: { cookie: "user=alice" } });
+  const { grant, node, endpoint } = await response.json();
+  await context.exposeFunction("signInNode", (digest: number[]) =>
+    sign(null, Buffer.from(digest), privateKey).toString("latin1"),
+  );
+  const tabs = [await visit(context, team), await visit(context, team)];
+  for (const page of tabs)
+    await page.evaluate(
+      async ([grant, node, endpoint]) => {
+        window.sign = (digest: Uint8Array) => signInNode([...digest]);
+        window.app = await rust.App.open(new Uint8Array(grant), node, endpoint);
+        void app.follow("chat");
+      },
+      [[...Buffer.from(grant, "hex")], node, endpoint],
+    );
+  await send(tabs[1], "follower");
+  await send(tabs[0], "leader");
+  await tabs[0].close();
+  await send(tabs[1], "alone");
+  await shows(tabs[1], "follower", "leader", "alone");
+});
+
+test("without Web Locks the newest tab leads, and the other follows", async ({ context, programs }) => {
+  const team = await startHosted(programs, PRIVATE);
+  await context.addInitScript(() => delete Navigator.prototype.locks);
+  const tabs = [await open(context, team), await open(context, team)];
+  await send(tabs[0], "follower");
+  await send(tabs[1], "leader");
+  await tabs[1].close();
+  await send(tabs[0], "alone");
+  await shows(tabs[0], "follower", "leader", "alone");
+});
+
+test("after the database is deleted, a new connection follows no old leader", async ({ context, programs }) => {
+  const team = await startHosted(programs, PRIVATE);
+  const tabs = [await open(context, team), await open(context, team)];
+  await send(tabs[1], "before");
+  await tabs[1].evaluate(() => void indexedDB.deleteDatabase("remuda-rust"));
+  for (const page of tabs) expect(await page.evaluate(() => ended)).toBe("store/evicted");
+  for (const page of tabs) await start(page);
+  await send(tabs[1], "after");
+  for (const page of tabs) await shows(page, "before", "after");
+});
+
+test("tabs that ask their engines at the same time all get an answer", async ({ context, programs }) => {
+  const team = await startHosted(programs, PRIVATE);
+  const tabs = [await open(context, team), await open(context, team)];
+  await hasStatus(tabs[0], "Open 0");
+  for (let round = 0; round < 3; round++)
+    expect(await Promise.all(tabs.map((page) => page.evaluate(() => app.askEngine())))).toEqual([true, true]);
 });

@@ -1,14 +1,23 @@
 //! Gives `rust-tabs.spec.ts` a connection's events, and the calls that need the leading tab.
 
 use futures_util::StreamExt;
-use remuda::{Access, Callback, Command, Event, Outcome};
+use remuda::wire::chain::DeliveryClass;
+use remuda::wire::grant::StreamGrant;
+use remuda::wire::{Bytes32, Canonical, Signature};
+use remuda::{
+    Access, Addresses, Callback, ChainNodes, Command, Config, Credentials, Event, Outcome, PlainLoopback, Remuda,
+    Storage,
+};
 use wasm_bindgen::prelude::wasm_bindgen;
+use wasm_bindgen::JsValue;
 
 use crate::{code, App};
 
 #[wasm_bindgen]
 extern "C" {
     fn note(event: &str);
+    /// Resolves to a string with one character for each byte of the signature.
+    async fn sign(digest: Vec<u8>) -> JsValue;
 }
 
 #[wasm_bindgen]
@@ -18,6 +27,29 @@ impl App {
     pub async fn connect_with_token(token: String) -> Result<App, String> {
         let token = Some(Callback::new(move |()| std::future::ready(token.clone())));
         Access { token, ..Access::default() }.connect("/access").await.map(Self).map_err(code)
+    }
+
+    /// Opens a plain standard stream with the page's own grant and key.
+    pub async fn open(grant: Vec<u8>, node: String, endpoint: String) -> Result<App, String> {
+        let grant = StreamGrant::from_bytes(&grant).map_err(|_| "not a grant")?;
+        let nodes = ChainNodes::new(vec![node], None).ok_or("not a node")?;
+        let sign = Callback::new(async |digest: Bytes32| {
+            let signature = sign(digest.0.to_vec()).await.as_string()?;
+            let bytes: Option<Vec<u8>> = signature.chars().map(|it| it.try_into().ok()).collect();
+            Signature::from_bytes(&bytes?).ok()
+        });
+        let config = Config {
+            context: grant.context,
+            stream_id: grant.stream_id,
+            addresses: Addresses::new(nodes, vec![endpoint], PlainLoopback::Allow).map_err(|it| it.to_string())?,
+            credentials: Credentials { grant, sign, renew_grant: None },
+            storage: Storage::Durable { database: "own".into(), user: "alice".into(), may_adopt: false },
+            keyring: None,
+            key_stream: None,
+            void_appends: Default::default(),
+            stale_appends: Default::default(),
+        };
+        Remuda::open(config, DeliveryClass::Standard).await.map(Self).map_err(code)
     }
 
     /// Passes each event to `note`, until the connection ends.

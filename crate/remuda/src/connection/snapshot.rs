@@ -29,7 +29,14 @@ impl Remuda {
         let anchor = end_of(&generation.receipt);
         let contents = generation.snapshots.iter().map(|snapshot| snapshot.bytes.clone()).collect();
         let mut reader = self.reader(spec.clone(), Start::default_of(&spec), 0);
-        let outcome = self.client().call(|id| Command::Hydrate(id, spec, Box::new(generation))).await;
+        let outcome = loop {
+            let hydrate = |id| Command::Hydrate(id, spec.clone(), Box::new(generation.clone()));
+            match self.client().call(hydrate).await {
+                // Another tab has taken over the network. A repeat finds the position if it was stored.
+                Err(failure) if failure == Failure::outcome_unknown() => {}
+                outcome => break outcome,
+            }
+        };
         let outcome = outcome.map_err(|failure| self.ended().unwrap_or(failure))?;
         let Outcome::Hydrated(hydrated) = outcome else { return Err(closed()) };
         reader.after = match (hydrated, anchor) {

@@ -100,7 +100,7 @@ impl Tab {
                 Err(_) => pending().await,
             }
         };
-        let needs_engine = pin!(self.until(|| self.relay.borrow().has_waiting()));
+        let needs_engine = pin!(self.needs_engine());
         let (silence, stuck) = (pin!(self.silence()), pin!(self.leader_stuck()));
         if let Either::Left((lock, _)) = select(pin!(queued), select(needs_engine, select(silence, stuck))).await {
             return Some(lock);

@@ -2,8 +2,10 @@
 
 use std::cell::Cell;
 use std::future::pending;
+use std::pin::pin;
 use std::rc::Rc;
 
+use futures_util::future::select;
 use remuda_web::clock::{now_ms, sleep_until};
 use remuda_web::locks;
 use remuda_web::network::{self, Pause};
@@ -29,6 +31,8 @@ pub struct Following {
     silent_ticks: Cell<u32>,
     /// At how many pings in a row the leader has lacked access.
     stuck_pings: Cell<u32>,
+    /// `None` until the next answer to a ping.
+    leader_has_calls: Cell<Option<bool>>,
     /// The leader's generations for which this tab has last renewed its access.
     renewed_for: Cell<Generations>,
     pub is_candidate: Cell<bool>,
@@ -44,6 +48,10 @@ impl Following {
     pub fn is_expecting_leader(&self) -> bool {
         self.is_candidate.get() || self.fence.get() > 0
     }
+}
+
+async fn tick() {
+    sleep_until(now_ms().saturating_add(TICK_MS)).await;
 }
 
 impl Tab {
@@ -107,8 +115,9 @@ impl Tab {
         }
         match report {
             Report::Loaded(id, outcome) => self.loaded(&id, outcome),
-            Report::AwaitsAccess(awaits) => {
-                self.following.stuck_pings.update(|pings| if awaits { pings + 1 } else { 0 });
+            Report::Pong(pong) => {
+                self.following.leader_has_calls.set(Some(pong.has_calls));
+                self.following.stuck_pings.update(|pings| if pong.awaits_access { pings + 1 } else { 0 });
                 self.changes.borrow_mut().wake();
             }
             Report::News(generations, news) => {
@@ -129,11 +138,25 @@ impl Tab {
         let silent_ticks = &self.following.silent_ticks;
         silent_ticks.set(0);
         while silent_ticks.get() < SILENT_TICKS {
-            sleep_until(now_ms().saturating_add(TICK_MS)).await;
+            tick().await;
             silent_ticks.update(|ticks| ticks + 1);
             let is_open = self.progress.borrow().network.status.connection == Connection::Open;
             if silent_ticks.get() > 1 || !is_open {
                 self.ask_others(Request::Ping);
+            }
+        }
+    }
+
+    /// Resolves once a command waits for this tab's own engine, and a takeover would interrupt no call of the leader.
+    pub(super) async fn needs_engine(&self) {
+        let has_calls = &self.following.leader_has_calls;
+        self.until(|| self.relay.borrow().has_waiting()).await;
+        loop {
+            has_calls.take();
+            self.ask_others(Request::Ping);
+            select(pin!(self.until(|| has_calls.get() == Some(false))), pin!(tick())).await;
+            if has_calls.get() == Some(false) {
+                return;
             }
         }
     }

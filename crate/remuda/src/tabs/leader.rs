@@ -10,7 +10,7 @@ use remuda_web::locks;
 use remuda_wire::Bytes32;
 use wasm_bindgen_futures::spawn_local;
 
-use super::message::{Earlier, Generations, Message, Report, Request, TabId, Wish};
+use super::message::{Earlier, Generations, Message, Pong, Report, Request, TabId, Wish};
 use super::Tab;
 use crate::connection::news::{News, Reporter};
 use crate::connection::progress::Tasks;
@@ -160,7 +160,8 @@ impl Tab {
         drop(term);
         self.publish(news.into_iter().collect());
         if is_ping {
-            self.report(|| Report::AwaitsAccess(self.awaited.get() > 0));
+            let pong = Pong { awaits_access: self.awaited.get() > 0, has_calls: self.client.has_calls() };
+            self.report(|| Report::Pong(pong));
         }
     }
 

@@ -41,8 +41,16 @@ pub enum Report {
     News(Generations, Vec<News>),
     /// The answer to the [`Request::LoadEarlier`] with this id.
     Loaded(Bytes32, Result<bool, Failure>),
-    /// Answers a ping: whether the leader waits for a grant or for its signer.
-    AwaitsAccess(bool),
+    Pong(Pong),
+}
+
+/// The answer to a ping.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Pong {
+    /// Whether the leader waits for a grant or for its signer.
+    pub awaits_access: bool,
+    /// Whether a call waits for the leader's engine, and would fail with it.
+    pub has_calls: bool,
 }
 
 /// A subscription to lanes.
@@ -151,6 +159,7 @@ fields!(Earlier: wish, count);
 fields!(Failure: code, remedy, rule, meaning);
 fields!(Generations: authorization, data_key);
 fields!(Network: status, is_reachable, clock_offset_ms);
+fields!(Pong: awaits_access, has_calls);
 fields!(Position: last_item, is_caught_up);
 fields!(PositionKey: 0);
 fields!(Status: connection, unsent);
@@ -160,7 +169,7 @@ variants!(Message: 0 Request(tab, request), 1 Report(fence, report));
 variants!(News: 0 Network(network), 1 Position(key, position), 2 Failure(failure), 3 SubscriptionFailed(key, failure),
     4 Settled(id, outcome), 5 Outbox, 6 Receipt(receipt));
 variants!(Remedy: 0 Halt, 1 Retry, 2 ReEnterAtBoundary, 3 SplitScope, 4 FixRequest, 5 Surface);
-variants!(Report: 0 News(generations, news), 1 Loaded(id, outcome), 2 AwaitsAccess(awaits));
+variants!(Report: 0 News(generations, news), 1 Loaded(id, outcome), 2 Pong(pong));
 variants!(Request: 0 Ping, 1 Subscribe(wish), 2 Unsubscribe(key), 3 Lane(nonce), 4 Enqueued, 5 Dismiss(number),
     6 Online, 7 LoadEarlier(id, earlier));
 variants!(Result<bool, Failure>: 0 Ok(value), 1 Err(failure));
