@@ -3,18 +3,9 @@ import * as Y from "yjs";
 import { deriveSecret, signingKey } from "../src/admin/base/keys.js";
 import { encodeRights } from "../src/admin/owner/write-rights.js";
 import { tableRecords } from "../src/admin/records/copy-authors.js";
-import { DocumentChecks } from "../src/authors/documents.js";
-import {
-  certificateId,
-  certificateMessage,
-  decodeEnvelope,
-  NO_MESSAGE_ID,
-  OWNER_ID,
-  sign,
-} from "../src/authors/format.js";
+import { certificateId, certificateMessage, sign } from "../src/authors/format.js";
 import { Signer } from "../src/authors/signer.js";
-import { Verifier } from "../src/authors/verifier.js";
-import { RemudaError } from "../src/common/error.js";
+import { withVouchedClaims } from "../src/authors/snapshot-claims.js";
 import { bytesToHex, hexToBytes } from "../src/common/hex.js";
 import { datedId } from "../src/common/message-id.js";
 import { placeKey } from "../src/common/place.js";
@@ -25,60 +16,15 @@ import { Replica } from "../src/yjs/replica.js";
 import file from "./vectors/authors.json" with { type: "json" };
 import rights from "./vectors/authors-rights.json" with { type: "json" };
 
-const { streamId, lane, messageId, authority } = file;
+const { streamId, lane, messageId } = file;
+const remuda = { session: { streamId }, status: { clockOffsetMs: 0 } };
 
-function reader(certificates = file.certificates) {
-  const [asked, reported] = [[], []];
-  // The worker's verdicts. `crate/verify/tests/authors.rs` tests the verifier against the same vectors.
-  const send = async (_, [{ certificates, subjects }]) => {
-    if (certificates.some(({ signature }) => signature === file.falseCertificate.signature))
-      throw new RemudaError({ code: "client/access-invalid", remedy: "halt", meaning: "A false certificate." });
-    return subjects.map(({ payload, place, carrier }) => {
-      const id = decodeEnvelope(payload)?.certificateId;
-      if (!id) return { author: null, authorship: "unsigned" };
-      const known = certificates.find((certificate) => certificate.id === id);
-      if (!known && id !== OWNER_ID) return { author: null, authorship: "unknown-key" };
-      const isSame = (it) => it.payload === bytesToHex(payload) && it.place === place;
-      const vector = file.vectors.find((it) => Boolean(it.isSnapshot) === (carrier === "snapshot") && isSame(it));
-      return (
-        vector ??
-        file.vectors.find((it) => it.payload === bytesToHex(payload)) ?? { author: known.user, authorship: "verified" }
-      );
-    });
-  };
-  const remuda = {
-    session: { streamId },
-    port: { call: send },
-    status: { connection: "waiting", clockOffsetMs: 0 },
-    report: ({ code }) => reported.push(code),
-  };
-  const current = { authority, isStrict: true, revision: 1, certificates: [] };
-  const source = {
-    current: async () => current,
-    async fetch(ids) {
-      asked.push(...ids);
-      return { ...current, certificates: certificates.filter(({ id }) => ids.includes(id)) };
-    },
-  };
-  const verifier = new Verifier(remuda, source);
-  return { remuda, verifier, current, asked, reported, documents: new DocumentChecks(remuda, source, verifier) };
-}
-
-const subjectOf = ({ payload, place, isSnapshot }) => ({
-  ...{ lane, place, carrier: isSnapshot ? "snapshot" : "record", payload: hexToBytes(payload) },
-  messageId: isSnapshot ? NO_MESSAGE_ID : messageId,
-});
-const signerOf = async ({ remuda }) =>
+const signerOf = async () =>
   new Signer(remuda, {
     key: await signingKey(file.signerSeed),
     certificateId: async () => file.certificates[0].id,
     stamp: async () => null,
   });
-
-test.each(file.vectors)("$name", async (vector) => {
-  const [{ payload, author, authorship }] = await reader().verifier.check([subjectOf(vector)]);
-  expect([bytesToHex(payload), author, authorship]).toEqual([vector.content, vector.author, vector.authorship]);
-});
 
 test("the owner's certificates and a member's payloads have the bytes of the vectors", async () => {
   const key = await signingKey(await deriveSecret(file.root, `remuda/author-authority/v1\n${streamId}`));
@@ -88,16 +34,14 @@ test("the owner's certificates and a member's payloads have the bytes of the vec
   }
   // The vector has no date.
   const record = { lane, messageId, payload: new TextEncoder().encode("hello"), signedAtMs: null };
-  const signed = (await signerOf(reader())).record(record, async ({ payload }) => bytesToHex(payload));
+  const signed = (await signerOf()).record(record, async ({ payload }) => bytesToHex(payload));
   record.payload.fill(0);
   expect(await signed).toBe(file.vectors[0].payload);
 });
 
 test("a date, a stamp and rights have the bytes of their vectors", async () => {
   const vector = (name: string) => rights.vectors.find((it) => it.name === name);
-  const own = reader();
-  own.current.format = 3;
-  const signer = await signerOf(own);
+  const signer = await signerOf();
   const [dated, payload] = [vector("a date in the payload"), new TextEncoder().encode("hello")];
   const sign = (more) => signer.record({ lane, payload, ...more }, async (signed) => bytesToHex(signed.payload));
   expect(await sign({ messageId, signedAtMs: BigInt(dated.signedAtMs) })).toBe(dated.payload);
@@ -116,42 +60,6 @@ test("a date, a stamp and rights have the bytes of their vectors", async () => {
   ];
   const state = { revocations: [{ generation: 2, place: placeKey(1, 3) }] };
   expect(encodeRights({ spans, needsStamps: true }, state)).toBe(vector("the first place after a promotion").rights);
-});
-
-test("a certificate is fetched once, and again after a removal", async () => {
-  const { verifier, current, asked } = reader();
-  const check = () => verifier.check([subjectOf(file.vectors[0])]);
-  await Promise.all([check(), check()]);
-  await check();
-  expect(asked).toHaveLength(1);
-  current.revision += 1;
-  await check();
-  expect(asked).toHaveLength(2);
-});
-
-test("a peer is named only by a current certificate for its own key", async () => {
-  const [{ verifier }, [zoe, removed]] = [reader(), file.certificates];
-  const pairs = [
-    [zoe.id, zoe.key],
-    [zoe.id, removed.key],
-    [removed.id, removed.key],
-  ];
-  expect(await Promise.all(pairs.map(([id, key]) => verifier.holder(id, key)))).toEqual(["Zoë", null, null]);
-});
-
-test("a certificate that the authority did not sign names nobody", async () => {
-  const { verifier, reported } = reader([file.falseCertificate]);
-  expect(await verifier.check([subjectOf(file.vectors.at(-1))])).toMatchObject([{ author: null }]);
-  expect(reported).toEqual(["client/access-invalid"]);
-});
-
-test("a document skips false records and reports each", async () => {
-  const { documents, reported } = reader();
-  const names = ["a signed record", "lie: changed content", "lie: no signature", "lie: a key without a certificate"];
-  const records = names.map((name) => subjectOf(file.vectors.find((vector) => vector.name === name)));
-  const [batch] = await documents.batches([{ records, end: { place: "" } }]);
-  expect(batch.records).toMatchObject([{ author: "Zoë" }]);
-  expect(reported).toEqual(["client/author-rejected", "client/author-rejected", "client/author-unknown"]);
 });
 
 /** The updates of one Yjs client that types each text. */
@@ -210,19 +118,15 @@ test("a user's claim on another's Yjs id is refused, unless an earlier release m
   ]);
 });
 
-test("a snapshot's authors are the word of its verified publisher", async () => {
-  const own = reader();
+test("a snapshot's authors are the word of its verified publisher", () => {
   const content = pack([tableEntry({ vouchers: ["bob"], claims: [[1, 0, 1, "ada", false]] })]);
-  const authorIn = async (content) => {
+  const authorUnder = (author, authorship) => {
     const [replica, end] = [new Replica(), { place: "" }];
-    replica.hydrate((await own.documents.snapshot(lane, { content, end })).content, end);
+    replica.hydrate(withVouchedClaims({ content, end, publisher: { author, authorship } }).content, end);
     return replica.attribution.authorOf(1, 0);
   };
-  const signed = await (await signerOf(own)).snapshot(lane, new Uint8Array(), content);
-  expect(await authorIn(signed)).toEqual({ user: "ada", vouchedBy: ["bob", "Zoë"] });
-  await expect(authorIn(content)).rejects.toMatchObject({ code: "client/author-rejected" });
-  own.current.isStrict = false;
-  expect(await authorIn(content)).toBeNull();
+  expect(authorUnder("Zoë", "verified")).toEqual({ user: "ada", vouchedBy: ["bob", "Zoë"] });
+  expect(authorUnder(null, "unsigned")).toBeNull();
 });
 
 test("a large table is copied in records that fit", () => {

@@ -90,6 +90,7 @@ pub struct Client {
     pub(crate) named_lanes: RefCell<std::collections::BTreeSet<Bytes32>>,
     /// The lanes that release 0.7.0 derived from the application's names, each with the lane of that name today.
     pub(crate) former_lanes: RefCell<VecMap<Bytes32, Bytes32>>,
+    pub(crate) reading: crate::reading::Reading,
     observer: Observer,
     appends: GroupCommit,
     /// Random nonces that were not used yet.
@@ -132,6 +133,7 @@ impl Client {
             #[cfg(feature = "access")]
             named_lanes: RefCell::default(),
             former_lanes: RefCell::default(),
+            reading: crate::reading::Reading::default(),
             observer: Box::new(observer),
             appends: GroupCommit::default(),
             nonces: RefCell::default(),

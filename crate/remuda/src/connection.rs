@@ -19,10 +19,12 @@ use remuda_wire::Bytes32;
 
 pub use self::events::{Connection, Event, Status};
 use self::progress::Progress;
+#[cfg(feature = "access")]
+pub(crate) use self::progress::Waiters;
 pub use self::ticket::{Receipt, Ticket};
 use crate::tabs::{Duty, Tab};
 #[cfg(feature = "access")]
-use crate::{access::Member, authors::Authors, Storage};
+use crate::{access::Member, authors::Authors, messages::SharedOutbox, Storage};
 use crate::{Client, Config, Failure};
 
 struct Shared {
@@ -33,6 +35,8 @@ struct Shared {
     member: std::cell::OnceCell<Rc<Member>>,
     #[cfg(feature = "access")]
     storage: Storage,
+    #[cfg(feature = "access")]
+    outbox: SharedOutbox,
 }
 
 impl Drop for Shared {
@@ -73,6 +77,8 @@ impl Remuda {
             member: std::cell::OnceCell::new(),
             #[cfg(feature = "access")]
             storage,
+            #[cfg(feature = "access")]
+            outbox: SharedOutbox::default(),
         })))
     }
 
@@ -84,6 +90,7 @@ impl Remuda {
     /// Signs every later append, and checks every record that is read.
     #[cfg(feature = "access")]
     pub(crate) fn admit(&self, member: Rc<Member>) {
+        crate::authors::check_authors(self.client(), &member.source);
         self.0.member.get_or_init(|| member);
     }
 
@@ -95,6 +102,17 @@ impl Remuda {
     #[cfg(feature = "access")]
     fn authors(&self) -> Option<&Authors> {
         self.0.member.get()?.authors.as_ref()
+    }
+
+    /// The author that readers will show for this connection's appends.
+    #[cfg(feature = "access")]
+    pub(crate) fn own_author(&self) -> Result<Option<String>, Failure> {
+        self.authors().map(|authors| Ok(authors.own()?.user)).transpose()
+    }
+
+    #[cfg(feature = "access")]
+    pub(crate) fn shared_outbox(&self) -> &SharedOutbox {
+        &self.0.outbox
     }
 
     #[cfg(feature = "access")]

@@ -5,6 +5,8 @@ use remuda_position::{ItemAssurance, StoredItem, StoredItemBody};
 use remuda_wire::record::{RecordHeader, RecordId, RecordKind};
 use remuda_wire::{Payload, Refusal, Remedy};
 
+use crate::ReadItem;
+
 /// One verified and stored item.
 #[derive(Clone, Debug)]
 pub enum Item {
@@ -54,24 +56,24 @@ pub struct Erased {
     pub erased_at_ms: u64,
 }
 
-impl Item {
-    pub(crate) fn new(number: u64, item: StoredItem, keyring: Option<&Keyring>) -> Self {
-        if let Some((id, _, header, Payload::Erased(erased))) = item.record() {
-            return Self::Erased(Box::new(Erased { number, id, header: *header, erased_at_ms: erased.order.at_ms }));
+impl From<ReadItem> for Item {
+    fn from(read: ReadItem) -> Self {
+        let number = read.number;
+        match (read.stored.record(), &read.stored.body) {
+            (Some((id, _, header, Payload::Erased(erased))), _) => {
+                Self::Erased(Box::new(Erased { number, id, header: *header, erased_at_ms: erased.order.at_ms }))
+            }
+            (Some((id, _, header, _)), StoredItemBody::Record(_) | StoredItemBody::StandardRecord(_))
+                if header.kind == RecordKind::Application && read.record().is_some() =>
+            {
+                let signed_at_ms = read.verdict.as_ref().and_then(|it| it.signed_at_ms);
+                let header = RecordHeader { created_at_ms: signed_at_ms.unwrap_or(header.created_at_ms), ..*header };
+                let payload = read.content().map(<[u8]>::to_vec).ok_or_else(|| unreadable(&read.opened));
+                Self::Record(Box::new(Record { number, id, header, assurance: read.stored.assurance, payload }))
+            }
+            (_, StoredItemBody::Gap(_)) => Self::Gap { number },
+            _ => Self::Other { number, item: Box::new(read.stored) },
         }
-        let (id, header, payload) = match item.body {
-            _ if item.assurance == ItemAssurance::Order => return Self::Other { number, item: Box::new(item) },
-            StoredItemBody::Record(it) if it.header.kind == RecordKind::Application => {
-                (RecordId::Fast(it.record_id), it.header, it.payload)
-            }
-            StoredItemBody::StandardRecord(it) if it.header.kind == RecordKind::Application => {
-                (RecordId::Standard(it.record_id), it.header, it.payload)
-            }
-            StoredItemBody::Gap(_) => return Self::Gap { number },
-            _ => return Self::Other { number, item: Box::new(item) },
-        };
-        let payload = plaintext(&header, payload.into_vec(), keyring);
-        Self::Record(Box::new(Record { number, id, header, assurance: item.assurance, payload }))
     }
 }
 
@@ -83,11 +85,14 @@ pub(crate) fn plaintext(
     match keyring.map(|keyring| keyring.open(header, &payload)) {
         None | Some(OpenedPayload::Clear) => Ok(payload),
         Some(OpenedPayload::Opened(plaintext)) => Ok(plaintext),
-        Some(OpenedPayload::Unreadable(error)) => Err(Refusal::from(error).into()),
-        Some(OpenedPayload::Sealed) => Err(Failure::new(
-            "encryption/no-key",
-            Remedy::Surface,
-            "This member lacks the data key. Wait for it, or ask the owner to add the member.",
-        )),
+        Some(opened) => Err(unreadable(&opened)),
     }
+}
+
+fn unreadable(opened: &OpenedPayload) -> Failure {
+    if let OpenedPayload::Unreadable(error) = opened {
+        return Refusal::from(*error).into();
+    }
+    let meaning = "This member lacks the data key. Wait for it, or ask the owner to add the member.";
+    Failure::new("encryption/no-key", Remedy::Surface, meaning)
 }

@@ -12,8 +12,8 @@ pub mod access {
     pub mod rules;
 }
 pub mod audit;
-#[cfg(feature = "access")]
-mod authors;
+#[doc(hidden)]
+pub mod authors;
 mod client;
 mod config;
 mod connection;
@@ -22,13 +22,14 @@ mod earlier_key;
 mod group_commit;
 mod item;
 mod members;
+pub mod messages;
 mod names;
 pub mod parts;
 mod publication;
+mod reading;
 mod tabs;
 #[cfg(feature = "topics")]
 pub mod topics;
-#[cfg(any(feature = "access", feature = "topics"))]
 mod turns;
 
 #[cfg(feature = "access")]
@@ -41,6 +42,8 @@ pub use item::{Erased, Item, Record};
 #[doc(hidden)]
 pub use names::digest_of_name;
 pub use publication::{KeyBatch, KeyTail};
+#[doc(hidden)]
+pub use reading::ReadItem;
 pub use remuda_client::{
     ErrorKind, Failure, FetchedSnapshot, Keyring, OwnerFacts, SnapshotGeneration, StalePolicy, Start, SubscriptionSpec,
     VoidPolicy,
@@ -58,13 +61,6 @@ pub type Authored = (Item, Option<Authorship>);
 
 fn random<const N: usize>() -> Result<[u8; N], Failure> {
     remuda_web::clock::random_bytes().map_err(|error| remuda_web::driver::StartError::NoRandomness(error).into())
-}
-
-/// The failure for a certificate that the stream's authority did not sign.
-#[doc(hidden)]
-pub fn invalid_certificate() -> Failure {
-    let meaning = "An author's certificate has a false signature. Give every access endpoint the same owner keys.";
-    Failure::new("client/access-invalid", wire::Remedy::FixRequest, meaning)
 }
 
 fn too_large() -> Failure {

@@ -1,9 +1,8 @@
 /** Verified authors for a client of an access endpoint. */
 
-import type { CertificateSource } from "../authors/directory.js";
 import { certificateId, STAMP_REQUEST } from "../authors/format.js";
-import { AuthorLayer } from "../authors/layer.js";
-import type { AuthorCertificate, AuthorsAnswer } from "../cbqs/author-types.js";
+import { SigningLayer } from "../authors/signing.js";
+import type { AuthorCertificate, AuthorsAnswer, CertificateSource } from "../cbqs/author-types.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import { RemudaError } from "../common/error.js";
 import type { Renewal } from "./renewal.js";
@@ -18,7 +17,6 @@ export function checkAuthors(remuda: Remuda, first: AccessAnswer, key: CryptoKey
     const authors = answer?.streamId === streamId && answer.authors;
     if (authors && authors.revision >= latest.revision && authors.certificates[0]?.key === own().key) latest = authors;
   };
-  const certificates = remuda.session.table("author");
   const source: CertificateSource = {
     async current() {
       await renewal?.reading;
@@ -33,10 +31,10 @@ export function checkAuthors(remuda: Remuda, first: AccessAnswer, key: CryptoKey
           throw RemudaError.client("client/access-invalid", "the answer lacks `authors`; pass `authors: true`");
         }
       : null,
-    store: { get: certificates.get, put: (id, known) => certificates.put(id, { version: 1, ...known }) },
+    store: remuda.session.table("author"),
   };
   const ids = new WeakMap<AuthorCertificate, string>();
-  new AuthorLayer(remuda, source, {
+  new SigningLayer(remuda, source, {
     key,
     user: own().user,
     async certificateId() {

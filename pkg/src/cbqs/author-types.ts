@@ -69,26 +69,41 @@ export interface AuthorsAnswer {
   signedTerms?: { terms: string; termsSignature: string };
 }
 
+/** @internal A verified certificate as a device stores it. */
+export interface StoredCertificate extends AuthorCertificate {
+  /** The revision at which its `until` was current. */
+  revision: number;
+  /** It was fetched after a record at this place, so it lacks no right through there. */
+  checked?: string;
+}
+
+/** @internal Where a page gets the certificates that its worker asks for. */
+export interface CertificateSource {
+  /** The latest answer that this device has. It needs no network. */
+  current(): Promise<AuthorsAnswer>;
+  /** Null for a client without network access. */
+  fetch: ((ids: string[]) => Promise<AuthorsAnswer>) | null;
+  /** By certificate id. */
+  store?: { get<T>(id: string): Promise<T | undefined>; put(id: string, row: object): Promise<void> };
+}
+
 /** @internal A payload for the verifier. */
 export interface AuthorSubject {
   lane: string;
   messageId: string;
   /** The place of the record, of its batch, or of the snapshot's checkpoint. */
   place: string;
-  /** A `provisional` record may become void, so it is not remembered. Repeats in a `document` change nothing. */
-  carrier: "record" | "provisional" | "document" | "snapshot";
   payload: Uint8Array;
-  /** The checkpoint of a snapshot. */
-  receipt?: Uint8Array | undefined;
 }
 
-/** @internal The argument of the worker's `checkAuthors`. */
-export interface AuthorCheck {
-  authority: string;
-  /** Those that the subjects name. */
-  certificates: AuthorCertificate[];
-  /** Stored records whose repeats are to be noticed. They are not judged. */
-  earlier: Pick<AuthorSubject, "payload" | "place">[];
-  /** A `signer` is a certificate's id. Its verdict is `removed` unless it may still write the lane. */
-  subjects: (AuthorSubject | { lane: string; signer: string })[];
+/** @internal The verifier's result. */
+export interface AuthorVerdict extends Pick<AuthorFields, "isRefused" | "signedAtMs"> {
+  author: string | null;
+  authorship: Authorship;
+  /** The payload without its signature. */
+  payload: Uint8Array;
+  /** The date that the author has signed. */
+  createdAtMs?: bigint;
+  /** The id of the certificate that the payload names. */
+  signer: string | null;
 }

@@ -1,5 +1,6 @@
 /** What a stream's worker tells its page and the workers of other tabs. */
 import type { Wrapped } from "../keys/wrapping.js";
+import type { RecordSigner } from "./author-types.js";
 import type { Wanted } from "./demand.js";
 import type { DeliveryEvent, DeliveryStateEvent, GroupEvent, UndecryptableEvent } from "./group-types.js";
 import type { AnySpec } from "./options.js";
@@ -80,6 +81,7 @@ export interface PaintedEvent {
   type: "painted";
   key: string;
   record: PaintedRecord;
+  signer?: RecordSigner | undefined;
 }
 
 /** A tail ended by what repeating cannot help. */

@@ -22,7 +22,7 @@ export function prepareLatest(
   const load = async (signal: AbortSignal): Promise<Item[]> => {
     const isRecord: boolean[] = [];
     for await (const item of catchUp(signal)) {
-      if (isPlaced(item)) isRecord.push("record" in item);
+      if (isPlaced(item) && !("isRepeat" in item)) isRecord.push("record" in item);
     }
     const items: Item[] = [];
     // Erased records and orders take places in the subscription's start, but do not count.
@@ -31,7 +31,7 @@ export function prepareLatest(
       const page = await patiently(remuda, subscription, missing, { signal });
       items.unshift(...page);
       hasMore = page.filter(isPlaced).length >= missing;
-      missing -= page.filter((item) => "record" in item).length;
+      missing -= page.filter((item) => "record" in item && !item.isRepeat).length;
     }
     return items;
   };

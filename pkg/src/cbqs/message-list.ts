@@ -1,156 +1,216 @@
-/** The body of `Messages.list`. */
+/** The entries of one lane as they change. `Messages.list` and `useMessages` both show this. */
 import type { Abortable } from "../common/abort.js";
 import type { RemudaError } from "../common/error.js";
+import { later, type PlaceKey } from "../common/place.js";
 import type { ErasureOrderItem } from "./erasure-types.js";
-import type { Message, Skipped } from "./message.js";
-import type { Messages } from "./messages.js";
-import { afterOrder, isErasedBy } from "./placed.js";
+import { isHidden, type Message, markOf, type Skipped } from "./message.js";
+import { followOwnMessages } from "./own-messages.js";
+import { afterOrder, isErasedBy, isPlaced, placeOf } from "./placed.js";
 import type { Remuda } from "./remuda.js";
-import type { OutboxEntry } from "./types.js";
+import type { Item, OutboxEntry } from "./types.js";
 import type { ListedMessage, UnsentMessages } from "./unsent.js";
 
-/** Yields the whole list after each change, oldest first. It throws the failure that ends the subscription. */
-export interface ListedMessages<T> extends AsyncIterableIterator<readonly ListedMessage<T>[]> {
-  /**
-   * Whether the latest list has the messages that the provider had when the subscription opened. Until then, an empty list may still be loading.
-   * A list is also yielded when it becomes true.
-   * It stays false after an offline start until the client connects, and with a provider without range reads.
-   */
-  readonly caughtUp?: boolean;
-  /** The gaps and the records that are no messages, as far as the list has read. A list is yielded after each gap and each erasure. */
-  readonly skipped: readonly Skipped[];
-  /** The user's messages that have failed because the device has lost their key. They have no `data`. Each stays until it is dismissed. */
-  readonly unreadable: readonly OutboxEntry[];
-  /** Adds `count` earlier messages to the front of the list, 50 by default. Resolves to the number that it found. */
-  loadEarlier(count?: number, options?: Abortable): Promise<number>;
-}
-
-/** What a list learns from its iterator, besides the messages. */
+/** What a list learns from its reader, besides the messages. */
 export interface ListListener<T> {
-  /** The iterator has given the messages that the provider had when the subscription opened. */
+  /** The reader has given the messages that the provider had when the subscription opened. */
   onCaughtUp(): void;
-  /** These messages precede the iterator's first. */
+  /** These messages precede the reader's first. */
   onEarlier(earlier: Message<T>[]): void;
+  /** Takes each item before its message. */
+  onItem(item: Item): void;
   onSkip(skipped: Skipped): void;
 }
 
-/** `last` is the number of latest messages that the list starts with, or zero. */
-export function listMessages<T>(
-  remuda: Remuda,
-  open: (listener: ListListener<T>) => Messages<T>,
-  unsent: UnsentMessages<T>,
-  last: number,
-): ListedMessages<T> {
-  let isCaughtUp = false;
-  let isListCaughtUp = false;
-  const markCaughtUp = (): void => {
-    if (isCaughtUp) return;
-    isCaughtUp = true;
-    changed();
-  };
-  let hasErasure = false;
-  let isFilling = false;
-  /** Erased records and orders take places among the latest records, so earlier messages make up for them. */
-  const fill = (): void => {
-    if (isFilling) return;
-    isFilling = hasErasure && messages.length < last;
-    if (!isFilling) {
-      markCaughtUp();
-      return;
-    }
-    const earlier = source.loadEarlier(last - messages.length, { signal: end.signal });
-    earlier.then(prepend, unlessOffline).then(markCaughtUp, fail);
-  };
-  const prepend = (earlier: Message<T>[]): void => {
-    messages.unshift(...earlier);
-    changed();
-  };
-  const skipped: Skipped[] = [];
-  const skip = (entry: Skipped): void => {
-    const { item } = entry;
-    hasErasure ||= entry.reason === "erased";
-    if (item.kind === "erasure-order") {
-      erase(item);
-      return;
-    }
-    skipped.push(entry);
-    if (item.kind === "erased") unsent.forget(item.messageId);
-    if (entry.reason === "gap" || entry.reason === "erased") changed();
-  };
-  /** Leaves the list as a new reader would have it. */
-  const erase = (order: ErasureOrderItem): void => {
-    for (const [index, { item }] of skipped.entries()) {
-      const after = afterOrder(item, order);
-      if (after !== item) skipped[index] = { reason: "erased", item: after };
-    }
-    const erased = messages.filter(({ record }) => isErasedBy(order, record));
-    messages = messages.filter(({ record }) => !isErasedBy(order, record));
-    for (const { record } of erased) skip({ reason: "erased", item: afterOrder(record, order) });
-  };
-  const source = open({ onCaughtUp: fill, onEarlier: prepend, onSkip: skip });
-  const [end, reader] = [new AbortController(), source[Symbol.asyncIterator]()];
-  let messages: Message<T>[] = [];
-  const failures: unknown[] = [];
-  let [isChanged, wake] = [false, (): void => undefined];
-  const changed = (): void => {
-    isChanged = true;
-    wake();
-  };
-  const stop = (): void => {
-    end.abort();
-    wake();
-  };
-  const fail = (thrown: unknown): void => {
-    if (!end.signal.aborted && !remuda.port.isClosed) failures.push(thrown);
-    stop();
-  };
-  const read = async (): Promise<void> => {
-    for (let next = await reader.next(); !next.done; next = await reader.next()) {
-      messages.push(next.value);
-      changed();
-    }
-    // A read with `through` has reached its end.
-    if (!end.signal.aborted && !remuda.port.isClosed) markCaughtUp();
-  };
-  async function* generate(): AsyncGenerator<readonly ListedMessage<T>[], undefined> {
-    read().then(stop, fail);
-    unsent.follow(end.signal, changed).catch(fail);
+/** The reader of a list. */
+export interface ListSource<T> extends AsyncIterable<Message<T>> {
+  loadEarlier(count?: number, options?: Abortable): Promise<Message<T>[]>;
+  /** Makes `loadEarlier` continue before this item. */
+  rewind(before: bigint): void;
+}
+
+export interface ListSetup<T> {
+  lane: string;
+  open(listener: ListListener<T>): ListSource<T>;
+  unsent: UnsentMessages<T>;
+  /** The number of latest messages that the list starts with, or zero. */
+  last: number;
+  /** Earlier messages are added only after this item. */
+  after: bigint;
+}
+
+export class MessageList<T> {
+  /** Oldest first. */
+  messages: Message<T>[] = [];
+  readonly skipped: Skipped[] = [];
+  isCaughtUp = false;
+  /** False once `loadEarlier` has found the start of the retained history. */
+  hasEarlier = true;
+  /** Whether `trim` has dropped messages. */
+  #isTrimmed = false;
+  #hasErasure = false;
+  #isFilling = false;
+  #loads = 0;
+  /** The newest record that was read. */
+  #passed: PlaceKey = "";
+  /** The last of the hidden records that follow the newest message. */
+  #hidden: Item | undefined;
+  #fail: (thrown: unknown) => void = () => undefined;
+  readonly #source: ListSource<T>;
+  readonly #end = new AbortController();
+
+  constructor(
+    private readonly remuda: Remuda,
+    private readonly setup: ListSetup<T>,
+    private readonly changed: () => void,
+  ) {
+    this.#source = setup.open({
+      onCaughtUp: () => this.#fill(),
+      // A list that has dropped its first messages would get a hole.
+      onEarlier: (earlier) => this.#isTrimmed || this.#prepend(earlier),
+      onItem: (item) => this.#pass(item),
+      onSkip: (skipped) => this.#skip(skipped),
+    });
+  }
+
+  get unreadable(): readonly OutboxEntry[] {
+    return this.setup.unsent.unreadable;
+  }
+
+  /** The messages, and then the user's others. It is empty once the user was signed out, or has turned out to be another. */
+  entries(): ListedMessage<T>[] {
+    if (this.remuda.hasLostUser) this.messages = [];
+    this.#markNewest();
+    return this.remuda.hasLostUser ? [] : this.setup.unsent.after(this.messages, this.#passed);
+  }
+
+  /** Reads until the range ends, the client closes or `stop` is called. Rejects with the failure that ends the subscription. */
+  async follow(withUnsent: boolean): Promise<void> {
+    const reader = this.#source[Symbol.asyncIterator]();
+    const { signal } = this.#end;
     try {
-      for (;;) {
-        if (!isChanged && !end.signal.aborted) await new Promise<void>((resolve) => (wake = resolve));
-        // Messages that arrive together are drawn together.
-        await new Promise((resolve) => setTimeout(resolve));
-        const isLast = end.signal.aborted;
-        // The last list of a user who was signed out is empty.
-        const isDue = isChanged || remuda.hasLostUser;
-        isChanged = false;
-        isListCaughtUp = isCaughtUp;
-        if (isDue) yield unsent.after(messages);
-        if (isLast && failures.length > 0) throw failures[0];
-        if (isLast) return;
-      }
+      await new Promise<void>((resolve, reject) => {
+        this.#fail = (thrown) => (this.remuda.port.isClosed ? resolve() : reject(thrown));
+        signal.addEventListener("abort", () => resolve());
+        this.#read(reader).then(resolve, this.#fail);
+        if (withUnsent) this.#followOutbox().catch(this.#fail);
+      });
     } finally {
-      stop();
+      this.stop();
       await reader.return?.();
     }
   }
-  const lists = generate() as ReturnType<typeof generate> & Pick<ListedMessages<T>, "unreadable">;
-  const finish = lists.return.bind(lists);
-  Object.defineProperty(lists, "caughtUp", { get: (): boolean => isListCaughtUp });
-  Object.defineProperty(lists, "unreadable", { get: (): readonly OutboxEntry[] => unsent.unreadable });
-  return Object.assign(lists, {
-    skipped,
-    // A generator would take `return` only after its next list.
-    return() {
-      stop();
-      return finish(undefined);
-    },
-    async loadEarlier(count?: number, options?: Abortable): Promise<number> {
-      const earlier = await source.loadEarlier(count, options);
-      prepend(earlier);
-      return earlier.length;
-    },
-  });
+
+  stop(): void {
+    this.#end.abort();
+  }
+
+  /** Resolves to the number of messages that it has added. */
+  async loadEarlier(count = 50, options?: Abortable): Promise<number> {
+    this.#loads += 1;
+    const loaded = await this.#source.loadEarlier(count, options).finally(() => this.#loads--);
+    const { after } = this.setup;
+    const earlier = loaded.filter(({ record }) => !after || record.item > after);
+    this.hasEarlier = earlier.length >= count || this.remuda.status.connection !== "open";
+    this.#prepend(earlier);
+    return earlier.length;
+  }
+
+  /** Drops all but the latest messages. While earlier ones load it drops none, so that the list has no hole. */
+  trim(count: number): void {
+    const first = this.messages.at(-count)?.record.item;
+    if (this.#loads > 0 || this.messages.length <= count || first === undefined) return;
+    this.messages = this.messages.slice(-count);
+    this.#setSkipped(this.skipped.filter(({ item }) => item.item > first));
+    this.#source.rewind(first);
+    this.#isTrimmed = true;
+    this.hasEarlier = true;
+  }
+
+  async #read(reader: AsyncIterator<Message<T>>): Promise<void> {
+    for (let next = await reader.next(); !next.done; next = await reader.next()) {
+      this.messages.push(next.value);
+      this.changed();
+    }
+    // A read with `through` has reached its end.
+    if (!this.#end.signal.aborted && !this.remuda.port.isClosed) this.#markCaughtUp();
+  }
+
+  async #followOutbox(): Promise<void> {
+    const { unsent, lane } = this.setup;
+    let isFirst = true;
+    const onRows: Parameters<typeof followOwnMessages>[1]["onRows"] = (rows) => {
+      if (unsent.take(rows) || isFirst) this.changed();
+      isFirst = false;
+    };
+    const listener = { lane: await this.remuda.lane(lane), onRows, onError: this.#fail };
+    followOwnMessages(this.remuda, listener, this.#end.signal);
+  }
+
+  #pass(item: Item): void {
+    if (!isPlaced(item) || placeOf(item) <= this.#passed) return;
+    this.#passed = later(this.#passed, placeOf(item));
+    this.#markNewest();
+    this.#hidden = isHidden(item) ? item : undefined;
+    if (this.#hidden) this.changed();
+  }
+
+  /** A message's position covers the hidden records after it, also those that come later. */
+  #markNewest(): void {
+    const newest = this.messages.at(-1);
+    const position = this.#hidden && markOf(this.#hidden, this.remuda.session);
+    const follows = newest && this.#hidden && this.#hidden.item > newest.record.item;
+    if (follows && position && position > newest.position) this.messages.splice(-1, 1, { ...newest, position });
+  }
+
+  #prepend(earlier: Message<T>[]): void {
+    this.messages = earlier.concat(this.messages);
+    this.changed();
+  }
+
+  /** Erased records and orders take places among the latest records, so earlier messages make up for them. */
+  #fill(): void {
+    if (this.#isFilling) return;
+    const missing = this.setup.last - this.messages.length;
+    this.#isFilling = this.#hasErasure && missing > 0 && !this.#isTrimmed;
+    if (!this.#isFilling) {
+      this.#markCaughtUp();
+      return;
+    }
+    const loading = this.loadEarlier(missing, { signal: this.#end.signal });
+    loading.catch(unlessOffline).then(() => this.#markCaughtUp(), this.#fail);
+  }
+
+  #markCaughtUp(): void {
+    if (this.isCaughtUp) return;
+    this.isCaughtUp = true;
+    this.changed();
+  }
+
+  #skip(entry: Skipped): void {
+    const { item, reason } = entry;
+    this.#hasErasure ||= reason === "erased";
+    if (item.kind === "erasure-order") this.#erase(item);
+    else this.skipped.push(entry);
+    this.changed();
+  }
+
+  /** Leaves the list as a new reader would have it. */
+  #erase(order: ErasureOrderItem): void {
+    const erase = (entry: Skipped): Skipped => {
+      const item = afterOrder(entry.item, order);
+      return item === entry.item ? entry : { reason: "erased", item };
+    };
+    const erased = this.messages.filter(({ record }) => isErasedBy(order, record));
+    this.messages = this.messages.filter(({ record }) => !isErasedBy(order, record));
+    const added = erased.map(({ record }): Skipped => ({ reason: "erased", item: afterOrder(record, order) }));
+    this.#setSkipped(this.skipped.map(erase).concat(added));
+  }
+
+  /** The application may hold the array. */
+  #setSkipped(entries: Skipped[]): void {
+    this.skipped.length = 0;
+    for (const entry of entries) this.skipped.push(entry);
+  }
 }
 
 /** An offline list has the messages that the device has stored. */

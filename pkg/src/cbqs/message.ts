@@ -1,6 +1,7 @@
 /** A message is a record whose payload is JSON in UTF-8. */
 import { RemudaError } from "../common/error.js";
 import { placeKey } from "../common/place.js";
+import { epochOf } from "./placed.js";
 import { type Lineage, positionOf } from "./position.js";
 import type { Item, RecordFields, RecordItem, StandardRecordItem } from "./types.js";
 
@@ -13,6 +14,7 @@ export interface Message<T, Source = RecordItem | StandardRecordItem> {
   createdAt: Date;
   /**
    * Its place in the lane, the same on every device and after a recovery. A later message has a greater string.
+   * It moves on to cover the retries and refused records that directly follow it, because no reader gets those.
    * Store it as the mark that `fetchUnread` takes. It is empty if `decode` was given a record without a sequence.
    */
   position: string;
@@ -41,6 +43,8 @@ export type Parse<T> = (value: unknown) => T;
 /** The part of an item or of a delivery's record that decoding needs. */
 export type Decodable = Pick<RecordFields, "payload" | "createdAtMs" | "author" | "authorship"> & {
   /** @internal */
+  lastHidden?: RecordFields["lastHidden"];
+  /** @internal */
   isRefused?: true;
   messageId?: string;
   brokerEpoch?: bigint | null;
@@ -60,18 +64,53 @@ export function decodeRecord<T, Source extends Decodable>(
 ): Message<T, Source> | Omit<Skipped, "item"> {
   if (!record.payload) return { reason: "sealed" };
   if (record.isRefused || REFUSED_AUTHORSHIPS.includes(record.authorship)) return { reason: "author" };
+  const parsed = parseData(record.payload, parse);
+  if (!("data" in parsed)) return parsed;
+  const { author = null, createdAtMs, messageId, lastHidden } = record;
+  // The header has the provider's time, and the id has the writer's.
+  const [, date] = (!author && DATED_ID.exec(messageId ?? "")) || [];
+  const createdAt = new Date(Number(date ? `0x${date}` : createdAtMs));
+  return { data: parsed.data, author, createdAt, position: markOf(lastHidden ?? record, lineage), record };
+}
+
+export function parseData<T>(payload: Uint8Array, parse: Parse<T> | undefined): { data: T } | Omit<Skipped, "item"> {
   try {
-    const value = JSON.parse(decoder.decode(record.payload));
-    const data = parse ? parse(value) : value;
-    const { author = null, createdAtMs, messageId, brokerEpoch, sequence } = record;
-    const place = typeof sequence === "bigint" && placeKey(brokerEpoch ?? null, sequence);
-    const position = place && messageId ? positionOf(lineage, place, messageId) : "";
-    // The header has the provider's time, and the id has the writer's.
-    const [, date] = (!author && DATED_ID.exec(messageId ?? "")) || [];
-    return { data, author, createdAt: new Date(Number(date ? `0x${date}` : createdAtMs)), position, record };
+    const value = JSON.parse(decoder.decode(payload));
+    return { data: parse ? parse(value) : value };
   } catch (error) {
     return { reason: "invalid", error };
   }
+}
+
+/** The position of a record. It is empty without a sequence. */
+export function markOf(record: object, lineage: Lineage): string {
+  const { messageId, brokerEpoch = null, sequence } = record as Decodable;
+  return typeof sequence === "bigint" && messageId
+    ? positionOf(lineage, placeKey(brokerEpoch, sequence), messageId)
+    : "";
+}
+
+/** Any member can use an id, so an id alone confirms nothing. */
+export function keyOf({ messageId, fingerprint }: { messageId: string; fingerprint?: number | undefined }): string {
+  return `${messageId} ${fingerprint}`;
+}
+
+/** Whether every reader of messages leaves this record out, whatever its keys and its `parse`. */
+export function isHidden(item: Item): boolean {
+  return "record" in item && Boolean(item.isRepeat || item.isRefused);
+}
+
+/** Gives each record of a page the last of the hidden ones that directly follow it. */
+export function noteHidden(page: Item[]): Item[] {
+  let shown: Item | undefined;
+  for (const item of page) {
+    if (!isHidden(item)) shown = item;
+    else if (shown && "record" in shown && "record" in item && shown.lane === item.lane) {
+      const { messageId, sequence } = item;
+      shown.lastHidden = { messageId, sequence, brokerEpoch: epochOf(item) };
+    }
+  }
+  return page;
 }
 
 /** Null for an item that hides no message, such as a lane event. */

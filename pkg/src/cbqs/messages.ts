@@ -3,17 +3,17 @@ import { type Abortable, abortable } from "../common/abort.js";
 import { RemudaError } from "../common/error.js";
 import type { ItemIterator } from "../runtime/items.js";
 import { authorError } from "./author-error.js";
-import { ErasureReports } from "./erasure-reports.js";
+import { type ListedMessages, listMessages } from "./listed-messages.js";
 import type { Decodable, Message, Parse, Skipped } from "./message.js";
-import { decodeItem, decodeRecord, encodeData } from "./message.js";
+import { decodeRecord, encodeData } from "./message.js";
+import { MessageFilter } from "./message-filter.js";
 import { prepareLatest } from "./message-latest.js";
-import { type ListedMessages, type ListListener, listMessages } from "./message-list.js";
+import type { ListListener, ListSetup, ListSource } from "./message-list.js";
 import { NEAR_END, type Reader, readRange, toRange } from "./message-range.js";
 import type { HistoryOptions } from "./pager.js";
 import type { Port } from "./port.js";
 import { presentEnd, untilPassed } from "./range-end.js";
 import type { Remuda, SubscribeOptions } from "./remuda.js";
-import { Repeats } from "./repeats.js";
 import type { Subscription } from "./subscription.js";
 import type { AppendTicket } from "./ticket.js";
 import type { AppendRecord, Item } from "./types.js";
@@ -57,15 +57,40 @@ export interface Messages<T> extends AsyncIterable<Message<T>> {
 }
 
 const KEY_WAIT_MS = 5_000;
-const RECALLED_ITEMS = 1_024n;
-const RECALL_PAGE_BYTES = 1 << 18;
 
-export function openMessages<T>(
+export function openMessages<T>(remuda: Remuda, lane: string, options?: MessagesOptions<T>): Messages<T> {
+  const { rewind: _, ...reader } = openReader(remuda, lane, options);
+  const parse = options?.parse;
+  return {
+    ...reader,
+    append: async (data, { signal, ...record } = {}) =>
+      remuda.append({ ...record, lane, payload: encodeData(data, parse) }, signal && { signal }),
+    list: () => listMessages(remuda, listSetup(remuda, lane, options)),
+    decode(record) {
+      const decoded = decodeRecord(record, parse, remuda.session);
+      return "reason" in decoded ? null : decoded;
+    },
+  };
+}
+
+export function listSetup<T>(remuda: Remuda, lane: string, options: MessagesOptions<T> | undefined): ListSetup<T> {
+  const { parse, from, after, through } = options ?? {};
+  return {
+    lane,
+    open: (listener) => openReader(remuda, lane, options, listener),
+    unsent: new UnsentMessages(remuda, lane, parse),
+    last: typeof from === "object" && !after && !through ? (from?.last ?? 0) : 0,
+    after: typeof after === "bigint" ? after : 0n,
+  };
+}
+
+/** The one reader of messages. */
+function openReader<T>(
   remuda: Remuda,
   lane: string,
-  options?: MessagesOptions<T>,
+  options: MessagesOptions<T> | undefined,
   listener?: ListListener<T>,
-): Messages<T> {
+): ListSource<T> & Pick<Messages<T>, "subscription"> {
   const { parse, onSkip, from, after, through, onGap = "accept", ...rest } = options ?? {};
   for (const [name, value] of Object.entries({ parse, onSkip }))
     if (value !== undefined && typeof value !== "function")
@@ -75,17 +100,14 @@ export function openMessages<T>(
   const spec = { ...rest, lanes: [remuda.checkLane(lane)], after: afterItem, onGap };
   const start = range.after ? NEAR_END : (from ?? "start");
   const subscription = remuda.subscribe({ ...spec, from: start });
-  const repeats = new Repeats();
-  const erasures = new ErasureReports();
+  const filter = new MessageFilter(remuda.session, parse, (skipped) => {
+    listener?.onSkip(skipped);
+    if (onSkip) onSkip(skipped);
+    else reportSkip(remuda, lane, skipped);
+  });
   const toMessages = (item: Item): Message<T>[] => {
-    if (repeats.followsErased(item)) return [];
-    const decoded = erasures.skipOf(item) ?? decodeItem(item, parse, remuda.session);
-    if (decoded && !("reason" in decoded)) return repeats.isRepeat(item) ? [] : [decoded];
-    if (!decoded) return [];
-    listener?.onSkip(decoded);
-    if (onSkip) onSkip(decoded);
-    else reportSkip(remuda, lane, decoded);
-    return [];
+    listener?.onItem(item);
+    return filter.take(item);
   };
   const itemsOf = (source: Subscription, signal: AbortSignal): ItemIterator => {
     if (through === "now") {
@@ -104,34 +126,22 @@ export function openMessages<T>(
     return source.iterateTowards({ goal, onReached: listener.onCaughtUp });
   };
   const catchUp = (signal: AbortSignal): AsyncIterable<Item> =>
-    readItems(remuda, remuda.subscribe({ ...spec, from: start }), itemsOf, null, signal);
+    readItems(remuda, remuda.subscribe({ ...spec, from: start }), itemsOf, signal);
   const isLatest = through === "now" && typeof from === "object" && from !== null && !afterItem;
   const prepare = isLatest ? prepareLatest(remuda, subscription, from.last, catchUp) : undefined;
   return {
     subscription,
-    append: async (data, { signal, ...record } = {}) =>
-      remuda.append({ ...record, lane, payload: encodeData(data, parse) }, signal && { signal }),
-    loadEarlier: pageBackwards(remuda, subscription, toMessages, prepare),
+    ...pageBackwards(remuda, subscription, toMessages, prepare),
     ...(range.after && {
       loadEarlier: () =>
         Promise.reject(RemudaError.client("client/invalid-argument", "a position has no `loadEarlier`")),
     }),
-    list() {
-      const open = (list: ListListener<T>): Messages<T> => openMessages(remuda, lane, options, list);
-      const last = typeof from === "object" && !after && !through ? (from?.last ?? 0) : 0;
-      return listMessages(remuda, open, new UnsentMessages(remuda, lane, parse), last);
-    },
-    decode(record) {
-      const decoded = decodeRecord(record, parse, remuda.session);
-      return "reason" in decoded ? null : decoded;
-    },
     [Symbol.asyncIterator]() {
       const end = new AbortController();
       const signal = rest.signal ? AbortSignal.any([rest.signal, end.signal]) : end.signal;
       const open = (from: HistoryOptions["from"] = start): Reader => {
         const source = from === start ? subscription : remuda.subscribe({ ...spec, from });
-        const read = (until: AbortSignal): Reader["items"] =>
-          readItems(remuda, source, itemsOf, afterItem ? repeats : null, until);
+        const read = (until: AbortSignal): Reader["items"] => readItems(remuda, source, itemsOf, until);
         if (!range.through) return { subscription: source, items: read(signal) };
         const bounds = { afterItem, through: range.through, isNearEnd: from === NEAR_END };
         return { subscription: source, items: untilPassed(remuda, source, read, bounds, signal) };
@@ -157,21 +167,10 @@ function unlessClosed(remuda: Remuda): (thrown: unknown) => void {
   };
 }
 
-/** Shows `repeats` the stored items that a reader has handled before it resumed. */
-async function recall(subscription: Subscription, through: bigint, repeats: Repeats): Promise<void> {
-  for (let last = through > RECALLED_ITEMS ? through - RECALLED_ITEMS : 0n; last < through; ) {
-    const items = await subscription.read(last, RECALL_PAGE_BYTES);
-    for (const item of items) if (item.item <= through) repeats.isRepeat(item);
-    last = items.at(-1)?.item ?? through;
-  }
-}
-
-/** `repeats` is given for a reader that resumes after an item. */
 async function* readItems(
   remuda: Remuda,
   subscription: Subscription,
   itemsOf: (subscription: Subscription, signal: AbortSignal) => ItemIterator,
-  repeats: Repeats | null,
   signal: AbortSignal,
 ): AsyncGenerator<Item> {
   signal.throwIfAborted();
@@ -179,16 +178,10 @@ async function* readItems(
   const items = itemsOf(subscription, done.signal);
   const unseal = keyWait(remuda, subscription);
   const leave = (): void => void items.return();
-  let unaware = repeats;
-  const prepare = async (item: Item): Promise<Item> => {
-    if (unaware) await recall(subscription, item.item - 1n, unaware);
-    unaware = null;
-    return unseal(item);
-  };
   signal.addEventListener("abort", leave);
   try {
     for await (const item of items)
-      yield unaware || ("record" in item && item.sealed) ? await abortable({ signal }, () => prepare(item)) : item;
+      yield "record" in item && item.sealed ? await abortable({ signal }, () => unseal(item)) : item;
     signal.throwIfAborted();
   } finally {
     done.abort();
@@ -250,16 +243,22 @@ function pageBackwards<T>(
   subscription: Subscription,
   toMessages: (item: Item) => Message<T>[],
   prepare?: (signal?: AbortSignal) => Promise<unknown>,
-): Messages<T>["loadEarlier"] {
+): Pick<ListSource<T>, "loadEarlier" | "rewind"> {
   /** The subscription gives each item once, so the messages of a call that failed wait for the next. */
   const found: Message<T>[] = [];
+  /** Set once a list has dropped its oldest messages. */
+  let before: bigint | undefined;
   let turn: Promise<unknown> = Promise.resolve();
   const load = async (count: number, signal: AbortSignal | undefined): Promise<Message<T>[]> => {
     if (prepare) await prepare(signal);
     try {
       for (let isFull = true; isFull && (found.length === 0 || found.length < count); ) {
         const missing = found.length > 0 ? count - found.length : count;
-        const items = await subscription.loadEarlier(missing, signal && { signal });
+        const items = await subscription.loadEarlier(missing, {
+          ...(signal && { signal }),
+          ...(before !== undefined && { before }),
+        });
+        if (before !== undefined) before = items[0]?.item ?? before;
         found.unshift(...items.flatMap(toMessages));
         isFull = items.length >= missing;
       }
@@ -270,9 +269,15 @@ function pageBackwards<T>(
     signal?.throwIfAborted();
     return found.splice(-count);
   };
-  return (count = 50, { signal } = {}) => {
-    const loaded = turn.then(() => load(count, signal));
-    turn = Promise.allSettled([loaded]);
-    return abortable({ signal }, () => loaded);
+  return {
+    loadEarlier(count = 50, { signal } = {}) {
+      const loaded = turn.then(() => load(count, signal));
+      turn = Promise.allSettled([loaded]);
+      return abortable({ signal }, () => loaded);
+    },
+    rewind(item) {
+      found.length = 0;
+      before = item;
+    },
   };
 }

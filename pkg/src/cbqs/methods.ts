@@ -9,19 +9,20 @@ import type { ClientEvent, Enqueued, TabMessage } from "./events.js";
 import { groupMethods } from "./group-methods.js";
 import type { GroupMutation, GroupName, Redriven } from "./group-types.js";
 import type { AnySpec } from "./options.js";
+import type { OwnChange } from "./own-messages.js";
 import { askOwner } from "./owner-answer.js";
 import type { PackedPage } from "./page.js";
 import type { StreamService } from "./service.js";
 import type { SharedAnswer } from "./shared-answer.js";
 import type { ExpectedGeneration, Hydrated, Place } from "./snapshots.js";
 import { snapshotMethods } from "./store/methods.js";
-import type { Judgement, LaneCoverage, OutlinePart, OutlineQuery } from "./store/types.js";
+import type { HistoryPage, Judgement, LaneCoverage, OpenedSnapshot, OutlinePart, OutlineQuery } from "./store/types.js";
 import type { AppendRecord, DataKey, KeyBatch, LaneMutation } from "./types.js";
 
 const wait = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
 export function streamMethods(service: StreamService) {
-  const { client, context, subscriptions, appends, held, dataKeys, keyWait, names } = service;
+  const { client, context, authors, subscriptions, appends, held, dataKeys, keyWait, names } = service;
   /** Has the page store the evidence of a failed call. */
   const keep = (thrown: unknown): void => {
     const failure = WorkerError.from(thrown).toFailure();
@@ -46,8 +47,15 @@ export function streamMethods(service: StreamService) {
         "verifySignature",
         "redirectionSigner",
         "judgeImport",
-        "checkAuthors",
       ),
+      ...bind(authors, "checkAuthors"),
+      holders: (claims: { certificateId: string; key: string }[]): Promise<(string | null)[]> => client.holders(claims),
+      formerWriters: (ids: string[], lane: string): Promise<[id: string, atMs: number][]> =>
+        client.formerWriters(ids, lane),
+      async ownChanges(): Promise<OwnChange[]> {
+        await dataKeys.received;
+        return client.ownChanges();
+      },
       judgeLanes: (lanes: LaneCoverage[], steps: Uint8Array[]): Judgement => client.judgeLanes(lanes, steps),
       classifyReply: (reply: AccessReply): ReplyVerdict => client.classifyReply(reply),
       admitAnswer: (stored: object, fresh: object): Admission => client.admitAnswer(stored, fresh) as Admission,
@@ -95,6 +103,13 @@ export function streamMethods(service: StreamService) {
       wait,
     },
     once: {
+      // The leader verifies the provider's part. Each tab judges the authors, with its own access.
+      async history(...args: Parameters<typeof snapshots.verifyHistory>): Promise<HistoryPage> {
+        const { expired, batches } = await context.callLeader<HistoryPage>("verifyHistory", ...args);
+        return { expired, batches: await authors.batches(batches) };
+      },
+      openSnapshot: async (lane: string, file: Uint8Array): Promise<OpenedSnapshot> =>
+        authors.snapshot(lane, await context.callLeader("verifySnapshot", lane, file)),
       append: (record: AppendRecord, isRetry: boolean): Promise<Enqueued> =>
         names.afterStoring(record.lane, () => appends.append(service.dated(names.resolve(record)), isRetry)),
       async publishKeyBatch(batch: KeyBatch): Promise<Uint8Array> {

@@ -32,6 +32,7 @@ export interface WorkerOptions extends ServiceOptions {
   isRestart?: boolean;
   /** Whether the page has started before the endpoint had confirmed its user. */
   isUnconfirmed?: boolean;
+  hasAuthors?: boolean;
   laneNames: boolean;
   dataKeys: readonly DataKey[] | null;
   grant: Uint8Array;

@@ -1,10 +1,10 @@
 /** Unpacks the items of `crate/wasm/client/src/page.rs`. */
 import type { Item } from "./types.js";
 
-/** Bytes hold records that take their other fields from the item before them. */
+/** Bytes hold records that take their other fields from an earlier item of the page. */
 export type PackedPage = (Item | Uint8Array)[];
 
-const HEAD_BYTES = 132;
+const HEAD_BYTES = 140;
 const DIGITS = "0123456789abcdef";
 
 export function unpack(page: PackedPage): Item[] {
@@ -14,13 +14,13 @@ export function unpack(page: PackedPage): Item[] {
       items.push(run);
       continue;
     }
-    const first = items.at(-1) as Extract<Item, { kind: "record" | "standard-record" }>;
     const view = new DataView(run.buffer, run.byteOffset);
     const [evidenceAt, laneAt, messageIdAt] = [hexReader(view), hexReader(view), hexReader(view)];
     for (let at = 0, end = 0; at < run.length; at = end) {
       end = at + HEAD_BYTES + view.getUint32(at + 128);
+      const model = items[view.getUint32(at + 132)] as Extract<Item, { kind: "record" | "standard-record" }>;
       const record = {
-        ...first,
+        ...model,
         item: view.getBigUint64(at),
         sequence: view.getBigUint64(at + 8),
         createdAtMs: view.getBigUint64(at + 16),
@@ -30,7 +30,9 @@ export function unpack(page: PackedPage): Item[] {
         // Each payload owns its buffer, so the application may transfer it.
         payload: run.slice(at + HEAD_BYTES, end),
         sealed: null,
+        fingerprint: view.getUint32(at + 136),
       };
+      if (record.signedAtMs !== undefined) record.signedAtMs = record.createdAtMs;
       if (record.kind === "record") record.checkpoint = evidenceAt(at + 32);
       else record.receipt = evidenceAt(at + 32);
       items.push(record);

@@ -3,6 +3,7 @@
 import { invalid } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
 import { type ItemSource, PAGE_BYTES } from "../runtime/items.js";
+import { noteHidden } from "./message.js";
 import { isPlaced } from "./placed.js";
 import type { Port } from "./port.js";
 import type { Remuda } from "./remuda.js";
@@ -35,7 +36,8 @@ export interface HistoryOptions {
 
 const MAX_COUNT = 10_000;
 
-const countRecords = (items: Item[]): number => items.filter(isPlaced).length;
+/** A repeat takes no place among the latest records. */
+const countRecords = (items: Item[]): number => items.filter((item) => isPlaced(item) && !("isRepeat" in item)).length;
 
 export class Pager implements ItemSource {
   readonly #port: Port<"acceptGap" | "boundary" | "earlierKey" | "loadEarlier">;
@@ -97,7 +99,7 @@ export class Pager implements ItemSource {
     const { from } = this.spec;
     const isFirstPage = typeof from === "object" && after === 0n;
     const gap = isFirstPage ? await this.client.session.gapBefore?.(key, start, from.last) : null;
-    if (!gap) return this.items.read(key, after || start, maxBytes);
+    if (!gap) return noteHidden(await this.items.read(key, after || start, maxBytes));
     this.#gapItem = gap.item;
     return [gap];
   }
@@ -143,7 +145,7 @@ export class Pager implements ItemSource {
       signal?.throwIfAborted();
       if (found.length > 0) this.#gapItem = undefined;
       if (before === undefined) this.#oldest = found[0]?.item ?? from;
-      return found;
+      return noteHidden(found);
     });
     this.#turn = Promise.allSettled([loaded]);
     return loaded;

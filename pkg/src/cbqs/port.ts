@@ -2,7 +2,9 @@
 import type { Layer, Link, Supervisor } from "../runtime/supervisor.js";
 import type { StreamMethods } from "./methods.js";
 
-type Private = "halt" | "useGrant" | "addDataKey" | "shareAccess" | "publishKeyBatch" | "uploadKeyBatch" | "append";
+type Unchecked = "verifyHistory" | "verifySnapshot";
+type Private =
+  Unchecked | "halt" | "useGrant" | "addDataKey" | "shareAccess" | "publishKeyBatch" | "uploadKeyBatch" | "append";
 type Offered = Exclude<keyof StreamMethods, Private>;
 
 /** The calls that one feature needs. */

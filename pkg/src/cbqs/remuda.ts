@@ -16,6 +16,7 @@ import { Supervisor } from "../runtime/supervisor.js";
 import { UNKNOWN } from "./options.js";
 import type { AnySpec } from "./options.js";
 import { authorError } from "./author-error.js";
+import { answerForAuthors } from "./certificates.js";
 import { type ConsumeOptions, consume } from "./consume.js";
 import { acceptGap } from "./gap.js";
 import { Delivery, GroupIterator, Groups } from "./group.js";
@@ -164,7 +165,7 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
     this.worker = new Supervisor(spawn, {
       options: this.setup.options,
       session: this.session.stored,
-      methods: { ...this.setup.methods, whenConfirmed: () => this.#whenConfirmed(), haltAsMoved: () => this.haltAsMoved() },
+      methods: { ...this.setup.methods, certificates: (name: string, argument: unknown) => answerForAuthors(this, name, argument), whenConfirmed: () => this.#whenConfirmed(), haltAsMoved: () => this.haltAsMoved() },
       event: (event: ClientEvent) => this.#happened(event),
       role: (role) => this.#emit("role", role),
       failure: (error) => this.#fail(null, error),
@@ -585,6 +586,8 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
         this.#settle(event.entry, (ticket) => ticket.reject(RemudaError.client("client/outcome-forgotten")));
         return;
       case "painted":
+        // Only documents need the signer, so an application's copy of the record does not list it.
+        Object.defineProperty(event.record, "signer", { value: event.signer });
         for (const listener of this.#listeners.get(event.key) ?? []) listener.pushed(event.record);
         return;
       case "tail-failed": {

@@ -9,6 +9,7 @@ import { COUNTS } from "../runtime/batching.js";
 import type { MethodTable, OpenService, Service, ServiceContext } from "../runtime/service.js";
 import { awaitCallback, EVICTED, pageReader, pageSigner, tryPage, watchesCallbacks } from "../runtime/service.js";
 import type { Alternative } from "../runtime/takeover.js";
+import { AuthorChecks } from "./authors.js";
 import type { Environment } from "./environment.js";
 import type { ClientEvent, TabMessage } from "./events.js";
 import { HeldEntries } from "./held-entries.js";
@@ -86,6 +87,7 @@ export class StreamService implements Service {
   readonly key: string;
   readonly methods: MethodTable;
   readonly subscriptions: SharedSubscriptions;
+  readonly authors: AuthorChecks;
   readonly names: Names;
   readonly appends: OwnAppends;
   readonly held: HeldEntries;
@@ -106,6 +108,7 @@ export class StreamService implements Service {
   /** The latest grant, once it has replaced the one that this worker opened with. */
   #grant: Uint8Array | undefined;
   #hasMissedAccess: boolean | undefined;
+  #isClosed = false;
 
   constructor(
     readonly client: Client,
@@ -119,7 +122,9 @@ export class StreamService implements Service {
     this.#hasKey = Boolean(options.key);
     this.#hasMissedAccess = options.isRestart;
     this.#status = { ...UNKNOWN, storage: isDurable(options) ? "ready" : "memory" };
-    this.subscriptions = new SharedSubscriptions(client, context);
+    this.authors = new AuthorChecks(client, context, () => (this.#isClosed ? "closed" : this.#status.connection));
+    if (options.hasAuthors) this.authors.checkAuthors();
+    this.subscriptions = new SharedSubscriptions(client, context, (event) => this.authors.emit(event));
     this.names = new Names(client, context, options);
     // A new key comes from the key stream, or with a renewed grant.
     const expectsKeys = Boolean(options.keyStream || (options.renewsGrant && options.dataKeys?.length));
@@ -242,11 +247,13 @@ export class StreamService implements Service {
   }
 
   close(): void {
+    this.#isClosed = true;
     this.client.close();
     this.outline.close();
   }
 
   end(): void {
+    this.#isClosed = true;
     this.client.end();
     this.outline.close();
   }
@@ -339,7 +346,7 @@ export class StreamService implements Service {
     // A status follows each chain read, which names the active key.
     if (event.type === "status" || event.type === "key") this.keyWait.changed();
     if (event.type === "append") this.appends.update(event);
-    else this.context.emit(event, hasSameStates ? COUNTS : event.type);
+    else this.authors.emit(event, hasSameStates ? COUNTS : event.type);
   }
 
   /** A full database refuses the fence. The worker stays up, so that the application can read and prune. */

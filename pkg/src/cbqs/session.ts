@@ -1,7 +1,9 @@
 /** A client's user, grant, keys and tables. Features read them here, and keep no copy. */
+
 import { openVault, vaultName } from "../keys/member-vault.js";
 import { type Table, UserStore } from "../keys/user-store.js";
 import { Sessions, type UserSession } from "../runtime/sign-out/sessions.js";
+import type { CertificateSource } from "./author-types.js";
 import type { ChainReader } from "./chain-reader.js";
 import type { FileErasure } from "./erasure-types.js";
 import type { WorkerOptions } from "./options.js";
@@ -48,8 +50,8 @@ export interface Changes {
 
 /** The parts that `connect(url)` or the owner adds to an open client. */
 interface Extensions {
-  /** Signs and checks payloads, on a stream with authors. */
-  authors?: object;
+  /** Signs payloads and gives certificates, on a stream with authors. */
+  authors?: { source: CertificateSource };
   /** Takes the grant and keys that other tabs have stored. It runs before each later worker starts. */
   refresh?: () => Promise<void>;
   /** Whether the access endpoint admits this tab now. It is asked when the leader's renewal fails. */
@@ -127,6 +129,12 @@ export class Session {
 
   extend(extensions: Extensions): void {
     Object.assign(this.#extensions, extensions);
+  }
+
+  /** Later workers check authors from their start. */
+  setAuthors(authors: Required<Extensions>["authors"]): void {
+    this.options.hasAuthors = true;
+    this.extend({ authors });
   }
 
   get authors(): Extensions["authors"] {

@@ -28,7 +28,11 @@ export class SharedSubscriptions {
   /** In the leader: the tabs and hydrations that hold each subscription open. */
   readonly #holders = new Map<string, Set<string | symbol>>();
 
-  constructor(client: Client, context: ServiceContext) {
+  constructor(
+    client: Client,
+    context: ServiceContext,
+    private readonly emitDelivery: (event: DeliveryEvent) => void,
+  ) {
     this.#client = client;
     this.#context = context;
     this.demand = new Demand(client);
@@ -119,7 +123,7 @@ export class SharedSubscriptions {
   deliver(event: DeliveryEvent): void {
     const to = this.demand.route(event.key, event.lease, true);
     const dated = { ...event, receivedAtMs: Date.now() };
-    if (to === this.#context.tab) this.#context.emit(dated);
+    if (to === this.#context.tab) this.emitDelivery(dated);
     else if (typeof to === "string") this.#context.broadcast(dated, to);
   }
 

@@ -42,6 +42,12 @@ export interface RecordFields extends AuthorFields {
   payload: Uint8Array | null;
   /** `encryption/no-key`: readable once its key is added. `verify/aead`: it does not open under the key of its generation. */
   sealed: "encryption/no-key" | "verify/aead" | null;
+  /** @internal A hash of the payload. */
+  fingerprint?: number;
+  /** @internal An earlier record has brought the same message. */
+  isRepeat?: true;
+  /** @internal The last of the repeats and refused records that directly follow it. */
+  lastHidden?: { messageId: string; brokerEpoch: bigint | null; sequence: bigint };
 }
 
 /** A verified record of a fast stream. */

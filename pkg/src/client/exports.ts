@@ -18,7 +18,7 @@ export { LiveIterator } from "../cbqs/live.js";
 export type { LiveItem, WithdrawnRecord } from "../cbqs/live.js";
 export type { Message, Skipped } from "../cbqs/message.js";
 export type { Messages, MessagesOptions } from "../cbqs/messages.js";
-export type { ListedMessages } from "../cbqs/message-list.js";
+export type { ListedMessages } from "../cbqs/listed-messages.js";
 export type { ListedMessage } from "../cbqs/unsent.js";
 export type { HistoryOptions } from "../cbqs/pager.js";
 export { persistStorage } from "../runtime/page-life.js";

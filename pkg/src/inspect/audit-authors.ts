@@ -1,5 +1,4 @@
 /** Checks who wrote the records of a recording, with the certificates of a connected client. */
-import type { AuthorLayer } from "../authors/layer.js";
 import type { AuthorsAnswer, Authorship } from "../cbqs/author-types.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import { CommonError } from "../common/common-error.js";
@@ -34,7 +33,7 @@ export async function auditAuthors(
   remuda: Remuda,
   options: DecodeOptions,
 ): Promise<AuthorReport> {
-  const source = (remuda?.session?.authors as AuthorLayer | undefined)?.verifier.source;
+  const source = remuda?.session?.authors?.source;
   if (!source?.fetch) throw invalid("the client must come from `connect(url)`, for a stream with `authors`");
   const [{ blob }, { authority }] = await Promise.all([decodeFile(file, options), source.current()]);
   const stream = remuda.session.streamId;

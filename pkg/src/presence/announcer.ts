@@ -1,5 +1,5 @@
 /** Sends one peer's state to the relay: the latest only, one request at a time, until the relay has it. */
-import type { AuthorLayer } from "../authors/layer.js";
+import type { SigningLayer } from "../authors/signing.js";
 import { permissionsOf } from "../cbqs/store/page-request.js";
 import { RemudaError } from "../common/error.js";
 import { bytesToHex } from "../common/hex.js";
@@ -88,7 +88,7 @@ export class Announcer {
       const key = target.encrypted ? await this.poller.keys.require(generation) : null;
       const id = `${holderKey}:${session}`;
       const certificateId = await (
-        this.poller.remuda.session.authors as AuthorLayer | undefined
+        this.poller.remuda.session.authors as SigningLayer | undefined
       )?.identity.certificateId();
       sealed = { generation, state: await encode({ state: json, certificateId }, key, lane, id) };
     }

@@ -1,4 +1,4 @@
-import type { AuthorLayer } from "../authors/layer.js";
+import type { Port } from "../cbqs/port.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import { type Abortable, abortable } from "../common/abort.js";
 import { invalid, toHex, toOptions } from "../common/arguments.js";
@@ -48,7 +48,7 @@ export function presence<State = unknown>(remuda: Remuda, options: PresenceOptio
 
 /** The peers of one lane. It emits `change` when `peers`, `isConnected` or `error` changes. Made by `presence`. */
 export class Presence<State = unknown> extends EventTarget implements AsyncDisposable {
-  readonly #authors: AuthorLayer | undefined;
+  readonly #port: Port<"holders"> | undefined;
   readonly #poller: Poller;
   readonly #announcer: Announcer;
   readonly #watcher: Watcher;
@@ -71,7 +71,7 @@ export class Presence<State = unknown> extends EventTarget implements AsyncDispo
     const { lane, state = null, signal } = toOptions(options);
     remuda.checkLane(lane);
     signal?.throwIfAborted();
-    this.#authors = remuda.session.authors as AuthorLayer | undefined;
+    this.#port = remuda.session.authors && remuda.port;
     this.#poller = poller ?? Poller.of(remuda);
     this.#announcer = new Announcer(this.#poller, () => this.#end.signal.aborted || this.#emit());
     this.set(state);
@@ -153,19 +153,20 @@ export class Presence<State = unknown> extends EventTarget implements AsyncDispo
     const [lane, { keys }] = [this.#lane as string, this.#poller];
     const stream = { ...facts, encrypted: facts.encrypted || keys.isEncrypted };
     if (stream.encrypted) await keys.require(stream.generation);
+    const claims = new Map<Peer<State | null>, { certificateId: string; key: string }>();
     const open = async ({ id, generation, state }: Changes["changed"][number]): Promise<Peer<State | null>> => {
       // A new device may lack an earlier key. The peer sends its state again under the current one.
       const key = stream.encrypted ? await keys.find(generation) : null;
       const content = key === undefined ? null : await decode(state, key, lane, id);
       const peer = { id, holderKey: id.slice(0, 64), state: (content?.state ?? null) as State | null };
-      if (!this.#authors) return peer;
-      const certificateId = content?.certificateId;
-      return {
-        ...peer,
-        author: certificateId ? await this.#authors.verifier.holder(certificateId, peer.holderKey) : null,
-      };
+      if (!this.#port) return peer;
+      const named = { ...peer, author: null };
+      if (content?.certificateId) claims.set(named, { certificateId: content.certificateId, key: peer.holderKey });
+      return named;
     };
     const changed = await Promise.all(changes.changed.map(open));
+    const users = claims.size > 0 ? await this.#port?.call("holders", [[...claims.values()]]) : [];
+    for (const [index, peer] of [...claims.keys()].entries()) Object.assign(peer, { author: users?.[index] ?? null });
     if (this.#end.signal.aborted) return;
     for (const id of this.#known.keys()) if (changes.present?.includes(id) === false) this.#known.delete(id);
     for (const peer of changed) {

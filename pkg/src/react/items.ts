@@ -33,8 +33,8 @@ export interface ItemsOptions extends HistoryOptions {
 }
 
 const NOTHING: Items = { items: [], error: null, caughtUp: false, hasEarlier: true, loadEarlier: async () => {} };
-const DEFAULT_LIMIT = 1_000;
-const MAX_COUNT = 10_000;
+export const DEFAULT_LIMIT = 1_000;
+export const MAX_COUNT = 10_000;
 
 /** Subscribes while the component is mounted, and lists the newest items. Pass null while the client is not open yet. */
 export function useItems(remuda: Remuda | null, options: ItemsOptions): Items {

@@ -1,14 +1,13 @@
-import { useCallback, useEffect, useMemo, useReducer, useRef } from "react";
+import { useCallback, useEffect, useMemo, useRef, useSyncExternalStore } from "react";
 import type { Message, Parse, Skipped } from "../cbqs/message.js";
-import { decodeItem, encodeData } from "../cbqs/message.js";
-import type { Messages } from "../cbqs/messages.js";
+import { encodeData } from "../cbqs/message.js";
+import { MessageList as Entries } from "../cbqs/message-list.js";
+import { listSetup, type Messages, type MessagesOptions } from "../cbqs/messages.js";
 import type { Remuda } from "../cbqs/remuda.js";
-import type { Item, OutboxEntry } from "../cbqs/types.js";
-import { type ListedMessage, UnsentMessages } from "../cbqs/unsent.js";
+import type { OutboxEntry } from "../cbqs/types.js";
+import type { ListedMessage } from "../cbqs/unsent.js";
 import { RemudaError } from "../common/error.js";
-import { type Items, type ItemsOptions, useItems } from "./items.js";
-
-const NONE: readonly OutboxEntry[] = [];
+import { DEFAULT_LIMIT, type Items, type ItemsOptions, MAX_COUNT } from "./items.js";
 
 /** The newest messages of a lane, and the state of their subscription. */
 export interface MessageList<T> extends Omit<Items, "items"> {
@@ -24,53 +23,42 @@ export interface MessageList<T> extends Omit<Items, "items"> {
   append: Messages<T>["append"];
 }
 
+type State<T> = Omit<MessageList<T>, "append">;
+
+const NOTHING: State<never> = {
+  messages: [],
+  list: [],
+  skipped: [],
+  unreadable: [],
+  error: null,
+  caughtUp: false,
+  hasEarlier: true,
+  loadEarlier: async () => {},
+};
+
 /**
  * Lists the JSON messages of a lane while the component is mounted. Pass null while the client is not open yet.
- * `from` defaults to `"start"`. `limit` and `loadEarlier` count skipped records too. Each record is parsed once.
+ * It has the entries of `messages(lane).list()`, up to `limit`. `from` defaults to `"start"`. Each record is parsed once.
  */
 export function useMessages<T = unknown>(
   remuda: Remuda | null,
   lane: string,
-  {
-    parse,
-    from = "start",
-    unsent = false,
-    ...options
-  }: Omit<ItemsOptions, "lanes"> & { parse?: Parse<T>; unsent?: boolean } = {},
+  options: Omit<ItemsOptions, "lanes"> & { parse?: Parse<T>; unsent?: boolean } = {},
 ): MessageList<T> {
-  const { items, ...state } = useItems(remuda, { ...options, from, lanes: [lane] });
+  const { parse, unsent = false, limit = DEFAULT_LIMIT, ...rest } = options;
   // An inline `parse` is a new function in each render.
   const latest = useRef(parse);
   latest.current = parse;
-  const decoded = useMemo(() => new WeakMap<Item, Message<T> | Skipped | null>(), []);
-  const lists = useMemo(() => {
-    const messages: Message<T>[] = [];
-    const skipped: Skipped[] = [];
-    for (const item of items) {
-      const entry = decoded.get(item) ?? (remuda && decodeItem(item, latest.current, remuda.session));
-      decoded.set(item, entry);
-      if (entry && "reason" in entry) skipped.push(entry);
-      else if (entry) messages.push(entry);
-    }
-    return { messages, skipped };
-  }, [items, decoded, remuda]);
-  const [version, changed] = useReducer((count: number) => count + 1, 0);
-  // biome-ignore lint/correctness/useExhaustiveDependencies: switching `unsent` off forgets the entries.
-  const own = useMemo(
-    () =>
-      remuda && new UnsentMessages(remuda, lane, (value) => (latest.current ? latest.current(value) : (value as T))),
-    [remuda, lane, unsent],
-  );
-  useEffect(() => {
-    const end = new AbortController();
-    if (unsent) own?.follow(end.signal, changed).catch((thrown: unknown) => remuda?.ended || remuda?.report(thrown));
-    return () => end.abort();
-  }, [own, unsent, remuda]);
-  // biome-ignore lint/correctness/useExhaustiveDependencies: `version` stands for the contents of `own`.
-  const list = useMemo(() => {
-    for (const { item } of lists.skipped) if (item.kind === "erased") own?.forget(item.messageId);
-    return own?.after(lists.messages) ?? [];
-  }, [own, lists, version]);
+  // Options that are written anew in each render are the same options.
+  const name = JSON.stringify([rest.verification, rest.from, rest.prove, rest.onGap, `${rest.after}`]);
+  // biome-ignore lint/correctness/useExhaustiveDependencies: `name` stands for `rest`, and a new limit keeps the list.
+  const view = useMemo(() => {
+    const parseLatest = (value: unknown): T => (latest.current ? latest.current(value) : (value as T));
+    // The view shows what is skipped, so the client reports none of it.
+    return new View(remuda, lane, { ...rest, parse: parseLatest, onSkip: () => undefined }, unsent, limit);
+  }, [remuda, lane, name, unsent]);
+  useEffect(() => view.setLimit(limit), [view, limit]);
+  const state = useSyncExternalStore(view.subscribe, view.read, () => NOTHING);
   const append = useCallback<MessageList<T>["append"]>(
     async (data, { signal, ...record } = {}) => {
       if (!remuda) throw RemudaError.client("client/closed", "it is not open yet");
@@ -79,5 +67,91 @@ export function useMessages<T = unknown>(
     },
     [remuda, lane],
   );
-  return { ...state, ...lists, list, unreadable: own?.unreadable ?? NONE, append };
+  return { ...state, append };
+}
+
+/** A list as a store of React. */
+class View<T> {
+  #state: State<T> = NOTHING;
+  /** How many messages `loadEarlier` has added beyond the limit. */
+  #extra = 0;
+  #open: { entries: Entries<T>; signal: AbortSignal; changed(): void } | null = null;
+
+  constructor(
+    private readonly remuda: Remuda | null,
+    private readonly lane: string,
+    private readonly options: MessagesOptions<T>,
+    private readonly withUnsent: boolean,
+    private limit: number,
+  ) {}
+
+  readonly read = (): State<T> => this.#state;
+
+  readonly subscribe = (changed: () => void): (() => void) => {
+    const end = new AbortController();
+    this.#state = { ...NOTHING, loadEarlier: (count = 50) => this.#loadEarlier(count, true) };
+    this.#extra = 0;
+    if (this.remuda) void this.#follow(this.remuda, end.signal, changed);
+    return () => end.abort();
+  };
+
+  setLimit(limit: number): void {
+    const growth = limit - this.limit;
+    this.limit = limit;
+    if (growth > 0) void this.#loadEarlier(Math.min(growth, MAX_COUNT), false);
+    else if (growth < 0) this.#show();
+  }
+
+  async #follow(remuda: Remuda, signal: AbortSignal, changed: () => void): Promise<void> {
+    let isDue = false;
+    // Messages that arrive together are drawn together.
+    const showSoon = (): void => {
+      if (isDue) return;
+      isDue = true;
+      setTimeout(() => {
+        isDue = false;
+        if (!signal.aborted) this.#show();
+      });
+    };
+    try {
+      const entries = new Entries(remuda, listSetup(remuda, this.lane, this.options), showSoon);
+      this.#open = { entries, signal, changed };
+      signal.addEventListener("abort", () => entries.stop());
+      remuda.addEventListener("status", () => remuda.hasLostUser && this.#show(), { signal });
+      await entries.follow(this.withUnsent);
+    } catch (thrown) {
+      if (signal.aborted) return;
+      this.#state = { ...this.#state, error: RemudaError.from(thrown) };
+      this.#show();
+      changed();
+    }
+  }
+
+  #show(change: Partial<State<T>> = {}): void {
+    if (!this.#open || this.#open.signal.aborted) return;
+    const { entries, changed } = this.#open;
+    entries.trim(this.limit + this.#extra);
+    const list = entries.entries();
+    const { messages, skipped, unreadable, isCaughtUp: caughtUp, hasEarlier } = entries;
+    const shown = { list, messages: [...messages], skipped: [...skipped], unreadable, caughtUp, hasEarlier };
+    this.#state = { ...this.#state, ...shown, ...change };
+    changed();
+  }
+
+  async #loadEarlier(count: number, isBeyondLimit: boolean): Promise<void> {
+    if (!this.#open || this.#open.signal.aborted) return;
+    const { entries, signal } = this.#open;
+    try {
+      await entries.loadEarlier(count, { signal });
+      if (signal.aborted) return;
+      if (isBeyondLimit) this.#extra = Math.max(this.#extra, entries.messages.length - this.limit);
+      const { error } = this.#state;
+      this.#show({ error: error?.remedy === "retry" ? null : error });
+    } catch (thrown) {
+      const error = RemudaError.from(thrown);
+      const isComplete = !isBeyondLimit && error.code === "client/no-range-reads";
+      if (isComplete) entries.hasEarlier = false;
+      if (!signal.aborted) this.#show(isComplete ? {} : { error });
+    }
+  }
 }

@@ -1,6 +1,6 @@
 import * as Y from "yjs";
-import type { AuthorLayer } from "../authors/layer.js";
 import type { Identity } from "../authors/signer.js";
+import type { SigningLayer } from "../authors/signing.js";
 import type { RecordSigner } from "../cbqs/author-types.js";
 import type { Heads, PlaceKey } from "../cbqs/store/types.js";
 import type { TransitionItem } from "../cbqs/types.js";
@@ -376,7 +376,7 @@ export class Document {
   }
 
   get #identity(): Identity | undefined {
-    return (this.link?.stream.remuda.session.authors as AuthorLayer | undefined)?.identity;
+    return (this.link?.stream.remuda.session.authors as SigningLayer | undefined)?.identity;
   }
 
   #reissue(): Uint8Array[] {

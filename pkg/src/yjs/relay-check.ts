@@ -3,7 +3,7 @@
  * A provider can put a former writer's record into a second history, at a place before the revocation.
  * A record is therefore relayed only if its signer may still write, or if this device had it before the revocation.
  */
-import type { AuthorLayer } from "../authors/layer.js";
+import type { Port } from "../cbqs/port.js";
 import { backoffMs } from "../common/backoff.js";
 import { RemudaError } from "../common/error.js";
 import { Alarm, type Failures, oneMore } from "../common/scheduling.js";
@@ -53,13 +53,14 @@ export class RelayCheck {
     const { doc } = this.document.replica;
     const footprints = edits.flatMap(({ row }) => Object.entries(row.signers as Signers));
     const signers = new Set(footprints.flatMap(([signer, footprint]) => (hasFootprint(doc, footprint) ? [] : signer)));
-    const authors = this.stream.remuda.session.authors as AuthorLayer | undefined;
+    const { remuda } = this.stream;
+    const port: Port<"formerWriters"> = remuda.port;
     this.#state = "asking";
     try {
-      const former = await authors?.verifier.formerWriters([...signers], this.lane);
+      const former = new Map(remuda.session.authors && (await port.call("formerWriters", [[...signers], this.lane])));
       for (const edit of edits) {
         const refused = Object.entries(edit.row.signers as Signers)
-          .filter(([signer, { receivedAtMs }]) => receivedAtMs >= (former?.get(signer) ?? Infinity))
+          .filter(([signer, { receivedAtMs }]) => receivedAtMs >= (former.get(signer) ?? Infinity))
           .map(([signer]) => signer);
         this.#refused.set(edit, refused);
       }

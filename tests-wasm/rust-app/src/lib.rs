@@ -3,6 +3,7 @@
 //! `manual.rs` has the manual's example of a stream.
 
 pub mod audit;
+mod chat;
 pub mod manual;
 mod server;
 pub mod snapshot;

@@ -45,7 +45,7 @@ export const FAULTS: Record<string, [file: string, original: string | RegExp, pl
   ],
   "`loadEarlier` returns nothing": [
     "cbqs/messages.js",
-    "return (count = 50, { signal } = {}) => {",
+    "loadEarlier(count = 50, { signal } = {}) {",
     "$& if (ON) return Promise.resolve([]);",
   ],
   "`whenProven()` hangs": [
@@ -101,7 +101,7 @@ export const FAULTS: Record<string, [file: string, original: string | RegExp, pl
     const failure = { code: "outbox/withdrawn", remedy: "surface", meaning: "" };
     if (held?.hold && ON) return this.appends.decided([{ ...held, type: "append", state: "failed", failure }]);`,
   ],
-  "`list()` mixes lanes": ["cbqs/unsent.js", "if (entry.lane === lane)", "if (entry.lane === lane || ON)"],
+  "`list()` mixes lanes": ["cbqs/own-messages.js", "outbox.lane === listener.lane", "ON || $&"],
   "a second tab's append never wakes the leader": [
     "worker.js",
     /this\.#\w+\.broadcast\(\{type:`enqueued`\}\)/,

@@ -26,7 +26,7 @@ async function rawClient(team: Team, user = "accomplice"): Promise<Remuda> {
 
 /** Signs with the device's key, and keeps doing so after the device has gone offline. */
 async function signerOf(remuda: Remuda) {
-  const answer = { streamId: remuda.session.streamId, authors: await remuda.session.authors.verifier.source.current() };
+  const answer = { streamId: remuda.session.streamId, authors: await remuda.session.authors.source.current() };
   return (lane: string, messageId: string, kind: number, content: Uint8Array): Uint8Array =>
     forge(answer, remuda.setup.options.key, { lane, messageId, kind, content });
 }
@@ -291,7 +291,7 @@ for (const copy of ["migration", "recovery"])
         const to = await createStream({ ...team.owner, class: "standard", encrypted: true, authors: true, name });
         await migrateStream({ from: team.admin, to, redirect: () => Object.assign(team, { admin: to }) });
       }
-      return (await (await team.join("alice")).session.authors.verifier.source.current()).format;
+      return (await (await team.join("alice")).session.authors.source.current()).format;
     }
     await team.admin.state.change(({ authors }) => delete authors.format2After);
     await put(await team.join("alice"), "hello");

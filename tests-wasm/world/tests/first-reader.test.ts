@@ -217,7 +217,7 @@ for (const signer of ["nobody", "a viewer", "a removed member", "a forger"])
     const mallory = await team.join("mallory");
     const answer = {
       streamId: mallory.session.streamId,
-      authors: await mallory.session.authors.verifier.source.current(),
+      authors: await mallory.session.authors.source.current(),
     };
     await mallory.close();
     if (signer === "a removed member") await team.admin.removeMember("mallory");

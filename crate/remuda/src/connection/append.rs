@@ -68,13 +68,13 @@ impl Remuda {
 
     /// Resolves once any tab has changed the outbox after this call, or the connection has ended.
     /// Call it before you read the outbox, so that no change falls between the read and the wait.
-    #[allow(dead_code, reason = "for message lists")]
+    #[cfg_attr(not(feature = "access"), allow(dead_code, reason = "for message lists"))]
     pub(crate) fn outbox_changed(&self) -> impl Future<Output = ()> + Unpin + use<> {
         self.0.progress.borrow_mut().outbox_waiters.next()
     }
 
     /// Deletes the outbox's entry with this number if it has failed, and waits until it is gone.
-    #[allow(dead_code, reason = "for message lists")]
+    #[cfg_attr(not(feature = "access"), allow(dead_code, reason = "for message lists"))]
     pub(crate) async fn dismiss(&self, number: u64) -> Result<(), Failure> {
         loop {
             let changed = self.outbox_changed();

@@ -94,6 +94,11 @@ impl Progress {
         }
         match news {
             News::Network(network) => {
+                let was_offline = self.network.status.connection == Connection::Offline;
+                if network.status.connection == Connection::Offline && !was_offline {
+                    // These wait for the provider, and now give up.
+                    self.readings.values_mut().filter(|it| !it.position.is_caught_up).for_each(|it| it.waiters.wake());
+                }
                 self.network = network;
                 self.listeners.set_status(network.status);
             }

@@ -8,13 +8,11 @@ use remuda_position::PositionKey;
 
 use super::progress::Reading;
 use super::Remuda;
+use crate::authors::Patience;
 use crate::tabs::{Earlier, Wish};
-use crate::{Authored, Command, Failure, Item, Start, SubscriptionSpec};
+use crate::{Command, Failure, ReadItem, Start, SubscriptionSpec};
 
 pub(super) const PAGE_BYTES: usize = 1 << 20;
-/// A reader that resumes first looks at this many stored items before its start, for the originals of repeats.
-#[cfg(feature = "access")]
-const EARLIER_ITEMS: u64 = 4_096;
 
 /// It works alike in every tab.
 pub(crate) struct Reader {
@@ -40,46 +38,38 @@ impl Remuda {
 }
 
 impl Reader {
-    pub(super) fn into_items(self) -> LocalBoxStream<'static, Result<Authored, Failure>> {
-        #[cfg(feature = "access")]
-        let after = self.after;
+    pub(super) fn into_items(self) -> LocalBoxStream<'static, Result<ReadItem, Failure>> {
         let pages = stream::try_unfold(self, move |mut reader| async move {
-            #[cfg(feature = "access")]
-            if reader.after == after {
-                reader.recall().await?;
-            }
-            #[allow(unused_mut, reason = "only a client with an access endpoint checks authors")]
-            let mut page: Vec<Authored> = reader.next_page().await?.into_iter().map(|item| (item, None)).collect();
-            #[cfg(feature = "access")]
-            if let Some(authors) = reader.remuda.authors() {
-                authors.check(&mut page).await?;
-            }
+            let page = reader.next_page().await?;
             Ok::<_, Failure>(Some((stream::iter(page).map(Ok), reader)))
         });
         pages.try_flatten().boxed_local()
     }
 
-    /// A page of stored items, after the number of its last one.
-    async fn read(&self, after: u64) -> Result<Option<(u64, Vec<Item>)>, Failure> {
-        let client = self.remuda.client();
-        let page =
-            client.read(self.key, after, PAGE_BYTES).await.map_err(|failure| self.remuda.ended().unwrap_or(failure))?;
-        self.renewed().await;
-        let (last, keyring) = (page.last().map(|(last, _)| *last), client.keyring());
-        let items = page.into_iter().map(|(number, item)| Item::new(number, item, keyring.as_deref()));
-        Ok(last.map(|last| (last, items.collect())))
+    /// A page of stored items. It waits while it cannot tell whether a record is forged.
+    async fn read(&self, after: u64) -> Result<Vec<ReadItem>, Failure> {
+        let mut page = self.read_items(self.key, after, usize::MAX, Patience::ForMissing).await?;
+        // The connection has ended during that wait.
+        let unchecked = page.iter().position(|item| item.verdict.as_ref().is_some_and(|it| it.authorship.is_none()));
+        page.truncate(unchecked.unwrap_or(usize::MAX));
+        Ok(page)
     }
 
-    #[cfg(feature = "access")]
-    async fn recall(&self) -> Result<(), Failure> {
-        let Some(authors) = self.remuda.authors() else { return Ok(()) };
-        let mut after = self.after.saturating_sub(EARLIER_ITEMS);
-        while after < self.after {
-            let Some((last, page)) = self.read(after).await? else { break };
-            authors.recall(&page, self.after);
-            after = last;
-        }
-        Ok(())
+    /// At most `count` stored items. `key` is this subscription's, or that of its earlier records.
+    pub async fn read_items(
+        &self,
+        key: PositionKey,
+        after: u64,
+        count: usize,
+        patience: Patience,
+    ) -> Result<Vec<ReadItem>, Failure> {
+        let client = self.remuda.client();
+        let read = async {
+            let page = client.read_at_most(key, after, PAGE_BYTES, count).await?;
+            self.renewed().await;
+            client.open_page(key, after, page, patience).await
+        };
+        read.await.map_err(|failure| self.remuda.ended().unwrap_or(failure))
     }
 
     /// Waits until this tab has the data keys and the removals that the leader had when it stored the rows.
@@ -104,14 +94,23 @@ impl Reader {
         self.reading(|it| it.failure.clone()).or_else(|| self.remuda.ended())
     }
 
+    /// As [`Self::failure`], but it continues after expired records. A gap item then stands for them.
+    #[cfg(feature = "access")]
+    pub fn failure_past_gaps(&self) -> Option<Failure> {
+        if self.reading(|it| it.failure.take_if(|failure| failure.code == "provider/cursor-too-old")).is_some() {
+            self.remuda.client().commands.send(Command::AcceptGap(self.key));
+        }
+        self.failure()
+    }
+
     /// Whether the store has every record that the provider had at the start.
-    #[allow(dead_code, reason = "for message lists")]
+    #[cfg_attr(not(feature = "access"), allow(dead_code, reason = "for message lists"))]
     pub fn is_caught_up(&self) -> bool {
         self.reading(|it| it.position.is_caught_up)
     }
 
     /// Waits until [`Self::is_caught_up`].
-    #[allow(dead_code, reason = "for message lists")]
+    #[cfg_attr(not(feature = "access"), allow(dead_code, reason = "for message lists"))]
     pub async fn caught_up(&self) -> Result<(), Failure> {
         loop {
             let changed = self.changed();
@@ -124,12 +123,13 @@ impl Reader {
     }
 
     /// Waits for the stored items after [`Self::after`]. Dropping the future loses no item.
-    pub async fn next_page(&mut self) -> Result<Vec<Item>, Failure> {
+    pub async fn next_page(&mut self) -> Result<Vec<ReadItem>, Failure> {
         loop {
             // Both are taken before the read, so that no commit falls between the read and the wait.
             let (changed, failure) = (self.changed(), self.failure());
-            if let Some((last, page)) = self.read(self.after).await? {
-                self.after = last;
+            let page = self.read(self.after).await?;
+            if let Some(last) = page.last() {
+                self.after = last.number;
                 return Ok(page);
             }
             if let Some(failure) = failure {
@@ -140,7 +140,7 @@ impl Reader {
     }
 
     /// Stores one earlier range, as [`crate::Client::load_earlier`] does.
-    #[allow(dead_code, reason = "for message lists")]
+    #[cfg_attr(not(feature = "access"), allow(dead_code, reason = "for message lists"))]
     pub async fn load_earlier(&self, count: u32) -> Result<bool, Failure> {
         let wish = self.reading(|it| Wish { spec: it.spec.clone(), start: it.start });
         let loaded = self.remuda.0.tab.load_earlier(Earlier { wish, count }).await;

@@ -9,12 +9,13 @@ use remuda_wire::scope::{LaneScope, LaneSet};
 use remuda_wire::{Bytes32, Refusal};
 
 use super::Remuda;
-use crate::{Authored, Failure, Item, Start, SubscriptionSpec};
+use crate::messages::Skip;
+use crate::{Authored, Failure, Item, ReadItem, Start, SubscriptionSpec};
 
 impl Remuda {
     /// The stored items of these lanes, then new ones as they are verified. An error ends the stream.
     ///
-    /// On a stream with authors, it leaves out forged and repeated records, and those whose author had no right to write.
+    /// On a stream with authors, it leaves out unsigned, forged and repeated records, and those whose author had no right to write.
     pub fn subscribe(&self, lanes: &[Bytes32]) -> LocalBoxStream<'static, Result<Item, Failure>> {
         match self.spec(&self.client().with_former_lanes(lanes)) {
             Ok(spec) => self.subscribe_after(spec, 0),
@@ -41,12 +42,12 @@ impl Remuda {
         after: u64,
     ) -> LocalBoxStream<'static, Result<Authored, Failure>> {
         match self.spec(&self.client().with_former_lanes(lanes)) {
-            Ok(spec) => self.items(spec, after),
+            Ok(spec) => self.items(spec, after).map_ok(with_authorship).boxed_local(),
             Err(failure) => stream::iter([Err(failure)]).boxed_local(),
         }
     }
 
-    fn items(&self, spec: SubscriptionSpec, after: u64) -> LocalBoxStream<'static, Result<Authored, Failure>> {
+    fn items(&self, spec: SubscriptionSpec, after: u64) -> LocalBoxStream<'static, Result<ReadItem, Failure>> {
         let start = self.start(&spec);
         self.reader(spec, start, after).into_items()
     }
@@ -74,8 +75,12 @@ impl Remuda {
 }
 
 pub(super) fn accepted(
-    items: LocalBoxStream<'static, Result<Authored, Failure>>,
+    items: LocalBoxStream<'static, Result<ReadItem, Failure>>,
 ) -> LocalBoxStream<'static, Result<Item, Failure>> {
-    let accepted = items.try_filter(|(_, authorship)| ready(!authorship.as_ref().is_some_and(|it| it.is_refused())));
-    accepted.map_ok(|(item, _)| item).boxed_local()
+    items.try_filter(|item| ready(Skip::of(item) != Some(Skip::Author))).map_ok(Item::from).boxed_local()
+}
+
+fn with_authorship(item: ReadItem) -> Authored {
+    let authorship = item.verdict.as_ref().and_then(|verdict| verdict.authorship.clone());
+    (item.into(), authorship)
 }

@@ -130,7 +130,7 @@ impl Client {
         let transition: BrokerEpochTransition = object(&bytes.to_vec())?;
         let digest = self.authenticate(transition.into()).await?;
         let body = StoredItemBody::Transition(StoredTransition { digest, transition });
-        Ok(to_js::item(0, &StoredItem { assurance: ItemAssurance::Transition, body }, None))
+        Ok(to_js::item(0, &StoredItem { assurance: ItemAssurance::Transition, body }, None).build())
     }
 
     /// Verifies and decrypts the page of a lane's history after a place: `{ expired, batches }`.

@@ -1,93 +1,125 @@
-//! The export that checks authors. It works in every tab.
+//! The exports that check authors. They work in every tab. `pkg/src/cbqs/author-types.ts` has their types.
 
 use js_sys::Array;
-use remuda::{invalid_certificate, AuthorVerifier};
-use remuda_verify::authors::{point_after, Authorship, Binding, Carrier, Certificate, Envelope, Subject};
-use remuda_wire::range::StreamPoint;
-use remuda_wire::Signature;
+use remuda::authors::{AuthorChecker, Patience, Verdict};
+use remuda::Authorship;
+use remuda_verify::authors::{Binding, Carrier, CertificateId, Envelope, Subject};
 use wasm_bindgen::prelude::wasm_bindgen;
-use wasm_bindgen::{JsCast, JsValue};
+use wasm_bindgen::JsValue;
 
 use crate::client::Client;
-use crate::object::Builder;
-use crate::options::{bytes, count, digest, fixed, member, optional, text};
+use crate::endpoint::{point, PageEndpoint};
+use crate::object::{time_ms, Builder, ToJs};
+use crate::options::{bytes, digest, text};
 use crate::thrown::{bad_argument, thrown};
 
 #[wasm_bindgen]
 impl Client {
-    /// Takes an `AuthorCheck` of `pkg/src/cbqs/author-types.ts`, and returns `{ author, authorship, signedAtMs }` for each subject.
-    /// A subject with a `signer` has no payload. It is `relayed` if that certificate may still write the lane.
+    /// From now on [`Client::read`] gives each record with its author. It takes a `CertificateEndpoint`.
+    #[wasm_bindgen(js_name = checkAuthors)]
+    pub fn check_authors(&self, endpoint: JsValue) {
+        self.0.check_authors(Box::new(PageEndpoint(endpoint)));
+    }
+
+    /// Resolves to an `AuthorVerdict` for each `AuthorSubject`. With `is_patient` it waits for certificates while offline.
     ///
     /// # Errors
-    /// Throws `client/access-invalid` for a false certificate, or `misuse/argument`.
-    #[wasm_bindgen(js_name = checkAuthors)]
-    pub fn check_authors(&self, check: &JsValue) -> Result<JsValue, JsValue> {
-        let authority = digest(&text(check, "authority")?, "authority")?;
-        let mut verifier = self.2.borrow_mut();
-        let verifier = verifier.get_or_insert_with(|| AuthorVerifier::new(self.0.stream_id, authority));
-        for given in list(check, "certificates")?.iter() {
-            let certificate = certificate(&given)?;
-            let id = certificate.id(&self.0.stream_id);
-            verifier.admit(vec![certificate]).map_err(|_| thrown(&invalid_certificate()))?;
-            if optional(&given, "rights").is_some() {
-                verifier.restrict(&id, decode(&given, "rights")?);
-            }
+    /// Throws `misuse/argument`, or the endpoint's failure.
+    #[wasm_bindgen(js_name = judgeAuthors)]
+    pub async fn judge_authors(
+        &self,
+        given: Array,
+        carrier: String,
+        receipt: Vec<u8>,
+        is_patient: bool,
+    ) -> Result<Array, JsValue> {
+        let (carrier, mut payloads, mut subjects) = (carrier_of(&carrier)?, Vec::new(), Vec::new());
+        for it in given.iter() {
+            payloads.push(bytes(&it, "payload")?);
         }
-        for earlier in list(check, "earlier")?.iter() {
-            verifier.recall(&bytes(&earlier, "payload")?, point(&earlier, "place")?);
-        }
-        let verdicts = Array::new();
-        for subject in list(check, "subjects")?.iter() {
-            let id = |name| digest(&text(&subject, name)?, name);
-            if optional(&subject, "signer").is_some() {
-                let signer = fixed(&decode(&subject, "signer")?, "signer")?;
-                let is_writer = verifier.is_writer(&signer, &id("lane")?);
-                let authorship = if is_writer { Authorship::Relayed } else { Authorship::Removed };
-                verdicts.push(&Builder::new().with("authorship", authorship.name()).build());
-                continue;
-            }
+        for (it, payload) in given.iter().zip(&payloads) {
+            let id = |name| digest(&text(&it, name)?, name);
             let binding = Binding { lane_id: id("lane")?, message_id: id("messageId")? };
-            let (carrier, payload) = (carrier(&text(&subject, "carrier")?)?, &bytes(&subject, "payload")?);
-            let receipt = if carrier == Carrier::Snapshot { bytes(&subject, "receipt")? } else { Vec::new() };
-            let end = point(&subject, "place")?;
-            let authorship = verifier.judge_anchored(&Subject { binding, carrier, end, payload }, &receipt);
-            let signed_at_ms = Envelope::parse(payload).and_then(|it| it.signed_at_ms(&binding.message_id));
-            let author = authorship.author().map_or(JsValue::NULL, JsValue::from_str);
-            let verdict = Builder::new().with_value("author", &author).with("authorship", authorship.name());
-            verdicts.push(&verdict.with("signedAtMs", &signed_at_ms).build());
+            subjects.push(Subject { binding, carrier, end: point(&it, "place")?, payload });
         }
-        Ok(verdicts.into())
+        let patience = if is_patient { Patience::Always } else { Patience::WhileOnline };
+        let verdicts = self.checker()?.judge(&subjects, &receipt, patience).await.map_err(|it| thrown(&it))?;
+        let objects = Array::new();
+        for (verdict, payload) in verdicts.iter().zip(&payloads) {
+            let signer = Envelope::parse(payload).map(|it| hex::encode(it.certificate_id));
+            objects.push(&verdict_members(Builder::new(), verdict, payload).with("signer", &signer).build());
+        }
+        Ok(objects)
+    }
+
+    /// Resolves to the user of each `{ certificateId, key }`, or null unless that certificate is for the key and a member.
+    ///
+    /// # Errors
+    /// Throws `misuse/argument`, or the endpoint's failure.
+    pub async fn holders(&self, given: Array) -> Result<Array, JsValue> {
+        let mut claims = Vec::new();
+        for it in given.iter() {
+            claims.push((certificate_id(&text(&it, "certificateId")?)?, digest(&text(&it, "key")?, "key")?));
+        }
+        let users = self.checker()?.holders(&claims).await.map_err(|failure| thrown(&failure))?;
+        Ok(users.iter().map(ToJs::to_js).collect())
+    }
+
+    /// Resolves to `[id, atMs]` for each of these certificates that may no longer write the lane.
+    ///
+    /// # Errors
+    /// Throws `misuse/argument`, `client/author-unchecked`, or the endpoint's failure.
+    #[wasm_bindgen(js_name = formerWriters)]
+    pub async fn former_writers(&self, given: Array, lane: String) -> Result<Array, JsValue> {
+        let mut ids = Vec::new();
+        for it in given.iter() {
+            ids.push(certificate_id(&it.as_string().unwrap_or_default())?);
+        }
+        let former = self.checker()?.former_writers(&ids, &digest(&lane, "lane")?).await.map_err(|it| thrown(&it))?;
+        Ok(former.iter().map(|(id, at_ms)| Array::of2(&hex::encode(id).to_js(), &time_ms(*at_ms))).collect())
+    }
+
+    fn checker(&self) -> Result<&AuthorChecker, JsValue> {
+        Ok(self.0.authors().ok_or_else(|| bad_argument("the stream has no authors"))?)
     }
 }
 
-fn list(object: &JsValue, name: &str) -> Result<Array, JsValue> {
-    member(object, name).dyn_into().map_err(|_| bad_argument(&format!("`{name}` must be a list")))
+/// Adds the fields of a verdict, and the payload without its signature.
+pub fn verdict_members(object: Builder, verdict: &Verdict, payload: &[u8]) -> Builder {
+    let mut object = object
+        .with("payload", Envelope::parse(payload).map_or(payload, |it| it.content))
+        .with("author", &verdict.author())
+        .with("authorship", verdict.authorship.as_ref().map_or("unchecked", Authorship::name));
+    if verdict.is_refused {
+        object = object.with("isRefused", &true);
+    }
+    if let Some(at_ms) = &verdict.signed_at_ms {
+        object = object.with("createdAtMs", at_ms);
+    }
+    if has_own_date(verdict, payload) {
+        object = object.with("signedAtMs", &verdict.signed_at_ms);
+    }
+    object
 }
 
-fn point(object: &JsValue, name: &str) -> Result<StreamPoint, JsValue> {
-    point_after(&text(object, name)?).ok_or_else(|| bad_argument(&format!("`{name}` must be a place")))
+/// Whether the signed date is in the payload, and not in the message id.
+pub fn has_own_date(verdict: &Verdict, payload: &[u8]) -> bool {
+    let undated = remuda_wire::Bytes32::ZERO;
+    verdict.signed_at_ms.is_some() && Envelope::parse(payload).is_some_and(|it| it.signed_at_ms(&undated).is_some())
 }
 
-fn carrier(name: &str) -> Result<Carrier, JsValue> {
+fn certificate_id(text: &str) -> Result<CertificateId, JsValue> {
+    let mut id = CertificateId::default();
+    hex::decode_to_slice(text, &mut id).map_err(|_| bad_argument("a certificate's id has 32 hexadecimal digits"))?;
+    Ok(id)
+}
+
+fn carrier_of(name: &str) -> Result<Carrier, JsValue> {
     Ok(match name {
         "record" => Carrier::Record,
         "provisional" => Carrier::ProvisionalRecord,
         "document" => Carrier::DocumentRecord,
         "snapshot" => Carrier::Snapshot,
         _ => return Err(bad_argument("`carrier` is unknown")),
-    })
-}
-
-fn decode(given: &JsValue, name: &str) -> Result<Vec<u8>, JsValue> {
-    hex::decode(text(given, name)?).map_err(|_| thrown(&invalid_certificate()))
-}
-
-pub(crate) fn certificate(given: &JsValue) -> Result<Certificate, JsValue> {
-    Ok(Certificate {
-        user: text(given, "user")?,
-        key: digest(&text(given, "key")?, "key")?,
-        tenure: count(given, "tenure")?,
-        signature: Signature(fixed(&decode(given, "signature")?, "signature")?),
-        until: optional(given, "until").map(|_| point(given, "until")).transpose()?,
     })
 }

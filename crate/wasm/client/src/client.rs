@@ -4,7 +4,9 @@ use std::cell::RefCell;
 use std::rc::Rc;
 
 use js_sys::{Array, JsString, Uint8Array};
-use remuda::{AuthorVerifier, Command, Outcome};
+use remuda::authors::Patience;
+use remuda::messages::unsent::Unsent;
+use remuda::{Command, Outcome};
 use remuda_client::{CommandId, Failure, GroupId, Start, SubscriptionSpec, TailKey};
 use remuda_position::{Boundary, Fence, PositionKey, Store};
 use remuda_web::clock::random_bytes;
@@ -24,12 +26,9 @@ use crate::options::{asked_for, data_key, digest, function, optional_text, text,
 use crate::thrown::{bad_argument, store_error, thrown, thrown_finding};
 use crate::{archive, group, options, page, snapshots, to_js};
 
-/// A read of a few items loads this much for each. If they are larger, it returns fewer.
-const USUAL_ITEM_BYTES: usize = 1024;
-
 /// One stream of one provider, with its database. Methods take `&self`, so that calls may overlap.
 #[wasm_bindgen]
-pub struct Client(pub(crate) Rc<remuda::Client>, Rc<Observer>, pub(crate) RefCell<Option<AuthorVerifier>>);
+pub struct Client(pub(crate) Rc<remuda::Client>, Rc<Observer>, pub(crate) RefCell<Unsent>);
 
 #[wasm_bindgen]
 impl Client {
@@ -176,7 +175,7 @@ impl Client {
         self.recorded(Command::StopRecording).await
     }
 
-    /// Committed items above `after_item`, ascending; about `max_bytes` of them, at least one where there is one.
+    /// Committed items above `after_item` with their authors, ascending; about `max_bytes` of them, at least one where there is one.
     /// With `max_items`, no more than that are decrypted and returned.
     ///
     /// # Errors
@@ -191,11 +190,10 @@ impl Client {
         let key = PositionKey(digest(&key, "key")?);
         let [max_bytes, max_items] =
             [max_bytes, max_items.unwrap_or(u32::MAX)].map(|it| usize::try_from(it).unwrap_or(usize::MAX));
-        let max_bytes = max_bytes.min(max_items.saturating_mul(USUAL_ITEM_BYTES));
-        let mut items = self.0.read(key, after_item, max_bytes).await.map_err(|failure| thrown(&failure))?;
-        items.truncate(max_items);
-        let keyring = self.0.keyring();
-        Ok(page::pack(&items, keyring.as_deref()))
+        let page = self.0.read_at_most(key, after_item, max_bytes, max_items).await.map_err(|it| thrown(&it))?;
+        let items = self.0.open_page(key, after_item, page, Patience::WhileOnline).await;
+        let items = items.map_err(|failure| thrown(&failure))?;
+        Ok(page::pack(&items, self.0.keyring().as_deref(), self.0.authors().is_some()))
     }
 
     /// The durable boundary of a position; null before there is one.

@@ -6,6 +6,7 @@ mod authors;
 mod client;
 mod config;
 mod coverage;
+mod endpoint;
 mod erasure;
 mod group;
 mod observer;
@@ -18,6 +19,7 @@ mod secret;
 mod snapshots;
 mod storage;
 mod to_js;
+mod unsent;
 
 pub use client::Client;
 use remuda_wasm_js::{object, thrown};

@@ -18,7 +18,7 @@ use crate::client::Client;
 use crate::object::{Builder, ToJs};
 use crate::options::{self, digest, optional, optional_text, text, unsigned};
 use crate::thrown::{bad_argument, store_error, thrown};
-use crate::{authors, group, to_js};
+use crate::{endpoint, group, to_js};
 
 #[wasm_bindgen]
 impl Client {
@@ -93,7 +93,7 @@ impl Client {
     /// Throws `misuse/argument` or a `store/…`.
     #[wasm_bindgen(js_name = holdOutdated)]
     pub async fn hold_outdated(&self, certificate: JsValue) -> Result<bool, JsValue> {
-        let own = authors::certificate(&certificate)?;
+        let own = endpoint::certificate(&certificate)?;
         let (outbox, rows) = self.open_outbox(false)?;
         let listed = stored(outbox.list(&rows, HEAD, usize::MAX).await)?;
         drop(rows);
@@ -168,11 +168,11 @@ impl Client {
 }
 
 impl Client {
-    fn open_outbox(&self, is_writable: bool) -> Result<(Address, AnyOutboxes<'_>), JsValue> {
+    pub(crate) fn open_outbox(&self, is_writable: bool) -> Result<(Address, AnyOutboxes<'_>), JsValue> {
         Ok((stored(self.0.outbox())?, stored(self.0.store.outboxes(is_writable))?))
     }
 
-    fn listed(&self, hold: Option<&Hold>, entry: &OutboxEntry) -> JsValue {
+    pub(crate) fn listed(&self, hold: Option<&Hold>, entry: &OutboxEntry) -> JsValue {
         let members = to_js::outbox_entry(entry, self.0.keyring().as_deref());
         let (reason, page) = match hold {
             None => return members.build(),

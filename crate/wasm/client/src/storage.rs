@@ -12,7 +12,7 @@ use wasm_bindgen::JsValue;
 use crate::client::Client;
 use crate::object::{Builder, ToJs};
 use crate::options::digest;
-use crate::thrown::store_error;
+use crate::thrown::{store_error, thrown};
 
 #[wasm_bindgen]
 impl Client {
@@ -21,8 +21,13 @@ impl Client {
     /// # Errors
     /// Throws `misuse/argument` or a `store/…`.
     pub async fn prune(&self, key: String, limits: JsValue) -> Result<u64, JsValue> {
-        let pruned = history::prune(&*self.0.store, PositionKey(digest(&key, "key")?), retention(&limits)?).await;
-        pruned.map_err(|error| store_error(&error))
+        let key = PositionKey(digest(&key, "key")?);
+        let count =
+            history::prune(&*self.0.store, key, retention(&limits)?).await.map_err(|error| store_error(&error))?;
+        if count > 0 {
+            self.0.forget_valid_blocks(key).await.map_err(|failure| thrown(&failure))?;
+        }
+        Ok(count)
     }
 
     /// Tells the leader that another tab has deleted items.
@@ -35,7 +40,9 @@ impl Client {
     /// # Errors
     /// Throws `misuse/argument` or a `store/…`.
     pub async fn remove(&self, key: String) -> Result<(), JsValue> {
-        history::remove(&*self.0.store, PositionKey(digest(&key, "key")?)).await.map_err(|error| store_error(&error))
+        let key = PositionKey(digest(&key, "key")?);
+        history::remove(&*self.0.store, key).await.map_err(|error| store_error(&error))?;
+        self.0.forget_valid_blocks(key).await.map_err(|failure| thrown(&failure))
     }
 
     /// `{ subscriptions: { key, lanes, items, bytes }[], outbox: { items, bytes } }`.

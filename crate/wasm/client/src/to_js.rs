@@ -53,10 +53,10 @@ const fn kind_name(kind: TransitionKind) -> &'static str {
 }
 
 /// One committed item with its local number. With a keyring its stream is encrypted, and payloads are opened.
-pub fn item(number: u64, item: &StoredItem, keyring: Option<&Keyring>) -> JsValue {
+pub fn item(number: u64, item: &StoredItem, keyring: Option<&Keyring>) -> Builder {
     let object = Builder::new().with("item", &number).with("assurance", assurance_name(item.assurance));
     let object = match crate::erasure::item_members(object, item) {
-        Ok(erased) => return erased.build(),
+        Ok(erased) => return erased,
         Err(object) => object,
     };
     match &item.body {
@@ -72,7 +72,6 @@ pub fn item(number: u64, item: &StoredItem, keyring: Option<&Keyring>) -> JsValu
         StoredItemBody::Snapshot(snapshot) => snapshot_members(object, snapshot),
         StoredItemBody::DeadLetter(letter) => dead_letter_members(object, letter, keyring),
     }
-    .build()
 }
 
 fn record_members(object: Builder, record: &StoredRecord, keyring: Option<&Keyring>) -> Builder {

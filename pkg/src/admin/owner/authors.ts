@@ -10,7 +10,7 @@ import {
   type Statement,
   sign,
 } from "../../authors/format.js";
-import { AuthorLayer } from "../../authors/layer.js";
+import { SigningLayer } from "../../authors/signing.js";
 import type { AuthorCertificate, AuthorsAnswer } from "../../cbqs/author-types.js";
 import type { Remuda } from "../../cbqs/remuda.js";
 import { concatenate } from "../../common/concatenate.js";
@@ -127,7 +127,7 @@ export class Certificates {
       current: async () => this.#signed(await load(), []),
       fetch: async (ids: string[]) => this.#lookUp(await load(), [], ids),
     };
-    new AuthorLayer(remuda, source, {
+    new SigningLayer(remuda, source, {
       key: privateKey,
       isOwner: true,
       certificateId: async (user) => {

@@ -76,7 +76,7 @@ export function snapshotMethods(client: Client, given: Omit<StoreAccess, "grant"
       return head;
     },
     dueLanes: (): Promise<Index> => query("due", { lanes: [] }),
-    history: async (lane: string, after: PlaceKey, page?: Uint8Array): Promise<HistoryPage> =>
+    verifyHistory: async (lane: string, after: PlaceKey, page?: Uint8Array): Promise<HistoryPage> =>
       client.verifyHistory(lane, page ?? (await request(access, `${lane}/history`, after)), after).catch(refuse),
     async getSnapshot(lane: string): Promise<Uint8Array | null> {
       const file = await request(access, `${lane}/get`, "");
@@ -85,7 +85,7 @@ export function snapshotMethods(client: Client, given: Omit<StoreAccess, "grant"
     async putSnapshot(lane: string, file: Uint8Array): Promise<void> {
       await request(access, `${lane}/put`, file);
     },
-    async openSnapshot(lane: string, file: Uint8Array): Promise<OpenedSnapshot> {
+    async verifySnapshot(lane: string, file: Uint8Array): Promise<OpenedSnapshot> {
       checkSize(file.length - (512 << 10));
       const opened: OpenedSnapshot = await client.openSnapshot(lane, file).catch(refuse);
       return { ...opened, content: await decompress(opened.content) };

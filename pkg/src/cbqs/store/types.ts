@@ -190,4 +190,6 @@ export interface OpenedSnapshot {
   end: Checkpoint;
   generation: bigint;
   content: Uint8Array;
+  /** @internal The verdict on its signature, on a stream with authors. */
+  publisher?: Pick<RecordFields, "author" | "authorship">;
 }

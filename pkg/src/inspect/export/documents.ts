@@ -1,6 +1,6 @@
 /** Collects the exported edits of Yjs documents. The caller brings Yjs, which is an optional dependency. */
 import type * as Yjs from "yjs";
-import { mayApply } from "../../authors/documents.js";
+import type { Authorship } from "../../cbqs/author-types.js";
 import { fitsHeap } from "../../documents/capacity.js";
 import { costOf } from "../../documents/cost.js";
 import { decode, Joiner, PART, UPDATE } from "../../documents/message.js";
@@ -139,4 +139,10 @@ function snapshotNotice({ author, authorship, key, committedAtMs }: Snapshot, he
   const nameless = authorship === "owner" ? "the stream's owner" : `the uncertified device ${key}`;
   const signer = author === null ? nameless : `${quotedName(author)}${label ? ` (${quoted(label)})` : ""}`;
   return `Early records have expired. The text up to ${time(committedAtMs)} is from a snapshot, signed by ${signer}.`;
+}
+
+/** The rule of `remuda::authors` for the records and snapshots of a document. */
+function mayApply(authorship: Authorship, isStrict: boolean): boolean {
+  if (authorship === "unsigned" || authorship === "unknown-key") return !isStrict;
+  return authorship !== "forged" && authorship !== "removed";
 }

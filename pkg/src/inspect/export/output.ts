@@ -1,7 +1,8 @@
 /** The frames of an export on their way to the caller, with the keys and the certificates that they need. */
+
 import { TERMS_REQUEST } from "../../access/terms.js";
 import { certificateId, decodeEnvelope, MAX_LOOKUP, OWNER_ID, sign } from "../../authors/format.js";
-import type { AuthorLayer } from "../../authors/layer.js";
+import type { SigningLayer } from "../../authors/signing.js";
 import type { Remuda } from "../../cbqs/remuda.js";
 import { decompress } from "../../cbqs/store/compression.js";
 import { concatenate } from "../../common/concatenate.js";
@@ -26,7 +27,7 @@ const ORDER_ID_BYTES = 32;
 
 /** Like the writer, its methods throw the code of a fault as a string. */
 export class Output {
-  readonly #authors: AuthorLayer | undefined;
+  readonly #authors: SigningLayer | undefined;
   /** The certificates that were asked for. */
   readonly #certified = new Set([OWNER_ID]);
   #hasRenewed = false;
@@ -39,7 +40,7 @@ export class Output {
     private readonly audit: ExportAudit,
     private readonly writer: WasmExportWriter,
   ) {
-    this.#authors = remuda.session.authors as AuthorLayer | undefined;
+    this.#authors = remuda.session.authors as SigningLayer | undefined;
   }
 
   async write(bytes: Uint8Array): Promise<void> {
@@ -61,7 +62,7 @@ export class Output {
   async header(header: Header): Promise<void> {
     const challenge = this.writer.challenge();
     const request = [TERMS_REQUEST, challenge];
-    const { signedTerms } = (await this.#authors?.verifier.source.fetch?.(request)) ?? {};
+    const { signedTerms } = (await this.#authors?.source.fetch?.(request)) ?? {};
     if (signedTerms) this.#termsRequest = request;
     const json = JSON.stringify(signedTerms ? { ...header, challenge, ...signedTerms } : header);
     await this.write(concatenate([utf8(MAGIC), frame("header", utf8(json))]));
@@ -160,7 +161,7 @@ export class Output {
   }
 
   async #certificates(ids: string[]): Promise<void> {
-    const fetch = this.#authors?.verifier.source.fetch;
+    const fetch = this.#authors?.source.fetch;
     const missing = ids.filter((id) => !this.#certified.has(id));
     while (fetch && missing.length > 0) {
       const asked = new Set(missing.splice(0, MAX_LOOKUP - this.#termsRequest.length));

@@ -2,7 +2,6 @@
 
 import { termsOf } from "../../access/terms.js";
 import type { Redirection } from "../../access/types.js";
-import type { AuthorLayer } from "../../authors/layer.js";
 import type { Remuda } from "../../cbqs/remuda.js";
 import { invalid, isName, toId, toOptions } from "../../common/arguments.js";
 import { RemudaError } from "../../common/error.js";
@@ -75,7 +74,7 @@ export async function headerOf(remuda: Remuda, options: ExportOptions): Promise<
     else if (lane === (await idOfName(streamId, redirection?.predecessors ?? [], named)))
       copiedNames[lane] = named.name;
   }
-  const { authority, isStrict } = (await (authors as AuthorLayer | undefined)?.verifier.source.current()) ?? {};
+  const { authority, isStrict } = (await authors?.source.current()) ?? {};
   return {
     context,
     streamId,

@@ -1,0 +1,273 @@
+//! Keeps a list current: reads the lane forwards and backwards, and follows the outbox.
+
+use std::cell::{Cell, RefCell};
+
+use futures_util::future::try_join;
+use remuda_client::OpenedPayload;
+use remuda_position::{Boundary, Store};
+use remuda_web::driver::Holder;
+use remuda_wire::{Bytes32, Remedy};
+use serde::de::DeserializeOwned;
+
+use super::list::{End, List};
+use super::unsent::Unsent;
+use crate::authors::Patience;
+use crate::connection::reader::Reader;
+use crate::connection::Waiters;
+use crate::turns::Turns;
+use crate::{Connection, Failure, ReadItem, Remuda, Start};
+
+/// The most records that one request for earlier ones may ask for.
+const MAX_PAGE: usize = 1_024;
+
+pub struct Follower<T> {
+    pub remuda: Remuda,
+    pub lane_id: Bytes32,
+    /// That lane, and the one that release 0.7.0 derived from the same name.
+    lanes: Vec<Bytes32>,
+    reader: Reader,
+    /// The number of latest messages that the list starts with. `None` starts at the oldest.
+    last: Option<usize>,
+    pub list: RefCell<List<T>>,
+    unsent: RefCell<Unsent>,
+    /// The number of the newest item that the list has. `None` until a new device knows the lane's end.
+    newest: Cell<Option<u64>>,
+    /// The subscription's items through this number precede the list.
+    unread_through: Cell<u64>,
+    /// The number of records from before the subscription's start that the list has.
+    earlier_count: Cell<u64>,
+    paging: Turns,
+    pub is_caught_up: Cell<bool>,
+    pub failure: RefCell<Option<Failure>>,
+    /// Rises with each change.
+    pub version: Cell<u64>,
+    pub waiters: RefCell<Waiters>,
+}
+
+impl<T: DeserializeOwned> Follower<T> {
+    pub fn new(remuda: Remuda, lane_id: Bytes32, last: Option<u32>) -> Result<Self, Failure> {
+        let user = remuda.own_author()?;
+        let lanes = remuda.client().with_former_lanes(&[lane_id]);
+        Ok(Self {
+            reader: remuda.reader(remuda.spec(&lanes)?, last.map_or(Start::First, Start::Last), 0),
+            remuda,
+            lane_id,
+            lanes,
+            last: last.map(|count| usize::try_from(count).unwrap_or(usize::MAX)),
+            list: RefCell::new(List::new(user)),
+            unsent: RefCell::default(),
+            newest: Cell::new(last.is_none().then_some(0)),
+            unread_through: Cell::new(0),
+            earlier_count: Cell::new(0),
+            paging: Turns::default(),
+            is_caught_up: Cell::new(false),
+            failure: RefCell::default(),
+            version: Cell::new(0),
+            waiters: RefCell::default(),
+        })
+    }
+
+    /// Lists the stored messages. A device without any first waits for the provider's, unless it is offline.
+    pub async fn open(&self) -> Result<(), Failure> {
+        if self.last_item().await?.is_some() {
+            self.start().await?;
+        } else {
+            self.until_settled().await?;
+        }
+        self.read_lane().await?;
+        self.read_outbox().await
+    }
+
+    /// Runs until the subscription or the connection ends.
+    pub async fn run(&self) {
+        let lane = async {
+            loop {
+                let changed = self.reader.changed();
+                self.read_lane().await?;
+                changed.await;
+            }
+        };
+        let outbox = async {
+            loop {
+                let changed = self.remuda.outbox_changed();
+                self.remuda.ended().map_or(Ok(()), Err)?;
+                self.read_outbox().await?;
+                changed.await;
+            }
+        };
+        let Err::<((), ()), _>(failure) = try_join(lane, outbox).await else { return };
+        self.failure.replace(Some(self.remuda.explain(self.remuda.ended().unwrap_or(failure)).await));
+        self.changed();
+    }
+
+    pub async fn read_outbox(&self) -> Result<(), Failure> {
+        let entries = self.remuda.shared_outbox().entries(&self.remuda).await?;
+        let own: Vec<_> = entries.iter().filter(|(_, it)| self.lanes.contains(&it.request.lane_id)).collect();
+        let client = self.remuda.client();
+        let changes = self.unsent.borrow_mut().update(&own, client.keyring().as_deref(), client.authors().is_some());
+        if !changes.is_empty() {
+            changes.into_iter().for_each(|change| self.list.borrow_mut().apply(change));
+            self.changed();
+        }
+        Ok(())
+    }
+
+    /// Returns the number of messages that it has added.
+    pub async fn load_earlier(&self, count: usize) -> Result<usize, Failure> {
+        if self.newest.get().is_none() {
+            self.until_settled().await?;
+            self.reader.is_caught_up().then_some(()).ok_or_else(Failure::no_session)?;
+            self.start().await?;
+        }
+        let _turn = self.paging.take().await;
+        let mut added = self.add_stored(count).await?;
+        if added < count {
+            self.until_settled().await?;
+            match self.add_fetched(count, &mut added).await {
+                // A connected caller takes a short page for the start of the history.
+                Err(failure) if added > 0 && failure.remedy == Remedy::Retry && self.is_offline() => {}
+                outcome => outcome?,
+            }
+        }
+        Ok(added)
+    }
+
+    /// Adds the stored items, and fails after them if the subscription has.
+    async fn read_lane(&self) -> Result<(), Failure> {
+        let (is_caught_up, failure) = (self.reader.is_caught_up(), self.reader.failure_past_gaps());
+        if is_caught_up && self.newest.get().is_none() {
+            self.start().await?;
+        }
+        while let Some(after) = self.newest.get() {
+            let page = self.read(false, after, usize::MAX).await?;
+            let Some(last) = page.last() else { break };
+            self.newest.set(Some(last.number));
+            page.iter().for_each(|item| self.list.borrow_mut().add(item, End::Newest));
+            self.changed();
+        }
+        if is_caught_up && !self.is_caught_up.get() {
+            self.fill().await;
+            self.is_caught_up.set(true);
+            self.changed();
+        }
+        failure.map_or(Ok(()), Err)
+    }
+
+    /// Starts a list of the latest messages at the end of the stored items.
+    async fn start(&self) -> Result<(), Failure> {
+        let _turn = self.paging.take().await;
+        let Some(count) = self.last.filter(|_| self.newest.get().is_none()) else { return Ok(()) };
+        let last_item = self.last_item().await?.unwrap_or(0);
+        self.newest.set(Some(last_item));
+        self.unread_through.set(last_item);
+        self.add_stored(count).await.map(drop)
+    }
+
+    /// Skipped records take places among the latest ones, and an earlier list may have stored fewer.
+    async fn fill(&self) {
+        let missing = self.last.unwrap_or(0).saturating_sub(self.list.borrow().count());
+        if let Err(failure) = self.load_earlier(missing).await {
+            self.remuda.link().report(failure);
+        }
+    }
+
+    async fn add_fetched(&self, count: usize, added: &mut usize) -> Result<(), Failure> {
+        // An empty lane gives no position.
+        if self.reader.is_caught_up() && self.last_item().await?.is_none() {
+            return Ok(());
+        }
+        while *added < count {
+            let records = u32::try_from(MAX_PAGE.min(count - *added)).unwrap_or(u32::MAX);
+            let has_more = self.reader.load_earlier(records).await?;
+            *added += self.add_stored(count - *added).await?;
+            if !has_more {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    /// Adds up to `count` stored messages before the oldest, and returns their number.
+    async fn add_stored(&self, count: usize) -> Result<usize, Failure> {
+        let mut added = 0;
+        while added < count {
+            let page = self.next_stored(MAX_PAGE.min(count - added)).await?;
+            if page.is_empty() {
+                break;
+            }
+            let mut list = self.list.borrow_mut();
+            let before = list.count();
+            page.iter().for_each(|item| list.add(item, End::Oldest));
+            added += list.count().saturating_sub(before);
+            drop(list);
+            self.changed();
+        }
+        Ok(added)
+    }
+
+    /// At most `count` stored items before the oldest of the list, newest first.
+    async fn next_stored(&self, count: usize) -> Result<Vec<ReadItem>, Failure> {
+        let through = self.unread_through.get();
+        let first_after = through.saturating_sub(u64::try_from(count).unwrap_or(u64::MAX));
+        let (mut after, mut own) = (first_after, Vec::new());
+        while after < through {
+            let page = self.read(false, after, count).await?;
+            after = page.last().map_or(through, |item| item.number);
+            own.extend(page.into_iter().filter(|item| item.number <= through));
+        }
+        // Without any, the rest was pruned.
+        self.unread_through.set(if own.is_empty() { 0 } else { first_after });
+        if !own.is_empty() {
+            own.reverse();
+            return Ok(own);
+        }
+        let earlier = self.read(true, self.earlier_count.get(), count).await?;
+        earlier.last().into_iter().for_each(|item| self.earlier_count.set(item.number));
+        Ok(earlier)
+    }
+
+    /// A record can overtake its key, which then comes with the next grant.
+    async fn read(&self, is_earlier: bool, after: u64, count: usize) -> Result<Vec<ReadItem>, Failure> {
+        let key = if is_earlier { self.reader.key.earlier() } else { self.reader.key };
+        let client = self.remuda.client();
+        let page = self.reader.read_items(key, after, count, Patience::WhileOnline).await?;
+        let newest_key = client.keyring().and_then(|keyring| keyring.generations().next_back());
+        let sealed = page.iter().filter(|item| item.opened == OpenedPayload::Sealed).filter_map(ReadItem::record);
+        if self.is_offline() || sealed.map(|(header, _)| header.encryption_generation).max() <= newest_key {
+            return Ok(page);
+        }
+        if let Some(grant) = client.credentials.renew_grant().await {
+            client.offer_grant(grant)?;
+        }
+        self.reader.read_items(key, after, count, Patience::WhileOnline).await
+    }
+
+    /// Waits until the subscription has caught up, or cannot now.
+    async fn until_settled(&self) -> Result<(), Failure> {
+        loop {
+            let changed = self.reader.changed();
+            self.reader.failure_past_gaps().map_or(Ok(()), Err)?;
+            if self.reader.is_caught_up() || self.is_offline() {
+                return Ok(());
+            }
+            changed.await;
+        }
+    }
+
+    /// `None` before the subscription has a position.
+    async fn last_item(&self) -> Result<Option<u64>, Failure> {
+        let key = self.reader.key;
+        Ok(self.remuda.client().store.load(key).await?.map(|stored| Boundary::stored(key, stored).last_item()))
+    }
+
+    fn is_offline(&self) -> bool {
+        self.remuda.status().connection == Connection::Offline
+    }
+
+    fn changed(&self) {
+        let reports = std::mem::take(&mut self.list.borrow_mut().reports);
+        reports.into_iter().for_each(|failure| self.remuda.link().report(failure));
+        self.version.set(self.version.get() + 1);
+        self.waiters.borrow_mut().wake();
+    }
+}

@@ -1,0 +1,231 @@
+//! The entries of one list. It does no I/O.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+use remuda_position::outbox::{OutboxEntry, OutboxState};
+use remuda_wire::erasure::{Order, Target};
+use remuda_wire::range::StreamPoint;
+use remuda_wire::record::RecordId;
+use remuda_wire::{Bytes32, Remedy};
+use serde::de::DeserializeOwned;
+
+use super::unsent::{Change, Content};
+use super::{date_of, Skip};
+use crate::{Failure, ReadItem};
+
+/// A message of the lane, or one that the user has appended and the lane does not show yet.
+#[derive(Clone, Debug, PartialEq)]
+#[non_exhaustive]
+pub struct Entry<T> {
+    /// Unique in the list, and the same before and after the confirmation.
+    pub key: String,
+    /// The id that its writer has chosen. Another message can name it, for instance to edit it.
+    pub id: Bytes32,
+    /// The user who signed it. `None` on a stream without authors, for the owner, and if the author cannot be verified.
+    pub author: Option<String>,
+    /// The message.
+    pub data: T,
+    /// By the writer's clock, in milliseconds since 1970.
+    pub created_at_ms: u64,
+    /// How far it has come.
+    pub state: State,
+    /// Its place in the stream, once it is confirmed.
+    pub record_id: Option<RecordId>,
+}
+
+/// How far an [`Entry`] has come.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum State {
+    /// It is stored on this device, and the client is sending it.
+    Unsent,
+    /// It will not be sent. It stays until [`super::Messages::dismiss`].
+    Failed(Failure),
+    /// It is durable at the provider, by the provider's signature.
+    Confirmed,
+}
+
+/// Something that may have been a message, and that a list leaves out.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Skipped {
+    /// Why it is left out.
+    pub reason: Skip,
+    /// Its place in the stream. A gap has none.
+    pub record_id: Option<RecordId>,
+}
+
+/// The end of a list at which items are added.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum End {
+    Oldest,
+    Newest,
+}
+
+pub struct List<T> {
+    /// The author of the outbox's entries.
+    user: Option<String>,
+    read: VecDeque<Entry<T>>,
+    /// The authors of the read entries, by their first keys.
+    authors: BTreeMap<String, Vec<Option<String>>>,
+    /// The entries of the outbox, by their numbers.
+    own: BTreeMap<u64, Entry<T>>,
+    /// The point after the newest record that was read, also if that is no message.
+    passed: StreamPoint,
+    pub skipped: Vec<Skipped>,
+    /// The failures that the application should hear of.
+    pub reports: Vec<Failure>,
+}
+
+impl<T: DeserializeOwned> List<T> {
+    pub fn new(user: Option<String>) -> Self {
+        Self {
+            user,
+            read: VecDeque::new(),
+            authors: BTreeMap::new(),
+            own: BTreeMap::new(),
+            passed: StreamPoint::START,
+            skipped: Vec::new(),
+            reports: Vec::new(),
+        }
+    }
+
+    /// The number of messages that were read from the lane.
+    pub fn count(&self) -> usize {
+        self.read.len()
+    }
+
+    /// The read messages, and then the user's others.
+    pub fn entries(&self) -> impl Iterator<Item = &Entry<T>> {
+        let mut keys = BTreeSet::new();
+        // An append that was tried again stands for its failed attempt.
+        let own = self.own.values().rev().filter(|it| !self.authors.contains_key(&it.key) && keys.insert(&it.key));
+        self.read.iter().chain(own.collect::<Vec<_>>().into_iter().rev())
+    }
+
+    /// The numbers of the outbox's entries with this key.
+    pub fn numbers_of(&self, key: &str) -> Vec<u64> {
+        self.own.iter().filter(|(_, entry)| entry.key == key).map(|(number, _)| *number).collect()
+    }
+
+    pub fn add(&mut self, item: &ReadItem, end: End) {
+        self.passed = self.passed.max(item.end().unwrap_or(StreamPoint::START));
+        self.drop_passed();
+        let record_id = item.stored.record().map(|(id, ..)| id);
+        if let Some(order) = item.stored.erasure_order() {
+            return self.erase(&order);
+        }
+        if item.is_repeat {
+            return;
+        }
+        match Skip::of(item).map_or_else(|| decode(item), Err) {
+            Ok(Some(entry)) => self.show(entry, end),
+            Ok(None) => {}
+            Err(reason) => {
+                self.reports.extend(report_of(&reason));
+                self.skipped.push(Skipped { reason, record_id });
+            }
+        }
+    }
+
+    /// A reader that pages backwards can meet the original of a message whose copy it shows.
+    fn show(&mut self, mut entry: Entry<T>, end: End) {
+        let authors = self.authors.entry(entry.key.clone()).or_default();
+        if authors.contains(&entry.author) {
+            return;
+        }
+        if !authors.is_empty() {
+            entry.key = format!("{} {}", entry.key, authors.len());
+        }
+        authors.push(entry.author.clone());
+        match end {
+            End::Oldest => self.read.push_front(entry),
+            End::Newest => self.read.push_back(entry),
+        }
+    }
+
+    /// Leaves the list as a new reader would have it.
+    fn erase(&mut self, order: &Order) {
+        let is_erased = |id: Option<RecordId>| {
+            id.map(StreamPoint::before).is_some_and(|place| match &order.target {
+                Target::Records(records) => records.iter().any(|it| it.place == place),
+                Target::Through(last) => place <= *last,
+                Target::Files(_) => false,
+            })
+        };
+        for skipped in self.skipped.iter_mut().filter(|it| is_erased(it.record_id)) {
+            skipped.reason = Skip::Erased;
+        }
+        let erased = self.read.iter().filter(|it| is_erased(it.record_id));
+        self.skipped.extend(erased.map(|it| Skipped { reason: Skip::Erased, record_id: it.record_id }));
+        self.read.retain(|it| !is_erased(it.record_id));
+    }
+
+    pub fn apply(&mut self, change: Change<'_>) {
+        match change {
+            Change::Open((_, entry), Some(content)) => self.list_own(entry, content),
+            Change::Open((_, entry), None) if entry.state.is_ended() => self.reports.push(lost_key()),
+            Change::Open(_, None) => {}
+            Change::Durable((_, entry)) => {
+                if let (Some(own), OutboxState::Durable(durable)) = (self.own.get_mut(&entry.number), &entry.state) {
+                    (own.state, own.record_id) = (State::Confirmed, Some(durable.record_id));
+                }
+                self.drop_passed();
+            }
+            Change::Gone(number) => drop(self.own.remove(&number)),
+        }
+    }
+
+    /// A payload of another type is no message of this list, as it will be none once it is read.
+    fn list_own(&mut self, entry: &OutboxEntry, Content { bytes, fingerprint, created_at_ms }: Content) {
+        let Ok(data) = serde_json::from_slice(&bytes) else { return };
+        let state = match &entry.state {
+            OutboxState::Failed(why) => State::Failed(Failure::new(&why.code, Remedy::Surface, &why.meaning)),
+            _ => State::Unsent,
+        };
+        let (id, author) = (entry.request.client_message_id, self.user.clone());
+        let own = Entry { key: key_of(id, fingerprint), id, author, data, created_at_ms, state, record_id: None };
+        self.own.insert(entry.number, own);
+    }
+
+    fn drop_passed(&mut self) {
+        self.own.retain(|_, entry| entry.record_id.is_none_or(|id| StreamPoint::before(id) >= self.passed));
+    }
+}
+
+/// `None` for an item that is no application record.
+fn decode<T: DeserializeOwned>(item: &ReadItem) -> Result<Option<Entry<T>>, Skip> {
+    let (Some((record_id, _, header, _)), Some(content)) = (item.stored.record(), item.subject().and(item.content()))
+    else {
+        return Ok(None);
+    };
+    let verdict = item.verdict.as_ref();
+    Ok(Some(Entry {
+        key: key_of(header.client_message_id, item.fingerprint),
+        id: header.client_message_id,
+        author: verdict.and_then(|it| it.author()).map(str::to_owned),
+        data: serde_json::from_slice(content).map_err(|error| Skip::Invalid(error.to_string()))?,
+        created_at_ms: date_of(header, verdict.and_then(|it| it.signed_at_ms)),
+        state: State::Confirmed,
+        record_id: Some(record_id),
+    }))
+}
+
+fn key_of(id: Bytes32, fingerprint: u32) -> String {
+    format!("{id} {fingerprint}")
+}
+
+/// Other skipped records may be no messages at all.
+fn report_of(reason: &Skip) -> Option<Failure> {
+    let (code, meaning) = match reason {
+        Skip::Gap => ("client/messages-missing", "Messages may have expired before this client read them."),
+        Skip::Author => {
+            ("client/author-rejected", "A message was skipped, because no member who could write its lane signed it.")
+        }
+        _ => return None,
+    };
+    Some(Failure::new(code, Remedy::Surface, meaning))
+}
+
+fn lost_key() -> Failure {
+    Failure::new("encryption/no-key", Remedy::Surface, "A message was not sent, because this device has lost its key.")
+}

@@ -1,0 +1,70 @@
+//! A lane of JSON messages as one list: [`Remuda::messages`](crate::Remuda::messages).
+//!
+//! The npm package calls the same rules in its worker: which records are messages, which are repeats, and which entries
+//! of the outbox follow them.
+
+#[cfg(feature = "access")]
+mod follow;
+#[cfg(feature = "access")]
+mod handle;
+#[cfg(feature = "access")]
+mod list;
+#[cfg(feature = "access")]
+mod outbox;
+pub(crate) mod repeats;
+#[cfg(all(test, feature = "access"))]
+mod tests;
+#[doc(hidden)]
+pub mod unsent;
+
+use remuda_position::StoredItemBody;
+use remuda_verify::authors::{date_in, Authorship};
+use remuda_wire::record::{RecordHeader, RecordKind};
+
+#[cfg(feature = "access")]
+pub use self::handle::{Messages, MessagesRequest};
+#[cfg(feature = "access")]
+pub use self::list::{Entry, Skipped, State};
+#[cfg(feature = "access")]
+pub(crate) use self::outbox::SharedOutbox;
+use crate::ReadItem;
+
+/// The reason why a list lacks something that may have been a message.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Skip {
+    /// Records expired before this device read them.
+    Gap,
+    /// The record cannot be decrypted.
+    Sealed,
+    /// The record is unsigned or forged, is a copy of another, or its author had no right to write it.
+    Author,
+    /// The payload is not JSON of the list's type. This has the parser's message.
+    Invalid(String),
+    /// The stream's owner has erased the record.
+    Erased,
+}
+
+impl Skip {
+    /// `None` for a message, and for an item that hides none, such as a lane event. It does not parse the payload.
+    #[doc(hidden)]
+    pub fn of(item: &ReadItem) -> Option<Self> {
+        if matches!(item.stored.body, StoredItemBody::Gap(_) | StoredItemBody::Snapshot(_)) {
+            return Some(Self::Gap);
+        }
+        if item.stored.record()?.3.order().is_some() {
+            return Some(Self::Erased);
+        }
+        item.record().filter(|(header, _)| header.kind == RecordKind::Application)?;
+        if item.plaintext().is_none() {
+            return Some(Self::Sealed);
+        }
+        let verdict = item.verdict.as_ref()?;
+        (verdict.is_refused || verdict.authorship == Some(Authorship::Repeated)).then_some(Self::Author)
+    }
+}
+
+/// A message's date is its writer's. The header has the provider's time, or that of a copy.
+fn date_of(header: &RecordHeader, signed_at_ms: Option<u64>) -> u64 {
+    signed_at_ms.or_else(|| date_in(&header.client_message_id)).unwrap_or(header.created_at_ms)
+}

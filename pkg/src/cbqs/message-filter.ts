@@ -1,0 +1,51 @@
+/** Turns the items of one reader into messages. The worker has judged their authors, and marked the repeats. */
+import { type PlaceKey, placeKey } from "../common/place.js";
+import { decodeItem, keyOf, type Message, type Parse, type Skipped } from "./message.js";
+import { isPlaced, placeOf } from "./placed.js";
+import type { Lineage } from "./position.js";
+import type { Item } from "./types.js";
+
+/** How many messages are remembered. */
+const REMEMBERED = 20_000;
+
+const identityOf = ({ record, author }: Message<unknown>): string => `${keyOf(record)} ${author ?? ""}`;
+
+export class MessageFilter<T> {
+  /** The item that stands for each message, oldest first. A reader that pages backwards meets a copy before its original. */
+  readonly #given = new Map<string, bigint>();
+  /** The records that the reader got as erased items. Their orders come later, and are no news. */
+  readonly #erased = new Set<PlaceKey>();
+
+  constructor(
+    private readonly lineage: Lineage,
+    private readonly parse: Parse<T> | undefined,
+    private readonly onSkip: (skipped: Skipped) => void,
+  ) {}
+
+  /** The message of an item, or none. */
+  readonly take = (item: Item): Message<T>[] => {
+    if ("record" in item && item.isRepeat) return [];
+    const decoded = this.#erasureOf(item) ?? decodeItem(item, this.parse, this.lineage);
+    if (!decoded) return [];
+    if ("reason" in decoded) {
+      this.onSkip(decoded);
+      return [];
+    }
+    const identity = identityOf(decoded);
+    if ((this.#given.get(identity) ?? item.item) !== item.item) return [];
+    this.#given.set(identity, item.item);
+    if (this.#given.size > REMEMBERED) this.#given.delete(this.#given.keys().next().value as string);
+    return [decoded];
+  };
+
+  /** The report of an order whose records the reader may have got as messages. */
+  #erasureOf(item: Item): Skipped | null {
+    if (!isPlaced(item)) return null;
+    if (item.kind === "erased") this.#erased.add(placeOf(item));
+    if (item.kind !== "erasure-order") return null;
+    const news = item.records.filter(
+      ({ brokerEpoch, sequence }) => !this.#erased.delete(placeKey(brokerEpoch, sequence)),
+    );
+    return news.length > 0 || item.isWholeLane ? { reason: "erased", item } : null;
+  }
+}

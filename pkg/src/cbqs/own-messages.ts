@@ -1,0 +1,129 @@
+/** Follows the outbox for all lists of one client. The worker says what has changed (`remuda::messages::unsent`). */
+import { type EntryHold, listsPage } from "./held.js";
+import type { Port } from "./port.js";
+import type { Remuda } from "./remuda.js";
+import type { AppendEvent, OutboxEntry } from "./types.js";
+
+/** An entry of the outbox. It has no `content` if the device lacks its key. */
+export interface OwnRow {
+  outbox: OutboxEntry & { hold?: EntryHold };
+  content?: Uint8Array;
+  fingerprint?: number;
+  createdAtMs?: number;
+}
+
+/** The result of `crate/wasm/client/src/unsent.rs`. A durable row comes once, without its content. */
+export type OwnChange = OwnRow | { gone: bigint };
+
+export interface OwnListener {
+  lane: string;
+  /** Takes all rows of the lane, after the first read and after each change. */
+  onRows(rows: OwnRow[]): void;
+  onError(thrown: unknown): void;
+}
+
+const followers = new WeakMap<Remuda, OwnMessages>();
+
+/** Calls `listener` until `signal` is aborted. */
+export function followOwnMessages(remuda: Remuda, listener: OwnListener, signal: AbortSignal): void {
+  const follower = followers.get(remuda) ?? new OwnMessages(remuda);
+  followers.set(remuda, follower);
+  follower.add(listener, signal);
+}
+
+class OwnMessages {
+  /** By entry. */
+  readonly #rows = new Map<bigint, OwnRow>();
+  readonly #listeners = new Set<OwnListener>();
+  /** The listeners that wait for their first rows. */
+  readonly #new = new Set<OwnListener>();
+  /** The worker that has given the rows. The next one gives them all again. */
+  #generation = -1;
+  #isStale = false;
+  #isReading = false;
+
+  constructor(private readonly remuda: Remuda) {
+    let counts = "";
+    remuda.addEventListener("append", ({ detail }) => this.#takeEvent(detail));
+    // Dismissing a failed entry changes only the status, perhaps before the database has deleted it.
+    remuda.addEventListener("status", ({ detail }) => {
+      const before = counts;
+      counts = `${Object.values(detail.outbox)}`;
+      if (counts !== before || [...this.#rows.values()].some(({ outbox }) => outbox.failure)) this.#look();
+    });
+    for (const type of ["key", "outbox"]) remuda.addEventListener(type, () => this.#look());
+  }
+
+  add(listener: OwnListener, signal: AbortSignal): void {
+    if (signal.aborted) return;
+    for (const set of [this.#listeners, this.#new]) {
+      set.add(listener);
+      signal.addEventListener("abort", () => set.delete(listener));
+    }
+    this.#look();
+  }
+
+  /** In a burst, the outbox can forget a durable entry before the next read. */
+  #takeEvent({ entry, messageId, state, record }: AppendEvent): void {
+    const row = this.#rows.get(entry);
+    if (state === "durable" && row?.outbox.messageId === messageId) {
+      this.#rows.set(entry, { ...row, outbox: { ...row.outbox, state, record, payload: null } });
+      this.#tell(new Set([row.outbox.lane]));
+    }
+    this.#look();
+  }
+
+  #look(): void {
+    this.#isStale = true;
+    if (!this.#isReading) void this.#readAll();
+  }
+
+  async #readAll(): Promise<void> {
+    this.#isReading = true;
+    try {
+      while (this.#isStale && this.#listeners.size > 0) {
+        this.#isStale = false;
+        await this.#read();
+      }
+    } catch (thrown) {
+      for (const listener of [...this.#listeners]) listener.onError(thrown);
+    } finally {
+      this.#isReading = false;
+    }
+  }
+
+  async #read(): Promise<void> {
+    const port: Port<"ownChanges"> = this.remuda.port;
+    const waiting = [...this.#new];
+    const changes = await port.call("ownChanges", []);
+    const { generation } = this.remuda.port;
+    const dropped = generation === this.#generation ? [] : [...this.#rows.keys()].map((gone) => ({ gone }));
+    this.#generation = generation;
+    const lanes = new Set<string | undefined>();
+    for (const change of [...dropped, ...changes]) {
+      const entry = "gone" in change ? change.gone : change.outbox.entry;
+      const known = this.#rows.get(entry);
+      lanes.add("gone" in change ? known?.outbox.lane : change.outbox.lane);
+      if ("gone" in change) this.#rows.delete(entry);
+      else if (change.content)
+        this.#rows.set(entry, { ...change, outbox: { ...change.outbox, payload: change.content } });
+      else this.#rows.set(entry, { ...(change.outbox.state === "durable" && known), ...change });
+    }
+    // This page may have started or stopped to list the entries that another page holds.
+    for (const { outbox } of this.#rows.values()) if (outbox.hold) lanes.add(outbox.lane);
+    for (const listener of waiting) if (this.#new.delete(listener)) lanes.add(listener.lane);
+    this.#tell(lanes);
+  }
+
+  /** A list keeps a durable row itself, until it has read that place. */
+  #tell(lanes: Set<string | undefined>): void {
+    const { session } = this.remuda;
+    const isListed = ({ outbox: { hold } }: OwnRow): boolean =>
+      !hold || (hold.streamId === session.streamId && listsPage(session.hold, hold));
+    const rows = [...this.#rows.values()].filter((row) => lanes.has(row.outbox.lane) && isListed(row));
+    for (const [entry, { outbox }] of this.#rows) if (outbox.state === "durable") this.#rows.delete(entry);
+    for (const listener of [...this.#listeners])
+      if (lanes.has(listener.lane) && !this.#new.has(listener))
+        listener.onRows(rows.filter(({ outbox }) => outbox.lane === listener.lane));
+  }
+}

@@ -1,0 +1,102 @@
+/** `Remuda::messages` in Chromium, beside the package's messages. */
+import type { Page } from "@playwright/test";
+import { put, startHosted } from "../support/hosted.js";
+import { expect, test } from "../support/programs.js";
+import { load, PRIVATE, type Team, visit } from "../support/rust-app.js";
+
+const numbers = (first: number, last: number) => Array.from({ length: last - first + 1 }, (_, at) => first + at);
+const byBob = (first: number, last: number) => numbers(first, last).map((number) => `bob: ${number}`);
+
+/** Resolves to the lines that the list has at once. */
+function open(page: Page, last?: number): Promise<string[]> {
+  return page.evaluate(async (last) => {
+    window.app = await rust.App.connect(false);
+    window.chat = await app.chat("chat", last);
+    return chat.lines();
+  }, last);
+}
+
+const lists = (page: Page, lines: string[]) => expect.poll(() => page.evaluate(() => chat.lines())).toEqual(lines);
+const earlier = (page: Page, count: number) => page.evaluate((count) => chat.earlier(count), count);
+
+async function fill(team: Team, count: number) {
+  const chat = await (await team.join("bob")).messages("chat");
+  const tickets = await Promise.all(numbers(1, count).map((number) => chat.append(`${number}`)));
+  await Promise.all(tickets.map(({ durable }) => durable));
+  return chat;
+}
+
+for (const kind of ["standard", "fast"])
+  test(`a chat of a ${kind} stream opens at its latest messages, pages back and appends`, async ({
+    programs,
+    context,
+  }) => {
+    const team = await startHosted(programs, { ...PRIVATE, class: kind });
+    const bobs = await fill(team, 200);
+    const page = await visit(context, team);
+    expect(await open(page, 50)).toEqual(byBob(151, 200));
+    expect([await earlier(page, 100), await earlier(page, 100), await earlier(page, 1)]).toEqual([100, 50, 0]);
+    await page.evaluate(() => chat.say("mine"));
+    await lists(page, [...byBob(1, 200), "alice: mine"]);
+    await bobs.append("201");
+    await lists(page, [...byBob(1, 200), "alice: mine", "bob: 201"]);
+
+    const second = await load(await context.newPage(), team.url);
+    expect(await open(second, 3)).toEqual(["bob: 200", "alice: mine", "bob: 201"]);
+    await second.evaluate(() => chat.say("again"));
+    await lists(page, [...byBob(1, 200), "alice: mine", "bob: 201", "alice: again"]);
+  });
+
+test("a chat leaves out retries, other types and erased messages", async ({ programs, context }) => {
+  const team = await startHosted(programs, PRIVATE);
+  const page = await visit(context, team);
+  expect([await open(page), await earlier(page, 10)]).toEqual([[], 0]);
+  for (const _ of [1, 2]) {
+    const chat = await (await team.join("bot")).messages("chat");
+    await (await chat.append("paged", { messageId: "ab".repeat(32) })).durable;
+  }
+  const bob = await team.join("bob");
+  for (const payload of ["{}", '"secret"', '"end"']) await put(bob, payload);
+  await lists(page, ["bot: paged", "bob: secret", "bob: end"]);
+  for await (const { data, position } of await bob.messages("chat", { through: "now", onSkip() {} }))
+    if (data === "secret") await team.admin.erase(position);
+  await lists(page, ["bot: paged", "bob: end"]);
+  expect(await page.evaluate(() => chat.skipped())).toEqual([expect.stringMatching(/^Invalid/), "Erased"]);
+  expect(await open(await load(page, team.url), 2)).toEqual(["bot: paged", "bob: end"]);
+});
+
+test("a refused message stays until it is dismissed, and a sign-out empties the list", async ({
+  programs,
+  context,
+}) => {
+  const team = await startHosted(programs, PRIVATE);
+  await fill(team, 1);
+  team.rights.alice = { role: "viewer" };
+  const page = await visit(context, team);
+  await open(page, 50);
+  await page.evaluate(() => chat.say("no"));
+  await lists(page, ["bob: 1", "alice: no (provider/verb-denied)"]);
+  await page.evaluate(() => chat.dismiss());
+  expect(await page.evaluate(() => chat.lines())).toEqual(["bob: 1"]);
+  const ended = await page
+    .evaluate(async () => {
+      await app.signOut();
+      for (;;) await chat.changed();
+    })
+    .catch(String);
+  expect([ended, await page.evaluate(() => chat.lines())]).toEqual([expect.stringContaining("client/signed-out"), []]);
+});
+
+test("a chat starts offline with its authors and its unsent messages", async ({ programs, context }) => {
+  const team = await startHosted(programs, PRIVATE);
+  await fill(team, 3);
+  const page = await visit(context, team);
+  await open(page, 2);
+  await page.route("**/access", (route) => route.abort());
+  await open(await load(page, team.url), 2);
+  await page.evaluate(() => chat.say("later"));
+  expect(await open(await load(page, team.url), 2)).toEqual([...byBob(2, 3), "alice: later (unsent)"]);
+  await page.unroute("**/access");
+  await page.evaluate(() => dispatchEvent(new Event("online")));
+  await lists(page, [...byBob(2, 3), "alice: later"]);
+});
