@@ -14,10 +14,14 @@ test("a viewer reads, and writes only after an admin has changed the role", asyn
   t.after(() => Promise.all(clients.map((client) => client.close())).then(() => provider.close()));
   const app = createApp(provider.owner);
   const url = await provider.serveAccess((request) => app.request("/api/access", request));
+  /** Asks as the application's own page does. @type {(method: string, path: string, cookie?: string) => Promise<Response>} */
+  const api = async (method, path, cookie = "") =>
+    app.request(path, { method, headers: { cookie, origin: "http://localhost" } });
 
   /** @param {string} user */
   async function signIn(user) {
-    const { token } = await (await app.request(`/api/sign-in/${user}`, { method: "POST" })).json();
+    const { headers } = await api("POST", `/api/sign-in/${user}`);
+    const [cookie, token = ""] = /session=([^;]+)/.exec(headers.get("set-cookie") ?? "") ?? assert.fail("no cookie");
     const remuda = await connect(url, { token });
     clients.push(remuda);
     const notes = new RemudaProvider(remuda, "notes", new Y.Doc());
@@ -26,8 +30,7 @@ test("a viewer reads, and writes only after an admin has changed the role", asyn
       notes,
       access: await remuda.access(),
       chat: await remuda.messages("chat", { parse: String }),
-      put: (/** @type {string} */ path) =>
-        app.request(path, { method: "PUT", headers: { authorization: `Bearer ${token}` } }),
+      put: (/** @type {string} */ path) => api("PUT", path, cookie),
     };
   }
   const [alice, carol] = [await signIn("alice"), await signIn("carol")];

@@ -3,8 +3,8 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { brotliCompress, gzip } from "node:zlib";
+import { serwist } from "@serwist/vite";
 import { defineConfig } from "vite";
-import { VitePWA } from "vite-plugin-pwa";
 
 const remuda = fileURLToPath(new URL(".", import.meta.resolve("remuda/package.json")));
 
@@ -23,18 +23,13 @@ const precompress = {
 };
 
 /** A service worker caches every built file, so that the page reloads offline. */
-const offline = VitePWA({
-  manifest: false,
-  injectRegister: "script-defer",
-  workbox: {
-    globPatterns: ["**/*.{html,js,css,wasm}"],
-    maximumFileSizeToCacheInBytes: 16 << 20,
-    // Add the page's own routes here. Every other address, such as /auth/callback, reaches the server.
-    navigateFallbackAllowlist: [/^\/(index\.html)?(\?|$)/],
-    clientsClaim: true,
-    // An old build cannot open the data once a newer release of Remuda has, so a reload must get the new one.
-    skipWaiting: true,
-  },
+const offline = serwist({
+  swSrc: "sw.js",
+  swDest: "sw.js",
+  globDirectory: fileURLToPath(new URL("dist", import.meta.url)),
+  globPatterns: ["**/*.{html,js,css,wasm}"],
+  maximumFileSizeToCacheInBytes: 16 << 20,
+  rollupFormat: "iife",
 });
 
 export default defineConfig({

@@ -32,7 +32,7 @@ export async function init(...tarballs) {
     const [enter, install, dev] = printed.trimEnd().split("\n").slice(-3);
     const commands = [create, enter, install, dev].map((line) => line.trim()).join("\n");
     assert.ok(readPage(tarballs[0], "getting-started").includes(commands), commands);
-    await shell.type(`${enter}\n${install}\nnpm test\nnpm run build`);
+    await shell.type(`${enter}\n${install}\nnpm install --save-dev @vitejs/plugin-react\nnpm test\nnpm run build`);
     await shell.type(`${dev} &`);
     await expect.poll(() => shell.output).toMatch(/Open http\S+\n/);
     const [url] = /(?<=Open )http\S+/.exec(shell.output);
@@ -146,10 +146,14 @@ async function screenshots(page, name) {
   }
 }
 
-/** Two users in two tabs of one browser. @type {(browser: Browser, url: string) => Promise<void>} */
+/** Two users, each with a profile. @type {(browser: Browser, url: string) => Promise<void>} */
 async function visit(browser, url) {
-  const context = await browser.newContext();
-  const [alice, carol] = [await signIn(context, url, "alice", "admin"), await signIn(context, url, "carol", "viewer")];
+  const [first, second] = [await browser.newContext(), await browser.newContext()];
+  const [alice, carol] = [await signIn(first, url, "alice", "admin"), await signIn(second, url, "carol", "viewer")];
+  const [session] = await second.cookies();
+  assert.deepEqual([session.name, session.httpOnly], ["session", true]);
+  const forged = { method: "POST", headers: { origin: "https://other.example" } };
+  assert.equal((await fetch(`${url}api/sign-in/alice`, forged)).status, 403);
   await say(alice, "<b>Hello</b>");
   await expect(carol.getByRole("log")).toHaveText(/^alice .*<b>Hello<\/b>$/);
   await expect(carol.getByLabel("Message")).toBeHidden();
@@ -173,5 +177,6 @@ async function visit(browser, url) {
   await carol.getByRole("button", { name: "Sign out" }).click();
   await expect(carol.getByRole("button", { name: "Sign in" })).toBeVisible();
   assert.deepEqual(uncaught, []);
-  await context.close();
+  assert.deepEqual(await second.cookies(), []);
+  await Promise.all([first.close(), second.close()]);
 }

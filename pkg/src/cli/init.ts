@@ -71,8 +71,9 @@ function filesFor({ remuda, ...platforms }: Record<string, string>): Map<string,
     devDependencies: {
       "@codemirror/state": "^6.7.0",
       "@codemirror/view": "^6.44.0",
+      "@serwist/vite": "^9.5.0",
+      serwist: "^9.5.0",
       vite: "^8.3.0",
-      "vite-plugin-pwa": "^2.0.0",
       "y-codemirror.next": "^0.3.6",
     },
   };

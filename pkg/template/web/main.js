@@ -2,6 +2,8 @@ import { connect, countUnsent, RemudaError, signOut } from "remuda";
 import { showMessages } from "./messages.js";
 import { showNotes } from "./notes.js";
 
+const SIGNED_OUT = ["client/access-denied", "client/signed-out"];
+
 const $ = (/** @type {string} */ query) => /** @type {HTMLFormElement} */ (document.querySelector(query));
 const warn = (/** @type {string} */ text) => $("[role=alert]").replaceChildren(text);
 addEventListener("unhandledrejection", ({ reason }) => warn(reason.message));
@@ -15,11 +17,12 @@ function onSubmit(query, submit) {
   };
 }
 
-/** @type {(method: string, path: string, token?: string) => Promise<string>} */
-async function api(method, path, token = "") {
-  const response = await fetch(`/api/${path}`, { method, headers: { authorization: `Bearer ${token}` } });
+/** @type {(method: string, path: string) => Promise<void>} */
+async function api(method, path) {
+  const response = await fetch(`/api/${path}`, { method }).catch((cause) => {
+    throw new Error("The server cannot be reached. Try again later.", { cause });
+  });
   if (!response.ok) throw new Error(await response.text());
-  return response.text();
 }
 
 /** The client retries an outage by itself. Any other failure needs the user. @param {import("remuda").Remuda} remuda */
@@ -31,39 +34,34 @@ function showFailures(remuda) {
   const showStatus = () => {
     const { connection, halted } = remuda.status;
     $("#connection").textContent = connection === "open" || halted ? "" : "Not connected. Changes are sent later.";
-    if (halted) warn(`${halted.code}: ${halted.meaning}`);
+    // After a recovery or a migration, the next start moves the unsent changes to the new stream.
+    if (halted?.code === "client/stream-changed") location.reload();
+    else if (halted) warn(`${halted.code}: ${halted.meaning}`);
   };
   remuda.addEventListener("status", showStatus);
   showStatus();
 }
 
-function forgetSession() {
-  for (const storage of [sessionStorage, localStorage]) storage.removeItem("session");
-  location.reload();
-}
-
 /** @param {string} user */
 async function leave(user) {
-  const warning = await countUnsent(user).then(
+  const warning = await countUnsent().then(
     ({ appends, documents, files }) => appends + documents + files > 0 && "Some of your changes have not been sent.",
     (error) => `You may have unsent changes (${error.message}).`,
   );
   if (warning && !confirm(`${warning} Sign out and delete them?`)) return;
-  await signOut(user);
-  forgetSession();
+  // Only the server can end the session, so this comes first.
+  await api("POST", `sign-out/${user}`);
+  await signOut();
+  location.reload();
 }
 
-/** @param {{ user: string, token: string }} session */
-async function showSpace({ user, token }) {
-  // With `user`, each tab can have its own user.
-  const connection = connect("/api/access", { user, token });
+async function showSpace() {
+  // The request carries the session's cookie. Without a network, the page shows the last user's data.
+  const connection = connect("/api/access");
   // With the promise, the notes show while the client still loads.
-  const allowEdits = showNotes(connection, user, $("#notes"), $("#saved"));
+  const allowEdits = showNotes(connection, $("#notes"), $("#saved"));
   $("main").hidden = false;
-  const remuda = await connection.catch((error) => {
-    if (RemudaError.is(error) && error.code === "client/access-denied") forgetSession();
-    throw error;
-  });
+  const remuda = await connection;
   showFailures(remuda);
   const access = await remuda.access();
   const showRights = () => {
@@ -87,38 +85,21 @@ async function showSpace({ user, token }) {
     await chat.append(String(text));
     $("#send").reset();
   });
-  onSubmit("#roles", ({ user, role }) => api("PUT", `roles/${user}/${role}`, token));
+  onSubmit("#roles", ({ user, role }) => api("PUT", `roles/${user}/${role}`));
   $("#earlier").onclick = () => lists.loadEarlier(50);
-  $("#sign-out").onclick = () => leave(user);
+  $("#sign-out").onclick = () => leave(String(access.user));
   $("main").ariaBusy = null;
-  await showMessages(remuda, lists, $("[role=log]")).catch((error) => {
-    // `showFailures` reports a sign-out.
-    if (error.code !== "client/signed-out") throw error;
-  });
+  await showMessages(remuda, lists, $("[role=log]"));
 }
 
 onSubmit("#sign-in", async ({ user }) => {
-  const session = await api("POST", `sign-in/${user}`);
-  for (const storage of [sessionStorage, localStorage]) storage.setItem("session", session);
+  await api("POST", `sign-in/${user}`);
   location.reload();
 });
 
-/** A proxy answers for a server that is down with a status of 500 or more. */
-function isServerReachable() {
-  return fetch("/api/health", { cache: "no-store", signal: AbortSignal.timeout(5_000) }).then(
-    ({ status }) => status < 500,
-    () => false,
-  );
-}
-
-/** Nobody can sign in without the server, so a new tab then continues the last session. */
-async function findSession() {
-  const own = sessionStorage.getItem("session");
-  if (own || !localStorage.getItem("session")) return own;
-  return (await isServerReachable()) ? null : localStorage.getItem("session");
-}
-
-findSession().then(async (session) => {
-  $("#sign-in").hidden = session !== null;
-  if (session) await showSpace(JSON.parse(session));
+showSpace().catch((error) => {
+  const isSignedOut = RemudaError.is(error) && SIGNED_OUT.includes(error.code);
+  if (!isSignedOut) throw error;
+  $("main").hidden = true;
+  $("#sign-in").hidden = false;
 });

@@ -8,13 +8,15 @@ import * as Y from "yjs";
  * Shows the shared document in `parent`, and in `status` whether it is saved.
  * Returns a function that allows or forbids edits.
  * @param {Promise<import("remuda").Remuda>} connection
- * @param {string} user
  * @param {Element} parent
  * @param {Element} status
  */
-export function showNotes(connection, user, parent, status) {
+export function showNotes(connection, parent, status) {
   const provider = new RemudaProvider(connection, "notes", new Y.Doc());
-  provider.awareness.setLocalStateField("user", { name: user });
+  connection
+    .then((remuda) => remuda.access())
+    .then(({ user }) => provider.awareness.setLocalStateField("user", { name: user }))
+    .catch((error) => status.replaceChildren(error.message));
   provider.on("sync-status", () => {
     const { error, saveError, historyError, pendingDurable, stored, synced, wsconnected } = provider;
     const problem = saveError ?? historyError ?? (wsconnected || error?.remedy !== "retry" ? error : null);

@@ -40,7 +40,8 @@ test("the starter restores its own provider, and refuses to guess about a separa
   const run = (line: string, more = {}) =>
     programs.run([process.execPath, "stream.js", ...line.split(" ")], { ...env, ...more });
   async function say(text: string): Promise<unknown[]> {
-    const { token } = await (await fetch(`${url}/api/sign-in/bob`, { method: "POST" })).json();
+    const { headers } = await fetch(`${url}/api/sign-in/bob`, { method: "POST", headers: { origin: url } });
+    const [, token] = /session=([^;]+)/.exec(headers.get("set-cookie"));
     const client = await connect(`${url}/api/access`, { token });
     const chat = await client.messages("chat");
     await (await chat.append(text)).durable;
