@@ -29,6 +29,8 @@ pub struct Entry<T> {
     pub created_at_ms: u64,
     /// How far it has come.
     pub state: State,
+    /// Its lane.
+    pub lane_id: Bytes32,
     /// Its place in the stream, once it is confirmed.
     pub record_id: Option<RecordId>,
 }
@@ -52,6 +54,7 @@ pub struct Skipped {
     pub reason: Skip,
     /// Its place in the stream. A gap has none.
     pub record_id: Option<RecordId>,
+    lane_id: Option<Bytes32>,
 }
 
 /// The end of a list at which items are added.
@@ -110,7 +113,7 @@ impl<T: DeserializeOwned> List<T> {
     pub fn add(&mut self, item: &ReadItem, end: End) {
         self.passed = self.passed.max(item.end().unwrap_or(StreamPoint::START));
         self.drop_passed();
-        let record_id = item.stored.record().map(|(id, ..)| id);
+        let (record_id, lane_id) = item.stored.record().map(|(id, _, header, _)| (id, header.lane_id)).unzip();
         if let Some(order) = item.stored.erasure_order() {
             return self.erase(&order);
         }
@@ -122,7 +125,7 @@ impl<T: DeserializeOwned> List<T> {
             Ok(None) => {}
             Err(reason) => {
                 self.reports.extend(report_of(&reason));
-                self.skipped.push(Skipped { reason, record_id });
+                self.skipped.push(Skipped { reason, record_id, lane_id });
             }
         }
     }
@@ -145,19 +148,22 @@ impl<T: DeserializeOwned> List<T> {
 
     /// Leaves the list as a new reader would have it.
     fn erase(&mut self, order: &Order) {
-        let is_erased = |id: Option<RecordId>| {
-            id.map(StreamPoint::before).is_some_and(|place| match &order.target {
-                Target::Records(records) => records.iter().any(|it| it.place == place),
-                Target::Through(last) => place <= *last,
-                Target::Files(_) => false,
+        let is_erased = |id: Option<RecordId>, lane_id: Option<Bytes32>| {
+            id.filter(|_| lane_id == Some(order.lane_id)).map(StreamPoint::before).is_some_and(|place| {
+                match &order.target {
+                    Target::Records(records) => records.iter().any(|it| it.place == place),
+                    Target::Through(last) => place <= *last,
+                    Target::Files(_) => false,
+                }
             })
         };
-        for skipped in self.skipped.iter_mut().filter(|it| is_erased(it.record_id)) {
+        for skipped in self.skipped.iter_mut().filter(|it| is_erased(it.record_id, it.lane_id)) {
             skipped.reason = Skip::Erased;
         }
-        let erased = self.read.iter().filter(|it| is_erased(it.record_id));
-        self.skipped.extend(erased.map(|it| Skipped { reason: Skip::Erased, record_id: it.record_id }));
-        self.read.retain(|it| !is_erased(it.record_id));
+        let erased = self.read.iter().filter(|it| is_erased(it.record_id, Some(it.lane_id)));
+        let lane_id = Some(order.lane_id);
+        self.skipped.extend(erased.map(|it| Skipped { reason: Skip::Erased, record_id: it.record_id, lane_id }));
+        self.read.retain(|it| !is_erased(it.record_id, Some(it.lane_id)));
     }
 
     pub fn apply(&mut self, change: Change<'_>) {
@@ -183,7 +189,8 @@ impl<T: DeserializeOwned> List<T> {
             _ => State::Unsent,
         };
         let (id, author) = (entry.request.client_message_id, self.user.clone());
-        let own = Entry { key: key_of(id, fingerprint), id, author, data, created_at_ms, state, record_id: None };
+        let (key, lane_id) = (key_of(id, fingerprint), entry.request.lane_id);
+        let own = Entry { key, id, author, data, created_at_ms, state, lane_id, record_id: None };
         self.own.insert(entry.number, own);
     }
 
@@ -206,6 +213,7 @@ fn decode<T: DeserializeOwned>(item: &ReadItem) -> Result<Option<Entry<T>>, Skip
         data: serde_json::from_slice(content).map_err(|error| Skip::Invalid(error.to_string()))?,
         created_at_ms: date_of(header, verdict.and_then(|it| it.signed_at_ms)),
         state: State::Confirmed,
+        lane_id: header.lane_id,
         record_id: Some(record_id),
     }))
 }
