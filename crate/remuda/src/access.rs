@@ -5,12 +5,9 @@
 mod answer;
 mod connect;
 mod device_keys;
-mod find_copies;
-mod former;
 mod member;
 mod renewal;
 mod request;
-mod resign;
 pub mod rules;
 mod sign_out;
 mod source;

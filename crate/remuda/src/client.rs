@@ -6,8 +6,8 @@ use std::rc::Rc;
 use futures_channel::oneshot;
 use remuda_client::member_keys::MemberKeyEvent;
 use remuda_client::{
-    Append, Archive, CommandId, CommandOutcome, Engine, EngineConfig, Event, Failure, FloorRule, GroupNews, Hydrated,
-    Keyring, SnapshotDraft, StalePolicy, VoidPolicy,
+    Append, Archive, CommandId, CommandOutcome, Connection, Engine, EngineConfig, Event, Failure, FloorRule, GroupNews,
+    Hydrated, Keyring, SnapshotDraft, StalePolicy, VoidPolicy,
 };
 use remuda_position::outbox::rows::Address;
 use remuda_position::outbox::writes::{Added, NewEntry};
@@ -32,6 +32,7 @@ use crate::config::{Config, Credentials, Storage};
 use crate::group_commit::GroupCommit;
 use crate::members::Members;
 use crate::publication::{KeyBatch, KeyTail};
+use crate::session_gate::SessionGate;
 use crate::{closed, random};
 
 /// How far a subscription may be sent ahead: some batches of the default size.
@@ -84,6 +85,9 @@ pub struct Client {
     pub(crate) floors: Cell<FloorRule>,
     /// The owner's clock minus this device's, if an access endpoint has stated its time.
     pub(crate) owner_offset_ms: Cell<Option<i64>>,
+    /// By the owner's last answer, only records from before this time can have expired.
+    pub(crate) expired_before_ms: Cell<u64>,
+    pub(crate) session: SessionGate,
     pub(crate) credentials: Rc<Credentials>,
     /// The nonce of each lane that the application has named.
     #[cfg(feature = "access")]
@@ -129,6 +133,8 @@ impl Client {
             members,
             floors: Cell::default(),
             owner_offset_ms: Cell::new(None),
+            expired_before_ms: Cell::new(0),
+            session: SessionGate::default(),
             credentials: Rc::new(config.credentials),
             #[cfg(feature = "access")]
             named_lanes: RefCell::default(),
@@ -214,6 +220,7 @@ impl Client {
     /// Another tab may write from now on. The calls that wait for this engine fail.
     pub(crate) fn end_term(&self) {
         self.store.keep_recent(false);
+        self.session.set(false);
         self.pending.borrow_mut().iter_mut().for_each(VecMap::clear);
         self.members.iter().for_each(|members| members.end_term());
     }
@@ -226,6 +233,7 @@ impl Client {
     /// Fails every waiting and later call with `client/closed`.
     pub(crate) fn refuse_calls(&self) {
         self.pending.take();
+        self.session.set(true);
     }
 
     /// About `max_bytes` of stored items after item number `after`, in order.
@@ -417,6 +425,7 @@ impl Client {
                 .for_each(|(number, append)| self.reseal(*number, append, engine.date_for(append, now_ms()))),
             _ => {}
         }
+        self.session.set(matches!(engine.connection(), Connection::Open { .. }));
         self.notify(Notice::Stream(engine, event));
     }
 

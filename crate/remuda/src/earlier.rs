@@ -2,10 +2,12 @@
 
 use std::rc::Rc;
 
-use remuda_client::{EarlierReader, Failure, Finding, SubscriptionSpec};
-use remuda_position::{history, PositionKey, StoreError, StreamPoint};
+use remuda_client::{Archive, EarlierReader, Failure, Finding, SubscriptionSpec};
+use remuda_position::history::{self, Front};
+use remuda_position::{PositionKey, StoreError, StoredItem, StreamPoint};
 use remuda_verify::authors::point_after;
 use remuda_web::driver::{Command, Holder};
+use remuda_wire::range::{RangePage, RangeQuery};
 
 use crate::{closed, Client, Outcome};
 
@@ -17,6 +19,7 @@ impl Client {
             let after = point_after(text?)?;
             Some(StreamPoint { next_sequence: after.next_sequence.checked_sub(1)?, ..after })
         };
+        self.expired_before_ms.set(before_ms.unwrap_or(0));
         self.commands.send(Command::Expiry(before_ms));
         self.commands.bound_floors(point(accepted_floor), point(retained_from));
     }
@@ -32,11 +35,8 @@ impl Client {
     pub async fn load_earlier(&self, key: PositionKey, spec: &SubscriptionSpec, count: u32) -> Result<bool, Failure> {
         let mut outcome = self.load_earlier_with_evidence(key, spec, count).await;
         // The first records may have expired since the owner's last answer.
-        if outcome.as_ref().is_err_and(|it| it.failure.code == "client/unexplained-gap") {
-            if let Some(grant) = self.credentials.renew_grant().await {
-                self.offer_grant(grant)?;
-                outcome = self.load_earlier_with_evidence(key, spec, count).await;
-            }
+        if outcome.as_ref().is_err_and(|it| it.failure.code == "client/unexplained-gap") && self.renew_grant().await? {
+            outcome = self.load_earlier_with_evidence(key, spec, count).await;
         }
         outcome.map_err(|finding| finding.failure)
     }
@@ -53,23 +53,48 @@ impl Client {
         if !front.has_earlier {
             return Ok(false);
         }
-        let Outcome::Archive(archive) = self.call(|id| Command::Archive(id, None)).await? else {
-            return Err(closed().into());
-        };
-        let mut reader = EarlierReader::new(&*archive?, spec, front.clone(), count);
+        let (next, records) = self.read_earlier(spec, front.clone(), count).await?;
+        match history::extend(&*self.store, key, &scope, (&front, next), records).await {
+            // Another call has stored this range.
+            Ok(()) | Err(StoreError::Conflict) => Ok(true),
+            Err(error) => Err(error.into()),
+        }
+    }
+
+    /// Verifies one range of about `count` records before `front`. Returns the next front, and the records in order.
+    pub(crate) async fn read_earlier(
+        &self,
+        spec: &SubscriptionSpec,
+        front: Front,
+        count: u32,
+    ) -> Result<(Front, Vec<StoredItem>), Finding> {
+        let mut reader = EarlierReader::new(&*self.archive().await?, spec, front, count);
         reader.judge_floors_by(self.floors.get());
         loop {
-            let query = Box::new(reader.query());
-            let Outcome::Range(page) = self.call(|id| Command::ReadRange(id, query)).await? else {
-                return Err(closed().into());
-            };
-            if let Some((next, records)) = reader.take(Rc::unwrap_or_clone(page?))? {
-                return match history::extend(&*self.store, key, &scope, (&front, next), records).await {
-                    // Another call has stored this range.
-                    Ok(()) | Err(StoreError::Conflict) => Ok(true),
-                    Err(error) => Err(error.into()),
-                };
+            if let Some(range) = reader.take(self.read_range(reader.query()).await?)? {
+                return Ok(range);
             }
         }
+    }
+
+    pub(crate) async fn archive(&self) -> Result<Box<Archive>, Failure> {
+        match self.call(|id| Command::Archive(id, None)).await? {
+            Outcome::Archive(archive) => archive,
+            _ => Err(closed()),
+        }
+    }
+
+    /// One page, which is not verified.
+    pub(crate) async fn read_range(&self, query: RangeQuery) -> Result<RangePage, Failure> {
+        match self.call(|id| Command::ReadRange(id, Box::new(query))).await? {
+            Outcome::Range(page) => page.map(Rc::unwrap_or_clone),
+            _ => Err(closed()),
+        }
+    }
+
+    /// Fetches a grant, and with it the owner's latest facts. Returns whether that has succeeded.
+    pub(crate) async fn renew_grant(&self) -> Result<bool, Failure> {
+        let Some(grant) = self.credentials.renew_grant().await else { return Ok(false) };
+        self.offer_grant(grant).map(|()| true)
     }
 }

@@ -18,7 +18,6 @@ mod client;
 mod config;
 mod connection;
 mod earlier;
-mod earlier_key;
 mod group_commit;
 mod item;
 mod members;
@@ -27,6 +26,9 @@ mod names;
 pub mod parts;
 mod publication;
 mod reading;
+mod session_gate;
+#[doc(hidden)]
+pub mod succession;
 mod tabs;
 #[cfg(feature = "topics")]
 pub mod topics;
@@ -37,7 +39,6 @@ pub use access::{connect, sign_out, Access, DATABASE};
 pub use client::{Client, Notice, Outcome};
 pub use config::{Config, Credentials, KeyStream, Signer, Storage};
 pub use connection::{Connection, Event, Receipt, Remuda, Status, Ticket};
-pub use earlier_key::needs_new_signatures;
 pub use item::{Erased, Item, Record};
 #[doc(hidden)]
 pub use names::digest_of_name;

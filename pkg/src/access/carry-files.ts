@@ -3,7 +3,7 @@ import type { Remuda } from "../cbqs/remuda.js";
 import { isName } from "../common/arguments.js";
 import { jsonObject } from "../common/http.js";
 import { RowStore } from "../documents/row-store.js";
-import type { LaneOf } from "./carry-appends.js";
+import type { LaneOf } from "./former-stream.js";
 
 /** The ids of the streams for which the user has queued files. */
 export function streamsWithFiles(remuda: Remuda): Promise<string[]> {
@@ -15,7 +15,7 @@ export async function carryFiles(old: Remuda, remuda: Remuda, laneOf: LaneOf): P
   const [source, target] = [RowStore.confirmed(old, "files"), RowStore.confirmed(remuda, "files")];
   for (const row of await source.read(old.session.streamId, "edit")) {
     const entry = jsonObject(row.bytes) as { lane: string };
-    const lane = isName(entry.lane) ? entry.lane : (laneOf(entry.lane) ?? entry.lane);
+    const lane = isName(entry.lane) ? entry.lane : ((await laneOf(entry.lane)) ?? entry.lane);
     const bytes = new TextEncoder().encode(JSON.stringify({ ...entry, lane }));
     await target.write(remuda.session.streamId, [{ ...row, bytes }]);
     await source.write(old.session.streamId, [], [row]);

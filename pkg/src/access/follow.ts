@@ -3,9 +3,9 @@
 import type { Remuda } from "../cbqs/remuda.js";
 import { isName } from "../common/arguments.js";
 import { oldestFirst } from "./cache.js";
-import { DEFAULT_LANE } from "./carry-appends.js";
 import type { Former } from "./carry-subscription.js";
-import { inheritLanes, successorLane } from "./lineage.js";
+import { DEFAULT_LANE, successorLane } from "./former-stream.js";
+import { inheritLanes } from "./lineage.js";
 import { lineageOf } from "./origin.js";
 import type { Moves } from "./place-map.js";
 import { verifiedMoves } from "./redirection.js";
@@ -13,8 +13,6 @@ import { chooseBase, Renumbering, storedBase } from "./renumber.js";
 import type { Settler, Settling } from "./settler.js";
 import { type Earlier, Successor } from "./succession.js";
 import type { AccessAnswer } from "./types.js";
-
-export { CopySearch } from "./copy-search.js";
 
 /** Nothing moves without the owner's signature. A client without a `settler` moves no stored data at all. */
 export async function follow(remuda: Remuda, answer: AccessAnswer, settler: Settler | undefined): Promise<void> {
@@ -67,7 +65,8 @@ async function formerOf({ remuda, answer, openOffline }: Settling, old: AccessAn
     async laneOf(source, lane) {
       if (isName(lane) || lane === DEFAULT_LANE) return lane;
       const used = (await source.usage()).subscriptions.flatMap(({ lanes }) => (lanes === "all" ? [] : lanes));
-      return used.find((it) => successorLane(old, answer, it) === lane);
+      for (const it of used) if ((await successorLane(remuda, old, answer, it)) === lane) return it;
+      return undefined;
     },
   };
 }

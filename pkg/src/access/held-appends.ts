@@ -1,23 +1,20 @@
-/** Turns verdicts on pages into decisions about their entries in the outbox. */
+/** Gives the worker the verdicts on held entries of the outbox. `crate/remuda/src/succession.rs` has the rules. */
 
-import type { HeldAction, HeldDecision, HeldEntry } from "../cbqs/held.js";
+import type { CopySearch, FormerStream, HeldAction, HeldEntry, SearchResult } from "../cbqs/held.js";
 import type { Port } from "../cbqs/port.js";
 import type { Remuda } from "../cbqs/remuda.js";
-import type { AppendRecord } from "../cbqs/types.js";
+import type { OutboxEntry } from "../cbqs/types.js";
+import { RemudaError } from "../common/error.js";
+import { hasCode, isInterruption } from "../common/failure.js";
+import type { AccessAnswer } from "./types.js";
 
-const UNREADABLE = "This device no longer has the key of the stored append.";
-
-/** An entry's content for the current stream. With a `failure`, it cannot be sent there. */
-export type Content = Pick<HeldEntry, "lane" | "payload" | "sealed" | "signedAtMs"> & Pick<AppendRecord, "failure">;
+const LEADER_WAIT_MS = 1_000;
 
 /** What a client on a successor stream knows about the entries of earlier streams. */
 export interface MovedEntries {
-  /** Opens the entries that are still sealed for an earlier stream. */
-  open(entries: HeldEntry[]): Promise<Map<bigint, Content>>;
+  /** The earlier streams for which these entries are still sealed. */
+  formersOf(entries: HeldEntry[]): Promise<FormerStream[]>;
 }
-
-/** The end of a search for an entry. A null `copy` says that the stream has never had one. */
-export type SearchResult = Pick<HeldDecision, "copy" | "failure">;
 
 export interface Verdicts {
   actionOf(page: string): HeldAction;
@@ -25,7 +22,7 @@ export interface Verdicts {
   hasAllKeys?: boolean;
   moved?: MovedEntries | undefined;
   /** By entry, the results of the searches that have ended. */
-  copies?: ReadonlyMap<bigint, SearchResult>;
+  found?: ReadonlyMap<bigint, SearchResult["found"]>;
 }
 
 export function heldEntries(remuda: Remuda): Promise<HeldEntry[]> {
@@ -33,37 +30,52 @@ export function heldEntries(remuda: Remuda): Promise<HeldEntry[]> {
   return port.call("heldEntries", []);
 }
 
-/** One transaction applies all decisions. Returns the entries that are still held. */
-export async function decideAppends(remuda: Remuda, verdicts: Verdicts): Promise<HeldEntry[]> {
+export async function unsentAppends(remuda: Remuda): Promise<OutboxEntry[]> {
+  const entries: OutboxEntry[] = [];
+  for await (const entry of remuda.outbox()) if (entry.state !== "durable") entries.push(entry);
+  return entries;
+}
+
+/** One transaction applies all verdicts. Returns the entries that are still held. */
+export async function decideAppends(remuda: Remuda, given: Verdicts): Promise<HeldEntry[]> {
   const entries = await heldEntries(remuda);
   if (entries.length === 0) return entries;
-  const { moved, hasAllKeys } = verdicts;
-  const opened = await moved?.open(entries);
-  const decisions: HeldDecision[] = [];
-  for (const held of entries) {
-    const { entry, messageId, hold } = held;
-    const action = actionFor(held, verdicts);
-    const isReadable = hold.streamId === remuda.session.streamId && (held.payload || hasAllKeys);
-    const content = action === "release" && isReadable ? held : opened?.get(entry);
-    if (content || action !== "keep")
-      decisions.push({ entry, messageId, action, ...(content && rewrite(held, content, verdicts)) });
-  }
+  const { actionOf, hasAllKeys, moved, found } = given;
+  const verdicts = entries.map(({ entry, messageId, hold }) => ({
+    entry,
+    messageId,
+    action: hold.page ? actionOf(hold.page) : undefined,
+    found: found?.get(entry),
+  }));
   const port: Port<"decideHeld"> = remuda.port;
-  await port.call("decideHeld", [decisions]);
-  return decisions.length > 0 ? heldEntries(remuda) : entries;
+  await port.call("decideHeld", [{ verdicts, hasAllKeys, formers: await moved?.formersOf(entries) }]);
+  return heldEntries(remuda);
 }
 
-function actionFor({ entry, hold, failure }: HeldEntry, { actionOf, copies }: Verdicts): HeldAction {
-  if (hold.page) return actionOf(hold.page);
-  const isCertain = hold.reason === "moved" || failure || copies?.has(entry);
-  return isCertain && hold.reason !== "behind" ? "release" : "keep";
-}
-
-function rewrite(held: HeldEntry, content: Content, { copies }: Verdicts): Partial<HeldDecision> {
-  const { entry, messageId, createdAtMs, expiresAtMs } = held;
-  const { lane, payload, sealed, signedAtMs = createdAtMs } = content;
-  if (!payload) return { failure: { code: `${sealed}`, meaning: UNREADABLE } };
-  const record = { lane, payload, messageId, createdAtMs, expiresAtMs, signedAtMs };
-  const found = copies?.get(entry);
-  return { record, failure: content.failure ?? found?.failure ?? null, copy: found?.copy };
+/** Has the leader search a lane for its uncertain entries. `former` is the last answer for the stream before. */
+export async function findCopies(
+  remuda: Remuda,
+  lane: string,
+  answer: AccessAnswer,
+  former: AccessAnswer | undefined,
+): Promise<SearchResult[]> {
+  const port: Port<"findCopies"> = remuda.port;
+  const search: CopySearch = {
+    lane,
+    class: answer.class,
+    issuedAtMs: answer.redirection?.issuedAtMs,
+    hasFloor: answer.redirection?.places?.maps.some(({ floor }) => floor !== ""),
+    formerExpiredBeforeMs: former?.facts?.expiredBeforeMs,
+    formerNowMs: former?.facts?.nowMs,
+  };
+  for (;;) {
+    try {
+      return await port.call("findCopies", [search]);
+    } catch (thrown) {
+      const error = RemudaError.from(thrown);
+      const hasLeaderEnded = isInterruption(error) || hasCode(error, ["client/closed", "client/owner-*"]);
+      if (remuda.ended || !hasLeaderEnded) throw thrown;
+    }
+    await remuda.wait(LEADER_WAIT_MS);
+  }
 }

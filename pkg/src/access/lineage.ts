@@ -7,7 +7,7 @@ import { toId } from "../common/arguments.js";
 import { concatenate } from "../common/concatenate.js";
 import { bytesToHex, hexToBytes } from "../common/hex.js";
 import { keccak256 } from "../common/keccak.js";
-import type { AccessAnswer, Predecessor } from "./types.js";
+import type { Predecessor } from "./types.js";
 
 /** Marks a stored nonce that is already the current stream's, so that `createLane` does not derive it again. */
 export const DERIVED = "derived:";
@@ -44,17 +44,4 @@ export function inheritLanes(
   };
   remuda.session.extend({ laneNonce });
   return remuda;
-}
-
-export function successorLane(old: AccessAnswer, answer: AccessAnswer, lane: string): string | undefined {
-  const nonce = successorNonce(old, answer, lane);
-  return nonce && laneId(answer.streamId, nonce);
-}
-
-/** The nonce of the copy of an old stream's lane. Undefined unless every move since has copied lanes by id. */
-export function successorNonce(old: AccessAnswer, { redirection }: AccessAnswer, lane: string): string | undefined {
-  const all = redirection?.predecessors ?? [];
-  const index = all.findIndex(({ streamId }) => streamId === old.streamId);
-  if (index < 0 || !all.slice(index).every(({ isCopiedById }) => isCopiedById)) return undefined;
-  return derivedNonce(all.slice(index + 1), lane);
 }

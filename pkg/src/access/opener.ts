@@ -53,19 +53,6 @@ export class Opener {
     // A document takes the first client that is created for its own.
     this.open(answer, { ...background(), readChain: readNoChain, onCreated: () => undefined });
 
-  /** Opens a second client of an open one's stream, in memory. */
-  openReader(remuda: Remuda, answer: AccessAnswer): Promise<Remuda> {
-    return this.connect({
-      ...this.#optionsOf(answer),
-      ...background(),
-      // In Node, the worker belongs to the storage folder.
-      ...(this.options.profile && { worker: undefined }),
-      storage: "memory",
-      grant: remuda.session.grant,
-      renewGrant: () => remuda.renew().then(() => remuda.session.grant),
-    } as ConnectOptions);
-  }
-
   /** Tabs share one grant. An endpoint that gives other rights than an open tab has stores its records apart from then on. */
   async #openPartition(answer: AccessAnswer, options: ConnectOptions, sharesGrant: boolean): Promise<Remuda> {
     const partitions = partitionsOf(storeOf(this.options, userOf(this.options, answer)));

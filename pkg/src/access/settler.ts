@@ -3,19 +3,16 @@
  * A fresh answer gives a page its verdict. Every later step can be repeated, so tabs need no lock that a frozen one could keep.
  */
 
-import type { HeldAction, HeldEntry } from "../cbqs/held.js";
+import type { HeldAction, HeldEntry, SearchResult } from "../cbqs/held.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import type { Changes } from "../cbqs/session.js";
 import { limited } from "../common/scheduling.js";
 import { disputedError } from "../documents/error.js";
 import type { AccessCache } from "./cache.js";
-import type { CopySearch } from "./copy-search.js";
 import { isAuthor } from "./disputes.js";
-import type { OpenReader } from "./find-copies.js";
-import { decideAppends, heldEntries, type MovedEntries, type SearchResult } from "./held-appends.js";
+import { decideAppends, findCopies, heldEntries, type MovedEntries } from "./held-appends.js";
 import { type HeldPage, isSetAside, type ListedPage } from "./held-pages.js";
 import { HeldRows } from "./held-rows.js";
-import { loadFollow } from "./load-follow.js";
 import type { AccessAnswer, AccessOptions } from "./types.js";
 
 export interface Settling {
@@ -25,7 +22,6 @@ export interface Settling {
   cache: AccessCache;
   options: AccessOptions;
   openOffline(answer: AccessAnswer): Promise<Remuda>;
-  openReader: OpenReader;
   report(thrown: unknown): void;
 }
 
@@ -47,8 +43,9 @@ export class Settler {
   /** The answers for the endpoint's earlier streams. */
   formers: AccessAnswer[] = [];
   /** The results of the searches for uncertain entries. */
-  readonly copies: Map<bigint, SearchResult> = new Map();
-  #search: CopySearch | undefined;
+  readonly #found = new Map<bigint, SearchResult["found"]>();
+  /** The lanes whose search is running. */
+  readonly #searchedLanes = new Set<string>();
   /** The pages whose author a fresh answer has left unknown. */
   readonly #disputed = new Set<string>();
   /** Open pages whose changes so far are the user's. That is not stored, because another user may make the next ones. */
@@ -152,7 +149,7 @@ export class Settler {
 
   async #apply(hasAllKeys: boolean): Promise<void> {
     const { remuda } = this.settling;
-    const { succession, copies } = this;
+    const { succession } = this;
     const cleared = this.#cleared;
     this.#cleared = new Set();
     const pages = await this.pages();
@@ -175,20 +172,28 @@ export class Settler {
       await succession?.carryRows();
       remuda.dispatchEvent(new Event("settled"));
     }
-    const held = await decideAppends(remuda, { actionOf, hasAllKeys, copies, moved: succession });
-    await this.#searchCopies(held);
+    const held = await decideAppends(remuda, { actionOf, hasAllKeys, found: this.#found, moved: succession });
+    this.#startSearches(held);
     await this.#deleteSettled(pages, held);
     await this.#adoptPages(held.filter(({ hold }) => hold.page && pages.every(({ page }) => page !== hold.page)));
   }
 
-  async #searchCopies(held: HeldEntry[]): Promise<void> {
-    const { answer, options } = this.settling;
-    const uncertain = held.filter(
-      ({ entry, hold }) => hold.reason === "uncertain" && hold.streamId === answer.streamId && !this.copies.has(entry),
-    );
-    if (uncertain.length === 0 || options.offline) return;
-    this.#search ??= new (await loadFollow()).CopySearch(this);
-    this.#search.start(uncertain);
+  #startSearches(held: HeldEntry[]): void {
+    const { answer, options, report } = this.settling;
+    if (options.offline) return;
+    for (const { entry, hold, lane } of held) {
+      const isUncertain = hold.reason === "uncertain" && hold.streamId === answer.streamId && !this.#found.has(entry);
+      if (isUncertain && !this.#searchedLanes.has(lane)) this.#search(lane).catch(report);
+    }
+  }
+
+  async #search(lane: string): Promise<void> {
+    const { remuda, answer } = this.settling;
+    this.#searchedLanes.add(lane);
+    const searching = findCopies(remuda, lane, answer, this.formers.at(-1));
+    const results = await searching.finally(() => this.#searchedLanes.delete(lane));
+    for (const { entry, found } of results) this.#found.set(entry, found);
+    await this.apply();
   }
 
   async #deleteSettled(pages: ListedPage[], held: HeldEntry[]): Promise<void> {

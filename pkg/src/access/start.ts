@@ -222,9 +222,8 @@ export class Start {
     const { answer, plan, pageStart } = this.given;
     const { openOffline, options } = this.opener;
     const cache = this.#cache;
-    const openReader = (): Promise<Remuda> => this.opener.openReader(remuda, answer);
     const settler = cache
-      ? new Settler({ remuda, answer, cache, options, openOffline, openReader, report: this.#report })
+      ? new Settler({ remuda, answer, cache, options, openOffline, report: this.#report })
       : undefined;
     if (cache && plan === "endpoint") await this.#storeAnswer(remuda, cache);
     const hasFollowed = await this.#follow(remuda, options.offline ? undefined : settler);

@@ -1,20 +1,19 @@
 /** Brings the unsent work of earlier streams to the one that verifiably succeeds them. */
 
-import type { HeldEntry } from "../cbqs/held.js";
+import type { FormerStream, HeldEntry } from "../cbqs/held.js";
 import type { Port } from "../cbqs/port.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import { RemudaError } from "../common/error.js";
-import { hasCode } from "../common/failure.js";
 import { AccessCache, oldestFirst } from "./cache.js";
-import { appendedLanes, carrySent, type LaneOf, movedContent, takeOverOutbox, unsentAppends } from "./carry-appends.js";
 import { StoredDocuments } from "./carry-documents.js";
 import { carryFiles, streamsWithFiles } from "./carry-files.js";
-import { type Content, heldEntries } from "./held-appends.js";
-import { derivedNonce, laneId, successorLane, successorNonce } from "./lineage.js";
-import { findCopies } from "./migration/copied-appends.js";
+import { carrySent } from "./carry-sent.js";
+import { appendedLanes, formerStream, type LaneOf, successorLane, successorNonce } from "./former-stream.js";
+import { derivedNonce, laneId } from "./lineage.js";
 import type { Moves } from "./place-map.js";
 import type { Settler, Settling, Succession } from "./settler.js";
 import type { AccessAnswer, FormerAnswer } from "./types.js";
+import { announceHeld } from "./watch-held.js";
 
 /** An earlier stream. Without `moves`, the owner has not signed that the current one succeeds it. */
 export interface Earlier {
@@ -67,18 +66,15 @@ export class Successor implements Succession {
     }
   }
 
-  async open(entries: HeldEntry[]): Promise<Map<bigint, Content>> {
-    const contents = new Map<bigint, Content>();
+  async formersOf(entries: HeldEntry[]): Promise<FormerStream[]> {
+    const { remuda, answer } = this.#settling;
+    const formers: FormerStream[] = [];
     for (const streamId of new Set(entries.map(({ hold }) => hold.streamId))) {
-      const old = streamId !== this.#settling.answer.streamId && (await this.#formerAnswer(streamId));
-      if (!old) continue;
-      // An entry's lane is named before the entry is stored, so `laneOf` knows those of `entries`.
-      await this.#withClient(old, async (source, laneOf) => {
-        for (const held of await heldEntries(source))
-          if (held.hold.streamId === streamId) contents.set(held.entry, movedContent(held, laneOf));
-      });
+      const old = streamId !== answer.streamId && (await this.#formerAnswer(streamId));
+      // An entry's lane is named before the entry is stored, so the names cover those of `entries`.
+      if (old) formers.push(await formerStream(remuda, old, answer));
     }
-    return contents;
+    return formers;
   }
 
   /** A client of another endpoint may have verified the succession, and taken the outbox over. */
@@ -97,28 +93,30 @@ export class Successor implements Succession {
     const { remuda, answer, report } = this.#settling;
     const documents = new StoredDocuments(remuda, old);
     for (const lane of await documents.lanes()) {
-      const nonce = successorNonce(old, answer, lane);
+      const nonce = await successorNonce(remuda, old, answer, lane);
       if (nonce) await documents.carry(lane, nonce).catch(report);
     }
   }
 
   /** Throws `client/stream-changed` while the old stream has unsent appends. */
   #drain({ old, moves }: Earlier): Promise<void> {
-    const { remuda } = this.#settling;
+    const { remuda, answer } = this.#settling;
+    const port: Port<"takeOverOutbox" | "countLeft"> = remuda.port;
     return this.#withClient(old, async (source, laneOf) => {
+      const sourcePort: Port<"outboxAddress"> = source.port;
+      const outbox = await sourcePort.call("outboxAddress", []);
       if (moves) {
-        await takeOverOutbox(source, remuda, laneOf, await findCopies(remuda, old));
+        const former = await formerStream(remuda, old, answer);
+        const moved = await port.call("takeOverOutbox", [outbox, former, old.movedAppends ?? []]);
+        // The tickets of a tab on the old stream can no longer end there.
+        if (moved > 0) announceHeld(remuda, old.streamId);
         await carryFiles(source, remuda, laneOf);
       }
       if (moves && !old.isSentCarried) {
         await carrySent(source, remuda, laneOf, moves);
         await this.#note(old, { isSentCarried: true });
       }
-      // The author of an append that failed for a reason of its own has been told.
-      const left = (await unsentAppends(source)).filter(
-        (it) => !it.failure || hasCode(it.failure, ["provider/stream-*"]),
-      );
-      const count = left.length + (moves ? 0 : (await heldEntries(source)).length);
+      const count = await port.call("countLeft", [outbox]);
       if (count > 0) throw RemudaError.client("client/stream-changed", `${count} appends were not moved`);
       const hasPages = (await this.settler.pages()).some(({ row }) => row.streamId === old.streamId);
       if (!hasPages && !old.isDrained) await this.#note(old, { isDrained: true });
@@ -134,10 +132,10 @@ export class Successor implements Succession {
   }
 
   async #withClient(old: AccessAnswer, task: (source: Remuda, laneOf: LaneOf) => Promise<void>): Promise<void> {
-    const { answer, openOffline } = this.#settling;
+    const { remuda, answer, openOffline } = this.#settling;
     const source = await openOffline(old);
     try {
-      await task(source, await appendedLanes(source, (lane) => successorLane(old, answer, lane)));
+      await task(source, await appendedLanes(source, (lane) => successorLane(remuda, old, answer, lane)));
     } finally {
       await source.close();
     }

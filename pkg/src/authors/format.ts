@@ -87,12 +87,6 @@ export function withDate(content: Uint8Array, atMs: bigint | number): Uint8Array
   return concatenate([content, utf8(digits.replace(/./g, (digit) => DATE_DIGITS.charAt(Number(digit))) + DATE_END)]);
 }
 
-/** The date that {@link withDate} has added. */
-export function dateOf(dated: Uint8Array): bigint {
-  const digits = [...dated.subarray(-DATE_BYTES, -DATE_END.length)];
-  return digits.reduce((date, byte) => 4n * date + BigInt(DATE_DIGITS.indexOf(String.fromCharCode(byte))), 0n);
-}
-
 export function endsWithDate(content: Uint8Array): boolean {
   return content.at(-1) === 10 && DATE.test(String.fromCharCode(...content.subarray(-DATE_BYTES)));
 }

@@ -42,11 +42,8 @@ export class Signer {
   ) {}
 
   /** Calls `send` with the signed record, after the `send` of every earlier call has started. A held record gets a blank signature. */
-  async record<T>(
-    given: AppendRecord,
-    send: (signed: AppendRecord) => Promise<T>,
-    isHeld = Boolean(given.heldBy),
-  ): Promise<T> {
+  async record<T>(given: AppendRecord, send: (signed: AppendRecord) => Promise<T>): Promise<T> {
+    const isHeld = Boolean(given.heldBy);
     const nowMs = authorTimeMs(this.remuda) - (given.ageMs ?? 0);
     const { signAs, signedAtMs = nowMs, unverified, ...record } = given;
     const messageId = toId(record.messageId ?? datedId(nowMs), "messageId");

@@ -2,13 +2,12 @@
 
 import type { CertificateSource } from "../cbqs/author-types.js";
 import type { ClientEvent } from "../cbqs/events.js";
-import type { HeldDecision, HeldEntry } from "../cbqs/held.js";
 import type { StreamMethods } from "../cbqs/methods.js";
 import type { LayerPort, Port } from "../cbqs/port.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import type { AppendRecord, OutboxEntry } from "../cbqs/types.js";
 import type { Layer, Link, Supervisor } from "../runtime/supervisor.js";
-import { dateOf, decodeEnvelope } from "./format.js";
+import { decodeEnvelope } from "./format.js";
 import { type Identity, Signer } from "./signer.js";
 import { withVouchedClaims } from "./snapshot-claims.js";
 
@@ -45,27 +44,15 @@ export class SigningLayer implements Layer {
       this.#signer.record(record, (signed) => this.#call("append", [signed, isRetry])),
     send: (record: AppendRecord) => this.#signer.record(record, (signed) => this.#call("send", [signed])),
     outbox: async (...args) => (await this.#call("outbox", args)).map(withoutSignature),
-    heldEntries: async () => (await this.#call("heldEntries", [])).map(withDateOnly),
-    decideHeld: async (decisions) =>
-      this.#call("decideHeld", [await Promise.all(decisions.map((it) => this.#signed(it)))]),
+    heldEntries: async () => (await this.#call("heldEntries", [])).map(withoutSignature),
+    decideHeld: async (settlement) => {
+      const author = { key: this.identity.key, certificateId: await this.identity.certificateId() };
+      return this.#call("decideHeld", [{ ...settlement, author }]);
+    },
     sealSnapshot: async (lane, receipt, content, generation) =>
       this.#call("sealSnapshot", [lane, receipt, await this.#signer.snapshot(lane, receipt, content), generation]),
     openSnapshot: async (lane, file) => withVouchedClaims(await this.#call("openSnapshot", [lane, file])),
   };
-
-  async #signed(decision: HeldDecision): Promise<HeldDecision> {
-    const { record, action } = decision;
-    if (!record) return decision;
-    const { payload } = await this.#signer.record(record, async (signed) => signed, action !== "release");
-    return { ...decision, record: { ...record, payload } };
-  }
-}
-
-/** The next signature covers the same date. */
-function withDateOnly(entry: HeldEntry): HeldEntry {
-  const { payload } = entry;
-  const signedAtMs = payload && decodeEnvelope(payload)?.hasDate ? dateOf(payload) : undefined;
-  return { ...withoutSignature(entry), signedAtMs };
 }
 
 function withoutSignature<Entry extends OutboxEntry>(entry: Entry): Entry {

@@ -1,8 +1,9 @@
 /** The worker's side of held entries. Any tab may decide about them, and tells the others. */
 import type { Client } from "../../generated/client/remuda_client.js";
 import type { ServiceContext } from "../runtime/service.js";
+import type { Environment } from "./environment.js";
 import type { TabMessage } from "./events.js";
-import type { Decided, HeldDecision, ListedEntry } from "./held.js";
+import type { CopySearch, Decided, ListedEntry, SearchResult, Settlement } from "./held.js";
 import type { Names } from "./names.js";
 import type { OwnAppends } from "./own-appends.js";
 
@@ -28,20 +29,26 @@ export class HeldEntries {
     private readonly context: ServiceContext,
     private readonly appends: OwnAppends,
     private readonly names: Names,
+    private readonly environment: Environment,
   ) {}
 
-  async decideHeld(decisions: HeldDecision[]): Promise<void> {
+  async decideHeld(settlement: Settlement): Promise<void> {
     const { names } = this;
-    for (const lane of new Set(decisions.flatMap(({ record }) => record?.lane ?? [])))
-      await names.afterStoring(lane, async () => undefined);
-    await this.#decide(decisions.map((it) => (it.record ? { ...it, record: names.resolve(it.record) } : it)));
+    // The successor may lack the lane of a moved entry.
+    for (const name of settlement.formers?.flatMap(({ laneNames }) => laneNames) ?? [])
+      await names.afterStoring(name, async () => names.lane(name));
+    await this.#decide(settlement);
+  }
+
+  findCopies(search: CopySearch): Promise<SearchResult[]> {
+    return this.client.findCopies(search, (thrown: unknown) => this.context.report(thrown));
   }
 
   /** Only the leader may change an ordinary entry. Another tab may release a held one at any time. */
   async dismiss(entry: bigint): Promise<void> {
     const [found]: ListedEntry[] = entry > 0n ? await this.client.outbox(entry - 1n, 1) : [];
     if (found?.entry === entry && found.hold) {
-      const { events } = await this.#decide([{ entry, messageId: found.messageId, action: "discard" }]);
+      const { events } = await this.#decide({ verdicts: [{ entry, messageId: found.messageId, action: "discard" }] });
       if (events.some((event) => event.entry === entry)) return;
     }
     await this.context.callLeader("dismissEntry", entry);
@@ -54,8 +61,9 @@ export class HeldEntries {
     return this.#confirmation;
   }
 
-  async #decide(decisions: HeldDecision[]): Promise<Decided> {
-    const decided: Decided = await this.client.decideHeld(decisions);
+  async #decide({ author, ...settlement }: Settlement): Promise<Decided> {
+    const signer = author && { ...author, sign: (message: Uint8Array) => this.environment.sign(author.key, message) };
+    const decided: Decided = await this.client.decideHeld({ ...settlement, author: signer });
     if (decided.hasChanged) {
       this.context.broadcast({ type: "decided", events: decided.events } satisfies TabMessage);
       this.appends.decided(decided.events);

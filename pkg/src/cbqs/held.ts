@@ -1,6 +1,6 @@
 /** Held entries of the outbox, as the worker lists and changes them. `crate/position/src/outbox/hold.rs` has the rules. */
 import type { Hold } from "./session.js";
-import type { AppendEvent, AppendRecord, DurableAppend, OutboxEntry } from "./types.js";
+import type { AppendEvent, DataKey, OutboxEntry } from "./types.js";
 
 export interface EntryHold {
   reason: "behind" | "unconfirmed" | "set-aside" | "moved" | "uncertain";
@@ -16,18 +16,53 @@ export interface ListedEntry extends OutboxEntry {
 
 export interface HeldEntry extends OutboxEntry {
   hold: EntryHold;
-  /** The date in its author's envelope. */
-  signedAtMs?: bigint | undefined;
 }
 
 export type HeldAction = "keep" | "release" | "set-aside" | "discard";
 
-export interface HeldDecision extends Pick<OutboxEntry, "entry" | "messageId">, Pick<AppendRecord, "failure"> {
-  action: HeldAction;
-  /** The content to sign and seal for the client's stream. */
-  record?: AppendRecord & { createdAtMs: bigint };
-  /** The record that the stream already has. */
-  copy?: DurableAppend | null | undefined;
+/** A replaced stream, as this device last knew it. */
+export interface FormerStream {
+  streamId: string;
+  /** Null for an unencrypted stream. */
+  dataKeys: DataKey[] | null;
+  hasAuthors: boolean;
+  /** The names of the lanes to which the user has appended. */
+  laneNames: string[];
+  /** Those of the current stream. */
+  predecessors: { streamId: string; isCopiedById: boolean }[];
+}
+
+/** The result of the search for an entry's copy. Only the worker reads `found`. */
+export interface SearchResult {
+  entry: bigint;
+  found: Uint8Array;
+}
+
+export interface Verdict extends Pick<OutboxEntry, "entry" | "messageId"> {
+  /** Without it, the entry is released once it waits for nothing. */
+  action?: HeldAction | undefined;
+  found?: SearchResult["found"] | undefined;
+}
+
+/** `crate/remuda/src/succession/settle.rs` applies it. */
+export interface Settlement {
+  /** Ascending. Any other entry stays as it is. */
+  verdicts: Verdict[];
+  formers?: FormerStream[] | undefined;
+  /** The endpoint has just given this client its keys, so a missing one will not come. */
+  hasAllKeys?: boolean | undefined;
+  /** Present on a stream with authors. */
+  author?: { key: CryptoKey; certificateId: string };
+}
+
+/** A lane, with the `LastMove` of `crate/remuda/src/succession/search.rs`. */
+export interface CopySearch {
+  lane: string;
+  class: "fast" | "standard";
+  issuedAtMs: number | undefined;
+  hasFloor: boolean | undefined;
+  formerExpiredBeforeMs: number | null | undefined;
+  formerNowMs: number | undefined;
 }
 
 export interface Decided {

@@ -93,7 +93,8 @@ export function streamMethods(service: StreamService) {
         client.applyOrders(page, authority).finally(() => context.broadcast({ type: "pruned" } satisfies TabMessage)),
       ...bind(client, "removeStream", "eraseOriginals"),
       ...bind(held, "dismiss", "decideHeld"),
-      ...bind(client, "heldEntries", "outboxAddress", "takeOverOutbox", "reopenOutbox", "setAsideAfter"),
+      ...bind(client, "heldEntries", "outboxAddress", "reopenOutbox", "setAsideAfter"),
+      ...bind(client, "takeOverOutbox", "countLeft", "copyNonce"),
       async addDataKey(dataKey: DataKey): Promise<void> {
         client.addDataKey(dataKey.generation, dataKey.key);
         keyWait.changed();
@@ -125,6 +126,7 @@ export function streamMethods(service: StreamService) {
       ...bind(client, "createLane", "listLanes", "resend"),
       ...bind(client, "startRecording", "stopRecording", "draftSnapshots", "acceptGap"),
       ...bind(client, "decide"),
+      ...bind(held, "findCopies"),
       closeLane: (lane: string): Promise<LaneMutation> => client.closeLane(names.lane(lane)),
       ...groupMethods(client, names, service.storeAccess),
       deleteGroup: (group: GroupName): Promise<GroupMutation> => subscriptions.deleteGroup(names.resolve(group)),

@@ -131,7 +131,7 @@ export class StreamService implements Service {
     // Only a client of an access endpoint has `keyName`.
     const settlesHolds = options.keyName !== undefined;
     this.appends = new OwnAppends(client, context, expectsKeys ? this.keyWait : null, settlesHolds);
-    this.held = new HeldEntries(client, context, this.appends, this.names);
+    this.held = new HeldEntries(client, context, this.appends, this.names, environment);
     this.#isUnconfirmed = options.isUnconfirmed;
     this.#certificate = options.certificate;
     this.dataKeys = new SharedKeys(client, environment, context, options);

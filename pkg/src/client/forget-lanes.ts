@@ -1,5 +1,5 @@
 /** Deletes the documents, unsent appends and files that verified orders name. The worker erases stored records itself. */
-import { unsentAppends } from "../access/carry-appends.js";
+import { unsentAppends } from "../access/held-appends.js";
 import type { VerifiedOrder } from "../cbqs/erasure-types.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import type { OutboxEntry } from "../cbqs/types.js";

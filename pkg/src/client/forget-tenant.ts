@@ -1,8 +1,7 @@
 /** Deletes what one user's device stores of a tenant that the owner has deleted. Other tenants stay. */
 import { type AccessCache, oldestFirst } from "../access/cache.js";
-import { unsentAppends } from "../access/carry-appends.js";
 import { refusedUser } from "../access/endpoint.js";
-import { heldEntries } from "../access/held-appends.js";
+import { heldEntries, unsentAppends } from "../access/held-appends.js";
 import type { Opener } from "../access/opener.js";
 import type { AccessAnswer } from "../access/types.js";
 import type { UnsentCounts } from "../access/unsent-count.js";

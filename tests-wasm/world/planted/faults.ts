@@ -85,9 +85,9 @@ export const FAULTS: Record<string, [file: string, original: string | RegExp, pl
     "$& if (ON) return Promise.resolve({});",
   ],
   "a carried append repeats": [
-    "access/find-copies.js",
-    "if (hasCode(error, BAD_ANSWERS))",
-    'if (error.code === "client/range-read" && ON) return nothing(true); $&',
+    "access/held-appends.js",
+    "hold.page ? actionOf(hold.page) :",
+    '$& hold.reason === "uncertain" && ON ? "release" :',
   ],
   '"Saved" shows over moved edits': [
     "access/held-rows.js",

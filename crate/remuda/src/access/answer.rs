@@ -26,6 +26,8 @@ pub struct Answer {
     /// `None` from an endpoint that has only one user.
     pub named_user: Option<String>,
     pub redirection: Option<Redirection>,
+    /// Whether records of a predecessor had expired before the owner copied it.
+    pub has_copied_floor: bool,
     /// Null for a stream without authors.
     pub authors: Value,
     /// `None` on a real chain.
@@ -64,6 +66,10 @@ pub struct StoredAnswer {
     /// Every key that an answer for this stream has had.
     pub data_keys: Vec<DataKey>,
     pub has_authors: bool,
+    /// [`Facts::expired_before_ms`], or zero.
+    pub expired_before_ms: u64,
+    /// [`Facts::now_ms`], or zero.
+    pub now_ms: u64,
 }
 
 impl Answer {
@@ -78,6 +84,7 @@ impl Answer {
             data_keys: data_keys(&json)?,
             named_user: json["user"].as_str().map(str::to_owned),
             redirection: redirection(&json),
+            has_copied_floor: has_copied_floor(&json),
             authors: json["authors"].clone(),
             facts: json.get("facts").map(Facts::parse).transpose()?,
             json,
@@ -94,11 +101,6 @@ impl Answer {
 
     pub fn keys(&self) -> &[DataKey] {
         self.data_keys.as_deref().unwrap_or_default()
-    }
-
-    /// `None` for an answer without data keys.
-    pub fn keyring(&self) -> Result<Option<Keyring>, Failure> {
-        keyring(self.keys())
     }
 }
 
@@ -131,6 +133,8 @@ impl StoredAnswer {
             redirection: redirection(json),
             data_keys: data_keys(json)?.unwrap_or_default(),
             has_authors: json["hasAuthors"] == true,
+            expired_before_ms: json["facts"]["expiredBeforeMs"].as_u64().unwrap_or(0),
+            now_ms: json["facts"]["nowMs"].as_u64().unwrap_or(0),
         })
     }
 
@@ -200,6 +204,11 @@ fn redirection(json: &Value) -> Option<Redirection> {
         predecessors: given["predecessors"].as_array()?.iter().map(predecessor).collect::<Option<_>>()?,
         signatures: given["signatures"].as_array()?.iter().map(signature).collect::<Option<_>>()?,
     })
+}
+
+fn has_copied_floor(json: &Value) -> bool {
+    let maps = json["redirection"]["places"]["maps"].as_array();
+    maps.is_some_and(|maps| maps.iter().any(|map| map["floor"] != ""))
 }
 
 pub fn text<'a>(json: &'a Value, name: &str) -> Result<&'a str, Failure> {

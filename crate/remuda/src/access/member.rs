@@ -1,8 +1,9 @@
 //! The state that `connect` adds to a connection.
 
-use std::cell::Cell;
+use std::cell::RefCell;
 use std::rc::Rc;
 
+use futures_channel::mpsc::{channel, Receiver, Sender};
 use remuda_client::Append;
 use remuda_position::outbox::hold::Hold;
 use remuda_position::outbox::writes::NewEntry;
@@ -18,15 +19,22 @@ pub struct Member {
     pub authors: Option<Authors>,
     /// Whether this device has used a stream that the current one replaced.
     pub has_formers: bool,
-    /// Whether moved appends may still be held. New appends then wait behind those of their lane.
-    pub is_settling: Cell<bool>,
+    /// Wakes the task that releases held entries.
+    on_held: RefCell<Option<Sender<()>>>,
     /// An append's turn ends when it has stored its lane's name.
     appends: Turns,
 }
 
 impl Member {
     pub fn new(source: Rc<Source>, authors: Option<Authors>, has_formers: bool) -> Self {
-        Self { source, authors, has_formers, is_settling: Cell::new(true), appends: Turns::default() }
+        Self { source, authors, has_formers, on_held: RefCell::default(), appends: Turns::default() }
+    }
+
+    /// Yields after this tab has stored one or more appends that must wait behind held entries.
+    pub fn held_appends(&self) -> Receiver<()> {
+        let (sender, receiver) = channel(0);
+        self.on_held.replace(Some(sender));
+        receiver
     }
 
     /// Stores the lane's name before the append. Concurrent calls keep their order.
@@ -35,7 +43,12 @@ impl Member {
         self.source.save_lanes(client).await?;
         drop(own_turn);
         let mut entry = NewEntry::new(client.seal_for_outbox(append, false)?, order);
-        entry.hold = self.is_settling.get().then_some(Hold::Behind);
-        Ok(client.add_to_outbox(entry).await?.number)
+        entry.hold = Some(Hold::Behind);
+        let added = client.add_to_outbox(entry).await?;
+        if let Some(sender) = self.on_held.borrow_mut().as_mut().filter(|_| added.is_held) {
+            // A full channel wakes the task anyway.
+            let (Ok(()) | Err(_)) = sender.try_send(());
+        }
+        Ok(added.number)
     }
 }

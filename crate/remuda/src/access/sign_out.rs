@@ -6,6 +6,7 @@ use std::pin::pin;
 use futures_channel::mpsc::{unbounded, UnboundedReceiver};
 use futures_util::future::{select, Either};
 use futures_util::StreamExt;
+use remuda_position::outbox::OutboxState;
 use remuda_position::StoreError;
 use remuda_web::{IdbStore, Sessions, SignOut};
 use remuda_wire::Remedy;
@@ -63,7 +64,8 @@ impl Remuda {
             return Ok(count_stored(database, user).await?);
         }
         let client = self.client();
-        let in_memory = super::succession::unsent(client, &client.outbox()?).await?.len();
+        let listed = client.outbox()?.list(&client.store.outboxes(false)?, 0, usize::MAX).await?;
+        let in_memory = listed.iter().filter(|(_, entry)| !matches!(entry.state, OutboxState::Durable(_))).count();
         match self.named_user() {
             Some(user) if IdbStore::may_exist(DATABASE).await => Ok(in_memory + count_stored(DATABASE, &user).await?),
             _ => Ok(in_memory),

@@ -16,8 +16,7 @@ use web_sys::Url;
 
 use super::answer::{invalid, Answer, DataKey};
 use super::request::Route;
-use super::succession::{settle_uncertain, Succession};
-use super::{resign, stored, Member};
+use super::{stored, succession, Member};
 use crate::authors::Authors;
 use crate::connection::link::Link;
 use crate::{
@@ -72,37 +71,22 @@ impl Source {
     pub(super) async fn start(self: &Rc<Self>, storage: Storage) -> Result<Remuda, Failure> {
         let answer = self.answer();
         let authors = Authors::of(self, answer.stream_id(), &self.route.keys.holder)?;
-        let mut succession = Succession::default();
         if let Storage::Durable { database, user, .. } = &storage {
             let notes = Notes::open(database, user).await?;
             stored::save_answer(&notes, &answer).await?;
             self.route.keys.retain().await?;
-            succession = Succession::load(&notes, &answer).await?;
             self.notes.get_or_init(|| notes);
-            // Storage under another name can hold the appends of another user.
-            if let Some(authors) = authors.as_ref().filter(|_| user == answer.user()) {
-                resign::hold_outdated(database, &answer, authors).await?;
-            }
         }
         let remuda = self.open(storage).await?;
         self.link.replace(remuda.link());
-        if let Storage::Durable { database, user, .. } = remuda.storage() {
-            succession.take_over(remuda.client(), authors.as_ref(), database, user).await?;
-        }
-        let member = Rc::new(Member::new(Rc::clone(self), authors, succession.has_formers()));
+        let member = Rc::new(Member::new(Rc::clone(self), authors, succession::has_formers(self).await?));
         remuda.admit(Rc::clone(&member));
-        let client = Rc::clone(remuda.client());
-        remuda.link().spawn(async move {
-            match settle_uncertain(&member, &client).await {
-                Ok(()) => member.is_settling.set(false),
-                Err(failure) => member.source.link.borrow().halt(failure),
-            }
-        });
+        succession::join(&remuda, &member).await?;
         Ok(remuda)
     }
 
     /// Opens a client with the latest answer.
-    pub(super) async fn open(self: &Rc<Self>, storage: Storage) -> Result<Remuda, Failure> {
+    async fn open(self: &Rc<Self>, storage: Storage) -> Result<Remuda, Failure> {
         let answer = self.answer();
         let provider_key = self.reach.provider_key.unwrap_or(answer.provider_key);
         let owner_facts = answer.facts.as_ref().map(|facts| facts.fixed.clone());
@@ -124,7 +108,7 @@ impl Source {
             void_appends: VoidPolicy::Resend,
             stale_appends: StalePolicy::Reseal,
         };
-        let remuda = Remuda::open(config, answer.class).await?;
+        let remuda = Remuda::open_stored(config, answer.class).await?;
         apply(remuda.client(), &answer)?;
         if let Some(facts) = answer.facts.as_ref().filter(|facts| facts.has_predecessors) {
             remuda.client().commands.send(Command::RequirePredecessors(facts.undated_floor));

@@ -19,7 +19,7 @@ const LANE: &[u8] = b"lane/";
 pub async fn save_answer(notes: &Notes, answer: &Answer) -> Result<(), StoreError> {
     let merge = |stored: Option<&[u8]>| {
         let mut note = stored.map_or(Ok(json!({})), parse)?;
-        for name in ["context", "streamId", "grant", "redirection"] {
+        for name in ["context", "streamId", "grant", "redirection", "facts"] {
             note[name] = answer.json[name].clone();
         }
         note["hasAuthors"] = answer.authors.is_object().into();

@@ -1,152 +1,247 @@
-//! Continues the outboxes of earlier streams after a recovery or a migration.
-//!
-//! `remuda_position::outbox::hold` has the rules. Each step is one transaction, so the next page load resumes the work.
+//! Applies the rules of [`crate::succession`] to the streams that `connect` has stored.
 
 use std::cmp::Reverse;
+use std::rc::Rc;
 
-use remuda_position::outbox::hold::{Action, Decision, HeldEntry, Hold};
-use remuda_position::outbox::rows::Address;
-use remuda_position::outbox::{AppendFailure, OutboxEntry, OutboxKey, OutboxState, HEAD};
-use remuda_position::{Store, StoreError};
+use ed25519_dalek::{Signer as _, SigningKey};
+use futures_util::future::join_all;
+use futures_util::StreamExt;
+use remuda_client::Finding;
+use remuda_position::outbox::hold::HeldEntry;
+use remuda_position::outbox::OutboxKey;
+use remuda_position::Store;
+use remuda_verify::authors::CertificateId;
+use remuda_web::network::Pause;
 use remuda_web::store::AnyStore;
-use remuda_web::{IdbStore, Notes};
-use remuda_wire::request::AppendRequest;
-use remuda_wire::Bytes32;
+use remuda_web::IdbStore;
+use remuda_wire::grant::StreamGrant;
+use remuda_wire::{Bytes32, Remedy, Signature};
 
-use super::answer::Answer;
-use super::find_copies::find_copies;
-use super::former::{no_lane, Former};
-use super::resign::resigned;
-use super::{stored, Member};
-use crate::authors::Authors;
-use crate::{Client, Command, Failure};
+use super::answer::{Answer, StoredAnswer};
+use super::{stored, Member, Source};
+use crate::succession::{self, Former, Found, LastMove, Search, Settlement, Signer, Verdict};
+use crate::tabs::Duty;
+use crate::{Client, Command, Failure, Remuda, Storage};
 
-#[derive(Default)]
-pub struct Succession {
-    /// Newest first, because a later outbox has taken over the earlier ones already.
-    formers: Vec<Former>,
-    lane_nonces: Vec<Bytes32>,
+/// Whether this device has used a stream that the current one has verifiably replaced.
+pub async fn has_formers(source: &Source) -> Result<bool, Failure> {
+    let answer = source.answer();
+    Ok(answer.redirection.is_some() && earlier_answers(source).await?.iter().any(|old| is_replaced(old, &answer)))
 }
 
-impl Succession {
-    /// Finds the stored streams that the stream of `answer` has replaced.
-    pub async fn load(notes: &Notes, answer: &Answer) -> Result<Self, Failure> {
-        let lane_nonces = stored::lane_nonces(notes).await?;
-        let mut formers = Vec::new();
-        let Some(now) = &answer.redirection else { return Ok(Self { formers, lane_nonces }) };
-        for stored in stored::answers(notes).await? {
-            formers.extend(Former::verify(&stored, now, &lane_nonces)?);
-        }
-        formers.sort_by_key(|former| Reverse(former.since_ms));
-        Ok(Self { formers, lane_nonces })
-    }
-
-    pub fn has_formers(&self) -> bool {
-        !self.formers.is_empty()
-    }
-
-    /// Moves the earlier outboxes into the client's. An append that cannot be moved stays where it is.
-    pub async fn take_over(
-        &self,
-        client: &Client,
-        authors: Option<&Authors>,
-        database: &str,
-        user: &str,
-    ) -> Result<(), Failure> {
-        // The lane of an unsent append can be new or lost in a restore, and this page may never name it.
-        for nonce in &self.lane_nonces {
-            client.commands.send(Command::CreateOnDemand(*nonce));
-        }
-        let outbox = client.outbox()?;
+/// Starts the network, and continues the outboxes of earlier streams.
+pub async fn join(remuda: &Remuda, member: &Rc<Member>) -> Result<(), Failure> {
+    let client = Rc::clone(remuda.client());
+    let outbox = client.outbox()?;
+    if outbox.has_successor(&client.store.outboxes(false)?).await? {
         outbox.reopen(client.store.outboxes(true)?).await?;
-        for Former { grant, .. } in &self.formers {
-            let store = IdbStore::open_stream(database, user, &grant.context, grant.stream_id, false).await?;
-            let store = AnyStore::durable(store);
-            let earlier = store.outbox(OutboxKey::derive(&grant.context, &grant.stream_id), grant.stream_id)?;
-            let mut entries = unsent(client, &earlier).await?;
-            if entries.is_empty() {
-                continue;
+    }
+    remuda.join(Handover { member: Rc::clone(member), storage: remuda.storage().clone() }).await?;
+    // A tab that is still on an earlier stream appends to this outbox. Any tab can release those entries.
+    let (member, mut held_appends) = (Rc::clone(member), member.held_appends());
+    remuda.link().spawn(async move {
+        loop {
+            report(&member, settle(&member, &client).await);
+            if held_appends.next().await.is_none() {
+                return;
             }
-            // A tab on the old stream must not write its entries back.
-            store.take_fence().await?;
-            entries.retain(|entry| self.rewrite(client, authors, &entry.request).is_err());
-            let kept: Vec<_> = entries.iter().map(|entry| entry.number).collect();
-            outbox.take_over(client.store.outboxes(true)?, &earlier, &kept, &[]).await?;
         }
-        self.reseal(client, authors).await
-    }
-
-    /// Signs and seals the moved entries, and releases those that were never sent.
-    async fn reseal(&self, client: &Client, authors: Option<&Authors>) -> Result<(), Failure> {
-        let mut decisions = Vec::new();
-        for HeldEntry { hold, entry } in held(client).await? {
-            let action = match hold {
-                Hold::Moved => Action::Release,
-                Hold::Uncertain => Action::Keep,
-                _ => continue,
-            };
-            let mut decision = Decision::new(entry.number, entry.request.client_message_id, action);
-            match self.rewrite(client, authors, &entry.request) {
-                Ok(request) => decision.request = Some(request),
-                Err(Failure { code, remedy, rule, meaning }) => {
-                    decision.action = Action::Release;
-                    decision.outcome = Some(OutboxState::Failed(AppendFailure::new(&code, remedy, &rule, &meaning)));
-                }
-            }
-            decisions.push(decision);
-        }
-        decide(client, decisions).await
-    }
-
-    fn rewrite(
-        &self,
-        client: &Client,
-        authors: Option<&Authors>,
-        old: &AppendRequest,
-    ) -> Result<AppendRequest, Failure> {
-        if old.stream_id == client.stream_id {
-            return resigned(client, authors, old);
-        }
-        let former = self.formers.iter().find(|it| it.grant.stream_id == old.stream_id).ok_or_else(no_lane)?;
-        client.seal_for_outbox(former.moved(old, authors)?, true)
-    }
-}
-
-/// Releases the entries that an earlier stream may have stored. An entry with a copy is durable, and is not sent again.
-pub async fn settle_uncertain(member: &Member, client: &Client) -> Result<(), Failure> {
-    let mut uncertain = held(client).await?;
-    uncertain.retain(|it| it.hold == Hold::Uncertain && it.entry.request.stream_id == client.stream_id);
-    // The sort is stable, so each lane's entries still ascend.
-    uncertain.sort_by_key(|it| it.entry.request.lane_id);
-    for lane in uncertain.chunk_by(|a, b| a.entry.request.lane_id == b.entry.request.lane_id) {
-        let ids = lane.iter().map(|it| it.entry.request.client_message_id).collect();
-        let copies = find_copies(&member.source, lane[0].entry.request.lane_id, &ids).await?;
-        let release = |HeldEntry { entry, .. }: &HeldEntry| {
-            let mut decision = Decision::new(entry.number, entry.request.client_message_id, Action::Release);
-            decision.request = Some(resigned(client, member.authors.as_ref(), &entry.request)?);
-            decision.outcome = copies.get(&decision.message_id).copied().map(OutboxState::Durable);
-            Ok(decision)
-        };
-        decide(client, lane.iter().map(release).collect::<Result<_, Failure>>()?).await?;
-    }
+    });
     Ok(())
 }
 
-/// The entries of an outbox that are not durable.
-pub async fn unsent(client: &Client, outbox: &Address) -> Result<Vec<OutboxEntry>, StoreError> {
-    let listed = outbox.list(&client.store.outboxes(false)?, HEAD, usize::MAX).await?;
-    let entries = listed.into_iter().map(|(_, entry)| entry);
-    Ok(entries.filter(|entry| !matches!(entry.state, OutboxState::Durable(_))).collect())
+/// Releases the entries that wait for nothing.
+async fn settle(member: &Member, client: &Client) -> Result<(), Failure> {
+    decide(member, client, &|_| Verdict::default()).await
 }
 
-async fn held(client: &Client) -> Result<Vec<HeldEntry>, StoreError> {
-    client.outbox()?.list_held(&client.store.outboxes(false)?).await
+/// The part of the leading tab.
+struct Handover {
+    member: Rc<Member>,
+    storage: Storage,
 }
 
-async fn decide(client: &Client, decisions: Vec<Decision>) -> Result<(), Failure> {
-    if !decisions.is_empty() {
-        client.outbox()?.decide(client.store.outboxes(true)?, decisions).await?;
+impl Duty for Handover {
+    /// Data that cannot be moved is reported and stays. The next leader tries again.
+    async fn prepare(&self, client: &Rc<Client>) -> Result<(), Failure> {
+        let (member, answer) = (&self.member, self.member.source.answer());
+        let Storage::Durable { database, user, .. } = &self.storage else { return Ok(()) };
+        // The lane of an unsent append can be new or lost in a restore, and this page may never name it.
+        let lane_nonces = lane_nonces(&member.source).await?;
+        for nonce in &lane_nonces {
+            client.commands.send(Command::CreateOnDemand(*nonce));
+        }
+        // Storage under another name can hold the appends of another user.
+        if let Some(authors) = member.authors.as_ref().filter(|_| user == answer.user()) {
+            succession::hold_outdated(client, &authors.own()?).await?;
+        }
+        if answer.redirection.is_some() {
+            for old in earlier_answers(&member.source).await? {
+                report(member, drain(client, (database, user), &old, &answer, &lane_nonces).await);
+            }
+        }
+        report(member, settle(member, client).await);
+        Ok(())
+    }
+
+    async fn run(&self, client: &Rc<Client>) -> Result<(), Failure> {
+        let lanes = succession::uncertain_lanes(client).await?;
+        join_all(lanes.into_iter().map(|lane_id| self.settle_lane(client, lane_id))).await;
+        Ok(())
+    }
+}
+
+impl Handover {
+    async fn settle_lane(&self, client: &Client, lane_id: Bytes32) {
+        let mut failures = 0;
+        while let Err(failure) = self.search(client, lane_id).await {
+            self.member.source.link().report(failure);
+            Pause::after(failures).wait().await;
+            failures += 1;
+        }
+    }
+
+    async fn search(&self, client: &Client, lane_id: Bytes32) -> Result<(), Failure> {
+        let source = &self.member.source;
+        let answer = source.answer();
+        let formers = earlier_answers(source).await?;
+        let last_move = last_move(&answer, formers.iter().find(|old| is_replaced(old, &answer)));
+        let report = |finding: &Finding| source.link().report(finding.failure.clone());
+        let search = Search { lane_id, class: answer.class, last_move, report: &report };
+        let results: Vec<(u64, Found)> = succession::find_copies(client, &search).await?;
+        let verdict_on = |held: &HeldEntry| {
+            let found = results.iter().find(|(number, _)| *number == held.entry.number);
+            Verdict { action: None, found: found.map(|(_, found)| *found) }
+        };
+        decide(&self.member, client, &verdict_on).await
+    }
+}
+
+/// Takes over the outbox of `old`. Fails with `client/stream-changed` while a predecessor has unsent appends.
+async fn drain(
+    client: &Client,
+    (database, user): (&str, &str),
+    old: &StoredAnswer,
+    answer: &Answer,
+    lane_nonces: &[Bytes32],
+) -> Result<(), Failure> {
+    let StreamGrant { context, stream_id, .. } = &old.grant;
+    let is_verified = is_replaced(old, answer);
+    // The database also has the streams of other tenants.
+    let is_named = answer.redirection.iter().flat_map(|it| &it.predecessors).any(|it| it.stream_id == *stream_id);
+    if !is_verified && !is_named {
+        return Ok(());
+    }
+    let store = AnyStore::durable(IdbStore::open_stream(database, user, context, *stream_id, false).await?);
+    let earlier = store.outbox(OutboxKey::derive(context, stream_id), *stream_id)?;
+    if is_verified {
+        if succession::count_left(client, &earlier).await? > 0 {
+            // A tab on the old stream must not write its entries back.
+            store.take_fence().await?;
+        }
+        succession::take_over(client, &former(old, answer, lane_nonces)?, &earlier, &[]).await?;
+    }
+    match succession::count_left(client, &earlier).await? {
+        0 => Ok(()),
+        count => Err(not_moved(count)),
+    }
+}
+
+/// Applies a verdict to each held entry. Any tab may call it.
+pub async fn decide(
+    member: &Member,
+    client: &Client,
+    verdict_on: &dyn Fn(&HeldEntry) -> Verdict,
+) -> Result<(), Failure> {
+    let outbox = client.outbox()?;
+    let held = outbox.list_held(&client.store.outboxes(false)?).await?;
+    if held.is_empty() || outbox.has_successor(&client.store.outboxes(false)?).await? {
+        return Ok(());
+    }
+    let source = &member.source;
+    let mut formers = Vec::new();
+    if held.iter().any(|it| it.entry.request.stream_id != client.stream_id) {
+        // An entry's lane is stored before the entry, so these nonces cover those of `held`.
+        let lane_nonces = lane_nonces(source).await?;
+        for old in earlier_answers(source).await? {
+            formers.push(former(&old, &source.answer(), &lane_nonces)?);
+        }
+        for nonce in lane_nonces {
+            client.commands.send(Command::CreateOnDemand(nonce));
+        }
+    }
+    let own = member.authors.as_ref().map(|authors| authors.own()).transpose()?;
+    let signer =
+        own.map(|it| DeviceSigner { key: &source.route.keys.holder, certificate_id: it.id(&client.stream_id) });
+    // Another tab may have sealed an entry under a key that this one has yet to fetch.
+    let settlement = Settlement { formers: &formers, signer, has_all_keys: false };
+    let last = held.last().map(|it| it.entry.number);
+    let verdict_on = |held: &HeldEntry| (Some(held.entry.number) <= last).then(|| verdict_on(held));
+    let decided = succession::settle(client, &settlement, &verdict_on).await?;
+    if decided.has_changed {
+        source.link().announce(&decided);
         client.commands.send(Command::Enqueued);
     }
     Ok(())
+}
+
+struct DeviceSigner<'a> {
+    key: &'a SigningKey,
+    certificate_id: CertificateId,
+}
+
+impl Signer for DeviceSigner<'_> {
+    fn certificate_id(&self) -> CertificateId {
+        self.certificate_id
+    }
+
+    async fn sign(&self, message: &[u8]) -> Result<Signature, Failure> {
+        Ok(Signature(self.key.sign(message).to_bytes()))
+    }
+}
+
+/// The last answers for the user's other streams. Newest first, because a later outbox has taken over the earlier ones.
+async fn earlier_answers(source: &Source) -> Result<Vec<StoredAnswer>, Failure> {
+    let Some(notes) = source.notes.get() else { return Ok(Vec::new()) };
+    let mut answers = stored::answers(notes).await?;
+    answers.retain(|old| old.grant.stream_id != source.answer().stream_id());
+    answers.sort_by_key(|old| Reverse(old.redirection.as_ref().map(|it| it.issued_at_ms)));
+    Ok(answers)
+}
+
+async fn lane_nonces(source: &Source) -> Result<Vec<Bytes32>, Failure> {
+    let Some(notes) = source.notes.get() else { return Ok(Vec::new()) };
+    Ok(stored::lane_nonces(notes).await?)
+}
+
+/// Whether the owner has signed that the stream of `answer` succeeds that of `old`.
+fn is_replaced(old: &StoredAnswer, answer: &Answer) -> bool {
+    answer.redirection.as_ref().is_some_and(|now| now.signer(&old.grant, old.redirection.as_ref()).is_some())
+}
+
+fn former(old: &StoredAnswer, answer: &Answer, lane_nonces: &[Bytes32]) -> Result<Former, Failure> {
+    let predecessors = answer.redirection.as_ref().map(|it| it.predecessors.clone()).unwrap_or_default();
+    Ok(Former::new(old.grant.stream_id, old.keyring()?, old.has_authors, lane_nonces, predecessors))
+}
+
+fn last_move(answer: &Answer, former: Option<&StoredAnswer>) -> LastMove {
+    LastMove {
+        issued_at_ms: answer.redirection.as_ref().map_or(0, |it| it.issued_at_ms),
+        has_floor: answer.has_copied_floor,
+        former_expired_before_ms: former.map_or(0, |it| it.expired_before_ms),
+        former_now_ms: former.map_or(0, |it| it.now_ms),
+    }
+}
+
+fn report(member: &Member, outcome: Result<(), Failure>) {
+    if let Err(failure) = outcome {
+        member.source.link().report(failure);
+    }
+}
+
+fn not_moved(count: usize) -> Failure {
+    let meaning = format!(
+        "{count} appends of a replaced stream were not moved. That needs the owner's signature, their data key and a successor of their lane."
+    );
+    Failure::new("client/stream-changed", Remedy::Surface, &meaning)
 }

@@ -4,7 +4,9 @@ use std::cell::RefCell;
 use std::future::Future;
 use std::rc::{Rc, Weak};
 
-use super::news::News;
+use remuda_position::outbox::hold::Decided;
+
+use super::news::{outcome_of, News};
 use super::{Progress, Remuda};
 use crate::tabs::Tab;
 use crate::{closed, Client, Failure};
@@ -42,11 +44,28 @@ impl Link {
     }
 
     /// Emits a failure that does not end the connection. The leader's failures reach every tab.
-    #[allow(dead_code, reason = "for the access endpoint's failures")]
     pub fn report(&self, failure: Failure) {
+        self.publish(vec![News::Failure(failure)]);
+    }
+
+    /// Settles the tickets of held entries that have ended without being sent, and emits their failures.
+    pub fn announce(&self, decided: &Decided) {
+        let mut news = vec![News::Outbox];
+        for entry in &decided.released {
+            let Some(outcome) = outcome_of(&entry.state) else { continue };
+            news.extend(outcome.clone().err().map(News::Failure));
+            news.push(News::Settled(entry.request.client_message_id, outcome));
+        }
+        for entry in &decided.discarded {
+            news.push(News::Settled(entry.request.client_message_id, Err(Failure::withdrawn_append())));
+        }
+        self.publish(news);
+    }
+
+    fn publish(&self, news: Vec<News>) {
         match self.tab.upgrade().filter(|tab| tab.is_leading()) {
-            Some(leader) => leader.publish(vec![News::Failure(failure)]),
-            None => self.progress.borrow_mut().apply(News::Failure(failure)),
+            Some(leader) => leader.publish(news),
+            None => news.into_iter().for_each(|news| self.progress.borrow_mut().apply(news)),
         }
     }
 

@@ -14,10 +14,10 @@ mod options;
 mod outbox;
 mod outline;
 mod page;
-mod redirection;
 mod secret;
 mod snapshots;
 mod storage;
+mod succession;
 mod to_js;
 mod unsent;
 

@@ -1,24 +1,22 @@
 //! The exports of the outbox. `pkg/src/cbqs/held.ts` has the types of their objects.
 
 use js_sys::{Array, Uint8Array};
-use remuda_client::Failure;
-use remuda_position::outbox::hold::{Action, Decision, HeldEntry, Hold, PageId};
+use remuda_position::outbox::hold::{HeldEntry, Hold, PageId};
 use remuda_position::outbox::rows::Address;
 use remuda_position::outbox::writes::NewEntry;
-use remuda_position::outbox::{AppendFailure, AppendOrder, DurableAppend, OutboxEntry, OutboxState, HEAD};
+use remuda_position::outbox::{AppendFailure, AppendOrder, OutboxEntry};
 use remuda_position::StoreError;
 use remuda_web::store::AnyOutboxes;
 use remuda_web::IdbStore;
-use remuda_wire::record::{FastRecordId, RecordId};
-use remuda_wire::{Canonical, ProviderEpoch, Remedy, Text};
+use remuda_wire::{Canonical, Remedy, Text};
 use wasm_bindgen::prelude::wasm_bindgen;
 use wasm_bindgen::JsValue;
 
 use crate::client::Client;
 use crate::object::{Builder, ToJs};
-use crate::options::{self, digest, optional, optional_text, text, unsigned};
+use crate::options::{self, optional, optional_text, text};
 use crate::thrown::{bad_argument, store_error, thrown};
-use crate::{endpoint, group, to_js};
+use crate::to_js;
 
 #[wasm_bindgen]
 impl Client {
@@ -66,45 +64,6 @@ impl Client {
         Ok(held.iter().map(|HeldEntry { hold, entry }| self.listed(Some(hold), entry)).collect())
     }
 
-    /// Applies decisions about held entries in one transaction. Resolves to `{ hasChanged, events }`.
-    ///
-    /// # Errors
-    /// Throws `misuse/argument`, `encryption/no-key` or a `store/…`.
-    #[wasm_bindgen(js_name = decideHeld)]
-    pub async fn decide_held(&self, decisions: Array) -> Result<JsValue, JsValue> {
-        let decisions = decisions.iter().map(|it| self.decision(&it)).collect::<Result<_, _>>()?;
-        let (outbox, rows) = self.open_outbox(true)?;
-        let decided = stored(outbox.decide(rows, decisions).await)?;
-        let withdrawn = failed(&Failure::withdrawn_append());
-        let ended = decided.released.iter().filter(|entry| entry.state.is_ended()).map(|entry| (entry, &entry.state));
-        let events = Array::new();
-        for (entry, state) in ended.chain(decided.discarded.iter().map(|entry| (entry, &withdrawn))) {
-            let event = Builder::new().with("type", "append");
-            events.push(&to_js::append_members(event, entry.number, entry.request.client_message_id, state).build());
-        }
-        let result = Builder::new().with("hasChanged", &decided.has_changed);
-        Ok(result.with_value("events", &events).build())
-    }
-
-    /// Holds the open entries if another key than that of `certificate` has signed one. Resolves to whether it did.
-    /// Call it between [`Client::claim`] and [`Client::run`].
-    ///
-    /// # Errors
-    /// Throws `misuse/argument` or a `store/…`.
-    #[wasm_bindgen(js_name = holdOutdated)]
-    pub async fn hold_outdated(&self, certificate: JsValue) -> Result<bool, JsValue> {
-        let own = endpoint::certificate(&certificate)?;
-        let (outbox, rows) = self.open_outbox(false)?;
-        let listed = stored(outbox.list(&rows, HEAD, usize::MAX).await)?;
-        drop(rows);
-        let is_outdated = remuda::needs_new_signatures(&listed, self.0.keyring().as_deref(), &own);
-        if is_outdated {
-            let (outbox, rows) = self.open_outbox(true)?;
-            stored(outbox.hold_open(rows).await)?;
-        }
-        Ok(is_outdated)
-    }
-
     /// The argument with which a successor's client takes this outbox over.
     ///
     /// # Errors
@@ -112,17 +71,6 @@ impl Client {
     #[wasm_bindgen(js_name = outboxAddress)]
     pub fn outbox_address(&self) -> Result<Uint8Array, JsValue> {
         Ok(stored(self.0.outbox())?.to_bytes()[..].into())
-    }
-
-    /// See [`Address::take_over`].
-    ///
-    /// # Errors
-    /// Throws a `decode/…` or a `store/…`.
-    #[wasm_bindgen(js_name = takeOverOutbox)]
-    pub async fn take_over_outbox(&self, earlier: Uint8Array, kept: Array, repeated: Array) -> Result<usize, JsValue> {
-        let earlier = options::object(&earlier.to_vec())?;
-        let (outbox, rows) = self.open_outbox(true)?;
-        stored(outbox.take_over(rows, &earlier, &numbers(&kept)?, &numbers(&repeated)?).await)
     }
 
     /// See [`Address::reopen`].
@@ -185,34 +133,9 @@ impl Client {
         let hold = Builder::new().with("reason", reason).with("page", &page).with("streamId", &entry.request.stream_id);
         members.with_value("hold", &hold.build()).build()
     }
-
-    fn decision(&self, given: &JsValue) -> Result<Decision, JsValue> {
-        let action = match text(given, "action")?.as_str() {
-            "keep" => Action::Keep,
-            "release" => Action::Release,
-            "set-aside" => Action::SetAside,
-            "discard" => Action::Discard,
-            _ => return Err(bad_argument("`action` must be keep, release, set-aside or discard")),
-        };
-        let message_id = digest(&text(given, "messageId")?, "messageId")?;
-        let mut decision = Decision::new(unsigned(given, "entry")?, message_id, action);
-        decision.outcome = match optional(given, "copy") {
-            Some(copy) => Some(OutboxState::Durable(durable(&copy)?)),
-            None => failure(given)?.map(OutboxState::Failed),
-        };
-        let Some(record) = optional(given, "record") else { return Ok(decision) };
-        // A successor may add a signature or encryption. A record that then no longer fits must not block the others.
-        match options::append(&record).map(|append| self.0.seal_for_outbox(append, true)) {
-            Ok(Ok(request)) => decision.request = Some(request),
-            Ok(Err(failure)) if failure.remedy == Remedy::FixRequest => decision.outcome = Some(failed(&failure)),
-            Ok(Err(failure)) => return Err(thrown(&failure)),
-            Err(refusal) => decision.outcome = Some(OutboxState::Failed(append_failure(&refusal)?)),
-        }
-        Ok(decision)
-    }
 }
 
-fn stored<T>(result: Result<T, StoreError>) -> Result<T, JsValue> {
+pub(crate) fn stored<T>(result: Result<T, StoreError>) -> Result<T, JsValue> {
     result.map_err(|error| store_error(&error))
 }
 
@@ -220,31 +143,8 @@ fn page_id(page: String) -> Result<PageId, JsValue> {
     Text::new(page).map_err(|_| bad_argument("the id of a page has at most 64 bytes"))
 }
 
-fn numbers(list: &Array) -> Result<Vec<u64>, JsValue> {
-    list.iter().map(u64::try_from).collect()
-}
-
-fn failed(Failure { code, remedy, rule, meaning }: &Failure) -> OutboxState {
-    OutboxState::Failed(AppendFailure::new(code, *remedy, rule, meaning))
-}
-
-/// The member `failure` of a record or a decision.
-fn failure(parent: &JsValue) -> Result<Option<AppendFailure>, JsValue> {
-    optional(parent, "failure").as_ref().map(append_failure).transpose()
-}
-
-fn append_failure(given: &JsValue) -> Result<AppendFailure, JsValue> {
-    Ok(AppendFailure::new(&text(given, "code")?, Remedy::FixRequest, "", &text(given, "meaning")?))
-}
-
-fn durable(copy: &JsValue) -> Result<DurableAppend, JsValue> {
-    let sequence = unsigned(copy, "sequence")?;
-    let record_id = match optional(copy, "brokerEpoch") {
-        Some(_) => {
-            let broker_epoch = unsigned(copy, "brokerEpoch")?;
-            RecordId::Fast(FastRecordId { provider_epoch: ProviderEpoch, broker_epoch, sequence })
-        }
-        None => RecordId::Standard(group::record_id(sequence)),
-    };
-    Ok(DurableAppend { record_id, evidence: digest(&text(copy, "evidence")?, "evidence")? })
+/// The member `failure` of a record.
+fn failure(record: &JsValue) -> Result<Option<AppendFailure>, JsValue> {
+    let Some(given) = optional(record, "failure") else { return Ok(None) };
+    Ok(Some(AppendFailure::new(&text(&given, "code")?, Remedy::FixRequest, "", &text(&given, "meaning")?)))
 }
