@@ -2,7 +2,8 @@
 
 use ed25519_dalek::{Signer, SigningKey};
 use remuda_verify::authors::{
-    dated_id, point_after, signed_payload, AuthorVerifier, Authorship, Binding, Carrier, Certificate, Envelope, Subject,
+    dated_id, point_after, signed_payload, AuthorVerifier, Authorship, Binding, Carrier, Certificate, Envelope,
+    Subject, UnsignedRecord,
 };
 use remuda_wire::range::StreamPoint;
 use remuda_wire::{Bytes32, Canonical, Signature};
@@ -107,6 +108,22 @@ fn a_writer_signs_small_content_and_the_digest_of_large_content() {
     assert_eq!(verifier(&file).judge(&record(&file, &payload, 1)).author(), Some("Zoë"));
     payload.push(0);
     assert_eq!(verifier(&file).judge(&record(&file, &payload, 1)), Authorship::Forged);
+}
+
+#[test]
+fn a_record_that_is_signed_anew_keeps_its_date() {
+    let file = file();
+    let rights: Value = serde_json::from_str(include_str!("../../../pkg/test/vectors/authors-rights.json")).unwrap();
+    let (stream_id, key) = (id(&file["streamId"]), SigningKey::from_bytes(&id(&file["signerSeed"]).0));
+    let own = certificate(&file["certificates"][0]).id(&stream_id);
+    for name in ["a date in the payload", "a date in the message id"] {
+        let vector = rights["vectors"].as_array().unwrap().iter().find(|it| it["name"] == name).unwrap();
+        let binding =
+            Binding { message_id: id(vector.get("messageId").unwrap_or(&file["messageId"])), ..binding(&file) };
+        let record = UnsignedRecord::new(binding, own, b"hello", vector["signedAtMs"].as_u64());
+        let signature = Signature(key.sign(&record.message(&stream_id)).to_bytes());
+        assert_eq!(record.with_signature(&signature), bytes(&vector["payload"]), "{name}");
+    }
 }
 
 #[test]
