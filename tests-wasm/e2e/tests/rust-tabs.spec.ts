@@ -259,3 +259,26 @@ test("tabs that ask their engines at the same time all get an answer", async ({ 
   for (let round = 0; round < 3; round++)
     expect(await Promise.all(tabs.map((page) => page.evaluate(() => app.askEngine())))).toEqual([true, true]);
 });
+
+test("a follower pages back, and dismisses a message that every tab lists", async ({ context, programs }) => {
+  const team = await startHosted(programs, PRIVATE);
+  const bobs = await (await team.join("bob")).messages("list");
+  const tickets = await Promise.all(Array.from({ length: 200 }, (_, index) => bobs.append(`${index}`)));
+  await Promise.all(tickets.map(({ durable }) => durable));
+  team.rights.alice = { role: "viewer" };
+  const leader = await open(context, team);
+  const follower = await visit(context, team);
+  const sockets = countSockets(follower);
+  const openList = async () => {
+    window.chat = await app.chat("list", 10);
+  };
+  const lastLine = (page: Page) => expect.poll(() => page.evaluate(() => chat.lines().at(-1)));
+  await (await start(follower)).evaluate(openList);
+  expect(await follower.evaluate(() => chat.earlier(300))).toBe(190);
+  await leader.evaluate(openList);
+  await follower.evaluate(() => chat.say("no"));
+  for (const page of [leader, follower]) await lastLine(page).toBe("alice: no (provider/verb-denied)");
+  await follower.evaluate(() => chat.dismiss());
+  for (const page of [leader, follower]) await lastLine(page).toBe("bob: 199");
+  expect(sockets.count).toBe(0);
+});
