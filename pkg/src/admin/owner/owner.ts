@@ -23,7 +23,7 @@ import { unknownStream } from "../state/standing.js";
 import { isBlank, type StateFile, type StateStore, type StreamState, scratchStore, toStore } from "../state/state.js";
 import { Certificates } from "./authors.js";
 import { DatedHeads, youngHeads } from "./dated-heads.js";
-import { haltIfReplaced, watchForReplacement } from "./replacement.js";
+import { checkAfterOutages, findReplacement } from "./replacement.js";
 import { mayHaveLinks, recallLinks, recallMissedLinks, storeMissingLinks } from "./stored-links.js";
 import { recallAuthors, storeNote } from "./stream-note.js";
 
@@ -364,7 +364,7 @@ export class Owner {
       signer: holder.privateKey,
       grant: await grantFor(state.stream),
       renewGrant: async () => {
-        const replaced = isApplication && (await haltIfReplaced(await connecting, this.state));
+        const replaced = isApplication && (await this.#haltIfReplaced(await connecting));
         if (replaced) throw replaced;
         const { stream } = await this.read();
         (await connecting).session.facts = await this.#ownFacts(await this.state.load());
@@ -382,8 +382,18 @@ export class Owner {
       }),
     });
     if (authors) certificates?.attach(await connecting, authors);
-    if (isApplication) watchForReplacement(await connecting, this.state);
+    if (isApplication) checkAfterOutages(await connecting, async () => this.#haltIfReplaced(await connecting));
     return connecting;
+  }
+
+  /** Resolves to the error of the halt, if there is one. */
+  async #haltIfReplaced(remuda: Remuda): Promise<Error | null> {
+    const error = await findReplacement(this.state);
+    if (!error || remuda.ended) return error;
+    const halting = remuda.halt(error);
+    remuda.report(error);
+    await halting;
+    return error;
   }
 
   /** Runs `task` with a client of `connect` that has a session and no member's share, and closes that client afterwards. */
