@@ -1,7 +1,14 @@
 import "fake-indexeddb/auto";
-import { afterEach, expect, test, vi } from "vitest";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterEach, expect, onTestFinished, test, vi } from "vitest";
 import { Database } from "../src/common/database.js";
+import type { Profile } from "../src/common/profile.js";
+import { SessionEnded } from "../src/common/tombstone.js";
 import { openKeyStore } from "../src/keys/key-store.js";
+import { SqliteFactory } from "../src/node/storage/factory.js";
+import { findDriver } from "../src/node/storage/sqlite.js";
 
 const open = (): Database => new Database(crypto.randomUUID(), "rows");
 const put = (database: Database, key: string): Promise<unknown> =>
@@ -53,4 +60,31 @@ test("an open that never answers ends in an error, and the next call works", asy
   await store.add("key", "first");
   await store.add("key", "second");
   expect(await store.get("key")).toBe("first");
+});
+
+function inFolder(): Database {
+  const folder = mkdtempSync(join(tmpdir(), "remuda-tombstones-"));
+  const indexedDB = new SqliteFactory({ folder, driver: findDriver() });
+  onTestFinished(() => {
+    indexedDB.closeFiles();
+    rmSync(folder, { recursive: true });
+  });
+  return new Database("rows", "rows", { indexedDB } as unknown as Profile);
+}
+
+test.each([
+  ["IndexedDB", open],
+  ["a folder", inFolder],
+])("in %s, a tombstone refuses its session's writes and a second deletion", async (_, create) => {
+  const database = create();
+  const write = (session: string, key: string) =>
+    database.transact("readwrite", (store) => store.put(1, key), { sessions: [session] });
+  const end = () => database.transact("readwrite", (store) => store.delete("row"), { ends: ["first"] });
+  await write("first", "row");
+  expect(await keys(database)).toEqual(["row"]);
+  await end();
+  await expect(write("first", "late")).rejects.toThrow(SessionEnded);
+  await write("second", "row");
+  await expect(end()).rejects.toThrow(SessionEnded);
+  expect(await keys(database)).toEqual(["ended/first", "row"]);
 });

@@ -44,13 +44,18 @@ impl Remuda {
         self.link().discard(signed_out());
         if let Storage::Durable { database, user, .. } = self.storage() {
             let session = self.client().store.database().and_then(IdbStore::session);
+            if was_signed_out {
+                // A message would end the user's later clients in memory.
+                return Ok(SignOut::request(database, user, session)?.perform().await?);
+            }
             return end_session(database, user, session).await;
         }
         let Some(user) = self.named_user().filter(|_| !was_signed_out) else { return Ok(()) };
-        if IdbStore::may_exist(DATABASE).await {
-            return sign_out(DATABASE, &user).await;
+        match sign_out(DATABASE, &user).await {
+            // A browser that denies storage has nothing to delete.
+            Err(_) if !IdbStore::may_exist(DATABASE).await => Ok(()),
+            outcome => outcome,
         }
-        Ok(announce(DATABASE, &user, None)?)
     }
 
     /// Counts the appends and the queued sends of topics that [`Self::sign_out`] would delete.
@@ -103,6 +108,7 @@ fn announce(database: &str, user: &str, session: Option<&str>) -> Result<(), Sto
 ///
 /// A message only makes a client end sooner. The database refuses its writes without one.
 pub struct SignOuts {
+    database: String,
     channel: BroadcastChannel,
     messages: UnboundedReceiver<Option<String>>,
     /// None with [`Storage::Memory`].
@@ -123,7 +129,8 @@ impl SignOuts {
         let receive = move |event: MessageEvent| drop(sender.unbounded_send(event.data().as_string()));
         let listener = Closure::<dyn Fn(MessageEvent)>::new(receive);
         channel.set_onmessage(Some(listener.as_ref().unchecked_ref()));
-        let mut sign_outs = Self { channel, messages, sessions: None, _listener: listener };
+        let mut sign_outs =
+            Self { database: database.to_owned(), channel, messages, sessions: None, _listener: listener };
         if !matches!(storage, Some(Storage::Memory)) {
             sign_outs.sessions = Some(Sessions::read(database).await?);
         }
@@ -150,6 +157,8 @@ impl SignOuts {
     /// Resolves once this user has signed out.
     pub async fn of(&mut self, user: &str) -> Failure {
         let session = self.sessions.as_ref().and_then(|sessions| sessions.of(user));
+        // The sessions of other users at this start must not bind the handles that the page opens for them later.
+        self.sessions = session.clone().map(|session| Sessions::given(&self.database, user, session));
         let is_meant = |heard: &str| match &session {
             Some(session) => heard == user || heard == message(user, Some(session)),
             None => heard.split('\0').next() == Some(user),
