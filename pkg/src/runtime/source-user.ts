@@ -57,7 +57,8 @@ async function findUser(options: ServiceOptions & Address, given: Partial<Source
   for (const name of ["first", "last"]) await inherit(rows, earlierRows, name);
   const last = await rows.get<Row>("last");
   // While the data is nobody's, the opening need not wait for a function. Its first token claims the data.
-  const isDue = last !== undefined || typeof authorization === "string";
+  // A sign-out leaves no last user, but other people may still have their partitions.
+  const isDue = last !== undefined || typeof authorization === "string" || (await hasPeople(store));
   // The worker asks again after a failure, and reports it.
   let early = isDue ? await tokenCache(ask)().catch(() => undefined) : undefined;
   let own = early === undefined ? last?.id : await subjectId(early);
@@ -123,6 +124,12 @@ async function inherit(rows: Table, earlier: Table | undefined, name: string): P
 async function claim(rows: Table, id: string): Promise<boolean> {
   if (!(await rows.get("first"))) await rows.add("first", rowOf(id));
   return (await rows.get<Row>("first"))?.id === id;
+}
+
+async function hasPeople(store: UserStore): Promise<boolean> {
+  const partitions = partitionsOf(store);
+  const rows = (await partitions.names()).map((name) => partitions.get<{ isOfPerson?: boolean }>(name));
+  return (await Promise.all(rows)).some((row) => row?.isOfPerson);
 }
 
 /** A person with a partition stays there, also after the first claimant has signed out. */
