@@ -12,14 +12,19 @@ async function recover(team: Team): Promise<void> {
 }
 
 /** Leaves an append to "chat" that was sent without an answer. With `isStored`, the provider has it. */
-async function leaveUnanswered(context: BrowserContext, team: Team, isStored: boolean): Promise<void> {
+async function leaveUnanswered(
+  context: BrowserContext,
+  team: Team,
+  isStored: boolean,
+  text = "unanswered",
+): Promise<void> {
   const page = await visit(context, team);
   const network = await interceptSockets(page);
   await start(await load(page, team.url));
   await page.evaluate(() => app.put("chat", "first"));
   network[isStored ? "down" : "up"] = false;
-  await page.evaluate(() => app.queue("chat", "unanswered"));
-  if (isStored) await expect.poll(() => history(team)).toContain("alice: unanswered");
+  await page.evaluate((text) => app.queue("chat", text), text);
+  if (isStored) await expect.poll(() => history(team)).toContain(`alice: ${text}`);
   else await expect.poll(() => network.dropped).toBeGreaterThan(0);
   await page.close();
 }
@@ -48,13 +53,11 @@ const unsent = (page: Page): Promise<number> => page.evaluate(() => app.unsent()
 for (const kind of ["standard", "fast"]) {
   test(`${kind}: an erased copy keeps an unanswered append from returning`, async ({ context, programs }) => {
     const team = await startHosted(programs, { ...PRIVATE, class: kind });
-    await leaveUnanswered(context, team, true);
+    await leaveUnanswered(context, team, true, JSON.stringify("secret"));
     await recover(team);
     const owner = await programs.own(team.admin.connect());
-    const { position } = await owner.messages("chat", { from: "start", through: "now" }).then(async (chat) => {
-      for await (const message of chat) if (`${message.data}` === "unanswered") return message;
-    });
-    await team.admin.erase(position);
+    for await (const { data, position } of await owner.messages("chat", { from: "start", through: "now" }))
+      if (data === "secret") await team.admin.erase(position);
 
     const page = await visit(context, team);
     await connect(page);
@@ -78,7 +81,10 @@ for (const kind of ["standard", "fast"]) {
     await page.evaluate(() => Promise.all([app.queue("chat", "behind"), app.queue("other", "beside")]));
     await expect.poll(() => failures(page)).toContain("client/range-read");
     await expect.poll(() => history(team, "other")).toEqual(["alice: beside"]);
-    await page.route(RANGES, (route) => route.fulfill({ body: "not a page", headers }));
+    await page.route(RANGES, async (route) => {
+      const response = await route.fetch();
+      await route.fulfill({ response, body: (await response.body()).fill(0xff) });
+    });
     await expect.poll(() => failures(page), { timeout: 10_000 }).toContainEqual(expect.stringMatching(/^decode\//));
     expect(await history(team)).toEqual(["alice: first", "alice: unanswered"]);
 

@@ -401,6 +401,41 @@ for (const [streamClass, isReloaded, obstacle] of [
   });
 }
 
+test("the search for a copy is reported while it is refused, and outlasts the tab that leads", async (world) => {
+  const team = await start(world, { encrypted: true, authors: true });
+  const device = team.device("alice");
+  await visitOn(device)(async (client) => {
+    await put(client, "first");
+    device.link.stall(3_000, ["down"]);
+    await client.append({ lane: "chat", payload: "once" });
+    await world.sleep(1_000);
+  });
+  await world.sleep(5_000);
+  await team.recover();
+
+  let refusesRanges = true;
+  world.network.wrap(team.provider.url, (server) => ({
+    fetch: async (request, from) =>
+      refusesRanges && routeOf(request.url) === "range"
+        ? new Response(null, { status: 404 })
+        : server.fetch(request, from),
+  }));
+  const leader = device.open();
+  await leader.imports.remuda.connect("/access");
+  const follower = await device.open().imports.remuda.connect("/access");
+  const failures = [];
+  follower.addEventListener("failure", ({ detail }) => failures.push(detail.failure.code));
+  const last = await follower.append({ lane: "chat", payload: "last" });
+  await world.sleep(10_000);
+  await leader.close();
+  await world.sleep(10_000);
+  expect([last.state, [...new Set(failures)]]).toEqual(["queued", ["client/range-read"]]);
+  refusesRanges = false;
+  await last.durable;
+  const reader = new Reader({ lanes: ["chat"], from: "start" });
+  expect(await reader.read(await team.join("bob"), "last")).toEqual(["first", "once", "last"]);
+});
+
 test("a client follows a migration whose source was restored before it closed", async (world) => {
   const team = await startTeam(world, { encrypted: true });
   const { createStream, migrateStream } = team.server.imports.admin;

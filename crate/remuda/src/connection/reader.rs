@@ -109,19 +109,6 @@ impl Reader {
         self.reading(|it| it.position.is_caught_up)
     }
 
-    /// Waits until [`Self::is_caught_up`].
-    #[cfg_attr(not(feature = "access"), allow(dead_code, reason = "for message lists"))]
-    pub async fn caught_up(&self) -> Result<(), Failure> {
-        loop {
-            let changed = self.changed();
-            self.failure().map_or(Ok(()), Err)?;
-            if self.is_caught_up() {
-                return Ok(());
-            }
-            changed.await;
-        }
-    }
-
     /// Waits for the stored items after [`Self::after`]. Dropping the future loses no item.
     pub async fn next_page(&mut self) -> Result<Vec<ReadItem>, Failure> {
         loop {
