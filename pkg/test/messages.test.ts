@@ -12,7 +12,14 @@ async function take<T>(messages: AsyncIterable<Message<T>>, count: number): Prom
 const dataOf = <T>(messages: Message<T>[]): T[] => messages.map(({ data }) => data);
 
 const record = (item: bigint, more: object = {}) => ({
-  ...{ kind: "record", record: "application", item, createdAtMs: 0n, encryptionGeneration: 0n },
+  ...{
+    kind: "record",
+    record: "application",
+    item,
+    fingerprint: Number(item),
+    createdAtMs: 0n,
+    encryptionGeneration: 0n,
+  },
   payload: new TextEncoder().encode(String(item)),
   ...more,
 });

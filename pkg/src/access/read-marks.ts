@@ -1,5 +1,5 @@
 /** The request and the answer that `fetchUnread` and `StreamSet.unreadHandler` share. */
-import { POSITION } from "../cbqs/position.js";
+import { markPosition, POSITION } from "../cbqs/position.js";
 import { invalid, isName, toId } from "../common/arguments.js";
 
 /** The marks of one request. */
@@ -38,6 +38,6 @@ export function checkMarks(marks: unknown): ReadMark[] {
     if (!isName(lane)) toId(lane, "lane", true);
     if (position !== null && !(typeof position === "string" && POSITION.test(position)))
       throw invalid("position", "a message's `position`, or null", position);
-    return { tenant, lane, position };
+    return { tenant, lane, position: position && markPosition(position) };
   });
 }

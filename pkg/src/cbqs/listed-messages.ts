@@ -1,7 +1,7 @@
 /** The body of `Messages.list`. */
 import type { Abortable } from "../common/abort.js";
 import type { Skipped } from "./message.js";
-import { type ListSetup, MessageList } from "./message-list.js";
+import { type ListPlan, MessageList } from "./message-list.js";
 import type { Remuda } from "./remuda.js";
 import type { OutboxEntry } from "./types.js";
 import type { ListedMessage } from "./unsent.js";
@@ -22,10 +22,10 @@ export interface ListedMessages<T> extends AsyncIterableIterator<readonly Listed
   loadEarlier(count?: number, options?: Abortable): Promise<number>;
 }
 
-export function listMessages<T>(remuda: Remuda, setup: ListSetup<T>): ListedMessages<T> {
+export function listMessages<T>(remuda: Remuda, plan: ListPlan<T>): ListedMessages<T> {
   let isChanged = false;
   let wake = (): void => undefined;
-  const list = new MessageList(remuda, setup, () => {
+  const list = new MessageList(remuda, plan, () => {
     isChanged = true;
     wake();
   });

@@ -3,9 +3,10 @@ import type { Abortable } from "../common/abort.js";
 import type { RemudaError } from "../common/error.js";
 import { later, type PlaceKey } from "../common/place.js";
 import type { ErasureOrderItem } from "./erasure-types.js";
-import { isHidden, type Message, markOf, type Skipped } from "./message.js";
+import { isHidden, type Message, positionOfRecord, type Skipped } from "./message.js";
 import { followOwnMessages } from "./own-messages.js";
 import { afterOrder, isErasedBy, isPlaced, placeOf } from "./placed.js";
+import { recordPosition } from "./position.js";
 import type { Remuda } from "./remuda.js";
 import type { Item, OutboxEntry } from "./types.js";
 import type { ListedMessage, UnsentMessages } from "./unsent.js";
@@ -28,7 +29,7 @@ export interface ListSource<T> extends AsyncIterable<Message<T>> {
   rewind(before: bigint): void;
 }
 
-export interface ListSetup<T> {
+export interface ListPlan<T> {
   lane: string;
   open(listener: ListListener<T>): ListSource<T>;
   unsent: UnsentMessages<T>;
@@ -60,10 +61,10 @@ export class MessageList<T> {
 
   constructor(
     private readonly remuda: Remuda,
-    private readonly setup: ListSetup<T>,
+    private readonly plan: ListPlan<T>,
     private readonly changed: () => void,
   ) {
-    this.#source = setup.open({
+    this.#source = plan.open({
       onCaughtUp: () => this.#fill(),
       // A list that has dropped its first messages would get a hole.
       onEarlier: (earlier) => this.#isTrimmed || this.#prepend(earlier),
@@ -73,14 +74,14 @@ export class MessageList<T> {
   }
 
   get unreadable(): readonly OutboxEntry[] {
-    return this.setup.unsent.unreadable;
+    return this.plan.unsent.unreadable;
   }
 
   /** The messages, and then the user's others. It is empty once the user was signed out, or has turned out to be another. */
   entries(): ListedMessage<T>[] {
     if (this.remuda.hasLostUser) this.messages = [];
     this.#markNewest();
-    return this.remuda.hasLostUser ? [] : this.setup.unsent.after(this.messages, this.#passed);
+    return this.remuda.hasLostUser ? [] : this.plan.unsent.after(this.messages, this.#passed);
   }
 
   /** Reads until the range ends, the client closes or `stop` is called. Rejects with the failure that ends the subscription. */
@@ -108,7 +109,7 @@ export class MessageList<T> {
   async loadEarlier(count = 50, options?: Abortable): Promise<number> {
     this.#loads += 1;
     const loaded = await this.#source.loadEarlier(count, options).finally(() => this.#loads--);
-    const { after } = this.setup;
+    const { after } = this.plan;
     const earlier = loaded.filter(({ record }) => !after || record.item > after);
     this.hasEarlier = earlier.length >= count || this.remuda.status.connection !== "open";
     this.#prepend(earlier);
@@ -136,7 +137,7 @@ export class MessageList<T> {
   }
 
   async #followOutbox(): Promise<void> {
-    const { unsent, lane } = this.setup;
+    const { unsent, lane } = this.plan;
     let isFirst = true;
     const onRows: Parameters<typeof followOwnMessages>[1]["onRows"] = (rows) => {
       if (unsent.take(rows) || isFirst) this.changed();
@@ -157,9 +158,9 @@ export class MessageList<T> {
   /** A message's position covers the hidden records after it, also those that come later. */
   #markNewest(): void {
     const newest = this.messages.at(-1);
-    const position = this.#hidden && markOf(this.#hidden, this.remuda.session);
-    const follows = newest && this.#hidden && this.#hidden.item > newest.record.item;
-    if (follows && position && position > newest.position) this.messages.splice(-1, 1, { ...newest, position });
+    if (!newest || !this.#hidden || this.#hidden.item < newest.record.item) return;
+    const position = recordPosition(newest.position) + positionOfRecord(this.#hidden, this.remuda.session);
+    if (position > newest.position) this.messages.splice(-1, 1, { ...newest, position });
   }
 
   #prepend(earlier: Message<T>[]): void {
@@ -170,7 +171,7 @@ export class MessageList<T> {
   /** Erased records and orders take places among the latest records, so earlier messages make up for them. */
   #fill(): void {
     if (this.#isFilling) return;
-    const missing = this.setup.last - this.messages.length;
+    const missing = this.plan.last - this.messages.length;
     this.#isFilling = this.#hasErasure && missing > 0 && !this.#isTrimmed;
     if (!this.#isFilling) {
       this.#markCaughtUp();

@@ -6,7 +6,7 @@ import { Backoff } from "../common/backoff.js";
 import { RemudaError } from "../common/error.js";
 import type { HistoryOptions } from "./pager.js";
 import { isAppended, placeOf } from "./placed.js";
-import { isThrough, type Lineage, POSITION, positionOf } from "./position.js";
+import { isThrough, type Lineage, POSITION, positionOf, recordPosition } from "./position.js";
 import type { Remuda } from "./remuda.js";
 import type { Subscription } from "./subscription.js";
 import type { Item } from "./types.js";
@@ -39,7 +39,7 @@ export function toRange(
   };
   const check = (name: string, value: unknown): string =>
     typeof value === "string" && POSITION.test(value)
-      ? (lineage.currentForm?.(value) ?? value)
+      ? (lineage.currentForm?.(recordPosition(value)) ?? recordPosition(value))
       : refuse(`\`${name}\` is not the \`position\` of a message or a change`);
   const isPosition = typeof after === "string" && !/^\d{1,20}$/.test(after);
   if (isPosition && from !== undefined && from !== "start") refuse("leave out `from` when `after` is a position");

@@ -14,7 +14,7 @@ export interface Message<T, Source = RecordItem | StandardRecordItem> {
   createdAt: Date;
   /**
    * Its place in the lane, the same on every device and after a recovery. A later message has a greater string.
-   * It moves on to cover the retries and refused records that directly follow it, because no reader gets those.
+   * Retries and refused records that directly follow the message add an end to it, so that they count as read.
    * Store it as the mark that `fetchUnread` takes. It is empty if `decode` was given a record without a sequence.
    */
   position: string;
@@ -70,7 +70,8 @@ export function decodeRecord<T, Source extends Decodable>(
   // The header has the provider's time, and the id has the writer's.
   const [, date] = (!author && DATED_ID.exec(messageId ?? "")) || [];
   const createdAt = new Date(Number(date ? `0x${date}` : createdAtMs));
-  return { data: parsed.data, author, createdAt, position: markOf(lastHidden ?? record, lineage), record };
+  const position = positionOfRecord(record, lineage) + (lastHidden ? positionOfRecord(lastHidden, lineage) : "");
+  return { data: parsed.data, author, createdAt, position, record };
 }
 
 export function parseData<T>(payload: Uint8Array, parse: Parse<T> | undefined): { data: T } | Omit<Skipped, "item"> {
@@ -83,7 +84,7 @@ export function parseData<T>(payload: Uint8Array, parse: Parse<T> | undefined): 
 }
 
 /** The position of a record. It is empty without a sequence. */
-export function markOf(record: object, lineage: Lineage): string {
+export function positionOfRecord(record: object, lineage: Lineage): string {
   const { messageId, brokerEpoch = null, sequence } = record as Decodable;
   return typeof sequence === "bigint" && messageId
     ? positionOf(lineage, placeKey(brokerEpoch, sequence), messageId)

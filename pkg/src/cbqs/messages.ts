@@ -8,7 +8,7 @@ import type { Decodable, Message, Parse, Skipped } from "./message.js";
 import { decodeRecord, encodeData } from "./message.js";
 import { MessageFilter } from "./message-filter.js";
 import { prepareLatest } from "./message-latest.js";
-import type { ListListener, ListSetup, ListSource } from "./message-list.js";
+import type { ListListener, ListPlan, ListSource } from "./message-list.js";
 import { NEAR_END, type Reader, readRange, toRange } from "./message-range.js";
 import type { HistoryOptions } from "./pager.js";
 import type { Port } from "./port.js";
@@ -65,7 +65,7 @@ export function openMessages<T>(remuda: Remuda, lane: string, options?: Messages
     ...reader,
     append: async (data, { signal, ...record } = {}) =>
       remuda.append({ ...record, lane, payload: encodeData(data, parse) }, signal && { signal }),
-    list: () => listMessages(remuda, listSetup(remuda, lane, options)),
+    list: () => listMessages(remuda, listPlan(remuda, lane, options)),
     decode(record) {
       const decoded = decodeRecord(record, parse, remuda.session);
       return "reason" in decoded ? null : decoded;
@@ -73,7 +73,7 @@ export function openMessages<T>(remuda: Remuda, lane: string, options?: Messages
   };
 }
 
-export function listSetup<T>(remuda: Remuda, lane: string, options: MessagesOptions<T> | undefined): ListSetup<T> {
+export function listPlan<T>(remuda: Remuda, lane: string, options: MessagesOptions<T> | undefined): ListPlan<T> {
   const { parse, from, after, through } = options ?? {};
   return {
     lane,

@@ -17,7 +17,9 @@ export interface Lineage {
   readonly currentForm?: ((position: string) => string) | undefined;
 }
 
-export const POSITION = /^[0-9a-f]{52}$/;
+/** A message's position may end with a second one. That is of the last hidden record which directly follows it. */
+export const POSITION = /^([0-9a-f]{52}){1,2}$/;
+const POSITION_DIGITS = 52;
 /** A prefix from this number on is a rank. A smaller one starts with a generation. */
 export const MIN_RANK = 2 ** 40;
 const GENERATION_END = 4;
@@ -37,6 +39,16 @@ export function countedPrefix(generation: number, streamId: string): string {
 export function positionOf(lineage: Lineage, place: PlaceKey, messageId: string): string {
   const origin = originIn(lineage, place);
   return origin.prefix + origin.place + messageId.slice(0, 8);
+}
+
+/** The position of a message's own record. */
+export function recordPosition(position: string): string {
+  return position.slice(0, POSITION_DIGITS);
+}
+
+/** The position through which the reader of a message has read its lane. */
+export function markPosition(position: string): string {
+  return position.slice(-POSITION_DIGITS);
 }
 
 export function originOfPosition(position: string): Origin {

@@ -2,7 +2,7 @@ import { useCallback, useEffect, useMemo, useRef, useSyncExternalStore } from "r
 import type { Message, Parse, Skipped } from "../cbqs/message.js";
 import { encodeData } from "../cbqs/message.js";
 import { MessageList as Entries } from "../cbqs/message-list.js";
-import { listSetup, type Messages, type MessagesOptions } from "../cbqs/messages.js";
+import { listPlan, type Messages, type MessagesOptions } from "../cbqs/messages.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import type { OutboxEntry } from "../cbqs/types.js";
 import type { ListedMessage } from "../cbqs/unsent.js";
@@ -114,7 +114,7 @@ class View<T> {
       });
     };
     try {
-      const entries = new Entries(remuda, listSetup(remuda, this.lane, this.options), showSoon);
+      const entries = new Entries(remuda, listPlan(remuda, this.lane, this.options), showSoon);
       this.#open = { entries, signal, changed };
       signal.addEventListener("abort", () => entries.stop());
       remuda.addEventListener("status", () => remuda.hasLostUser && this.#show(), { signal });

@@ -1,6 +1,6 @@
 /** The body of `StreamAdmin.erase`. */
 import { ownPosition, placeIn } from "../../access/origin.js";
-import { POSITION } from "../../cbqs/position.js";
+import { POSITION, recordPosition } from "../../cbqs/position.js";
 import { invalid } from "../../common/arguments.js";
 import { decode, PART, UPDATE } from "../../documents/message.js";
 import { adminError } from "../base/error.js";
@@ -90,7 +90,7 @@ function toPositions(given: unknown): string[] {
   for (const position of positions)
     if (typeof position !== "string" || !POSITION.test(position))
       throw invalid("positions", "the `position` of a message, or a list of them", position);
-  return [...new Set(positions as string[])];
+  return [...new Set((positions as string[]).map(recordPosition))];
 }
 
 function requireMessage(position: string, record: FoundRecord | null | undefined): FoundRecord {

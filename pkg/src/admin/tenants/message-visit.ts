@@ -1,7 +1,7 @@
 /** Reads the new messages of one tenant with the owner's client. */
 import { laneId } from "../../access/lineage.js";
 import type { Message, Parse, Skipped } from "../../cbqs/message.js";
-import { isThrough } from "../../cbqs/position.js";
+import { isThrough, recordPosition } from "../../cbqs/position.js";
 import type { Remuda } from "../../cbqs/remuda.js";
 import { abortable } from "../../common/abort.js";
 import { adminError } from "../base/error.js";
@@ -67,7 +67,7 @@ export class Visit<T> {
       ...(onSkip && { onSkip: (skipped: Skipped) => onSkip({ ...skipped, ...place }) }),
     });
     for await (const message of messages) {
-      cursor.set(stream, key, lane, message.position);
+      cursor.set(stream, key, lane, recordPosition(message.position));
       yield { ...message, ...place, remuda, cursor: cursor.toString() };
     }
     // An iteration also ends quietly with its client, which the application may have closed.
