@@ -13,7 +13,7 @@ import { hexToBytes } from "../common/hex.js";
 import type { AccessCache } from "./cache.js";
 import { type Check, retryAfterMs, TIMEOUT_MS } from "./endpoint.js";
 import { holderKeyOf } from "./own-grant.js";
-import { type Rules, rolledBack } from "./rules.js";
+import { FIRST_RULES, type Rules, rolledBack } from "./rules.js";
 import type { AccessAnswer } from "./types.js";
 import { watchRights } from "./watch-rights.js";
 
@@ -104,7 +104,8 @@ export class Renewal {
     });
     const refresh = async (): Promise<void> => {
       const known = this.answer;
-      await this.#readStored().catch(report);
+      // No worker runs yet.
+      await this.#readStored(FIRST_RULES).catch(report);
       if (this.answer === known) return;
       for (const key of dataKeysOf(this.answer)) session.addDataKey(key);
       session.grant = hexToBytes(this.answer.grant);
@@ -200,11 +201,11 @@ export class Renewal {
     return true;
   }
 
-  async #readStored(): Promise<void> {
+  async #readStored(rules = this.rules): Promise<void> {
     const [stored, { answer }] = [await this.cache?.get("current"), this];
     if (!stored || stored.grant === answer.grant) return;
-    const admission = await this.rules.admit(answer, stored);
-    if (this.answer !== answer) return this.#readStored();
+    const admission = await rules.admit(answer, stored);
+    if (this.answer !== answer) return this.#readStored(rules);
     if (!NOT_OLDER.includes(admission)) return;
     // After a sign-out of the keys' name, a later tab has another holder key.
     const isOwn = holderKeyOf(stored.grant) === holderKeyOf(answer.grant);
