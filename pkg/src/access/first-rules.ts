@@ -64,6 +64,12 @@ export function admit(stored: AccessAnswer, fresh: AccessAnswer): Admission | un
   return isValid && hasLostRights(hexToBytes(stored.grant), hexToBytes(fresh.grant)) ? "fewer-rights" : undefined;
 }
 
+/** Whether a client may start its next worker with an answer that another tab has stored. */
+export function isNotOlder(known: AccessAnswer, stored: AccessAnswer): boolean {
+  const isSameSeat = known.user === stored.user && known.streamId === stored.streamId;
+  return isSameSeat && newestKey(stored) >= newestKey(known) && generationOf(stored.grant) >= generationOf(known.grant);
+}
+
 function newestKey({ dataKeys }: AccessAnswer): number {
   return (dataKeys ?? []).reduce((newest, { generation }) => Math.max(newest, Number(generation)), -1);
 }

@@ -12,8 +12,9 @@ import { RemudaError } from "../common/error.js";
 import { hexToBytes } from "../common/hex.js";
 import type { AccessCache } from "./cache.js";
 import { type Check, retryAfterMs, TIMEOUT_MS } from "./endpoint.js";
+import { isNotOlder } from "./first-rules.js";
 import { holderKeyOf } from "./own-grant.js";
-import { FIRST_RULES, type Rules, rolledBack } from "./rules.js";
+import { type Rules, rolledBack } from "./rules.js";
 import type { AccessAnswer } from "./types.js";
 import { watchRights } from "./watch-rights.js";
 
@@ -105,7 +106,7 @@ export class Renewal {
     const refresh = async (): Promise<void> => {
       const known = this.answer;
       // No worker runs yet.
-      await this.#readStored(FIRST_RULES).catch(report);
+      await this.#readStored(isNotOlder).catch(report);
       if (this.answer === known) return;
       for (const key of dataKeysOf(this.answer)) session.addDataKey(key);
       session.grant = hexToBytes(this.answer.grant);
@@ -201,12 +202,12 @@ export class Renewal {
     return true;
   }
 
-  async #readStored(rules = this.rules): Promise<void> {
+  async #readStored(judgeInPage?: typeof isNotOlder): Promise<void> {
     const [stored, { answer }] = [await this.cache?.get("current"), this];
     if (!stored || stored.grant === answer.grant) return;
-    const admission = await rules.admit(answer, stored);
-    if (this.answer !== answer) return this.#readStored(rules);
-    if (!NOT_OLDER.includes(admission)) return;
+    const isUsable = judgeInPage?.(answer, stored) ?? NOT_OLDER.includes(await this.rules.admit(answer, stored));
+    if (this.answer !== answer) return this.#readStored(judgeInPage);
+    if (!isUsable) return;
     // After a sign-out of the keys' name, a later tab has another holder key.
     const isOwn = holderKeyOf(stored.grant) === holderKeyOf(answer.grant);
     this.answer = isOwn ? stored : { ...answer, ...(stored.dataKeys && { dataKeys: stored.dataKeys }) };
