@@ -35,7 +35,9 @@ for (const kind of ["standard", "fast"])
     const bobs = await fill(team, 200);
     const page = await visit(context, team);
     expect(await open(page, 50)).toEqual(byBob(151, 200));
+    expect(await page.evaluate(() => chat.hasEarlier())).toBe(true);
     expect([await earlier(page, 100), await earlier(page, 100), await earlier(page, 1)]).toEqual([100, 50, 0]);
+    expect(await page.evaluate(() => chat.hasEarlier())).toBe(false);
     await page.evaluate(() => chat.say("mine"));
     await lists(page, [...byBob(1, 200), "alice: mine"]);
     await bobs.append("201");

@@ -44,6 +44,12 @@ impl Chat {
         self.0.load_earlier(count).await.map_err(code)
     }
 
+    /// Whether there may be earlier messages.
+    #[wasm_bindgen(js_name = hasEarlier)]
+    pub fn has_earlier(&self) -> bool {
+        self.0.has_earlier()
+    }
+
     /// Stores a message.
     pub async fn say(&self, text: String) -> Result<(), String> {
         self.0.append(&text).await.map(drop).map_err(code)

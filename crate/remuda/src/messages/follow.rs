@@ -37,6 +37,7 @@ pub struct Follower<T> {
     /// The number of records from before the subscription's start that the list has.
     earlier_count: Cell<u64>,
     paging: Turns,
+    pub has_earlier: Cell<bool>,
     pub is_caught_up: Cell<bool>,
     pub failure: RefCell<Option<Failure>>,
     /// Rises with each change.
@@ -60,6 +61,7 @@ impl<T: DeserializeOwned> Follower<T> {
             unread_through: Cell::new(0),
             earlier_count: Cell::new(0),
             paging: Turns::default(),
+            has_earlier: Cell::new(last.is_some()),
             is_caught_up: Cell::new(false),
             failure: RefCell::default(),
             version: Cell::new(0),
@@ -126,7 +128,12 @@ impl<T: DeserializeOwned> Follower<T> {
             match self.add_fetched(count, &mut added).await {
                 // A connected caller takes a short page for the start of the history.
                 Err(failure) if added > 0 && failure.remedy == Remedy::Retry && self.is_offline() => {}
-                outcome => outcome?,
+                Err(failure) => return Err(failure),
+                Ok(()) if added < count => {
+                    self.has_earlier.set(false);
+                    self.changed();
+                }
+                Ok(()) => {}
             }
         }
         Ok(added)

@@ -111,6 +111,11 @@ impl<T: DeserializeOwned> Messages<T> {
         self.follower.is_caught_up.get()
     }
 
+    /// False once the list starts with the oldest retained message.
+    pub fn has_earlier(&self) -> bool {
+        self.follower.has_earlier.get()
+    }
+
     /// Waits until the list has changed since this clone's last call. Dropping the future loses no change.
     ///
     /// # Errors
