@@ -100,7 +100,7 @@ for (const [cause, change] of Object.entries({
   "cannot be looked for": () => undefined,
 })) {
   test(`an unanswered append whose record ${cause} fails, and blocks no other`, async ({ context, programs }) => {
-    const team = await startHosted(programs, { ...PRIVATE, config: { retentionMs: undefined } });
+    const team = await startHosted(programs, PRIVATE);
     await leaveUnanswered(context, team, false);
     await recover(team);
     if (cause === "cannot be looked for") team.rights.alice = { verbs: ["APPEND", "CONSUME"] };

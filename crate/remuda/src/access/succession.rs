@@ -8,6 +8,7 @@ use futures_util::future::join_all;
 use futures_util::StreamExt;
 use remuda_client::Finding;
 use remuda_position::outbox::hold::HeldEntry;
+use remuda_position::outbox::rows::Address;
 use remuda_position::outbox::OutboxKey;
 use remuda_position::Store;
 use remuda_verify::authors::CertificateId;
@@ -37,6 +38,10 @@ pub async fn join(remuda: &Remuda, member: &Rc<Member>) -> Result<(), Failure> {
         outbox.reopen(client.store.outboxes(true)?).await?;
     }
     remuda.join(Handover { member: Rc::clone(member), storage: remuda.storage().clone() }).await?;
+    if !remuda.link().is_leading() && has_unmoved(&member.source, &client, remuda.storage()).await? {
+        // The leader's answer may lack the owner's signature. A follower takes the lead for this command.
+        client.commands.send(Command::ReadChain);
+    }
     // A tab that is still on an earlier stream appends to this outbox. Any tab can release those entries.
     let (member, mut held_appends) = (Rc::clone(member), member.held_appends());
     remuda.link().spawn(async move {
@@ -125,15 +130,14 @@ async fn drain(
     answer: &Answer,
     lane_nonces: &[Bytes32],
 ) -> Result<(), Failure> {
-    let StreamGrant { context, stream_id, .. } = &old.grant;
+    let stream_id = &old.grant.stream_id;
     let is_verified = is_replaced(old, answer);
     // The database also has the streams of other tenants.
     let is_named = answer.redirection.iter().flat_map(|it| &it.predecessors).any(|it| it.stream_id == *stream_id);
     if !is_verified && !is_named {
         return Ok(());
     }
-    let store = AnyStore::durable(IdbStore::open_stream(database, user, context, *stream_id, false).await?);
-    let earlier = store.outbox(OutboxKey::derive(context, stream_id), *stream_id)?;
+    let (store, earlier) = open_outbox(database, user, old).await?;
     if is_verified {
         if succession::count_left(client, &earlier).await? > 0 {
             // A tab on the old stream must not write its entries back.
@@ -145,6 +149,26 @@ async fn drain(
         0 => Ok(()),
         count => Err(not_moved(count)),
     }
+}
+
+/// Whether a verified predecessor still has unsent appends.
+async fn has_unmoved(source: &Source, client: &Client, storage: &Storage) -> Result<bool, Failure> {
+    let answer = source.answer();
+    let (Storage::Durable { database, user, .. }, Some(_)) = (storage, &answer.redirection) else { return Ok(false) };
+    for old in earlier_answers(source).await?.iter().filter(|old| is_replaced(old, &answer)) {
+        let (_, earlier) = open_outbox(database, user, old).await?;
+        if succession::count_left(client, &earlier).await? > 0 {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
+async fn open_outbox(database: &str, user: &str, old: &StoredAnswer) -> Result<(AnyStore, Address), Failure> {
+    let StreamGrant { context, stream_id, .. } = &old.grant;
+    let store = AnyStore::durable(IdbStore::open_stream(database, user, context, *stream_id, false).await?);
+    let outbox = store.outbox(OutboxKey::derive(context, stream_id), *stream_id)?;
+    Ok((store, outbox))
 }
 
 /// Applies a verdict to each held entry. Any tab may call it.

@@ -38,7 +38,6 @@ impl Link {
     }
 
     /// Whether this tab runs the network now.
-    #[allow(dead_code, reason = "for the check of rights")]
     pub fn is_leading(&self) -> bool {
         self.tab.upgrade().is_some_and(|tab| tab.is_leading())
     }
