@@ -2,6 +2,7 @@
 
 mod append;
 mod events;
+mod former_lanes;
 #[cfg(feature = "access")]
 pub(crate) mod link;
 pub(crate) mod news;

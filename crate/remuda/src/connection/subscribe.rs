@@ -17,7 +17,7 @@ impl Remuda {
     ///
     /// On a stream with authors, it leaves out unsigned, forged and repeated records, and those whose author had no right to write.
     pub fn subscribe(&self, lanes: &[Bytes32]) -> LocalBoxStream<'static, Result<Item, Failure>> {
-        match self.spec(&self.client().with_former_lanes(lanes)) {
+        match self.spec(lanes) {
             Ok(spec) => self.subscribe_after(spec, 0),
             Err(failure) => stream::iter([Err(failure)]).boxed_local(),
         }
@@ -41,19 +41,22 @@ impl Remuda {
         lanes: &[Bytes32],
         after: u64,
     ) -> LocalBoxStream<'static, Result<Authored, Failure>> {
-        match self.spec(&self.client().with_former_lanes(lanes)) {
+        match self.spec(lanes) {
             Ok(spec) => self.items(spec, after).map_ok(with_authorship).boxed_local(),
             Err(failure) => stream::iter([Err(failure)]).boxed_local(),
         }
     }
 
     fn items(&self, spec: SubscriptionSpec, after: u64) -> LocalBoxStream<'static, Result<ReadItem, Failure>> {
+        if let Some(items) = self.items_with_former_lanes(&spec, after) {
+            return items;
+        }
         let start = self.start(&spec);
         self.reader(spec, start, after).into_items()
     }
 
     /// A fast stream starts at its head. A device that has read its predecessor would then miss records.
-    fn start(&self, spec: &SubscriptionSpec) -> Start {
+    pub(super) fn start(&self, spec: &SubscriptionSpec) -> Start {
         #[cfg(feature = "access")]
         if self.0.member.get().is_some_and(|member| member.has_formers) {
             return Start::First;
