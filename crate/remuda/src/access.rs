@@ -1,18 +1,28 @@
 //! Connecting through an access endpoint, which answers a holder key with the stream's details and a grant.
 //!
-//! `connect` starts a connection, `request` asks the endpoint, `answer` parses, and `renewal` keeps the grant current.
+//! `connect` starts a connection with the answer that `first_answer` gets, and `renewal` keeps that answer current.
+//! `request` asks the endpoint, and `rules` judges its replies. `confirmation` holds appends while the user is unknown.
 
 mod answer;
+mod confirmation;
 mod connect;
 mod device_keys;
+mod first_answer;
+mod forget;
+mod held;
 mod member;
+mod page;
+mod refused;
 mod renewal;
 mod request;
 pub mod rules;
+mod sign_in;
 mod sign_out;
 mod source;
+mod start_plan;
 mod stored;
 mod succession;
+mod visit;
 
 pub(crate) use self::answer::{decode, invalid, text};
 pub use self::connect::{connect, Access, DATABASE};

@@ -2,6 +2,7 @@
 //!
 //! `manual.rs` has the manual's example of a stream.
 
+pub mod access;
 pub mod audit;
 mod chat;
 pub mod manual;

@@ -7,10 +7,12 @@ use remuda_wire::grant::StreamGrant;
 use remuda_wire::{Bytes32, Canonical, Refusal, Remedy};
 use serde_json::Value;
 
-use super::rules::Json;
+use super::rules::{Json, Seat};
+use super::sign_in::{Cookie, Token};
 use super::stored::DEFAULT_USER;
 use crate::{Failure, Keyring, OwnerFacts};
 
+#[derive(Clone)]
 pub struct Answer {
     pub grant: StreamGrant,
     pub class: DeliveryClass,
@@ -32,16 +34,50 @@ pub struct Answer {
     pub authors: Value,
     /// `None` on a real chain.
     pub facts: Option<Facts>,
-    /// The answer as it arrived, for storing it.
+    /// Sent back with later requests. An endpoint that has no `authorize` gives none.
+    pub renewal_token: Option<String>,
+    pub device: Device,
+    /// The answer and its `device`, for storing them.
     pub json: Value,
 }
 
+/// The facts that this device has added to an answer when it arrived.
+#[derive(Clone)]
+pub struct Device {
+    /// The token that obtained the answer.
+    pub token: Option<Token>,
+    /// The cookies that obtained the answer. `None` with a token.
+    pub cookies: Option<Vec<Cookie>>,
+    /// The owner's clock minus this device's.
+    pub owner_offset_ms: Option<i64>,
+    /// How far this device's clock was ahead of the grant's date.
+    pub ahead_ms: u64,
+}
+
+impl Device {
+    fn parse(json: &Value) -> Self {
+        Self {
+            token: Token::parse(&json["token"]),
+            cookies: Cookie::parse_all(&json["cookies"]),
+            owner_offset_ms: json["ownerOffsetMs"].as_i64(),
+            ahead_ms: json["aheadMs"].as_u64().unwrap_or(0),
+        }
+    }
+
+    /// Whether the endpoint gave the answer for this very token.
+    pub fn has_token(&self, token: Option<&Token>) -> bool {
+        token.is_some() && token == self.token.as_ref()
+    }
+}
+
+#[derive(Clone)]
 pub struct DataKey {
     pub generation: u64,
     pub key: SecretBytes,
 }
 
 /// The owner's word on a stream.
+#[derive(Clone)]
 pub struct Facts {
     /// The part that never changes while a client is open.
     pub fixed: OwnerFacts,
@@ -55,8 +91,6 @@ pub struct Facts {
     pub accepted_floor: Option<String>,
     /// The records from this point on are too young to have expired.
     pub retained_from: Option<String>,
-    /// The owner's time.
-    pub now_ms: Option<i64>,
 }
 
 /// The part of a stream's answers that a device stores for its successor.
@@ -68,14 +102,18 @@ pub struct StoredAnswer {
     pub has_authors: bool,
     /// [`Facts::expired_before_ms`], or zero.
     pub expired_before_ms: u64,
-    /// [`Facts::now_ms`], or zero.
+    /// The owner's time, or zero.
     pub now_ms: u64,
 }
 
 impl Answer {
     pub fn parse(json: Value) -> Result<Self, Failure> {
+        let grant: StreamGrant = decode(&json, "grant")?;
+        if grant.stream_id != decode(&json, "streamId")? {
+            return Err(invalid("streamId"));
+        }
         Ok(Self {
-            grant: decode(&json, "grant")?,
+            grant,
             class: class(&json),
             provider_key: decode(&json, "providerKey")?,
             authority: optional(&json, "authority")?,
@@ -87,8 +125,15 @@ impl Answer {
             has_copied_floor: has_copied_floor(&json),
             authors: json["authors"].clone(),
             facts: json.get("facts").map(Facts::parse).transpose()?,
+            renewal_token: json["renewalToken"].as_str().map(str::to_owned),
+            device: Device::parse(&json["device"]),
             json,
         })
+    }
+
+    pub fn seat(&self) -> Seat {
+        let newest_key = self.keys().iter().map(|key| key.generation).max();
+        Seat { user: self.named_user.clone(), stream_id: self.stream_id(), newest_key, grant: self.grant.clone() }
     }
 
     pub fn stream_id(&self) -> Bytes32 {
@@ -121,7 +166,6 @@ impl Facts {
             undated_floor: json["undatedFloor"].as_u64().unwrap_or(0),
             accepted_floor: json["acceptedFloor"].as_str().map(str::to_owned),
             retained_from: json["retainedFrom"].as_str().map(str::to_owned),
-            now_ms: json["nowMs"].as_i64(),
         })
     }
 }

@@ -1,13 +1,18 @@
 //! The start of a connection through an access endpoint.
 
+use std::rc::Rc;
+
 use remuda_web::dial::{Endpoint, Transport};
 use remuda_wire::Bytes32;
 use web_sys::Url;
 
 use super::device_keys::DeviceKeys;
+use super::first_answer::{first_answer, LastUser};
+use super::held::contest;
 use super::request::Route;
 use super::source::Reach;
-use super::{SignOuts, Source};
+use super::start_plan::Plan;
+use super::{page, stored, SignOuts, Source};
 use crate::{Callback, Failure, PlainLoopback, Remuda, Storage};
 
 /// The IndexedDB database that [`connect`] uses.
@@ -34,11 +39,12 @@ pub struct Access {
 
 impl Access {
     /// Fetches a grant for this device's stored key, and connects. A bare origin means its `/access`.
-    /// The endpoint must be reachable. If the stream has replaced another, it takes over that one's unsent appends.
+    /// While the endpoint is out of reach, it starts from the last answer, and holds appends until the user is confirmed.
+    /// If the stream has replaced another, it takes over that one's unsent appends.
     ///
     /// # Errors
     /// `client/access-denied`, `client/access-unreachable`, `client/access-invalid`, `client/stream-deleted`,
-    /// `misuse/argument` or a `store/…`.
+    /// `client/stream-rolled-back`, `misuse/argument` or a `store/…`.
     pub async fn connect(self, url: &str) -> Result<Remuda, Failure> {
         self.connect_with(url, None).await
     }
@@ -53,34 +59,63 @@ impl Access {
 
     async fn connect_with(self, url: &str, transport: Option<Transport>) -> Result<Remuda, Failure> {
         let url = access_url(url)?;
-        let plain = if url.starts_with("http:") { PlainLoopback::Allow } else { PlainLoopback::Refuse };
-        Endpoint::admit(&url, Transport::LongPoll, plain).map_err(|refused| Failure::argument(&refused.to_string()))?;
+        let plain = if url.protocol() == "http:" { PlainLoopback::Allow } else { PlainLoopback::Refuse };
+        Endpoint::admit(&url.href(), Transport::LongPoll, plain)
+            .map_err(|refused| Failure::argument(&refused.to_string()))?;
         let mut sign_outs = SignOuts::listen(self.storage.as_ref()).await?;
-        let keys = DeviceKeys::load(self.storage.as_ref()).await?;
-        let route = Route { url, token: self.token.clone(), keys };
-        let answer = route.ask(&[]).await?;
-        let named = answer.user().to_owned();
-        let source = Source::new(route, answer, Reach { plain, transport, provider_key: self.provider_key });
-        let default = Storage::Durable { database: DATABASE.into(), user: named.clone(), may_adopt: false };
-        let storage = self.storage.unwrap_or(default);
-        let user = match &storage {
+        let readable = page::cookies();
+        let route = Route::new(url, DeviceKeys::load(self.storage.as_ref()).await?, self.token);
+        let last = LastUser::load(self.storage.as_ref(), &route).await?;
+        let (answer, plan) = first_answer(&route, last.as_ref()).await?;
+        let reach = Reach { plain, transport, provider_key: self.provider_key };
+        let source = Source::new(route, (answer, plan), reach, self.storage);
+        let user = match &source.storage {
             Storage::Durable { user, .. } => user.clone(),
-            Storage::Memory => named,
+            Storage::Memory => source.answer().user().to_owned(),
         };
-        let remuda = sign_outs.unless_signed_out(&user, source.start(storage)).await?;
+        let start = async {
+            let remuda = source.start().await?;
+            match plan {
+                Plan::Endpoint => source.note_visit(last.as_ref()).await?,
+                Plan::Unconfirmed => source.hold_appends(&readable).await?,
+                Plan::Stored | Plan::StoredRefusal => {}
+            }
+            Ok(remuda)
+        };
+        let remuda = sign_outs.unless_signed_out(&user, start).await?;
         let link = remuda.link();
         remuda.link().spawn(async move { link.discard(sign_outs.of(&user).await) });
-        remuda.link().spawn(source.watch());
+        if plan != Plan::Endpoint {
+            remuda.link().spawn(Rc::clone(&source).renew_and_offer());
+        }
+        remuda.link().spawn(Rc::clone(&source).watch_rights());
+        remuda.link().spawn(source.watch_stream());
         Ok(remuda)
     }
 }
 
-fn access_url(given: &str) -> Result<String, Failure> {
+impl Source {
+    /// Stores a fresh first answer for later offline starts, and judges the appends that earlier pages have held.
+    async fn note_visit(&self, last: Option<&LastUser>) -> Result<(), Failure> {
+        let (Some(last), Some(visits), answer) = (last, self.visits(), self.answer()) else { return Ok(()) };
+        if last.visit.as_ref().is_some_and(|visit| visit.answer.named_user != answer.named_user) {
+            contest(&last.notes).await?;
+        }
+        if !last.is_given && last.name != answer.user() {
+            stored::set_last_user(DATABASE, answer.user()).await?;
+        }
+        self.report(visits.save(&answer).await.map_err(Failure::from));
+        self.settle_closed_pages(&answer).await;
+        Ok(())
+    }
+}
+
+fn access_url(given: &str) -> Result<Url, Failure> {
     // A request resolves a relative URL against the page.
     let url = web_sys::Request::new_with_str(given).and_then(|request| Url::new(&request.url()));
     let url = url.map_err(|_| Failure::argument("`url` must be the URL of an access endpoint."))?;
     if url.pathname() == "/" {
         url.set_pathname("/access");
     }
-    Ok(url.href())
+    Ok(url)
 }

@@ -5,14 +5,14 @@ use std::rc::Rc;
 
 use futures_channel::mpsc::{channel, Receiver, Sender};
 use remuda_client::Append;
-use remuda_position::outbox::hold::Hold;
 use remuda_position::outbox::writes::NewEntry;
 use remuda_position::outbox::AppendOrder;
 
+use super::stored::DEFAULT_USER;
 use super::Source;
 use crate::authors::Authors;
 use crate::turns::Turns;
-use crate::{Client, Failure};
+use crate::{Client, Failure, Remuda, Storage};
 
 pub struct Member {
     pub source: Rc<Source>,
@@ -43,12 +43,26 @@ impl Member {
         self.source.save_lanes(client).await?;
         drop(own_turn);
         let mut entry = NewEntry::new(client.seal_for_outbox(append, false)?, order);
-        entry.hold = Some(Hold::Behind);
+        let (hold, _writing) = self.source.confirmation.hold();
+        entry.hold = Some(hold);
         let added = client.add_to_outbox(entry).await?;
         if let Some(sender) = self.on_held.borrow_mut().as_mut().filter(|_| added.is_held) {
             // A full channel wakes the task anyway.
             let (Ok(()) | Err(_)) = sender.try_send(());
         }
         Ok(added.number)
+    }
+}
+
+impl Remuda {
+    /// The user whom the access endpoint has named. Otherwise it is the user of the [`Storage`], or `default`.
+    ///
+    /// After an offline start it is this browser's last user. If the endpoint then names another, the connection ends.
+    pub fn user(&self) -> String {
+        let named = self.member().and_then(|member| member.source.answer().named_user.clone());
+        named.unwrap_or_else(|| match self.storage() {
+            Storage::Durable { user, .. } => user.clone(),
+            Storage::Memory => DEFAULT_USER.to_owned(),
+        })
     }
 }

@@ -1,73 +1,221 @@
 //! One request to an access endpoint.
 
-use gloo_net::http::{Request, Response};
-use remuda_verify::authors::CertificateId;
-use remuda_wire::Remedy;
-use serde_json::Value;
-use web_sys::AbortSignal;
+use std::cell::{Cell, RefCell};
+use std::pin::pin;
 
-use super::answer::Answer;
+use futures_util::future::{select, Either};
+use remuda_verify::authors::CertificateId;
+use remuda_web::clock::{date_ms, now_ms, sleep_until};
+use remuda_web::fetch::{post_to_site, ExchangeLimits, HttpFault, SiteAnswer};
+use serde_json::{json, Value};
+use web_sys::Url;
+
+use super::answer::{decode, Answer};
 use super::device_keys::DeviceKeys;
+use super::refused::Refused;
+use super::rules::{admit, classify, Admission, Kind, Redirect, Reply};
+use super::sign_in::{with_readable, Token};
+use super::{page, refused};
 use crate::{Callback, Failure};
 
-const TIMEOUT_MS: u32 = 20_000;
+pub const TIMEOUT_MS: u64 = 30_000;
+pub const CHECK_TIMEOUT_MS: u64 = 15_000;
+/// A certificate lists every lane that its device could ever write. This is above 64 of them with 16,384 lanes each.
+const MAX_ANSWER_BYTES: usize = 64 << 20;
+/// A longer `Retry-After` is shortened to this.
+const MAX_PAUSE_MS: u64 = 3_600_000;
+const LIMITS: ExchangeLimits = ExchangeLimits { max_body_bytes: MAX_ANSWER_BYTES, timeout_ms: TIMEOUT_MS };
 
-/// An access endpoint, and what this device shows it.
+/// An access endpoint, and this device's keys and token for it.
 pub struct Route {
-    pub url: String,
-    pub token: Option<Callback<(), String>>,
+    pub url: Url,
     pub keys: DeviceKeys,
+    token: Option<Callback<(), String>>,
+    /// The token of the latest request.
+    sent_token: RefCell<Option<Token>>,
+    /// The end of the pause that the endpoint has asked for.
+    retry_at_ms: Cell<u64>,
+}
+
+/// The body of a reply that is no refusal, and the credentials that obtained it.
+struct Accepted {
+    body: Value,
+    token: Option<Token>,
+    /// The cookies that the page could read.
+    readable: String,
 }
 
 impl Route {
-    /// Requests access, and the certificates of `author_ids`.
-    pub async fn ask(&self, author_ids: &[CertificateId]) -> Result<Answer, Failure> {
-        let mut body = self.keys.request.clone();
+    pub fn new(url: Url, keys: DeviceKeys, token: Option<Callback<(), String>>) -> Self {
+        Self { url, keys, token, sent_token: RefCell::default(), retry_at_ms: Cell::new(0) }
+    }
+
+    pub fn uses_token(&self) -> bool {
+        self.token.is_some()
+    }
+
+    pub fn sent_token(&self) -> Option<Token> {
+        self.sent_token.borrow().clone()
+    }
+
+    pub fn retry_at_ms(&self) -> u64 {
+        self.retry_at_ms.get()
+    }
+
+    /// Asks for an answer, with the certificates of `author_ids`. `stored` is the endpoint's last answer.
+    /// If the answer has fewer rights, it first has the endpoint revoke the stored grant.
+    pub async fn ask(
+        &self,
+        stored: Option<&Answer>,
+        is_renewal: bool,
+        author_ids: &[CertificateId],
+        timeout_ms: u64,
+    ) -> Result<Answer, Refused> {
+        let mut fields = self.keys.request.clone();
         if !author_ids.is_empty() {
-            body["authorIds"] = author_ids.iter().map(hex::encode).collect();
+            fields["authorIds"] = author_ids.iter().map(hex::encode).collect();
         }
-        let mut request = Request::post(&self.url).header("content-type", "application/json");
-        if let Some(token) = &self.token {
-            let token = token.call(()).await;
-            if !token.bytes().all(|byte| byte.is_ascii_graphic()) {
-                return Err(Failure::argument("`token` must be printable ASCII without spaces."));
-            }
-            request = request.header("authorization", &format!("Bearer {token}"));
+        if let Some(stored) = stored.filter(|_| is_renewal) {
+            fields["renews"] = renewal_tag(stored).into();
         }
-        let request = request.abort_signal(Some(&AbortSignal::timeout_with_u32(TIMEOUT_MS)));
-        let response = request.body(body.to_string()).map_err(unreachable)?.send().await.map_err(unreachable)?;
-        let is_json = response.headers().get("content-type").is_some_and(|it| it.contains("json"));
-        match response.status() {
-            ..=499 if response.redirected() && !is_json => Err(Failure::new(
-                "client/access-denied",
-                Remedy::Surface,
-                "The access endpoint redirects, probably to a sign-in page. Sign in, and let it answer 401 instead.",
-            )),
-            200 => {
-                Answer::parse(serde_json::from_str(&response.text().await.map_err(unreachable)?).map_err(unreachable)?)
-            }
-            401 | 403 => Err(Failure::new(
-                "client/access-denied",
-                Remedy::Surface,
-                "The access endpoint refused this user. Sign in, or ask for access.",
-            )),
-            410 if reports_deletion(&response).await => Err(stream_deleted()),
-            status => Err(unreachable(format!("HTTP {status}"))),
+        let answer = self.request_answer(fields.clone(), stored, timeout_ms).await?;
+        let revocable = stored.filter(|stored| stored.renewal_token.is_some());
+        if revocable.is_none_or(|stored| admit(&stored.seat(), &answer.seat()) != Admission::FewerRights) {
+            return Ok(answer);
         }
+        fields["hasLostRights"] = true.into();
+        self.request_answer(fields, stored, timeout_ms).await
+    }
+
+    /// Whether the endpoint would give the rights of `stored` again.
+    pub async fn is_current(&self, stored: &Answer) -> Result<bool, Refused> {
+        let mut fields = self.keys.request.clone();
+        fields["isCheck"] = true.into();
+        let Accepted { body, .. } = self.exchange(fields, Some(stored), CHECK_TIMEOUT_MS).await?;
+        match body["isCurrent"].as_bool() {
+            Some(is_current) => Ok(is_current),
+            None => Ok(admit(&stored.seat(), &Answer::parse(body)?.seat()) == Admission::SameRights),
+        }
+    }
+
+    /// The user whom the cookies with these digests of their names sign in by themselves. `None` after a failure.
+    pub async fn user_of_cookies(&self, names: &[String]) -> Option<String> {
+        let body = json!({ "isCheck": true, "onlyCookies": names }).to_string();
+        let posted = within(CHECK_TIMEOUT_MS, async {
+            let authorization = self.authorization().await.ok()?;
+            post_to_site(&self.url.href(), authorization.as_deref(), &body, true, LIMITS).await.ok()?
+        });
+        let body: Value = serde_json::from_slice(&posted.await??.body?).ok()?;
+        body["userOfCookies"].as_str().map(str::to_owned)
+    }
+
+    /// Adds what only this device knows about the answer, so that it is stored too.
+    async fn request_answer(&self, fields: Value, stored: Option<&Answer>, timeout_ms: u64) -> Result<Answer, Refused> {
+        let asked_at_ms = date_ms(now_ms());
+        let Accepted { mut body, token, readable } = self.exchange(fields, stored, timeout_ms).await?;
+        let answered_at_ms = date_ms(now_ms());
+        let grant: remuda_wire::grant::StreamGrant = decode(&body, "grant")?;
+        // The owner read its clock during the request, so a slow answer does not move a correct clock.
+        let owner_ms = body["facts"]["nowMs"].as_u64();
+        let offset_ms = owner_ms.and_then(|ms| ms.checked_signed_diff(ms.max(asked_at_ms).min(answered_at_ms)));
+        body["device"] = json!({
+            "token": token.as_ref().map(Token::to_json),
+            "cookies": with_readable(&body["cookies"], &readable),
+            "ownerOffsetMs": offset_ms,
+            "aheadMs": answered_at_ms.saturating_sub(grant.not_before_ms),
+        });
+        Ok(Answer::parse(body)?)
+    }
+
+    async fn exchange(&self, mut fields: Value, stored: Option<&Answer>, timeout_ms: u64) -> Result<Accepted, Refused> {
+        if self.retry_at_ms() > now_ms() {
+            return Err(self.outage("it has asked for a pause"));
+        }
+        if let Some(token) = stored.and_then(|stored| stored.renewal_token.as_deref()) {
+            fields["renewalToken"] = token.into();
+        }
+        let exchanged = within(timeout_ms, self.exchange_fields(&fields, stored)).await;
+        exchanged.unwrap_or_else(|| Err(self.outage(HttpFault::Timeout)))
+    }
+
+    async fn exchange_fields(&self, fields: &Value, stored: Option<&Answer>) -> Result<Accepted, Refused> {
+        let authorization = self.authorization().await?;
+        let (token, readable) = (self.sent_token(), page::cookies());
+        let (response, is_redirected) = self.post_and_follow(authorization.as_deref(), &fields.to_string()).await?;
+        let bytes = response.body.as_deref().unwrap_or_default();
+        let body: Value = serde_json::from_slice(bytes).unwrap_or_default();
+        let redirect = is_redirected.then(|| Redirect {
+            address: response.url.replacen(&self.url.origin(), "", 1).split('?').take(1).collect(),
+            page: String::from_utf8_lossy(bytes).into_owned(),
+            is_token_known: stored.is_some_and(|stored| stored.device.has_token(token.as_ref())),
+        });
+        let kind = classify(&Reply {
+            status: response.status,
+            is_html: response.header("content-type").is_some_and(|media_type| media_type.contains("html")),
+            body: Some(&body),
+            redirect,
+            is_check: fields["isCheck"] == true,
+            is_local: self.url.protocol() == "http:" || is_loopback(&self.url.hostname()),
+        });
+        if kind == Kind::Answer {
+            return Ok(Accepted { body, token, readable });
+        }
+        let pause_ms = response.requested_pause_ms().min(MAX_PAUSE_MS);
+        self.retry_at_ms.set(self.retry_at_ms().max(now_ms() + pause_ms));
+        Err(Refused::by_reply(kind, &self.place(), &response, &body))
+    }
+
+    /// A page that follows a redirect to another site sees only a network error, so the first request follows none.
+    async fn post_and_follow(&self, authorization: Option<&str>, body: &str) -> Result<(SiteAnswer, bool), Refused> {
+        let url = self.url.href();
+        let post = |follows_redirects| post_to_site(&url, authorization, body, follows_redirects, LIMITS);
+        if let Some(direct) = post(false).await.map_err(|fault| self.outage(fault))? {
+            return Ok((direct, false));
+        }
+        if let Ok(Some(followed)) = post(true).await {
+            return Ok((followed, true));
+        }
+        // The network may have failed just then. The route itself is then out of reach too.
+        let again = post(false).await.map_err(|fault| self.outage(fault))?;
+        again.map(|direct| (direct, false)).ok_or_else(|| Refused::by_hidden_redirect(&self.place()))
+    }
+
+    /// An empty token means that nobody is signed in.
+    async fn authorization(&self) -> Result<Option<String>, Failure> {
+        let Some(callback) = &self.token else { return Ok(None) };
+        let given = callback.call(()).await;
+        let token = Some(given.trim()).filter(|token| !token.is_empty());
+        if token.is_some_and(|token| !token.bytes().all(|byte| byte.is_ascii_graphic())) {
+            return Err(Failure::argument("`token` must be printable ASCII without spaces or a `Bearer` prefix."));
+        }
+        self.sent_token.replace(token.map(Token::new));
+        Ok(token.map(|token| format!("Bearer {token}")))
+    }
+
+    fn outage(&self, cause: impl std::fmt::Display) -> Refused {
+        refused::unreachable(&format!("{}: {cause}", self.place())).into()
+    }
+
+    /// The query may hold a secret, so failures leave it out.
+    fn place(&self) -> String {
+        self.url.origin() + &self.url.pathname()
     }
 }
 
-async fn reports_deletion(response: &Response) -> bool {
-    let Ok(body) = response.text().await else { return false };
-    serde_json::from_str::<Value>(&body).is_ok_and(|body| body["code"] == "stream-deleted")
+/// The stream, the generation and the nonce. By them the endpoint tells a removed member from one who is signed out.
+fn renewal_tag(Answer { grant, .. }: &Answer) -> String {
+    format!("{}{:016x}{}", grant.stream_id, grant.authorization_generation, grant.grant_nonce)
 }
 
-pub fn stream_deleted() -> Failure {
-    let meaning = "The stream's owner has deleted it. Nothing more can be sent. Sign out to delete the stored data.";
-    Failure::new("client/stream-deleted", Remedy::Surface, meaning)
+fn is_loopback(host: &str) -> bool {
+    let is_address = host.parse::<std::net::Ipv4Addr>().is_ok_and(|address| address.is_loopback());
+    is_address || host == "[::1]" || host == "localhost" || host.ends_with(".localhost")
 }
 
-fn unreachable(cause: impl std::fmt::Display) -> Failure {
-    let meaning = format!("The access endpoint did not answer ({cause}). Check its URL and the network.");
-    Failure::new("client/access-unreachable", Remedy::Retry, &meaning)
+/// `None` if the time has run out. Dropping a request aborts it.
+pub async fn within<T>(timeout_ms: u64, task: impl std::future::Future<Output = T>) -> Option<T> {
+    match select(pin!(task), pin!(sleep_until(now_ms().saturating_add(timeout_ms)))).await {
+        Either::Left((outcome, _)) => Some(outcome),
+        Either::Right(_) => None,
+    }
 }

@@ -2,11 +2,11 @@
 
 use std::cell::{OnceCell, RefCell};
 use std::collections::BTreeSet;
-use std::future::ready;
 use std::rc::Rc;
 
 use ed25519_dalek::Signer;
-use remuda_web::clock::now_ms;
+use futures_util::FutureExt;
+use remuda_web::clock::{date_ms, now_ms};
 use remuda_web::dial::{Endpoint, Transport};
 use remuda_web::driver::Command;
 use remuda_web::Notes;
@@ -15,10 +15,14 @@ use serde_json::Value;
 use web_sys::Url;
 
 use super::answer::{invalid, Answer, DataKey};
+use super::confirmation::Confirmation;
 use super::request::Route;
-use super::{stored, succession, Member};
+use super::start_plan::Plan;
+use super::visit::Visits;
+use super::{stored, succession, Member, DATABASE};
 use crate::authors::Authors;
 use crate::connection::link::Link;
+use crate::turns::Turns;
 use crate::{
     Addresses, Callback, ChainNodes, Client, Config, Credentials, Failure, Keyring, PlainLoopback, Remuda, StalePolicy,
     Storage, VoidPolicy,
@@ -34,24 +38,45 @@ pub struct Reach {
 pub struct Source {
     pub(super) route: Route,
     reach: Reach,
+    pub(super) storage: Storage,
+    /// Whether the application has chosen the storage, and so the user.
+    pub(super) is_user_given: bool,
     /// The latest answer that gave the client a grant.
     pub(super) latest: RefCell<Rc<Answer>>,
     pub(super) link: RefCell<Link>,
     /// Empty with [`Storage::Memory`].
     pub(super) notes: OnceCell<Notes>,
     saved_lanes: RefCell<BTreeSet<Bytes32>>,
+    pub(super) confirmation: Confirmation,
+    pub(super) renewals: Turns,
 }
 
 impl Source {
-    pub(super) fn new(route: Route, answer: Answer, reach: Reach) -> Rc<Self> {
+    /// `storage` is the application's own choice.
+    pub(super) fn new(
+        route: Route,
+        (answer, plan): (Answer, Plan),
+        reach: Reach,
+        storage: Option<Storage>,
+    ) -> Rc<Self> {
+        let default = || Storage::Durable { database: DATABASE.into(), user: answer.user().into(), may_adopt: false };
         Rc::new(Self {
             route,
             reach,
+            is_user_given: storage.is_some(),
+            storage: storage.unwrap_or_else(default),
             latest: RefCell::new(Rc::new(answer)),
             link: RefCell::default(),
             notes: OnceCell::new(),
             saved_lanes: RefCell::default(),
+            confirmation: Confirmation::new(plan),
+            renewals: Turns::default(),
         })
+    }
+
+    /// `None` with [`Storage::Memory`].
+    pub(super) fn visits(&self) -> Option<Visits<'_>> {
+        self.notes.get().map(|notes| Visits { notes, route: &self.route })
     }
 
     pub fn answer(&self) -> Rc<Answer> {
@@ -68,30 +93,35 @@ impl Source {
     }
 
     /// Opens the application's connection with the first answer.
-    pub(super) async fn start(self: &Rc<Self>, storage: Storage) -> Result<Remuda, Failure> {
+    pub(super) async fn start(self: &Rc<Self>) -> Result<Remuda, Failure> {
         let answer = self.answer();
         let authors = Authors::of(self, answer.stream_id(), &self.route.keys.holder)?;
-        if let Storage::Durable { database, user, .. } = &storage {
+        if let Storage::Durable { database, user, .. } = &self.storage {
             let notes = Notes::open(database, user).await?;
             stored::save_answer(&notes, &answer).await?;
             self.route.keys.retain().await?;
             self.notes.get_or_init(|| notes);
         }
-        let remuda = self.open(storage).await?;
+        let remuda = self.open().await?;
         self.link.replace(remuda.link());
         let member = Rc::new(Member::new(Rc::clone(self), authors, succession::has_formers(self).await?));
         remuda.admit(Rc::clone(&member));
+        self.confirmation.member.replace(Rc::downgrade(&member));
         succession::join(&remuda, &member).await?;
         Ok(remuda)
     }
 
     /// Opens a client with the latest answer.
-    async fn open(self: &Rc<Self>, storage: Storage) -> Result<Remuda, Failure> {
+    async fn open(self: &Rc<Self>) -> Result<Remuda, Failure> {
         let answer = self.answer();
         let provider_key = self.reach.provider_key.unwrap_or(answer.provider_key);
         let owner_facts = answer.facts.as_ref().map(|facts| facts.fixed.clone());
-        let addresses = self.addresses(&answer)?.over(self.reach.transport);
-        let holder = self.route.keys.holder.clone();
+        let addresses = self.addresses(&answer)?.over(self.reach.transport).with_device_ahead(answer.device.ahead_ms);
+        let (holder, allows_sessions) = (self.route.keys.holder.clone(), self.confirmation.allows_sessions());
+        let sign = move |digest: Bytes32| {
+            let signature = Signature(holder.sign(&digest.0).to_bytes());
+            allows_sessions.clone().map(move |allowed| allowed.is_ok().then_some(signature))
+        };
         let renewing = Rc::clone(self);
         let config = Config {
             context: answer.grant.context,
@@ -99,10 +129,10 @@ impl Source {
             addresses: addresses.pinned(Some(provider_key)).trusting(owner_facts).with_authority(answer.authority),
             credentials: Credentials {
                 grant: answer.grant.clone(),
-                sign: Callback::new(move |digest: Bytes32| ready(Some(Signature(holder.sign(&digest.0).to_bytes())))),
+                sign: Callback::new(sign),
                 renew_grant: Some(Callback::new(move |()| Rc::clone(&renewing).renew())),
             },
-            storage,
+            storage: self.storage.clone(),
             keyring: answer.data_keys.is_some().then(Keyring::default),
             key_stream: None,
             void_appends: VoidPolicy::Resend,
@@ -131,7 +161,7 @@ impl Source {
     fn addresses(&self, answer: &Answer) -> Result<Addresses, Failure> {
         let plain = self.reach.plain;
         let resolve = |name: &str, given: &str| -> Result<String, Failure> {
-            let url = Url::new_with_base(given, &self.route.url).map_err(|_| invalid(name))?.href();
+            let url = Url::new_with_base(given, &self.route.url.href()).map_err(|_| invalid(name))?.href();
             Endpoint::admit(&url, Transport::LongPoll, plain).map_err(|_| invalid(name))?;
             Ok(url)
         };
@@ -156,7 +186,8 @@ pub fn apply(client: &Client, answer: &Answer) -> Result<(), Failure> {
         facts.and_then(|it| it.accepted_floor.as_deref()),
         facts.and_then(|it| it.retained_from.as_deref()),
     );
-    let owner_ms = facts.and_then(|it| it.now_ms);
-    client.owner_offset_ms.set(owner_ms.map(|owner_ms| owner_ms.saturating_sub_unsigned(now_ms())));
+    // The offset was measured against the device's date, which may have been set since this page began.
+    let set_by_ms = date_ms(now_ms()).checked_signed_diff(now_ms()).unwrap_or(0);
+    client.owner_offset_ms.set(answer.device.owner_offset_ms.map(|offset_ms| offset_ms.saturating_add(set_by_ms)));
     Ok(())
 }

@@ -1,4 +1,4 @@
-//! The values that `connect` stores between page loads: each stream's last answer, and lane names.
+//! The values that `connect` stores between page loads: each stream's last answer, lane names and the last user.
 //! The answers are stored encrypted.
 
 use remuda_position::StoreError;
@@ -40,6 +40,26 @@ pub async fn answers(notes: &Notes) -> Result<Vec<StoredAnswer>, Failure> {
     notes.list_secrets(ANSWER).await?.iter().map(|note| StoredAnswer::parse(&parse(note)?)).collect()
 }
 
+/// The generation of the newest data key that any answer for this stream has had.
+pub async fn newest_key(notes: &Notes, stream_id: Bytes32) -> Result<Option<u64>, Failure> {
+    let Some(note) = notes.list_secrets(&[ANSWER, &stream_id.0].concat()).await?.pop() else { return Ok(None) };
+    Ok(StoredAnswer::parse(&parse(&note)?)?.data_keys.iter().map(|key| key.generation).max())
+}
+
+pub async fn delete_answer(notes: &Notes, stream_id: Bytes32) -> Result<(), StoreError> {
+    notes.write([([ANSWER, &stream_id.0].concat(), None)]).await
+}
+
+/// The user whom an endpoint has last named for the shared keys.
+pub async fn last_user(database: &str) -> Result<String, StoreError> {
+    let name = Notes::open_shared(database).await?.list(Notes::LAST_USER).await?.pop();
+    name.map_or_else(|| Ok(DEFAULT_USER.to_owned()), String::from_utf8).map_err(|_| StoreError::Corrupt)
+}
+
+pub async fn set_last_user(database: &str, user: &str) -> Result<(), StoreError> {
+    Notes::open(database, DEFAULT_USER).await?.write([(Notes::LAST_USER.to_vec(), Some(user.into()))]).await
+}
+
 /// A lane's id does not reveal its nonce, and a successor derives the new id from that.
 pub async fn save_lanes(notes: &Notes, nonces: &[Bytes32]) -> Result<(), StoreError> {
     notes.write(nonces.iter().map(|nonce| ([LANE, &nonce.0].concat(), Some(nonce.to_bytes())))).await
@@ -49,6 +69,6 @@ pub async fn lane_nonces(notes: &Notes) -> Result<Vec<Bytes32>, StoreError> {
     notes.list(LANE).await?.iter().map(|note| Bytes32::from_bytes(note).map_err(|_| StoreError::Corrupt)).collect()
 }
 
-fn parse(note: &[u8]) -> Result<Value, StoreError> {
+pub fn parse(note: &[u8]) -> Result<Value, StoreError> {
     serde_json::from_slice(note).ok().filter(Value::is_object).ok_or(StoreError::Corrupt)
 }

@@ -64,7 +64,7 @@ impl Ticket {
     ///
     /// # Errors
     /// The provider's refusal, or the failure that ended the client.
-    /// After `client/stream-changed` or `client/grant-not-renewed`, a record in durable storage stays queued.
+    /// After a failure that has ended the client, such as `client/stream-changed`, a record in durable storage stays queued.
     /// The next connection sends it, so do not append it again.
     /// After `client/receipt-lost`, the record is durable.
     pub async fn durable(self) -> Result<Receipt, Failure> {

@@ -1,0 +1,153 @@
+//! Whether an open connection knows who is signed in. Until it does, its appends are held and it opens no session.
+
+use std::cell::{Cell, RefCell};
+use std::rc::{Rc, Weak};
+
+use futures_channel::oneshot;
+use futures_util::future::Shared;
+use futures_util::FutureExt;
+use remuda_position::outbox::hold::Hold;
+
+use super::answer::Answer;
+use super::held::{contest, has_abandoned, settle_closed_pages, HeldPage};
+use super::renewal::Failed;
+use super::sign_in::StartCredentials;
+use super::start_plan::Plan;
+use super::{page, stored, Member, Source, DATABASE};
+use crate::turns::Turns;
+use crate::{Client, Failure};
+
+pub struct Confirmation {
+    /// Present while this page holds its appends.
+    page: RefCell<Option<Rc<HeldPage>>>,
+    /// Present until the endpoint has confirmed the user of the start.
+    on_confirmed: RefCell<Option<oneshot::Sender<()>>>,
+    confirmed: Shared<oneshot::Receiver<()>>,
+    /// One change of `page` runs at a time.
+    changes: Turns,
+    /// Whether this page has asked about the appends that are set aside.
+    has_asked: Cell<bool>,
+    pub member: RefCell<Weak<Member>>,
+}
+
+impl Confirmation {
+    pub fn new(plan: Plan) -> Self {
+        let (sender, confirmed) = oneshot::channel();
+        let confirmation = Self {
+            page: RefCell::default(),
+            on_confirmed: RefCell::new(Some(sender)),
+            confirmed: confirmed.shared(),
+            changes: Turns::default(),
+            has_asked: Cell::new(false),
+            member: RefCell::default(),
+        };
+        if plan != Plan::Unconfirmed {
+            confirmation.allow_sessions();
+        }
+        confirmation
+    }
+
+    /// Resolves once the device may use its grant.
+    pub fn allows_sessions(&self) -> Shared<oneshot::Receiver<()>> {
+        self.confirmed.clone()
+    }
+
+    fn allow_sessions(&self) {
+        if let Some(sender) = self.on_confirmed.take() {
+            // `confirmed` is its receiver, and lives as long.
+            let (Ok(()) | Err(())) = sender.send(());
+        }
+    }
+
+    /// The hold of a new append. Drop the second value once the append is stored.
+    pub fn hold(&self) -> (Hold, Option<oneshot::Sender<()>>) {
+        let held = self.page.borrow().as_ref().map(|page| page.hold());
+        held.map_or((Hold::Behind, None), |(hold, writing)| (hold, Some(writing)))
+    }
+}
+
+impl Source {
+    pub(super) fn is_holding(&self) -> bool {
+        self.confirmation.page.borrow().is_some()
+    }
+
+    /// Holds every later append. `readable` has the cookies that the page could read when it began not to know its user.
+    pub(super) async fn hold_appends(&self, readable: &str) -> Result<(), Failure> {
+        let _turn = self.confirmation.changes.take().await;
+        let Some(notes) = self.notes.get().filter(|_| !self.is_holding()) else { return Ok(()) };
+        let answer = self.answer();
+        let credentials = StartCredentials::new(self.route.sent_token(), readable, answer.device.cookies.as_deref());
+        let page = HeldPage::open(notes, &answer, Some(credentials).filter(|_| !self.knows_user())).await?;
+        self.confirmation.page.replace(Some(Rc::new(page)));
+        Ok(())
+    }
+
+    /// Anybody may write in a page whose cookie has expired. A token belongs to its page.
+    pub(super) async fn hold_after_sign_in_ended(self: &Rc<Self>) -> Result<(), Failure> {
+        if self.knows_user() || self.route.uses_token() || self.is_holding() || self.link().client().is_err() {
+            return Ok(());
+        }
+        self.hold_appends(&page::cookies()).await?;
+        if self.is_holding() {
+            self.link().spawn(Rc::clone(self).renew_and_offer());
+        }
+        Ok(())
+    }
+
+    /// Judges the held appends by a fresh answer for this connection's user.
+    pub(super) async fn confirm(&self, answer: &Answer) -> Result<(), Failed> {
+        let _turn = self.confirmation.changes.take().await;
+        let Some((member, client)) = self.member_and_client() else { return Ok(()) };
+        self.settle_closed_pages(answer).await;
+        let Some(page) = self.confirmation.page.borrow().clone() else { return Ok(()) };
+        match page.claim(&member, &client, answer).await {
+            Err(failure) if matches!(&*failure.code, "client/user-changed" | "client/changes-disputed") => {
+                return Err(self.end(failure));
+            }
+            claimed => claimed?,
+        }
+        self.confirmation.page.take();
+        if let Err(failure) = page.release(&member, &client).await {
+            // The renewal repeats this step.
+            self.confirmation.page.replace(Some(page));
+            return Err(failure.into());
+        }
+        self.confirmation.allow_sessions();
+        Ok(())
+    }
+
+    /// Appends that cannot be judged now are reported, and stay held.
+    pub(super) async fn settle_closed_pages(&self, answer: &Answer) {
+        let Some((member, client)) = self.member_and_client() else { return };
+        let with_set_aside = !self.confirmation.has_asked.replace(true);
+        self.report(settle_closed_pages(&member, &client, answer, with_set_aside).await);
+    }
+
+    /// Whether a tab has closed before it could judge its appends. They block their lanes until another does.
+    pub(super) async fn has_abandoned_appends(&self) -> bool {
+        let Ok(client) = self.link().client() else { return false };
+        has_abandoned(&client).await.inspect_err(|error| self.link().report(error.clone().into())).unwrap_or(false)
+    }
+
+    /// The endpoint names another user. No offline start may show this one's data to them, or send their appends.
+    pub(super) async fn yield_to(&self, other: &str) -> Result<(), Failure> {
+        let _turn = self.confirmation.changes.take().await;
+        let (Some(notes), Some((member, client))) = (self.notes.get(), self.member_and_client()) else { return Ok(()) };
+        if !self.is_user_given {
+            stored::set_last_user(DATABASE, other).await?;
+        }
+        contest(notes).await?;
+        let Some(page) = self.confirmation.page.borrow().clone() else { return Ok(()) };
+        page.set_aside(&member, &client).await
+    }
+
+    /// An endpoint that names no user has only one.
+    fn knows_user(&self) -> bool {
+        self.is_user_given || self.answer().named_user.is_none()
+    }
+
+    /// `None` once the connection has ended.
+    fn member_and_client(&self) -> Option<(Rc<Member>, Rc<Client>)> {
+        self.confirmation.member.borrow().upgrade().zip(self.link().client().ok())
+    }
+}
