@@ -215,7 +215,9 @@ test("a browser resumes after a reload, reads offline, and forgets at sign-out",
     expect(digest(await (await files.getFileBlob(client, file)).text())).toBe(digest(text));
   const rows = async () => {
     const database = await resultOf<IDBDatabase>(tab.realm.scope.indexedDB.open("remuda-documents"));
-    return resultOf(database.transaction("rows").objectStore("rows").count());
+    // Tombstones have text keys, which sort before these.
+    const lists = tab.realm.scope.IDBKeyRange.lowerBound([]);
+    return resultOf(database.transaction("rows").objectStore("rows").count(lists));
   };
   expect(await rows()).toBe(2 * 7);
   await tab.imports.remuda.signOut();
