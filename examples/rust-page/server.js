@@ -1,30 +1,44 @@
 import { serve } from "@hono/node-server";
 import { serveStatic } from "@hono/node-server/serve-static";
 import { Hono } from "hono";
-import { accessHandler, createStream, issueTopicsToken } from "remuda/admin";
-import { publishSnapshot } from "./snapshot.js";
+import { deleteCookie, setCookie } from "hono/cookie";
+import { parse } from "hono/utils/cookie";
+import { accessHandler, createStream } from "remuda/admin";
+import { RemudaProvider } from "remuda/yjs";
+import * as Y from "yjs";
 
-const provider = process.env.REMUDA_URL ?? "http://127.0.0.1:8339";
-const secret = process.env.REMUDA_TOPICS_SECRET ?? "";
-// The snapshot of this example is public.
-const stream = await createStream({ name: "greetings", class: "standard", encrypted: false });
+const stream = await createStream({ name: "chat" });
 
-// Every visitor is this user. Replace that with your application's own sign-in.
-const user = "guest";
-const access = accessHandler({ stream, authorize: () => ({ user }) });
+// Publishes a snapshot of one document. The page checks its anchor.
+const owner = await stream.connect();
+const rules = new RemudaProvider(owner, "rules", new Y.Doc(), { presence: false });
+await rules.whenSynced;
+rules.doc.getMap().set("first", "Be kind.");
+await rules.whenArchived();
+await owner.close();
+
+// Anybody can sign in under any name here. Replace the cookie with your application's own sign-in.
+const access = accessHandler({
+  stream,
+  authorize({ headers }) {
+    const { user } = parse(headers.get("cookie") ?? "");
+    return user ? { user } : null;
+  },
+});
 
 const app = new Hono()
   .all("/access", ({ req }) => access(req.raw))
-  .get("/user", (context) => context.text(user))
-  .get("/provider", (context) => context.text(provider))
-  .get("/topics-token", async (context) => context.text(await issueTopicsToken({ secret, user })))
+  .post("/sign-in", async (context) => {
+    setCookie(context, "user", String((await context.req.parseBody()).user));
+    return context.redirect("/", 303);
+  })
+  .get("/sign-out", (context) => {
+    deleteCookie(context, "user");
+    return context.redirect("/");
+  })
   .get("/", serveStatic({ path: "index.html" }))
+  .get("/offline.js", serveStatic({ path: "offline.js" }))
   .get("/dist/:file", serveStatic({ root: "dist", rewriteRequestPath: (path) => path.slice("/dist".length) }));
-
-const owner = await stream.connect();
-for (const [path, bytes] of Object.entries(await publishSnapshot(owner)))
-  app.get(path, () => new Response(new Uint8Array(bytes)));
-await owner.close();
 
 serve({ fetch: app.fetch, hostname: "127.0.0.1", port: Number(process.env.PORT ?? 3000) }, ({ port }) => {
   console.log(`Open http://127.0.0.1:${port}`);

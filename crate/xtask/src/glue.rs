@@ -6,11 +6,11 @@ use std::process::Command;
 
 use anyhow::{Context, Result};
 
-use crate::process;
 use crate::setup::Setup;
 use crate::stamp::{self, Stamp};
 use crate::wasm::Build;
 use crate::workspace::Workspace;
+use crate::{artefacts, process};
 
 /// What to make of a module.
 pub struct Glue<'a> {
@@ -78,6 +78,12 @@ const SMALL: &[&[&str]] = &[
 ];
 
 impl Glue<'_> {
+    /// Makes the glue, and copies its files into `folder` below the workspace's root.
+    pub fn install(&self, workspace: &Workspace, setup: &Setup, built: &Path, folder: &str) -> Result<()> {
+        let script = self.make(workspace, setup, built)?;
+        artefacts::install(script.parent().context("the glue has no folder")?, &workspace.root.join(folder))
+    }
+
     /// Makes the glue and returns the path of its JavaScript. What is made from the very same `.wasm` is kept.
     pub fn make(&self, workspace: &Workspace, setup: &Setup, built: &Path) -> Result<PathBuf> {
         let Self { name, build, host } = self;

@@ -26,6 +26,7 @@ mod parts;
 mod platform;
 mod playwright;
 mod process;
+mod rust_example;
 mod samples;
 mod setup;
 mod simulate;
@@ -183,7 +184,7 @@ fn run(command: Command) -> anyhow::Result<()> {
             tarballs::release(workspace, setup, &targets)?.iter().for_each(|path| println!("{}", path.display()));
             Ok(())
         }
-        Command::RustExample => playwright::rust_example(workspace, setup),
+        Command::RustExample => rust_example::build(workspace, setup),
         Command::Browser(selection) => playwright::browser(workspace, setup, &selection, tally),
         Command::E2e { arguments } => {
             playwright::e2e(workspace, setup, &Selection { filters: arguments, ..Selection::default() }, tally)

@@ -4,7 +4,7 @@ use std::process::Command;
 
 use anyhow::{Context, Result};
 
-use crate::artefacts::{self, Modules};
+use crate::artefacts::Modules;
 use crate::glue::{Glue, Host};
 use crate::native::Providers;
 use crate::setup::{Engine, Setup};
@@ -12,7 +12,7 @@ use crate::suites::Selection;
 use crate::tally::{Runner, Tally};
 use crate::wasm::{self, Build};
 use crate::workspace::Workspace;
-use crate::{pages, platform, process};
+use crate::{pages, platform, process, rust_example};
 
 /// The npm workspace of these tests.
 const E2E: &str = "tests-wasm/e2e";
@@ -53,8 +53,11 @@ pub fn e2e(workspace: &Workspace, setup: &Setup, selection: &Selection, tally: &
     let is_named = |name: &str| selection.filters.iter().any(|filter| filter.contains(name));
     let names_rust = ["example", "release", "rust"].into_iter().any(is_named);
     if selection.full || names_rust {
-        rust_page(workspace, setup, wasm::TEST_APP, "app", "tests-wasm/rust-app")?;
+        test_app(workspace, setup)?;
         set_wasm_tools(&mut command, workspace, setup)?;
+    }
+    if selection.full || is_named("example") {
+        rust_example::build(workspace, setup)?;
     }
     if selection.full {
         command.env("NGINX", setup.nginx()?);
@@ -76,16 +79,11 @@ pub fn e2e(workspace: &Workspace, setup: &Setup, selection: &Selection, tally: &
     ran.with_context(|| first_failure.concat() + "Playwright")
 }
 
-/// Builds `examples/rust-page` into its `dist` folder.
-pub fn rust_example(workspace: &Workspace, setup: &Setup) -> Result<()> {
-    rust_page(workspace, setup, wasm::EXAMPLE, "page", "examples/rust-page")
-}
-
-fn rust_page(workspace: &Workspace, setup: &Setup, package: &str, name: &str, folder: &str) -> Result<()> {
-    let compiled = wasm::compile(workspace, setup, Build::Dev, &[package], &[])?;
-    let glue = Glue { name, build: Build::Dev, host: Host::Web };
-    let script = glue.make(workspace, setup, compiled.module(package)?)?;
-    artefacts::install(script.parent().context("the glue has no folder")?, &workspace.root.join(folder).join("dist"))
+/// Builds `tests-wasm/rust-app` into its `dist` folder.
+fn test_app(workspace: &Workspace, setup: &Setup) -> Result<()> {
+    let compiled = wasm::compile(workspace, setup, Build::Dev, &[wasm::TEST_APP], &[])?;
+    let glue = Glue { name: "app", build: Build::Dev, host: Host::Web };
+    glue.install(workspace, setup, compiled.module(wasm::TEST_APP)?, "tests-wasm/rust-app/dist")
 }
 
 /// Takes the README's screenshots from the end-to-end tests.
@@ -124,7 +122,7 @@ fn set_chromium(command: &mut Command, setup: &Setup) -> Result<()> {
     Ok(())
 }
 
-/// Passes the tools with which `example-rust.spec.ts` builds a crate of its own.
+/// Passes the tools with which `rust-manual.spec.ts` builds a crate of its own.
 pub fn set_wasm_tools(command: &mut Command, workspace: &Workspace, setup: &Setup) -> Result<()> {
     let toolchain = setup.wasm_toolchain()?;
     toolchain.select(command);

@@ -88,9 +88,6 @@ pub const BROWSER_TESTS: &str = "remuda-tests-wasm";
 /// The crate that runs conformance vectors in wasm.
 pub const VECTORS: &str = "remuda-tests-wasm-vectors";
 
-/// The crate of `examples/rust-page`.
-pub const EXAMPLE: &str = "remuda-wasm-example";
-
 /// The crate of `tests-wasm/rust-app`.
 pub const TEST_APP: &str = "remuda-tests-wasm-app";
 
@@ -100,7 +97,7 @@ pub const BENCH: &str = "remuda-tests-wasm-bench";
 /// The command that compiles the wasm crates that do not ship.
 pub fn tests_command(workspace: &Workspace, setup: &Setup) -> Result<Command> {
     let targets = ["--test=browser", "--features=remuda-tests-wasm/xtask"];
-    command(workspace, setup, Build::Dev, &[BROWSER_TESTS, VECTORS, EXAMPLE, TEST_APP, BENCH], &targets)
+    command(workspace, setup, Build::Dev, &[BROWSER_TESTS, VECTORS, TEST_APP, BENCH], &targets)
 }
 
 /// Runs [`tests_command`].

@@ -1,37 +1,112 @@
-//! Reads a stream over long-poll from a verified snapshot, and follows a topic over gRPC-Web.
-//! Both positions are in IndexedDB, so both resume after a reload.
+//! A chat in Leptos. It starts offline, and works in any number of tabs.
 
-mod server;
-mod stream;
-mod topic;
+mod chat;
+mod proofs;
 
-use futures_util::future::join;
+use std::future::Future;
+
+use futures_util::StreamExt;
+use leptos::prelude::*;
+use leptos::task::spawn_local;
+use remuda::{Connection, ErrorKind, Event, Failure, Remuda};
 use wasm_bindgen::prelude::wasm_bindgen;
 
-type Result<T> = std::result::Result<T, Box<dyn std::error::Error>>;
+use crate::chat::{Chat, LANE};
 
-#[wasm_bindgen]
-extern "C" {
-    /// Adds a line to a list of the page. In Leptos or Yew this would update a signal.
-    fn show(list: &str, line: &str);
-}
+/// The latest failure. The page shows it in one place.
+#[derive(Clone, Copy)]
+struct Alert(RwSignal<Option<Failure>>);
 
-/// Runs until both connections have ended.
-#[wasm_bindgen]
-pub async fn start(user: &str) {
-    let stream = async { report("stream", stream::run().await) };
-    let topic = async { report("topic", topic::run(user).await) };
-    join(stream, topic).await;
-}
-
-/// Ends both connections, and deletes the user's data from this browser.
-#[wasm_bindgen(js_name = signOut)]
-pub async fn sign_out(user: &str) {
-    report("stream", remuda::sign_out(remuda::DATABASE, user).await.map_err(Into::into));
-}
-
-fn report(list: &str, outcome: Result<()>) {
-    if let Err(error) = outcome {
-        show(list, &format!("Stopped: {error}"));
+impl Alert {
+    /// Runs a task, and shows its failure.
+    fn spawn(self, task: impl Future<Output = Result<(), Failure>> + 'static) {
+        spawn_local(async move {
+            if let Err(failure) = task.await {
+                self.0.set(Some(failure));
+            }
+        });
     }
+}
+
+#[wasm_bindgen(start)]
+fn start() {
+    mount_to_body(App);
+}
+
+#[component]
+fn App() -> impl IntoView {
+    let alert = Alert(RwSignal::new(None));
+    let session = RwSignal::new_local(None);
+    alert.spawn(async move {
+        let remuda = remuda::connect("/access").await?;
+        let messages = remuda.messages(LANE).last(50).await?;
+        session.set(Some((remuda, messages)));
+        Ok(())
+    });
+    let needs_sign_in = Memo::new(move |_| {
+        matches!(alert.0.get().map(|it| it.kind()), Some(ErrorKind::SignedOut | ErrorKind::AccessDenied))
+    });
+    let problem = move || {
+        alert.0.get().map(|failure| {
+            view! { <p role="alert">{failure.meaning} " " <button on:click=move |_| alert.0.set(None)>"Hide"</button></p> }
+        })
+    };
+    let chat = move || {
+        session.get().map(|(remuda, messages)| {
+            view! { <Header remuda=remuda.clone() alert /> <Chat remuda messages alert /> }
+        })
+    };
+    view! { <Show when=move || !needs_sign_in.get() fallback=SignIn>{problem} {chat}</Show> }
+}
+
+#[component]
+fn SignIn() -> impl IntoView {
+    view! {
+        <form action="/sign-in" method="post">
+            <input name="user" aria-label="Name" placeholder="Name" required />
+            <button>"Sign in"</button>
+        </form>
+    }
+}
+
+/// The user, the status and the sign-out.
+#[component]
+fn Header(remuda: Remuda, alert: Alert) -> impl IntoView {
+    let (status, set_status) = signal(remuda.status());
+    let mut events = remuda.events();
+    spawn_local(async move {
+        while let Some(event) = events.next().await {
+            match event {
+                Event::Status(status) => set_status.set(status),
+                // The status shows an outage, and the client recovers from it.
+                Event::Failure(failure) if failure.kind() != ErrorKind::Offline => alert.0.set(Some(failure)),
+                _ => {}
+            }
+        }
+    });
+    let connection = move || match status.get().connection {
+        Connection::Open => "online",
+        Connection::Offline => "offline",
+        Connection::Closed => "stopped: reload the page",
+        _ => "connecting",
+    };
+    let user = remuda.user();
+    let sign_out = move |_| alert.spawn(sign_out(remuda.clone()));
+    view! {
+        <header>
+            <b>{user}</b>
+            <span role="status">{connection}</span>
+            <button on:click=sign_out>"Sign out"</button>
+        </header>
+    }
+}
+
+/// Deletes the user's messages and keys from this browser, and then ends the server's session.
+async fn sign_out(remuda: Remuda) -> Result<(), Failure> {
+    let unsent = remuda.count_unsent().await?;
+    if unsent == 0 || window().confirm_with_message(&format!("Discard unsent messages ({unsent})?")) == Ok(true) {
+        remuda.sign_out().await?;
+        location().set_href("/sign-out").expect("a page can navigate to its own origin");
+    }
+    Ok(())
 }

@@ -1,9 +1,6 @@
-/** A crate outside the workspace builds `examples/rust-page` as the manual says, and runs it against `remuda host`. */
-import { execFile } from "node:child_process";
-import { cpSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
-import { delimiter, dirname, join } from "node:path";
-import { pathToFileURL } from "node:url";
-import { promisify } from "node:util";
+/** `examples/rust-page`, the chat in Leptos, against `remuda host`. `cargo xtask rust-example` builds it. */
+import { symlinkSync } from "node:fs";
+import { join } from "node:path";
 import type { Page } from "@playwright/test";
 import { linkPlatformPackage } from "../support/platform-package.js";
 import { freePort } from "../support/ports.js";
@@ -12,142 +9,133 @@ import { ROOT } from "../support/root.js";
 import { SCREENS } from "../support/test.js";
 
 const EXAMPLE = join(ROOT, "examples/rust-page");
-const TARGET = process.env.REMUDA_WASM_TARGET_DIR ?? join(ROOT, "target");
-const GREETING = "Hello from Rust";
-const PERMISSION_DENIED = "7";
-
-/** Commits the working tree's crates to a new repository. Equal sources give the same commit, so cargo reuses its build. */
-async function publishSources(): Promise<string> {
-  const repository = join(TARGET, "remuda.git");
-  rmSync(repository, { recursive: true, force: true });
-  mkdirSync(repository, { recursive: true });
-  const date = "2020-01-01T00:00:00Z";
-  const env = { PATH: process.env.PATH, GIT_DIR: repository, GIT_AUTHOR_DATE: date, GIT_COMMITTER_DATE: date };
-  const git = (...args: string[]) => promisify(execFile)("git", args, { cwd: ROOT, env });
-  await git("init", "--bare");
-  await git("--work-tree=.", "add", "Cargo.toml", "crate");
-  await git("--work-tree=.", "-c", "user.name=Test", "-c", "user.email=test@example.com", "commit", "-qm", "Sources");
-  return pathToFileURL(repository).href;
-}
-
-function manualBlock(language: string): string {
-  const page = readFileSync(join(ROOT, "pkg/docs/build/rust.md"), "utf8");
-  return page.split(`\`\`\`${language}\n`)[1].split("```")[0];
-}
-
-async function build(programs: Programs): Promise<void> {
-  const { folder } = programs;
-  for (const name of ["src", "index.html"]) cpSync(join(EXAMPLE, name), join(folder, name), { recursive: true });
-  writeFileSync(join(folder, "Cargo.toml"), manualBlock("toml").replace("REPOSITORY", await publishSources()));
-  // The lock file keeps new releases of other crates out of this test.
-  cpSync(join(ROOT, "Cargo.lock"), join(folder, "Cargo.lock"));
-  symlinkSync(TARGET, join(folder, "target"));
-  const { code, stderr } = await programs.run(["sh", "-ec", manualBlock("sh")], {
-    PATH: dirname(process.env.WASM_BINDGEN) + delimiter + process.env.PATH,
-    CARGO_TARGET_DIR: TARGET,
-    // These only save time and disk space.
-    CARGO_PROFILE_DEV_DEBUG: "false",
-    CARGO_INCREMENTAL: "0",
-  });
-  expect(code, stderr).toBe(0);
-}
 
 async function serve(programs: Programs) {
+  for (const name of ["dist", "index.html", "offline.js"])
+    symlinkSync(join(EXAMPLE, name), join(programs.folder, name));
   const port = await freePort();
-  const env = { REMUDA_TOPICS_SECRET: crypto.randomUUID(), ...linkPlatformPackage(programs) };
+  const env = linkPlatformPackage(programs);
   expect((await programs.run([...REMUDA, "keygen"])).code).toBe(0);
-  const flags = ["--topics", "--data", ".remuda-host", "--origin", `http://127.0.0.1:${port}`];
+  const flags = ["--data", ".remuda-host", "--origin", `http://127.0.0.1:${port}`];
   const listen = ["--listen", `127.0.0.1:${await freePort()}`];
   const host = await programs.start([...REMUDA, "host", ...flags, ...listen], /listening on/, env);
   programs.cleanups.push(() => host.end("SIGTERM"));
   const command = [process.execPath, join(EXAMPLE, "server.js")];
-  return programs.start(command, /Open http/, { ...env, REMUDA_URL: host.url, PORT: port });
+  const server = await programs.start(command, /Open http/, { ...env, REMUDA_URL: host.url, PORT: port });
+  return { host, server };
 }
 
-async function showsStream(page: Page, snapshot: string[], records: number): Promise<void> {
-  const lines = [...snapshot.map((line) => `Snapshot: ${line}`), ...Array(records).fill(`Verified: ${GREETING}`)];
-  await expect(page.locator("#stream li")).toHaveText(lines);
+const click = (page: Page, name: string) => page.getByRole("button", { name }).click();
+const messages = (page: Page) => page.getByLabel("Messages").getByRole("listitem");
+
+async function signIn(page: Page, url: string, user: string): Promise<Page> {
+  await page.goto(url);
+  await page.getByLabel("Name").fill(user);
+  await click(page, "Sign in");
+  await expect(page.locator("header b")).toHaveText(user);
+  await expect(page.getByRole("status")).toHaveText("online");
+  return page;
 }
 
-async function showsTopic(page: Page, before: number, messages: number): Promise<void> {
-  const lines = [`Messages shown before this page load: ${before}`, ...Array(messages).fill(`New: ${GREETING}`)];
-  await expect(page.locator("#topic li")).toHaveText(lines);
+async function send(page: Page, text: string): Promise<void> {
+  await page.getByLabel("Message", { exact: true }).fill(text);
+  await page.keyboard.press("Enter");
 }
 
-/** Runs in the page, because Chromium's network events can lack a body that the page has read as a stream. */
-function recordDownloads(): void {
-  const { fetch } = globalThis;
-  globalThis.downloaded = "";
-  globalThis.fetch = async (...request) => {
-    const response = await fetch(...request);
-    if (response.url.includes("/cbqs")) {
-      const body = await response.clone().text();
-      globalThis.downloaded += body;
-    }
-    return response;
-  };
+async function photograph(page: Page, name: string): Promise<void> {
+  for (const width of [390, 1280]) {
+    await page.setViewportSize({ width, height: 800 });
+    await page.screenshot({ path: join(SCREENS, `example-rust-${name}-${width}.png`) });
+  }
 }
 
-test("rust-page: a git dependency reads a stream and a topic, and resumes both", async ({
+test("rust-page: a newcomer reads the latest 50 messages, pages back, and checks proofs", async ({
   browser,
   page,
   programs,
 }) => {
-  test.setTimeout(1_800_000);
-  await build(programs);
-  const server = await serve(programs);
-  const started = "The server has started";
-  const sockets: string[] = [];
-  page.on("websocket", (socket) => sockets.push(socket.url()));
+  const { server } = await serve(programs);
+  const bob = await signIn(await programs.own(browser.newPage()), server.url, "bob");
+  const texts = Array.from({ length: 60 }, (_, index) => `<i>${index}</i>`);
+  for (const text of texts) await send(bob, text);
+  const lines = texts.map((text) => `bob ${text}`);
+  await expect(messages(bob)).toHaveText(lines);
 
-  await page.goto(server.url);
-  await showsStream(page, [started], 1);
-  await showsTopic(page, 0, 1);
-  const other = await programs.own(browser.newPage());
-  await other.goto(server.url);
-  await showsStream(page, [started], 2);
-  await showsTopic(page, 0, 2);
-  for (const width of [1280, 390]) {
-    await page.setViewportSize({ width, height: 600 });
-    await page.screenshot({ path: join(SCREENS, `example-rust-${width}.png`) });
-  }
+  await signIn(page, server.url, "alice");
+  await expect(messages(page)).toHaveText(lines.slice(-50));
+  await click(page, "Earlier messages");
+  await expect(messages(page)).toHaveText(lines);
+  await click(page, "Earlier messages");
+  await expect(page.getByRole("button", { name: "Earlier messages" })).toBeHidden();
 
-  // The other device writes while this one is away.
-  await page.goto("about:blank");
-  await other.reload();
-  await showsStream(other, [started], 3);
-  await showsTopic(other, 2, 1);
-  await page.addInitScript(recordDownloads);
-  await page.goto(server.url);
-  await showsStream(page, [started], 4);
-  await showsTopic(page, 2, 2);
-  const downloaded = await page.evaluate<string>("downloaded");
-  expect(downloaded.split(GREETING).length - 1, "only the new records are downloaded").toBe(2);
+  await send(page, "Hello");
+  await expect(messages(bob).last()).toHaveText("alice Hello");
+  await click(page, "Check my last message");
+  const proofs = [/^Receipt: .*Not proven/, /^Lane proof: its batch has 1 of/, /^Anchor: .*who signed the manifest/];
+  await expect(page.getByLabel("Proofs").getByRole("listitem")).toHaveText(proofs);
+  await expect(page.getByRole("alert")).toHaveCount(0);
+  await photograph(page, "proofs");
+});
 
-  await server.end();
+test("rust-page: two tabs start offline, send later, and sign out together", async ({ context, page, programs }) => {
+  const { host, server } = await serve(programs);
+  await signIn(page, server.url, "alice");
+  const tabs = [page, await context.newPage()];
+  const allShow = (...lines: string[]) => Promise.all(tabs.map((tab) => expect(messages(tab)).toHaveText(lines)));
+  await tabs[1].goto(server.url);
+  await send(tabs[0], "one");
+  await allShow("alice one");
+  await send(tabs[1], "two");
+  await allShow("alice one", "alice two");
+
+  await page.evaluate(() => navigator.serviceWorker.ready);
+  await Promise.all([host.end("SIGTERM"), server.end()]);
+  for (const tab of tabs) await tab.reload();
+  await expect(page.getByRole("status")).toHaveText("offline");
+  await send(tabs[1], "three");
+  await allShow("alice one", "alice two", "alice threeNot sent yet");
+  await photograph(page, "offline");
+  page.once("dialog", (dialog) => dialog.dismiss());
+  await Promise.all([page.waitForEvent("dialog"), click(page, "Sign out")]);
+
+  await host.start();
   await server.start();
+  await allShow("alice one", "alice two", "alice three");
+  for (const tab of tabs) await expect(tab.getByRole("alert")).toHaveCount(0);
+
+  await Promise.all([page.waitForResponse("**/sign-out"), click(page, "Sign out")]);
+  for (const tab of tabs) await expect(tab.getByRole("button", { name: "Sign in" })).toBeVisible();
+  await allShow();
+  await server.end();
   await page.reload();
-  await showsStream(page, [started, ...Array(4).fill(GREETING), started], 1);
-  expect(sockets).toEqual([]);
+  await expect(page.getByRole("alert")).toBeVisible();
+  await allShow();
+});
 
-  await other.getByRole("button", { name: "Sign out" }).click();
-  await expect(other.getByText("Stopped: client/signed-out")).toHaveCount(2);
+test("rust-page: a message that is not stored returns, and a refused one can be dismissed", async ({
+  page,
+  programs,
+}) => {
+  const { host, server } = await serve(programs);
+  await signIn(page, server.url, "alice");
+  const huge = "x".repeat(1 << 20);
+  await send(page, huge);
+  await expect(page.getByRole("alert")).toContainText("1 MiB");
+  expect((await page.getByLabel("Message", { exact: true }).inputValue()).length).toBe(huge.length);
+  await click(page, "Hide");
 
-  // A false snapshot is refused with a stored position, and without one.
-  for (const reader of [page, other]) {
-    await reader.route("**/snapshot/content", (route) => route.fulfill({ body: "False" }));
-    await reader.goto(server.url);
-    await expect(reader.locator("#stream li")).toHaveText([/^Stopped: verify\/snapshot/]);
-  }
-
-  // A refused subscription ends the reader of the topic.
-  const headers = {
-    "access-control-allow-origin": "*",
-    "access-control-expose-headers": "*",
-    "content-type": "application/grpc-web+proto",
-    "grpc-status": PERMISSION_DENIED,
-  };
-  await page.route("**/SubscribeStatic", (route) => route.fulfill({ headers }));
-  await page.reload();
-  await expect(page.locator("#topic li").last()).toHaveText(/^Stopped: backend\/status/);
+  await send(page, "open");
+  await expect(messages(page)).toHaveText(["alice open"]);
+  const script = `
+    const { openStream } = await import(${JSON.stringify(import.meta.resolve("remuda/admin"))});
+    const owner = await (await openStream({ name: "chat" })).connect();
+    await owner.closeLane("chat");
+    await owner.close();`;
+  const closed = await programs.run([process.execPath, "--input-type=module", "-e", script], { REMUDA_URL: host.url });
+  expect(closed.code, closed.stderr).toBe(0);
+  await send(page, "closed");
+  await expect(messages(page)).toHaveText(["alice open", /^alice closedFailed: /]);
+  await photograph(page, "failed");
+  await click(page, "Dismiss");
+  await expect(messages(page)).toHaveText(["alice open"]);
 });

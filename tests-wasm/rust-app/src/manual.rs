@@ -1,7 +1,8 @@
-//! Appends a greeting, then shows every verified record of the lane.
+//! The manual's programs. `rust-manual.spec.ts` also builds this file alone, as the manual says.
 
 use futures_util::TryStreamExt;
 use remuda::{Authorship, Failure, Item};
+use serde::{Deserialize, Serialize};
 use wasm_bindgen::prelude::wasm_bindgen;
 
 #[wasm_bindgen]
@@ -15,6 +16,31 @@ extern "C" {
 pub async fn start(url: String) {
     if let Err(failure) = greet(&url).await {
         show(&failure.to_string());
+    }
+}
+
+/// Runs the manual's chat until the connection fails.
+#[wasm_bindgen(js_name = startChat)]
+pub async fn start_chat() {
+    if let Err(failure) = chat().await {
+        show(&failure.to_string());
+    }
+}
+
+#[derive(Clone, Deserialize, Serialize)]
+struct Post {
+    text: String,
+}
+
+async fn chat() -> Result<(), Failure> {
+    let remuda = remuda::connect("/access").await?;
+    let chat = remuda.messages::<Post>("chat").last(50).await?;
+    chat.append(&Post { text: "Hello".into() }).await?;
+    loop {
+        for entry in chat.list() {
+            show(&format!("{:?}: {} ({:?})", entry.author, entry.data.text, entry.state));
+        }
+        chat.changed().await?;
     }
 }
 

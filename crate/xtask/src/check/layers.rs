@@ -16,7 +16,7 @@ use super::{invariants, provider_layers};
 use crate::workspace::{Package, Workspace};
 
 /// A crate, and those that it may name in what it ships. Names without `remuda-`.
-const MAY_NAME: [(&str, &[&str]); 37] = [
+const MAY_NAME: [(&str, &[&str]); 36] = [
     ("wire", &[]),
     ("streaming", &["wire"]),
     ("curve", &[]),
@@ -30,7 +30,6 @@ const MAY_NAME: [(&str, &[&str]); 37] = [
     ("web", &["wire", "verify", "position", "session", "client", "streaming", "watchtower", "bps"]),
     ("remuda", &["wire", "verify", "registry", "position", "session", "client", "web", "streaming"]),
     ("wasm-admin", &["wire", "verify", "registry", "wasm-js"]),
-    ("wasm-example", &["remuda"]),
     ("wasm-js", &["wire", "position", "client", "web"]),
     (
         "wasm-client",

@@ -17,7 +17,7 @@ use crate::step::join;
 use crate::suites::Selection;
 use crate::tally::Tally;
 use crate::workspace::Workspace;
-use crate::{codegen, lints, native, pages, process, validation, version, wasm};
+use crate::{codegen, lints, native, pages, process, rust_example, validation, version, wasm};
 
 /// Crates that must run anywhere: no import, no clock, no randomness.
 const PURE: [&str; 8] = [
@@ -32,13 +32,13 @@ const PURE: [&str; 8] = [
 ];
 
 /// The checks that need a build of their own. They run by name or with `--full`.
-const FULL_ONLY: [&str; 4] = ["clippy-full", "docs", "features", "purity"];
+const FULL_ONLY: [&str; 5] = ["clippy-full", "docs", "features", "purity", "rust-example"];
 
 /// Runs the named checks, or those of the tier. It continues after a failure, so one run shows every failure.
 pub fn run(workspace: &Workspace, setup: &Setup, selection: &Selection, tally: &mut Tally) -> Result<()> {
     type Check<'a> = &'a dyn Fn(&Workspace, &Setup) -> Result<()>;
     let names = &selection.filters;
-    let checks: [(&str, Check); 13] = [
+    let checks: [(&str, Check); 14] = [
         ("format", &|workspace, _| {
             process::run(Command::new("cargo").current_dir(&workspace.root).args(["fmt", "--all", "--check"]))
         }),
@@ -56,6 +56,7 @@ pub fn run(workspace: &Workspace, setup: &Setup, selection: &Selection, tally: &
         ("docs", &docs),
         ("features", &features),
         ("purity", &purity::run),
+        ("rust-example", &rust_example::check),
         ("types", &|workspace, setup| types(workspace, setup, selection.modules())),
     ];
     if let Some(unknown) = names.iter().find(|name| !checks.iter().any(|(known, _)| known == name)) {

@@ -21,7 +21,7 @@ pub fn run(workspace: &Workspace, setup: &Setup) -> Result<()> {
     let mut tree = toolchain.cargo(workspace, "tree");
     tree.args(["--edges", "normal,no-proc-macro", "--prefix", "none", "--no-dedupe"]);
     // Selecting the tests too resolves the features, and so the optional dependencies, of their build.
-    let selected = PURE.iter().chain(&[wasm::BROWSER_TESTS, wasm::VECTORS, wasm::EXAMPLE]);
+    let selected = PURE.iter().chain(&[wasm::BROWSER_TESTS, wasm::VECTORS, wasm::TEST_APP]);
     let trees = process::output(tree.args(selected.flat_map(|name| ["-p", name])))?;
     let pure = trees.split("\n\n").filter(|tree| tree.split(' ').next().is_some_and(|root| PURE.contains(&root)));
     let crates: BTreeSet<_> = pure.flat_map(str::lines).filter_map(|line| line.split(' ').next()).collect();
