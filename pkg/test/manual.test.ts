@@ -95,9 +95,11 @@ test("code cites only pages that exist", () => {
 
 test("the manual's Rust code is that of tested programs", () => {
   const unindent = (code: string): string => code.replace(/^ +/gm, "");
-  const programs = unindent(read("tests-wasm/rust-app/src/manual.rs") + read("examples/rust-page/src/topic.rs"));
+  const programs = unindent(
+    ["manual", "audit", "topic"].map((name) => read(`tests-wasm/rust-app/src/${name}.rs`)).join(),
+  );
   const blocks = [...read("pkg/docs/build/rust.md").matchAll(/^```rust\n(.*?)^```/gms)];
-  expect(blocks).toHaveLength(2);
+  expect(blocks).toHaveLength(4);
   for (const part of blocks.flatMap(([, code]) => code.split("\n\n"))) expect(programs).toContain(unindent(part));
 });
 
