@@ -1,6 +1,7 @@
 /** An append that can no longer be sent safely fails with its reason, and its lane goes on. */
 import { outboxOf } from "../support/browser-user.js";
 import { outcome, textOf } from "../support/demo-user.js";
+import { deleteDatabase } from "../support/storage-faults.js";
 import { follow, put, startTeam } from "../support/team.js";
 import { expect, test } from "../support/test.js";
 
@@ -28,11 +29,12 @@ for (const streamClass of ["fast", "standard"])
     await first.tab.close();
     device.setOnline(true);
 
-    // Her sign-out deletes the device's keys, so Bob returns as a new device.
+    // In release 0.7.0 her sign-out deleted the device's keys, so Bob returns as a new device.
     device.cookie = team.signIn("ann");
     const ann = await visit(device);
     await world.sleep(5_000);
     await ann.tab.imports.remuda.signOut();
+    for (const name of ["remuda-holder-keys", "remuda-member-keys"]) await deleteDatabase(ann.tab, name);
     await ann.tab.close();
     device.cookie = team.signIn("bob");
     await team.admin.revokeGrants();
