@@ -458,13 +458,6 @@ impl AuthorVerifier {
         may_append(rights.as_deref().map(Rights), certificate.until.map(number), lane_id, u128::MAX)
     }
 
-    /// Notes a stored record from before a reader's position without checking it, so that its repeats are noticed.
-    pub fn recall(&mut self, payload: &[u8], end: StreamPoint) {
-        if let Some(envelope) = Envelope::parse(payload) {
-            self.see(&envelope, end);
-        }
-    }
-
     /// Whether the authority has stamped this snapshot for its signer, lane and checkpoint. `None` if it has no stamp.
     fn is_stamped(&self, envelope: &Envelope<'_>, lane_id: &Bytes32, receipt: &[u8]) -> Option<bool> {
         let (rest, &stamp) = envelope.content.split_last_chunk()?;
