@@ -323,13 +323,13 @@ impl Attempt {
             request
                 .redirect(RequestRedirect::Error)
                 .credentials(RequestCredentials::Omit)
-                .cache(RequestCache::NoStore)
                 .referrer_policy(ReferrerPolicy::NoReferrer)
                 .abort_signal(Some(&self.controller.signal()))
         };
         let request = match upload {
             Some(upload) => configure(Request::post(endpoint.as_str())).headers(upload.headers).body(upload.body),
-            None => configure(Request::get(endpoint.as_str())).build(),
+            // No browser caches a POST, and with this mode Chromium would repeat its preflight every time.
+            None => configure(Request::get(endpoint.as_str())).cache(RequestCache::NoStore).build(),
         };
         request?.send().await
     }
