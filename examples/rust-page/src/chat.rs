@@ -20,22 +20,18 @@ pub struct Post {
 #[component]
 pub fn Chat(remuda: Remuda, messages: Messages<Post>, alert: Alert) -> impl IntoView {
     let (entries, set_entries) = signal_local(messages.list());
+    let has_earlier = RwSignal::new(messages.has_earlier());
     let messages = StoredValue::new_local(messages);
     let chat = messages.get_value();
     alert.spawn(async move {
         loop {
             chat.changed().await?;
             set_entries.set(chat.list());
+            has_earlier.set(chat.has_earlier());
         }
     });
 
-    let has_earlier = RwSignal::new(true);
-    let load_earlier = move |_| {
-        alert.spawn(async move {
-            has_earlier.set(messages.get_value().load_earlier(50).await? > 0);
-            Ok(())
-        });
-    };
+    let load_earlier = move |_| alert.spawn(async move { messages.get_value().load_earlier(50).await.map(drop) });
 
     let draft = RwSignal::new(String::new());
     let receipt = RwSignal::new(None);

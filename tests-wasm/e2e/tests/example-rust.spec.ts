@@ -65,7 +65,6 @@ test("rust-page: a newcomer reads the latest 50 messages, pages back, and checks
   await expect(messages(page)).toHaveText(lines.slice(-50));
   await click(page, "Earlier messages");
   await expect(messages(page)).toHaveText(lines);
-  await click(page, "Earlier messages");
   await expect(page.getByRole("button", { name: "Earlier messages" })).toBeHidden();
 
   await send(page, "Hello");
