@@ -67,7 +67,7 @@ test("the released example keeps its records across a reload of an encrypted str
   }
 });
 
-test("`subscribe` leaves out forged, repeated and revoked records", async ({ context, programs }) => {
+test("`subscribe` leaves out unsigned, forged, repeated and revoked records", async ({ context, programs }) => {
   const team = await startHosted(programs, PRIVATE);
   const lane = "greetings";
   const bob = await team.join("bob");
@@ -87,7 +87,7 @@ test("`subscribe` leaves out forged, repeated and revoked records", async ({ con
 
   const page = await visit(context, team);
   await page.evaluate(() => void rust.start("/access"));
-  await shows(page, ...["hello", "welcome", "plain", "Hello from Rust"].map((text) => `Verified: ${text}`));
+  await shows(page, ...["hello", "welcome", "Hello from Rust"].map((text) => `Verified: ${text}`));
   await load(page, team.url);
   await page.evaluate(() => void rust.startWithAuthors("/access"));
   const refused = ["forged: hello", "repeated: welcome", "removed: late"];
