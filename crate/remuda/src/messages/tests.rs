@@ -6,7 +6,7 @@ use remuda_position::outbox::{AppendFailure, AppendOrder, DurableAppend, OutboxE
 use remuda_position::{ItemAssurance, StoredItem, StoredStandardRecord};
 use remuda_wire::record::{RecordId, StandardRecordId};
 use remuda_wire::request::AppendRequest;
-use remuda_wire::{Bytes, Bytes24, Bytes32, Payload, Remedy};
+use remuda_wire::{Bytes, Bytes24, Bytes32, Payload, ProviderEpoch, Remedy};
 
 use super::list::{End, List};
 use super::repeats::{fingerprint, Repeats};
@@ -30,7 +30,7 @@ fn request(id: u8, json: &str) -> AppendRequest {
 }
 
 fn record_id(sequence: u64) -> StandardRecordId {
-    StandardRecordId { sequence }
+    StandardRecordId { provider_epoch: ProviderEpoch, sequence }
 }
 
 /// The author "forger" stands for a false signature.
