@@ -25,7 +25,7 @@ test("useMessages lists, pages and appends, and useAccess gives the rights", asy
   window.happyDOM.setURL(provider.url);
   const remuda = await connect(provider.url);
   onTestFinished(() => remuda.close({ discard: true }));
-  for (const payload of ["1", "not JSON", "2"]) await (await remuda.append({ lane: "chat", payload })).durable;
+  for (const payload of ["0", "1", "not JSON", "2"]) await (await remuda.append({ lane: "chat", payload })).durable;
 
   const latest: Latest = {};
   const root = createRoot(document.createElement("main"));
@@ -37,13 +37,13 @@ test("useMessages lists, pages and appends, and useAccess gives the rights", asy
   onTestFinished(() => root.unmount());
   const shown = () => latest.chat?.messages.map(({ data }) => data);
 
-  await expect.poll(shown, PATIENCE).toEqual([2]);
+  await expect.poll(shown, PATIENCE).toEqual([1, 2]);
   expect(latest.chat.skipped).toMatchObject([{ reason: "invalid" }]);
   const [first] = latest.chat.messages;
   await latest.chat.append(3);
-  await expect.poll(shown, PATIENCE).toEqual([2, 3]);
-  await latest.chat.loadEarlier();
   await expect.poll(shown, PATIENCE).toEqual([1, 2, 3]);
+  await latest.chat.loadEarlier();
+  await expect.poll(shown, PATIENCE).toEqual([0, 1, 2, 3]);
   expect(latest.chat.messages[1]).toBe(first);
   await expect.poll(() => latest.rights?.verbs, PATIENCE).toContain("APPEND");
 

@@ -25,6 +25,8 @@ export interface ListListener<T> {
 /** The reader of a list. */
 export interface ListSource<T> extends AsyncIterable<Message<T>> {
   loadEarlier(count?: number, options?: Abortable): Promise<Message<T>[]>;
+  /** Reads a stored item again, and gives its message or none. */
+  reread(item: bigint): Promise<Message<T>[]>;
   /** Makes `loadEarlier` continue before this item. */
   rewind(before: bigint): void;
 }
@@ -48,7 +50,9 @@ export class MessageList<T> {
   hasEarlier = true;
   /** Whether `trim` has dropped messages. */
   #isTrimmed = false;
-  #hasErasure = false;
+  /** Whether a record has taken a place among the latest ones without being a message. */
+  #hasPassedOver = false;
+  #hasUnchecked = false;
   #isFilling = false;
   #loads = 0;
   /** The newest record that was read. */
@@ -93,6 +97,7 @@ export class MessageList<T> {
         this.#fail = (thrown) => (this.remuda.port.isClosed ? resolve() : reject(thrown));
         signal.addEventListener("abort", () => resolve());
         this.#read(reader).then(resolve, this.#fail);
+        this.remuda.addEventListener("status", () => this.#recheck().catch(this.#fail), { signal });
         if (withUnsent) this.#followOutbox().catch(this.#fail);
       });
     } finally {
@@ -147,7 +152,25 @@ export class MessageList<T> {
     followOwnMessages(this.remuda, listener, this.#end.signal);
   }
 
+  /** Judges the messages that were read while the device lacked their certificates. A connected read waits for them. */
+  async #recheck(): Promise<void> {
+    if (!this.#hasUnchecked || this.remuda.status.connection !== "open") return;
+    this.#hasUnchecked = false;
+    for (const { record } of this.messages.filter(({ record }) => record.authorship === "unchecked")) {
+      const checked = await this.#source.reread(record.item);
+      const at = this.messages.findIndex((message) => message.record === record);
+      if (at >= 0) this.messages.splice(at, 1, ...checked);
+      this.changed();
+    }
+  }
+
   #pass(item: Item): void {
+    this.#hasPassedOver ||= isHidden(item);
+    if ("record" in item && item.authorship === "unchecked" && item.payload) {
+      this.#hasUnchecked = true;
+      // The client may have connected since the read.
+      setTimeout(() => this.#recheck().catch(this.#fail));
+    }
     if (!isPlaced(item) || placeOf(item) <= this.#passed) return;
     this.#passed = later(this.#passed, placeOf(item));
     this.#markNewest();
@@ -168,11 +191,11 @@ export class MessageList<T> {
     this.changed();
   }
 
-  /** Erased records and orders take places among the latest records, so earlier messages make up for them. */
+  /** Earlier messages make up for the latest records that are none. */
   #fill(): void {
     if (this.#isFilling) return;
     const missing = this.plan.last - this.messages.length;
-    this.#isFilling = this.#hasErasure && missing > 0 && !this.#isTrimmed;
+    this.#isFilling = this.#hasPassedOver && missing > 0 && !this.#isTrimmed;
     if (!this.#isFilling) {
       this.#markCaughtUp();
       return;
@@ -188,8 +211,8 @@ export class MessageList<T> {
   }
 
   #skip(entry: Skipped): void {
-    const { item, reason } = entry;
-    this.#hasErasure ||= reason === "erased";
+    const { item } = entry;
+    this.#hasPassedOver ||= isPlaced(item);
     if (item.kind === "erasure-order") this.#erase(item);
     else this.skipped.push(entry);
     this.changed();

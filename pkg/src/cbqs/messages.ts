@@ -59,10 +59,12 @@ export interface Messages<T> extends AsyncIterable<Message<T>> {
 const KEY_WAIT_MS = 5_000;
 
 export function openMessages<T>(remuda: Remuda, lane: string, options?: MessagesOptions<T>): Messages<T> {
-  const { rewind: _, ...reader } = openReader(remuda, lane, options);
+  const { subscription, loadEarlier, [Symbol.asyncIterator]: iterator } = openReader(remuda, lane, options);
   const parse = options?.parse;
   return {
-    ...reader,
+    subscription,
+    loadEarlier,
+    [Symbol.asyncIterator]: iterator,
     append: async (data, { signal, ...record } = {}) =>
       remuda.append({ ...record, lane, payload: encodeData(data, parse) }, signal && { signal }),
     list: () => listMessages(remuda, listPlan(remuda, lane, options)),
@@ -132,6 +134,10 @@ function openReader<T>(
   return {
     subscription,
     ...pageBackwards(remuda, subscription, toMessages, prepare),
+    async reread(number) {
+      const items = await subscription.loadEarlier(1, { before: number + 1n });
+      return items.filter(({ item }) => item === number).flatMap(toMessages);
+    },
     ...(range.after && {
       loadEarlier: () =>
         Promise.reject(RemudaError.client("client/invalid-argument", "a position has no `loadEarlier`")),

@@ -102,3 +102,22 @@ test("a chat starts offline with its authors and its unsent messages", async ({ 
   await page.evaluate(() => dispatchEvent(new Event("online")));
   await lists(page, [...byBob(2, 3), "alice: later"]);
 });
+
+test("without the endpoint, a new lane opens empty, and an unchecked author is named later", async ({
+  programs,
+  context,
+}) => {
+  const team = await startHosted(programs, PRIVATE);
+  const dan = await team.join("dan");
+  const page = await visit(context, team);
+  await open(page, 50);
+  await page.route("**/access", (route) => route.abort());
+  const lookUp = page.waitForRequest("**/access");
+  await put(dan, '"hi"');
+  await lookUp;
+  expect(await open(await load(page, team.url), 50)).toEqual(["nobody: hi"]);
+  expect(await page.evaluate(async () => (await app.chat("unseen", 50)).lines())).toEqual([]);
+  await page.unroute("**/access");
+  await page.evaluate(() => dispatchEvent(new Event("online")));
+  await lists(page, ["dan: hi"]);
+});

@@ -131,3 +131,33 @@ test("a reload trusts no stored check for other records, and refuses a forged on
     tab = await tab.reload();
   }
 });
+
+for (const name of ["list", "useMessages"]) {
+  test(`\`${name}\` makes up for the latest records that are no messages`, async (world) => {
+    const team = await startTeam(world, { encrypted: true, authors: true });
+    const ben = await team.join("ben");
+    for (const payload of ["1", "2", "3", "not JSON", "nor this"]) await put(ben, payload);
+    const tab = team.device("ada").open();
+    const chat = await READERS[name](tab, await tab.imports.remuda.connect("/access"), { from: { last: 2 } });
+    await world.eventually(() => expect(dataOf(chat.list())).toEqual([2, 3]));
+  });
+
+  test(`\`${name}\` names the author of a message that it has read offline`, async (world) => {
+    const team = await startTeam(world, { encrypted: true, authors: true });
+    const [device, dan] = [team.device("ada"), await team.join("dan")];
+    let tab = device.open();
+    await READERS[name](tab, await tab.imports.remuda.connect("/access"), {});
+    await world.sleep(1_000);
+    team.portal = 503;
+    await put(dan, "1");
+    await world.sleep(2_000);
+    device.setOnline(false);
+    tab = await tab.reload();
+    const chat = await READERS[name](tab, await tab.imports.remuda.connect("/access"), {});
+    const shows = (author) => world.eventually(() => expect(chat.list()).toMatchObject([{ author, data: 1 }]));
+    await shows(null);
+    team.portal = 0;
+    device.setOnline(true);
+    await shows("dan");
+  });
+}

@@ -79,7 +79,9 @@ impl Source {
             sleep_until(self.route.retry_at_ms()).await;
             self.link().client().ok()?;
             let pause = Pause::after(failures.min(MAX_DOUBLINGS));
-            match self.renew_once().await {
+            let renewed = self.renew_once().await;
+            self.link().set_lacks_access(renewed.is_err());
+            match renewed {
                 Ok(()) => break,
                 Err(Failed::ForNow(failure)) => self.link().report(failure),
                 Err(Failed::ForGood(_)) => return None,

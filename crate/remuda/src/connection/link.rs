@@ -37,6 +37,11 @@ impl Link {
         self.progress.borrow().network.is_reachable
     }
 
+    /// Takes the outcome of a request for a grant.
+    pub fn set_lacks_access(&self, lacks_access: bool) {
+        self.progress.borrow_mut().set_lacks_access(lacks_access);
+    }
+
     /// Whether this tab runs the network now.
     pub fn is_leading(&self) -> bool {
         self.tab.upgrade().is_some_and(|tab| tab.is_leading())

@@ -77,6 +77,8 @@ pub struct Progress {
     receipts: Receipts,
     pub outbox_waiters: Waiters,
     pub network: Network,
+    /// Whether the last request for a grant has failed. No session opens without one.
+    lacks_access: bool,
     pub(super) listeners: Listeners,
     pub ended: Option<Failure>,
     /// Background work that ends with the connection.
@@ -88,19 +90,34 @@ pub struct Progress {
 }
 
 impl Progress {
+    #[cfg(feature = "access")]
+    pub fn set_lacks_access(&mut self, lacks_access: bool) {
+        self.lacks_access = lacks_access;
+        if self.ended.is_none() {
+            self.show_status();
+        }
+    }
+
+    fn show_status(&mut self) {
+        let mut status = self.network.status;
+        if status.connection == Connection::Connecting && self.lacks_access {
+            status.connection = Connection::Offline;
+        }
+        if status.connection == Connection::Offline && self.listeners.status().connection != Connection::Offline {
+            // These wait for the provider, and now give up.
+            self.readings.values_mut().filter(|it| !it.position.is_caught_up).for_each(|it| it.waiters.wake());
+        }
+        self.listeners.set_status(status);
+    }
+
     pub fn apply(&mut self, news: News) {
         if self.ended.is_some() {
             return;
         }
         match news {
             News::Network(network) => {
-                let was_offline = self.network.status.connection == Connection::Offline;
-                if network.status.connection == Connection::Offline && !was_offline {
-                    // These wait for the provider, and now give up.
-                    self.readings.values_mut().filter(|it| !it.position.is_caught_up).for_each(|it| it.waiters.wake());
-                }
                 self.network = network;
-                self.listeners.set_status(network.status);
+                self.show_status();
             }
             News::Position(key, position) => {
                 if let Some(reading) = self.readings.get_mut(&key).filter(|it| it.position != position) {

@@ -50,7 +50,7 @@ impl Reader {
     async fn read(&self, after: u64) -> Result<Vec<ReadItem>, Failure> {
         let mut page = self.read_items(self.key, after, usize::MAX, Patience::ForMissing).await?;
         // The connection has ended during that wait.
-        let unchecked = page.iter().position(|item| item.verdict.as_ref().is_some_and(|it| it.authorship.is_none()));
+        let unchecked = page.iter().position(ReadItem::is_unchecked);
         page.truncate(unchecked.unwrap_or(usize::MAX));
         Ok(page)
     }

@@ -2,9 +2,9 @@
 
 use std::cell::{Cell, RefCell};
 
-use futures_util::future::try_join;
+use futures_util::future::try_join3;
 use remuda_client::OpenedPayload;
-use remuda_position::{Boundary, Store};
+use remuda_position::{Boundary, PositionKey, Store};
 use remuda_web::driver::Holder;
 use remuda_wire::{Bytes32, Remedy};
 use serde::de::DeserializeOwned;
@@ -36,6 +36,8 @@ pub struct Follower<T> {
     unread_through: Cell<u64>,
     /// The number of records from before the subscription's start that the list has.
     earlier_count: Cell<u64>,
+    /// The items that were read while the device lacked their certificates.
+    unchecked: RefCell<Vec<(PositionKey, u64)>>,
     paging: Turns,
     pub has_earlier: Cell<bool>,
     pub is_caught_up: Cell<bool>,
@@ -60,6 +62,7 @@ impl<T: DeserializeOwned> Follower<T> {
             newest: Cell::new(last.is_none().then_some(0)),
             unread_through: Cell::new(0),
             earlier_count: Cell::new(0),
+            unchecked: RefCell::default(),
             paging: Turns::default(),
             has_earlier: Cell::new(last.is_some()),
             is_caught_up: Cell::new(false),
@@ -97,9 +100,24 @@ impl<T: DeserializeOwned> Follower<T> {
                 changed.await;
             }
         };
-        let Err::<((), ()), _>(failure) = try_join(lane, outbox).await else { return };
+        let Err::<((), (), ()), _>(failure) = try_join3(lane, outbox, self.recheck()).await else { return };
         self.failure.replace(Some(self.remuda.explain(self.remuda.ended().unwrap_or(failure)).await));
         self.changed();
+    }
+
+    /// Judges the unchecked items once the endpoint gives their certificates.
+    async fn recheck(&self) -> Result<(), Failure> {
+        loop {
+            let changed = self.waiters.borrow_mut().next();
+            let Some((key, number)) = self.unchecked.borrow_mut().pop() else {
+                changed.await;
+                continue;
+            };
+            for item in self.reader.read_items(key, number - 1, 1, Patience::ForMissing).await? {
+                self.list.borrow_mut().recheck(&item);
+            }
+            self.changed();
+        }
     }
 
     pub async fn read_outbox(&self) -> Result<(), Failure> {
@@ -237,16 +255,18 @@ impl<T: DeserializeOwned> Follower<T> {
     async fn read(&self, is_earlier: bool, after: u64, count: usize) -> Result<Vec<ReadItem>, Failure> {
         let key = if is_earlier { self.reader.key.earlier() } else { self.reader.key };
         let client = self.remuda.client();
-        let page = self.reader.read_items(key, after, count, Patience::WhileOnline).await?;
+        let mut page = self.reader.read_items(key, after, count, Patience::WhileOnline).await?;
         let newest_key = client.keyring().and_then(|keyring| keyring.generations().next_back());
         let sealed = page.iter().filter(|item| item.opened == OpenedPayload::Sealed).filter_map(ReadItem::record);
-        if self.is_offline() || sealed.map(|(header, _)| header.encryption_generation).max() <= newest_key {
-            return Ok(page);
+        if !self.is_offline() && sealed.map(|(header, _)| header.encryption_generation).max() > newest_key {
+            if let Some(grant) = client.credentials.renew_grant().await {
+                client.offer_grant(grant)?;
+            }
+            page = self.reader.read_items(key, after, count, Patience::WhileOnline).await?;
         }
-        if let Some(grant) = client.credentials.renew_grant().await {
-            client.offer_grant(grant)?;
-        }
-        self.reader.read_items(key, after, count, Patience::WhileOnline).await
+        let unchecked = page.iter().filter(|item| item.is_unchecked());
+        self.unchecked.borrow_mut().extend(unchecked.map(|item| (key, item.number)));
+        Ok(page)
     }
 
     /// Waits until the subscription has caught up, or cannot now.

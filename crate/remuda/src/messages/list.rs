@@ -21,7 +21,7 @@ pub struct Entry<T> {
     pub key: String,
     /// The id that its writer has chosen. Another message can name it, for instance to edit it.
     pub id: Bytes32,
-    /// The user who signed it. `None` on a stream without authors, for the owner, and if the author cannot be verified.
+    /// The user who signed it. `None` on a stream without authors, for the owner, and while the author cannot be checked.
     pub author: Option<String>,
     /// The message.
     pub data: T,
@@ -113,7 +113,6 @@ impl<T: DeserializeOwned> List<T> {
     pub fn add(&mut self, item: &ReadItem, end: End) {
         self.passed = self.passed.max(item.end().unwrap_or(StreamPoint::START));
         self.drop_passed();
-        let (record_id, lane_id) = item.stored.record().map(|(id, _, header, _)| (id, header.lane_id)).unzip();
         if let Some(order) = item.stored.erasure_order() {
             return self.erase(&order);
         }
@@ -123,11 +122,34 @@ impl<T: DeserializeOwned> List<T> {
         match Skip::of(item).map_or_else(|| decode(item), Err) {
             Ok(Some(entry)) => self.show(entry, end),
             Ok(None) => {}
-            Err(reason) => {
-                self.reports.extend(report_of(&reason));
-                self.skipped.push(Skipped { reason, record_id, lane_id });
-            }
+            Err(reason) => self.skip(reason, item),
         }
+    }
+
+    /// Takes an item again, whose author could not be checked when it was added.
+    pub fn recheck(&mut self, item: &ReadItem) {
+        let record_id = item.stored.record().map(|(id, ..)| id);
+        let Some(at) = self.read.iter().position(|entry| entry.record_id == record_id) else { return };
+        let checked = Skip::of(item).map_or_else(|| decode::<T>(item), Err);
+        match checked {
+            Ok(Some(Entry { key, author, created_at_ms, .. })) if !item.is_repeat => {
+                let authors = self.authors.entry(key).or_default();
+                if author.is_none() || !authors.contains(&author) {
+                    authors.push(author.clone());
+                    (self.read[at].author, self.read[at].created_at_ms) = (author, created_at_ms);
+                    return;
+                }
+            }
+            Ok(_) => {}
+            Err(reason) => self.skip(reason, item),
+        }
+        self.read.remove(at);
+    }
+
+    fn skip(&mut self, reason: Skip, item: &ReadItem) {
+        let (record_id, lane_id) = item.stored.record().map(|(id, _, header, _)| (id, header.lane_id)).unzip();
+        self.reports.extend(report_of(&reason));
+        self.skipped.push(Skipped { reason, record_id, lane_id });
     }
 
     /// A reader that pages backwards can meet the original of a message whose copy it shows.

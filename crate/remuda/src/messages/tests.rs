@@ -164,3 +164,13 @@ fn a_failed_entry_stays_until_it_is_dismissed_and_others_that_will_not_be_sent_a
     assert_eq!(chat.outbox(&[row(1, 1, "1", failed("provider/verb-denied")), withdrawn, set_aside]), "ada 1!");
     assert_eq!(chat.outbox(&[]), "");
 }
+
+#[test]
+fn a_message_that_was_read_offline_gets_its_author_or_leaves() {
+    let mut chat = Chat::new();
+    let lane = || [record(1, 1, "ben", "1"), record(2, 2, "forger", "2")];
+    let unchecked = lane().map(|item| ReadItem { verdict: Some(Verdict::default()), ..item });
+    assert_eq!(chat.read(End::Newest, unchecked), "nobody 1, nobody 2");
+    lane().iter().for_each(|item| chat.list.recheck(item));
+    assert_eq!(chat.shown(), "ben 1");
+}

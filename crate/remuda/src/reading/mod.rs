@@ -59,6 +59,11 @@ impl ReadItem {
         }
     }
 
+    /// Whether the device lacked its certificate, and could not reach the endpoint.
+    pub(crate) fn is_unchecked(&self) -> bool {
+        self.verdict.as_ref().is_some_and(|verdict| verdict.authorship.is_none())
+    }
+
     /// The point after a record, also after an erased one and an order.
     pub fn end(&self) -> Option<StreamPoint> {
         Some(StreamPoint::before(self.stored.record()?.0).next())
