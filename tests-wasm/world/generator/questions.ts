@@ -11,6 +11,8 @@ import { upload } from "./steps/files.js";
 import { LOAD_MS, write } from "./steps/unconfirmed.js";
 import type { Visit } from "./visit.js";
 
+/** The last effects of a fault are on their way for this long. */
+export const IN_FLIGHT_MS = 2_000;
 /** Offline, an answer comes from the device's storage. */
 const PATIENCE_MS = 30_000;
 
@@ -44,6 +46,9 @@ async function goOffline(stage: Stage, device: string, tenants: Tenant[]): Promi
   const visits = stage.allVisits.filter((it) => it.device === device && it.user === user && it.hasConnected);
   const last = visits.findLast((it) => tenants.includes(it.tenant));
   if (!last) return;
+  // A page paints an edit before its proof arrives, and stores it only with that proof.
+  const loggedAtMs = Math.max(0, ...model.of(last.tenant, "edit").map(({ durableAtMs = 0 }) => durableAtMs));
+  if (world.now < loggedAtMs + IN_FLIGHT_MS) await world.sleep(loggedAtMs + IN_FLIGHT_MS - world.now);
   const bounds = unsentOn(stage, device, user);
   const watching = visits.filter((it) => it.isOpen && !it.error);
   stage.device(device).setOnline(false);

@@ -10,7 +10,7 @@ import { reportUnfinished } from "./checks/owner-calls.js";
 import { type Coverage, count } from "./coverage.js";
 import { isOwed, isPromised, mayLack, mustBeAbsent, noteExpiredRetries, noteForkedLanes } from "./excuses.js";
 import { describe, type Item, type Tenant } from "./model.js";
-import { QUESTIONS } from "./questions.js";
+import { IN_FLIGHT_MS, QUESTIONS } from "./questions.js";
 import type { Stage } from "./stage.js";
 import { edit } from "./steps/editor.js";
 import { OPERATOR_STEPS } from "./steps/operator.js";
@@ -20,8 +20,6 @@ import type { Visit } from "./visit.js";
 
 /** This exceeds the longest stall, timeout and back-off together. */
 const PATIENCE_MS = 150_000;
-/** The last effects of a fault are on their way for this long. */
-const IN_FLIGHT_MS = 2_000;
 /** A flaky provider goes on for this long, so that it meets the devices that return. */
 const FLAKY_MS = 8_000;
 /** A back-off, or a handshake that gets no answer, has ended after this long. */
