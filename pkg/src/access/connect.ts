@@ -37,7 +37,7 @@ export async function connectThrough(
   const isRetry = Boolean(pageStart.confirmed);
   const firstRead = isRetry ? undefined : options.firstRead;
   const [keys, last] = await afterSessions(options, () =>
-    Promise.all([deviceKeys(api, options, firstRead?.isRequested), lastVisit(url, options)]),
+    Promise.all([deviceKeys(api, options, () => firstRead?.isRequested), lastVisit(url, options)]),
   );
   if (last) guard?.expect(last.user);
   pageStart.confirmed ??= last?.answer?.cookies ?? [];

@@ -22,7 +22,12 @@ export interface DeviceKeys {
   stored: Promise<unknown>;
 }
 
-export async function deviceKeys(api: MemberKeys, options: AccessOptions, isUrgent: unknown): Promise<DeviceKeys> {
+/** `isUrgent` is asked late, because a document says only after `connect` has been called that it waits for its first text. */
+export async function deviceKeys(
+  api: MemberKeys,
+  options: AccessOptions,
+  isUrgent: () => unknown,
+): Promise<DeviceKeys> {
   const { user = "default", profile } = options;
   const isStored = isDurable(options);
   const ofHolder = deviceKey<HolderKey>(
@@ -47,10 +52,10 @@ export async function deviceKeys(api: MemberKeys, options: AccessOptions, isUrge
  */
 function deviceKey<Key extends { publicKey: Uint8Array }>(
   load: (onAdded: (key: Key) => void) => Promise<Key>,
-  isUrgent: unknown,
+  isUrgent: () => unknown,
 ): { early: Promise<Key>; stored: Promise<void> } {
   let use: (key: Key) => void;
-  const loading = load((key) => isUrgent && use(key));
+  const loading = load((key) => isUrgent() && use(key));
   const early = Promise.race([loading, new Promise<Key>((resolve) => (use = resolve))]);
   const stored = Promise.all([early, loading]).then(([used, found]) => {
     if (`${used.publicKey}` !== `${found.publicKey}`)
