@@ -36,7 +36,7 @@ pub enum ErrorKind {
 const REASONS: &[(&str, &[&str], ErrorKind)] = {
     use ErrorKind::*;
     &[
-        ("client", &["signed-out", "user-changed"], SignedOut),
+        ("client", &["changes-disputed", "signed-out", "user-changed"], SignedOut),
         ("client", &["access-denied", "grant-not-renewed"], AccessDenied),
         ("client", &["access-unreachable", "author-unchecked", "no-session", "range-read", "stalled"], Offline),
         ("client", &["snapshot-store"], Offline),

@@ -94,7 +94,7 @@ impl<T: DeserializeOwned> Messages<T> {
     where
         T: Clone,
     {
-        let has_lost_user = |it: Failure| it.kind() == ErrorKind::SignedOut || it.code == "client/user-changed";
+        let has_lost_user = |it: Failure| it.kind() == ErrorKind::SignedOut;
         if self.follower.remuda.ended().is_some_and(has_lost_user) {
             return Vec::new();
         }
