@@ -4,7 +4,7 @@ import type { RemudaError } from "../common/error.js";
 import { later, type PlaceKey } from "../common/place.js";
 import type { ErasureOrderItem } from "./erasure-types.js";
 import { isHidden, type Message, positionOfRecord, type Skipped } from "./message.js";
-import { followOwnMessages } from "./own-messages.js";
+import { OwnMessages, type OwnRow } from "./own-messages.js";
 import { afterOrder, isErasedBy, isPlaced, placeOf } from "./placed.js";
 import { recordPosition } from "./position.js";
 import type { Remuda } from "./remuda.js";
@@ -83,9 +83,13 @@ export class MessageList<T> {
 
   /** The messages, and then the user's others. It is empty once the user was signed out, or has turned out to be another. */
   entries(): ListedMessage<T>[] {
-    if (this.remuda.hasLostUser) this.messages = [];
+    if (this.remuda.hasLostUser) {
+      this.messages = [];
+      this.#setSkipped([]);
+      return [];
+    }
     this.#markNewest();
-    return this.remuda.hasLostUser ? [] : this.plan.unsent.after(this.messages, this.#passed);
+    return this.plan.unsent.after(this.messages, this.#passed);
   }
 
   /** Reads until the range ends, the client closes or `stop` is called. Rejects with the failure that ends the subscription. */
@@ -144,12 +148,13 @@ export class MessageList<T> {
   async #followOutbox(): Promise<void> {
     const { unsent, lane } = this.plan;
     let isFirst = true;
-    const onRows: Parameters<typeof followOwnMessages>[1]["onRows"] = (rows) => {
+    const onRows = (rows: OwnRow[]): void => {
       if (unsent.take(rows) || isFirst) this.changed();
       isFirst = false;
     };
     const listener = { lane: await this.remuda.lane(lane), onRows, onError: this.#fail };
-    followOwnMessages(this.remuda, listener, this.#end.signal);
+    this.remuda.ownMessages ??= new OwnMessages(this.remuda);
+    this.remuda.ownMessages.add(listener, this.#end.signal);
   }
 
   /** Judges the messages that were read while the device lacked their certificates. A connected read waits for them. */
@@ -213,6 +218,7 @@ export class MessageList<T> {
   #skip(entry: Skipped): void {
     const { item } = entry;
     this.#hasPassedOver ||= isPlaced(item);
+    if (entry.reason === "invalid" && isPlaced(item) && placeOf(item) === this.#passed) this.#hidden = item;
     if (item.kind === "erasure-order") this.#erase(item);
     else this.skipped.push(entry);
     this.changed();

@@ -22,16 +22,7 @@ export interface OwnListener {
   onError(thrown: unknown): void;
 }
 
-const followers = new WeakMap<Remuda, OwnMessages>();
-
-/** Calls `listener` until `signal` is aborted. */
-export function followOwnMessages(remuda: Remuda, listener: OwnListener, signal: AbortSignal): void {
-  const follower = followers.get(remuda) ?? new OwnMessages(remuda);
-  followers.set(remuda, follower);
-  follower.add(listener, signal);
-}
-
-class OwnMessages {
+export class OwnMessages {
   /** By entry. */
   readonly #rows = new Map<bigint, OwnRow>();
   readonly #listeners = new Set<OwnListener>();
@@ -54,6 +45,7 @@ class OwnMessages {
     for (const type of ["key", "outbox"]) remuda.addEventListener(type, () => this.#look());
   }
 
+  /** Calls `listener` until `signal` is aborted. */
   add(listener: OwnListener, signal: AbortSignal): void {
     if (signal.aborted) return;
     for (const set of [this.#listeners, this.#new]) {

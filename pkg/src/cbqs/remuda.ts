@@ -44,6 +44,7 @@ import type { StreamMethods } from "./methods.js";
 import { invalid, toCount, toOptions, toU64 } from "../common/arguments.js";
 import { lockName } from "../runtime/locks.js";
 import { persistQuietly } from "../runtime/page-life.js";
+import type { OwnMessages } from "./own-messages.js";
 import { unpack } from "./page.js";
 import type { ClientPort } from "./port.js";
 import type { Session } from "./session.js";
@@ -126,6 +127,8 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
   readonly port: ClientPort;
   /** @internal Whether the endpoint has refused the user of this offline client. */
   readonly isRefused: boolean | undefined;
+  /** @internal Present once a list has opened. The worker tells each change of the outbox once, so all lists share it. */
+  ownMessages: OwnMessages | undefined;
   readonly #holdings: Holdings;
   readonly #evidence: EvidenceStore;
   /** Who iterates over which tail. */

@@ -142,6 +142,16 @@ for (const name of ["list", "useMessages"]) {
     await world.eventually(() => expect(dataOf(chat.list())).toEqual([2, 3]));
   });
 
+  test(`\`${name}\` shares the unsent messages with another list`, async (world) => {
+    const tab = (await startTeam(world, { encrypted: true, authors: true })).device("ada").open();
+    const remuda = await tab.imports.remuda.connect("/access");
+    const chats = [await READERS.list(tab, remuda, {}), await READERS[name](tab, remuda, {})];
+    tab.device.setOnline(false);
+    await world.sleep(1_000);
+    for (const payload of ["1", "2"]) await remuda.append({ lane: "chat", payload });
+    for (const { list } of chats) await world.eventually(() => expect(dataOf(list())).toEqual([1, 2]));
+  });
+
   test(`\`${name}\` names the author of a message that it has read offline`, async (world) => {
     const team = await startTeam(world, { encrypted: true, authors: true });
     const [device, dan] = [team.device("ada"), await team.join("dan")];
