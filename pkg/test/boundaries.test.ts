@@ -12,7 +12,7 @@ const RULES = [
     example: 'new Database("remuda-notes", "rows")',
     // The journal of a feed's publisher and the owner's state belong to no user.
     allowed:
-      /^(keys\/|common\/database|documents\/(database|table)|cbqs\/(session|setup)|watchtower\/journal|platform\/browser\/state)/,
+      /^(keys\/|runtime\/sign-out\/|common\/database|documents\/(database|table)|cbqs\/(session|setup)|watchtower\/journal|platform\/browser\/state)/,
   },
   {
     rule: "only the user's store builds a user's prefix",

@@ -17,6 +17,18 @@ vi.mock("../src/runtime/source-user.js", async (original) => ({
   ...(await original()),
   userOfFeed: async ({ user }) => user,
 }));
+// They have no stored session either.
+vi.mock("../src/runtime/sign-out/registry.js", async (original) => ({
+  ...(await original()),
+  readSessions: async () => [],
+  addSession: async () => undefined,
+}));
+vi.mock("../src/runtime/data-loss.js", () => ({
+  LossDetector: class {
+    async check() {}
+    async opened() {}
+  },
+}));
 afterEach(() => vi.useRealTimers());
 
 /** A database, and the sources that are open on it. */

@@ -5,6 +5,18 @@ import { SyncIncompleteError, openTopics, topicOf } from "../src/streaming/topic
 import type { Message } from "../src/streaming/types.js";
 import "./stepped-clock.js";
 
+// These tests have no database, and so no stored session.
+vi.mock("../src/runtime/sign-out/registry.js", async (original) => ({
+  ...(await original()),
+  readSessions: async () => [],
+  addSession: async () => undefined,
+}));
+vi.mock("../src/runtime/data-loss.js", () => ({
+  LossDetector: class {
+    async check() {}
+    async opened() {}
+  },
+}));
 afterEach(() => vi.unstubAllGlobals());
 
 /** A worker that keeps messages and answers each call by its name. */

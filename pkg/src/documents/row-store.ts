@@ -4,7 +4,7 @@ import type { Remuda } from "../cbqs/remuda.js";
 import type { Hold } from "../cbqs/session.js";
 import type { Checkpoint, Claimed, PlaceKey } from "../cbqs/store/types.js";
 import { RemudaError } from "../common/error.js";
-import { transferKey, withVaultStore } from "../keys/member-vault.js";
+import { deviceTransferKey } from "../keys/member-vault.js";
 import { unwrap, type Wrapped, wrap } from "../keys/wrapping.js";
 import { isSameUser } from "./database.js";
 import type { ProofState } from "./proof-mark.js";
@@ -215,7 +215,7 @@ export class RowStore {
     const { generation, database = this.table } = this.table;
     let cached = cachedKeys.get(database);
     if (cached?.generation !== generation) {
-      cached = { generation, key: transferKey((task) => withVaultStore(task, this.remuda?.session.store.profile)) };
+      cached = { generation, key: deviceTransferKey(this.remuda?.session.store.profile) };
       cachedKeys.set(database, cached);
       // The caller gets the error, and the next one tries again.
       cached.key.catch(() => cachedKeys.delete(database));

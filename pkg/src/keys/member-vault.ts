@@ -79,3 +79,13 @@ export function vault(store: Pick<KeyStore, "get" | "put">, key: CryptoKey, name
     },
   };
 }
+
+/** The transfer key belongs to no user, so no session guards its write. */
+export function deviceTransferKey(profile?: Profile): Promise<CryptoKey> {
+  return transferKey((task) => withVaultStore(task, profile));
+}
+
+/** The row of a vault that a user has adopted from database version 2. */
+export function adoptedVaultRow(database: string, streamId: string): string {
+  return `stream:${database}:${streamId}`;
+}

@@ -7,7 +7,6 @@ type WhileHeld = (lock: object | null) => unknown;
 interface Claim {
   name: string;
   isShared: boolean;
-  clientId: string;
   grant(): void;
   reject(thrown: unknown): void;
 }
@@ -15,11 +14,10 @@ interface Claim {
 export class ThreadLocks {
   readonly #held = new Set<Claim>();
   readonly #pending = new Set<Claim>();
-  #clients = 0;
 
   request(name: string, ...rest: [WhileHeld] | [Options, WhileHeld]): Promise<void> {
     const [options, whileHeld] = rest.length === 1 ? [{}, rest[0]] : rest;
-    return this.#request(name, options, whileHeld, "thread");
+    return this.#request(name, options, whileHeld);
   }
 
   async query(): Promise<Record<"pending" | "held", HeldLock[]>> {
@@ -28,15 +26,14 @@ export class ThreadLocks {
 
   /** Locks that are released when `ended` resolves, as a browser releases those of a worker that ends. */
   until(ended: Promise<void>): Locks {
-    const clientId = String(++this.#clients);
     return {
       request: (name, options, whileHeld) =>
-        this.#request(name, options, (lock) => Promise.race([whileHeld(lock), ended]), clientId),
+        this.#request(name, options, (lock) => Promise.race([whileHeld(lock), ended])),
       query: () => this.query(),
     };
   }
 
-  #request(name: string, options: Options, whileHeld: WhileHeld, clientId: string): Promise<void> {
+  #request(name: string, options: Options, whileHeld: WhileHeld): Promise<void> {
     const { mode, ifAvailable, steal, signal } = options;
     return new Promise((resolve, reject) => {
       signal?.throwIfAborted();
@@ -53,7 +50,6 @@ export class ThreadLocks {
       const claim: Claim = {
         name,
         isShared: mode === "shared",
-        clientId,
         reject,
         grant: () => {
           signal?.removeEventListener("abort", abort);
@@ -90,8 +86,8 @@ export class ThreadLocks {
   }
 }
 
-function describe({ name, isShared, clientId }: Claim): HeldLock {
-  return { name, mode: isShared ? "shared" : "exclusive", clientId };
+function describe({ name, isShared }: Claim): HeldLock {
+  return { name, mode: isShared ? "shared" : "exclusive" };
 }
 
 function named(claims: Set<Claim>, name: string): Claim[] {

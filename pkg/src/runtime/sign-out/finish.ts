@@ -9,7 +9,7 @@ import { documentDatabase, earlyEdits, removeRescued, rescuedIds, UNCLAIMED } fr
 import { deleteHolderKey } from "../../keys/holder-key.js";
 import { transactKeys } from "../../keys/key-store.js";
 import { deleteMemberKey } from "../../keys/member-key.js";
-import { VAULTS } from "../../keys/member-vault.js";
+import { adoptedVaultRow, VAULTS } from "../../keys/member-vault.js";
 import { partitionsOf, UserStore } from "../../keys/user-store.js";
 import { lockName } from "../locks.js";
 import { announce } from "./news.js";
@@ -34,7 +34,7 @@ export async function finish(row: SessionRow, plan: Plan, profile: Profile): Pro
     const adopted = await records.adoptedStreams(names);
     await Promise.all([records.delete(row.id, names), deleteDocuments(row, plan, stores, profile)]);
     for (const { id } of stores) profile.deleteSentMessages?.(id);
-    const vaults = adopted.map((streamId) => `stream:${database}:${streamId}`);
+    const vaults = adopted.map((streamId) => adoptedVaultRow(database, streamId));
     await deleteTables(row, plan, names, vaults, profile).catch(allowDone);
   } finally {
     records.close();

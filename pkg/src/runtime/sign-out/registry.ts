@@ -8,6 +8,7 @@ import type { Profile } from "../../common/profile.js";
 import type { Typists } from "../../keys/document-rows.js";
 import { transactKeys } from "../../keys/key-store.js";
 import { VAULTS, withVaultStore } from "../../keys/member-vault.js";
+import { UserStore } from "../../keys/user-store.js";
 
 const SESSION = "session:";
 
@@ -47,8 +48,8 @@ export function hash(text: string): Uint8Array<ArrayBuffer> {
 
 /** The partitions of a user belong to the user's session. */
 export function sessionKey(database: string, user: string): string {
-  const [name] = user.split("\n");
-  return SESSION + bytesToHex(hash(JSON.stringify([database, name])));
+  const [name = user] = user.split("\n");
+  return SESSION + bytesToHex(hash(new UserStore({ database, user: name }).id));
 }
 
 export async function readSessions(profile: Profile): Promise<SessionRow[]> {
