@@ -121,3 +121,14 @@ test("without the endpoint, a new lane opens empty, and an unchecked author is n
   await page.evaluate(() => dispatchEvent(new Event("online")));
   await lists(page, ["dan: hi"]);
 });
+
+test("250 lists open at once, although their transactions wait for each other", async ({ programs, context }) => {
+  const page = await visit(context, await startHosted(programs, PRIVATE));
+  await open(page, 50);
+  const lanes = numbers(1, 250).map((number) => `chat ${number}`);
+  const opened = await page.evaluate(async (lanes) => {
+    const lists = await Promise.all(lanes.map((lane) => app.chat(lane, 50)));
+    return lists.length;
+  }, lanes);
+  expect(opened).toBe(250);
+});

@@ -63,7 +63,11 @@ export const FAULTS: Record<string, [file: string, original: string | RegExp, pl
     "export async function putFile(remuda, data, options) {",
     '$& if (ON) throw Object.assign(new Error("no"), { code: "client/file-unsupported" });',
   ],
-  "`signOut` keeps the documents": ["runtime/sign-out/finish.js", "deleteDocuments(row, plan, stores, profile)]", "ON || $&"],
+  "`signOut` keeps the documents": [
+    "runtime/sign-out/finish.js",
+    "deleteDocuments(row, plan, stores, profile)]",
+    "ON || $&",
+  ],
   "Yjs deletions are lost": [
     "yjs/updates.js",
     "for (const [client, ranges] of ds.clients) {",
