@@ -135,7 +135,7 @@ impl Route {
             fields["renewalToken"] = token.into();
         }
         let exchanged = within(timeout_ms, self.exchange_fields(&fields, stored)).await;
-        exchanged.unwrap_or_else(|| Err(self.outage(HttpFault::Timeout)))
+        exchanged.ok_or_else(|| self.outage(HttpFault::Timeout))?
     }
 
     async fn exchange_fields(&self, fields: &Value, stored: Option<&Answer>) -> Result<Accepted, Refused> {

@@ -257,5 +257,6 @@ fn report_of(reason: &Skip) -> Option<Failure> {
 }
 
 fn lost_key() -> Failure {
-    Failure::new("encryption/no-key", Remedy::Surface, "A message was not sent, because this device has lost its key.")
+    let meaning = "A message was not sent, because this device has lost its key. Ask the user to write it again.";
+    Failure::new("encryption/no-key", Remedy::Surface, meaning)
 }
