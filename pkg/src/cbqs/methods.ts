@@ -32,6 +32,10 @@ export function streamMethods(service: StreamService) {
     keep(thrown);
     throw thrown;
   };
+  /** The leader keeps the latest rows in memory. The rows are deleted even if it cannot be asked, as in a halted tab. */
+  const forgetInLeader = async (): Promise<void> => {
+    if (!context.isLeader) await Promise.allSettled([context.callLeader("pruned")]);
+  };
   const snapshots = snapshotMethods(client, service.storeAccess, { keep, refuse });
   return {
     idempotent: {
@@ -88,7 +92,7 @@ export function streamMethods(service: StreamService) {
         return items;
       },
       prune: (...args: Parameters<typeof client.prune>): Promise<bigint> =>
-        client.prune(...args).finally(() => context.broadcast({ type: "pruned" } satisfies TabMessage)),
+        client.prune(...args).finally(forgetInLeader),
       applyOrders: (page: Uint8Array, authority: string): Promise<ListedOrder[]> =>
         client.applyOrders(page, authority).finally(() => context.broadcast({ type: "pruned" } satisfies TabMessage)),
       ...bind(client, "removeStream", "eraseOriginals"),
@@ -125,7 +129,7 @@ export function streamMethods(service: StreamService) {
       askForTab: (authorIds?: string[]): Promise<SharedAnswer | undefined> => context.callPage("askForTab", authorIds),
       ...bind(client, "createLane", "listLanes", "resend"),
       ...bind(client, "startRecording", "stopRecording", "draftSnapshots", "acceptGap"),
-      ...bind(client, "decide"),
+      ...bind(client, "decide", "pruned"),
       ...bind(held, "findCopies"),
       closeLane: (lane: string): Promise<LaneMutation> => client.closeLane(names.lane(lane)),
       ...groupMethods(client, names, service.storeAccess),
