@@ -1,6 +1,6 @@
 //! Computes `S B - k A` for many Ed25519 signatures under one key `A`.
 //!
-//! Each result costs 64 additions from two tables, and all results share one inversion. `curve25519-dalek` exposes
+//! Each result costs 64 to 128 additions from two tables, and all results share one inversion. `curve25519-dalek` exposes
 //! neither affine points nor its field, so the field comes from `fiat-crypto`. This is a crate of its own so that it is
 //! optimised for speed in modules that are otherwise optimised for size.
 //!
@@ -8,10 +8,7 @@
 #![no_std]
 extern crate alloc;
 
-use alloc::boxed::Box;
 use alloc::vec::Vec;
-
-use once_cell::race::OnceBox;
 
 use self::limbs::{fiat, small, Loose, Tight, D, SQRT_MINUS_ONE};
 
@@ -20,57 +17,68 @@ mod limbs;
 /// A compressed point, or a little-endian scalar.
 pub type Encoded = [u8; 32];
 
-/// Each byte of a scalar is one signed digit, so a row needs the multiples 1 to 128.
-const MULTIPLES: usize = 128;
 const ZERO: Tight = small(0);
 const ONE: Tight = small(1);
 
-/// The multiples `j 256^i P` of one point, in 480 KiB.
-pub struct Table(Vec<Addend>);
+/// The size of a [`Table`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum TableSize {
+    /// 60 KiB, and 64 additions for each scalar. It takes about as long to compute as 4 ordinary verifications.
+    Small,
+    /// 480 KiB, and 32 additions for each scalar. It takes about as long as 30.
+    Large,
+}
+
+/// The multiples `j 2^(bits i) P` of one point. Row `i` has those that one signed digit needs.
+pub struct Table {
+    /// The bits in one digit of a scalar.
+    bits: usize,
+    addends: Vec<Addend>,
+}
 
 impl Table {
-    /// Returns `None` if the bytes are not a point. Takes about as long as 30 ordinary verifications.
-    pub fn new(point: &Encoded) -> Option<Self> {
-        let mut step = Point::decompress(point)?;
-        let mut table = Vec::with_capacity(32 * MULTIPLES);
-        for _ in 0..32 {
-            let addend = Addend::of(&[step]).pop()?;
-            let row: Vec<_> =
-                core::iter::successors(Some(step), |sum| Some(sum.add(&addend, false))).take(MULTIPLES).collect();
-            table.extend(Addend::of(&row));
-            step = row.last()?.add(table.last()?, false);
+    /// Returns `None` if the bytes are not a point.
+    pub fn new(point: &Encoded, size: TableSize) -> Option<Self> {
+        let bits = if size == TableSize::Small { 4 } else { 8 };
+        let (rows, multiples) = (256 / bits, 1 << (bits - 1));
+        let double = |point: &Point| Some((0..bits).fold(*point, |point, _| point.double()));
+        let steps: Vec<_> = core::iter::successors(Point::decompress(point), double).take(rows).collect();
+        let mut points = Vec::with_capacity(rows * multiples);
+        for (step, addend) in steps.iter().zip(Addend::of(&steps)) {
+            points.push(*step);
+            for _ in 1..multiples {
+                points.push(points.last()?.add(&addend, false));
+            }
         }
-        Some(Self(table))
-    }
-
-    /// The compressed `S B - k P` for each `[S, k]`. Both scalars must be reduced.
-    pub fn differences(&self, scalars: &[[Encoded; 2]]) -> Option<Vec<Encoded>> {
-        static BASE: OnceBox<Option<Table>> = OnceBox::new();
-        let base_point = core::array::from_fn(|at| if at == 0 { 0x58 } else { 0x66 });
-        let base = BASE.get_or_init(|| Box::new(Self::new(&base_point))).as_ref()?;
-        let difference = |[s, k]: &[Encoded; 2]| self.accumulate(base.accumulate(Point::IDENTITY, s, false), k, true);
-        let points: Vec<_> = scalars.iter().map(difference).collect();
-        let compress = |(point, inverse): (&Point, Tight)| {
-            let mut bytes = encode(&product(&point.y, &inverse));
-            bytes[31] |= encode(&product(&point.x, &inverse))[0] << 7;
-            bytes
-        };
-        Some(points.iter().zip(inverses(&points, ONE)).map(compress).collect())
+        (!points.is_empty()).then(|| Self { bits, addends: Addend::of(&points) })
     }
 
     fn accumulate(&self, mut sum: Point, scalar: &Encoded, subtracts: bool) -> Point {
+        let radix = 1 << self.bits;
         let mut is_negative = false;
-        for (row, byte) in self.0.chunks_exact(MULTIPLES).zip(scalar) {
+        for (row, at) in self.addends.chunks_exact(radix / 2).zip((0..256).step_by(self.bits)) {
             // A negative digit borrows one from the next. The last byte of a reduced scalar is at most 16.
-            let digit = usize::from(*byte) + usize::from(is_negative);
-            is_negative = digit > MULTIPLES;
-            let magnitude = if is_negative { 256 - digit } else { digit };
+            let digit = (usize::from(scalar[at / 8]) >> (at % 8) & (radix - 1)) + usize::from(is_negative);
+            is_negative = digit > radix / 2;
+            let magnitude = if is_negative { radix - digit } else { digit };
             if let Some(addend) = row.get(magnitude.wrapping_sub(1)) {
                 sum = sum.add(addend, is_negative != subtracts);
             }
         }
         sum
     }
+}
+
+/// The compressed `S B - k A` for each `[S, k]`, from the tables of `B` and `A`. Both scalars must be reduced.
+pub fn differences(base: &Table, key: &Table, scalars: &[[Encoded; 2]]) -> Vec<Encoded> {
+    let difference = |[s, k]: &[Encoded; 2]| key.accumulate(base.accumulate(Point::IDENTITY, s, false), k, true);
+    let points: Vec<_> = scalars.iter().map(difference).collect();
+    let compress = |(point, inverse): (&Point, Tight)| {
+        let mut bytes = encode(&product(&point.y, &inverse));
+        bytes[31] |= encode(&product(&point.x, &inverse))[0] << 7;
+        bytes
+    };
+    points.iter().zip(inverses(&points, ONE)).map(compress).collect()
 }
 
 /// Extended coordinates (RFC 8032 §5.1.4).
@@ -112,6 +120,16 @@ impl Point {
         let x = roots.into_iter().find(|x| encode(&product(x, x)) == encode(&x_squared))?;
         let x = if encode(&x)[0] & 1 == bytes[31] >> 7 { x } else { carry(&sub(&ZERO, &x)) };
         Some(Self { x, y, z: ONE, t: product(&x, &y) })
+    }
+
+    /// RFC 8032 §5.1.4.
+    #[inline(never)]
+    fn double(&self) -> Self {
+        let (a, b, z_squared) = (square(self.x, 1), square(self.y, 1), square(self.z, 1));
+        let (h, g) = (carry(&add(&a, &b)), carry(&sub(&a, &b)));
+        let e = sub(&h, &square(carry(&add(&self.x, &self.y)), 1));
+        let f = add(&carry(&add(&z_squared, &z_squared)), &g);
+        Self { x: mul(&e, &f), y: product(&g, &h), z: mul(&f, &relax(&g)), t: mul(&e, &relax(&h)) }
     }
 
     /// The formula is complete: it holds for all points, so `z` is never zero.
@@ -197,7 +215,7 @@ fn output<T>(mut out: T, write: impl FnOnce(&mut T)) -> T {
 
 #[cfg(test)]
 mod tests {
-    use curve25519_dalek::constants::EIGHT_TORSION;
+    use curve25519_dalek::constants::{ED25519_BASEPOINT_COMPRESSED, EIGHT_TORSION};
     use curve25519_dalek::edwards::CompressedEdwardsY;
     use curve25519_dalek::{EdwardsPoint, Scalar};
     use proptest::prelude::*;
@@ -212,13 +230,16 @@ mod tests {
             .decompress()
             .map(|key| pairs().map(|[s, k]| (EdwardsPoint::mul_base(s) - key * k).compress().0).collect::<Vec<_>>());
         let encoded: Vec<_> = pairs().map(|pair| pair.map(Scalar::to_bytes)).collect();
-        assert_eq!(Table::new(&key).and_then(|table| table.differences(&encoded)), expected);
+        for sizes in [[TableSize::Small, TableSize::Large], [TableSize::Large, TableSize::Small]] {
+            let base = Table::new(ED25519_BASEPOINT_COMPRESSED.as_bytes(), sizes[0]).unwrap();
+            assert_eq!(Table::new(&key, sizes[1]).map(|key| differences(&base, &key, &encoded)), expected);
+        }
     }
 
     #[test]
     fn extreme_digits_and_points_of_small_or_mixed_order_match_the_library() {
-        let seeds =
-            [0, 1, 0x7f, 0x80, 0x81, 0xff].map(|byte| core::array::from_fn(|at| if at < 31 { byte } else { 0 }));
+        let seeds = [0, 1, 0x77, 0x7f, 0x80, 0x81, 0x88, 0x99, 0xff]
+            .map(|byte| core::array::from_fn(|at| if at < 31 { byte } else { 0 }));
         for torsion in EIGHT_TORSION {
             compare(torsion.compress().0, &seeds);
             compare((torsion + EdwardsPoint::mul_base(&Scalar::from(39u8))).compress().0, &seeds);

@@ -5,7 +5,7 @@
 use remuda_verify::audit::{AuditVerdict, Auditor};
 use remuda_verify::authentic::OneKey;
 use remuda_verify::fast::{FastState, FastSubscription, FastSubscriptionConfig, Verification};
-use remuda_verify::signature::PublicKey;
+use remuda_verify::signature::{PublicKey, TableSize};
 use remuda_verify::sparse::{Folder, Proof};
 use remuda_wire::checkpoint::{bit, set_bits, CheckpointFrame, LaneProof};
 use remuda_wire::delivery::RecordDelivery;
@@ -87,7 +87,7 @@ impl Scene {
     /// The provider's key, its table made.
     pub fn keys(&self) -> OneKey {
         let key = PublicKey::from_signing_key(&self.provider.public_key()).expect("a key");
-        key.prepare();
+        key.prepare(TableSize::Large);
         OneKey(Some(key))
     }
 
@@ -202,7 +202,7 @@ impl<H: Host> Bench<'_, H> {
             .collect();
         let count = 64.0;
         let parsed = PublicKey::parse(&key).expect("a key");
-        parsed.prepare();
+        parsed.prepare(TableSize::Large);
         let parse_each_time = || {
             let good = signed.iter().all(|(digest, it)| is_strictly_valid(&key, &digest.0, it));
             assert!(good);

@@ -12,7 +12,7 @@ use std::collections::HashMap;
 use curve25519_dalek::constants::EIGHT_TORSION;
 use curve25519_dalek::{EdwardsPoint, Scalar};
 use ed25519_dalek::{Signature as DalekSignature, VerifyingKey};
-use remuda_verify::signature::{verify_signature, PublicKey};
+use remuda_verify::signature::{verify_signature, PublicKey, TableSize};
 use remuda_wire::{Bytes32, Signature};
 use sha2::{Digest, Sha512};
 
@@ -196,25 +196,25 @@ pub struct Comparison {
 }
 
 impl Comparison {
-    /// Judges `cases` strictly, by a new key, and by one with its table.
+    /// Judges `cases` strictly, by a new key, and by one with each table.
     pub fn of(cases: impl Iterator<Item = EdgeCase>) -> Self {
-        let mut prepared: HashMap<Bytes32, Option<PublicKey>> = HashMap::new();
+        let mut prepared: HashMap<Bytes32, [Option<PublicKey>; 2]> = HashMap::new();
         let (mut comparison, mut previous) = (Self::default(), None);
         for case in cases {
             let reference = is_strictly_valid(&case.key, &case.message, &case.signature);
             let by_new_key = verify_signature(&case.key, &case.message, &case.signature).is_ok();
-            let key = prepared.entry(case.key).or_insert_with_key(|bytes| {
-                let key = PublicKey::parse(bytes)?;
-                key.prepare();
-                Some(key)
+            let keys = prepared.entry(case.key).or_insert_with_key(|bytes| {
+                [TableSize::Small, TableSize::Large]
+                    .map(|size| PublicKey::parse(bytes).inspect(|key| key.prepare(size)))
             });
             // The table alone, since the library would hide a false rejection. It shares its inversion with another case.
             let signed = (Bytes32(case.message), case.signature);
             let both = [previous.replace(signed).unwrap_or(signed), signed];
-            let judged = key.as_ref().is_some_and(|key| key.verify_ahead(&both)[1].is_some());
+            let accepts = |key: &PublicKey| key.verify_ahead(&both)[1].is_some();
+            let [by_small, by_large] = keys.each_ref().map(|key| key.as_ref().is_some_and(accepts));
             comparison.cases += 1;
             comparison.accepted += u32::from(reference);
-            if [by_new_key, judged] != [reference; 2] {
+            if [by_new_key, by_small, by_large] != [reference; 3] {
                 comparison.differing.push(case);
             }
         }

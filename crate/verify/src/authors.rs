@@ -9,7 +9,7 @@ use remuda_wire::verdict::VerifyError;
 use remuda_wire::{Bytes32, Signature};
 use sha2::{Digest, Sha256};
 
-use crate::signature::verify_signature;
+use crate::signature::{verify_signature, RecentKeys};
 use crate::sorted::SortedMap;
 
 /// The first 16 bytes of the SHA-256 of a certificate's statement.
@@ -337,9 +337,6 @@ pub struct Subject<'a> {
     pub payload: &'a [u8],
 }
 
-/// Whether a key has made a signature of a message.
-pub type SignatureCheck<'a> = &'a mut dyn FnMut(&Bytes32, &[u8], &Signature) -> bool;
-
 /// The certificates of one stream, and the signatures that were seen in it.
 #[derive(Debug)]
 pub struct AuthorVerifier {
@@ -349,12 +346,14 @@ pub struct AuthorVerifier {
     certificates: SortedMap<CertificateId, (Certificate, Option<Vec<u8>>)>,
     /// The first place of each signature, by its first bytes: the recent ones, and those before them.
     seen: [SortedMap<[u8; 16], StreamPoint>; 2],
+    keys: RecentKeys,
 }
 
 impl AuthorVerifier {
     /// `authority` is the key that the stream's access endpoint names.
     pub const fn new(stream_id: Bytes32, authority: Bytes32) -> Self {
-        Self { stream_id, authority, certificates: SortedMap::new(), seen: [SortedMap::new(), SortedMap::new()] }
+        let seen = [SortedMap::new(), SortedMap::new()];
+        Self { stream_id, authority, certificates: SortedMap::new(), seen, keys: RecentKeys::new() }
     }
 
     /// Adds certificates, or the removals of known ones. A removal is never taken back.
@@ -391,13 +390,47 @@ impl AuthorVerifier {
 
     /// As [`Self::judge`]. For a snapshot, `receipt` is the encoding of its checkpoint.
     pub fn judge_anchored(&mut self, subject: &Subject<'_>, receipt: &[u8]) -> Authorship {
-        self.judge_with(subject, receipt, &mut |key, message, signature| {
-            verify_signature(key, message, signature).is_ok()
-        })
+        let is_signature_valid = self.check_signatures(&[*subject]) == [true];
+        self.judge_checked(subject, receipt, is_signature_valid)
     }
 
-    /// As [`Self::judge_anchored`]. `is_valid` judges the payload's signature, so a caller can reuse its work.
-    pub fn judge_with(&mut self, subject: &Subject<'_>, receipt: &[u8], is_valid: SignatureCheck<'_>) -> Authorship {
+    /// As [`Self::judge_anchored`], for a few payloads. A module that calls only this one links no tables.
+    pub fn judge_without_table(&mut self, subject: &Subject<'_>, receipt: &[u8]) -> Authorship {
+        let is_signature_valid = self.claim(subject).is_some_and(|(key, envelope)| {
+            let message = envelope.message(&self.stream_id, &subject.binding);
+            verify_signature(&key, &message, &envelope.signature).is_ok()
+        });
+        self.judge_checked(subject, receipt, is_signature_valid)
+    }
+
+    /// Whether each payload has a valid signature under an admitted certificate. Those of one key are checked together.
+    pub fn check_signatures(&mut self, subjects: &[Subject<'_>]) -> Vec<bool> {
+        let mut by_key = SortedMap::<Bytes32, Vec<_>>::new();
+        for (at, subject) in subjects.iter().enumerate() {
+            let Some((key, envelope)) = self.claim(subject) else { continue };
+            let message = envelope.message(&self.stream_id, &subject.binding);
+            by_key.get_or_insert_with(key, Vec::new).push((at, message, envelope.signature));
+        }
+        let mut verdicts = alloc::vec![false; subjects.len()];
+        for (key, claims) in by_key.iter() {
+            let signed: Vec<_> = claims.iter().map(|(_, message, signature)| (&message[..], signature)).collect();
+            for ((at, ..), is_valid) in claims.iter().zip(self.keys.verify_all(key, &signed)) {
+                verdicts[*at] = is_valid;
+            }
+        }
+        verdicts
+    }
+
+    /// The key that must have signed a payload. `None` if it is unsigned, or its certificate is not admitted.
+    fn claim<'a>(&self, subject: &Subject<'a>) -> Option<(Bytes32, Envelope<'a>)> {
+        let envelope = Envelope::parse(subject.payload)?;
+        let certified = self.certificates.get(&envelope.certificate_id).map(|(certificate, _)| certificate.key);
+        let owner = (envelope.certificate_id == OWNER_ID).then_some(self.authority);
+        Some((certified.or(owner)?, envelope))
+    }
+
+    /// As [`Self::judge_anchored`], with the payload's result of [`Self::check_signatures`].
+    pub fn judge_checked(&mut self, subject: &Subject<'_>, receipt: &[u8], is_signature_valid: bool) -> Authorship {
         let Some(envelope) = Envelope::parse(subject.payload) else { return Authorship::Unsigned };
         let is_legal = match subject.carrier {
             Carrier::Snapshot => envelope.kind == SNAPSHOT,
@@ -411,8 +444,7 @@ impl AuthorVerifier {
         if certificate.is_none() && envelope.certificate_id != OWNER_ID {
             return Authorship::UnknownKey;
         }
-        let key = certificate.map_or(&self.authority, |it| &it.key);
-        if !is_valid(key, &envelope.message(&self.stream_id, &subject.binding), &envelope.signature) {
+        if !is_signature_valid {
             return Authorship::Forged;
         }
         let (lane_id, place) = (&subject.binding.lane_id, number(subject.end));

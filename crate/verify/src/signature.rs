@@ -2,36 +2,32 @@
 //!
 //! Browsers disagree on Ed25519's edge cases, so verification is never left to the platform.
 
+mod recent;
 mod table;
 
-use alloc::boxed::Box;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::fmt;
-use core::sync::atomic::{AtomicU32, Ordering};
 
 use ed25519_dalek::VerifyingKey;
-use once_cell::race::OnceBox;
+pub use remuda_curve::TableSize;
 use remuda_wire::key::SigningPublicKey;
 use remuda_wire::verdict::VerifyError;
 use remuda_wire::{Bytes32, Signature, Signed};
 
-use table::KeyTable;
-
-/// A key gets its table once the library has spent about as long on its signatures as the table takes to compute.
-const SIGNATURES_BEFORE_TABLE: u32 = 48;
+pub(crate) use self::recent::RecentKeys;
+use self::table::Tables;
 
 /// A public key that is a canonical point, parsed once for all the signatures of its owner.
 ///
 /// `ed25519-dalek`'s `verify_strict` judges its first signatures, and confirms every rejection. Later valid signatures are
-/// accepted faster with a table of 480 KiB, which the key's clones share.
+/// accepted faster with a table of 60 KiB, and then with one of 480 KiB, which the key's clones share.
 #[derive(Clone)]
 pub struct PublicKey(Arc<Parsed>);
 
 struct Parsed {
     key: VerifyingKey,
-    judged: AtomicU32,
-    table: OnceBox<KeyTable>,
+    tables: Tables,
     /// A pointer, so that a module whose keys have no table does not link the table's code.
     fast_path: Option<FastPath>,
 }
@@ -61,7 +57,7 @@ impl PublicKey {
         let key = VerifyingKey::from_bytes(&bytes.0).ok()?;
         // Decompression reduces an over-long coordinate silently; admitting it would give one key several names.
         let canonical = key.to_edwards().compress().to_bytes() == bytes.0;
-        canonical.then(|| Self(Arc::new(Parsed { key, judged: AtomicU32::new(0), table: OnceBox::new(), fast_path })))
+        canonical.then(|| Self(Arc::new(Parsed { key, tables: Tables::new(), fast_path })))
     }
 
     /// Parses a tagged key.
@@ -74,14 +70,14 @@ impl PublicKey {
         Bytes32(self.0.key.to_bytes())
     }
 
-    /// Computes the table now. Verdicts are the same before and after.
-    pub fn prepare(&self) {
-        self.0.table.get_or_init(|| Box::new(KeyTable::new(&self.0.key)));
+    /// Computes a table now. Verdicts are the same before and after.
+    pub fn prepare(&self, size: TableSize) {
+        self.0.tables.prepare(&self.0.key, size);
     }
 
     /// How many signatures it has judged, its clones included: for tests that none is judged twice.
     pub fn judged(&self) -> u32 {
-        self.0.judged.load(Ordering::Relaxed)
+        self.0.tables.signatures()
     }
 
     /// Judges a signature over `message` itself.
@@ -92,6 +88,19 @@ impl PublicKey {
         if self.0.fast_path.is_some_and(|accepts| accepts(self, &[(message, signature)]) == [true]) {
             return Ok(());
         }
+        self.ask_library(message, signature)
+    }
+
+    /// As [`Self::verify`] for each, at about two thirds of the cost.
+    fn verify_all(&self, signed: &[(&[u8], &Signature)]) -> Vec<bool> {
+        let mut verdicts = self.accepts(signed);
+        for (is_valid, (message, signature)) in verdicts.iter_mut().zip(signed) {
+            *is_valid = *is_valid || self.ask_library(message, signature).is_ok();
+        }
+        verdicts
+    }
+
+    fn ask_library(&self, message: &[u8], signature: &Signature) -> Result<(), VerifyError> {
         let signature = ed25519_dalek::Signature::from_bytes(&signature.0);
         self.0.key.verify_strict(message, &signature).map_err(|_| VerifyError::Signature)
     }
@@ -106,11 +115,7 @@ impl PublicKey {
 
     /// Without a table it accepts nothing.
     fn accepts(&self, signed: &[(&[u8], &Signature)]) -> Vec<bool> {
-        self.0.judged.fetch_add(u32::try_from(signed.len()).unwrap_or(0), Ordering::Relaxed);
-        if self.judged() > SIGNATURES_BEFORE_TABLE && KeyTable::has_room() {
-            self.prepare();
-        }
-        self.0.table.get().map_or_else(|| alloc::vec![false; signed.len()], |table| table.accepts(signed))
+        self.0.tables.accepts(&self.0.key, signed)
     }
 
     /// Judges a signed object over its already computed digest.

@@ -189,3 +189,38 @@ fn the_package_refuses_the_same_verdicts() {
     let list = format!("REFUSED_AUTHORSHIPS: unknown[] = {refused:?};");
     assert!(include_str!("../../../pkg/src/cbqs/message.ts").contains(&list), "message.ts needs {list}");
 }
+
+#[test]
+fn a_page_of_many_authors_has_the_verdicts_of_the_library() {
+    let file = file();
+    let (stream_id, owner) = (id(&file["streamId"]), SigningKey::from_bytes(&[255; 32]));
+    let public = |signer: &SigningKey| Bytes32(signer.verifying_key().to_bytes());
+    let mut verifier = AuthorVerifier::new(stream_id, public(&owner));
+    let mut payloads = Vec::new();
+    // These authors get no table, a small one and a large one. There are more of them than keys are kept.
+    for (seed, count) in (0..110).map(|seed| (seed, 2)).chain([(110, 20), (111, 300)]) {
+        let signer = SigningKey::from_bytes(&[seed; 32]);
+        let key = public(&signer);
+        let statement = [&b"remuda/author-certificate/v1\n"[..], &stream_id.0, &key.0, &[0; 4], b"ada"].concat();
+        let signature = Signature(owner.sign(&statement).to_bytes());
+        let certificate = Certificate { user: "ada".into(), key, tenure: 0, signature, until: None };
+        let sign = |message: &[u8]| Signature(signer.sign(message).to_bytes());
+        for number in 0..count {
+            let content = format!("message {number}");
+            let mut payload =
+                signed_payload(&stream_id, &binding(&file), certificate.id(&stream_id), content.as_bytes(), sign);
+            let is_honest = number % 7 != 1;
+            *payload.last_mut().unwrap() ^= u8::from(!is_honest);
+            payloads.push((number, payload, is_honest));
+        }
+        verifier.admit(vec![certificate]).unwrap();
+    }
+    payloads.push((5, b"unsigned".to_vec(), false));
+    payloads.sort_by_key(|(number, ..)| *number);
+    let subjects: Vec<_> = payloads.iter().map(|(_, payload, _)| record(&file, payload, 1)).collect();
+    let expected: Vec<_> = payloads.iter().map(|(.., is_honest)| *is_honest).collect();
+    assert_eq!(verifier.check_signatures(&subjects), expected);
+    for subject in &subjects {
+        assert_eq!(verifier.judge(subject), verifier.judge_without_table(subject, &[]));
+    }
+}

@@ -6,7 +6,7 @@ use remuda_verify::fast::{FastState, FastSubscription, FastSubscriptionConfig, V
 use remuda_verify::group::{DeadLetterSubscription, GroupChain, GroupName};
 use remuda_verify::receipt_batch::ReceiptBatch;
 use remuda_verify::record_shape::StreamShape;
-use remuda_verify::signature::PublicKey;
+use remuda_verify::signature::{PublicKey, TableSize};
 use remuda_verify::standard::{StandardReplayConfig, StandardState, StandardSubscription};
 use remuda_wire::chain::Purpose;
 use remuda_wire::context::FinalizedView;
@@ -66,7 +66,7 @@ fn a_batch_vouches_only_for_its_own_receipts_key_and_stream() {
     let [good, second] = records.map(|record| signed(record).append_receipt.unwrap());
     let forged = AppendReceipt { payload_hash: OTHER, ..second };
     let key = own_key().0.unwrap();
-    key.prepare();
+    key.prepare(TableSize::Large);
     let keys = Batched(key.clone(), ReceiptBatch::check(&[&good, &forged], &key));
     let authority = Authority { context: &config.context, stream_id: &config.stream_id, keys: &keys };
     let judged = key.judged();

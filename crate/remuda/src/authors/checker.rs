@@ -7,7 +7,6 @@ use remuda_wire::range::StreamPoint;
 use remuda_wire::{Bytes32, Remedy};
 
 use super::directory::{Directory, Lookup, MAX_LOOKUP};
-use super::keys::Keys;
 use super::{invalid_certificate, AuthorsAnswer, Endpoint, Issued, Patience, Verdict};
 use crate::Failure;
 
@@ -34,14 +33,13 @@ pub struct AuthorChecker {
     directory: Directory,
     /// It trusts the authority of the first answer.
     verifier: RefCell<Option<AuthorVerifier>>,
-    keys: RefCell<Keys>,
 }
 
 impl AuthorChecker {
     /// It asks `endpoint` only when it needs a certificate.
     pub fn new(stream_id: Bytes32, endpoint: Box<dyn Endpoint>) -> Self {
         let directory = Directory::new(stream_id, endpoint);
-        Self { stream_id, directory, verifier: RefCell::default(), keys: RefCell::default() }
+        Self { stream_id, directory, verifier: RefCell::default() }
     }
 
     pub(crate) fn endpoint(&self) -> &dyn Endpoint {
@@ -90,8 +88,9 @@ impl AuthorChecker {
                     Lookup::Unchecked => unchecked.push(*id),
                 }
             }
+            check_signatures(&mut verifier, &mut open);
             for case in &mut open {
-                let authorship = self.authorship(&mut verifier, case, receipt);
+                let authorship = verifier.judge_checked(&case.subject, receipt, case.is_signature_valid);
                 let is_open = authorship == Authorship::UnknownKey || (is_second_look && authorship.author().is_none());
                 let is_unchecked = is_open && case.signer().is_some_and(|id| unchecked.contains(&id));
                 case.verdict = if is_unchecked { Verdict::default() } else { verdict(case, authorship, current) };
@@ -154,13 +153,14 @@ impl AuthorChecker {
             self.endpoint().report(failure);
         }
     }
+}
 
-    fn authorship(&self, verifier: &mut AuthorVerifier, case: &mut Case<'_>, receipt: &[u8]) -> Authorship {
-        let Case { subject, is_signature_valid, .. } = case;
-        verifier.judge_with(subject, receipt, &mut |key, message, signature| {
-            *is_signature_valid = *is_signature_valid || self.keys.borrow_mut().verify(key, message, signature);
-            *is_signature_valid
-        })
+/// Checks the signatures that are not known to be valid.
+fn check_signatures(verifier: &mut AuthorVerifier, cases: &mut [&mut Case<'_>]) {
+    let subjects: Vec<_> = cases.iter().filter(|case| !case.is_signature_valid).map(|case| case.subject).collect();
+    let unchecked = cases.iter_mut().filter(|case| !case.is_signature_valid);
+    for (case, is_valid) in unchecked.zip(verifier.check_signatures(&subjects)) {
+        case.is_signature_valid = is_valid;
     }
 }
 

@@ -4,7 +4,6 @@
 
 mod checker;
 mod directory;
-mod keys;
 #[cfg(feature = "access")]
 mod member;
 #[cfg(feature = "access")]

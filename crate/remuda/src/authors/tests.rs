@@ -159,7 +159,7 @@ fn each_vector_gets_its_verdict() {
 #[test]
 fn a_busy_key_judges_as_a_new_one() {
     let checker = Server::new().checker();
-    (0..100).for_each(|_| assert_eq!(check(&checker, SIGNED, Patience::WhileOnline), "verified"));
+    (0..300).for_each(|_| assert_eq!(check(&checker, SIGNED, Patience::WhileOnline), "verified"));
     for name in ["lie: changed content", "lie: a second form of a signature"] {
         assert_eq!(check(&checker, name, Patience::WhileOnline), "forged");
     }

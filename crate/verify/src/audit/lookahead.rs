@@ -13,7 +13,7 @@ use remuda_wire::{object, Bytes32, Canonical, Signature, Signed, Writer};
 
 use super::feed::{Feed, Item, Sink};
 use crate::fast::candidate_roots;
-use crate::signature::{PublicKey, ValidSignature};
+use crate::signature::{PublicKey, TableSize, ValidSignature};
 
 object! {
     /// An item's valid signature, and the root that its lane proofs fold to.
@@ -66,7 +66,7 @@ impl Sink for Work {
     fn chain_read(&mut self, read: BrokerState) {
         if self.key.is_none() {
             self.key = read.stream.and_then(|stream| PublicKey::from_signing_key(&stream.provider_signing_key));
-            self.key.iter().for_each(PublicKey::prepare);
+            self.key.iter().for_each(|key| key.prepare(TableSize::Large));
         }
     }
 

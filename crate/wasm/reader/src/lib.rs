@@ -148,7 +148,7 @@ impl Opened {
                 Some(envelope) => {
                     let binding = Binding { lane_id: self.lane_id, message_id: *message_id };
                     let subject = Subject { binding, carrier: *carrier, end: end_of(receipt), payload };
-                    match self.authors.as_mut()?.judge_anchored(&subject, &receipt.to_bytes()) {
+                    match self.authors.as_mut()?.judge_without_table(&subject, &receipt.to_bytes()) {
                         Authorship::User(_) | Authorship::Owner | Authorship::Relayed => envelope.content,
                         _ => return None,
                     }
