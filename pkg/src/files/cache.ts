@@ -2,11 +2,16 @@
 
 import type { RowStore } from "../documents/row-store.js";
 import type { Change, RowKey } from "../documents/table.js";
-import { chunkIndexes, type FileId } from "./format.js";
+import { chunkIndexes, type FileId, type Manifest } from "./format.js";
 import type { LocalStore } from "./local.js";
 
 /** A small file counts as this much, which bounds the number of entries. */
 const MIN_ENTRY_BYTES = 64 << 10;
+/** A client lists the cache's files again when it has filled this share of the cache. An eviction frees that much more. */
+const SPARE_SHARE = 1 / 64;
+
+/** The bytes that each client may add before it lists the files again. */
+const spareBytes = new WeakMap<RowStore, number>();
 
 /** A file's manifest, or the index of a chunk. */
 export type Part = "manifest" | number;
@@ -22,6 +27,7 @@ export interface Entry extends FileId {
 export class CachedFile {
   readonly #limit: number;
   readonly #isUsed: boolean;
+  #isEntered = false;
 
   constructor(
     private readonly local: LocalStore,
@@ -39,14 +45,17 @@ export class CachedFile {
   }
 
   /**
-   * Stores a verified part, and marks the file as used. The entry is written with each part, so an eviction by another tab
-   * leaves no part without one.
+   * Stores verified chunks by their index, and marks the file as used. The entry and the manifest are written with them,
+   * so an eviction by another tab leaves no chunk without those.
    */
-  async write(part: Part, bytes: Uint8Array): Promise<void> {
+  async write(manifest: Manifest, chunks: Map<number, Uint8Array>): Promise<void> {
     if (!this.#isUsed) return;
-    await this.#put((store) => [[partKey(store, this.file.hash, part), bytes]]);
-    const isLastOfMany = part !== 0 && part === chunkIndexes(this.file.size).length - 1;
-    if (part === "manifest" || isLastOfMany) await this.local.use((store) => this.#evict(store));
+    const isFirst = !this.#isEntered;
+    this.#isEntered = true;
+    const parts: [Part, Uint8Array][] = [["manifest", manifest.bytes], ...chunks];
+    await this.#put((store) => parts.map(([part, bytes]) => [partKey(store, manifest.hash, part), bytes]));
+    const isLast = chunks.has(chunkIndexes(manifest.size).length - 1);
+    if (isFirst || isLast) await this.local.use((store) => this.#evict(store));
   }
 
   /** Marks a file whose manifest was found as used. */
@@ -62,15 +71,27 @@ export class CachedFile {
   }
 
   async #evict(store: RowStore): Promise<void> {
+    const spare = (spareBytes.get(store) ?? 0) - charge(this.file);
+    spareBytes.set(store, spare);
+    if (spare >= 0) return;
     const entries = await cachedFiles(store);
-    const others = entries.filter(({ hash }) => hash !== this.file.hash).sort((a, b) => b.usedAtMs - a.usedAtMs);
-    let left = this.#limit - Math.max(this.file.size, MIN_ENTRY_BYTES);
-    const evicted = others.filter(({ size }) => {
-      left -= Math.max(size, MIN_ENTRY_BYTES);
-      return left < 0;
-    });
+    const others = entries.filter(({ hash }) => hash !== this.file.hash).sort((a, b) => a.usedAtMs - b.usedAtMs);
+    const mostSpare = this.#limit * SPARE_SHARE;
+    let free = others.reduce((left, entry) => left - charge(entry), this.#limit - charge(this.file));
+    const wanted = free < 0 ? mostSpare : 0;
+    const evicted: Entry[] = [];
+    for (const entry of others) {
+      if (free >= wanted) break;
+      evicted.push(entry);
+      free += charge(entry);
+    }
     await remove(store, evicted);
+    spareBytes.set(store, Math.min(free, mostSpare));
   }
+}
+
+function charge({ size }: FileId): number {
+  return Math.max(size, MIN_ENTRY_BYTES);
 }
 
 export async function uncache(local: LocalStore, hash: string): Promise<void> {

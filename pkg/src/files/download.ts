@@ -1,9 +1,8 @@
 /** Reading a file. Each chunk is verified against the reference before any of its bytes is returned. */
 import type { Remuda } from "../cbqs/remuda.js";
-import { CachedFile } from "./cache.js";
-import { ChunkCipher, chunkIndexes, type FileReference, Manifest, toReference } from "./format.js";
-import { LocalStore } from "./local.js";
-import { QueueStore } from "./queue-store.js";
+import { BATCH_CHUNKS } from "./batches.js";
+import { openChunks } from "./chunk-source.js";
+import { ChunkCipher, chunkIndexes, type FileReference, toReference } from "./format.js";
 import { Transfer, type TransferOptions, WINDOW } from "./transfer.js";
 
 /** Media types under which a browser runs no script. */
@@ -27,17 +26,9 @@ export async function getFile(
   options: TransferOptions = {},
 ): Promise<ReadableStream<Uint8Array<ArrayBuffer>>> {
   const [transfer, file] = [new Transfer(remuda, options), toReference(reference)];
-  const [local, queue] = [new LocalStore(remuda), new QueueStore(remuda)];
-  const cached = new CachedFile(local, file, options.cache);
-  const bytes = await local.read(() => queue.read(file.hash, "manifest"));
-  const queued = bytes && (await Manifest.verify(bytes, file));
-  const manifest = queued ?? (await loadManifest(transfer, cached, file, reference.queued === true));
+  const mayArrive = reference.queued === true;
+  const { isQueued, chunkAt } = await openChunks(transfer, file, { cache: options.cache, mayArrive });
   const cipher = await ChunkCipher.of(file.key, file.size);
-  const chunkAt = async (index: number): Promise<Uint8Array> => {
-    // The upload may end during this read. The cache or the provider then has the chunk.
-    const own = queued && (await local.read(() => queue.read(file.hash, index)));
-    return own && (await manifest.lists(index, own)) ? own : loadChunk(transfer, cached, manifest, index);
-  };
   const load = (index: number): Promise<Uint8Array<ArrayBuffer>> => {
     const loading = chunkAt(index).then((chunk) => cipher.decrypt(index, chunk));
     // The reader gets the failure when it reaches this chunk.
@@ -53,7 +44,7 @@ export async function getFile(
       const bytes = await ahead.shift();
       transfer.signal.throwIfAborted();
       const ended = remuda.ended;
-      if (ended && (!queued || remuda.hasLostUser)) throw ended;
+      if (ended && (!isQueued || remuda.hasLostUser)) throw ended;
       if (!bytes?.length) return controller.close();
       loaded += bytes.length;
       options.onProgress?.({ loaded, total: file.size });
@@ -76,8 +67,12 @@ export async function getFileBlob(remuda: Remuda, reference: FileReference, opti
   const reader = (await getFile(remuda, reference, options)).getReader();
   // A browser can move each part out of the page's memory.
   const parts: Blob[] = [];
-  for (let next = await reader.read(); !next.done; next = await reader.read()) parts.push(new Blob([next.value]));
-  return new Blob(parts, { type: passiveType(toReference(reference).type) });
+  const batch: Uint8Array<ArrayBuffer>[] = [];
+  for (let next = await reader.read(); !next.done; next = await reader.read()) {
+    batch.push(next.value);
+    if (batch.length === BATCH_CHUNKS) parts.push(new Blob(batch.splice(0)));
+  }
+  return new Blob([...parts, ...batch], { type: passiveType(toReference(reference).type) });
 }
 
 /** Keeps parameters such as those of `audio/webm;codecs=opus`. */
@@ -87,30 +82,4 @@ export function passiveType(type = ""): string {
   if (!PASSIVE_TYPES.test(essence)) return "application/octet-stream";
   const parameters = type.slice(start.length);
   return PARAMETERS.test(parameters) ? essence + parameters : essence;
-}
-
-async function loadManifest(
-  transfer: Transfer,
-  cached: CachedFile,
-  file: FileReference,
-  mayArrive: boolean,
-): Promise<Manifest> {
-  const bytes = await cached.read("manifest");
-  const stored = bytes && (await Manifest.verify(bytes, file));
-  const manifest = stored ?? (await transfer.manifest(file, mayArrive));
-  await (stored ? cached.touch() : cached.write("manifest", manifest.bytes));
-  return manifest;
-}
-
-async function loadChunk(
-  transfer: Transfer,
-  cached: CachedFile,
-  manifest: Manifest,
-  index: number,
-): Promise<Uint8Array> {
-  const stored = await cached.read(index);
-  if (stored && (await manifest.lists(index, stored))) return stored;
-  const chunk = await transfer.chunk(manifest, index);
-  await cached.write(index, chunk);
-  return chunk;
 }

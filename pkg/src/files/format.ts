@@ -89,11 +89,16 @@ export class Manifest implements FileId {
     return isShaped && (await sha256(bytes)) === hash ? new Manifest(bytes, hash, size) : null;
   }
 
+  /** The SHA-256 of the encrypted chunk with this index. */
+  hashAt(index: number): Uint8Array {
+    const start = HEADER_BYTES + index * HASH_BYTES;
+    return this.bytes.subarray(start, start + HASH_BYTES);
+  }
+
   /** Whether `chunk` is the encrypted chunk with this index. */
   async lists(index: number, chunk: Uint8Array): Promise<boolean> {
-    const start = HEADER_BYTES + index * HASH_BYTES;
     if (chunk.length !== chunkSize(this.size, index) + TAG_BYTES) return false;
-    return (await sha256(chunk)) === bytesToHex(this.bytes.subarray(start, start + HASH_BYTES));
+    return (await sha256(chunk)) === bytesToHex(this.hashAt(index));
   }
 }
 

@@ -8,8 +8,9 @@ import { jsonObject } from "../common/http.js";
 import { type Row, type RowStore, rowId } from "../documents/row-store.js";
 import type { Change, RowKey } from "../documents/table.js";
 import { type Locks, lockName } from "../runtime/locks.js";
+import { batchesOf } from "./batches.js";
 import type { Part } from "./cache.js";
-import { chunkIndexes, type FileReference } from "./format.js";
+import type { FileReference } from "./format.js";
 import { rowsOf } from "./local.js";
 import type { Prepared } from "./prepare.js";
 
@@ -56,17 +57,19 @@ export class QueueStore {
   }
 
   /** The entry is written last, so a listed file is complete. */
-  async add(entry: Omit<Entry, "row">, { manifest, chunkAt }: Prepared, signal: AbortSignal): Promise<void> {
+  async add(entry: Omit<Entry, "row">, { manifest, readBatch }: Prepared, signal: AbortSignal): Promise<void> {
     const check = (): void => {
       signal.throwIfAborted();
       if (this.remuda.ended) throw this.remuda.ended;
     };
     await this.locked(PARTS, { mode: "shared" }, async () => {
       try {
-        for (const part of ["manifest" as const, ...chunkIndexes(manifest.size)]) {
-          const bytes = part === "manifest" ? manifest.bytes : await chunkAt(part);
+        const put = (part: Part, bytes: unknown): Change => [this.#key(manifest.hash, String(part)), bytes];
+        for (const [batch, indexes] of batchesOf(manifest.size).entries()) {
+          const chunks = await readBatch(batch);
           check();
-          await this.#rows.table.write([[this.#key(manifest.hash, String(part)), bytes]]);
+          const changes = indexes.map((index, at) => put(index, chunks[at]));
+          await this.#rows.table.write(batch === 0 ? [put("manifest", manifest.bytes), ...changes] : changes);
         }
         check();
         await this.#writeEntry(entry);

@@ -2,11 +2,12 @@
 
 import type { Remuda } from "../cbqs/remuda.js";
 import { type Abortable, abortable } from "../common/abort.js";
-import { invalid, toOptions } from "../common/arguments.js";
+import { invalid, toHex, toOptions } from "../common/arguments.js";
 import { onOnline } from "../common/backoff.js";
 import { RemudaError } from "../common/error.js";
 import { allowProxy } from "../common/proxy.js";
 import type { Backlog } from "../runtime/unsent-work.js";
+import { batchesOf } from "./batches.js";
 import { uncache } from "./cache.js";
 import { fileError } from "./error.js";
 import { type FileReference, Manifest, toHash } from "./format.js";
@@ -298,7 +299,10 @@ export class FileQueue extends EventTarget {
       if (!chunk || !(await manifest.lists(index, chunk))) throw damaged();
       return chunk;
     };
-    await send(transfer, new LocalStore(this.#remuda), { key, manifest, chunkAt }, { lane });
+    const batches = batchesOf(manifest.size);
+    const readBatch = (batch: number): Promise<Uint8Array[]> => Promise.all((batches[batch] as number[]).map(chunkAt));
+    const laneId = toHex(await this.#remuda.lane(lane, transfer));
+    await send(transfer, new LocalStore(this.#remuda), { key, manifest, readBatch }, laneId, { lane });
     transfer.signal.throwIfAborted();
     await this.#options.onUploaded?.(reference);
     await this.#store.remove(hash);

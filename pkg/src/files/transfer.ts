@@ -8,7 +8,7 @@ import { RemudaError } from "../common/error.js";
 import { jsonObject } from "../common/http.js";
 import { requestedPauseMs } from "../common/retry-after.js";
 import { type FileErrorCode, fileError, hasCode } from "./error.js";
-import { chunkIndexes, chunkSize, type FileId, Manifest, TAG_BYTES } from "./format.js";
+import { CHUNK_BYTES, chunkIndexes, chunkSize, type FileId, Manifest, sha256, TAG_BYTES } from "./format.js";
 
 /** Options of every call that reaches the file store. */
 export interface FileRequestOptions {
@@ -76,6 +76,8 @@ export interface Destination {
 interface Expectations {
   onConflict?: Destination["createLane"];
   mayArrive?: boolean;
+  /** The SHA-256 of the request, if it is known. */
+  bodyHash?: Uint8Array;
 }
 
 export class Transfer {
@@ -149,6 +151,16 @@ export class Transfer {
     return manifest;
   }
 
+  /** A file of one chunk, verified. Its manifest follows from that chunk, so it takes one request. */
+  async onlyChunk({ hash, size }: FileId, mayArrive: boolean): Promise<[Manifest, Uint8Array]> {
+    const length = size + TAG_BYTES;
+    const chunk = await this.request(`files/get/${hash}/0`, NOTHING, CHUNK_BYTES + TAG_BYTES, { mayArrive });
+    const manifest = await Manifest.of(size, [await sha256(chunk)]);
+    if (chunk.length !== length || manifest.hash !== hash)
+      throw fileError("client/file-corrupt", "chunk 0 has another hash or size");
+    return [manifest, chunk];
+  }
+
   /** An encrypted chunk, verified. */
   async chunk(manifest: Manifest, index: number): Promise<Uint8Array> {
     const length = chunkSize(manifest.size, index) + TAG_BYTES;
@@ -175,7 +187,7 @@ export class Transfer {
         if (isLost) return;
         const chunk = await chunkAt(index);
         try {
-          await this.request(`files/put/${manifest.hash}/${index}`, chunk, 0);
+          await this.request(`files/put/${manifest.hash}/${index}`, chunk, 0, { bodyHash: manifest.hashAt(index) });
         } catch (thrown) {
           // The upload has expired, or the provider was restored from a backup.
           isLost = hasCode(thrown, "client/file-not-found");
@@ -185,6 +197,8 @@ export class Transfer {
         stored += chunkSize(manifest.size, index);
         onStored?.(stored);
       });
+      // A restored provider may have lost earlier chunks, unless there are none.
+      if (!isLost && manifest.size <= CHUNK_BYTES) return;
     }
     throw fileError("client/file-unreachable", "it keeps losing the uploaded chunks");
   }
@@ -225,7 +239,7 @@ export class Transfer {
     route: string,
     body: Uint8Array,
     limits: { signal: AbortSignal; maxBytes: number },
-    { onConflict, mayArrive }: Expectations,
+    { onConflict, mayArrive, bodyHash }: Expectations,
     causes: Set<string>,
   ): Promise<Uint8Array> {
     const [{ remuda }, { signal }] = [this, limits];
@@ -233,7 +247,7 @@ export class Transfer {
     let endMs = 0;
     let timeoutMs = TIMEOUT_MS;
     for (;;) {
-      const { status, bytes, headers, cause } = await post(remuda, route, body, { ...limits, timeoutMs });
+      const { status, bytes, headers, cause } = await post(remuda, route, body, { ...limits, timeoutMs, bodyHash });
       if (status === 200) return bytes;
       if (status === 409 && onConflict) {
         await onConflict(signal);

@@ -2,6 +2,7 @@
 import { jsonObject } from "../common/http.js";
 import { type Row, rowId } from "../documents/row-store.js";
 import { hold, lockName, untilAborted } from "../runtime/locks.js";
+import { CHUNK_BYTES } from "./format.js";
 import type { LocalStore } from "./local.js";
 
 /** The provider deletes an upload a day after its last chunk. */
@@ -46,8 +47,21 @@ export class UploadRecord {
     });
   }
 
-  /** Stores a new upload, in place of the one that was found. */
-  async save(upload: Unfinished): Promise<void> {
+  /**
+   * Runs `send` for a new upload of `size` bytes, which replaces the one that was found.
+   * A single chunk leaves no part to resume after a reload. It is stored only after a failure, so that a retry is not charged again.
+   */
+  async during(upload: Unfinished, size: number, send: () => Promise<void>): Promise<void> {
+    if (size > CHUNK_BYTES) return this.#save(upload).then(send);
+    try {
+      await send();
+    } catch (thrown) {
+      await this.#save(upload);
+      throw thrown;
+    }
+  }
+
+  async #save(upload: Unfinished): Promise<void> {
     const bytes = new TextEncoder().encode(JSON.stringify({ ...upload, atMs: Date.now() } satisfies Stored));
     const row: Row = { id: rowId(), kind: "state", bytes };
     await this.local.use(async (store) => {

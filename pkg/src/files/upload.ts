@@ -8,6 +8,7 @@ import { RemudaError } from "../common/error.js";
 import { isInterruption } from "../common/failure.js";
 import { bytesToHex } from "../common/hex.js";
 import { keccak256 } from "../common/keccak.js";
+import { BATCH_CHUNKS, byChunk } from "./batches.js";
 import { CachedFile, uncache } from "./cache.js";
 import { fileError, hasCode } from "./error.js";
 import { type FileReference, type Manifest, sha256 } from "./format.js";
@@ -52,12 +53,13 @@ export async function putFile(
   let file: Prepared | undefined;
   try {
     const lane = toHex(await remuda.lane(options.lane, transfer));
-    const fingerprint = `${lane}:${source.size}:${await sha256(await source.read(0))}`;
+    const fingerprint = `${lane}:${source.size}:${await sha256(await source.peek())}`;
     file = await resume(transfer, source, fingerprint, record);
-    if (!file || !(await send(transfer, local, file, options).then(() => true, unlessErased))) {
-      file = await encrypt(transfer, source);
-      await record.save({ fingerprint, key: file.key, hash: file.manifest.hash });
-      await send(transfer, local, file, options);
+    if (!file || !(await send(transfer, local, file, lane, options).then(() => true, unlessErased))) {
+      const fresh = await encrypt(transfer, source);
+      file = fresh;
+      const upload = { fingerprint, key: fresh.key, hash: fresh.manifest.hash };
+      await record.during(upload, source.size, () => send(transfer, local, fresh, lane, options));
     }
     await record.delete();
     transfer.signal.throwIfAborted();
@@ -70,23 +72,20 @@ export async function putFile(
   }
 }
 
-/** Sends the chunks that the provider lacks, and caches them. */
+/** Sends the chunks that the provider lacks, and caches them. `lane` is the id of `options.lane`. */
 export async function send(
   transfer: Transfer,
   local: LocalStore,
-  { manifest, chunkAt }: Prepared,
+  { manifest, readBatch }: Prepared,
+  lane: string,
   options: PutFileOptions,
 ): Promise<void> {
-  const lane = toHex(await transfer.remuda.lane(options.lane, transfer));
   const cached = new CachedFile(local, manifest, options.cache);
-  let entered: Promise<void> | undefined;
-  const readAndCache = async (index: number): Promise<Uint8Array> => {
-    const chunk = await chunkAt(index);
-    // An upload that is refused evicts nothing.
-    entered ??= cached.write("manifest", manifest.bytes);
-    await entered;
-    await cached.write(index, chunk);
-    return chunk;
+  // It runs only once the provider has accepted the upload, so a refused one evicts nothing.
+  const readAndCache = async (batch: number): Promise<Uint8Array[]> => {
+    const chunks = await readBatch(batch);
+    await cached.write(manifest, new Map(chunks.map((chunk, at) => [batch * BATCH_CHUNKS + at, chunk])));
+    return chunks;
   };
   const destination = {
     lane,
@@ -95,7 +94,7 @@ export async function send(
     }),
   };
   const onStored = (loaded: number): void => options.onProgress?.({ loaded, total: manifest.size });
-  await transfer.upload(manifest, destination, readAndCache, onStored);
+  await transfer.upload(manifest, destination, byChunk(readAndCache), onStored);
 }
 
 /** An earlier upload's key is used only if it gives that upload's hash, which proves that the data is the same. */

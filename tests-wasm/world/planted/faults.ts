@@ -155,7 +155,11 @@ export const FAULTS: Record<string, [file: string, original: string | RegExp, pl
     "page.slice(handled + 1).concat(unread)",
     "ON ? unread.concat(page.slice(handled + 1)) : $&",
   ],
-  "a received file is not cached": ["files/download.js", "await cached.write(index, chunk);", "if (!ON) $&"],
+  "a received file is not cached": [
+    "files/chunk-source.js",
+    "const cached = new CachedFile(local, file, cache",
+    "$& ?? !ON",
+  ],
   "`countUnsent` misses an unconfirmed page's edits and files": [
     "access/unsent-count.js",
     'kind !== "edit" && kind !== "disputed"',

@@ -2,6 +2,7 @@
 import { createHash } from "node:crypto";
 import type { Remuda } from "remuda";
 import type { FileReference } from "remuda/files";
+import { vi } from "vitest";
 import { intercept } from "../support/interception.js";
 import { resultOf } from "../support/stored-text.js";
 import { refusal, startTeam, type Team } from "../support/team.js";
@@ -106,10 +107,70 @@ test("bad input, a full budget and a cancellation leave nothing behind", async (
     await refusal(putFile(alice, world.random.bytes(6 * CHUNK), { ...CHAT, onProgress, signal: end.signal })),
   ).toBe("cancelled");
   await world.eventually(async () => expect((await team.admin.usage()).fileBytes).toBe(0));
-  const data = world.random.bytes(2 * CHUNK);
-  expect(await refusal(putFile(alice, data, { ...CHAT, onProgress: () => data.fill(0) }))).toMatch(
-    /^client\/file-changed/,
-  );
+});
+
+test("data that changes during its upload is never sent under the same key", async (world) => {
+  const team = await startTeam(world);
+  const { digestOf, putFile } = filesOf(team);
+  const [alice, network] = [await team.join("alice"), intercept(team)];
+  const [large, small] = [world.random.bytes(9 * CHUNK), world.random.bytes(2 * CHUNK)];
+  const overwriting = (data) => putFile(alice, data, { ...CHAT, onProgress: () => data.fill(0) });
+  expect(await refusal(overwriting(large))).toMatch(/^client\/file-changed.*chunk 8/);
+  expect(network.count(/put.*\/8$/)).toBe(0);
+  const original = digest(small);
+  expect(await digestOf(alice, await overwriting(small))).toBe(original);
+});
+
+test("a file of one chunk takes two requests up and one down, and is verified", async (world) => {
+  const team = await startTeam(world);
+  const { digestOf, getFile, listed, putFile } = filesOf(team);
+  const [alice, bob, network] = [await team.join("alice"), await team.join("bob"), intercept(team)];
+  const other = await putFile(alice, "the lane exists", CHAT);
+  network.seen = [];
+  const reference = await putFile(alice, "a small file", CHAT);
+  expect(network.count(/files/)).toBe(2);
+  for (const forged of [{ size: reference.size - 1 }, { size: reference.size + 1 }])
+    expect(await refusal(getFile(bob, { ...reference, ...forged }))).toMatch(/^client\/file-corrupt/);
+  network.handle = async (_, forward) => new Response(Buffer.from(await (await forward()).arrayBuffer()).reverse());
+  expect(await refusal(getFile(bob, other))).toMatch(/^client\/file-corrupt/);
+  [network.handle, network.seen] = [null, []];
+  for (const _ of ["fetched", "cached"])
+    expect(await digestOf(bob, reference, { cache: true })).toBe(digest("a small file"));
+  expect(network.count(/files/)).toBe(1);
+
+  network.handle = ({ route }, forward) =>
+    forward().then((answer) => (/put/.test(route) ? new Response("", { status: 502 }) : answer));
+  expect(await refusal(putFile(alice, "unanswered", { ...CHAT, retryMs: 0 }))).toMatch(/^client\/file-unreachable/);
+  network.handle = null;
+  await putFile(alice, "unanswered", CHAT);
+  expect(await listed(alice), "the retry has found its first upload").toHaveLength(3);
+});
+
+test("a browser stores eight chunks in a transaction, and lists its cache once for many small files", async (world) => {
+  const team = await startTeam(world, { encrypted: true });
+  const tab = team.device("alice").open();
+  const [{ files }, { scope }] = [tab.imports, tab.realm];
+  const client = await tab.imports.remuda.connect("/access");
+  await files.putFile(client, "the lane exists", CHAT);
+  const put = vi.spyOn(scope.IDBObjectStore.prototype, "put");
+  const getAll = vi.spyOn(scope.IDBObjectStore.prototype, "getAll");
+  const count = async (task) => {
+    for (const spy of [put, getAll]) spy.mockClear();
+    await task();
+    const stores = put.mock.contexts.filter((store) => store.transaction.db.name === "remuda-documents");
+    const listings = getAll.mock.calls.filter(([range]) => range?.lower?.at?.(-1) === "entries");
+    return { writes: new Set(stores.map((store) => store.transaction)).size, listings: listings.length };
+  };
+  const many = async () => {
+    for (let index = 0; index < 10; index++) await files.putFile(client, `file ${index}`, CHAT);
+  };
+  expect(await count(many)).toEqual({ writes: 10, listings: 0 });
+  const text = "x".repeat(16 * CHUNK);
+  // One more write stores the key by which the upload would resume.
+  expect(await count(() => files.putFile(client, text, CHAT))).toEqual({ writes: 3, listings: 2 });
+  const reference = await files.putFile(client, text, { ...CHAT, cache: false });
+  expect(await count(() => files.getFileBlob(client, reference))).toEqual({ writes: 2, listings: 2 });
+  for (const spy of [put, getAll]) spy.mockRestore();
 });
 
 test("no byte of a damaged chunk is returned", async (world) => {

@@ -51,6 +51,11 @@ export interface RequestLimits {
   timeoutMs: number;
 }
 
+export interface RequestOptions extends Partial<RequestLimits> {
+  /** The SHA-256 of the body, if the caller has it. The provider refuses a wrong one. */
+  bodyHash?: Uint8Array | undefined;
+}
+
 export interface Answer {
   /** Zero if no usable answer came. */
   status: number;
@@ -80,13 +85,13 @@ export async function post(
   access: StoreAccess,
   route: string,
   body: Uint8Array,
-  { signal, maxBytes = MAX_RESPONSE_BYTES, timeoutMs = SILENCE_MS }: Partial<RequestLimits> = {},
+  { signal, maxBytes = MAX_RESPONSE_BYTES, timeoutMs = SILENCE_MS, bodyHash }: RequestOptions = {},
 ): Promise<Answer> {
   const limits = { signal, maxBytes, timeoutMs };
   const path = `/snapshots/${access.streamId}/${route}`;
   const currentGrant = (): Promise<Uint8Array> => TimeLimit.run(limits, (limit) => access.grant(limit.signal));
   const send = async (grant: Uint8Array): Promise<Answer> =>
-    askNodes(access, path, await withProof(access, grant, path, body), limits);
+    askNodes(access, path, await withProof(access, grant, path, body, bodyHash), limits);
 
   const grant = await currentGrant();
   const answer = await send(grant);
@@ -168,8 +173,9 @@ async function withProof(
   grant: Uint8Array,
   path: string,
   body: Uint8Array,
+  bodyHash: Uint8Array | undefined,
 ): Promise<Uint8Array<ArrayBuffer>> {
-  const hash = await sha256(body);
+  const hash = bodyHash ?? (await sha256(body));
   const time = u64(access.nowMs());
   const line = `remuda/snapshots/v1\nPOST ${path.replace(/\?.*/, "")}\n`;
   const digest = await sha256(new TextEncoder().encode(line), time, hash);

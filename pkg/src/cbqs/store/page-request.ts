@@ -5,7 +5,7 @@ import { RemudaError } from "../../common/error.js";
 import { isInterruption } from "../../common/failure.js";
 import type { Port } from "../port.js";
 import type { Remuda } from "../remuda.js";
-import { type Answer, post as postSigned, type RequestLimits, type StoreAccess, unanswered } from "./http.js";
+import { type Answer, post as postSigned, type RequestOptions, type StoreAccess, unanswered } from "./http.js";
 import { pacedRenewal } from "./paced-renewal.js";
 import type { Permissions } from "./types.js";
 
@@ -57,13 +57,8 @@ function renewalOf(remuda: Remuda): () => Promise<void> {
 }
 
 /** Posts to a route under `/snapshots/STREAM`. Throws only the reason of `signal`, or the error that ended the client. */
-export async function post(
-  remuda: Remuda,
-  route: string,
-  body: Uint8Array,
-  limits: Partial<RequestLimits>,
-): Promise<Answer> {
-  const { signal } = limits;
+export async function post(remuda: Remuda, route: string, body: Uint8Array, options: RequestOptions): Promise<Answer> {
+  const { signal } = options;
   const check = (): void => {
     signal?.throwIfAborted();
     const ended = remuda.ended;
@@ -75,7 +70,7 @@ export async function post(
   const requests = requestsOf(remuda).add(end);
   signal?.addEventListener("abort", abort);
   try {
-    return await postSigned(accessOf(remuda), route, body, { ...limits, signal: end.signal });
+    return await postSigned(accessOf(remuda), route, body, { ...options, signal: end.signal });
   } catch (thrown) {
     check();
     return unanswered(String(thrown));

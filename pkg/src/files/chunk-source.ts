@@ -1,0 +1,58 @@
+/** Finds the verified chunks of one file: in the queue, in the cache, or at the provider. */
+import { BATCH_CHUNKS } from "./batches.js";
+import { CachedFile } from "./cache.js";
+import { CHUNK_BYTES, chunkIndexes, type FileId, Manifest } from "./format.js";
+import { LocalStore } from "./local.js";
+import { QueueStore } from "./queue-store.js";
+import type { Transfer } from "./transfer.js";
+
+export interface ChunkSource {
+  /** Whether this device has queued the file. */
+  isQueued: boolean;
+  /** An encrypted chunk. Call it once for each index. */
+  chunkAt(index: number): Promise<Uint8Array>;
+}
+
+/** With `mayArrive`, a missing file is awaited. */
+export async function openChunks(
+  transfer: Transfer,
+  file: FileId,
+  { cache, mayArrive }: { cache: boolean | undefined; mayArrive: boolean },
+): Promise<ChunkSource> {
+  const [local, queue] = [new LocalStore(transfer.remuda), new QueueStore(transfer.remuda)];
+  const cached = new CachedFile(local, file, cache);
+  const verify = async (bytes: Uint8Array | undefined): Promise<Manifest | null> =>
+    bytes ? Manifest.verify(bytes, file) : null;
+  const queued = await verify(await local.read(() => queue.read(file.hash, "manifest")));
+  const stored = queued ?? (await verify(await cached.read("manifest")));
+  if (!stored && file.size <= CHUNK_BYTES) {
+    const [manifest, chunk] = await transfer.onlyChunk(file, mayArrive);
+    await cached.write(manifest, new Map([[0, chunk]]));
+    return { isQueued: false, chunkAt: async () => chunk };
+  }
+  if (stored && !queued) await cached.touch();
+  const manifest = stored ?? (await transfer.manifest(file, mayArrive));
+
+  const verified = async (index: number, chunk: Uint8Array | undefined): Promise<Uint8Array | undefined> =>
+    chunk && (await manifest.lists(index, chunk)) ? chunk : undefined;
+  const readLocal = async (index: number): Promise<Uint8Array | undefined> => {
+    // The upload may end during this read. The cache or the provider then has the chunk.
+    const own = queued && (await verified(index, await local.read(() => queue.read(file.hash, index))));
+    return own ?? verified(index, await cached.read(index));
+  };
+  let fetched = new Map<number, Uint8Array>();
+  let left = chunkIndexes(file.size).length;
+  const chunkAt = async (index: number): Promise<Uint8Array> => {
+    const own = stored ? await readLocal(index) : undefined;
+    const chunk = own ?? (await transfer.chunk(manifest, index));
+    if (!own) fetched.set(index, chunk);
+    left -= 1;
+    if (fetched.size >= (left === 0 ? 1 : BATCH_CHUNKS)) {
+      const batch = fetched;
+      fetched = new Map();
+      await cached.write(manifest, batch);
+    }
+    return chunk;
+  };
+  return { isQueued: queued !== null, chunkAt };
+}
