@@ -3,6 +3,7 @@
 use remuda_position::PositionKey;
 use remuda_verify::response::AnsweredResult;
 use remuda_wire::context::FinalizedView;
+use remuda_wire::pipelining::Position;
 use remuda_wire::request::{AppendRequest, RequestBody};
 use remuda_wire::response::ResponseBody;
 use remuda_wire::{bound, Bytes, Bytes24, Bytes32};
@@ -69,11 +70,13 @@ pub(crate) struct PendingRequest {
     pub(crate) has_awaited_lane: bool,
     /// For the update of a group, the revision that the group must still have. Zero sets no condition.
     pub(crate) revision: u64,
+    /// For an append of a series, its place by the caller's numbers.
+    pub(crate) position: Option<Position>,
 }
 
 impl PendingRequest {
     pub(crate) const fn new(asker: Asker, request: RequestBody) -> Self {
-        Self { asker, request, sent_again: false, has_awaited_lane: false, revision: 0 }
+        Self { asker, request, sent_again: false, has_awaited_lane: false, revision: 0, position: None }
     }
 }
 

@@ -21,6 +21,7 @@ mod read_ahead;
 mod recording;
 mod rights;
 mod rollback;
+mod series;
 mod skip;
 mod snapshot_draft;
 mod stall;
@@ -234,6 +235,7 @@ pub struct Engine {
     opening_tails: VecMap<RequestHandle, (TailKey, Bytes32)>,
     /// Sessions so far.
     sessions: u64,
+    series: Option<series::Latest>,
     /// Another owner has taken the database over: this engine can keep nothing any more.
     fenced: bool,
     last_failure: Option<Failure>,
@@ -300,6 +302,7 @@ impl Engine {
             tails: VecMap::new(),
             opening_tails: VecMap::new(),
             sessions: 0,
+            series: None,
             fenced: false,
             last_failure: None,
             lane_nonces: BTreeMap::new(),

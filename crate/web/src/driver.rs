@@ -30,6 +30,7 @@ use remuda_wire::audit::HeldObject;
 use remuda_wire::claim::HeadClaim;
 use remuda_wire::context::FinalizedView;
 use remuda_wire::grant::StreamGrant;
+use remuda_wire::pipelining::Position;
 use remuda_wire::range::{RangeQuery, StreamPoint};
 use remuda_wire::request::{AppendRequest, RequestBody, UpdateGroupRequest};
 use remuda_wire::scope::LaneScope;
@@ -284,6 +285,7 @@ enum Input {
     Settled(Result<(), StoreError>),
     FloorBounds { accepted: Option<StreamPoint>, retained_from: Option<StreamPoint> },
     SubscribeClaimed(ProofScope, Start),
+    AppendInSeries(CommandId, Box<AppendRequest>, Position),
     UpdateGroup(CommandId, Box<UpdateGroupRequest>, u64),
     OutlineServer(OutlineServer),
     Outline(Box<OutlineRequest>),
@@ -313,6 +315,11 @@ impl Commands {
     /// Queues a call of [`Engine::update_group`].
     pub fn update_group(&self, id: CommandId, update: UpdateGroupRequest, revision: u64) {
         self.input(Input::UpdateGroup(id, Box::new(update), revision));
+    }
+
+    /// Queues a call of [`Engine::append_in_series`].
+    pub fn append_in_series(&self, id: CommandId, append: AppendRequest, position: Position) {
+        self.input(Input::AppendInSeries(id, Box::new(append), position));
     }
 
     /// Lets subscriptions use the outline. `serve` must pass each request to [`Self::return_outline`] in the end.
@@ -519,6 +526,7 @@ impl<S: Store + HistoryStore + 'static, H: Holder + 'static> Driver<S, H> {
                 engine.subscribe_from(spec, start);
             }
             Input::UpdateGroup(id, update, revision) => engine.update_group(id, *update, revision, now),
+            Input::AppendInSeries(id, append, position) => engine.append_in_series(id, *append, position, now),
             Input::SubscribeClaimed(scope, start) => {
                 engine.subscribe_claimed(scope, start);
             }

@@ -183,6 +183,8 @@ export interface AppendRecord {
   failure?: Pick<AppendFailure, "code" | "meaning"> | null;
   /** @internal How long ago it was made. */
   ageMs?: number;
+  /** @internal For `send`. The record is stored only after the previous one, whose `serial` is `after`. Zero names none. */
+  series?: { serial: bigint; after: bigint };
 }
 
 /** A record whose payload is sent as UTF-8. */

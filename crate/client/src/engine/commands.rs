@@ -15,6 +15,7 @@ use remuda_wire::Bytes32;
 
 use super::grant::grant_ran_out;
 use super::range::prepare;
+use super::series::Latest;
 use super::{Engine, Output, Reread};
 use crate::command::{Asker, CommandId, CommandOutcome, PendingRequest};
 use crate::event::Event;
@@ -192,7 +193,7 @@ impl Engine {
         self.start_command(PendingRequest { revision, ..request }, now_ms);
     }
 
-    fn start_command(&mut self, request: PendingRequest, now_ms: u64) {
+    pub(super) fn start_command(&mut self, request: PendingRequest, now_ms: u64) {
         let is_append = matches!(request.request, RequestBody::Append(_));
         if is_append && !(self.is_open() && self.is_granted(now_ms)) || self.chain_retry_at_ms.is_some() {
             self.settle_refused(request.asker, Failure::no_session(), now_ms);
@@ -215,8 +216,12 @@ impl Engine {
                 asker => self.settle_refused(asker, grant_ran_out(), now_ms),
             };
         }
-        let after = match request.asker {
-            Asker::Outbox(number) => self.outbox.predecessor(number),
+        let after = match (request.asker, request.position) {
+            (Asker::Outbox(number), _) => self.outbox.predecessor(number),
+            (asker, Some(position)) => match self.predecessor_in_series(position) {
+                Ok(serial) => Some(serial),
+                Err(failure) => return self.settle_refused(asker, failure, now_ms),
+            },
             _ => Some(request.revision),
         };
         let Some(after) = after else { return };
@@ -224,6 +229,10 @@ impl Engine {
             Ok(handle) => {
                 if let Asker::Outbox(number) = request.asker {
                     self.outbox.submitted(number, handle.serial(), now_ms);
+                }
+                if let Some(position) = request.position {
+                    self.series =
+                        Some(Latest { number: position.serial, serial: handle.serial(), session: self.sessions });
                 }
                 self.requests.insert(handle, request);
             }

@@ -207,14 +207,15 @@ impl Client {
     }
 
     /// Sends a record once, in the session that is open, and keeps nothing of it; resolves with `{ brokerEpoch, sequence }`, as what the
-    /// provider took it.
+    /// provider took it. With `series`, the provider may store it only after the record that it names.
     ///
     /// # Errors
     /// Throws `misuse/argument`; an `encryption/…`; `client/no-session`; a `provider/…`; `command/outcome-unknown`.
     #[wasm_bindgen(js_name = send)]
     pub async fn send_once(&self, record: JsValue) -> Result<JsValue, JsValue> {
         let request = self.0.seal(options::append(&record)?).map_err(|failure| thrown(&failure))?;
-        self.ask(RequestBody::Append(request)).await
+        let Some(position) = options::position(&record)? else { return self.ask(RequestBody::Append(request)).await };
+        outcome(&self.0.call_with(|id| self.0.commands.append_in_series(id, request, position)).await)
     }
 
     /// The id of the lane that is created with this nonce.

@@ -4,6 +4,7 @@ use js_sys::{Array, Function, Uint8Array};
 use remuda_client::{Append, Decision, GroupId, Keyring, ProofScope, Start, SubscriptionSpec};
 use remuda_verify::secret::SecretBytes;
 use remuda_web::clock::random_bytes;
+use remuda_wire::pipelining::Position;
 use remuda_wire::range::MAX_LAST_RECORDS;
 use remuda_wire::scope::{LaneScope, LaneSet};
 use remuda_wire::{Bytes, Bytes32};
@@ -115,6 +116,12 @@ pub fn append(record: &JsValue) -> Result<Append, JsValue> {
         payload: Bytes::new(bytes(record, "payload")?)
             .map_err(|error| bad_argument(&format!("`payload` is too long: {error} bytes. Split it.")))?,
     })
+}
+
+/// The `series` of a record, `{ serial, after }`.
+pub fn position(record: &JsValue) -> Result<Option<Position>, JsValue> {
+    let Some(series) = optional(record, "series") else { return Ok(None) };
+    Ok(Some(Position { serial: unsigned(&series, "serial")?, after: unsigned(&series, "after")? }))
 }
 
 /// `{ lane, group }`.
