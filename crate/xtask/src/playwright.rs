@@ -53,7 +53,7 @@ pub fn e2e(workspace: &Workspace, setup: &Setup, selection: &Selection, tally: &
     let is_named = |name: &str| selection.filters.iter().any(|filter| filter.contains(name));
     let names_rust = ["example", "release", "rust"].into_iter().any(is_named);
     if selection.full || names_rust {
-        test_app(workspace, setup)?;
+        test_app(workspace, setup, Build::Dev)?;
         set_wasm_tools(&mut command, workspace, setup)?;
     }
     if selection.full || is_named("example") {
@@ -80,9 +80,9 @@ pub fn e2e(workspace: &Workspace, setup: &Setup, selection: &Selection, tally: &
 }
 
 /// Builds `tests-wasm/rust-app` into its `dist` folder.
-fn test_app(workspace: &Workspace, setup: &Setup) -> Result<()> {
-    let compiled = wasm::compile(workspace, setup, Build::Dev, &[wasm::TEST_APP], &[])?;
-    let glue = Glue { name: "app", build: Build::Dev, host: Host::Web };
+fn test_app(workspace: &Workspace, setup: &Setup, build: Build) -> Result<()> {
+    let compiled = wasm::compile(workspace, setup, build, &[wasm::TEST_APP], &[])?;
+    let glue = Glue { name: "app", build, host: Host::Web };
     glue.install(workspace, setup, compiled.module(wasm::TEST_APP)?, "tests-wasm/rust-app/dist")
 }
 
@@ -104,6 +104,9 @@ pub fn bench(workspace: &Workspace, setup: &Setup, file: Option<&str>) -> Result
     command.env("POSTGRES_BIN", setup.postgres()?);
     if file.is_none_or(|file| "jetstream.ts".contains(file)) {
         command.env("NATS_SERVER", setup.nats()?);
+    }
+    if file.is_none_or(|file| file.contains("breadth")) {
+        test_app(workspace, setup, Build::Release)?;
     }
     // An unoptimised provider would take processor time from the measured page.
     platform::build(workspace, setup, &platform::host()?)?.export(command.args(file));

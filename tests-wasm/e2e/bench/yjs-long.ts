@@ -1,35 +1,14 @@
-/**
- * Opens a long document with `remuda/yjs`, and with y-websocket and y-indexeddb.
- * `REMUDA_TRACE` names a `.json.gz` in the format of josephg/editing-traces. Without it a trace is generated.
- */
-import { readFileSync } from "node:fs";
+/** Opens a long document with `remuda/yjs`, and with y-websocket and y-indexeddb. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { gunzipSync } from "node:zlib";
+import { editingTrace, type Patch } from "../support/editing-trace.js";
 import { median } from "../support/measuring.js";
 import { test } from "../support/programs.js";
-import { randomness } from "../support/random.js";
 import { compareYjs, type Figures, type Join, type Rounds } from "../support/yjs-peers.js";
 
 declare const compare: typeof import("../pages/compare.js").compare;
-type Patch = [at: number, deleted: number, inserted: string];
 
 const UPDATES = 50_000;
 const ROUNDS = Number(process.env.REMUDA_ROUNDS ?? 15);
-
-function trace(): Patch[] {
-  if (process.env.REMUDA_TRACE) {
-    const { txns } = JSON.parse(gunzipSync(readFileSync(process.env.REMUDA_TRACE)).toString());
-    return txns.flatMap(({ patches }: { patches: Patch[] }) => patches).slice(0, UPDATES);
-  }
-  const random = randomness(1);
-  let [cursor, length] = [0, 0];
-  return Array.from({ length: UPDATES }, (): Patch => {
-    if (random() < 0.02) cursor = Math.floor(random() * length);
-    const deletes = cursor > 0 && random() < 0.06;
-    length += deletes ? -1 : 1;
-    return deletes ? [--cursor, 1, ""] : [cursor++, 0, "etaoin shr".charAt(random() * 10)];
-  });
-}
 
 /** Sends one message for each update, as typing at a person's pace would. Returns the text. */
 async function replay(json: string): Promise<string> {
@@ -73,7 +52,7 @@ async function* longDocument(join: Join): Rounds<Figures> {
     compare.open("long", false).doc.getMap("about").set("created", true);
     await team.provider?.whenDurable();
   });
-  const text = await writer.run(replay, JSON.stringify(trace()));
+  const text = await writer.run(replay, JSON.stringify(editingTrace(UPDATES)));
   await reader.run(timeOpening, [text, true] as const);
   if (!(await reader.run(() => compare.isRemuda))) await reader.page.reload();
   await reader.run(timeOpening, [text, true] as const);

@@ -135,14 +135,17 @@ export class Devtools {
     return events;
   }
 
-  async newPage(): Promise<DevtoolsPage> {
+  /** `prelude` runs before the scripts of each document and worker. */
+  async newPage(prelude = ""): Promise<DevtoolsPage> {
     const { targetId } = await this.ask<{ targetId: string }>("Target.createTarget", { url: "about:blank" });
     const { sessionId } = await this.ask<{ sessionId: string }>("Target.attachToTarget", { targetId, flatten: true });
     await this.ask("Page.enable", {}, sessionId);
+    await this.ask("Page.addScriptToEvaluateOnNewDocument", { source: prelude }, sessionId);
     const workers: string[] = [];
+    this.on<{ sessionId: string }>("Target.detachedFromTarget", sessionId, ({ sessionId }) => workers.splice(workers.indexOf(sessionId), 1));
     this.on<{ sessionId: string }>("Target.attachedToTarget", sessionId, ({ sessionId }) => {
       workers.push(sessionId);
-      void this.ask("Runtime.evaluate", { expression: KEEP_MEMORIES }, sessionId).then(() => this.ask("Runtime.runIfWaitingForDebugger", {}, sessionId));
+      void this.ask("Runtime.evaluate", { expression: `${KEEP_MEMORIES}\n${prelude}` }, sessionId).then(() => this.ask("Runtime.runIfWaitingForDebugger", {}, sessionId));
     });
     await this.ask("Target.setAutoAttach", { autoAttach: true, waitForDebuggerOnStart: true, flatten: true }, sessionId);
     return new DevtoolsPage(this, targetId, sessionId, workers);
@@ -184,6 +187,12 @@ export class DevtoolsPage {
     const { result, exceptionDetails } = await this.browser.ask<Evaluated>("Runtime.evaluate", options, this.sessionId);
     if (exceptionDetails) throw new Error(exceptionDetails.exception?.description ?? "the page has thrown");
     return result.value;
+  }
+
+  /** The value of an expression in the page, and in each of its workers. */
+  evaluateEverywhere<Result>(expression: string): Promise<Result[]> {
+    const evaluate = (id: string) => this.browser.ask<{ result: { value: Result } }>("Runtime.evaluate", { expression, returnByValue: true }, id);
+    return Promise.all([this.sessionId, ...this.workers].map(async (id) => (await evaluate(id)).result.value));
   }
 
   /** Clicks into the middle of the first element that matches. */

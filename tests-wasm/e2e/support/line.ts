@@ -23,6 +23,10 @@ export class Line {
   bytesUp = 0;
   /** The HTTP/1.1 requests among them. */
   requests = 0;
+  /** The CORS preflights, which `requests` leaves out. */
+  preflights = 0;
+  /** The longest chain of a request, its answer and a later request. Only connections with a latency count. */
+  roundTrips = 0;
   /** The round-trip time of the connections that are opened from now on. */
   latencyMs = 0;
   /** Limits the rate of those connections, if they have a latency. */
@@ -80,22 +84,30 @@ export class Line {
     near.on("data", (bytes) => {
       this.bytesUp += bytes.length;
       if (/^(GET|POST) \//.test(bytes.toString("latin1", 0, 6))) this.requests += 1;
+      if (bytes.toString("latin1", 0, 9) === "OPTIONS /") this.preflights += 1;
     });
     if (this.#isCut) near.destroy();
     else if (this.latencyMs === 0) near.pipe(far).pipe(near);
     else {
-      this.#delay(near, far);
-      this.#delay(far, near, this.downlink);
+      const farEnd = { roundTrips: 0 };
+      this.#delay(near, far, () => this.roundTrips + 1, farEnd);
+      this.#delay(far, near, () => farEnd.roundTrips, this, this.downlink);
     }
     if (this.#isHeld) for (const socket of [near, far]) socket.pause();
   }
 
-  #delay(from: Socket, to: Socket, downlink?: Downlink): void {
+  /** Bytes carry the number of their round trip to the `receiver`. */
+  #delay(from: Socket, to: Socket, trip: () => number, receiver: { roundTrips: number }, downlink?: Downlink): void {
     // Timers of different lengths can fire out of order, so each one writes the oldest bytes.
-    const waiting: Buffer[] = [];
+    const waiting: [Buffer, number][] = [];
+    const deliver = (): void => {
+      const [bytes, number] = waiting.shift() as [Buffer, number];
+      receiver.roundTrips = Math.max(receiver.roundTrips, number);
+      to.write(bytes);
+    };
     from.on("data", (bytes: Buffer) => {
-      waiting.push(bytes);
-      setTimeout(() => to.write(waiting.shift()), this.latencyMs / 2 + (downlink?.delayMs(bytes.length) ?? 0));
+      waiting.push([bytes, trip()]);
+      setTimeout(deliver, this.latencyMs / 2 + (downlink?.delayMs(bytes.length) ?? 0));
     });
   }
 }

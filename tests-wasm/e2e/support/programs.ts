@@ -86,6 +86,10 @@ export class Programs {
     this.cleanups.push(() => Reflect.apply(client.close, client, [{ discard: true }]));
     return client;
   }
+
+  async end(): Promise<void> {
+    for (const cleanup of this.cleanups.reverse()) await cleanup();
+  }
 }
 
 export const test = base.extend<{ programs: Programs }>({
@@ -93,6 +97,6 @@ export const test = base.extend<{ programs: Programs }>({
   programs: async ({}, use) => {
     const programs = new Programs();
     await use(programs);
-    for (const cleanup of programs.cleanups.reverse()) await cleanup();
+    await programs.end();
   },
 });

@@ -29,6 +29,11 @@ impl Chat {
         self.0.list().iter().map(line).collect()
     }
 
+    /// Counts the confirmed entries.
+    pub fn confirmed(&self) -> usize {
+        self.0.list().iter().filter(|entry| entry.state == State::Confirmed).count()
+    }
+
     /// The reason of each skipped item.
     pub fn skipped(&self) -> Vec<String> {
         self.0.skipped().iter().map(|it| format!("{:?}", it.reason)).collect()

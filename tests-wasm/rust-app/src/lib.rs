@@ -4,6 +4,7 @@
 
 pub mod access;
 pub mod audit;
+pub mod breadth;
 mod chat;
 pub mod manual;
 mod server;

@@ -1,0 +1,24 @@
+/** A provider with a single stream, for the commands that cover all streams. */
+import { createStream } from "remuda/admin";
+import { chatLine, range } from "../../pages/breadth/settings.js";
+import { type Program, Programs } from "../programs.js";
+import type { Run } from "./scenario.js";
+import { createOwner } from "./site.js";
+
+export interface LoneTenant {
+  programs: Programs;
+  host: Program;
+  /** The records of the lane "log" of the stream "tenant". */
+  lines: string[];
+}
+
+export async function startLoneTenant({ size, cleanups }: Run): Promise<LoneTenant> {
+  const programs = new Programs();
+  cleanups.push(() => programs.end());
+  const host = await programs.host(["--backups", "backups"]);
+  const writer = await (await createStream({ ...createOwner(programs, host), name: "tenant" })).connect();
+  const lines = range(size).map(() => JSON.stringify(chatLine()));
+  await Promise.all(lines.map(async (payload) => (await writer.append({ lane: "log", payload })).durable));
+  await writer.close();
+  return { programs, host, lines };
+}

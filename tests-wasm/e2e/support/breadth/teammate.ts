@@ -1,0 +1,26 @@
+/** A teammate who writes the messages that a measured device reads. */
+import type { StreamAdmin } from "remuda/admin";
+import { start } from "../../pages/breadth/chat.js";
+import type { Actions } from "./devices.js";
+import type { Run } from "./scenario.js";
+
+const APPENDS_AT_ONCE = 500;
+
+/** It stays connected until the run ends. */
+export async function chatTeammate(run: Run, stream: StreamAdmin): Promise<Actions<"chat">> {
+  const teammate = await start(await run.site.teammate(run.side, stream));
+  run.cleanups.push(teammate.close);
+  return teammate;
+}
+
+/** A stream whose lanes have `count` messages each. The sides share it. */
+export async function filledStream(run: Run, name: string, lanes: string[], count: number): Promise<StreamAdmin> {
+  const stream = await run.site.stream(name, run.side);
+  await run.site.once(`messages ${stream.streamId} ${run.side.client === "plain"}`, async () => {
+    const teammate = await start(await run.site.teammate(run.side, stream));
+    for (let written = 0; written < count; written += APPENDS_AT_ONCE)
+      await Promise.all(lanes.map((lane) => teammate.put(lane, Math.min(APPENDS_AT_ONCE, count - written))));
+    await teammate.close();
+  });
+  return stream;
+}
