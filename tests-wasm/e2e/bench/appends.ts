@@ -2,7 +2,6 @@
 import { closeSync, fdatasyncSync, openSync, readFileSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { createStream, generateOwnerKeys } from "remuda/admin";
-import { PLAIN } from "../support/hosted.js";
 import { expect, TOKEN, test } from "../support/programs.js";
 
 const [RECORDS, CLIENTS] = [10_000, 4];
@@ -30,8 +29,7 @@ for (const [name, options] of Object.entries({ "one at a time": {}, unordered: {
       node: host.url,
       token: TOKEN,
       keys,
-      ...PLAIN,
-      state: undefined,
+      state: `${programs.folder}/state`,
       name: "log",
       class: "standard",
     });

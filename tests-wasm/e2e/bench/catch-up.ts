@@ -1,45 +1,60 @@
-/** Catch-up from a filled provider: socket, verification, IndexedDB and iterator. */
+/** Catch-up on a default stream: socket, verification, IndexedDB and iterator. `REMUDA_RECORDS` sets the size. */
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { createServer } from "node:http";
-import { type AddressInfo, createServer as createRelay, connect as dial } from "node:net";
-import { setTimeout as sleep } from "node:timers/promises";
+import type { AddressInfo } from "node:net";
+import type { Remuda } from "remuda";
 import { WebSocketServer } from "ws";
-import { connectPage, inBrowser, LANE, median, print, takePosition, timeCatchUp } from "../support/measuring.js";
-import type { Provider } from "../support/provider.js";
-import { test } from "../support/test.js";
+import { DEFAULT_STREAM, put, startHosted } from "../support/hosted.js";
+import { inBrowser, median, print } from "../support/measuring.js";
+import { type Programs, test } from "../support/programs.js";
+import { startVisitors } from "../support/visitors.js";
 
-const RECORDS = 100_000;
-const STANDARD_RECORDS = 30_000;
+const RECORDS = Number(process.env.REMUDA_RECORDS ?? 100_000);
+const STANDARD_RECORDS = 0.3 * RECORDS;
 const PAYLOAD_BYTES = 256;
-/** A delivery frame with that payload. */
+/** A delivery frame with that payload, without encryption and authors. */
 const FRAME_BYTES = 540;
 const BATCH = 1_000;
 const PAGE_RECORDS = 5_000;
 const ROUNDS = 3;
+const LATEST = 50;
 
-async function fill(provider: Provider, count: number): Promise<void> {
+const write = (writer: Remuda): Promise<unknown> => put(writer, randomBytes(PAYLOAD_BYTES / 2).toString("hex"));
+
+async function fill(writer: Remuda, count: number): Promise<void> {
   for (let written = 0; written < count; written += BATCH)
-    await provider.control("write", {
-      lane: LANE,
-      text: randomBytes(0.75 * PAYLOAD_BYTES).toString("base64"),
-      times: BATCH,
-    });
+    await Promise.all(Array.from({ length: Math.min(BATCH, count - written) }, () => write(writer)));
 }
 
-function catchUp(
-  provider: Provider,
-  count: number,
-  verification = "full-stream",
-): Promise<{ seconds: number; memory: number }> {
+/** Returns the address of an application whose stream has `count` records. */
+async function startFilled(programs: Programs, streamClass: string, count: number): Promise<string> {
+  const kind = { ...DEFAULT_STREAM, class: streamClass, state: `${programs.folder}/state-${streamClass}` };
+  const team = await startHosted(programs, kind, [], `data-${streamClass}`);
+  const writer = await team.join("writer");
+  await fill(writer, count);
+  await writer.close();
+  return team.url;
+}
+
+/** The seconds from subscribing until the iterator has yielded `count` records of the writer. */
+async function iterate([count, from]: [number, "start" | { last: number }]): Promise<number> {
+  const remuda = await team.connection();
+  await team.until(() => remuda.status.connection === "open");
+  const startMs = performance.now();
+  let left = count;
+  for await (const item of remuda.subscribe({ lanes: ["chat"], from }))
+    if (item.author === "writer" && --left === 0) return (performance.now() - startMs) / 1e3;
+  throw new Error(`${left} records did not arrive`);
+}
+
+function catchUp(url: string, count: number): Promise<{ seconds: number; megabytes: number }> {
   return inBrowser(async (page) => {
-    if (verification === "full-stream") await takePosition(page, provider);
-    await fill(provider, count);
-    await connectPage(page, provider);
-    const seconds = await timeCatchUp(page, count, PAYLOAD_BYTES, verification);
+    await page.goto(`${url}/team.html?access=/access`);
+    await page.evaluate(() => cookieStore.set("user", "reader"));
+    const seconds = await page.evaluate(iterate, [count, "start"]);
     const { heap, wasm } = await page.workerMemory();
-    await provider.dispose();
-    return { seconds, memory: (heap + wasm) / 1e6 };
+    return { seconds, megabytes: (heap + wasm) / 1e6 };
   });
 }
 
@@ -110,69 +125,43 @@ async function timeBulkPeer(): Promise<number> {
   return inBrowser((it) => it.evaluate(storePages, [url, RECORDS / PAGE_RECORDS])).finally(() => server.close());
 }
 
-/** The bytes that a newcomer receives from the provider until it has the latest 50 records. */
-function newcomerBytes(provider: Provider): Promise<number> {
-  return inBrowser(async (page) => {
-    let bytes = 0;
-    const relay = createRelay((near) => {
-      const far = dial(Number(new URL(provider.url).port), "127.0.0.1");
-      far.on("data", (data) => (bytes += data.length));
-      for (const socket of [near, far]) socket.on("error", () => [near, far].map((it) => it.destroy()));
-      near.pipe(far).pipe(near);
-    });
-    await once(relay.listen(0, "127.0.0.1"), "listening");
-    const url = `http://127.0.0.1:${(relay.address() as AddressInfo).port}`;
-    await connectPage(page, provider, { node: url, socket: url });
-    await page.evaluate(async (lane) => {
-      let left = 50;
-      for await (const _ of client.subscribe({ lanes: [lane], verification: "scoped-proofs", from: { last: 50 } }))
-        if (--left === 0) break;
-    }, LANE);
-    relay.close();
-    return bytes;
-  });
-}
-
-const FILLABLE = { writer: 0, control: true };
-
-test("beside an unverified client", async ({ provide }) => {
-  const [ours, theirs, bulk, standard]: number[][] = [[], [], [], []];
+test("beside an unverified client", async ({ programs }) => {
+  const fastUrl = await startFilled(programs, "fast", RECORDS);
+  const standardUrl = await startFilled(programs, "standard", STANDARD_RECORDS);
+  const [ours, memory, theirs, bulk, standard]: number[][] = [[], [], [], [], []];
   for (let round = 0; round < ROUNDS; round++) {
-    ours.push((await catchUp(await provide(FILLABLE), RECORDS)).seconds);
+    const { seconds, megabytes } = await catchUp(fastUrl, RECORDS);
+    ours.push(seconds);
+    memory.push(megabytes);
     theirs.push(await timePeer());
     bulk.push(await timeBulkPeer());
-    const provider = await provide({ ...FILLABLE, more: ["--class", "standard"] });
-    standard.push((await catchUp(provider, STANDARD_RECORDS, "receipts")).seconds);
+    standard.push((await catchUp(standardUrl, STANDARD_RECORDS)).seconds);
   }
-  print("catch-up of 100,000 records", median(ours), "s");
-  print("catch-up of 100,000 records, unverified client", median(theirs), "s");
-  print("catch-up of 100,000 records, over the unverified client", median(theirs) / median(ours), "x");
-  print("catch-up of 100,000 records, unverified client that reads in bulk", median(bulk), "s");
-  print("catch-up of 30,000 standard records", median(standard), "s");
+  const name = `catch-up of ${RECORDS} records`;
+  print(name, median(ours), "s");
+  print(`${name}, worker memory`, median(memory), "MB");
+  print(`${name}, unverified client`, median(theirs), "s");
+  print(`${name}, over the unverified client`, median(theirs) / median(ours), "x");
+  print(`${name}, unverified client that reads in bulk`, median(bulk), "s");
+  print(`catch-up of ${STANDARD_RECORDS} standard records`, median(standard), "s");
   const rate = STANDARD_RECORDS / median(standard) / (RECORDS / median(theirs));
   print("standard records per second, over the unverified client", rate, "x");
 });
 
-test("ten times the records", async ({ provide }) => {
-  const few = await catchUp(await provide(FILLABLE), RECORDS);
-  const many = await catchUp(await provide(FILLABLE), 10 * RECORDS);
-  print("catch-up of 1,000,000 records", many.seconds, "s");
-  print("catch-up of 1,000,000 records, time over that of 100,000", many.seconds / few.seconds, "x");
-  print("worker memory after 100,000 records", few.memory, "MB");
-  print("worker memory after 1,000,000 records", many.memory, "MB");
-});
-
-test("a newcomer's latest 50", async ({ provide }) => {
-  for (const count of [1_000, RECORDS]) {
-    const provider = await provide(FILLABLE);
-    await fill(provider, count);
-    await sleep(300);
-    if (count === RECORDS) print("latest 50 inside a batch of 1,000", (await newcomerBytes(provider)) / 1e3, "kB");
+test("a newcomer's latest 50", async ({ programs, context }) => {
+  const { hosted, visit } = await startVisitors(programs, context, DEFAULT_STREAM);
+  const writer = await hosted.join("writer");
+  async function printDownload(name: string): Promise<void> {
+    const { run, line, page } = await visit({ page: "team.html" });
+    await run(iterate, [LATEST, { last: LATEST }]);
+    print(name, line.bytesDown / 1e3, "kB");
+    await page.close();
+  }
+  for (const count of [BATCH, RECORDS]) {
+    await fill(writer, count);
+    if (count === RECORDS) await printDownload("latest 50 of a burst");
     // People write one message at a time, so each has a batch of its own.
-    for (let message = 0; message < 50; message++) {
-      await provider.control("write", { lane: LANE, text: "m".repeat(PAYLOAD_BYTES), times: 1 });
-      await sleep(150);
-    }
-    print(`latest 50 after ${count} messages`, (await newcomerBytes(provider)) / 1e3, "kB");
+    for (let message = 0; message < LATEST; message++) await write(writer);
+    await printDownload(`latest 50 after ${count} messages`);
   }
 });

@@ -4,7 +4,7 @@ import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { createStream, generateOwnerKeys } from "remuda/admin";
-import { PLAIN, put } from "../support/hosted.js";
+import { put } from "../support/hosted.js";
 import { expect, TOKEN, test } from "../support/programs.js";
 
 const RECORDS = Number(process.env.REMUDA_RECORDS ?? 1_000_000);
@@ -23,7 +23,8 @@ test("one message of many", async ({ programs }) => {
   const owner = { node: host.url, token: TOKEN, keys: generateOwnerKeys(), state: join(programs.folder, "state") };
 
   async function measure(count: number): Promise<number> {
-    const stream = await createStream({ ...owner, ...PLAIN, name: `log ${count}` });
+    // Only an unencrypted message can be searched for on the disk.
+    const stream = await createStream({ ...owner, encrypted: false, name: `log ${count}` });
     const writer = await programs.own(stream.connect());
     await put(writer, JSON.stringify(SECRET));
     let position: string;

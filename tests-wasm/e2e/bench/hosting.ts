@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { createStream, generateOwnerKeys } from "remuda/admin";
-import { follow, PLAIN, put } from "../support/hosted.js";
+import { follow, put } from "../support/hosted.js";
 import { expect, TOKEN, test } from "../support/programs.js";
 
 const [STREAMS, SESSIONS, PERIOD_MS, PHASE_MS] = [50, 10, 2_000, 20_000];
@@ -11,7 +11,7 @@ const report = (name: string, value: number, unit: string) =>
 
 test("self-hosted provider", async ({ programs }) => {
   const host = await programs.host();
-  const owner = { node: host.url, token: TOKEN, keys: generateOwnerKeys(), ...PLAIN, state: undefined };
+  const owner = { node: host.url, token: TOKEN, keys: generateOwnerKeys(), state: `${programs.folder}/state` };
   const streams = [];
   for (let index = 0; index < STREAMS; index++) {
     const kind = index % 2 ? "fast" : "standard";

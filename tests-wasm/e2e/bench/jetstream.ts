@@ -6,7 +6,6 @@ import { jetstream, jetstreamManager } from "@nats-io/jetstream";
 import { connect } from "@nats-io/transport-node";
 import { createStream, generateOwnerKeys } from "remuda/admin";
 import { Packer } from "remuda/pack";
-import { PLAIN } from "../support/hosted.js";
 import { median, print } from "../support/measuring.js";
 import { freePort } from "../support/ports.js";
 import { TOKEN, test } from "../support/programs.js";
@@ -57,10 +56,9 @@ test("appends beside JetStream", async ({ programs }) => {
       node: host.url,
       token: TOKEN,
       keys: generateOwnerKeys(),
-      ...PLAIN,
       state: `${programs.folder}/${kind}`,
     };
-    const admin = await createStream({ ...owner, name: kind, class: kind, encrypted: true });
+    const admin = await createStream({ ...owner, name: kind, class: kind });
     const clients = await each(() => programs.own(admin.connect()));
     const packers = clients.map((client) => new Packer(client, { lane: "log" }));
     const writers = {

@@ -1,10 +1,10 @@
 /**
- * Serial round trips of a first visit, from `connect(url)` to the first verified record or a synced document of an encrypted stream.
+ * Serial round trips of a first visit, from `connect(url)` to the first verified record or a synced document of a default stream.
  * They are the extra time on a slow line, divided by its round-trip time. TCP and TLS handshakes are not delayed.
  */
 import { lanesOf, RemudaProvider } from "remuda/yjs";
 import * as Y from "yjs";
-import { put } from "../support/hosted.js";
+import { DEFAULT_STREAM, put } from "../support/hosted.js";
 import { median, print } from "../support/measuring.js";
 import { test } from "../support/programs.js";
 import type { Teammate } from "../support/team.js";
@@ -50,14 +50,14 @@ async function roundTrips(
 
 for (const [kind, options] of Object.entries({ standard: {}, fast: { from: "start" } }))
   test(`first record, ${kind}`, async ({ programs, context }) => {
-    const { hosted, visit } = await startVisitors(programs, context, { class: kind });
+    const { hosted, visit } = await startVisitors(programs, context, { ...DEFAULT_STREAM, class: kind });
     await put(await hosted.join("writer"), "hello");
     const trips = await roundTrips(visit, ({ run }) => run(firstRecord, options));
     print(`first verified record, ${kind} stream`, trips, "round trips");
   });
 
 test("synced document", async ({ programs, context }) => {
-  const { hosted, visit } = await startVisitors(programs, context);
+  const { hosted, visit } = await startVisitors(programs, context, DEFAULT_STREAM);
   const [remuda, doc] = [await hosted.join("writer"), new Y.Doc()];
   const provider = new RemudaProvider(remuda, "page", doc);
   doc.getText().insert(0, "a");

@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { createStream, generateOwnerKeys } from "remuda/admin";
 import { Cluster, metric } from "../support/cluster.js";
-import { follow, PLAIN, put } from "../support/hosted.js";
+import { follow, put } from "../support/hosted.js";
 import { freePort } from "../support/ports.js";
 import { Postgres } from "../support/postgres.js";
 import { expect, PRODUCTION, type Program, type Programs, TOKEN, test } from "../support/programs.js";
@@ -15,12 +15,11 @@ const report = (name: string, value: number, unit: string) =>
 const median = (values: number[]) => values.toSorted((a, b) => a - b)[Math.floor(values.length / 2)];
 const kibibytes = ({ child }: Program) =>
   Number(/VmRSS:\s+(\d+)/.exec(readFileSync(`/proc/${child.pid}/status`, "utf8"))[1]);
-const ownerAt = ({ url }: Program) => ({
+const ownerAt = ({ folder }: Programs, { url }: Program) => ({
   node: url,
   token: TOKEN,
   keys: generateOwnerKeys(),
-  ...PLAIN,
-  state: undefined,
+  state: `${folder}/state-${randomBytes(4).toString("hex")}`,
 });
 
 /** The processor time of a process. Its children count once they have ended. */
@@ -65,7 +64,7 @@ for (const kind of ["standard", "fast"] as const)
     const [redb, { nodes }] = [await programs.host(), await startNodes(programs, 1)];
     const sides = [];
     for (const host of [redb, nodes[0]]) {
-      const admin = await createStream({ ...ownerAt(host), name: "log", class: kind });
+      const admin = await createStream({ ...ownerAt(programs, host), name: "log", class: kind });
       const clients = await Promise.all(Array.from({ length: CLIENTS }, () => programs.own(admin.connect())));
       await Promise.all(clients.map((client) => put(client, "first")));
       sides.push({ clients, rates: [] });
@@ -86,7 +85,7 @@ for (const kind of ["standard", "fast"] as const)
 test("10,000 idle streams beside 100", async ({ programs }) => {
   test.setTimeout(1_800_000);
   const { nodes } = await startNodes(programs, 1, "--idle-ms", "1000");
-  const [node, owner, sizes] = [nodes[0], ownerAt(nodes[0]), []];
+  const [node, owner, sizes] = [nodes[0], ownerAt(programs, nodes[0]), []];
   // Creating a stream also opens it. The node is not restarted in between.
   for (const [from, to] of [
     [0, 100],
@@ -104,7 +103,7 @@ test("the cost of an open stream", async ({ programs }) => {
   test.setTimeout(600_000);
   const [STREAMS, WINDOW_S] = [1_000, 10];
   const { nodes, databaseSeconds } = await startNodes(programs, 1, "--idle-ms", "600000");
-  const [node, owner] = [nodes[0], ownerAt(nodes[0])];
+  const [node, owner] = [nodes[0], ownerAt(programs, nodes[0])];
   await createStream({ ...owner, name: "first" });
   const empty = kibibytes(node);
   await inParallel(STREAMS, (index) => createStream({ ...owner, name: `stream ${index}` }));
@@ -126,7 +125,7 @@ for (const kind of ["standard", "fast"] as const)
     const [MEASURED, CONNECTIONS, DELIVERIES] = [12_000, 200, 50];
     const { nodes, database, databaseSeconds } = await startNodes(programs, 2);
     const [node, entry] = nodes;
-    const stream = { ...ownerAt(node), name: "long", class: kind, config: { retainedBytesLimit: 1e9 } };
+    const stream = { ...ownerAt(programs, node), name: "long", class: kind, config: { retainedBytesLimit: 1e9 } };
     const admin = await createStream(stream);
     const busy = async () => [...nodes.map(({ child }) => seconds(child.pid)), await databaseSeconds()];
     const reportTimes = async (work: string, count: number, run: () => Promise<unknown>) => {

@@ -1,7 +1,6 @@
 /** One worker's jobs per second at a round trip of 50 ms, with one handler and with sixteen. Each job takes 20 ms. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { createStream, generateOwnerKeys } from "remuda/admin";
-import { PLAIN } from "../support/hosted.js";
 import { Line } from "../support/line.js";
 import { freePort } from "../support/ports.js";
 import { expect, PRODUCTION, TOKEN, test } from "../support/programs.js";
@@ -13,7 +12,7 @@ test("a worker at 50 ms", async ({ programs }) => {
   const line = await Line.open(`http://${address}`);
   programs.cleanups.push(() => line.close());
   await programs.start([PRODUCTION, "--data", "data", "--listen", address, "--url", line.url]);
-  const owner = { node: line.url, token: TOKEN, keys: generateOwnerKeys(), ...PLAIN, state: undefined };
+  const owner = { node: line.url, token: TOKEN, keys: generateOwnerKeys(), state: `${programs.folder}/state` };
   const admin = await createStream({ ...owner, name: "jobs", class: "standard" });
   const producer = await programs.own(admin.connect());
   await producer.createLane();

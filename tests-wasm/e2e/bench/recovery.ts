@@ -7,7 +7,6 @@ import { randomBytes } from "node:crypto";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { createStream, generateOwnerKeys } from "remuda/admin";
-import { PLAIN } from "../support/hosted.js";
 import { TOKEN, test } from "../support/programs.js";
 
 const RECOVER = `import { recoverStream } from "remuda/admin";
@@ -29,7 +28,6 @@ for (const { streamClass, size, bytes, perMegabyte } of SHAPES) {
       node: host.url,
       token: TOKEN,
       keys: generateOwnerKeys(),
-      ...PLAIN,
       state: join(programs.folder, "state"),
     };
     const title = `bench: recovery, ${streamClass}, ${size} records`;

@@ -2,7 +2,6 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { createStream, generateOwnerKeys } from "remuda/admin";
 import { metric } from "../support/cluster.js";
-import { PLAIN } from "../support/hosted.js";
 import { expect, TOKEN, test } from "../support/programs.js";
 import { readQuietLane } from "../support/quiet-lane.js";
 
@@ -16,7 +15,7 @@ const report = (name: string, value: number, unit: string) =>
 test("10,000 idle streams beside 100", async ({ programs }) => {
   test.setTimeout(1_800_000);
   const host = await programs.host(["--idle-ms", "1000", "--requests-per-second", "100000"]);
-  const owner = { node: host.url, token: TOKEN, keys: generateOwnerKeys(), ...PLAIN, state: undefined };
+  const owner = { node: host.url, token: TOKEN, keys: generateOwnerKeys(), state: `${programs.folder}/state` };
   const sizes: number[][] = [];
   let created = 0;
   // Creating a stream also opens it. The provider is not restarted in between, and its metrics list every stream.

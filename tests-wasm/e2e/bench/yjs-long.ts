@@ -7,7 +7,7 @@ import { compareYjs, type Figures, type Join, type Rounds } from "../support/yjs
 
 declare const compare: typeof import("../pages/compare.js").compare;
 
-const UPDATES = 50_000;
+const UPDATES = Number(process.env.REMUDA_RECORDS ?? 50_000);
 const ROUNDS = Number(process.env.REMUDA_ROUNDS ?? 15);
 
 /** Sends one message for each update, as typing at a person's pace would. Returns the text. */
@@ -73,10 +73,10 @@ async function* longDocument(join: Join): Rounds<Figures> {
     }
   }
   return {
-    "new client alone, first text, 50,000 updates": [median(joining.map(({ textMs }) => textMs)), "ms"],
-    "new client alone, synced, 50,000 updates": [median(joining.map(({ syncedMs }) => syncedMs)), "ms"],
-    "offline reopen, 50,000 updates": [median(reopening.map(({ textMs }) => textMs)), "ms"],
-    "stored values, 50,000 updates": [stored / 1e3, "kB"],
+    [`new client alone, first text, ${UPDATES} updates`]: [median(joining.map(({ textMs }) => textMs)), "ms"],
+    [`new client alone, synced, ${UPDATES} updates`]: [median(joining.map(({ syncedMs }) => syncedMs)), "ms"],
+    [`offline reopen, ${UPDATES} updates`]: [median(reopening.map(({ textMs }) => textMs)), "ms"],
+    [`stored values, ${UPDATES} updates`]: [stored / 1e3, "kB"],
   };
 }
 

@@ -13,6 +13,9 @@ import { type Programs, TOKEN } from "./programs.js";
 /** The options of a stream without encryption and authors. A test switches on those that it is about. */
 export const PLAIN = { encrypted: false, authors: false };
 
+/** The settings that `createStream` has by default, for `startHosted`. */
+export const DEFAULT_STREAM = { encrypted: true, authors: true, config: { retentionMs: Infinity } };
+
 /** Gives a stream the retention that it would have on a real chain, unless `kind` sets another. */
 export function expiring<Kind extends Partial<CreateStreamOptions>>(kind: Kind): Kind {
   const retentionMs = (kind.class === "standard" ? 7 : 1) * 86_400_000;

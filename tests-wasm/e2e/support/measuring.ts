@@ -74,19 +74,14 @@ export async function takePosition(page: Scripted, provider: Provider): Promise<
 }
 
 /** The seconds from subscribing until the iterator has yielded `count` records of `bytes` bytes. */
-export function timeCatchUp(
-  page: Scripted,
-  count: number,
-  bytes: number,
-  verification = "full-stream",
-): Promise<number> {
-  const iterate = async ([left, length, verification]: [number, number, string]): Promise<number> => {
+export function timeCatchUp(page: Scripted, count: number, bytes: number): Promise<number> {
+  const iterate = async ([left, length]: [number, number]): Promise<number> => {
     const startMs = performance.now();
-    for await (const item of client.subscribe({ lanes: "all", verification }))
+    for await (const item of client.subscribe({ lanes: "all", verification: "full-stream" }))
       if (item.payload?.length === length && --left === 0) return (performance.now() - startMs) / 1e3;
     throw new Error(`${left} records did not arrive`);
   };
-  return page.evaluate(iterate, [count, bytes, verification]);
+  return page.evaluate(iterate, [count, bytes]);
 }
 
 /** Playwright would copy every WebSocket message to this process, so this page runs under a bare DevTools pipe. */

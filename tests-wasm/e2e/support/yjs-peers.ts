@@ -1,11 +1,12 @@
 /**
  * Runs a benchmark with `remuda/yjs` and with y-websocket and y-indexeddb, each member with a profile on the disk.
- * Remuda uses `connect(url)` on an encrypted stream of `remuda-provider`.
+ * Remuda uses `connect(url)` on a default stream of `remuda-provider`.
  */
 import { join } from "node:path";
 import { chromium, type TestInfo } from "@playwright/test";
 import { build, type Plugin } from "vite";
 import { LAUNCH_OPTIONS } from "../../support/machine.mjs";
+import { DEFAULT_STREAM } from "./hosted.js";
 import type { Line } from "./line.js";
 import { PAGES } from "./pages.js";
 import { freePort } from "./ports.js";
@@ -44,7 +45,7 @@ export async function compareYjs(
     await build({ configFile, plugins: [alone, ...plugins], build: { emptyOutDir: false } });
   }
   const context = await programs.own(chromium.launchPersistentContext(info.outputPath("profile"), LAUNCH_OPTIONS));
-  const { visit } = await startVisitors(programs, context);
+  const { visit } = await startVisitors(programs, context, DEFAULT_STREAM);
   const env = { HOST: "127.0.0.1", PORT: String(await freePort()) };
   await programs.start(
     [process.execPath, join(ROOT, "node_modules/@y/websocket-server/src/server.js")],

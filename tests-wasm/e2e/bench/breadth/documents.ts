@@ -4,7 +4,7 @@ import { WebsocketProvider } from "y-websocket";
 import * as Y from "yjs";
 import { connectPackage } from "../../pages/breadth/package.js";
 import { Progress } from "../../pages/breadth/progress.js";
-import { range } from "../../pages/breadth/settings.js";
+import { range } from "../../pages/breadth/workload.js";
 import { type Run, scenario } from "../../support/breadth/scenario.js";
 import { NODE, PAGE, withFloor } from "../../support/breadth/sides.js";
 import { editingTrace } from "../../support/editing-trace.js";

@@ -4,7 +4,7 @@ import { openPublisher } from "remuda/bps";
 import { feedPublisher } from "remuda/watchtower";
 import { feedActor } from "remuda/watchtower/actor";
 import { cohortOf } from "../../pages/breadth/feeds.js";
-import { chatLine, range } from "../../pages/breadth/settings.js";
+import { chatLine, range } from "../../pages/breadth/workload.js";
 import { type Run, scenario } from "../../support/breadth/scenario.js";
 import { NODE, PAGE } from "../../support/breadth/sides.js";
 import { chatTeammate, filledStream } from "../../support/breadth/teammate.js";

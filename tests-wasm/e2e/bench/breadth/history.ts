@@ -1,6 +1,6 @@
 /** Reading one long chat. */
 import type { StreamAdmin } from "remuda/admin";
-import { range } from "../../pages/breadth/settings.js";
+import { range } from "../../pages/breadth/workload.js";
 import { type Run, scenario } from "../../support/breadth/scenario.js";
 import { besideNoAuthors, CRATE, NODE, NODE_FOLDER, PAGE } from "../../support/breadth/sides.js";
 import { chatTeammate, filledStream } from "../../support/breadth/teammate.js";

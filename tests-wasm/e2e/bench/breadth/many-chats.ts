@@ -1,6 +1,6 @@
 /** A member who has many chats open. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { range } from "../../pages/breadth/settings.js";
+import { range } from "../../pages/breadth/workload.js";
 import { scenario } from "../../support/breadth/scenario.js";
 import { CRATE, NODE, PAGE } from "../../support/breadth/sides.js";
 import { chatTeammate, filledStream } from "../../support/breadth/teammate.js";

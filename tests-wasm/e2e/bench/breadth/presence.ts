@@ -1,6 +1,6 @@
 /** Presence in one room. */
 import { start } from "../../pages/breadth/presence.js";
-import { range } from "../../pages/breadth/settings.js";
+import { range } from "../../pages/breadth/workload.js";
 import { scenario } from "../../support/breadth/scenario.js";
 import { NODE, PAGE } from "../../support/breadth/sides.js";
 

@@ -1,12 +1,12 @@
 /** Topics over gRPC-Web, without encryption and with MLS. */
 import { openMember } from "../../pages/breadth/mls.js";
+import type { Bytes } from "../../pages/breadth/plain/store.js";
 import { newGroupId, publish } from "../../pages/breadth/plain/topics.js";
-import { chatLine, range } from "../../pages/breadth/settings.js";
+import { bursts, range } from "../../pages/breadth/workload.js";
 import { type Run, scenario } from "../../support/breadth/scenario.js";
 import { CRATE, NODE, PAGE } from "../../support/breadth/sides.js";
 
 const SIDES = [PAGE, CRATE, NODE];
-const ENVELOPES_AT_ONCE = 500;
 /** Each consumed message takes a commit, so the benchmark consumes only a share of the history. */
 const CONSUMED_SHARE = 0.02;
 const MLS_MESSAGES = 10;
@@ -15,10 +15,8 @@ function filledGroup({ site, side, size }: Run): Promise<number[]> {
   return site.once(`group ${size}`, async () => {
     const teammate = await site.teammate(side, await site.stream("shared"));
     const id = newGroupId();
-    for (let written = 0; written < size; written += ENVELOPES_AT_ONCE) {
-      const lines = range(Math.min(ENVELOPES_AT_ONCE, size - written)).map(() => new TextEncoder().encode(chatLine()));
-      await publish(teammate, Uint8Array.from(id), lines);
-    }
+    const encode = (text: string): Bytes => new TextEncoder().encode(text);
+    for (const burst of bursts(size)) await publish(teammate, Uint8Array.from(id), burst.map(encode));
     return id;
   });
 }

@@ -1,6 +1,7 @@
 /** The actions of a member of chats. */
 import { type ChatList, openConnection } from "./connection.js";
-import { chatLine, type Environment, range } from "./settings.js";
+import type { Environment } from "./settings.js";
+import { bursts, chatLine, range } from "./workload.js";
 
 export async function start(environment: Environment) {
   const connection = await openConnection(environment);
@@ -30,9 +31,9 @@ export async function start(environment: Environment) {
       await Promise.all(range(count).map(() => listOf(lane).append(chatLine())));
       await shows(lane, goal);
     },
-    /** Appends at once and in order, and waits until the server has stored all. */
+    /** Appends in order, as many at once as the outbox holds. It waits until the server has stored all. */
     async put(lane: string, count: number): Promise<void> {
-      await Promise.all(range(count).map(() => connection.put(lane, chatLine())));
+      for (const burst of bursts(count)) await Promise.all(burst.map((text) => connection.put(lane, text)));
     },
     /** Stores one message after another. */
     async queue(lane: string, count: number): Promise<void> {

@@ -3,7 +3,8 @@ import { getFileBlob, putFile } from "remuda/files";
 import { connectPackage } from "./package.js";
 import { seal, unseal } from "./plain/cipher.js";
 import type { Bytes } from "./plain/store.js";
-import { type Environment, range } from "./settings.js";
+import type { Environment } from "./settings.js";
+import { range } from "./workload.js";
 
 const PIECE_BYTES = 4 << 20;
 /** The most that `getRandomValues` fills. */

@@ -2,7 +2,8 @@
 import { type MlsClient, openMls } from "remuda/streaming/mls";
 import { seal } from "./plain/cipher.js";
 import { newGroupId, openPlainGroup, publish } from "./plain/topics.js";
-import { chatLine, type Environment, range, storageOf } from "./settings.js";
+import { type Environment, storageOf } from "./settings.js";
+import { chatLine, range } from "./workload.js";
 
 interface Founder {
   create(installations: string[]): Promise<void>;

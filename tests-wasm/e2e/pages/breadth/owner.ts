@@ -4,7 +4,8 @@ import { accessHandler, type CreateStreamOptions, createStream, migrateStream } 
 import { editDocument, readDocument } from "remuda/yjs/keeper";
 import type * as Y from "yjs";
 import { openPlainOwner } from "./plain/owner.js";
-import { type Environment, range } from "./settings.js";
+import type { Environment } from "./settings.js";
+import { range } from "./workload.js";
 
 export interface DeviceKeys {
   user: string;

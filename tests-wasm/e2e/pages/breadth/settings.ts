@@ -28,8 +28,3 @@ export interface Environment extends Settings {
 export function storageOf({ folder }: Settings): { storage?: { path: string } } {
   return folder ? { storage: { path: folder } } : {};
 }
-
-export const range = (count: number): number[] => Array.from({ length: count }, (_, index) => index);
-
-/** A message of about 80 bytes. No two are equal. */
-export const chatLine = (): string => `${Math.random()} An ordinary line of a chat, of an ordinary length for one.`;

@@ -3,7 +3,8 @@ import { openTopics, topicOf } from "remuda/streaming";
 import { openCrateGroup } from "./crate.js";
 import type { Bytes } from "./plain/store.js";
 import { openPlainGroup } from "./plain/topics.js";
-import { chatLine, type Environment, range, storageOf } from "./settings.js";
+import { type Environment, storageOf } from "./settings.js";
+import { chatLine, range } from "./workload.js";
 
 export interface Group {
   /** Follows the group, and stores the messages that the backend has. */

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { accessHandler, type StreamAdmin } from "remuda/admin";
 import sirv from "sirv";
-import { range } from "../../pages/breadth/settings.js";
+import { range } from "../../pages/breadth/workload.js";
 import type { Programs } from "../programs.js";
 import { APP } from "../rust-app.js";
 import { PAGE_BUILD } from "./build.js";

@@ -1,6 +1,7 @@
 /** A provider with a single stream, for the commands that cover all streams. */
 import { createStream } from "remuda/admin";
-import { chatLine, range } from "../../pages/breadth/settings.js";
+import { bursts } from "../../pages/breadth/workload.js";
+import { put } from "../hosted.js";
 import { type Program, Programs } from "../programs.js";
 import type { Run } from "./scenario.js";
 import { createOwner } from "./site.js";
@@ -17,8 +18,8 @@ export async function startLoneTenant({ size, cleanups }: Run): Promise<LoneTena
   cleanups.push(() => programs.end());
   const host = await programs.host(["--backups", "backups"]);
   const writer = await (await createStream({ ...createOwner(programs, host), name: "tenant" })).connect();
-  const lines = range(size).map(() => JSON.stringify(chatLine()));
-  await Promise.all(lines.map(async (payload) => (await writer.append({ lane: "log", payload })).durable));
+  const groups = bursts(size).map((burst) => burst.map((text) => JSON.stringify(text)));
+  for (const group of groups) await Promise.all(group.map((payload) => put(writer, payload, "log")));
   await writer.close();
-  return { programs, host, lines };
+  return { programs, host, lines: groups.flat() };
 }

@@ -4,8 +4,6 @@ import { start } from "../../pages/breadth/chat.js";
 import type { Actions } from "./devices.js";
 import type { Run } from "./scenario.js";
 
-const APPENDS_AT_ONCE = 500;
-
 /** It stays connected until the run ends. */
 export async function chatTeammate(run: Run, stream: StreamAdmin): Promise<Actions<"chat">> {
   const teammate = await start(await run.site.teammate(run.side, stream));
@@ -18,8 +16,7 @@ export async function filledStream(run: Run, name: string, lanes: string[], coun
   const stream = await run.site.stream(name, run.side);
   await run.site.once(`messages ${stream.streamId} ${run.side.client === "plain"}`, async () => {
     const teammate = await start(await run.site.teammate(run.side, stream));
-    for (let written = 0; written < count; written += APPENDS_AT_ONCE)
-      await Promise.all(lanes.map((lane) => teammate.put(lane, Math.min(APPENDS_AT_ONCE, count - written))));
+    await Promise.all(lanes.map((lane) => teammate.put(lane, count)));
     await teammate.close();
   });
   return stream;
