@@ -45,7 +45,8 @@ for (const [name, options] of Object.entries({ "one at a time": {}, unordered: {
     report(name, before, cost(host.child.pid));
     const metrics = await fetch(`${host.url}/metrics`, { headers: { authorization: `Bearer ${TOKEN}` } });
     const text = await metrics.text();
-    const count = (metric: string) => Number(new RegExp(`^remuda_${metric}_total\\S* (\\d+)`, "m").exec(text)[1]);
+    const count = (metric: string) =>
+      Number(new RegExp(`^remuda_${metric}_total\\{stream="${admin.streamId}"\\} (\\d+)`, "m").exec(text)[1]);
     console.log(`bench: appends, ${name}, per commit = ${(count("appends") / count("commits")).toFixed(1)} records`);
     expect(count("appends")).toBe(RECORDS + CLIENTS);
     const { recordBytes, bookkeepingBytes, diskBytes } = await admin.usage();

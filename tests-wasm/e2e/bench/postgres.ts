@@ -32,7 +32,7 @@ async function startNodes(programs: Programs, count: number, ...flags: string[])
   const database = await Postgres.start(programs);
   const cluster = new Cluster(programs, database, await freePort()).writeKey();
   const command = [PRODUCTION, "--database", database.url, "--key-file", "provider.key", "--listen", "127.0.0.1:0"];
-  const limits = ["--max-streams", "20000", "--requests-per-second", "100000", ...flags];
+  const limits = ["--requests-per-second", "100000", ...flags];
   for (let added = 0; added < count; added++)
     cluster.nodes.push((await programs.start([...command, ...limits])) as never);
   const databaseSeconds = async () =>
@@ -67,7 +67,7 @@ for (const kind of ["standard", "fast"] as const)
       const admin = await createStream({ ...ownerAt(programs, host), name: "log", class: kind });
       const clients = await Promise.all(Array.from({ length: CLIENTS }, () => programs.own(admin.connect())));
       await Promise.all(clients.map((client) => put(client, "first")));
-      sides.push({ clients, rates: [] });
+      sides.push({ admin, clients, rates: [] });
     }
     for (let round = 0; round < ROUNDS; round++)
       for (const { clients, rates } of sides) {
@@ -79,7 +79,8 @@ for (const kind of ["standard", "fast"] as const)
     report(`${kind} appends on redb`, onRedb, "records/s");
     report(`${kind} appends on PostgreSQL`, onPostgres, "records/s");
     report(`${kind} appends, PostgreSQL over redb`, onPostgres / onRedb, "x");
-    expect(await metric(nodes[0], "appends_total\\S*")).toBe(RECORDS * ROUNDS + CLIENTS);
+    const appends = `appends_total\\{stream="${sides[1].admin.streamId}"\\}`;
+    expect(await metric(nodes[0], appends)).toBe(RECORDS * ROUNDS + CLIENTS);
   });
 
 test("10,000 idle streams beside 100", async ({ programs }) => {
