@@ -7,6 +7,7 @@ use std::time::Duration;
 use remuda_store::Ticket;
 use remuda_wire::chain::StreamStatus;
 use remuda_wire::frame::ServerMessage;
+use remuda_wire::pipelining::Position;
 use remuda_wire::request::{AuthenticatedRequest, RequestBody};
 use remuda_wire::response::{Response, ResponseBody, SubscriptionState};
 use remuda_wire::session::{CompleteSession, OpenSession, SessionChallenge, SessionOpened};
@@ -51,6 +52,7 @@ mod wait;
 
 pub use connection::{Connection, Ended};
 pub use lane_heads::{LaneHead, TakenHeads};
+pub use long_poll::decode_body;
 pub use maintenance::Usage;
 pub use monitor::Counters;
 
@@ -77,7 +79,7 @@ pub struct Options {
     pub slow_consumer: Duration,
     /// How long replaced snapshots, and the records that a snapshot covers, are kept. In milliseconds.
     pub history_ms: u64,
-    /// Whether sessions offer the extensions of appends: retries on a fast stream, and pipelining on a WebSocket.
+    /// Whether sessions offer the extensions of appends: retries on a fast stream, and pipelining.
     pub pipelining: bool,
 }
 
@@ -197,18 +199,11 @@ impl Exchange {
     ///
     /// # Errors
     /// When there is no randomness.
-    pub(crate) fn challenge(
-        &self,
-        open: OpenSession,
-        transport: Transport,
-    ) -> anyhow::Result<(ServerMessage, Option<Pending>)> {
+    pub(crate) fn challenge(&self, open: OpenSession) -> anyhow::Result<(ServerMessage, Option<Pending>)> {
         let request_id = open.request_id;
         let mut session_id = random32()?;
         if self.options.pipelining {
-            session_id = retries::offer(session_id);
-            if transport == Transport::WebSocket {
-                session_id = pipelining::offer(session_id);
-            }
+            session_id = pipelining::offer(retries::offer(session_id));
         }
         Ok(match self.open_session(open, (session_id, random32()?)) {
             Ok((challenge, pending)) => (ServerMessage::SessionChallenge(challenge), Some(pending)),
@@ -363,7 +358,12 @@ impl Exchange {
         state: &mut SessionState,
     ) -> anyhow::Result<Staged> {
         let answer = match body {
-            RequestBody::Append(body) => return self.append(body, session).await,
+            RequestBody::Append(body) => {
+                return match Position::of(request_id).filter(|_| pipelining::is_offered(&session.id)) {
+                    Some(position) => self.append_pipelined(body, position, session, state).await,
+                    None => self.append(body, session).await,
+                };
+            }
             RequestBody::OpenSubscription(body) => {
                 self.open_subscription(&body, session, state)?.map(ResponseBody::OpenSubscription)
             }

@@ -50,7 +50,12 @@ pub struct Outbox {
 impl Outbox {
     /// A long-poll response that begins with the answer to the request.
     pub fn batch(answer: &ServerMessage) -> Self {
-        Self::new(BATCH).answering(answer)
+        Self::response().answering(answer)
+    }
+
+    /// A long-poll response without an answer so far.
+    pub const fn response() -> Self {
+        Self::new(BATCH)
     }
 
     /// One round of a persistent connection, without an answer.

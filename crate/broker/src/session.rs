@@ -84,6 +84,8 @@ pub struct SessionState {
     pub turn: usize,
     /// The pipelined appends that were accepted lately.
     pub pipeline: Pipeline,
+    /// Set while a long-poll exchange is performed. It stays set if that exchange fails or is cancelled.
+    pub is_unfinished: bool,
 }
 
 impl SessionState {

@@ -199,10 +199,6 @@ impl Outbox {
         self.is_settling
     }
 
-    pub(crate) fn is_long_poll(&self) -> bool {
-        self.sharing == Sharing::None
-    }
-
     pub(crate) fn counts(&self) -> OutboxCounts {
         let count = |set| self.entries.set(set).len();
         OutboxCounts {
@@ -382,6 +378,19 @@ impl Outbox {
         self.entries.next_session();
         self.session_epoch = None;
         self.resume();
+    }
+
+    /// The request of an entry has waited for the session that has just opened.
+    pub(crate) fn carried_over(&mut self, number: u64) {
+        let session = self.entries.session();
+        if let Some(mut entry) = self.entries.edit(number) {
+            entry.sent_in = Some((session, None));
+        }
+    }
+
+    /// Whether an append that an earlier session acknowledged may still turn out void.
+    pub(crate) fn has_left_behind(&self) -> bool {
+        self.entries.lanes().iter().any(|lane| lane.first(InLane::LeftBehind).is_some())
     }
 
     /// Sends nothing before the next session, or a word of the network. True when it did before.

@@ -11,9 +11,10 @@ use remuda_broker::grant::admit;
 use remuda_dev_provider::settings::Settings;
 use remuda_dev_provider::site::Site;
 use remuda_store::Store;
-use remuda_wire::frame::{ClientMessage, ServerMessage};
+use remuda_wire::frame::{ClientFrame, ClientMessage, ServerFrame, ServerFrameBatch, ServerMessage};
 use remuda_wire::grant::{StreamGrant, Verb, Verbs};
 use remuda_wire::key::SigningPublicKey;
+use remuda_wire::pipelining::Position;
 use remuda_wire::preimage::keccak256;
 use remuda_wire::record::FastRecordId;
 use remuda_wire::request::{
@@ -279,6 +280,51 @@ fn one_request_in_flight() {
     assert!(matches!(&polling.frames()[..], [ServerMessage::Response(_), ..]));
     // The refused request spent no counter: the very same bytes are good now.
     assert!(matches!(exchange(&session.address, ClientMessage::Request(second))[0], ServerMessage::Response(_)));
+}
+
+/// Posts frames as one batch (`spec/PIPELINING.md`). Returns each answer's error code, or else the HTTP status.
+fn post_batch(session: &Session, messages: Vec<ClientMessage>) -> Result<Vec<Option<u16>>, u16> {
+    let mut body = u32::try_from(messages.len()).unwrap().to_be_bytes().to_vec();
+    for frame in messages.into_iter().map(|message| ClientFrame(message).to_bytes()) {
+        body.extend(u32::try_from(frame.len()).unwrap().to_be_bytes());
+        body.extend(frame);
+    }
+    let (status, _, answer) = http(&session.address, "POST", "/cbqs", "application/octet-stream", &body);
+    let code = |frame: ServerFrame| if let ServerMessage::Error(error) = frame.0 { Some(error.code) } else { None };
+    (status == 200)
+        .then(|| ServerFrameBatch::from_bytes(&answer).unwrap().0.into_iter().map(code).collect())
+        .ok_or(status)
+}
+
+fn pipelined(session: &Session, serial: u64, after: u64) -> ClientMessage {
+    let append = session.append_body(session.stream.lanes[0], &serial.to_string());
+    let mut request = session.prepare(serial, RequestBody::Append(append));
+    request.request_id = Position { after, serial }.request_id(request.request_id);
+    ClientMessage::Request(request)
+}
+
+#[test]
+fn a_batch_accepts_only_a_prefix_of_its_chain() {
+    let provider = Provider::start(&fresh_directory("batch"), &[]);
+    let (session, other) = (Session::open(&provider, 1), Session::open(&provider, 2));
+    let chain = || vec![pipelined(&session, 1, 0), pipelined(&other, 2, 1), pipelined(&session, 3, 2)];
+    assert_eq!(post_batch(&session, chain()), Ok(vec![None, Some(3910), Some(3914)]));
+    assert_eq!(post_batch(&session, chain()), Ok(vec![Some(3911), Some(3910), Some(3911)]));
+    let next = vec![pipelined(&session, 4, 1), pipelined(&session, 5, 4)];
+    assert_eq!(post_batch(&session, next), Ok(vec![None, None]));
+}
+
+#[test]
+fn a_batch_needs_the_offer_and_1_to_128_requests() {
+    let provider = Provider::start(&fresh_directory("bad-batch"), &["--no-pipelining"]);
+    let session = Session::open(&provider, 1);
+    let appends = |count| (1..=count).map(|serial| pipelined(&session, serial, 0)).collect::<Vec<_>>();
+    assert_eq!(post_batch(&session, appends(2)), Ok(vec![Some(3946); 2]));
+    assert_eq!(post_batch(&session, Vec::new()), Err(400));
+    assert_eq!(post_batch(&session, vec![pipelined(&session, 1, 0); 129]), Err(400));
+    let (stream_id, grant) = (session.stream.stream_id, provider.grant(&session.key, ""));
+    let open = ClientMessage::OpenSession(OpenSession { request_id: Bytes32::ZERO, stream_id, grant });
+    assert_eq!(post_batch(&session, vec![pipelined(&session, 1, 0), open]), Err(400));
 }
 
 #[test]

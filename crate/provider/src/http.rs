@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! GET  /cbqs/broker-state?stream=<64 hex>[&block=<64 hex>]   canonical BrokerState; 400, 404 or 410
-//! POST /cbqs                                                 ClientFrame -> ServerFrameBatch; 400, 413 or 500
+//! POST /cbqs                                                 client frames -> ServerFrameBatch; 400, 413 or 500
 //! ```
 
 use std::sync::Arc;
@@ -13,8 +13,8 @@ use axum::http::{header, HeaderMap, HeaderValue, Method, StatusCode};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use axum::Router;
+use remuda_broker::exchange::decode_body;
 use remuda_wire::claim::CLAIM_HEADER;
-use remuda_wire::frame::ClientFrame;
 use remuda_wire::preimage::keccak256;
 use remuda_wire::{Bytes32, Canonical};
 use serde::Deserialize;
@@ -104,11 +104,11 @@ async fn broker_state(State(endpoint): State<Arc<dyn Endpoint>>, Query(query): Q
 }
 
 async fn exchange(State(endpoint): State<Arc<dyn Endpoint>>, body: Bytes) -> Response {
-    let frame = match ClientFrame::from_bytes(&body) {
-        Ok(frame) => frame,
+    let frames = match decode_body(&body) {
+        Ok(frames) => frames,
         Err(error) => return (StatusCode::BAD_REQUEST, error.code()).into_response(),
     };
-    match endpoint.answer(frame).await {
+    match endpoint.answer(frames).await {
         Ok(bytes) => octets(bytes),
         Err(error) => {
             tracing::error!(stream = %endpoint.exchange().env.stream_id(), "a request failed: {error:#}");

@@ -28,7 +28,7 @@ pub trait Endpoint: Send + Sync {
     fn broker_state(&self, stream_id: &Bytes32, block: Option<&Bytes32>) -> Result<Option<BrokerState>>;
 
     /// Answers a long-poll request with the bytes of a frame batch.
-    fn answer(&self, frame: ClientFrame) -> BoxFuture<'_, Result<Vec<u8>>>;
+    fn answer(&self, frames: Vec<ClientFrame>) -> BoxFuture<'_, Result<Vec<u8>>>;
 
     /// Starts a persistent connection.
     fn connect(&self) -> Box<dyn Link + '_>;
@@ -69,8 +69,8 @@ impl Endpoint for Stream {
         self.chain.broker_state(stream_id, block)
     }
 
-    fn answer(&self, frame: ClientFrame) -> BoxFuture<'_, Result<Vec<u8>>> {
-        Box::pin(self.exchange.answer(frame))
+    fn answer(&self, frames: Vec<ClientFrame>) -> BoxFuture<'_, Result<Vec<u8>>> {
+        Box::pin(self.exchange.answer(frames))
     }
 
     fn connect(&self) -> Box<dyn Link + '_> {

@@ -42,7 +42,7 @@ fn opening(grant: &StreamGrant) -> ClientMessage {
 }
 
 async fn poll(exchange: &Exchange, message: ClientMessage) -> ServerMessage {
-    ServerFrameBatch::from_bytes(&exchange.answer(ClientFrame(message)).await.unwrap()).unwrap().0.remove(0).0
+    ServerFrameBatch::from_bytes(&exchange.answer(vec![ClientFrame(message)]).await.unwrap()).unwrap().0.remove(0).0
 }
 
 async fn challenge(exchange: &Exchange, grant: &StreamGrant) -> SessionChallenge {

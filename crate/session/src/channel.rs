@@ -3,9 +3,10 @@
 //! Subscriptions live in the poll session, everything else is sent in the command session, which is opened by the first
 //! command. While a subscription is open the poll session is never idle: it sends `Credit`, which is the poll (§13.2).
 //! Each poll names the next subscription in turn, first those whose outstanding credit fell below half of their target;
-//! when none did, it grants nothing and only polls.
+//! when none did, it grants nothing and only polls. Where the session takes batches, one poll grants credit to all of those.
 
 use alloc::collections::VecDeque;
+use alloc::vec::Vec;
 
 use remuda_wire::request::{Credit, CreditRequest, RequestBody};
 use remuda_wire::response::ResponseBody;
@@ -13,6 +14,7 @@ use remuda_wire::{Bytes32, Signature};
 use vecmap::VecMap;
 
 use crate::backoff::Backoff;
+use crate::batch::MAX_REQUESTS;
 use crate::config::SessionConfig;
 use crate::credit::{CreditPolicy, CreditTarget};
 use crate::entropy::Entropy;
@@ -72,8 +74,8 @@ pub struct LongPollChannel {
     targets: VecMap<Bytes32, CreditPolicy>,
     backoff: Backoff,
     entropy: Entropy,
-    /// The poll on its way, if one is.
-    polling: Option<RequestHandle>,
+    /// The requests of the poll on its way.
+    polling: Vec<RequestHandle>,
     /// The subscription that was polled last.
     last_polled: Bytes32,
     /// Whether the last poll granted records.
@@ -101,7 +103,7 @@ impl LongPollChannel {
             default_target: config.credit,
             targets: VecMap::new(),
             entropy: Entropy::new([0; 32]),
-            polling: None,
+            polling: Vec::new(),
             last_polled: Bytes32::ZERO,
             grants_records: false,
             answered_at_ms: 0,
@@ -179,7 +181,7 @@ impl LongPollChannel {
 
     /// Whether the poll session's current request is one that the provider may hold open.
     pub const fn is_polling(&self) -> bool {
-        self.polling.is_some()
+        !self.polling.is_empty()
     }
 
     /// Aborts the current poll at `at_ms`, unless it is answered before.
@@ -324,17 +326,16 @@ impl LongPollChannel {
     /// Takes what the sessions told, settles polls, and sends the next poll when there is room for one.
     fn settle(&mut self, now_ms: u64) {
         self.collect(now_ms);
-        if let Some(body) = self.next_poll(now_ms) {
-            if let Ok(handle) = self.poll.submit(RequestBody::Credit(body), now_ms) {
-                self.polling = Some(handle);
-            }
-            self.collect(now_ms);
+        for credit in self.next_poll(now_ms) {
+            let body = RequestBody::Credit(CreditRequest { stream_id: *self.poll.stream_id(), credit });
+            self.polling.extend(self.poll.submit(body, now_ms).ok());
         }
+        self.collect(now_ms);
     }
 
     fn collect(&mut self, now_ms: u64) {
         self.collect_outputs(now_ms);
-        if self.polling.is_none() {
+        if !self.is_polling() {
             self.give_up_at_ms = None;
         }
     }
@@ -345,29 +346,31 @@ impl LongPollChannel {
         }
         while let Some(output) = self.poll.poll_output() {
             match output {
-                Output::Answer { handle, result } if self.polling == Some(handle) => {
-                    self.polling = None;
-                    match result {
-                        Ok(_) => {
-                            self.refusals = 0;
-                            self.answered_at_ms = now_ms;
-                        }
-                        Err(error) => self.poll_refused(error, now_ms),
+                Output::Answer { handle, result } if self.settles_poll(handle) => match result {
+                    Ok(_) => {
+                        self.refusals = 0;
+                        self.answered_at_ms = now_ms;
                     }
-                }
-                Output::PollTimeout { handle } if self.polling == Some(handle) => {
-                    self.polling = None;
-                    self.refusals = 0;
-                }
-                Output::Unanswered { handle } | Output::Unsent { handle } if self.polling == Some(handle) => {
-                    self.polling = None;
-                }
+                    Err(error) => self.poll_refused(error, now_ms),
+                },
+                Output::PollTimeout { handle } if self.settles_poll(handle) => self.refusals = 0,
+                Output::Unanswered { handle } | Output::Unsent { handle } if self.settles_poll(handle) => {}
                 output => {
+                    // The provider is back, so the commands need not wait out their own back-off.
+                    if matches!(output, Output::Opened { .. }) {
+                        self.command.end_backoff(now_ms);
+                    }
                     self.forget_targets(&output);
                     self.outputs.push_back(ChannelOutput::Session { slot: Slot::Poll, output });
                 }
             }
         }
+    }
+
+    /// Forgets a request of the poll. Returns false for any other request.
+    fn settles_poll(&mut self, handle: RequestHandle) -> bool {
+        let place = self.polling.iter().position(|polling| *polling == handle);
+        place.map(|place| self.polling.remove(place)).is_some()
     }
 
     /// Whether a subscription gets credit only on demand, and has none.
@@ -397,6 +400,10 @@ impl LongPollChannel {
             return;
         }
         if error.kind().may_pass() {
+            // The refusals of one batch count once.
+            if self.resume_at_ms > now_ms {
+                return;
+            }
             let delay_ms = self.backoff.delay_ms(self.refusals, self.entropy.jitter());
             self.refusals = self.refusals.saturating_add(1);
             self.resume_at_ms = now_ms.saturating_add(delay_ms);
@@ -406,36 +413,35 @@ impl LongPollChannel {
         }
     }
 
-    /// The next poll, when the poll session is idle and something is subscribed.
-    fn next_poll(&mut self, now_ms: u64) -> Option<CreditRequest> {
-        if self.paused || self.polling.is_some() || self.resume_at_ms > now_ms || !self.poll.is_idle(now_ms) {
-            return None;
+    /// The credits of the next poll, when the poll session is idle and something is subscribed.
+    fn next_poll(&mut self, now_ms: u64) -> Vec<Credit> {
+        if self.paused || self.is_polling() || self.resume_at_ms > now_ms || !self.poll.is_idle(now_ms) {
+            return Vec::new();
         }
         let live = self.poll.subscriptions();
-        let mut turn = live.next_after(&self.last_polled)?;
-        let mut grant = (0, 0);
-        let mut candidate = turn;
-        for _ in live.ids() {
-            let target = self
-                .targets
-                .get(&candidate)
-                .copied()
-                .unwrap_or(self.slow_start.limit(self.default_target, live.ids().count()).into());
-            if let Some(low) = live.top_up(&candidate, target) {
-                (turn, grant) = (candidate, low);
-                self.slow_start.granted(now_ms);
-                break;
-            }
-            candidate = live.next_after(&candidate)?;
+        let Some(first) = live.next_after(&self.last_polled) else { return Vec::new() };
+        let most = if self.poll.takes_batches() { MAX_REQUESTS } else { 1 };
+        let default = self.slow_start.limit(self.default_target, live.ids().count()).into();
+        let in_turn = core::iter::successors(Some(first), |id| live.next_after(id)).take(live.ids().count());
+        let top_up = |subscription_id| {
+            let target = self.targets.get(&subscription_id).copied().unwrap_or(default);
+            let (records, bytes) = live.top_up(&subscription_id, target)?;
+            Some(Credit { subscription_id, records, bytes })
+        };
+        let mut credits: Vec<_> = in_turn.filter_map(top_up).take(most).collect();
+        if credits.is_empty() {
+            credits.push(Credit { subscription_id: first, records: 0, bytes: 0 });
+        } else {
+            self.slow_start.granted(now_ms);
         }
-        let (records, bytes) = grant;
+        let grants_records = credits.iter().any(|credit| credit.records > 0);
         let pause_ends_ms = self.answered_at_ms.saturating_add(DEMAND_WAIT_MS);
-        if records == 0 && now_ms < pause_ends_ms && live.ids().any(|id| self.is_starved(id)) {
+        if !grants_records && now_ms < pause_ends_ms && live.ids().any(|id| self.is_starved(id)) {
             self.resume_at_ms = pause_ends_ms;
-            return None;
+            return Vec::new();
         }
-        (self.last_polled, self.grants_records) = (turn, records > 0);
-        let credit = Credit { subscription_id: turn, records, bytes };
-        Some(CreditRequest { stream_id: *self.poll.stream_id(), credit })
+        self.last_polled = credits.last().map_or(first, |credit| credit.subscription_id);
+        self.grants_records = grants_records;
+        credits
     }
 }

@@ -17,7 +17,7 @@ pub struct SessionConfig {
     pub renew_before_expiry_ms: u64,
     /// How many requests may wait their turn.
     pub max_queued_requests: usize,
-    /// How many requests may await their answer at once. Over long-poll it is always one (§13.2).
+    /// How many requests may await their answer at once. It applies to a WebSocket.
     pub max_requests_in_flight: usize,
     /// A WebSocket that has subscriptions and brought nothing for this long is asked for a sign of life.
     pub heartbeat_ms: u64,

@@ -12,7 +12,8 @@
 //! | [`credit`], [`subscription`], [`routed`] | §13.2: credit windows, live subscriptions, frames that are legal now |
 //! | [`backoff`], [`entropy`] | full-jitter delays and correlation ids from one seed |
 //! | [`provider_error`], [`transport_error`], [`misuse`] | errors by who is at fault, each with its remedy |
-//! | [`long_poll`] | one virtual session over HTTPS long-poll, one request in flight by construction |
+//! | [`long_poll`] | one virtual session over HTTPS long-poll, one exchange in flight by construction |
+//! | `batch` | `PIPELINING.md`: the requests that share one exchange |
 //! | [`channel`] | a command session beside a poll session, with a credit policy |
 //! | [`web_socket`] | one session over a WebSocket, requests pipelined, frames pushed |
 //! | [`link`] | whichever of both works, and back to the WebSocket later |
@@ -27,6 +28,7 @@
 #![no_std]
 extern crate alloc;
 
+mod batch;
 pub mod channel;
 pub mod config;
 mod conversation;

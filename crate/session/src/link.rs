@@ -147,7 +147,7 @@ impl Link {
         self.submit_after(body, 0, now_ms)
     }
 
-    /// As [`Self::submit`], with the `after` of [`WebSocketSession::submit_after`]. For an append it must be zero unless a WebSocket is in use.
+    /// As [`Self::submit`], with the `after` of [`WebSocketSession::submit_after`].
     ///
     /// # Errors
     /// As [`Self::submit`].

@@ -1,4 +1,5 @@
 //! One virtual session over HTTPS long-poll (§13.2): one exchange at a time, by construction.
+//! Where the session offers pipelining, an exchange carries all the requests that wait (`spec/PIPELINING.md`).
 //!
 //! ```text
 //!  new --handle_start--> Challenge --> Signing --> Opening --> Open <--------------------+
@@ -16,20 +17,22 @@
 //! | error naming neither | settled | end | closes; returns when the remedy is `retry` |
 //! | empty batch | `PollTimeout`, grants nothing | stay | goes on (an `OpenSubscription`: closes, returns) |
 //! | transport error | `Unanswered` | end | without subscriptions goes on; else closes, returns |
+//! | HTTP 413 to a batch | queued again | stay | goes on with smaller batches |
+//! | `LongPollBusy` | `Unanswered` | end | closes, returns |
 //! | any fault in a body | `Unanswered` | end | closes; nothing of the body is applied |
 //!
 //! A lost body may have held frames that the provider will not send again, so a session with subscriptions does not
 //! outlive one: its subscriptions start again at a position that the caller knows to be durable.
 
-use alloc::boxed::Box;
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
 use remuda_wire::frame::{ServerFrame, ServerFrameBatch};
 use remuda_wire::request::RequestBody;
 use remuda_wire::verdict::ProtocolViolation;
-use remuda_wire::{group_revision, Bytes32, Refusal, Remedy, Signature};
+use remuda_wire::{pipelining, Bytes32, Refusal, Remedy, Signature};
 
+use crate::batch::{Batch, BodyLimit, Sent};
 use crate::config::SessionConfig;
 use crate::conversation::{Conversation, Pending};
 use crate::entropy::Entropy;
@@ -39,9 +42,9 @@ use crate::handshake::{
 use crate::misuse::ApiMisuse;
 use crate::output::{CloseCause, Output, PostId, RequestHandle, Slot};
 use crate::provider_clock::ProviderClock;
-use crate::provider_error::ProviderError;
+use crate::provider_error::{ErrorKind, ProviderError};
 use crate::queue::RequestQueue;
-use crate::request::UnsignedRequest;
+use crate::request::{request_id, Signing};
 use crate::seen::SeenChallenges;
 use crate::slow_link::upload_ms;
 use crate::subscription::Subscriptions;
@@ -58,9 +61,28 @@ struct Posted {
 /// What an open session is doing.
 #[derive(Debug)]
 enum Exchange {
-    Idle,
-    Signing(Pending, Box<UnsignedRequest>),
-    InFlight(Pending, Posted),
+    /// The session is idle while the batch is empty.
+    Next(Batch),
+    InFlight(Sent, Posted),
+}
+
+impl Exchange {
+    fn idle() -> Self {
+        Self::Next(Batch::default())
+    }
+
+    const fn is_idle(&self) -> bool {
+        matches!(self, Self::Next(batch) if batch.is_empty())
+    }
+
+    /// Whether one of its requests opens this subscription.
+    fn opens(&self, id: &Bytes32) -> bool {
+        let opens = |pending: &Pending| pending.opens() == Some(*id);
+        match self {
+            Self::Next(batch) => batch.pending().any(opens),
+            Self::InFlight(sent, _) => sent.pending.iter().any(opens),
+        }
+    }
 }
 
 #[derive(Debug)]
@@ -95,6 +117,7 @@ pub struct LongPollSession {
     refused_proofs: u32,
     subscriptions: Subscriptions,
     queue: RequestQueue,
+    body_limit: BodyLimit,
     outputs: VecDeque<Output>,
     posts: u64,
     /// Failures since the last successful exchange.
@@ -106,6 +129,7 @@ impl LongPollSession {
     pub fn new(config: SessionConfig, slot: Slot) -> Self {
         Self {
             queue: RequestQueue::new(slot, config.max_queued_requests),
+            body_limit: BodyLimit::new(),
             config,
             entropy: Entropy::new([0; 32]),
             state: State::Closed,
@@ -153,7 +177,7 @@ impl LongPollSession {
         self.clock = clock;
     }
 
-    /// Queues one request. Requests are sent in order, each after the one before it is settled.
+    /// Queues one request. Requests are sent in order.
     ///
     /// # Errors
     /// [`ApiMisuse::NotStarted`] when closed for good; `QueueFull`; `SubscriptionExists` for the id of a subscription that
@@ -162,7 +186,7 @@ impl LongPollSession {
         self.submit_after(body, 0, now_ms)
     }
 
-    /// As [`Self::submit`]. The update of a group applies only after the revision `after`, unless that is zero.
+    /// As [`Self::submit`], with the `after` of [`crate::WebSocketSession::submit_after`].
     pub(crate) fn submit_after(
         &mut self,
         body: RequestBody,
@@ -172,18 +196,24 @@ impl LongPollSession {
         if self.is_closed() {
             return Err(ApiMisuse::NotStarted);
         }
-        let (live, opening) = (&self.subscriptions, self.opening());
-        let handle = self.queue.push(body, after, |id| live.is_live(id) || opening == Some(*id))?;
+        let (live, state) = (&self.subscriptions, &self.state);
+        let is_opening = |id: &Bytes32| matches!(state, State::Open(open) if open.exchange.opens(id));
+        let handle = self.queue.push(body, after, |id| live.is_live(id) || is_opening(id))?;
         self.advance(now_ms);
         Ok(handle)
     }
 
     /// Takes a request back that was not sent: it is settled by that. False when it was sent, or is settled.
     pub fn withdraw(&mut self, handle: RequestHandle) -> bool {
+        if let State::Open(OpenState { exchange: Exchange::Next(batch), .. }) = &mut self.state {
+            if batch.withdraw(handle) {
+                return true;
+            }
+        }
         self.queue.withdraw(handle)
     }
 
-    /// Gives the signature of an [`Output::Sign`]. One of another digest than the one asked for last is ignored: it
+    /// Gives the signature of an [`Output::Sign`]. One of a digest that is not awaited is ignored: it
     /// belongs to a session that is gone.
     pub fn handle_signature(&mut self, digest: &Bytes32, signature: Signature, now_ms: u64) {
         if !self.awaits_signature_of(digest) {
@@ -196,15 +226,12 @@ impl LongPollSession {
                 let posted = self.post(body, now_ms);
                 self.state = State::Opening(wait, posted);
             }
-            State::Open(OpenState {
-                exchange: Exchange::Signing(pending, request),
-                open,
-                renew_at_ms,
-                resume_at_ms,
-            }) => {
-                let posted = self.post(request.sign(signature), now_ms);
-                let exchange = Exchange::InFlight(pending, posted);
-                self.state = State::Open(OpenState { open, renew_at_ms, resume_at_ms, exchange });
+            State::Open(mut open) => {
+                if let Exchange::Next(batch) = &mut open.exchange {
+                    batch.set_signature(digest, signature);
+                }
+                self.state = State::Open(open);
+                self.advance(now_ms);
             }
             other => self.state = other,
         }
@@ -285,13 +312,18 @@ impl LongPollSession {
 
     /// The network is said to be back: a handshake or request that waits after a failure begins now.
     pub fn handle_online(&mut self, now_ms: u64) {
+        self.end_backoff(now_ms);
+        self.advance(now_ms);
+    }
+
+    /// Makes a handshake or request that waits after a failure due now.
+    pub(crate) fn end_backoff(&mut self, now_ms: u64) {
         self.failures = 0;
         match &mut self.state {
             State::Waiting { retry_at_ms } => *retry_at_ms = now_ms,
             State::Open(open) => open.resume_at_ms = now_ms,
             _ => {}
         }
-        self.advance(now_ms);
     }
 
     /// The next thing to do or to know, until there is none.
@@ -306,8 +338,9 @@ impl LongPollSession {
             State::Waiting { retry_at_ms } => Some(*retry_at_ms),
             State::Challenge(_, posted) | State::Opening(_, posted) => Some(posted.deadline_ms),
             State::Open(open) => match &open.exchange {
-                Exchange::Idle => (!self.queue.is_empty()).then_some(open.resume_at_ms),
-                Exchange::Signing(..) => None,
+                Exchange::Next(batch) if batch.is_empty() => (!self.queue.is_empty()).then_some(open.resume_at_ms),
+                // The last request without a signature may have been withdrawn.
+                Exchange::Next(batch) => batch.is_signed().then_some(0),
                 Exchange::InFlight(_, posted) => Some(posted.deadline_ms),
             },
         }
@@ -320,18 +353,21 @@ impl LongPollSession {
 
     /// True when every request that was submitted is settled.
     pub fn is_settled(&self) -> bool {
-        let exchanging = matches!(&self.state, State::Open(open) if !matches!(open.exchange, Exchange::Idle));
+        let exchanging = matches!(&self.state, State::Open(open) if !open.exchange.is_idle());
         self.queue.is_empty() && !exchanging
     }
 
     /// True when the session is open, nothing is in flight, nothing waits, and a request would be sent now.
     pub fn is_idle(&self, now_ms: u64) -> bool {
         match &self.state {
-            State::Open(open) => {
-                matches!(open.exchange, Exchange::Idle) && self.queue.is_empty() && open.resume_at_ms <= now_ms
-            }
+            State::Open(open) => open.exchange.is_idle() && self.queue.is_empty() && open.resume_at_ms <= now_ms,
             _ => false,
         }
+    }
+
+    /// Whether the session is open, and one exchange may carry several requests.
+    pub(crate) fn takes_batches(&self) -> bool {
+        matches!(&self.state, State::Open(state) if pipelining::is_offered(&state.open.session_id()))
     }
 
     /// The subscriptions that are open, with their credit.
@@ -370,18 +406,8 @@ impl LongPollSession {
     fn awaits_signature_of(&self, digest: &Bytes32) -> bool {
         match &self.state {
             State::Signing(wait) => wait.digest() == *digest,
-            State::Open(OpenState { exchange: Exchange::Signing(_, request), .. }) => request.digest() == *digest,
+            State::Open(OpenState { exchange: Exchange::Next(batch), .. }) => batch.awaits(digest),
             State::Open(_) | State::Challenge(..) | State::Opening(..) | State::Waiting { .. } | State::Closed => false,
-        }
-    }
-
-    /// The subscription that the request on its way opens.
-    fn opening(&self) -> Option<Bytes32> {
-        match &self.state {
-            State::Open(OpenState {
-                exchange: Exchange::Signing(pending, _) | Exchange::InFlight(pending, _), ..
-            }) => pending.opens(),
-            _ => None,
         }
     }
 
@@ -396,40 +422,54 @@ impl LongPollSession {
     fn advance(&mut self, now_ms: u64) {
         match &self.state {
             State::Waiting { retry_at_ms } if *retry_at_ms <= now_ms => self.begin(now_ms),
-            State::Open(open) if self.queue.is_empty() || open.resume_at_ms > now_ms => {}
-            State::Open(OpenState { exchange: Exchange::Idle, renew_at_ms, .. })
-                if *renew_at_ms <= self.clock.provider_ms(now_ms) =>
-            {
+            State::Open(open) if open.exchange.is_idle() && (self.queue.is_empty() || open.resume_at_ms > now_ms) => {}
+            State::Open(open) if open.exchange.is_idle() && open.renew_at_ms <= self.clock.provider_ms(now_ms) => {
                 self.close_with(CloseCause::Expired, Some(now_ms));
                 self.begin(now_ms);
             }
-            State::Open(OpenState { exchange: Exchange::Idle, .. }) => self.send_next(now_ms),
-            State::Open(_)
-            | State::Waiting { .. }
-            | State::Challenge(..)
-            | State::Signing(_)
-            | State::Opening(..)
-            | State::Closed => {}
+            State::Open(_) => {
+                self.fill_batch(now_ms);
+                self.post_batch(now_ms);
+            }
+            State::Waiting { .. } | State::Challenge(..) | State::Signing(_) | State::Opening(..) | State::Closed => {}
         }
     }
 
-    /// Takes the first request of the queue to its signature.
-    fn send_next(&mut self, now_ms: u64) {
-        let State::Open(state) = &mut self.state else { return };
-        let Some((handle, body)) = self.queue.pop() else { return };
-        let mut request_id = self.entropy.request_id();
-        if handle.after != 0 && matches!(body, RequestBody::UpdateGroup(_)) {
-            request_id = group_revision::request_id(handle.after, request_id);
+    /// Asks for the signatures of the queued requests that fit into the next exchange.
+    fn fill_batch(&mut self, now_ms: u64) {
+        let takes_batches = self.takes_batches();
+        let State::Open(OpenState { open, exchange: Exchange::Next(batch), .. }) = &mut self.state else { return };
+        if batch.is_empty() {
+            // Withdrawn requests have kept their room.
+            *batch = Batch::default();
         }
-        match state.open.request(body, request_id) {
-            Some(request) => {
-                self.outputs.push_back(Output::Sign { digest: request.digest() });
-                state.exchange = Exchange::Signing(Pending::new(handle, &request), Box::new(request));
-            }
-            None => {
+        while (takes_batches || batch.is_empty())
+            && self.queue.peek().is_some_and(|body| batch.reserve(body, self.body_limit))
+        {
+            let Some((handle, body)) = self.queue.pop() else { return };
+            let Some(request_id) = request_id(open, handle, &body, self.entropy.request_id()) else {
                 self.outputs.push_back(Output::Unsent { handle });
-                self.close_with(CloseCause::Expired, Some(now_ms));
-            }
+                continue;
+            };
+            let Some(request) = Signing::new(open, handle, body, request_id) else {
+                self.outputs.push_back(Output::Unsent { handle });
+                return self.close_with(CloseCause::Expired, Some(now_ms));
+            };
+            self.outputs.push_back(Output::Sign { digest: request.digest });
+            batch.push(request);
+        }
+    }
+
+    /// Posts the next exchange once all its requests are signed.
+    fn post_batch(&mut self, now_ms: u64) {
+        let State::Open(OpenState { exchange: Exchange::Next(batch), .. }) = &mut self.state else { return };
+        if !batch.is_signed() {
+            return;
+        }
+        let (body, sent) = core::mem::take(batch).into_body();
+        let posted = self.post(body, now_ms);
+        if let State::Open(open) = &mut self.state {
+            open.exchange = Exchange::InFlight(sent, posted);
         }
     }
 
@@ -463,16 +503,17 @@ impl LongPollSession {
                     Err(cause) => self.fail(cause, now_ms),
                 }
             }
-            State::Open(OpenState { exchange: Exchange::InFlight(pending, _), open, renew_at_ms, resume_at_ms }) => {
-                match judge(&pending, &self.subscriptions, frames) {
+            State::Open(OpenState { exchange: Exchange::InFlight(sent, _), open, renew_at_ms, resume_at_ms }) => {
+                match judge(&sent.pending, &self.subscriptions, frames) {
                     Ok(judged) => {
-                        let exchange = Exchange::Idle;
+                        self.body_limit.answered(&sent);
+                        let exchange = Exchange::idle();
                         self.state = State::Open(OpenState { open, renew_at_ms, resume_at_ms, exchange });
                         self.settle(judged, now_ms);
                     }
-                    Err(refusal) => {
-                        self.outputs.push_back(Output::Unanswered { handle: pending.handle() });
-                        self.fail(CloseCause::Violation(refusal), now_ms);
+                    Err(cause) => {
+                        self.settle_unanswered(&sent);
+                        self.fail(cause, now_ms);
                     }
                 }
             }
@@ -484,7 +525,7 @@ impl LongPollSession {
         let (session_id, expires_at_ms) = (open.session_id(), open.expires_at_ms());
         let life_ms = expires_at_ms.saturating_sub(self.clock.provider_ms(now_ms));
         let renew_at_ms = expires_at_ms.saturating_sub(self.config.renew_before_expiry_ms.min(life_ms / 2));
-        self.state = State::Open(OpenState { open, renew_at_ms, resume_at_ms: now_ms, exchange: Exchange::Idle });
+        self.state = State::Open(OpenState { open, renew_at_ms, resume_at_ms: now_ms, exchange: Exchange::idle() });
         self.outputs.push_back(Output::Opened { session_id, clock: self.clock });
     }
 
@@ -507,19 +548,28 @@ impl LongPollSession {
 
     /// The exchange in flight brings no body.
     fn lose_exchange(&mut self, error: TransportError, now_ms: u64) {
-        let survives = self.subscriptions.is_empty() && error.remedy() == Remedy::Retry;
-        if let State::Open(OpenState { exchange, resume_at_ms, .. }) = &mut self.state {
-            if let Exchange::InFlight(pending, _) = exchange {
-                if survives && pending.opens().is_none() {
-                    self.outputs.push_back(Output::Unanswered { handle: pending.handle() });
-                    let delay_ms = self.config.backoff.delay_ms(self.failures, self.entropy.jitter());
-                    self.failures = self.failures.saturating_add(1);
-                    (*exchange, *resume_at_ms) = (Exchange::Idle, now_ms.saturating_add(delay_ms));
-                    return;
-                }
-            }
+        let State::Open(open) = &mut self.state else { return self.fail(CloseCause::Transport(error), now_ms) };
+        let Exchange::InFlight(sent, _) = core::mem::replace(&mut open.exchange, Exchange::idle()) else { return };
+        if sent.is_batch() && error == (TransportError::Http { status: 413 }) {
+            self.body_limit.refused(&sent);
+            return self.queue.restore(sent.bodies);
         }
-        self.fail(CloseCause::Transport(error), now_ms);
+        self.body_limit.lost(&sent);
+        self.settle_unanswered(&sent);
+        let opens = sent.pending.iter().any(|pending| pending.opens().is_some());
+        if opens || !self.subscriptions.is_empty() || error.remedy() != Remedy::Retry {
+            return self.fail(CloseCause::Transport(error), now_ms);
+        }
+        // The caller decides anew what follows an append of unknown outcome.
+        self.outputs.extend(self.queue.take_followers().into_iter().map(|handle| Output::Unsent { handle }));
+        let resume_at_ms = now_ms.saturating_add(self.next_delay_ms());
+        if let State::Open(open) = &mut self.state {
+            open.resume_at_ms = resume_at_ms;
+        }
+    }
+
+    fn settle_unanswered(&mut self, sent: &Sent) {
+        self.outputs.extend(sent.pending.iter().map(|pending| Output::Unanswered { handle: pending.handle() }));
     }
 
     /// Closes; comes back after a delay when the cause may pass by itself.
@@ -534,11 +584,10 @@ impl LongPollSession {
         let next = retry_at_ms.map_or(State::Closed, |retry_at_ms| State::Waiting { retry_at_ms });
         if let State::Open(open) = core::mem::replace(&mut self.state, next) {
             match open.exchange {
-                Exchange::Idle => {}
-                Exchange::Signing(pending, _) => self.outputs.push_back(Output::Unsent { handle: pending.handle() }),
-                Exchange::InFlight(pending, _) => {
-                    self.outputs.push_back(Output::Unanswered { handle: pending.handle() });
+                Exchange::Next(batch) => {
+                    self.outputs.extend(batch.pending().map(|pending| Output::Unsent { handle: pending.handle() }));
                 }
+                Exchange::InFlight(sent, _) => self.settle_unanswered(&sent),
             }
         }
         self.subscriptions = Subscriptions::default();
@@ -564,17 +613,27 @@ struct Judged {
 /// Judges the frames of the answer to `pending` whole. `subscriptions` is not touched: a fault anywhere applies nothing.
 ///
 /// # Errors
-/// Those of [`Conversation::apply`]; the first failing frame decides.
-fn judge(pending: &Pending, subscriptions: &Subscriptions, frames: Vec<ServerFrame>) -> Result<Judged, Refusal> {
+/// Those of [`Conversation::apply`]; the first failing frame decides. `LongPollBusy` ends the session too.
+fn judge(pending: &[Pending], subscriptions: &Subscriptions, frames: Vec<ServerFrame>) -> Result<Judged, CloseCause> {
     let is_timeout = frames.is_empty();
     let mut conversation = Conversation {
-        pending: alloc::vec![*pending],
+        pending: pending.to_vec(),
         subscriptions: subscriptions.clone(),
         outputs: Vec::with_capacity(frames.len()),
         ..Conversation::default()
     };
     for frame in frames {
-        conversation.apply(frame.0)?;
+        conversation.apply(frame.0).map_err(CloseCause::Violation)?;
+    }
+    // The session has no other exchange, so the provider serves a copy of this one or an exchange that was given up.
+    // A browser repeats a request whose connection is cut. The copy may take effect, and take frames with it.
+    for output in &conversation.outputs {
+        match output {
+            Output::Answer { result: Err(error), .. } if error.kind() == ErrorKind::LongPollBusy => {
+                return Err(CloseCause::Provider(error.clone()));
+            }
+            _ => {}
+        }
     }
     let Conversation { pending: unanswered, subscriptions, mut outputs, succeeded, session_error } = conversation;
     let handles = unanswered.iter().map(Pending::handle);

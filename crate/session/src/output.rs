@@ -11,7 +11,7 @@ use crate::provider_error::ProviderError;
 use crate::routed::RoutedFrame;
 use crate::transport_error::TransportError;
 
-/// Which session: a page has one over a WebSocket, or two over long-poll, each of which admits one request at a time.
+/// Which session: a page has one over a WebSocket, or two over long-poll, each of which admits one exchange at a time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Slot {
     /// Appends and everything else that is answered at once.
@@ -74,7 +74,7 @@ pub struct RequestHandle {
 }
 
 impl RequestHandle {
-    /// Its number among the requests of its slot, from one.
+    /// Its number, which rises with each request of its slot. It is not zero.
     pub const fn serial(self) -> u64 {
         self.number
     }
@@ -103,7 +103,7 @@ pub enum Output {
     Post {
         /// Which exchange.
         post: PostId,
-        /// One canonical `CbqsClientFrameV1`.
+        /// One canonical `CbqsClientFrameV1`, or a batch of them (`spec/PIPELINING.md`).
         body: Vec<u8>,
     },
     /// The answer of this exchange is no longer wanted: it may be aborted. Whatever still comes of it is ignored.

@@ -9,6 +9,10 @@ use remuda_wire::Bytes32;
 use crate::misuse::ApiMisuse;
 use crate::output::{RequestHandle, Slot};
 
+/// While a WebSocket replaces long-poll, an append can name a predecessor that travels on the other transport.
+/// Their serial numbers never meet, so the provider cannot mistake another append for that predecessor.
+const FIRST_COMMAND: u64 = 1 << 62;
+
 /// The requests of one session that were not sent yet, in order.
 #[derive(Debug)]
 pub(crate) struct RequestQueue {
@@ -21,7 +25,8 @@ pub(crate) struct RequestQueue {
 impl RequestQueue {
     /// An empty queue.
     pub(crate) const fn new(slot: Slot, capacity: usize) -> Self {
-        Self { slot, capacity, issued: 0, waiting: VecDeque::new() }
+        let issued = if matches!(slot, Slot::Command) { FIRST_COMMAND } else { 0 };
+        Self { slot, capacity, issued, waiting: VecDeque::new() }
     }
 
     /// Queues one request. `is_known` says of a subscription whether it is open, or a request that was sent opens it.
@@ -76,8 +81,25 @@ impl RequestQueue {
         self.waiting.pop_front()
     }
 
+    /// The body of the first.
+    pub(crate) fn peek(&self) -> Option<&RequestBody> {
+        self.waiting.front().map(|(_, body)| body)
+    }
+
+    /// Puts requests that had no effect back in front.
+    pub(crate) fn restore(&mut self, requests: Vec<(RequestHandle, RequestBody)>) {
+        for request in requests.into_iter().rev() {
+            self.waiting.push_front(request);
+        }
+    }
+
+    /// Takes out the appends that are pipelined behind another.
+    pub(crate) fn take_followers(&mut self) -> Vec<RequestHandle> {
+        self.take(&|handle, body| handle.after != 0 && matches!(body, RequestBody::Append(_)))
+    }
+
     pub(crate) fn starts_with_append(&self) -> bool {
-        matches!(self.waiting.front(), Some((_, RequestBody::Append(_))))
+        matches!(self.peek(), Some(RequestBody::Append(_)))
     }
 
     /// True when none waits.
@@ -87,11 +109,14 @@ impl RequestQueue {
 
     /// The session is over: takes out what meant something only in it, or everything when no other session follows.
     pub(crate) fn end_session(&mut self, another_follows: bool) -> Vec<RequestHandle> {
-        let (kept, dropped): (VecDeque<_>, VecDeque<_>) = core::mem::take(&mut self.waiting)
-            .into_iter()
-            .partition(|(_, body)| another_follows && !is_of_session(body));
+        self.take(&|_, body| !another_follows || is_of_session(body))
+    }
+
+    fn take(&mut self, is_taken: &dyn Fn(RequestHandle, &RequestBody) -> bool) -> Vec<RequestHandle> {
+        let (taken, kept): (VecDeque<_>, VecDeque<_>) =
+            core::mem::take(&mut self.waiting).into_iter().partition(|(handle, body)| is_taken(*handle, body));
         self.waiting = kept;
-        dropped.into_iter().map(|(handle, _)| handle).collect()
+        taken.into_iter().map(|(handle, _)| handle).collect()
     }
 }
 

@@ -17,13 +17,10 @@
 //! target. A connection that brought nothing for long is asked for a sign of life by a credit request that grants nothing,
 //! because a browser tells of no ping.
 
-use alloc::boxed::Box;
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
 use remuda_wire::frame::ServerFrame;
-use remuda_wire::group_revision;
-use remuda_wire::pipelining::{self, Position};
 use remuda_wire::request::{Credit, CreditRequest, RequestBody};
 use remuda_wire::response::ResponseBody;
 use remuda_wire::{Bytes32, Remedy, Signature};
@@ -40,7 +37,7 @@ use crate::misuse::ApiMisuse;
 use crate::output::{CloseCause, Output, RequestHandle, Slot, SocketId};
 use crate::provider_clock::ProviderClock;
 use crate::queue::RequestQueue;
-use crate::request::UnsignedRequest;
+use crate::request::{request_id, Signing};
 use crate::routed::RoutedFrame;
 use crate::seen::SeenChallenges;
 use crate::slow_link::upload_ms;
@@ -49,15 +46,6 @@ use crate::transport_error::TransportError;
 
 /// How many appends may await their signatures together.
 const MAX_SIGNING: usize = 32;
-
-/// A request that awaits its signature, or that of an earlier request.
-#[derive(Debug)]
-struct Signing {
-    pending: Pending,
-    request: Box<UnsignedRequest>,
-    digest: Bytes32,
-    signature: Option<Signature>,
-}
 
 /// A connection that is open or being opened: when the step of the handshake that it is in began, and when it is given up.
 #[derive(Clone, Copy, Debug)]
@@ -567,24 +555,17 @@ impl WebSocketSession {
             return;
         }
         let room = self.config.max_requests_in_flight.saturating_sub(open.conversation.pending.len()).min(MAX_SIGNING);
-        let is_offered = pipelining::is_offered(&open.open.session_id());
         while open.signing.len() < room && (open.signing.is_empty() || self.queue.starts_with_append()) {
             let Some((handle, body)) = self.queue.pop() else { return };
-            let mut request_id = self.entropy.request_id();
-            if is_offered && matches!(body, RequestBody::Append(_)) {
-                request_id = Position { after: handle.after, serial: handle.number }.request_id(request_id);
-            } else if handle.after != 0 && matches!(body, RequestBody::UpdateGroup(_)) {
-                request_id = group_revision::request_id(handle.after, request_id);
-            } else if handle.after != 0 {
+            let Some(request_id) = request_id(&open.open, handle, &body, self.entropy.request_id()) else {
                 self.outputs.push_back(Output::Unsent { handle });
                 continue;
-            }
-            let Some(request) = open.open.request(body, request_id) else {
+            };
+            let Some(request) = Signing::new(&mut open.open, handle, body, request_id) else {
                 return self.tell([Output::Unsent { handle }]);
             };
-            let (digest, pending) = (request.digest(), Pending::new(handle, &request));
-            self.outputs.push_back(Output::Sign { digest });
-            open.signing.push(Signing { pending, request: Box::new(request), digest, signature: None });
+            self.outputs.push_back(Output::Sign { digest: request.digest });
+            open.signing.push(request);
         }
     }
 

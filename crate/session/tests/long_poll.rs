@@ -476,16 +476,16 @@ fn a_response_that_keeps_arriving_is_not_given_up() {
 }
 
 #[test]
-fn a_busy_provider_changes_no_credit_and_the_next_poll_delivers() {
+fn a_busy_provider_may_serve_a_copy_of_the_poll_so_the_session_is_replaced() {
     let mut bench = Bench::opened();
     bench.subscribe(1, 5, 50);
-    bench.submit(frames::credit(1, 7, 70));
+    let poll = bench.submit(frames::credit(1, 7, 70));
     let (post, request) = bench.take_request();
     bench.body(post, vec![frames::error(3946, Some(request.request_id), None)]);
-    assert!(matches!(bench.told.pop_front(), Some(Output::Answer { result: Err(error), .. }) if error.code == 3946));
-    assert_eq!(bench.session.subscriptions().credit(&frames::id(1)), Some(CreditWindow { records: 5, bytes: 50 }));
-    bench.submit(frames::credit(1, 0, 0));
-    let (post, request) = bench.take_request();
-    bench.body(post, vec![frames::answer(&request), frames::delivery(1, 0, 1)]);
-    assert!(matches!(bench.told.pop_back(), Some(Output::Frame(_))));
+    assert_eq!(bench.told.pop_front(), Some(Output::Unanswered { handle: poll }));
+    let Some(Output::Closed { retry_at_ms: Some(retry_at_ms), .. }) = bench.told.pop_front() else { panic!("open") };
+    assert!(bench.session.subscriptions().is_empty());
+    bench.time(retry_at_ms);
+    bench.handshake();
+    assert!(matches!(bench.told.pop_front(), Some(Output::Opened { .. })));
 }

@@ -14,6 +14,7 @@ use std::rc::Rc;
 use gloo_net::http::{Headers, Request, RequestBuilder, Response};
 use js_sys::Uint8Array;
 use remuda_session::upload_ms;
+use remuda_wire::claim::CLAIM_HEADER;
 use wasm_bindgen::{JsCast, JsValue};
 use wasm_bindgen_futures::JsFuture;
 use web_sys::{
@@ -160,15 +161,19 @@ pub(crate) async fn get_timed(
     Ok((answer.body, headers.get("remuda-time").and_then(|time| time.parse().ok())))
 }
 
-/// As [`post`], with the value of one response header.
-pub(crate) async fn post_with_header(
+/// Posts a signed request to the provider's store. Returns the response body, and the provider's claim if it sent one.
+/// The request has no header, so it needs no CORS preflight.
+///
+/// # Errors
+/// [`HttpFault`].
+pub async fn post_to_store(
     endpoint: &Endpoint,
     body: &[u8],
     limits: ExchangeLimits,
-    name: &str,
 ) -> Result<(Vec<u8>, Option<String>), HttpFault> {
-    let (answer, headers) = exchange(endpoint, Some(Upload::new(OCTETS, [], body)?), &[], limits, &|| ()).await?;
-    Ok((binary(answer.body)?, headers.get(name)))
+    let upload = Upload::from_parts(Headers::new().into_raw(), Uint8Array::from(body));
+    let (answer, headers) = exchange(endpoint, Some(upload), &[], limits, &|| ()).await?;
+    Ok((answer.body, headers.get(CLAIM_HEADER)))
 }
 
 /// The headers and body of a POST.

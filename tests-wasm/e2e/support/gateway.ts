@@ -8,6 +8,8 @@ export class Gateway {
   providerPort = 0;
   /** The path of each request so far. */
   readonly paths: string[] = [];
+  /** The path of each CORS preflight so far. */
+  readonly preflights: string[] = [];
   forwardsWebSockets = true;
   #status: number | null = null;
   #swallowed: RegExp | null = null;
@@ -43,7 +45,8 @@ export class Gateway {
 
   /** Returns a function that runs a step unless the connection is silent. */
   #track({ socket, url = "", method }: IncomingMessage): (step: () => unknown) => void {
-    if (method !== "OPTIONS") {
+    if (method === "OPTIONS") this.preflights.push(url);
+    else {
       this.paths.push(url);
       this.#open.set(socket, url);
       if (this.#swallowed?.test(url)) {

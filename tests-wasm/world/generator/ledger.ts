@@ -41,6 +41,15 @@ export interface LogRecord {
 
 export const isRequest = (frame: Buffer): boolean => frame[1] === REQUEST_TAG && frame.length >= APPEND.stream;
 
+/** The frames in the body of a long-poll request. A batch starts with its count, and a single frame with its version. */
+export function framesOf(body: Buffer): Buffer[] {
+  if (body[0] !== 0) return [body];
+  const frames: Buffer[] = [];
+  for (let start = 8; start < body.length; start += frames.at(-1).length + 4)
+    frames.push(body.subarray(start, start + body.readUInt32BE(start - 4)));
+  return frames;
+}
+
 /** Encrypting a ciphertext under its nonce gives the plaintext, without the tag's check. */
 const decrypt = (key: Uint8Array, { payload, nonce }: LogRecord): Buffer =>
   Buffer.from(sodium.crypto_aead_xchacha20poly1305_ietf_encrypt(payload, null, null, nonce, key));
@@ -85,7 +94,8 @@ export class Ledger {
       fetch: async (request, from) => {
         const { pathname } = new URL(request.url);
         const isSession = pathname.endsWith("/cbqs");
-        if (isSession) this.#request(provider, Buffer.from(await request.clone().arrayBuffer()), from);
+        const frames = isSession ? framesOf(Buffer.from(await request.clone().arrayBuffer())) : [];
+        for (const frame of frames) this.#request(provider, frame, from);
         const response = await server.fetch(request, from);
         if (isSession) this.#answer(Buffer.from(await response.clone().arrayBuffer()));
         if (/[\da-f]\/put$/.test(pathname) && !pathname.includes("/files/") && response.ok)

@@ -30,7 +30,7 @@ pub(super) struct AppendWindow {
 }
 
 impl Exchange {
-    /// A staged append counts as accepted: a store makes its transactions durable in order, and a failed commit ends the connection.
+    /// A staged append counts as accepted: a store makes its transactions durable in order, and a failed commit ends the pipeline.
     pub(super) async fn append_pipelined(
         &self,
         body: AppendRequest,

@@ -13,8 +13,7 @@ use crate::outbox::Outbox;
 use crate::refusal::{Code, Refusal};
 use crate::session::{Pending, Session, SessionState, Transport, CHALLENGE_MS};
 use remuda_wire::frame::{ClientFrame, ClientMessage, ServerMessage};
-use remuda_wire::pipelining::{self, Position};
-use remuda_wire::request::{AuthenticatedRequest, RequestBody};
+use remuda_wire::request::AuthenticatedRequest;
 use remuda_wire::session::OpenSession;
 use remuda_wire::Bytes32;
 
@@ -108,7 +107,7 @@ impl<'a> Connection<'a> {
             let refusal = Refusal::new(Code::Backpressure, "too many sessions on this connection");
             return Ok(self.exchange.refuse(refusal, open.request_id));
         }
-        let (message, pending) = self.exchange.challenge(open, Transport::WebSocket)?;
+        let (message, pending) = self.exchange.challenge(open)?;
         self.challenges.extend(pending);
         Ok(message)
     }
@@ -124,12 +123,7 @@ impl<'a> Connection<'a> {
         if let Err(refusal) = self.exchange.admit(session, &request, &mut state) {
             return refused(refusal);
         }
-        let staged = match (request.body, Position::of(&request_id).filter(|_| pipelining::is_offered(&session.id))) {
-            (RequestBody::Append(body), Some(position)) => {
-                self.exchange.append_pipelined(body, position, session, &mut state).await?
-            }
-            (body, _) => self.exchange.perform(&request_id, body, session, &mut state).await?,
-        };
+        let staged = self.exchange.perform(&request_id, request.body, session, &mut state).await?;
         Ok((request_id, staged, Some(Arc::clone(session))))
     }
 

@@ -1,74 +1,140 @@
 //! HTTPS long-poll (§13.2): one client frame in, the batch of frames that answers it out.
+//! A session that offers pipelining also takes a batch of requests (`spec/PIPELINING.md`).
 
 use remuda_wire::frame::{ClientFrame, ClientMessage, ServerMessage};
 use remuda_wire::request::{AuthenticatedRequest, Credit, RequestBody};
 use remuda_wire::response::{Response, ResponseBody};
-use remuda_wire::Bytes32;
+use remuda_wire::{bound, pipelining, Bytes32, DecodeError, Reader};
 
 use super::wait::Wait;
-use super::Exchange;
+use super::{body, Exchange, Staged};
 use crate::deliver::fill;
 use crate::grant::check_standing;
 use crate::outbox::Outbox;
+use crate::pipeline::Pipeline;
 use crate::refusal::{Code, Refusal};
 use crate::session::{Session, SessionState, Transport};
 
+/// The requests of one body. Their answers leave half of a response to the subscriptions.
+const MAX_REQUESTS: usize = bound::MAX_SERVER_FRAMES_PER_BATCH / 2;
+/// Once the answers have this size, the remaining requests of their batch are refused.
+const MAX_ANSWER_BYTES: usize = 4 << 20;
+
+/// Decodes the body of a long-poll request: one frame, or a batch of requests.
+///
+/// # Errors
+/// The first fault in reading order.
+pub fn decode_body(bytes: &[u8]) -> Result<Vec<ClientFrame>, DecodeError> {
+    // A frame starts with its version, and a batch with the high byte of its count.
+    if bytes.first() != Some(&0) {
+        return Ok(vec![ClientFrame::from_bytes(bytes)?]);
+    }
+    let mut reader = Reader::new(bytes);
+    let count = reader.length(MAX_REQUESTS);
+    reader.require(count > 0, DecodeError::Empty);
+    let mut frames = Vec::new();
+    for _ in 0..count {
+        let length = reader.length(bound::MAX_WIRE_FRAME_BYTES);
+        let frame = reader.take(length);
+        reader.result()?;
+        let frame = ClientFrame::from_bytes(frame)?;
+        reader.require(matches!(frame.0, ClientMessage::Request(_)), DecodeError::UnknownTag);
+        frames.push(frame);
+    }
+    reader.finish().map(|()| frames)
+}
+
 impl Exchange {
-    /// Answers one frame with the bytes of a frame batch.
+    /// Answers the frames of [`decode_body`] with the bytes of a frame batch.
     ///
     /// # Errors
-    /// When the store fails; no state has moved then.
-    pub async fn answer(&self, frame: ClientFrame) -> anyhow::Result<Vec<u8>> {
-        let message = match frame.0 {
-            ClientMessage::OpenSession(open) => {
-                let (message, pending) = self.challenge(open, Transport::LongPoll)?;
-                if let Some(pending) = pending {
-                    self.sessions.keep_challenge(pending, self.env.now_ms());
+    /// When the store fails. Earlier requests of the batch may have taken effect.
+    pub async fn answer(&self, frames: Vec<ClientFrame>) -> anyhow::Result<Vec<u8>> {
+        let mut requests = Vec::new();
+        for frame in frames {
+            let message = match frame.0 {
+                ClientMessage::OpenSession(open) => {
+                    let (message, pending) = self.challenge(open)?;
+                    if let Some(pending) = pending {
+                        self.sessions.keep_challenge(pending, self.env.now_ms());
+                    }
+                    message
                 }
-                message
-            }
-            ClientMessage::CompleteSession(complete) => {
-                let pending = self.sessions.take_challenge(&complete.proof.session_id, self.env.now_ms());
-                self.complete(&complete, pending, Transport::LongPoll).0
-            }
-            ClientMessage::Request(request) => return self.answer_request(request).await,
-        };
-        Ok(Outbox::batch(&message).into_bytes())
+                ClientMessage::CompleteSession(complete) => {
+                    let pending = self.sessions.take_challenge(&complete.proof.session_id, self.env.now_ms());
+                    self.complete(&complete, pending, Transport::LongPoll).0
+                }
+                ClientMessage::Request(request) => {
+                    requests.push(request);
+                    continue;
+                }
+            };
+            return Ok(Outbox::batch(&message).into_bytes());
+        }
+        self.answer_requests(requests).await
     }
 
-    async fn answer_request(&self, request: AuthenticatedRequest) -> anyhow::Result<Vec<u8>> {
-        let request_id = request.request_id;
-        let refused = |refusal: Refusal| Ok(Outbox::batch(&self.refuse(refusal, request_id)).into_bytes());
-        let Some(session) = self.sessions.find(&request.proof.session_id, self.env.now_ms()) else {
-            return refused(Refusal::new(Code::InvalidProofOfPossession, "no such session"));
+    async fn answer_requests(&self, requests: Vec<AuthenticatedRequest>) -> anyhow::Result<Vec<u8>> {
+        let refused = |code, message: &'static str| {
+            let refusals = requests.iter().map(|it| self.refuse(Refusal::new(code, message), it.request_id));
+            Ok(refusals.fold(Outbox::response(), |outbox, refusal| outbox.answering(&refusal)).into_bytes())
         };
+        let session = requests.first().and_then(|it| self.sessions.find(&it.proof.session_id, self.env.now_ms()));
+        let Some(session) = session else { return refused(Code::InvalidProofOfPossession, "no such session") };
+        if requests.len() > 1 && !pipelining::is_offered(&session.id) {
+            return refused(Code::LongPollBusy, "this session takes one request at a time");
+        }
         // The one in flight holds the lock: a second request changes nothing, not even a counter.
         let Ok(mut state) = session.state.try_lock() else {
-            return refused(Refusal::new(Code::LongPollBusy, "a request of this session is in flight"));
+            return refused(Code::LongPollBusy, "a request of this session is in flight");
         };
-        // Before it is authenticated: what waits to be drained is no more than one request's (§13.2).
-        let undrained = |state: &SessionState| {
-            state.subscriptions.iter().any(|subscription| subscription.has_follow_ons(&state.group_cursors))
-        };
-        if matches!(request.body, RequestBody::OpenSubscription(_)) && undrained(&state) {
-            let message = "updates of an earlier subscription are still to be polled";
-            return refused(Refusal::new(Code::ControlBacklogExceeded, message));
+        // The appends that an unfinished exchange has staged may never have been committed.
+        if std::mem::replace(&mut state.is_unfinished, true) {
+            state.pipeline = Pipeline::default();
         }
-        if let Err(refusal) = self.admit(&session, &request, &mut state) {
-            return refused(refusal);
-        }
-        match request.body {
-            RequestBody::Credit(body) if state.subscription(&body.credit.subscription_id).is_some() => {
-                self.poll(request_id, &body.credit, &session, &mut state).await
+        let response = self.perform_in_order(requests, &session, &mut state).await?;
+        state.is_unfinished = false;
+        Ok(response)
+    }
+
+    /// Consecutive appends and settlements share a commit. Only a credit that comes alone is held.
+    async fn perform_in_order(
+        &self,
+        requests: Vec<AuthenticatedRequest>,
+        session: &Session,
+        state: &mut SessionState,
+    ) -> anyhow::Result<Vec<u8>> {
+        let is_alone = requests.len() == 1;
+        let (mut outbox, mut staged) = (Outbox::response(), Vec::<(Bytes32, Staged)>::new());
+        let mut are_admitted = true;
+        let mut requests = requests.into_iter().peekable();
+        while let Some(request) = requests.next() {
+            let request_id = request.request_id;
+            let continues =
+                body::is_pipelined(&request.body) && requests.peek().is_some_and(|it| body::is_pipelined(&it.body));
+            let admitted =
+                check_room(&request.body, &outbox, state).and_then(|()| self.admit(session, &request, state));
+            are_admitted &= admitted.is_ok();
+            let performed = match (admitted, request.body) {
+                (Err(refusal), _) => (Err(refusal), None),
+                (Ok(()), RequestBody::Credit(body))
+                    if is_alone && state.subscription(&body.credit.subscription_id).is_some() =>
+                {
+                    return self.poll(request_id, &body.credit, session, state).await;
+                }
+                (Ok(()), body) => self.perform(&request_id, body, session, state).await?,
+            };
+            staged.push((request_id, performed));
+            if !continues {
+                for (request_id, performed) in std::mem::take(&mut staged) {
+                    outbox = outbox.answering(&self.finish(request_id, performed).await?);
+                }
             }
-            body => {
-                let staged = self.perform(&request_id, body, &session, &mut state).await?;
-                let message = self.finish(request_id, staged).await?;
-                let mut outbox = Outbox::batch(&message);
-                fill(&mut state, &mut outbox, &self.broker)?;
-                Ok(outbox.into_bytes())
-            }
         }
+        if are_admitted {
+            fill(state, &mut outbox, &self.broker)?;
+        }
+        Ok(outbox.into_bytes())
     }
 
     /// Credit, then whatever is ready; held while nothing is. Credit and cursors move only with the response: a request
@@ -119,4 +185,19 @@ impl Exchange {
             }
         }
     }
+}
+
+/// Bounds a request's output before the request is authenticated (§13.2).
+fn check_room(body: &RequestBody, outbox: &Outbox, state: &SessionState) -> Result<(), Refusal> {
+    if outbox.bytes() > MAX_ANSWER_BYTES {
+        return Err(Refusal::new(Code::Backpressure, "the answers to this batch are too large"));
+    }
+    let is_undrained = || state.subscriptions.iter().any(|it| it.has_follow_ons(&state.group_cursors));
+    if matches!(body, RequestBody::OpenSubscription(_)) && is_undrained() {
+        return Err(Refusal::new(
+            Code::ControlBacklogExceeded,
+            "updates of an earlier subscription are still to be polled",
+        ));
+    }
+    Ok(())
 }

@@ -70,10 +70,14 @@ impl Engine {
     /// An exchange failed.
     pub fn handle_transport_error(&mut self, slot: Slot, post: PostId, error: TransportError, now_ms: u64) {
         self.channel.handle_transport_error(slot, post, error, now_ms);
+        let mut is_reported = false;
         while let Some(output) = self.channel.poll_output() {
             if let ChannelOutput::Session { slot: Slot::Command, output: SessionOutput::Unanswered { handle } } = output
             {
-                self.report_lost_command(handle, error, now_ms);
+                // The requests of a batch share one cause.
+                if !core::mem::replace(&mut is_reported, true) {
+                    self.report_lost_command(handle, error, now_ms);
+                }
             }
             self.handle_channel_output(output, now_ms);
         }
@@ -402,7 +406,7 @@ impl Engine {
             // Subscriptions live in the other session. A provider that restarted may be met by either first.
             SessionOutput::Opened { clock, .. } if slot == Slot::Command => {
                 self.set_clock(self.clock.with_offset_of(clock), now_ms);
-                self.outbox.session_opened();
+                self.command_session_opened();
             }
             SessionOutput::Opened { clock, session_id } => {
                 self.set_clock(self.clock.with_offset_of(clock), now_ms);

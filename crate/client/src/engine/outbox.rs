@@ -165,11 +165,30 @@ impl Engine {
 
     /// Which appends share a window in a new session.
     pub(super) fn sharing(&self, slot: Slot, session_id: &Bytes32) -> Sharing {
+        let is_offered = pipelining::is_offered(session_id);
         match self.keys.stream().map(|stream| stream.delivery_class) {
-            _ if slot != Slot::Socket => Sharing::None,
-            _ if !pipelining::is_offered(session_id) => Sharing::Unordered,
+            _ if !is_offered && slot != Slot::Socket => Sharing::None,
+            _ if !is_offered => Sharing::Unordered,
             Some(DeliveryClass::Standard) => Sharing::All,
             _ => Sharing::Verified,
+        }
+    }
+
+    fn is_long_poll(&self) -> bool {
+        self.channel.command_slot() == Slot::Command
+    }
+
+    /// Long-poll has opened its session for commands. Every command that is not settled has waited for it.
+    pub(super) fn command_session_opened(&mut self) {
+        self.outbox.session_opened();
+        // The provider may have restarted, which the poll does not show at once. A void append must then go first.
+        if self.outbox.has_left_behind() {
+            self.withdraw_appends();
+        }
+        for (handle, request) in &self.requests {
+            if let (Slot::Command, Asker::Outbox(number)) = (handle.slot(), request.asker) {
+                self.outbox.carried_over(number);
+            }
         }
     }
 
@@ -185,7 +204,7 @@ impl Engine {
     /// Silence shows that an append was lost only if the WebSocket still delivers. Returns whether a heartbeat was sent to find out.
     fn probe_silence(&mut self, now_ms: u64) -> bool {
         let is_silent = self.heard_ms.is_some_and(|at_ms| now_ms.saturating_sub(at_ms) > SILENT_MS);
-        if !is_silent || self.outbox.is_long_poll() || !self.can_send_appends() {
+        if !is_silent || self.is_long_poll() || !self.can_send_appends() {
             return false;
         }
         let is_idle = self.is_idle();
@@ -295,6 +314,9 @@ impl Engine {
         } else if kind == ErrorKind::Backpressure && self.outbox.follows(number) {
             // Most likely its predecessor was refused. If the refusal is its own, it gets it again as the first of its window.
             self.outbox.not_taken(number);
+        } else if kind.invalidates_session() && self.is_long_poll() {
+            self.outbox.session_unknown(number);
+            self.pause_outbox(now_ms);
         } else if kind.invalidates_session() {
             self.append_not_taken(number, now_ms);
         } else if kind.may_pass() {

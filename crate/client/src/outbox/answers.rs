@@ -46,7 +46,7 @@ impl Outbox {
     /// It was taken.
     pub(crate) fn accepted(&mut self, number: u64, state: OutboxState, now_ms: u64) {
         self.attempts = 0;
-        let (current, is_long_poll) = (self.entries.session(), self.is_long_poll());
+        let current = self.entries.session();
         let Some(entry) = self.entries.get(number) else { return };
         let sent_in = entry.sent_in.map_or(0, |(session, _)| session);
         if let (OutboxState::Provisional(id), true) = (&state, sent_in == current) {
@@ -54,8 +54,8 @@ impl Outbox {
             self.session_epoch = self.session_epoch.max(Some(id.broker_epoch));
         }
         let Some(mut entry) = self.landed(number) else { return };
-        // An answer can be judged after its WebSocket has ended. A long-poll request can wait for the next session.
-        (entry.session, entry.waits_since_ms) = (if is_long_poll { current } else { sent_in }, Some(now_ms));
+        // An answer can be judged after its session has ended.
+        (entry.session, entry.waits_since_ms) = (sent_in, Some(now_ms));
         drop(entry);
         self.place(number, state);
     }
@@ -87,6 +87,12 @@ impl Outbox {
         if let Some(mut entry) = self.rejected(number).filter(|it| it.follows && it.waits_since_ms.is_none()) {
             entry.state = OutboxState::Queued;
         }
+    }
+
+    /// The provider does not know the long-poll session. The entry is sent again unchanged, because a proxy may have
+    /// repeated a request that had taken effect.
+    pub(crate) fn session_unknown(&mut self, number: u64) {
+        self.landed(number);
     }
 
     /// It was sent, and nobody knows what came of it: it is sent again, unchanged.

@@ -16,7 +16,7 @@ const MAX_BYTES: usize = 512 * 1024;
 /// Which appends of a lane share a window in the current session.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Sharing {
-    /// Long-poll carries one request at a time, so a window there would only delay other requests.
+    /// Long-poll without pipelining carries one request at a time, so a window there would only delay other requests.
     None,
     #[default]
     Unordered,

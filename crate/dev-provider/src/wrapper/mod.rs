@@ -82,27 +82,39 @@ impl Wrapper {
         }
     }
 
-    async fn poll(&self, frame: ClientFrame) -> Result<Vec<u8>> {
+    async fn poll(&self, frames: Vec<ClientFrame>) -> Result<Vec<u8>> {
         self.site.delay().await;
-        let session = match &frame.0 {
-            ClientMessage::OpenSession(_) => Bytes32::ZERO,
-            ClientMessage::CompleteSession(complete) => complete.proof.session_id,
-            ClientMessage::Request(request) => request.proof.session_id,
+        let session = match frames.first().map(|frame| &frame.0) {
+            None | Some(ClientMessage::OpenSession(_)) => Bytes32::ZERO,
+            Some(ClientMessage::CompleteSession(complete)) => complete.proof.session_id,
+            Some(ClientMessage::Request(request)) => request.proof.session_id,
         };
         let peer = Arc::clone(bounded(&self.peers).entry(session).or_default());
-        let refusal = self.observe(&mut lock(&peer), &frame);
-        let messages = match refusal {
-            Some(refusal) => vec![refusal],
-            None => {
-                let honest = self.site.exchange.answer(frame.clone()).await?;
-                if self.site.liar.lies().is_empty() {
-                    return Ok(honest);
-                }
-                self.after(&frame).await?;
-                let messages = ServerFrameBatch::from_bytes(&honest)?.0.into_iter().map(|frame| frame.0);
-                lock(&peer).bend(&self.site, Some(&frame), messages)?
+        let (mut messages, mut passed) = (Vec::new(), Vec::new());
+        for frame in frames {
+            match self.observe(&mut lock(&peer), &frame) {
+                Some(refusal) => messages.push(refusal),
+                None => passed.push(frame),
             }
-        };
+        }
+        if !passed.is_empty() {
+            let honest = self.site.exchange.answer(passed.clone()).await?;
+            let is_honest = self.site.liar.lies().is_empty();
+            if is_honest && messages.is_empty() {
+                return Ok(honest);
+            }
+            let mut honest = ServerFrameBatch::from_bytes(&honest)?.0.into_iter().map(|frame| frame.0);
+            if is_honest {
+                messages.extend(honest);
+            } else {
+                // The answers come first, in the order of their requests.
+                for frame in &passed {
+                    self.after(frame).await?;
+                    messages.extend(lock(&peer).bend(&self.site, Some(frame), honest.next().into_iter())?);
+                }
+                messages.extend(lock(&peer).bend(&self.site, None, honest)?);
+            }
+        }
         Ok(ServerFrameBatch(messages.into_iter().map(ServerFrame).collect()).to_bytes())
     }
 }
@@ -116,8 +128,8 @@ impl Endpoint for Wrapper {
         self.site.node.broker_state(stream_id, block)
     }
 
-    fn answer(&self, frame: ClientFrame) -> BoxFuture<'_, Result<Vec<u8>>> {
-        Box::pin(self.poll(frame))
+    fn answer(&self, frames: Vec<ClientFrame>) -> BoxFuture<'_, Result<Vec<u8>>> {
+        Box::pin(self.poll(frames))
     }
 
     fn range(&self, grant: &StreamGrant, query: &RangeQuery, may_skip: bool) -> Result<Option<RangePage>, Denied> {

@@ -67,12 +67,14 @@ async fn most_in_flight(world: &mut World, client: usize) -> usize {
 }
 
 #[test]
-fn appends_share_a_window_if_they_are_unordered_or_the_websocket_offers_pipelining() {
+fn appends_share_a_window_if_they_are_unordered_or_the_session_offers_pipelining() {
     let cases = [
         (Transports::WebSocket, false, Ordered, true),
         (Transports::WebSocket, true, Ordered, false),
         (Transports::WebSocket, true, Unordered, true),
-        (Transports::LongPoll, false, Ordered, false),
+        (Transports::LongPoll, false, Ordered, true),
+        (Transports::LongPoll, true, Ordered, false),
+        (Transports::LongPoll, true, Unordered, false),
     ];
     for class in CLASSES {
         for (transports, no_pipelining, order, shares) in cases {
@@ -157,6 +159,9 @@ fn pipelined_appends_keep_their_order_under_refusals_cuts_and_restarts() {
         let (class, lies) = (CLASSES[usize::from(seed.is_multiple_of(2))], seed % 4 > 1);
         simulate(of(class), seed, async |world| {
             world.transports = if seed % 8 > 3 { Transports::Both } else { Transports::WebSocket };
+            if seed % 3 == 0 && !lies {
+                world.transports = Transports::LongPoll;
+            }
             world.provider.breaks_pipelines = lies;
             let client = begun(world, class).await;
             let mut pipelined = 0;

@@ -7,6 +7,7 @@ use std::time::Duration;
 use ed25519_dalek::Signer;
 use remuda_broker::batches;
 use remuda_broker::clock::Clock;
+use remuda_broker::exchange::decode_body;
 use remuda_broker::groups::{self, Attempt, Consumer, Settlement};
 use remuda_broker::outbox::Outbox;
 use remuda_broker::outbox::Window;
@@ -28,7 +29,6 @@ use remuda_session::TransportError;
 use remuda_store::Store;
 use remuda_wire::claim::HeadClaim;
 use remuda_wire::context::{FinalizedView, SigningContext};
-use remuda_wire::frame::ClientFrame;
 use remuda_wire::grant::StreamGrant;
 use remuda_wire::group::DeliveryLeaseRef;
 use remuda_wire::key::SigningPublicKey;
@@ -151,8 +151,8 @@ impl Provider {
             let wrapper = Arc::clone(&running.wrapper);
             let task = tokio::spawn(async move {
                 tokio::time::sleep(there).await;
-                let frame = ClientFrame::from_bytes(&body).expect("we send canonical frames");
-                wrapper.answer(frame).await.expect("the provider's store works")
+                let frames = decode_body(&body).expect("we send canonical frames");
+                wrapper.answer(frames).await.expect("the provider's store works")
             });
             running.requests.retain(|request| !request.is_finished());
             running.requests.push(task.abort_handle());

@@ -2,9 +2,10 @@
 
 use std::collections::{BTreeMap, HashMap, VecDeque};
 
+use remuda_broker::exchange::decode_body;
 use remuda_client::{CommandOutcome, Engine, Event, SubscriptionSpec};
 use remuda_session::{PostId, Slot, SocketId};
-use remuda_wire::frame::{ClientFrame, ClientMessage};
+use remuda_wire::frame::ClientMessage;
 use remuda_wire::request::{OpenSubscriptionRequest, RequestBody};
 
 use super::sockets::Socket;
@@ -67,9 +68,10 @@ impl Client {
         self.engine.wake_at().map(|at_ms| at_ms.saturating_add_signed(-self.ahead_ms))
     }
 
-    pub(crate) fn count_sent(&mut self, frame: &[u8]) {
+    pub(crate) fn count_sent(&mut self, body: &[u8]) {
         self.posts += 1;
-        if let ClientMessage::Request(request) = ClientFrame::from_bytes(frame).expect("we send canonical frames").0 {
+        for frame in decode_body(body).expect("we send canonical frames") {
+            let ClientMessage::Request(request) = frame.0 else { continue };
             if let RequestBody::OpenSubscription(open) = request.body {
                 self.asked.push(open);
             }

@@ -6,7 +6,7 @@ use remuda_client::{RangeAsker, RangeFault, RangeRequest};
 use remuda_position::history::HistoryStore;
 use remuda_position::Store;
 use remuda_session::TransportError;
-use remuda_wire::claim::{HeadClaim, CLAIM_HEADER};
+use remuda_wire::claim::HeadClaim;
 use remuda_wire::range::MAX_ENCODED_PAGE_BYTES;
 use remuda_wire::Canonical;
 
@@ -41,7 +41,8 @@ pub fn decode_claim(text: &str) -> Option<Box<HeadClaim>> {
 async fn post(endpoints: &[Endpoint], body: &[u8]) -> Result<(Vec<u8>, Option<String>), RangeFault> {
     let mut failure = RangeFault::Unsupported;
     for endpoint in endpoints {
-        match fetch::post_with_header(endpoint, body, LIMITS, CLAIM_HEADER).await {
+        let answer = fetch::post_to_store(endpoint, body, LIMITS).await;
+        match answer.and_then(|(page, claim)| Ok((fetch::binary(page)?, claim))) {
             Ok(page) => return Ok(page),
             Err(
                 HttpFault::Http { status: 400 | 403..=405 | 501 }

@@ -93,6 +93,8 @@ export function jsonEndpoint(
         "access-control-allow-origin": origin,
         "access-control-allow-credentials": "true",
         "access-control-allow-headers": "authorization, content-type",
+        // Without it a browser keeps a preflight for five seconds, so each renewal would take two round trips.
+        "access-control-max-age": "7200",
       }),
     };
     if (request.method === "OPTIONS") return new Response(null, { status: 204, headers });

@@ -1,0 +1,158 @@
+//! The requests that share one long-poll exchange (`spec/PIPELINING.md`), and how large their body may be.
+
+use alloc::vec::Vec;
+
+use remuda_wire::request::RequestBody;
+use remuda_wire::{Bytes32, Canonical, Signature, Writer};
+
+use crate::conversation::Pending;
+use crate::output::RequestHandle;
+use crate::request::Signing;
+use crate::subscription::SubscriptionKind;
+
+/// The most requests that a provider takes in one body.
+pub(crate) const MAX_REQUESTS: usize = 128;
+/// The bytes of a request beside its body, with its length in the batch.
+const OVERHEAD_BYTES: usize = 217;
+
+const FIRST_BYTES: usize = 128 << 10;
+/// Half of nginx's default limit.
+const MAX_BYTES: usize = 512 << 10;
+/// A handshake can be this large, so a smaller body is not lost for its size.
+const MIN_BYTES: usize = 4 << 10;
+
+/// The size up to which requests share a body. A single request may exceed it.
+///
+/// A proxy can refuse a large body, and a poor link can fail to carry it, although each of its requests would pass.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct BodyLimit {
+    bytes: usize,
+    ceiling: usize,
+}
+
+impl BodyLimit {
+    pub const fn new() -> Self {
+        Self { bytes: FIRST_BYTES, ceiling: MAX_BYTES }
+    }
+
+    /// The limit doubles after it has held requests back.
+    pub fn answered(&mut self, sent: &Sent) {
+        if sent.was_full {
+            self.bytes = (2 * self.bytes).min(self.ceiling);
+        }
+    }
+
+    pub fn lost(&mut self, sent: &Sent) {
+        if sent.is_batch() && sent.bytes > MIN_BYTES {
+            self.bytes = (sent.bytes / 2).max(MIN_BYTES).min(self.ceiling);
+        }
+    }
+
+    /// A proxy has answered a batch with HTTP 413.
+    pub const fn refused(&mut self, sent: &Sent) {
+        self.ceiling = sent.bytes / 2;
+        self.bytes = self.ceiling;
+    }
+}
+
+/// The requests of the next exchange. More can join until all are signed.
+#[derive(Debug, Default)]
+pub(crate) struct Batch {
+    /// In the order of their counters.
+    requests: Vec<Signing>,
+    bytes: usize,
+    is_full: bool,
+    /// The last request opens a group. The provider opens no further subscription before that group's updates are polled.
+    ends_with_group: bool,
+}
+
+impl Batch {
+    /// Reserves room for a request, and returns whether there was any. The first request always fits.
+    pub fn reserve(&mut self, body: &RequestBody, limit: BodyLimit) -> bool {
+        if self.is_full || self.ends_with_group || self.requests.len() == MAX_REQUESTS {
+            return false;
+        }
+        let bytes = self.bytes + OVERHEAD_BYTES + body.to_bytes().len();
+        if !self.is_empty() && bytes > limit.bytes {
+            self.is_full = true;
+            return false;
+        }
+        self.bytes = bytes;
+        if let RequestBody::OpenSubscription(open) = body {
+            self.ends_with_group =
+                !matches!(SubscriptionKind::of(open), SubscriptionKind::Fast(_) | SubscriptionKind::Replay);
+        }
+        true
+    }
+
+    pub fn push(&mut self, request: Signing) {
+        self.requests.push(request);
+    }
+
+    pub const fn is_empty(&self) -> bool {
+        self.requests.is_empty()
+    }
+
+    pub fn pending(&self) -> impl Iterator<Item = &Pending> {
+        self.requests.iter().map(|it| &it.pending)
+    }
+
+    pub fn awaits(&self, digest: &Bytes32) -> bool {
+        self.requests.iter().any(|it| it.digest == *digest)
+    }
+
+    pub fn set_signature(&mut self, digest: &Bytes32, signature: Signature) {
+        if let Some(request) = self.requests.iter_mut().find(|it| it.digest == *digest) {
+            request.signature = Some(signature);
+        }
+    }
+
+    /// Returns whether the request was here. Its counter stays unused, which §7.1 allows.
+    pub fn withdraw(&mut self, handle: RequestHandle) -> bool {
+        let place = self.requests.iter().position(|it| it.pending.handle() == handle);
+        place.map(|place| self.requests.remove(place)).is_some()
+    }
+
+    /// Whether it can be posted.
+    pub fn is_signed(&self) -> bool {
+        !self.is_empty() && self.requests.iter().all(|it| it.signature.is_some())
+    }
+
+    /// The body of a signed batch. A single request travels as CIP-39's plain frame.
+    pub fn into_body(self) -> (Vec<u8>, Sent) {
+        let is_batch = self.requests.len() > 1;
+        let mut writer = Writer::with_capacity(self.bytes);
+        let mut sent = Sent { pending: Vec::new(), bodies: Vec::new(), bytes: self.bytes, was_full: self.is_full };
+        if is_batch {
+            writer.length(self.requests.len());
+        }
+        for Signing { pending, request, signature, .. } in self.requests {
+            sent.pending.push(pending);
+            if is_batch {
+                sent.bodies.push((pending.handle(), request.body().clone()));
+            }
+            let frame = request.sign(signature.unwrap_or(Signature::ZERO));
+            if is_batch {
+                writer.length(frame.len());
+            }
+            writer.raw(&frame);
+        }
+        (writer.into_bytes(), sent)
+    }
+}
+
+/// The requests of the exchange in flight.
+#[derive(Debug)]
+pub(crate) struct Sent {
+    pub pending: Vec<Pending>,
+    /// The requests of a batch, which are queued again if a proxy refuses its size.
+    pub bodies: Vec<(RequestHandle, RequestBody)>,
+    bytes: usize,
+    was_full: bool,
+}
+
+impl Sent {
+    pub const fn is_batch(&self) -> bool {
+        self.pending.len() > 1
+    }
+}
