@@ -51,6 +51,15 @@ impl OrderedPrefix {
         let rest = if rest.is_empty() { None } else { Some(Self { topic: self.topic, after, rows: rest }) };
         (self, rest)
     }
+
+    /// Appends the prefix of the same topic that starts where this one ends. Any other prefix is returned.
+    pub fn join(&mut self, mut next: Self) -> Option<Self> {
+        if next.topic != self.topic || next.after != self.through() {
+            return Some(next);
+        }
+        self.rows.append(&mut next.rows);
+        None
+    }
 }
 
 /// Collects the rows of one message by topic, in the order in which the topics first occur.

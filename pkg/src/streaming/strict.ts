@@ -16,6 +16,8 @@ export type StrictOutcome = Outcome & {
 export interface StrictProcessor {
   /** Whether the send must wait. */
   holds(preparation: NumberedPreparation): boolean;
+  /** Whether the attempt with these staged bytes may share a Publish with others. */
+  canBatch(staged: Uint8Array): boolean;
   /** Judges a welcome for a stored group. Returns the state to install, a refusal, or null to apply the engine's own rules. */
   rejoin(joined: Uint8Array, stored: Uint8Array): Uint8Array | "stale" | "conflicting" | null;
 }

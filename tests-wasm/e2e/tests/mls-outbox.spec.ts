@@ -48,6 +48,34 @@ test("queued work is listed and cancelled, a stale commit does not run, and a re
   expect(await alice.call("outbox", group)).toEqual([]);
 });
 
+test("a backlog leaves in batches, once and in order, through commits and a lost answer", async ({
+  startGroup,
+  connect,
+}) => {
+  const [group, alice, bob] = await startGroup("alice", "bob");
+  const texts = Array.from({ length: 40 }, (_, number) => `message ${number}`);
+  const unblock = blockCalls(connect, "QueryNewest");
+  for (const text of texts.slice(0, 30)) await alice.call("send", group, text);
+  await alice.call("updateKeys", group);
+  for (const text of texts.slice(30)) await alice.call("send", group, text);
+
+  const sizes: number[] = [];
+  connect.before = async (method, request) => {
+    if (method !== "Publish") return;
+    // Bob's commit overtakes the first batch.
+    if (sizes.push(request.envelopes.length) === 1) await bob.confirm("updateKeys", group);
+  };
+  connect.after = (method) => {
+    if (method === "Publish" && sizes.at(-1) === 10) throw new ConnectError("lost", Code.Unavailable);
+  };
+  unblock();
+  await alice.page.evaluate(() => dispatchEvent(new Event("online")));
+  await expect.poll(() => alice.call("outbox", group), { timeout: 60_000 }).toEqual([]);
+  for (const member of [alice, bob]) await expect.poll(() => member.texts()).toEqual(texts);
+  expect(sizes.filter((size) => size > 1).slice(0, 3)).toEqual([30, 30, 10]);
+  expect(await bob.call("groupInfo", group)).toMatchObject({ state: "active", problem: null, missed: 0 });
+});
+
 test("a member leaves or declines, and the others commit the removal", async ({ startGroup }) => {
   test.skip(!FULL, "runs with --full");
   const [group, alice, bob, carol] = await startGroup("alice", "bob", "carol");

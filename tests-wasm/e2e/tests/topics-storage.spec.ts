@@ -56,8 +56,8 @@ test("a message takes at most 12 transactions, and leaves only its id", async ({
   const polls = (2 * (performance.now() - startMs)) / POLL_MS;
   console.log(`Transactions for each message, with polls: ${all / MESSAGES}, of which ${strict / MESSAGES} are strict`);
   expect((all - polls) / MESSAGES).toBeLessThanOrEqual(12);
-  // The send, its attempt, and the positions of receipt, processing and delivery.
-  expect(strict / MESSAGES).toBeGreaterThanOrEqual(5);
+  // The send, its attempt, its receipt with its processing, and its delivery.
+  expect(strict / MESSAGES).toBeGreaterThanOrEqual(4);
   expect((await page.evaluate(rowsAfterPruning)) - rows).toBe(MESSAGES);
 });
 

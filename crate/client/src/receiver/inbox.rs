@@ -53,7 +53,7 @@ impl Inbox {
         }
     }
 
-    /// The first prefix of each topic whose turn it is, as much as one transaction takes. What follows it waits for the next.
+    /// The first rows of each topic whose turn it is, as much as one transaction takes. What follows it waits for the next.
     pub fn take_batch(&mut self) -> Vec<OrderedPrefix> {
         let (mut batch, mut rows, mut bytes) = (Vec::new(), 0, 0);
         for _ in 0..self.ready.len() {
@@ -66,7 +66,7 @@ impl Inbox {
                 continue;
             }
             let Some(queue) = self.waiting.get_mut(&topic) else { continue };
-            let first = queue.pop_front();
+            let first = take_joined(queue, MAX_ADMISSION.rows - rows);
             if queue.is_empty() {
                 self.waiting.remove(&topic);
             } else {
@@ -148,4 +148,17 @@ impl Inbox {
         self.rows = self.rows.saturating_sub(prefix.rows().len());
         self.bytes = self.bytes.saturating_sub(prefix.byte_count());
     }
+}
+
+/// Takes the first prefix, and joins those that continue it until it has `rows` rows. A stream sends a backlog in small frames.
+fn take_joined(queue: &mut VecDeque<OrderedPrefix>, rows: usize) -> Option<OrderedPrefix> {
+    let mut joined = queue.pop_front()?;
+    while joined.rows().len() < rows {
+        let Some(next) = queue.pop_front() else { break };
+        if let Some(apart) = joined.join(next) {
+            queue.push_front(apart);
+            break;
+        }
+    }
+    Some(joined)
 }

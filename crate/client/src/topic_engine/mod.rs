@@ -26,9 +26,9 @@ use alloc::vec::Vec;
 
 use remuda_position::topic::interest::{interests, poll, Changes};
 use remuda_position::topic::limits::{ReceiptLimits, ACTIVE_DATABASE_POLL_INTERVAL_MS};
-use remuda_position::topic::processing::Progress;
+use remuda_position::topic::processing::{receive_and_process, Intake, Progress};
 use remuda_position::topic::processor::Processor;
-use remuda_position::topic::receipt::{receive_marking, received, ReceiptRefused};
+use remuda_position::topic::receipt::{received, ReceiptRefused};
 use remuda_position::topic::recent::Recent;
 use remuda_position::topic::store::{RecallingStore, TopicStore};
 use remuda_position::StoreError;
@@ -357,18 +357,25 @@ impl<S: TopicStore, P: Processor> TopicEngine<S, P> {
         }
     }
 
-    /// Commits what the receiver has ready.
+    /// Commits what the receiver has ready, and processes it in the same commit where nothing is pending before it.
     async fn receive(&mut self, now_ms: u64) -> Result<(), StoreError> {
         let Some(batch) = self.batch.take() else { return Ok(()) };
-        let receipts =
-            match receive_marking(&Recent(&self.store), &self.limits, batch, self.processor.is_strict()).await {
-                Err(StoreError::Conflict) => Ok(None),
-                receipts => receipts.map(Some),
-            };
-        let failed = receipts.as_ref().err().cloned();
-        self.receiver.handle_receipts(receipts.unwrap_or_default(), now_ms);
-        self.drain();
-        failed.map_or(Ok(()), Err)
+        let invalid = self.dependencies.waits.invalid();
+        match receive_and_process(&Recent(&self.store), &self.processor, &self.limits, batch, &invalid).await {
+            Ok(Intake { receipts, topics, steps }) => {
+                self.receiver.handle_receipts(Some(receipts), now_ms);
+                self.drain_attempted(&topics);
+                self.handle_steps(&topics, Ok(steps), now_ms).await
+            }
+            Err(error) => {
+                self.receiver.handle_receipts(None, now_ms);
+                self.drain();
+                match error {
+                    StoreError::Conflict => Ok(()),
+                    error => Err(error),
+                }
+            }
+        }
     }
 
     /// Whether bytes of streams may be read: what was fetched has a bound.
@@ -479,6 +486,11 @@ impl<S: TopicStore, P: Processor> TopicEngine<S, P> {
 
     /// Takes what the receiver says and wants.
     fn drain(&mut self) {
+        self.drain_attempted(&[]);
+    }
+
+    /// As [`Self::drain`]. The new rows of the topics in `attempted` need no further attempt.
+    fn drain_attempted(&mut self, attempted: &[Topic]) {
         while let Some(output) = self.receiver.poll_output() {
             match output {
                 receiver::Output::Open { stream, message } => {
@@ -489,13 +501,13 @@ impl<S: TopicStore, P: Processor> TopicEngine<S, P> {
                     self.out.call(Asked::Page(query), Method::Query, message);
                 }
                 receiver::Output::Receive(batch) => self.batch = Some(batch),
-                receiver::Output::Event(event) => self.learn(event),
+                receiver::Output::Event(event) => self.learn(event, attempted),
             }
         }
         self.catch_up.set_settled(!self.is_scope_stale && self.checks.is_connection_checked());
     }
 
-    fn learn(&mut self, event: ReceiverEvent) {
+    fn learn(&mut self, event: ReceiverEvent, attempted: &[Topic]) {
         match event {
             ReceiverEvent::Started(targets) => {
                 self.sends.handle_connected();
@@ -507,7 +519,9 @@ impl<S: TopicStore, P: Processor> TopicEngine<S, P> {
             ReceiverEvent::Received(topic, received) => {
                 self.catch_up.handle_received(&topic, received);
                 self.dependencies.handle_received(topic, received);
-                self.work.turns.wake(topic);
+                if !attempted.contains(&topic) {
+                    self.work.turns.wake(topic);
+                }
             }
             ReceiverEvent::Reconnecting(end) => {
                 self.sends.expire_heads();

@@ -80,7 +80,7 @@ impl<S: TopicStore, P: Processor> TopicEngine<S, P> {
     }
 
     /// Takes what became of each topic's envelopes. The last one says how it goes on.
-    async fn handle_steps(
+    pub(super) async fn handle_steps(
         &mut self,
         topics: &[Topic],
         steps: Result<Vec<Vec<Step>>, StoreError>,
@@ -91,6 +91,12 @@ impl<S: TopicStore, P: Processor> TopicEngine<S, P> {
                 let waits = |step: &Step| matches!(step, Step::Blocked { .. } | Step::Retry { .. });
                 if !steps.iter().flatten().all(waits) {
                     self.out.tell(TopicEvent::Progress);
+                }
+                let delivers = |step: &Step| {
+                    matches!(step, Step::Applied { messages: 1.., .. } | Step::Joined { messages: 1.., .. })
+                };
+                if steps.iter().flatten().any(delivers) {
+                    self.out.tell(TopicEvent::Messages);
                 }
                 for (topic, steps) in topics.iter().zip(steps) {
                     self.work.turns.handle_step(*topic, steps.last(), now_ms);
@@ -184,9 +190,6 @@ impl<S: TopicStore, P: Processor> TopicEngine<S, P> {
                 self.catch_up.handle_progress(&topic, &progress);
             }
             _ => {}
-        }
-        if let Step::Applied { messages: 1.., .. } | Step::Joined { messages: 1.., .. } = step {
-            self.out.tell(TopicEvent::Messages);
         }
         Ok(())
     }

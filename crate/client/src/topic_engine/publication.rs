@@ -1,4 +1,4 @@
-//! The calls that publish one attempt or its follow-up envelopes.
+//! The calls that publish a batch of attempts, or the follow-up envelopes of a send.
 //!
 //! A refused batch is halved. A failure that may have followed a commit is resolved by reading the topic.
 
@@ -37,8 +37,9 @@ pub(super) enum Next {
     Continue,
     /// Repeat the call after a delay.
     Retry(CallFailure),
-    /// Every envelope is stored or refused. The error is the first refusal.
-    Done(Result<Published, CallFailure>),
+    /// For attempts: the first ones are stored, or the first one is refused. The rest is published after that is recorded.
+    /// For follow-up envelopes: each is stored or refused, and the error is the first refusal.
+    Done(Result<Vec<Published>, CallFailure>),
 }
 
 /// Progress is kept in memory. After a restart the backend deduplicates envelopes that are sent again.
@@ -57,8 +58,25 @@ impl Publication {
         Self { batch_size: sent.envelopes.len(), sent, group, settled: 0, search: None, refusal: None }
     }
 
+    /// Follows this publication. The rest of a halved batch starts at the size that was reached.
+    pub fn followed_by(&self, sent: ToPublish) -> Self {
+        let is_rest = sent.attempts.first().is_some_and(|first| self.sent.attempts.contains(first));
+        let whole = Self::new(self.group, sent);
+        Self { batch_size: if is_rest { self.batch_size } else { whole.batch_size }, ..whole }
+    }
+
+    /// Whether `sent` starts with a new attempt of the send that this one started with.
+    pub fn is_replaced_by(&self, sent: &ToPublish) -> bool {
+        let is_same_send = self.sent.number == sent.number && !sent.attempts.is_empty();
+        is_same_send && (self.is_done() || self.sent.attempts.first() != sent.attempts.first())
+    }
+
+    fn has_attempts(&self) -> bool {
+        !self.sent.attempts.is_empty()
+    }
+
     pub fn is_done(&self) -> bool {
-        self.settled == self.sent.envelopes.len()
+        self.settled == self.sent.envelopes.len() || self.has_attempts() && self.settled > 0
     }
 
     fn batch(&self) -> &[Vec<u8>] {
@@ -78,18 +96,19 @@ impl Publication {
         if let Some(search) = self.search.take() {
             return self.handle_page(search, answer);
         }
-        let published = answer.and_then(|message| {
-            let all = publish_answer(message, self.batch().len()).map_err(CallFailure::Refused)?;
-            all.first().copied().ok_or(CallFailure::Refused(StreamRefused::EnvelopeShape))
-        });
+        let published =
+            answer.and_then(|message| publish_answer(message, self.batch().len()).map_err(CallFailure::Refused));
         let Err(failure) = published else { return self.settle(published) };
         // An expired token says nothing about the message.
         if failure.code() == GrpcCode::Unauthenticated {
             return Next::Retry(failure);
         }
         let may_be_stored = !matches!(&failure, CallFailure::Status(status) if !status.is_too_large());
+        // A send fails only by an answer to its own envelope.
+        let is_final_for_sends = self.has_attempts() && !failure.is_retryable();
+        let splits = failure.suggests_splitting() || failure == CallFailure::ExtraMessage || is_final_for_sends;
         match self.batch() {
-            batch @ [_, _, ..] if failure.suggests_splitting() || failure == CallFailure::ExtraMessage => {
+            batch @ [_, _, ..] if splits => {
                 self.batch_size = batch.len().div_ceil(2);
                 Next::Continue
             }
@@ -101,8 +120,7 @@ impl Publication {
                 let Some((topic, payload)) = destination(envelope, self.group) else {
                     return self.settle(Err(failure));
                 };
-                let is_attempt = self.sent.payload_id.is_some();
-                let after = if is_attempt { processed } else { SequenceId::BEGINNING };
+                let after = if self.has_attempts() { processed } else { SequenceId::BEGINNING };
                 self.search = Some(Search { topic, payload, after, limit: MAX_QUERY_LIMIT, cause: failure });
                 Next::Continue
             }
@@ -117,8 +135,8 @@ impl Publication {
             Ok(page) => {
                 let rows = page.prefixes.first().map(OrderedPrefix::rows).unwrap_or_default();
                 if let Some(row) = rows.iter().find(|row| payload_of(row.bytes()).as_ref() == Some(&search.payload)) {
-                    return self
-                        .settle(Ok(Published { sequence_id: row.sequence_id(), message_hash: *row.message_hash() }));
+                    let published = Published { sequence_id: row.sequence_id(), message_hash: *row.message_hash() };
+                    return self.settle(Ok(alloc::vec![published]));
                 }
                 let Some(last) = rows.last().filter(|_| page.has_more) else { return self.settle(Err(search.cause)) };
                 search.after = last.sequence_id();
@@ -137,8 +155,11 @@ impl Publication {
         next
     }
 
-    fn settle(&mut self, outcome: Result<Published, CallFailure>) -> Next {
+    fn settle(&mut self, outcome: Result<Vec<Published>, CallFailure>) -> Next {
         self.settled += self.batch().len();
+        if self.has_attempts() && outcome.is_ok() {
+            self.batch_size = self.batch_size.saturating_mul(2);
+        }
         let outcome = self.refusal.take().map_or(outcome, Err);
         if self.is_done() {
             return Next::Done(outcome);

@@ -1,4 +1,4 @@
-//! Sends: each group's first one is published as it is until its outcome is known (STR-110 to STR-114).
+//! Sends: each group's first ones are published as they are until their outcomes are known (STR-110 to STR-114).
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
@@ -218,16 +218,16 @@ impl<S: TopicStore, P: Processor> TopicEngine<S, P> {
     }
 
     async fn publish(&mut self, group: Topic, sent: ToPublish) -> Result<(), StoreError> {
-        let previous = self.sends.publications.remove(&group).filter(|previous| previous.sent.number == sent.number);
-        let publication = match previous {
+        let publication = match self.sends.publications.remove(&group) {
+            None => Publication::new(group, sent),
             Some(previous) if previous.sent == sent && !previous.is_done() => previous,
-            Some(_)
-                if sent.payload_id.is_some()
-                    && self.count_replacement(group, sent.number).await? > MAX_REPLACEMENTS =>
-            {
-                return handle_refused(&self.store, &group, &sent, GrpcCode::Aborted.number()).await;
+            Some(previous) => {
+                let is_replacement = previous.is_replaced_by(&sent);
+                if is_replacement && self.count_replacement(group, sent.number).await? > MAX_REPLACEMENTS {
+                    return handle_refused(&self.store, &group, &sent, GrpcCode::Aborted.number()).await;
+                }
+                previous.followed_by(sent)
             }
-            _ => Publication::new(group, sent),
         };
         let (method, message) = publication.request();
         self.sends.publications.insert(group, publication);

@@ -203,7 +203,9 @@ fn sends_are_in_order_once_each_and_a_refusal_is_told_and_holds_nobody_up() {
     let send = |text: &[u8]| now(enqueue(&store, &group(1), text)).expect("a store");
     // Published and never answered; not published and not answered; refused for good; taken.
     world.publications.extend([(14, true), (0, false), (0, true), (3, false)]);
-    let numbers = [send(b"one"), send(b"refused"), send(b"never"), send(b"three")];
+    let one = send(b"one");
+    world.work();
+    let numbers = [one, send(b"refused"), send(b"never"), send(b"three")];
     world.advance(10_000);
     let outcomes = numbers.map(|number| now(outcome(&store, &group(1), number)).expect("a store"));
     let refused = [SendRefusal::Backend(3), SendRefusal::Processor].map(SendOutcome::Refused);

@@ -1,6 +1,7 @@
 //! The receiver against a model backend, in virtual time.
 
 mod backend;
+mod backlog;
 mod dependencies;
 mod engine;
 mod letters;

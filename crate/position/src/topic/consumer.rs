@@ -1,14 +1,14 @@
 //! The default consumer: one owner of D, one item at a time, acknowledged at the next pull (STR-091 to STR-097, STR-104).
 
-use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use remuda_streaming::Topic;
 use remuda_wire::codec::VersionOne;
 use remuda_wire::{Bytes32, Canonical};
 
 use super::key::Key;
-use super::limits::DEFAULT_CONSUMER_LEASE_DURATION_MS;
-use super::message::{load_messages, look_further, Message, FIRST_LOOK};
+use super::limits::{DEFAULT_CONSUMER_LEASE_DURATION_MS, MAX_LOCAL_READ};
+use super::message::{load_messages, Message};
 use super::place::{Delivered, DeliveryNumber};
 use super::row::{LeaseRow, NumberRow};
 use super::store::TopicStore;
@@ -128,6 +128,8 @@ pub struct Consumer {
     scope: Scope,
     /// Everything at or below was scanned under this scope.
     scanned: DeliveryNumber,
+    /// The rest of the page that the last handoff came from.
+    ahead: VecDeque<Delivery>,
 }
 
 impl Consumer {
@@ -161,7 +163,7 @@ impl Consumer {
             committed => {
                 committed?;
                 let scanned = DeliveryNumber::default();
-                Ok(Self { lease, delivered: BTreeMap::new(), handed: None, scope, scanned })
+                Ok(Self { lease, delivered: BTreeMap::new(), handed: None, scope, scanned, ahead: VecDeque::new() })
             }
         }
     }
@@ -188,6 +190,7 @@ impl Consumer {
         if self.scope != scope {
             self.scope = scope;
             self.scanned = DeliveryNumber::default();
+            self.ahead.clear();
         }
     }
 
@@ -209,40 +212,54 @@ impl Consumer {
         }
         let mut advanced = BTreeMap::new();
         let mut scanned = self.scanned;
-        if let Some(token) = acknowledged {
-            advanced.insert(token.group, token.number);
+        let mut ahead = core::mem::take(&mut self.ahead);
+        match acknowledged {
+            Some(token) => {
+                advanced.insert(token.group, token.number);
+            }
+            // Only the commit of an acknowledgement checks the lease and a message that was read ahead.
+            None => ahead.clear(),
         }
-        let mut limit = FIRST_LOOK;
         loop {
             let mut transaction = Transaction::default();
-            let (messages, database) = load_messages(&mut transaction, store, &[Key::lease()], scanned, limit).await?;
-            let is_last = messages.last().is_none_or(|(number, _)| number.0 >= database.last_number);
+            let is_fresh = ahead.is_empty();
+            let is_last = is_fresh && read_page(&mut transaction, store, scanned, &mut ahead).await?;
             let mut found = None;
-            for (number, message) in messages {
+            while let Some(delivery) = ahead.pop_front() {
+                let (number, message) = (delivery.cursor.delivery_number, &delivery.message);
                 if self.scope.contains(&message.group)
                     && number > self.reached(store, &advanced, &message.group).await?
                 {
-                    if message.has_disappeared(now_ms) || !filter(&message) {
+                    if message.has_disappeared(now_ms) || !filter(message) {
                         advanced.insert(message.group, number);
                     } else {
-                        found = Some((number, message));
+                        found = Some(delivery);
                         break;
                     }
                 }
                 scanned = number;
             }
             if found.is_none() && !is_last {
-                limit = look_further(limit);
                 continue;
             }
-            self.check_owner(&transaction, now_ms)?;
-            self.commit(transaction, store, advanced).await?;
-            (self.scanned, self.handed) = (scanned, None);
-            let Some((number, message)) = found else { return Ok(None) };
-            let token = HandoffToken { generation: self.lease.generation, group: message.group, number };
+            if let Some(Delivery { message, cursor }) = found.as_ref().filter(|_| !is_fresh) {
+                transaction.assume(Key::lease(), Some(self.lease.to_bytes()));
+                transaction.assume(Key::message(cursor.delivery_number), Some(message.to_bytes()));
+            }
+            match self.commit(transaction, store, &advanced, now_ms).await {
+                // The message may have been deleted instead. A fresh read decides.
+                Err(DeliveryError::Refused(_)) if !is_fresh => {
+                    ahead.clear();
+                    continue;
+                }
+                committed => committed?,
+            }
+            (self.scanned, self.handed, self.ahead) = (scanned, None, ahead);
+            let Some(delivery) = found else { return Ok(None) };
+            let (group, number) = (delivery.message.group, delivery.cursor.delivery_number);
+            let token = HandoffToken { generation: self.lease.generation, group, number };
             self.handed = Some(token);
-            let cursor = DeliveryCursor { database_id: database.database_id, delivery_number: number };
-            return Ok(Some(Handoff { delivery: Delivery { message, cursor }, token }));
+            return Ok(Some(Handoff { delivery, token }));
         }
     }
 
@@ -266,9 +283,11 @@ impl Consumer {
         &mut self,
         mut transaction: Transaction,
         store: &impl TopicStore,
-        advanced: BTreeMap<Topic, DeliveryNumber>,
+        advanced: &BTreeMap<Topic, DeliveryNumber>,
+        now_ms: u64,
     ) -> Result<(), DeliveryError> {
-        for (group, number) in &advanced {
+        self.check_owner(&transaction, now_ms)?;
+        for (group, number) in advanced {
             transaction.put(Key::delivered(group), NumberRow { version: VersionOne, number: number.0 }.to_bytes());
         }
         // It may have completed without our hearing of it: only the store knows D now.
@@ -309,6 +328,22 @@ impl Consumer {
         self.lease = lease;
         Ok(())
     }
+}
+
+/// Loads the lease, and adds the page after `after` to `page`. Returns whether it is the last one.
+async fn read_page(
+    transaction: &mut Transaction,
+    store: &impl TopicStore,
+    after: DeliveryNumber,
+    page: &mut VecDeque<Delivery>,
+) -> Result<bool, StoreError> {
+    let (messages, database) = load_messages(transaction, store, &[Key::lease()], after, MAX_LOCAL_READ).await?;
+    let is_last = messages.last().is_none_or(|(number, _)| number.0 >= database.last_number);
+    for (delivery_number, message) in messages {
+        let cursor = DeliveryCursor { database_id: database.database_id, delivery_number };
+        page.push_back(Delivery { message, cursor });
+    }
+    Ok(is_last)
 }
 
 /// Ends the lease of an owner that is known to be gone, so that nobody waits until it has expired. It moves nothing: were the

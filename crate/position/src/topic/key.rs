@@ -46,6 +46,7 @@ tables! {
     DEADLINE = 21;
     DEADLINES_INDEXED = 22;
     BACKENDS = 23;
+    BATCH_END = 24;
 }
 
 /// The tables that hold keys, plaintext or envelopes.
@@ -162,6 +163,14 @@ impl Key {
     /// Whether its row is encrypted at rest.
     pub(crate) fn is_secret(&self) -> bool {
         self.0.first().is_some_and(|table| SECRET_TABLES.contains(table))
+    }
+
+    pub(crate) fn is_message(&self) -> bool {
+        self.0.first() == Some(&MESSAGE)
+    }
+
+    pub(crate) fn batch_end(group: &Topic) -> Self {
+        Self::of(&[&[BATCH_END], &group.to_bytes()])
     }
 
     pub(crate) fn sending(group: &Topic) -> Self {

@@ -8,7 +8,7 @@ use remuda_wire::{object, tags, Bytes32, Canonical};
 
 use super::expiry::index_new;
 use super::key::{Key, KeyRange};
-use super::limits::{Limit, MAX_LOCAL_READ};
+use super::limits::Limit;
 use super::place::DeliveryNumber;
 use super::row::{decode, DatabaseRow, NumberRow, MAX_VALUE_BYTES};
 use super::store::TopicStore;
@@ -154,14 +154,6 @@ pub async fn delete(store: &impl TopicStore, stable_id: &Bytes32) -> Result<(), 
         transaction.remove(Key::message(DeliveryNumber(row.number)));
     }
     transaction.commit(store).await
-}
-
-/// How much is read to find the next message: the one before, which D has reached by now, and mostly the next one.
-pub(crate) const FIRST_LOOK: Limit = Limit { rows: 2, bytes: MAX_LOCAL_READ.bytes };
-
-/// How much is read where nothing was found: twice as much, up to a whole batch.
-pub(crate) fn look_further(limit: Limit) -> Limit {
-    Limit { rows: limit.rows.saturating_mul(2).min(MAX_LOCAL_READ.rows), ..limit }
 }
 
 /// Messages above `after`, with their numbers, ascending; and the last number that was given out, from the same snapshot.

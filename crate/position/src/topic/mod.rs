@@ -1,4 +1,4 @@
-//! Positions of topics (the streaming document): receipt, processing and delivery, each its own commit.
+//! Positions of topics (the streaming document): receipt, processing and delivery, which move independently.
 //!
 //! ```text
 //! OrderedPrefix ──receive──▶ pending rows, F ──process──▶ state, messages, P ──Consumer──▶ the application, D
@@ -13,7 +13,7 @@
 //! | [`dependency`] | STR-075, STR-076: bounded requests, exact-N references, the healthy wait |
 //! | [`consumer`], [`reader`], [`message`] | STR-090 to STR-104 |
 //! | [`expiry`] | deleting disappearing messages |
-//! | [`sending`] | STR-110 to STR-114: one prepared attempt at a time |
+//! | [`sending`] | STR-110 to STR-114: one batch of prepared attempts at a time |
 //! | [`outbox`] | listing and cancelling sends |
 //! | [`rewind`] | reading a topic again after the backend lost rows |
 //! | [`backends`] | a partition for each backend |
@@ -40,9 +40,11 @@ pub mod message;
 pub mod obligation;
 pub mod outbox;
 pub mod place;
+mod preparation;
 pub mod processing;
 pub mod processor;
 pub mod prune;
+mod queue;
 pub mod reader;
 pub mod receipt;
 pub mod recent;

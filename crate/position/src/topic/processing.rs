@@ -7,14 +7,17 @@
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
-use remuda_streaming::{SequenceId, Topic, TopicKind};
+use remuda_streaming::{OrderedPrefix, SequenceId, Topic, TopicKind};
 
+use super::evidence::PrefixEvidence;
 use super::interest::mark_changed;
 use super::key::{Key, KeyRange};
-use super::limits::{Limit, MAX_ADMISSION, MAX_ATTEMPTS};
+use super::limits::{Limit, ReceiptLimits, MAX_ADMISSION, MAX_ATTEMPTS};
 use super::message::{load_numbers, number_messages, NewMessage};
 use super::place::{Processed, Received};
 use super::processor::{Applied, Attempt, Block, IdentityReference, Outcome, Processor, RejectionReason};
+use super::queue::Queue;
+use super::receipt::{plan_receipt, Receipt};
 use super::row::{decode, PendingRow, Phase, RejectedRow, TopicRow};
 use super::sending::{own_attempt, OwnAttempt};
 use super::store::{Entry, TopicStore};
@@ -118,8 +121,8 @@ async fn attempts(
     rows: usize,
     invalid: &BTreeSet<IdentityReference>,
 ) -> Result<Vec<Vec<Step>>, StoreError> {
-    for _ in 0..ATTEMPTS {
-        match attempt_all(store, processor, topics, rows, invalid).await {
+    for attempt in 0..ATTEMPTS {
+        match attempt_stored(store, processor, topics, rows, invalid, attempt == 0).await {
             Err(StoreError::Conflict) => {}
             steps => return steps,
         }
@@ -127,45 +130,154 @@ async fn attempts(
     Err(StoreError::Conflict)
 }
 
-async fn attempt_all(
+async fn attempt_stored(
     store: &impl TopicStore,
     processor: &impl Processor,
     topics: &[Topic],
     rows: usize,
     invalid: &BTreeSet<IdentityReference>,
+    is_first_attempt: bool,
 ) -> Result<Vec<Vec<Step>>, StoreError> {
     let mut transaction = Transaction::default();
     let kinds: BTreeSet<_> = topics.iter().map(Topic::kind).collect();
     let keys: Vec<_> = topics.iter().map(Key::topic).chain(kinds.into_iter().map(Key::kind)).collect();
     let first = Limit { rows, bytes: MAX_ADMISSION.bytes / topics.len().max(1) };
-    let beside = topics.iter().flat_map(|topic| {
-        let pending = KeyRange::pending(topic, SequenceId::BEGINNING, SequenceId::MAX, first);
-        [pending, KeyRange::one(Key::state(topic)), KeyRange::one(Key::sending(topic))]
-    });
-    let mut beside = transaction.load(store, &keys, &beside.collect::<Vec<_>>()).await?.into_iter();
-    let mut next = || beside.next().unwrap_or_default();
-    let mut attempted = Vec::with_capacity(topics.len());
-    for topic in topics {
-        let pending = next();
-        let before = Before { state: next().pop().map(|(_, state)| state), sends: !next().is_empty() };
-        attempted.push(attempt_topic(&mut transaction, store, processor, topic, &before, pending, invalid).await?);
-    }
-    // What all of them made is looked for in one read.
-    load_numbers(&mut transaction, store, attempted.iter().flatten().flat_map(|attempted| &attempted.messages)).await?;
-    let mut steps = Vec::with_capacity(topics.len());
-    for attempted in attempted {
-        steps
-            .push(attempted.into_iter().map(|attempted| attempted.number(&mut transaction)).collect::<Result<_, _>>()?);
-    }
+    let pending = |topic: &Topic| KeyRange::pending(topic, SequenceId::BEGINNING, SequenceId::MAX, first);
+    let loaded = load_topics(&mut transaction, store, &keys, topics, pending).await?;
+    let steps = attempt_all(&mut transaction, store, processor, loaded, invalid, is_first_attempt).await?;
     transaction.commit(store).await?;
     Ok(steps)
 }
 
-/// What was there of a topic, beside its envelopes.
-struct Before {
+/// The result of [`receive_and_process`].
+#[derive(Debug)]
+pub struct Intake {
+    /// What became of each prefix.
+    pub receipts: Vec<Receipt>,
+    /// The topics whose new envelopes were attempted.
+    pub topics: Vec<Topic>,
+    /// The steps of each, as [`process_all`] returns them.
+    pub steps: Vec<Vec<Step>>,
+}
+
+/// As [`super::receipt::receive`], and attempts the new envelopes of each group and identity that had none pending.
+///
+/// F and P then move in one transaction, and only an envelope that waits is stored as pending.
+///
+/// # Errors
+/// As [`process`].
+pub async fn receive_and_process<E: PrefixEvidence>(
+    store: &impl TopicStore,
+    processor: &impl Processor,
+    limits: &ReceiptLimits,
+    prefixes: Vec<E>,
+    invalid: &BTreeSet<IdentityReference>,
+) -> Result<Intake, StoreError> {
+    let prefixes: Vec<_> = prefixes.into_iter().map(PrefixEvidence::into_prefix).collect();
+    for attempt in 0..ATTEMPTS {
+        match attempt_received(store, processor, limits, &prefixes, invalid, attempt == 0).await {
+            Err(StoreError::Conflict) => {}
+            intake => return intake,
+        }
+    }
+    Err(StoreError::Conflict)
+}
+
+async fn attempt_received(
+    store: &impl TopicStore,
+    processor: &impl Processor,
+    limits: &ReceiptLimits,
+    prefixes: &[OrderedPrefix],
+    invalid: &BTreeSet<IdentityReference>,
+    is_first_attempt: bool,
+) -> Result<Intake, StoreError> {
+    let (mut transaction, receipts) =
+        plan_receipt(store, limits, prefixes, is_first_attempt, processor.is_strict()).await?;
+    let mut topics = Vec::new();
+    for Receipt { topic, admitted, .. } in &receipts {
+        let are_all_new = usize::try_from(transaction.topic(topic)?.pending_rows) == Ok(*admitted);
+        if *admitted > 0 && are_all_new && topic.kind() != TopicKind::Welcome {
+            topics.push(*topic);
+        }
+    }
+    let mut loaded =
+        load_topics(&mut transaction, store, &[], &topics, |topic| KeyRange::one(Key::topic(topic))).await?;
+    let mut received = Vec::new();
+    for Loaded { topic, rows, .. } in &mut loaded {
+        // The processor must never get a state that is newer than the position which the receipt was planned from.
+        if rows.first().map(|(_, row)| row) != transaction.stored(&Key::topic(topic)) {
+            return Err(StoreError::Conflict);
+        }
+        *rows = transaction.planned(&KeyRange::all_pending(topic, SequenceId::MAX));
+        received.extend(rows.iter().map(|(key, _)| key.clone()));
+    }
+    let steps = attempt_all(&mut transaction, store, processor, loaded, invalid, is_first_attempt).await?;
+    received.iter().for_each(|key| transaction.skip_removal(key));
+    transaction.commit(store).await?;
+    Ok(Intake { receipts, topics, steps })
+}
+
+/// Loads `keys`. From the same snapshot, it reads each topic's state and the rows of its `range`.
+async fn load_topics(
+    transaction: &mut Transaction,
+    store: &impl TopicStore,
+    keys: &[Key],
+    topics: &[Topic],
+    range: impl Fn(&Topic) -> KeyRange,
+) -> Result<Vec<Loaded>, StoreError> {
+    let ranges = |topic| [range(topic), KeyRange::one(Key::state(topic)), KeyRange::one(Key::sending(topic))];
+    let ranges: Vec<_> = topics.iter().flat_map(ranges).collect();
+    let mut answers = transaction.load(store, keys, &ranges).await?.into_iter();
+    let mut next = || answers.next().unwrap_or_default();
+    let mut loaded = Vec::with_capacity(topics.len());
+    for topic in topics {
+        let rows = next();
+        let state = next().pop().map(|(_, state)| state);
+        loaded.push(Loaded { topic: *topic, rows, state, has_sends: !next().is_empty() });
+    }
+    Ok(loaded)
+}
+
+/// Plans what becomes of the loaded envelopes.
+async fn attempt_all(
+    transaction: &mut Transaction,
+    store: &impl TopicStore,
+    processor: &impl Processor,
+    loaded: Vec<Loaded>,
+    invalid: &BTreeSet<IdentityReference>,
+    is_first_attempt: bool,
+) -> Result<Vec<Vec<Step>>, StoreError> {
+    let mut attempted = Vec::with_capacity(loaded.len());
+    for loaded in loaded {
+        attempted.push(attempt_topic(transaction, store, processor, loaded, invalid).await?);
+    }
+    let messages = || attempted.iter().flatten().flat_map(|attempted| &attempted.messages);
+    // Copies of a stored message are rare. The commit compares each id anyway, and the attempt after a conflict reads them.
+    if is_first_attempt {
+        messages().for_each(|message| transaction.assume(Key::stable_id(&message.stable_id), None));
+    }
+    load_numbers(transaction, store, messages()).await?;
+    let mut steps = Vec::with_capacity(attempted.len());
+    for attempted in attempted {
+        steps.push(attempted.into_iter().map(|attempted| attempted.number(transaction)).collect::<Result<_, _>>()?);
+    }
+    Ok(steps)
+}
+
+/// A topic as one snapshot had it.
+struct Loaded {
+    topic: Topic,
+    /// The envelopes to attempt.
+    rows: Vec<Entry>,
     state: Option<Vec<u8>>,
     /// Whether anything was ever sent to it.
-    sends: bool,
+    has_sends: bool,
+}
+
+/// The state of a topic before the transaction, and the sends that its envelopes may be.
+struct Before {
+    state: Option<Vec<u8>>,
+    queue: Option<Queue>,
 }
 
 /// What one envelope came to, before its messages have numbers.
@@ -195,17 +307,20 @@ async fn attempt_topic(
     transaction: &mut Transaction,
     store: &impl TopicStore,
     processor: &impl Processor,
-    topic: &Topic,
-    before: &Before,
-    pending: Vec<Entry>,
+    Loaded { ref topic, rows, state, has_sends }: Loaded,
     invalid: &BTreeSet<IdentityReference>,
 ) -> Result<Vec<Attempted>, StoreError> {
-    let mut attempted = Vec::with_capacity(pending.len() + 1);
-    for entry in pending {
+    let queue = match has_sends && !rows.is_empty() {
+        true => Some(Queue::load(transaction, store, topic).await?),
+        false => None,
+    };
+    let mut before = Before { state, queue };
+    let mut attempted = Vec::with_capacity(rows.len() + 1);
+    for entry in rows {
         if transaction.topic(topic)?.phase != Phase::Active {
             break;
         }
-        let next = attempt(transaction, store, processor, topic, before, entry, invalid).await?;
+        let next = attempt(transaction, store, processor, topic, &mut before, entry, invalid).await?;
         let moved = next.step.processed().is_some();
         attempted.push(next);
         if !moved {
@@ -227,16 +342,13 @@ async fn attempt(
     store: &impl TopicStore,
     processor: &impl Processor,
     topic: &Topic,
-    before: &Before,
+    before: &mut Before,
     (key, value): Entry,
     invalid: &BTreeSet<IdentityReference>,
 ) -> Result<Attempted, StoreError> {
     let sequence_id = SequenceId::of_row(key.last_number().unwrap_or_default()).map_err(|_| StoreError::Corrupt)?;
     let pending: PendingRow = decode(&value)?;
-    let own = match before.sends {
-        true => own_attempt(transaction, store, topic, &pending.envelope).await?,
-        false => None,
-    };
+    let own = before.queue.as_mut().and_then(|queue| own_attempt(queue, &pending.envelope));
     let attempt = Attempt {
         topic: *topic,
         sequence_id,
@@ -258,8 +370,8 @@ async fn attempt(
             row.processed = sequence_id.get();
             transaction.take_pending(topic, &mut row, key, pending.envelope.len())?;
             match own {
-                Some(own) if is_interim => own.superseded(transaction, topic),
-                Some(own) => own.applied(transaction, topic, applied.follow_up.take()),
+                Some(own) if is_interim => own.superseded(transaction),
+                Some(own) => own.applied(transaction, applied.follow_up.take()),
                 None => {}
             }
             let messages = apply(transaction, store, topic, row, applied).await?;
@@ -269,7 +381,7 @@ async fn attempt(
             row.processed = sequence_id.get();
             transaction.take_pending(topic, &mut row, key, pending.envelope.len())?;
             if let Some(own) = own {
-                own.superseded(transaction, topic);
+                own.superseded(transaction);
             }
             transaction.put(Key::rejected(topic, sequence_id), RejectedRow::bytes(reason));
             transaction.put_topic(topic, row);

@@ -154,7 +154,7 @@ pub struct Preparation<'a> {
     pub number: u64,
     /// The group's epoch.
     pub epoch: u64,
-    /// The group's state after everything that is processed.
+    /// The group's state after everything that is processed or prepared.
     pub state: Option<&'a [u8]>,
     /// What the application wants to say.
     pub content: &'a [u8],
@@ -180,6 +180,12 @@ pub struct Prepared {
 }
 
 impl Prepared {
+    /// Whether it leaves nothing for the time when it comes back.
+    #[doc(hidden)]
+    pub fn is_self_contained(&self) -> bool {
+        self.staged.is_empty() && self.follow_up.is_empty()
+    }
+
     pub(crate) fn envelope(&self) -> Vec<u8> {
         signed_group_envelope(&self.data, &self.sender_hmac, self.should_push, &self.signature)
     }
@@ -197,10 +203,25 @@ pub trait Processor {
 
     /// Makes the one attempt of a message.
     ///
+    /// Queued messages are prepared in a row and published together, each from the state that the one before it returned.
+    /// A message with [`Prepared::staged`] or [`Prepared::follow_up`] is published alone, after the earlier ones came back.
+    ///
     /// # Errors
     /// [`PrepareRefused`], which is what a processor says that only receives.
     fn prepare(&self, _preparation: &Preparation<'_>) -> Result<Prepared, PrepareRefused> {
         Err(PrepareRefused)
+    }
+
+    /// Whether other sends may be unconfirmed together with this one. A change of membership must be alone (STR-112).
+    #[doc(hidden)]
+    fn can_batch(&self, prepared: &Prepared) -> bool {
+        prepared.is_self_contained()
+    }
+
+    /// As [`Self::prepare`], for a send after the first of a batch. `None` leaves it queued, so a failure is not final.
+    #[doc(hidden)]
+    fn prepare_ahead(&self, preparation: &Preparation<'_>) -> Option<Prepared> {
+        self.prepare(preparation).ok()
     }
 
     /// Whether the processor rejects every replay, and every message of another epoch, as MLS does.
@@ -244,6 +265,14 @@ impl Processor for Rc<dyn Processor> {
 
     fn prepare(&self, preparation: &Preparation<'_>) -> Result<Prepared, PrepareRefused> {
         self.as_ref().prepare(preparation)
+    }
+
+    fn can_batch(&self, prepared: &Prepared) -> bool {
+        self.as_ref().can_batch(prepared)
+    }
+
+    fn prepare_ahead(&self, preparation: &Preparation<'_>) -> Option<Prepared> {
+        self.as_ref().prepare_ahead(preparation)
     }
 
     fn is_strict(&self) -> bool {

@@ -1,13 +1,17 @@
 //! Readers beside the default consumer: replay from a cursor, and history with a cursor of the same snapshot (STR-098 to
 //! STR-102). They know no D and no lease.
 
+use alloc::collections::VecDeque;
+use alloc::vec::Vec;
+
 use remuda_wire::Bytes32;
 
 use super::consumer::{Delivery, DeliveryCursor, DeliveryError, DeliveryRefused, Scope};
-use super::key::Key;
-use super::message::{look_further, read_messages, Message, FIRST_LOOK};
+use super::key::{Key, KeyRange};
+use super::limits::MAX_LOCAL_READ;
+use super::message::{read_messages, Message};
 use super::place::DeliveryNumber;
-use super::row::DatabaseRow;
+use super::row::{decode, DatabaseRow};
 use super::store::TopicStore;
 use super::transaction::Transaction;
 use crate::store::StoreError;
@@ -17,7 +21,10 @@ use crate::store::StoreError;
 pub struct ReplayReader {
     database_id: Bytes32,
     scope: Scope,
+    /// The end of the last page.
     after: DeliveryNumber,
+    /// The messages of that page which are in scope, and not returned yet.
+    ahead: VecDeque<DeliveryNumber>,
     /// Nothing above is read; `None`: what is new is read as it comes.
     through: Option<DeliveryNumber>,
 }
@@ -28,15 +35,9 @@ impl ReplayReader {
     /// # Errors
     /// [`DeliveryRefused::CursorDatabase`], [`DeliveryRefused::CursorRange`]; [`StoreError`].
     pub async fn open(store: &impl TopicStore, cursor: DeliveryCursor, scope: Scope) -> Result<Self, DeliveryError> {
-        let database = database(store).await?;
-        if cursor.database_id != database.database_id {
-            return Err(DeliveryRefused::CursorDatabase.into());
-        }
-        if cursor.delivery_number.0 > database.last_number {
-            return Err(DeliveryRefused::CursorRange.into());
-        }
-        let database_id = database.database_id;
-        Ok(Self { database_id, scope, after: cursor.delivery_number, through: None })
+        check(cursor, &database(store).await?)?;
+        let database_id = cursor.database_id;
+        Ok(Self { database_id, scope, after: cursor.delivery_number, ahead: VecDeque::new(), through: None })
     }
 
     /// Everything that is there now, and the cursor behind it, both of one snapshot: what becomes deliverable later has a
@@ -50,16 +51,13 @@ impl ReplayReader {
         let database_id = database.database_id;
         let cursor = DeliveryCursor { database_id, delivery_number: through };
         let after = DeliveryNumber::default();
-        Ok((Self { database_id, scope, after, through: Some(through) }, cursor))
-    }
-
-    /// How far it has read, messages that it passed over included.
-    pub const fn position(&self) -> DeliveryNumber {
-        self.after
+        Ok((Self { database_id, scope, after, ahead: VecDeque::new(), through: Some(through) }, cursor))
     }
 
     /// The next message that the scope and `filter` let through; `None` when there is none yet, or, of a history, none
     /// any more.
+    ///
+    /// It reads the disk once for each page. It then takes each message from the recent rows, so it skips one that was deleted since.
     ///
     /// # Errors
     /// [`StoreError`].
@@ -69,25 +67,64 @@ impl ReplayReader {
         filter: impl Fn(&Message) -> bool,
         now_ms: u64,
     ) -> Result<Option<Delivery>, DeliveryError> {
-        let mut limit = FIRST_LOOK;
         loop {
-            let (messages, _) = read_messages(store, self.after, limit).await?;
-            if messages.is_empty() {
+            let Some(&number) = self.ahead.front() else {
+                if self.read_page(store).await? {
+                    continue;
+                }
                 return Ok(None);
+            };
+            let row = store.read_recent(&[KeyRange::one(Key::message(number))]).await?.into_iter().flatten().next();
+            let message: Option<Message> = row.map(|(_, value)| decode(&value)).transpose()?;
+            self.ahead.pop_front();
+            if let Some(message) = message.filter(|message| !message.has_disappeared(now_ms) && filter(message)) {
+                let cursor = DeliveryCursor { database_id: self.database_id, delivery_number: number };
+                return Ok(Some(Delivery { message, cursor }));
             }
-            for (number, message) in messages {
-                if self.through.is_some_and(|through| number > through) {
-                    return Ok(None);
-                }
-                self.after = number;
-                if self.scope.contains(&message.group) && !message.has_disappeared(now_ms) && filter(&message) {
-                    let cursor = DeliveryCursor { database_id: self.database_id, delivery_number: number };
-                    return Ok(Some(Delivery { message, cursor }));
-                }
-            }
-            limit = look_further(limit);
         }
     }
+
+    /// Returns whether there was another page.
+    async fn read_page(&mut self, store: &impl TopicStore) -> Result<bool, StoreError> {
+        let (mut messages, _) = read_messages(store, self.after, MAX_LOCAL_READ).await?;
+        messages.retain(|(number, _)| self.through.is_none_or(|through| *number <= through));
+        let Some((last, _)) = messages.last() else { return Ok(false) };
+        self.after = *last;
+        let in_scope = messages.iter().filter(|(_, message)| self.scope.contains(&message.group));
+        self.ahead.extend(in_scope.map(|(number, _)| *number));
+        Ok(true)
+    }
+}
+
+/// The messages of `scope` in one read after a cursor, and the number after which the next page starts.
+/// A page may be empty although more follow. At the end, the number is the cursor's.
+///
+/// # Errors
+/// As [`ReplayReader::open`].
+pub async fn page(
+    store: &impl TopicStore,
+    cursor: DeliveryCursor,
+    scope: &Scope,
+    now_ms: u64,
+) -> Result<(Vec<Delivery>, DeliveryNumber), DeliveryError> {
+    let (messages, database) = read_messages(store, cursor.delivery_number, MAX_LOCAL_READ).await?;
+    check(cursor, &database)?;
+    let end = messages.last().map_or(cursor.delivery_number, |(number, _)| *number);
+    let deliveries = messages
+        .into_iter()
+        .filter(|(_, message)| scope.contains(&message.group) && !message.has_disappeared(now_ms))
+        .map(|(delivery_number, message)| Delivery { message, cursor: DeliveryCursor { delivery_number, ..cursor } });
+    Ok((deliveries.collect(), end))
+}
+
+fn check(cursor: DeliveryCursor, database: &DatabaseRow) -> Result<(), DeliveryRefused> {
+    if cursor.database_id != database.database_id {
+        return Err(DeliveryRefused::CursorDatabase);
+    }
+    if cursor.delivery_number.0 > database.last_number {
+        return Err(DeliveryRefused::CursorRange);
+    }
+    Ok(())
 }
 
 /// The cursor before every message of this database.

@@ -46,7 +46,7 @@ pub struct Receipt {
 
 /// Commits as much of `prefixes` as one transaction and every budget allow; rows at or below F are dropped, and those that
 /// are still pending must be the same. Where a kind's budget is scarce, the topics that hold the least are served first;
-/// else in the given order, in turns.
+/// else in the given order, in turns. [`super::processing::receive_and_process`] also processes them in that transaction.
 ///
 /// # Errors
 /// [`StoreError`]: nothing was written. [`StoreError::Conflict`] when others were faster every time.
@@ -55,42 +55,34 @@ pub async fn receive<E: PrefixEvidence>(
     limits: &ReceiptLimits,
     prefixes: Vec<E>,
 ) -> Result<Vec<Receipt>, StoreError> {
-    receive_marking(store, limits, prefixes, false).await
-}
-
-/// As [`receive`]. With `marks`, it also records the last row of each topic for [`super::rewind::marks`].
-///
-/// # Errors
-/// As [`receive`].
-pub async fn receive_marking<E: PrefixEvidence>(
-    store: &impl TopicStore,
-    limits: &ReceiptLimits,
-    prefixes: Vec<E>,
-    marks: bool,
-) -> Result<Vec<Receipt>, StoreError> {
     let prefixes: Vec<_> = prefixes.into_iter().map(PrefixEvidence::into_prefix).collect();
-    let mut attempt = 1;
-    loop {
-        match attempt_once(store, limits, &prefixes, attempt, marks).await {
-            Err(StoreError::Conflict) if attempt < ATTEMPTS => attempt += 1,
+    for attempt in 0..ATTEMPTS {
+        let committed = async {
+            let (transaction, receipts) = plan_receipt(store, limits, &prefixes, attempt == 0, false).await?;
+            transaction.commit(store).await.map(|()| receipts)
+        };
+        match committed.await {
+            Err(StoreError::Conflict) => {}
             answer => return answer,
         }
     }
+    Err(StoreError::Conflict)
 }
 
-async fn attempt_once(
+/// Plans [`receive`]. With `marks`, it also records the last row of each topic for [`super::rewind::marks`].
+pub(super) async fn plan_receipt(
     store: &impl TopicStore,
     limits: &ReceiptLimits,
     prefixes: &[OrderedPrefix],
-    attempt: usize,
+    is_first_attempt: bool,
     marks: bool,
-) -> Result<Vec<Receipt>, StoreError> {
+) -> Result<(Transaction, Vec<Receipt>), StoreError> {
     let topics: BTreeSet<_> = prefixes.iter().map(OrderedPrefix::topic).collect();
     let kinds: BTreeSet<_> = topics.iter().map(Topic::kind).collect();
     let keys: Vec<_> = topics.iter().map(Key::topic).chain(kinds.iter().map(|kind| Key::kind(*kind))).collect();
     let mut transaction = Transaction::default();
     // What we left may have changed since: then the second attempt looks.
-    let is_recalled = attempt == 1 && transaction.recall(store, &keys);
+    let is_recalled = is_first_attempt && transaction.recall(store, &keys);
     transaction.load(store, &keys, &[]).await?;
     let mut plan = Plan::new(limits, &transaction, &topics, &kinds)?;
     // Most of what comes begins at F, and has nothing to be compared with.
@@ -122,8 +114,7 @@ async fn attempt_once(
         // Nothing would be compared: what is refused has to be so now.
         return Err(StoreError::Conflict);
     }
-    transaction.commit(store).await?;
-    Ok(receipts)
+    Ok((transaction, receipts))
 }
 
 /// The pending rows of groups that this installation has left. They stay for a later welcome (STR-086), and may never be processed.
@@ -144,7 +135,8 @@ async fn inactive_backlog(store: &impl TopicStore) -> Result<KindRow, StoreError
 fn overlap(prefix: &OrderedPrefix, row: TopicRow) -> Option<KeyRange> {
     let unlimited = Limit { rows: usize::MAX, bytes: usize::MAX };
     let through = prefix.through().min(row.received());
-    (prefix.after() < through).then(|| KeyRange::pending(&prefix.topic(), prefix.after(), through, unlimited))
+    let may_be_pending = row.pending_rows > 0 && prefix.after() < through;
+    may_be_pending.then(|| KeyRange::pending(&prefix.topic(), prefix.after(), through, unlimited))
 }
 
 /// One prefix, judged: what of it is new, and how much is taken.

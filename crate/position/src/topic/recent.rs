@@ -70,10 +70,12 @@ impl Snapshot {
             return self.with_row(&range.first, rows.first().map(|(_, value)| value));
         }
         let is_whole = range.limit.rows == usize::MAX && range.limit.bytes == usize::MAX;
-        if !is_whole || rows.is_empty() || self.ranges.contains(range) {
+        if is_whole && !rows.is_empty() && !self.ranges.contains(range) {
+            self.ranges.push(range.clone());
+        } else if !range.first.is_message() {
             return Some(self);
         }
-        self.ranges.push(range.clone());
+        // A reader asks again for each message of its page, in case it was deleted.
         rows.iter().try_fold(self, |snapshot, (key, value)| snapshot.with_row(key, Some(value)))
     }
 }
@@ -124,10 +126,14 @@ impl<S: TopicStore> TopicStore for CachingStore<S> {
         let mut answers = self.inner.read(&asked).await?;
         let known = self.snapshot.take();
         if let Some((_, revision)) = answers.pop().and_then(|mut rows| rows.pop()) {
-            let known = known.filter(|known| known.revision == revision);
-            let snapshot = known.unwrap_or(Snapshot { revision, ..Snapshot::default() });
-            let mut read = ranges.iter().zip(&answers);
-            self.snapshot.replace(read.try_fold(snapshot, |snapshot, (range, rows)| snapshot.with_answer(range, rows)));
+            let with_answers = |snapshot: Snapshot| {
+                ranges
+                    .iter()
+                    .zip(&answers)
+                    .try_fold(snapshot, |snapshot, (range, rows)| snapshot.with_answer(range, rows))
+            };
+            let extended = known.filter(|known| known.revision == revision).and_then(with_answers);
+            self.snapshot.replace(extended.or_else(|| with_answers(Snapshot { revision, ..Snapshot::default() })));
         }
         Ok(answers)
     }

@@ -1,4 +1,4 @@
-//! What is to be sent: the exact bytes of one attempt at a time, kept until ordered processing says what became of it (STR-110
+//! What is to be sent: the exact bytes of each attempt, kept until ordered processing says what became of it (STR-110
 //! to STR-114).
 //!
 //! ```text
@@ -6,8 +6,9 @@
 //!    ▲                    │ refused by the backend: known, and kept for whoever asks
 //!    └────────────────────┴── its own row is rejected: another attempt
 //! ```
-//! The sends of a group are in order, and the first one alone has an attempt: two of them cannot compete (STR-112). An
-//! attempt whose outcome is not known is published again as it is, from whichever tab.
+//! The sends of a group are in order. The first ones are prepared as one batch, and the next batch waits for their outcomes.
+//! A change of membership is a batch of its own, so two of them cannot compete (STR-112).
+//! An attempt whose outcome is not known is published again as it is, from whichever tab.
 
 use alloc::vec::Vec;
 
@@ -19,7 +20,9 @@ use remuda_wire::preimage::keccak256;
 use remuda_wire::{object, union, Bytes32, Canonical};
 
 use super::key::{Key, KeyRange};
-use super::processor::{Preparation, PrepareRefused, Prepared, Processor};
+use super::preparation::prepare;
+use super::processor::Processor;
+use super::queue::{load_sending, Queue};
 use super::row::{decode, Phase, MAX_VALUE_BYTES};
 use super::store::TopicStore;
 use super::transaction::{Transaction, ATTEMPTS};
@@ -123,22 +126,22 @@ impl From<SendRefusal> for SendRefused {
 /// What is to be published now, exactly as it is.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ToPublish {
-    /// The send's number in its group.
+    /// The number of its first send in the group.
     pub number: u64,
-    /// Names the attempt; `None` of what follows an applied one.
-    pub payload_id: Option<Bytes32>,
+    /// The send's number and the payload id of each envelope. Empty for what follows an applied send.
+    pub attempts: Vec<(u64, Bytes32)>,
     /// The `ClientEnvelope`s.
     pub envelopes: Vec<Vec<u8>>,
 }
 
-/// The first send of a group.
+/// The first sends of a group.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum NextSend {
     /// Nothing is open.
     None,
     /// These bytes, now.
     Publish(ToPublish),
-    /// The backend has it at this place: what it came to is for ordered processing to say.
+    /// The backend has them up to this place: what they came to is for ordered processing to say.
     Published(SequenceId),
     /// A strict processor needs a fresh head. One that is sampled from now on covers the sends before this number.
     NeedsHead(u64),
@@ -177,7 +180,7 @@ pub enum SendOutcome {
 pub async fn enqueue(store: &impl TopicStore, group: &Topic, content: &[u8]) -> Result<u64, StoreError> {
     for _ in 0..ATTEMPTS {
         let mut transaction = Transaction::default();
-        let sending = load(&mut transaction, store, group).await?;
+        let sending = load_sending(&mut transaction, store, group).await?;
         let number = sending.next;
         let content = Bytes::new(content.to_vec()).map_err(|_| StoreError::Quota)?;
         let row = SendRow { version: VersionOne, content, state: SendState::Waiting };
@@ -220,7 +223,7 @@ pub async fn count_queued(store: &impl TopicStore) -> Result<usize, StoreError> 
     usize::try_from(count).map_err(|_| StoreError::Corrupt)
 }
 
-/// The first open send of a group, prepared under the state that the group has now where it was not yet (STR-110).
+/// The first open sends of a group, prepared under the state that the group has now where they were not yet (STR-110).
 ///
 /// # Errors
 /// [`StoreError`]; [`StoreError::Conflict`] when others were faster every time.
@@ -252,7 +255,7 @@ pub async fn next_send_at(
     Err(StoreError::Conflict)
 }
 
-/// `None`: the first send is refused, and the one behind it is the first now.
+/// `None`: a change was committed, and the queue is to be read again.
 async fn try_next(
     store: &impl TopicStore,
     processor: &impl Processor,
@@ -260,122 +263,86 @@ async fn try_next(
     sampled: Option<SampledHead>,
 ) -> Result<Option<NextSend>, StoreError> {
     let mut transaction = Transaction::default();
-    let Some((sending, row)) = first(&mut transaction, store, group).await? else { return Ok(Some(NextSend::None)) };
-    let number = sending.first;
-    if processor.is_strict() && matches!(row.state, SendState::Waiting | SendState::Prepared(_)) {
-        transaction.load(store, &[Key::topic(group)], &[]).await?;
-        let topic = transaction.topic(group)?;
+    let mut queue = Queue::load(&mut transaction, store, group).await?;
+    let number = queue.sending.first;
+    match queue.state(number) {
+        None => return Ok(Some(NextSend::None)),
+        Some(SendState::FollowUp(envelopes)) => {
+            let envelopes = envelopes.iter().map(|envelope| envelope.to_vec()).collect();
+            return Ok(Some(NextSend::Publish(ToPublish { number, attempts: Vec::new(), envelopes })));
+        }
+        Some(SendState::Refused(_)) => {
+            queue.advance(&mut transaction);
+            return transaction.commit(store).await.map(|()| None);
+        }
+        Some(SendState::Waiting | SendState::Prepared(_)) => {}
+    }
+    // The state is read with the topic's row, which the commit compares in its place.
+    let beside = transaction.load(store, &[Key::topic(group)], &[KeyRange::one(Key::state(group))]).await?;
+    let topic = transaction.topic(group)?;
+    let is_passed = |attempt: &PreparedRow| attempt.published.is_some_and(|at| at.sequence_id <= topic.processed);
+    let mut before = queue.sending.next;
+    if processor.is_strict() {
         match sampled.filter(|sampled| number < sampled.covers) {
             _ if topic.phase != Phase::Active => return Ok(Some(NextSend::None)),
-            None => return Ok(Some(NextSend::NeedsHead(sending.next))),
+            None => return Ok(Some(NextSend::NeedsHead(queue.sending.next))),
             Some(sampled) if topic.processed() < sampled.head => return Ok(Some(NextSend::Behind)),
-            Some(_) => {}
+            Some(sampled) => before = before.min(sampled.covers),
         }
-        match &row.state {
-            // Every member rejects these bytes now. Only a member whom the commit removed could read them.
-            SendState::Prepared(attempt) if attempt.base_epoch != topic.epoch => {
-                OwnAttempt { sending, row }.superseded(&mut transaction, group);
-                return transaction.commit(store).await.map(|()| None);
-            }
-            // New bytes got an old position, so the backend may have been restored.
-            SendState::Prepared(PreparedRow { published: Some(at), .. }) if at.sequence_id <= topic.processed => {
-                withdraw_receipt(store, group, SequenceId::BEGINNING).await?;
-                return Ok(Some(NextSend::NeedsHead(sending.next)));
-            }
-            _ => {}
+        // Every member rejects these bytes now. Only a member whom the commit removed could read them.
+        let drop_stale = |_, attempt: &PreparedRow| (attempt.base_epoch != topic.epoch).then_some(SendState::Waiting);
+        if queue.change_attempts(&mut transaction, drop_stale) {
+            return transaction.commit(store).await.map(|()| None);
+        }
+        // New bytes got an old position, so the backend may have been restored.
+        if queue.attempts().any(|(_, attempt)| is_passed(attempt)) {
+            withdraw_receipt(store, group, SequenceId::BEGINNING).await?;
+            return Ok(Some(NextSend::NeedsHead(queue.sending.next)));
         }
     }
-    match row.state {
-        SendState::Prepared(PreparedRow { published: Some(published), base_epoch, .. }) => {
-            transaction.load(store, &[Key::topic(group)], &[]).await?;
-            let topic = transaction.topic(group)?;
-            if published.sequence_id > topic.processed {
-                let at = SequenceId::new(published.sequence_id).map_err(|_| StoreError::Corrupt)?;
-                return Ok(Some(NextSend::Published(at)));
-            }
-            // Processing is past it, so it will never come back. Either a rejoin skipped it,
-            // or the backend deduplicated it against an earlier envelope with the same bytes.
-            if base_epoch == topic.epoch {
-                refuse(&mut transaction, group, sending, row, SendRefusal::Backend(GrpcCode::AlreadyExists.number()));
-            } else {
-                OwnAttempt { sending, row }.superseded(&mut transaction, group);
-            }
-            transaction.commit(store).await?;
-            Ok(None)
-        }
-        SendState::Prepared(attempt) => {
-            let envelopes = alloc::vec![attempt.envelope.to_vec()];
-            Ok(Some(NextSend::Publish(ToPublish { number, payload_id: Some(attempt.payload_id), envelopes })))
-        }
-        SendState::FollowUp(envelopes) => {
-            let envelopes = envelopes.iter().map(|envelope| envelope.to_vec()).collect();
-            Ok(Some(NextSend::Publish(ToPublish { number, payload_id: None, envelopes })))
-        }
-        SendState::Refused(_) => {
-            advance(&mut transaction, group, sending);
-            transaction.commit(store).await.map(|()| None)
-        }
-        SendState::Waiting => {
-            let beside = transaction.load(store, &[Key::topic(group)], &[KeyRange::one(Key::state(group))]).await?;
-            let topic = transaction.topic(group)?;
-            if topic.phase != Phase::Active {
-                // Nothing is prepared for a group that is not ours: it may be joined again.
-                return Ok(Some(NextSend::None));
-            }
-            let state = beside.into_iter().flatten().next().map(|(_, state)| state);
-            let preparation = Preparation {
-                group: *group,
-                number,
-                epoch: topic.epoch,
-                state: state.as_deref(),
-                content: &row.content,
-            };
-            if processor.holds(&preparation) {
-                return Ok(Some(NextSend::Held));
-            }
-            let prepared = processor.prepare(&preparation);
-            match prepared.and_then(|mut prepared| Ok((prepared.state.take(), attempt(prepared, topic.epoch, number)?)))
-            {
-                Ok((state, (attempt, publish))) => {
-                    if let Some(state) = state {
-                        transaction.put_state(group, state)?;
-                    }
-                    let row = SendRow { state: SendState::Prepared(attempt), ..row };
-                    transaction.put(Key::send(group, number), row.to_bytes());
-                    transaction.commit(store).await?;
-                    Ok(Some(NextSend::Publish(publish)))
-                }
-                Err(PrepareRefused) => {
-                    refuse(&mut transaction, group, sending, row, SendRefusal::Processor);
-                    transaction.commit(store).await?;
-                    Ok(None)
-                }
-            }
-        }
+    // Processing is past it, so it will never come back. Either a rejoin skipped it,
+    // or the backend deduplicated it against an earlier envelope with the same bytes.
+    let end_passed = |_, attempt: &PreparedRow| {
+        is_passed(attempt).then(|| match attempt.base_epoch == topic.epoch {
+            true => SendState::Refused(SendRefusal::Backend(GrpcCode::AlreadyExists.number())),
+            false => SendState::Waiting,
+        })
+    };
+    if queue.change_attempts(&mut transaction, end_passed) {
+        return transaction.commit(store).await.map(|()| None);
     }
+    if queue.attempts().next().is_none() {
+        if topic.phase != Phase::Active {
+            // Nothing is prepared for a group that is not ours: it may be joined again.
+            return Ok(Some(NextSend::None));
+        }
+        let state = beside.into_iter().flatten().next().map(|(_, state)| state);
+        if !prepare(&mut transaction, store, processor, &mut queue, state.as_deref(), before).await? {
+            return Ok(Some(NextSend::Held));
+        }
+        transaction.commit(store).await?;
+    }
+    next_of(&queue)
 }
 
-fn bounded(envelopes: Vec<Vec<u8>>) -> Option<List<Bytes<MAX_VALUE_BYTES>, MAX_FOLLOW_UP>> {
+/// Publishes the attempts that have no receipt, or else waits for the last receipt. `None` without an attempt.
+fn next_of(queue: &Queue) -> Result<Option<NextSend>, StoreError> {
+    let unpublished = || queue.attempts().filter(|(_, attempt)| attempt.published.is_none());
+    if let Some((number, _)) = unpublished().next() {
+        let attempts = unpublished().map(|(number, attempt)| (number, attempt.payload_id)).collect();
+        let envelopes = unpublished().map(|(_, attempt)| attempt.envelope.to_vec()).collect();
+        return Ok(Some(NextSend::Publish(ToPublish { number, attempts, envelopes })));
+    }
+    let last = queue.attempts().filter_map(|(_, attempt)| attempt.published).map(|at| at.sequence_id).max();
+    last.map(|last| SequenceId::new(last).map(NextSend::Published).map_err(|_| StoreError::Corrupt)).transpose()
+}
+
+pub(super) fn bounded(envelopes: Vec<Vec<u8>>) -> Option<List<Bytes<MAX_VALUE_BYTES>, MAX_FOLLOW_UP>> {
     List::new(envelopes.into_iter().map(Bytes::new).collect::<Result<Vec<_>, _>>().ok()?).ok()
 }
 
-fn attempt(prepared: Prepared, base_epoch: u64, number: u64) -> Result<(PreparedRow, ToPublish), PrepareRefused> {
-    let bytes = |bytes: Vec<u8>| Bytes::new(bytes).map_err(|_| PrepareRefused);
-    let payload_id = payload_id(&prepared.data);
-    let envelope = prepared.envelope();
-    let row = PreparedRow {
-        payload_id,
-        envelope: bytes(envelope.clone())?,
-        staged: bytes(prepared.staged)?,
-        base_epoch,
-        follow_up: bounded(prepared.follow_up).ok_or(PrepareRefused)?,
-        published: None,
-    };
-    Ok((row, ToPublish { number, payload_id: Some(payload_id), envelopes: alloc::vec![envelope] }))
-}
-
-/// The backend has published: attaches its word to the attempt that it is about. One that is no longer the current attempt
-/// learns nothing (STR-113).
+/// The backend has published the first attempts of `sent`, or all follow-up envelopes: attaches its word to each attempt that it
+/// is about. One that is no longer current learns nothing (STR-113).
 ///
 /// # Errors
 /// [`StoreError`].
@@ -383,54 +350,49 @@ pub async fn handle_published(
     store: &impl TopicStore,
     group: &Topic,
     sent: &ToPublish,
-    published: &Published,
+    published: &[Published],
 ) -> Result<(), StoreError> {
-    settle(store, group, sent, |transaction, sending, row| {
-        match row.state {
-            SendState::Prepared(attempt) => {
-                let message_hash = Bytes32(published.message_hash);
-                let published = Some(PublishedRow { sequence_id: published.sequence_id.get(), message_hash });
-                let state = SendState::Prepared(PreparedRow { published, ..attempt });
-                transaction.put(Key::send(group, sending.first), SendRow { state, ..row }.to_bytes());
-            }
-            _ => finish(transaction, group, sending),
-        };
+    settle(store, group, |transaction, queue| {
+        if is_current_follow_up(queue, sent) {
+            queue.finish(transaction, sent.number);
+        }
+        queue.change_attempts(transaction, |number, attempt| {
+            let (_, at) =
+                sent.attempts.iter().zip(published).find(|(sent, _)| **sent == (number, attempt.payload_id))?;
+            let at = PublishedRow { sequence_id: at.sequence_id.get(), message_hash: Bytes32(at.message_hash) };
+            Some(SendState::Prepared(PreparedRow { published: Some(at), ..attempt.clone() }))
+        });
     })
     .await
 }
 
-/// Deletes the backend's receipt of the current attempt if it lies beyond `head`. The same bytes are then published again.
-/// Returns whether it did.
+/// Deletes the backend's receipts that lie beyond `head`. The same bytes are then published again.
+/// Returns whether there was one.
 ///
 /// # Errors
 /// [`StoreError`].
 pub async fn withdraw_receipt(store: &impl TopicStore, group: &Topic, head: SequenceId) -> Result<bool, StoreError> {
     let mut transaction = Transaction::default();
-    let Some((sending, row)) = first(&mut transaction, store, group).await? else { return Ok(false) };
-    let SendState::Prepared(attempt) = row.state else { return Ok(false) };
-    if attempt.published.is_none_or(|published| published.sequence_id <= head.get()) {
-        return Ok(false);
-    }
-    let state = SendState::Prepared(PreparedRow { published: None, ..attempt });
-    transaction.put(Key::send(group, sending.first), SendRow { state, ..row }.to_bytes());
-    transaction.commit(store).await.map(|()| true)
+    let mut queue = Queue::load(&mut transaction, store, group).await?;
+    let is_withdrawn = queue.change_attempts(&mut transaction, |_, attempt| {
+        let is_beyond = attempt.published.is_some_and(|published| published.sequence_id > head.get());
+        is_beyond.then(|| SendState::Prepared(PreparedRow { published: None, ..attempt.clone() }))
+    });
+    transaction.commit(store).await.map(|()| is_withdrawn)
 }
 
-/// Discards the current attempt, because the state that prepared it is replaced.
+/// Discards the current attempts, because the state that prepared them is replaced.
 pub(crate) async fn discard_attempt(
     transaction: &mut Transaction,
     store: &impl TopicStore,
     group: &Topic,
 ) -> Result<(), StoreError> {
-    if let Some((sending, row @ SendRow { state: SendState::Prepared(_), .. })) =
-        first(transaction, store, group).await?
-    {
-        OwnAttempt { sending, row }.superseded(transaction, group);
-    }
+    let mut queue = Queue::load(transaction, store, group).await?;
+    queue.change_attempts(transaction, |_, _| Some(SendState::Waiting));
     Ok(())
 }
 
-/// The backend will never take it.
+/// The backend will never take the first send of `sent`.
 ///
 /// # Errors
 /// [`StoreError`].
@@ -440,36 +402,33 @@ pub async fn handle_refused(
     sent: &ToPublish,
     status: u32,
 ) -> Result<(), StoreError> {
-    settle(store, group, sent, |transaction, sending, row| {
-        refuse(transaction, group, sending, row, SendRefusal::Backend(status));
+    settle(store, group, |transaction, queue| {
+        let is_first =
+            |(number, attempt): (u64, &PreparedRow)| sent.attempts.first() == Some(&(number, attempt.payload_id));
+        if is_current_follow_up(queue, sent) || queue.attempts().any(is_first) {
+            queue.set(transaction, sent.number, SendState::Refused(SendRefusal::Backend(status)));
+        }
     })
     .await
+}
+
+fn is_current_follow_up(queue: &Queue, sent: &ToPublish) -> bool {
+    sent.attempts.is_empty() && matches!(queue.state(sent.number), Some(SendState::FollowUp(_)))
 }
 
 /// Stores the backend's answer. Each new send of the group conflicts with this write, so its attempts have no limit.
 async fn settle(
     store: &impl TopicStore,
     group: &Topic,
-    sent: &ToPublish,
-    change: impl Fn(&mut Transaction, SendingRow, SendRow),
+    change: impl Fn(&mut Transaction, &mut Queue),
 ) -> Result<(), StoreError> {
     loop {
         let mut transaction = Transaction::default();
-        let open = match first(&mut transaction, store, group).await {
+        let mut queue = match Queue::load(&mut transaction, store, group).await {
             Err(StoreError::Conflict) => continue,
-            open => open?,
+            queue => queue?,
         };
-        let Some((sending, row)) = open else { return Ok(()) };
-        let is_current = sending.first == sent.number
-            && match &row.state {
-                SendState::Prepared(attempt) => Some(attempt.payload_id) == sent.payload_id,
-                SendState::FollowUp(_) => sent.payload_id.is_none(),
-                SendState::Waiting | SendState::Refused(_) => false,
-            };
-        if !is_current {
-            return Ok(());
-        }
-        change(&mut transaction, sending, row);
+        change(&mut transaction, &mut queue);
         match transaction.commit(store).await {
             Err(StoreError::Conflict) => {}
             committed => return committed,
@@ -513,99 +472,44 @@ pub async fn dismiss(store: &impl TopicStore, group: &Topic, number: u64) -> Res
 }
 
 /// Names a payload by its inner bytes, whatever envelope is around them (STR-110).
-fn payload_id(data: &[u8]) -> Bytes32 {
+pub(super) fn payload_id(data: &[u8]) -> Bytes32 {
     keccak256(&[b"remuda-payload:".as_slice(), data].concat())
 }
 
-/// The current attempt of a group, where an incoming envelope is it (STR-113). What it answers is compared when the
-/// transaction commits.
-pub(crate) async fn own_attempt(
-    transaction: &mut Transaction,
-    store: &impl TopicStore,
-    group: &Topic,
-    envelope: &[u8],
-) -> Result<Option<OwnAttempt>, StoreError> {
-    let Some((sending, row)) = first(transaction, store, group).await? else { return Ok(None) };
-    let SendState::Prepared(attempt) = &row.state else { return Ok(None) };
-    let is_ours = payload_of(envelope).is_some_and(|data| payload_id(&data) == attempt.payload_id);
-    Ok(is_ours.then_some(OwnAttempt { sending, row }))
+/// The current attempt that an incoming envelope is, if any (STR-113).
+pub(super) fn own_attempt<'a>(queue: &'a mut Queue, envelope: &[u8]) -> Option<OwnAttempt<'a>> {
+    // Without an attempt, the payload needs no hash.
+    queue.attempts().next()?;
+    let id = payload_id(&payload_of(envelope)?);
+    let (number, attempt) = queue.attempts().find(|(_, attempt)| attempt.payload_id == id)?;
+    let attempt = attempt.clone();
+    Some(OwnAttempt { queue, number, attempt })
 }
 
 /// An attempt of ours that came back in order.
-pub(crate) struct OwnAttempt {
-    sending: SendingRow,
-    row: SendRow,
+pub(super) struct OwnAttempt<'a> {
+    queue: &'a mut Queue,
+    number: u64,
+    attempt: PreparedRow,
 }
 
-impl OwnAttempt {
+impl OwnAttempt<'_> {
     /// What the processor left with it.
     pub fn staged(&self) -> &[u8] {
-        match &self.row.state {
-            SendState::Prepared(attempt) => &attempt.staged,
-            _ => &[],
-        }
+        &self.attempt.staged
     }
 
     /// It is applied: it is over, or what follows it comes next.
-    pub fn applied(self, transaction: &mut Transaction, group: &Topic, replacement: Option<Vec<Vec<u8>>>) {
-        let SendState::Prepared(attempt) = &self.row.state else { return };
-        match replacement.map_or_else(|| Some(attempt.follow_up.clone()), bounded) {
-            Some(envelopes) if envelopes.is_empty() => finish(transaction, group, self.sending),
-            Some(envelopes) => {
-                let state = SendState::FollowUp(envelopes);
-                transaction.put(Key::send(group, self.sending.first), SendRow { state, ..self.row }.to_bytes());
-            }
-            None => refuse(transaction, group, self.sending, self.row, SendRefusal::Processor),
+    pub fn applied(self, transaction: &mut Transaction, replacement: Option<Vec<Vec<u8>>>) {
+        match replacement.map_or(Some(self.attempt.follow_up), bounded) {
+            Some(envelopes) if envelopes.is_empty() => self.queue.finish(transaction, self.number),
+            Some(envelopes) => self.queue.set(transaction, self.number, SendState::FollowUp(envelopes)),
+            None => self.queue.set(transaction, self.number, SendState::Refused(SendRefusal::Processor)),
         }
     }
 
     /// The prefix before it made it stale: the message is prepared anew (STR-111).
-    pub fn superseded(self, transaction: &mut Transaction, group: &Topic) {
-        let row = SendRow { state: SendState::Waiting, ..self.row };
-        transaction.put(Key::send(group, self.sending.first), row.to_bytes());
-    }
-}
-
-fn finish(transaction: &mut Transaction, group: &Topic, sending: SendingRow) {
-    transaction.remove(Key::send(group, sending.first));
-    advance(transaction, group, sending);
-}
-
-fn refuse(transaction: &mut Transaction, group: &Topic, sending: SendingRow, row: SendRow, refusal: SendRefusal) {
-    let row = SendRow { state: SendState::Refused(refusal), ..row };
-    transaction.put(Key::send(group, sending.first), row.to_bytes());
-    advance(transaction, group, sending);
-}
-
-fn advance(transaction: &mut Transaction, group: &Topic, sending: SendingRow) {
-    let first = sending.first.saturating_add(1);
-    transaction.put(Key::sending(group), SendingRow { first, ..sending }.to_bytes());
-}
-
-async fn load(transaction: &mut Transaction, store: &impl TopicStore, group: &Topic) -> Result<SendingRow, StoreError> {
-    transaction.load(store, &[Key::sending(group)], &[]).await?;
-    let none = SendingRow { version: VersionOne, first: 1, next: 1 };
-    Ok(transaction.decoded(&Key::sending(group))?.unwrap_or(none))
-}
-
-/// The first open send; `None` where nothing is open.
-async fn first(
-    transaction: &mut Transaction,
-    store: &impl TopicStore,
-    group: &Topic,
-) -> Result<Option<(SendingRow, SendRow)>, StoreError> {
-    let sending = load(transaction, store, group).await?;
-    if sending.first >= sending.next {
-        return Ok(None);
-    }
-    let key = Key::send(group, sending.first);
-    transaction.load(store, core::slice::from_ref(&key), &[]).await?;
-    match transaction.decoded(&key)? {
-        Some(row) => Ok(Some((sending, row))),
-        // Another tab may have finished the send between the two reads.
-        None if load(&mut Transaction::default(), store, group).await?.first != sending.first => {
-            Err(StoreError::Conflict)
-        }
-        None => Err(StoreError::Corrupt),
+    pub fn superseded(self, transaction: &mut Transaction) {
+        self.queue.set(transaction, self.number, SendState::Waiting);
     }
 }

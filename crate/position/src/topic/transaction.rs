@@ -48,6 +48,29 @@ impl Transaction {
         !self.read.is_empty()
     }
 
+    /// Plans from a row without reading it. The commit compares it, and conflicts if the assumption was wrong.
+    pub(crate) fn assume(&mut self, key: Key, value: Option<Vec<u8>>) {
+        self.read.entry(key).or_insert(value);
+    }
+
+    /// A loaded row as it was read, whatever is planned for it.
+    pub(crate) fn stored(&self, key: &Key) -> Option<&Vec<u8>> {
+        self.read.get(key)?.as_ref()
+    }
+
+    /// The rows that are planned to be written in a range, whatever its limit.
+    pub(crate) fn planned(&self, range: &KeyRange) -> Vec<Entry> {
+        let planned = self.writes.range(&range.first..=&range.last);
+        planned.filter_map(|(key, value)| Some((key.clone(), value.clone()?))).collect()
+    }
+
+    /// Drops the removal of a row that this transaction has added itself, because the store never had it.
+    pub(crate) fn skip_removal(&mut self, key: &Key) {
+        if self.writes.get(key).is_some_and(Option::is_none) {
+            self.writes.remove(key);
+        }
+    }
+
     /// Whether nothing is planned: then nothing that was read will be compared.
     pub(crate) fn is_empty(&self) -> bool {
         self.writes.is_empty()

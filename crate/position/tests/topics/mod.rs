@@ -1,5 +1,7 @@
 //! Topics: receipt, processing and delivery, rule by rule, and then against a naive model.
 
+mod batches;
+mod costs;
 mod delivery;
 mod model;
 mod processing;

@@ -48,7 +48,7 @@ fn what_is_sent_is_deliverable_once_it_came_back_and_not_before() {
     let number = send(&store, b"a hello");
     assert_eq!((deliverable(&store), outcome_of(&store, number)), (0, SendOutcome::Open(None)), "prepared or not");
     let sent = to_publish(&store);
-    now(handle_published(&store, &group(1), &sent, &Published { sequence_id: place(7), ..PUBLISHED }))
+    now(handle_published(&store, &group(1), &sent, &[Published { sequence_id: place(7), ..PUBLISHED }]))
         .expect("a store");
     assert_eq!(
         (deliverable(&store), next(&store)),
@@ -68,15 +68,15 @@ fn what_is_sent_is_deliverable_once_it_came_back_and_not_before() {
 fn an_attempt_is_the_same_bytes_until_its_outcome_is_known() {
     let store = store_with_groups(&[1]);
     send(&store, b"a one");
-    send(&store, b"a two");
     let first = to_publish(&store);
+    send(&store, b"a two");
     assert_eq!([to_publish(&store), to_publish(&store)], [first.clone(), first.clone()], "whoever asks, and how often");
     // The reply to it comes late, when another one is the current attempt.
     receive_rows(&store, &group(1), 0, &[(3, b"a one")]);
     step(&store, &group(1));
     let second = to_publish(&store);
     assert_ne!(first.envelopes, second.envelopes);
-    now(handle_published(&store, &group(1), &first, &PUBLISHED)).expect("a store");
+    now(handle_published(&store, &group(1), &first, &[PUBLISHED])).expect("a store");
     now(handle_refused(&store, &group(1), &first, 3)).expect("a store");
     assert_eq!(to_publish(&store), second, "it is about an attempt that is over");
 }
@@ -102,8 +102,8 @@ fn what_follows_a_send_is_published_once_it_is_applied() {
     step(&store, &group(1));
     assert_eq!(outcome_of(&store, number), SendOutcome::Open(None), "its welcome is not published yet");
     let welcome = to_publish(&store);
-    assert_eq!((welcome.payload_id, welcome.envelopes.clone()), (None, vec![b"the welcome".to_vec()]));
-    now(handle_published(&store, &group(1), &welcome, &PUBLISHED)).expect("a store");
+    assert_eq!((welcome.attempts.len(), welcome.envelopes.clone()), (0, vec![b"the welcome".to_vec()]));
+    now(handle_published(&store, &group(1), &welcome, &[PUBLISHED])).expect("a store");
     assert_eq!(outcome_of(&store, number), SendOutcome::Confirmed);
 }
 
@@ -129,8 +129,9 @@ fn a_refusal_is_told_until_it_is_dismissed_and_holds_nobody_up() {
 #[test]
 fn only_a_send_without_an_attempt_is_cancelled_and_a_refused_one_stays_listed() {
     let store = store_with_groups(&[1]);
-    let numbers = [send(&store, b"a one"), send(&store, b"a two"), send(&store, b"a three")];
+    let one = send(&store, b"a one");
     let first = to_publish(&store);
+    let numbers = [one, send(&store, b"a two"), send(&store, b"a three")];
     assert_eq!(
         [numbers[0], numbers[1], 9].map(|number| now(cancel(&store, &group(1), number))),
         [false, true, false].map(Ok)

@@ -4,10 +4,9 @@ use std::future::ready;
 
 use futures_util::stream::{self, LocalBoxStream};
 use futures_util::{Stream, StreamExt, TryStreamExt};
-use remuda_position::topic::limits::MAX_LOCAL_READ;
 use remuda_position::topic::message::{delete, import};
 use remuda_position::topic::prune;
-use remuda_position::topic::reader::{beginning, ReplayReader};
+use remuda_position::topic::reader::{beginning, page, ReplayReader};
 use remuda_wire::Bytes32;
 
 use super::{date_now_ms, Delivery, DeliveryCursor, DeliveryNumber, NewMessage, Retention, Scope, Topics, Usage};
@@ -16,6 +15,7 @@ use crate::{closed, Failure};
 impl Topics {
     /// The stored messages after a cursor, or all of them, then new ones. It moves no position, and works in every tab.
     ///
+    /// It reads a page at a time, and notices another tab's deletion at the next poll of the database.
     /// An error ends the stream. A cursor of another database fails with `delivery/cursor-database`.
     pub fn replay(
         &self,
@@ -44,18 +44,14 @@ impl Topics {
         scope: Scope,
         after: DeliveryCursor,
     ) -> Result<(Vec<Delivery>, DeliveryNumber), Failure> {
-        let mut reader = ReplayReader::open(&self.shared.store, after, scope).await?;
-        let mut page = Vec::new();
-        let mut bytes = 0;
-        while page.len() < MAX_LOCAL_READ.rows && bytes < MAX_LOCAL_READ.bytes {
-            let Some(next) = self.read_next(&mut reader).await? else { break };
-            bytes += next.message.content.len();
-            page.push(next);
-        }
-        Ok((page, reader.position()))
+        Ok(page(&self.shared.store, after, &scope, date_now_ms()).await?)
     }
 
     async fn read_next(&self, reader: &mut ReplayReader) -> Result<Option<Delivery>, Failure> {
+        // Only a running engine polls the disk, which shows other tabs' deletions in the recent rows (STR-078).
+        if !self.is_running() {
+            beginning(&self.shared.store).await?;
+        }
         Ok(reader.next(&self.shared.store, |_| true, date_now_ms()).await?)
     }
 

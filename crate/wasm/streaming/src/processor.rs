@@ -25,20 +25,35 @@ use crate::to_js::hexadecimal;
 pub struct JsProcessor {
     process: Function,
     prepare: Option<Function>,
-    /// `holds` and `rejoin` of a strict processor.
-    strict: Option<(Function, Function)>,
+    strict: Option<Strict>,
     on_event: Function,
     /// The `destination` of the latest unresolved pointer.
     destination: Cell<Option<Topic>>,
+}
+
+/// The further functions of a strict processor.
+#[derive(Clone, Debug)]
+struct Strict {
+    holds: Function,
+    rejoin: Function,
+    can_batch: Function,
+}
+
+impl Strict {
+    fn new(strict: &JsValue) -> Result<Self, JsValue> {
+        Ok(Self {
+            holds: function(strict, "holds")?,
+            rejoin: function(strict, "rejoin")?,
+            can_batch: function(strict, "canBatch")?,
+        })
+    }
 }
 
 impl JsProcessor {
     /// Takes them from the options.
     pub fn new(options: &JsValue) -> Result<Self, JsValue> {
         let prepare = optional(options, "prepare").map(|_| function(options, "prepare")).transpose()?;
-        let strict = optional(options, "strict")
-            .map(|strict| Ok::<_, JsValue>((function(&strict, "holds")?, function(&strict, "rejoin")?)))
-            .transpose()?;
+        let strict = optional(options, "strict").as_ref().map(Strict::new).transpose()?;
         Ok(Self {
             process: function(options, "process")?,
             prepare,
@@ -57,6 +72,13 @@ impl JsProcessor {
         let code = "processor/failed".to_owned();
         let failure = Failure { code, remedy: Remedy::Retry, rule: "STR-074".to_owned(), meaning };
         tell(&self.on_event, &failure_event(&failure));
+    }
+
+    /// `None` without `prepare`, and for work that a strict processor drops because it has become needless.
+    fn call_prepare(&self, preparation: &Preparation<'_>) -> Result<Option<Prepared>, JsValue> {
+        let Some(prepare) = &self.prepare else { return Ok(None) };
+        let answer = prepare.call1(&JsValue::UNDEFINED, &to_preparation(preparation))?;
+        (!answer.is_null() || !self.is_strict()).then(|| prepared(&answer)).transpose()
     }
 
     fn call_process(&self, envelope: Builder, attempt: &Attempt<'_>) -> Outcome {
@@ -90,12 +112,19 @@ impl Processor for JsProcessor {
     }
 
     fn prepare(&self, preparation: &Preparation<'_>) -> Result<Prepared, PrepareRefused> {
-        let prepare = self.prepare.as_ref().ok_or(PrepareRefused)?;
-        let answered = prepare.call1(&JsValue::UNDEFINED, &to_preparation(preparation)).and_then(|answer| {
-            // A strict processor drops work of its own that has become needless.
-            (!answer.is_null() || !self.is_strict()).then(|| prepared(&answer)).transpose()
-        });
+        let answered = self.call_prepare(preparation);
         answered.inspect_err(|thrown| self.failed(thrown)).ok().flatten().ok_or(PrepareRefused)
+    }
+
+    fn prepare_ahead(&self, preparation: &Preparation<'_>) -> Option<Prepared> {
+        // `prepare` reports the error when the send is the first one.
+        self.call_prepare(preparation).ok().flatten()
+    }
+
+    fn can_batch(&self, prepared: &Prepared) -> bool {
+        let Some(Strict { can_batch, .. }) = &self.strict else { return prepared.is_self_contained() };
+        let answer = can_batch.call1(&JsValue::UNDEFINED, &prepared.staged.as_slice().to_js());
+        answer.inspect_err(|thrown| self.failed(thrown)).is_ok_and(|answer| answer.is_truthy())
     }
 
     fn is_strict(&self) -> bool {
@@ -103,14 +132,14 @@ impl Processor for JsProcessor {
     }
 
     fn holds(&self, preparation: &Preparation<'_>) -> bool {
-        let Some((holds, _)) = &self.strict else { return false };
+        let Some(Strict { holds, .. }) = &self.strict else { return false };
         let answer = holds.call1(&JsValue::UNDEFINED, &to_preparation(preparation));
         // `prepare` meets the same error, and refuses the send.
         answer.is_ok_and(|answer| answer.is_truthy())
     }
 
     fn rejoin(&self, join: &Join, stored: &[u8]) -> Option<Result<Vec<u8>, RejectionReason>> {
-        let (_, rejoin) = self.strict.as_ref()?;
+        let Strict { rejoin, .. } = self.strict.as_ref()?;
         let answer = rejoin.call2(&JsValue::UNDEFINED, &join.state.as_slice().to_js(), &stored.to_js());
         let answer = answer.inspect_err(|thrown| self.failed(thrown)).ok().filter(|answer| !answer.is_null())?;
         Some(match answer.as_string().as_deref() {

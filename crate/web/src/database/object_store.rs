@@ -103,6 +103,12 @@ impl ObjectStore {
         self.inner.put(&Uint8Array::from(value), Some(&self.key(key))).map(drop).map_err(error)
     }
 
+    /// As [`Self::put`], but aborts the transaction if the key has a row.
+    pub fn add(&self, key: &[u8], value: &[u8]) -> Result<Addition, StoreError> {
+        let request = self.inner.add(&Uint8Array::from(value), Some(&self.key(key))).map_err(error)?;
+        Ok(Addition(request.into()))
+    }
+
     pub fn delete(&self, key: &[u8]) -> Result<(), StoreError> {
         self.inner.delete(self.key(key)).map(drop).map_err(error)
     }
@@ -165,6 +171,16 @@ impl ObjectStore {
             }
         }
         Ok(page)
+    }
+}
+
+/// The request of [`ObjectStore::add`].
+pub struct Addition(IdbRequest);
+
+impl Addition {
+    /// Whether it has failed because its key had a row.
+    pub fn met_a_row(&self) -> bool {
+        self.0.error().ok().flatten().is_some_and(|error| error.name() == "ConstraintError")
     }
 }
 

@@ -1,11 +1,11 @@
 //! Ordered rows in IndexedDB, beside positions and rows of the same database: one snapshot a read, one strict transaction a
 //! commit.
 
-use remuda_position::topic::key::KeyRange;
+use remuda_position::topic::key::{Key, KeyRange};
 use remuda_position::topic::store::{Change, Entry, TopicStore};
 use remuda_position::StoreError;
 
-use super::object_store::ObjectStore;
+use super::object_store::{Addition, ObjectStore};
 use super::ranges::{read_range, read_ranges, MANY};
 use super::schema::ORDERED;
 use super::transaction::Mode;
@@ -37,31 +37,64 @@ impl IdbStore {
     async fn compare_and_write(&self, change: &Change) -> Result<(), StoreError> {
         let transaction = self.begin(&[ORDERED], Mode::WriteStrict)?;
         let store = transaction.store(ORDERED)?;
-        if change.expected.len() < MANY {
+        let (compared, is_new) = split(change);
+        let added = if compared.len() < MANY {
             // The database answers in order: a refusal comes before the writes are complete, and undoes them.
-            let found = store.get_each(change.expected.iter().map(|(key, _)| key.as_bytes()))?;
-            write(&store, change)?;
-            compare(change, &found.await?)?;
+            let found = store.get_each(compared.iter().map(|(key, _)| key.as_bytes()))?;
+            let added = write(&store, change, &is_new)?;
+            let found = found.await.map_err(|fault| conflict_or(fault, &added))?;
+            compare(&compared, &found)?;
+            added
         } else {
-            let compared: Vec<_> = change.expected.iter().map(|(key, _)| KeyRange::one(key.clone())).collect();
-            let found = read_ranges(&store, &compared).await?;
+            let ranges: Vec<_> = compared.iter().map(|(key, _)| KeyRange::one(key.clone())).collect();
+            let found = read_ranges(&store, &ranges).await?;
             let values = found.into_iter().map(|mut rows| rows.pop().map(|(_, value)| value));
-            compare(change, &values.collect::<Vec<_>>())?;
+            compare(&compared, &values.collect::<Vec<_>>())?;
             // From here to `complete` nothing is awaited: all are asked for, or none is kept.
-            write(&store, change)?;
-        }
-        transaction.complete().await
+            write(&store, change, &is_new)?
+        };
+        transaction.complete().await.map_err(|fault| conflict_or(fault, &added))
     }
 }
 
-fn compare(change: &Change, found: &[Option<Vec<u8>>]) -> Result<(), StoreError> {
-    let is_expected = found.iter().eq(change.expected.iter().map(|(_, expected)| expected));
+type Expected = (Key, Option<Vec<u8>>);
+
+/// The rows to read and compare, and for each write whether its row must be new. `add` checks that without a request of its own.
+fn split(change: &Change) -> (Vec<&Expected>, Vec<bool>) {
+    let mut compared = Vec::new();
+    let mut is_new = vec![false; change.writes.len()];
+    for expected @ (key, value) in &change.expected {
+        // Writes are mostly in order. A row that the search misses is compared.
+        let at = change.writes.binary_search_by(|(written, _)| written.cmp(key)).ok();
+        let is_added = |at: &usize| value.is_none() && matches!(change.writes.get(*at), Some((_, Some(_))));
+        match at.filter(is_added).and_then(|at| is_new.get_mut(at)) {
+            Some(is_new) => *is_new = true,
+            None => compared.push(expected),
+        }
+    }
+    (compared, is_new)
+}
+
+fn compare(compared: &[&Expected], found: &[Option<Vec<u8>>]) -> Result<(), StoreError> {
+    let is_expected = found.iter().eq(compared.iter().map(|(_, expected)| expected));
     is_expected.then_some(()).ok_or(StoreError::Conflict)
 }
 
-fn write(store: &ObjectStore, change: &Change) -> Result<(), StoreError> {
-    change.writes.iter().try_for_each(|(key, value)| match value {
-        Some(value) => store.put(key.as_bytes(), value),
-        None => store.delete(key.as_bytes()),
-    })
+fn write(store: &ObjectStore, change: &Change, is_new: &[bool]) -> Result<Vec<Addition>, StoreError> {
+    let mut added = Vec::new();
+    for ((key, value), is_new) in change.writes.iter().zip(is_new) {
+        match value {
+            Some(value) if *is_new => added.push(store.add(key.as_bytes(), value)?),
+            Some(value) => store.put(key.as_bytes(), value)?,
+            None => store.delete(key.as_bytes())?,
+        }
+    }
+    Ok(added)
+}
+
+fn conflict_or(fault: StoreError, added: &[Addition]) -> StoreError {
+    match added.iter().any(Addition::met_a_row) {
+        true => StoreError::Conflict,
+        false => fault,
+    }
 }

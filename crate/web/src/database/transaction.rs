@@ -64,7 +64,7 @@ impl Transaction {
             Listener::new(&inner, "complete", move |_| {
                 let _ = completed.fill(Ok(()));
             }),
-            // A request that fails aborts its transaction, unless someone cancels the event: that is left to nobody.
+            // A request that fails aborts its transaction, whoever cancels the event.
             Listener::new(&inner, "error", move |event| {
                 let request = event.target().map_or(JsValue::UNDEFINED, JsValue::from);
                 let error = member(&request, "error");
@@ -73,6 +73,8 @@ impl Transaction {
                     let _ = refused.fill(Err(fault(&error)));
                     // Throws where it has ended already.
                     let _ = aborting.abort();
+                    // Firefox would also report it as an uncaught error.
+                    event.prevent_default();
                 }
             }),
             Listener::new(&inner, "abort", move |_| {

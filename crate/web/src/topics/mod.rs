@@ -17,7 +17,7 @@ use std::task::Poll;
 
 use futures_channel::mpsc::{unbounded, UnboundedSender};
 use futures_channel::oneshot;
-use futures_util::future::{select, AbortHandle, Either};
+use futures_util::future::{select, AbortHandle, Either, FutureExt};
 use futures_util::stream::{abortable, once, LocalBoxStream, SelectAll, StreamExt};
 use remuda_client::receiver::{StreamId, StreamsConfig, SyncOutcome};
 use remuda_client::topic_engine::{
@@ -25,6 +25,7 @@ use remuda_client::topic_engine::{
 };
 use remuda_client::Failure;
 use remuda_position::topic::dependency::Dependency;
+use remuda_position::topic::limits::MAX_FETCHED;
 use remuda_position::topic::processor::Processor;
 use remuda_position::topic::store::TopicStore;
 use remuda_session::entropy::Entropy;
@@ -174,7 +175,10 @@ impl<S: TopicStore, P: Processor> TopicsDriver<S, P> {
                     let handled = self.engine.handle_answer(call, answer, now_ms()).await;
                     handled.map_err(|error| Failure::from(&error))?;
                 }
-                Some(Input::Stream(stream, part)) => self.handle_part(stream, part),
+                Some(Input::Stream(stream, part)) => {
+                    self.handle_part(stream, part);
+                    self.handle_arrived_parts();
+                }
                 Some(Input::Online) => self.engine.handle_online(now_ms()),
             }
         }
@@ -283,6 +287,15 @@ impl<S: TopicStore, P: Processor> TopicsDriver<S, P> {
                 self.open.remove(&stream);
                 self.engine.handle_close(stream, end, now_ms());
             }
+        }
+    }
+
+    /// Hands over the parts that have arrived already, so that their rows share a commit.
+    fn handle_arrived_parts(&mut self) {
+        for _ in 0..MAX_FETCHED.rows {
+            let arrived = self.engine.has_room().then(|| self.bodies.next().now_or_never());
+            let Some(Input::Stream(stream, part)) = arrived.flatten().flatten() else { break };
+            self.handle_part(stream, part);
         }
     }
 

@@ -13,7 +13,8 @@ import { Keys } from "./keys.js";
 import { type MlsParts, mlsMethods } from "./methods.js";
 import { isTrusted } from "./policy.js";
 import { MlsProcessor } from "./processor.js";
-import { Sender } from "./sender.js";
+import { decode } from "./records.js";
+import { Sender, type Staged } from "./sender.js";
 import type { MlsPolicy } from "./types.js";
 import { type GroupChanges, GroupWatcher } from "./watcher.js";
 
@@ -28,6 +29,7 @@ export function mlsService(policy: MlsPolicy): OpenService {
     };
     const strict: StrictProcessor = {
       holds: (preparation) => sender.holds(preparation),
+      canBatch: (staged) => decode<Staged>(staged)[0].type === "message",
       rejoin: (joined, stored) => processor.rejoin(joined, stored),
     };
     const [{ service, topics, tabs }] = await Promise.all([
