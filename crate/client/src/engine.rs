@@ -15,6 +15,7 @@ mod holder;
 mod lanes;
 mod network;
 mod outbox;
+mod passing;
 mod peer;
 mod range;
 mod read_ahead;
@@ -160,8 +161,8 @@ pub enum Output {
         /// Which.
         key: PositionKey,
     },
-    /// Commit; answer with [`Engine::handle_committed`] or [`Engine::handle_store_error`]. One at a time.
-    Commit(Admission),
+    /// Commit these in one transaction; answer with [`Engine::handle_committed`] or [`Engine::handle_store_error`]. One at a time.
+    Commit(Vec<Admission>),
     /// Read a page of the outbox; answer with [`Engine::handle_outbox_page`] or [`Engine::handle_outbox_failed`].
     ReadOutbox {
         /// Which.
@@ -211,6 +212,7 @@ pub struct Engine {
     /// Bytes of the bodies that `work` came in, since it was last empty.
     work_bytes: usize,
     waiting: Waiting,
+    passing: passing::Passing,
     /// The views that are being read for `work`.
     reading: Vec<FinalizedView>,
     /// Where each position stood lately, also while nobody subscribes to it.
@@ -285,6 +287,7 @@ impl Engine {
             work: VecDeque::new(),
             work_bytes: 0,
             waiting: Waiting::Nothing,
+            passing: passing::Passing::default(),
             reading: Vec::new(),
             receipts: VecMap::new(),
             hydrations: VecMap::new(),
@@ -349,7 +352,7 @@ impl Engine {
     pub fn wake_at(&self) -> Option<u64> {
         let key_retry = match &self.waiting {
             Waiting::Key { retry_at_ms, .. } => *retry_at_ms,
-            Waiting::Nothing | Waiting::Commit { .. } => None,
+            Waiting::Nothing | Waiting::Commit(_) => None,
         };
         // What cannot be opened yet is not woken for: a time that is past would be woken for again and again.
         let re_entries =
@@ -359,7 +362,7 @@ impl Engine {
             self.subscriptions.values().filter(|_| self.in_session).filter_map(|it| it.consumer.resends_at());
         // What is applied first takes it along, or has it written.
         let is_free = matches!(self.waiting, Waiting::Nothing) && self.work.is_empty() && !self.fenced;
-        let passed = self.subscriptions.values().filter(|_| is_free).filter_map(Subscription::writes_passed_at);
+        let passed = self.commits_passed_at().filter(|_| is_free);
         let reread = match self.chain_reread {
             Reread::At(at_ms) => Some(at_ms),
             Reread::No | Reread::Asked => None,
@@ -471,7 +474,7 @@ impl Engine {
     }
 
     fn is_committing(&self, key: &PositionKey) -> bool {
-        matches!(&self.waiting, Waiting::Commit { key: committing, .. } if committing == key)
+        matches!(&self.waiting, Waiting::Commit(positions) if positions.iter().any(|(it, _)| it == key))
     }
 
     fn tell(&mut self, event: Event) {

@@ -10,13 +10,13 @@ use remuda_position::RotationKeyAt;
 use remuda_verify::authentic::KeySource;
 use remuda_verify::chain_view::ChainView;
 use remuda_verify::receipt_batch::ReceiptBatch;
-use remuda_verify::signature::{verify_signature, PublicKey};
+use remuda_verify::signature::{verify_signature, PublicKey, ValidSignature};
 use remuda_wire::chain::{BrokerState, StreamRecord};
 use remuda_wire::context::{FinalizedView, SigningContext};
 use remuda_wire::grant::StreamGrant;
 use remuda_wire::key::SigningPublicKey;
 use remuda_wire::verdict::{Refusal, VerifyError};
-use remuda_wire::{Bytes32, Canonical, Signed};
+use remuda_wire::{Bytes32, Canonical, Signature, Signed};
 use vecmap::VecMap;
 
 use crate::failure::Failure;
@@ -55,6 +55,8 @@ pub struct KeyBook {
     keys: VecMap<(u64, Bytes32), KeysAt>,
     /// The last receipts that were checked together.
     pub(crate) receipt_batch: ReceiptBatch,
+    /// The signature of the last checkpoint, if it was found valid ahead of its subscription.
+    pub(crate) last_checkpoint: Option<(Signature, ValidSignature)>,
 }
 
 impl KeyBook {
@@ -71,6 +73,7 @@ impl KeyBook {
             activated_generation: 0,
             keys: VecMap::new(),
             receipt_batch: ReceiptBatch::EMPTY,
+            last_checkpoint: None,
         }
     }
 
@@ -193,6 +196,10 @@ const fn name(view: &FinalizedView) -> (u64, Bytes32) {
 }
 
 impl KeySource for KeyBook {
+    fn verified_ahead(&self) -> &[ValidSignature] {
+        self.last_checkpoint.as_ref().map_or(&[], |(_, valid)| core::slice::from_ref(valid))
+    }
+
     fn receipt_batch(&self) -> Option<&ReceiptBatch> {
         Some(&self.receipt_batch)
     }

@@ -135,9 +135,6 @@ pub enum SubscriptionState {
 /// Transitions that one subscription holds before it reaches them: a session does not live through more restarts.
 const MAX_HELD_TRANSITIONS: usize = 16;
 
-/// A position that only moves is written once in so long: in a busy stream most batches have nothing for most subscriptions.
-const MOVE_EVERY_MS: u64 = 1_000;
-
 /// Whether the position of a subscription is known.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Load {
@@ -166,6 +163,8 @@ pub(crate) enum Place {
 pub(crate) struct Passed {
     pub(crate) passage: Passage,
     pub(crate) told: Vec<(Told, u64)>,
+    /// When the first of these batches was verified.
+    pub(crate) since_ms: u64,
 }
 
 /// One durable subscription.
@@ -393,23 +392,11 @@ impl Subscription {
         Ok(())
     }
 
-    /// Whether a position that only moves is written later: it was written not long ago.
-    pub(crate) const fn moves_later(&self, now_ms: u64) -> bool {
-        !self.is_transient && now_ms < self.moved_at_ms.saturating_add(MOVE_EVERY_MS)
-    }
-
-    /// Moves past a batch that is written later. `passage` was planned from where it is.
-    pub(crate) fn pass(&mut self, passage: Passage, told: (Told, u64)) {
-        let mut all = self.passed.take().map_or_else(Vec::new, |passed| passed.told);
-        all.push(told);
-        self.passed = Some(Passed { passage, told: all });
-    }
-
-    /// When what it was moved past is to be written by itself; `None` for nothing.
-    pub(crate) fn writes_passed_at(&self) -> Option<u64> {
-        self.passed
-            .as_ref()
-            .map(|it| if it.passage.has_rows() { 0 } else { self.moved_at_ms.saturating_add(MOVE_EVERY_MS) })
+    /// Moves past batches that are written later. `passage` was planned from where it is.
+    pub(crate) fn pass(&mut self, passage: Passage, told: Option<(Told, u64)>, now_ms: u64) {
+        let (mut all, since_ms) = self.passed.take().map_or((Vec::new(), now_ms), |it| (it.told, it.since_ms));
+        all.extend(told);
+        self.passed = Some(Passed { passage, told: all, since_ms });
     }
 
     /// Whether it stores its batches, and no held transition can come between two of them.

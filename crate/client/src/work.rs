@@ -123,8 +123,8 @@ pub(crate) enum Waiting {
     Nothing,
     /// A chain read; `retry_at_ms` when the last one failed.
     Key { view: FinalizedView, retry_at_ms: Option<u64> },
-    /// A commit. Each event has the number of the last item up to it.
-    Commit { key: PositionKey, told: Vec<(Told, u64)> },
+    /// A commit of these positions. Each event has the number of the last item up to it.
+    Commit(Vec<(PositionKey, Vec<(Told, u64)>)>),
 }
 
 /// What is told of a commit once it is one.

@@ -101,6 +101,11 @@ impl Passage {
         Ok(Some(next))
     }
 
+    /// The boundary that it leads to, once committed.
+    pub const fn planned(&self) -> &Boundary {
+        &self.0.boundary
+    }
+
     /// Whether it has items to store.
     pub const fn has_rows(&self) -> bool {
         !self.0.write.rows.is_empty()

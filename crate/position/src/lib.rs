@@ -47,4 +47,4 @@ pub use item::{
     ItemAssurance, RotationKeyAt, RowBytes, StoredDeadLetter, StoredGap, StoredItem, StoredItemBody,
     StoredKeyBatchHeader, StoredRecord, StoredRow, StoredSnapshot, StoredStandardRecord, StoredTransition,
 };
-pub use store::{commit, stored_receipts, Committed, Fence, Store, StoreError, WriteSet};
+pub use store::{commit, commit_all, stored_receipts, Committed, Fence, Store, StoreError, Write, WriteSet};

@@ -16,7 +16,7 @@ use crate::outbox::rows::{self, Address};
 use crate::outbox::{
     AppendOrder, Enqueued, OutboxChanges, OutboxEntry, OutboxHead, OutboxKey, OutboxWrite, RowChange, HEAD,
 };
-use crate::store::{Fence, Store, StoreError, WriteSet};
+use crate::store::{Fence, Store, StoreError, Write, WriteSet};
 
 /// Positions, rows and outboxes in three maps.
 #[derive(Debug, Default)]
@@ -45,11 +45,15 @@ impl Store for MemoryStore {
         self.inner.borrow().load(key)
     }
 
-    async fn apply(&self, write: &WriteSet) -> Result<(), StoreError> {
+    async fn apply_all(&self, writes: &[Write<'_>]) -> Result<(), StoreError> {
+        writes.iter().try_for_each(|(write, _)| self.inner.borrow().check(write))?;
         let catalog = Rc::clone(&self.cached_catalog.borrow());
-        let rows = share(&self, &catalog, write.key, &write.rows).await?;
-        self.inner.borrow_mut().write(write, &rows)?;
-        erase(&self, &write.orders).await
+        for (write, _) in writes {
+            let rows = share(&self, &catalog, write.key, &write.rows).await?;
+            self.inner.borrow_mut().write(write, &rows)?;
+            erase(&self, &write.orders).await?;
+        }
+        Ok(())
     }
 
     async fn rows_after(
@@ -195,13 +199,17 @@ impl HistoryTransaction for &MemoryStore {
 }
 
 impl Inner {
-    fn write(&mut self, write: &WriteSet, rows: &[RowBytes]) -> Result<(), StoreError> {
+    fn check(&self, write: &WriteSet) -> Result<(), StoreError> {
         if self.fence != write.fence.0 {
             return Err(StoreError::Fenced);
         }
         if self.load(write.key)?.map(|position| position.revision()) != write.expected {
             return Err(StoreError::Conflict);
         }
+        Ok(())
+    }
+
+    fn write(&mut self, write: &WriteSet, rows: &[RowBytes]) -> Result<(), StoreError> {
         if let Some(changes) = &write.outbox {
             self.change_outbox(changes)?;
         }

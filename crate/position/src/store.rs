@@ -36,6 +36,9 @@ pub struct WriteSet {
     pub outbox: Option<OutboxChanges>,
 }
 
+/// A write set and its receipts. A store may write those as the row 1 of [`PositionKey::receipts`].
+pub type Write<'a> = (&'a WriteSet, Option<RowBytes>);
+
 /// Our own disk failed us. Nothing of the write was kept.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum StoreError {
@@ -146,15 +149,15 @@ pub trait Store {
     ///
     /// # Errors
     /// [`StoreError::Fenced`], [`StoreError::Conflict`], or whatever made the transaction abort.
-    async fn apply(&self, write: &WriteSet) -> Result<(), StoreError>;
+    async fn apply(&self, write: &WriteSet) -> Result<(), StoreError> {
+        self.apply_all(&[(write, None)]).await
+    }
 
-    /// As [`Self::apply`]. The same transaction may write `receipts` as the row 1 of [`PositionKey::receipts`].
+    /// As [`Self::apply`], for several positions in one transaction. Only the first write may change the outbox.
     ///
     /// # Errors
-    /// As [`Self::apply`].
-    async fn apply_with_receipts(&self, write: &WriteSet, _receipts: Option<RowBytes>) -> Result<(), StoreError> {
-        self.apply(write).await
-    }
+    /// As [`Self::apply`]. No position has moved then.
+    async fn apply_all(&self, writes: &[Write<'_>]) -> Result<(), StoreError>;
 
     /// Rows that hold items above `after_item`, ascending, as stored; the first may begin at or below it. At least one
     /// where there is one, then no more than `max_bytes`.
@@ -218,12 +221,8 @@ impl<S: Store> Store for alloc::rc::Rc<S> {
         S::load(self, key).await
     }
 
-    async fn apply(&self, write: &WriteSet) -> Result<(), StoreError> {
-        S::apply(self, write).await
-    }
-
-    async fn apply_with_receipts(&self, write: &WriteSet, receipts: Option<RowBytes>) -> Result<(), StoreError> {
-        S::apply_with_receipts(self, write, receipts).await
+    async fn apply_all(&self, writes: &[Write<'_>]) -> Result<(), StoreError> {
+        S::apply_all(self, writes).await
     }
 
     async fn rows_after(
@@ -275,15 +274,27 @@ impl Committed {
     }
 }
 
-/// Commits an admission. The only maker of [`Committed`].
+/// Commits an admission. Only this and [`commit_all`] make a [`Committed`].
 ///
 /// # Errors
 /// [`StoreError`]: nothing was written, the boundary is what it was.
 pub async fn commit(store: &impl Store, admission: Admission) -> Result<Committed, StoreError> {
-    let receipts = Receipts::new(admission.receipts).ok().filter(|receipts| !receipts.is_empty());
-    let row = receipts.map(|receipts| RowBytes { first_item: 1, bytes: receipts.to_bytes() });
-    store.apply_with_receipts(&admission.write, row).await?;
-    Ok(Committed { boundary: admission.boundary })
+    commit_all(store, alloc::vec![admission]).await?.pop().ok_or(StoreError::Aborted)
+}
+
+/// Commits the admissions of different positions in one transaction. The results have their order.
+///
+/// # Errors
+/// As [`commit`].
+pub async fn commit_all(store: &impl Store, admissions: Vec<Admission>) -> Result<Vec<Committed>, StoreError> {
+    let writes: Vec<_> = admissions.iter().map(|it| (&it.write, receipts_row(&it.receipts))).collect();
+    store.apply_all(&writes).await?;
+    Ok(admissions.into_iter().map(|it| Committed { boundary: it.boundary }).collect())
+}
+
+fn receipts_row(receipts: &[HeldObject]) -> Option<RowBytes> {
+    let receipts = Receipts::new(receipts.to_vec()).ok().filter(|receipts| !receipts.is_empty())?;
+    Some(RowBytes { first_item: 1, bytes: receipts.to_bytes() })
 }
 
 type Receipts = List<HeldObject, 64>;

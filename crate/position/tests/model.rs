@@ -13,7 +13,7 @@ use remuda_position::memory::MemoryStore;
 use remuda_position::outbox::{AppendOrder, Enqueued, OutboxEntry, OutboxKey, OutboxWrite};
 use remuda_position::{
     commit, AdmissionBudget, Boundary, DeliveredRecord, Fence, PositionKey, Store, StoreError, StoredItem,
-    StoredItemBody, StoredPosition, StoredRow, WriteSet,
+    StoredItemBody, StoredPosition, StoredRow, Write,
 };
 use remuda_testkit::honest::HonestStream;
 use remuda_verify::fast::{AdoptedTransition, FastState, FastSubscription, VerifiedBatch};
@@ -67,22 +67,22 @@ impl Store for FailingStore {
         self.memory.load(key).await
     }
 
-    async fn apply(&self, write: &WriteSet) -> Result<(), StoreError> {
+    async fn apply_all(&self, writes: &[Write<'_>]) -> Result<(), StoreError> {
         match self.fault.take() {
             Some(Fault::Aborts) => Err(StoreError::Aborted),
             Some(Fault::Unheard) => {
-                self.memory.apply(write).await?;
+                self.memory.apply_all(writes).await?;
                 Err(StoreError::Aborted)
             }
             Some(Fault::Overtaken) => {
-                self.memory.apply(write).await?;
-                self.memory.apply(write).await
+                self.memory.apply_all(writes).await?;
+                self.memory.apply_all(writes).await
             }
             Some(Fault::Fenced) => {
                 self.memory.take_fence().await?;
-                self.memory.apply(write).await
+                self.memory.apply_all(writes).await
             }
-            _ => self.memory.apply(write).await,
+            _ => self.memory.apply_all(writes).await,
         }
     }
 

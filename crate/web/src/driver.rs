@@ -24,7 +24,7 @@ use remuda_client::{OutlineRequest, OwnerFacts, ProofScope};
 use remuda_position::history::{HistoryStore, Opened};
 use remuda_position::outbox::cursor::Cursor;
 use remuda_position::outbox::OutboxEntry;
-use remuda_position::{commit, stored_receipts, Committed, PositionKey, Store, StoreError};
+use remuda_position::{commit_all, stored_receipts, Committed, PositionKey, Store, StoreError};
 use remuda_session::{ApiMisuse, PostId, Slot, SocketId, Transport, TransportError, Transports};
 use remuda_wire::audit::HeldObject;
 use remuda_wire::claim::HeadClaim;
@@ -280,7 +280,7 @@ enum Input {
     Chain { view: Option<FinalizedView>, answer: ChainAnswer, time: Option<TimeReading> },
     ClockStep { is_forward: bool },
     Loaded { key: PositionKey, answer: Result<(Opened, Vec<HeldObject>), StoreError> },
-    Committed(Result<Committed, StoreError>),
+    Committed(Result<Vec<Committed>, StoreError>),
     Outbox(Result<(Cursor, Vec<OutboxEntry>), StoreError>),
     Settled(Result<(), StoreError>),
     FloorBounds { accepted: Option<StreamPoint>, retained_from: Option<StreamPoint> },
@@ -637,9 +637,9 @@ impl<S: Store + HistoryStore + 'static, H: Holder + 'static> Driver<S, H> {
                         Input::Loaded { key, answer }
                     });
                 }
-                Output::Commit(admission) => {
+                Output::Commit(admissions) => {
                     let store = Rc::clone(&self.store);
-                    self.beside(async move { Input::Committed(commit(&*store, admission).await) });
+                    self.beside(async move { Input::Committed(commit_all(&*store, admissions).await) });
                 }
                 Output::ReadOutbox { key, after } => {
                     let store = Rc::clone(&self.store);

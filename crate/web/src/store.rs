@@ -8,7 +8,7 @@ use remuda_position::memory::MemoryStore;
 use remuda_position::outbox::cursor::Cursor;
 use remuda_position::outbox::rows::{self, Address};
 use remuda_position::outbox::{AppendOrder, Enqueued, OutboxEntry, OutboxKey, OutboxWrite};
-use remuda_position::{Fence, PositionKey, RowBytes, Store, StoreError, StoredItem, StoredPosition, WriteSet};
+use remuda_position::{Fence, PositionKey, RowBytes, Store, StoreError, StoredItem, StoredPosition, Write};
 use remuda_wire::request::AppendRequest;
 use remuda_wire::Bytes32;
 
@@ -138,17 +138,13 @@ impl Store for AnyStore {
         of_either!(self, store => store.load(key).await)
     }
 
-    async fn apply(&self, write: &WriteSet) -> Result<(), StoreError> {
-        self.apply_with_receipts(write, None).await
-    }
-
-    async fn apply_with_receipts(&self, write: &WriteSet, receipts: Option<RowBytes>) -> Result<(), StoreError> {
-        let outcome = of_either!(self, store => store.apply_with_receipts(write, receipts).await);
-        if outcome.is_err() || !write.orders.is_empty() {
-            // Another writer may have moved the position, or an order has changed rows.
+    async fn apply_all(&self, writes: &[Write<'_>]) -> Result<(), StoreError> {
+        let outcome = of_either!(self, store => store.apply_all(writes).await);
+        if outcome.is_err() || writes.iter().any(|(write, _)| !write.orders.is_empty()) {
+            // Another writer may have moved a position, or an order has changed rows.
             self.forget_recent();
         } else if let Some(recent) = self.recent.borrow_mut().as_mut() {
-            recent.add(write.key, &write.rows);
+            writes.iter().for_each(|(write, _)| recent.add(write.key, &write.rows));
         }
         self.wrote(outcome)
     }

@@ -9,6 +9,7 @@ import type { AnySpec } from "../cbqs/options.js";
 import { unpack } from "../cbqs/page.js";
 import type { LayerPort, Port } from "../cbqs/port.js";
 import type { Remuda } from "../cbqs/remuda.js";
+import type { SubscriptionStatus } from "../cbqs/types.js";
 import { toU64 } from "../common/arguments.js";
 import type { Layer } from "../runtime/supervisor.js";
 import { CarriedSubscription, type Former, generationOf } from "./carry-subscription.js";
@@ -60,6 +61,7 @@ export class Renumbering implements Layer {
   readonly #waiting = new Set<string>();
   /** The names that the application has turned into ids. */
   readonly #names = new Map<string, string>();
+  readonly #statuses = new WeakMap<SubscriptionStatus, SubscriptionStatus>();
   #wakes = 0n;
   #retry: ReturnType<typeof setTimeout> | undefined;
 
@@ -90,7 +92,7 @@ export class Renumbering implements Layer {
       this.#deliver(this.#raised(event));
       return;
     }
-    const subscriptions = event.status.subscriptions.map((it) => ({ ...it, boundary: this.#raised(it.boundary) }));
+    const subscriptions = event.status.subscriptions.map((it) => this.#raisedStatus(it));
     this.#deliver({ ...event, status: { ...event.status, subscriptions } });
     this.#wake();
   }
@@ -181,6 +183,13 @@ export class Renumbering implements Layer {
 
   #lowered(item: bigint): bigint {
     return item > this.base ? item - this.base : 0n;
+  }
+
+  /** An unchanged subscription stays the same object. */
+  #raisedStatus(status: SubscriptionStatus): SubscriptionStatus {
+    const raised = this.#statuses.get(status) ?? { ...status, boundary: this.#raised(status.boundary) };
+    this.#statuses.set(status, raised);
+    return raised;
   }
 
   #raised<T extends object | null>(value: T): T {

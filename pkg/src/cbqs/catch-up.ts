@@ -68,10 +68,9 @@ export function watchCatchUp(
     watch(key, changed) {
       void settled.then(changed);
       const unwatch = source.watch(key, changed);
-      const onStatus = (): unknown => isHeld && changed();
-      holdsBack?.addEventListener("status", onStatus);
+      const unwatchStatus = holdsBack?.statuses.watch(key, () => isHeld && changed());
       return () => {
-        holdsBack?.removeEventListener("status", onStatus);
+        unwatchStatus?.();
         unwatch();
       };
     },

@@ -4,6 +4,7 @@ import type { RecordSigner } from "./author-types.js";
 import type { Wanted } from "./demand.js";
 import type { DeliveryEvent, DeliveryStateEvent, GroupEvent, UndecryptableEvent } from "./group-types.js";
 import type { AnySpec } from "./options.js";
+import type { StatusMessage } from "./shared-status.js";
 import type { FloorEvent, FollowedEvent } from "./store/types.js";
 import type {
   AppendEvent,
@@ -98,9 +99,14 @@ export interface Enqueued {
   isHeld?: boolean;
 }
 
-/** A message may be lost. Followers also poll the database, and repeat their subscriptions to every new leader. */
+/** A message may be lost. Followers then read the database. They repeat their subscriptions to every new leader. */
 export type TabMessage =
-  | ClientEvent
+  | Exclude<ClientEvent, { type: "status" }>
+  | StatusMessage
+  /** A tab cannot read the leader's changes of the status. */
+  | { type: "status-wanted" }
+  /** The batches of one commit that have no record for their subscriptions. */
+  | { type: "empty-batches"; batches: BatchEvent[] }
   | { type: "subscribe"; spec: AnySpec; wanted: Wanted }
   | { type: "demand"; key: string; wanted: Wanted }
   | { type: "unsubscribe"; key: string }

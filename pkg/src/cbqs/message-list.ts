@@ -101,7 +101,8 @@ export class MessageList<T> {
         this.#fail = (thrown) => (this.remuda.port.isClosed ? resolve() : reject(thrown));
         signal.addEventListener("abort", () => resolve());
         this.#read(reader).then(resolve, this.#fail);
-        this.remuda.addEventListener("status", () => this.#recheck().catch(this.#fail), { signal });
+        const unwatch = this.remuda.statuses.watch(null, () => this.#recheck().catch(this.#fail));
+        signal.addEventListener("abort", unwatch);
         if (withUnsent) this.#followOutbox().catch(this.#fail);
       });
     } finally {

@@ -56,9 +56,9 @@ export function streamMethods(service: StreamService) {
       holders: (claims: { certificateId: string; key: string }[]): Promise<(string | null)[]> => client.holders(claims),
       formerWriters: (ids: string[], lane: string): Promise<[id: string, atMs: number][]> =>
         client.formerWriters(ids, lane),
-      async ownChanges(): Promise<OwnChange[]> {
+      async ownChanges(onlyNew: boolean): Promise<OwnChange[]> {
         await dataKeys.received;
-        return client.ownChanges();
+        return client.ownChanges(onlyNew);
       },
       judgeLanes: (lanes: LaneCoverage[], steps: Uint8Array[]): Judgement => client.judgeLanes(lanes, steps),
       classifyReply: (reply: AccessReply): ReplyVerdict => client.classifyReply(reply),
@@ -67,14 +67,14 @@ export function streamMethods(service: StreamService) {
       ...bind(keyWait, "keyChange"),
       ...bind(context, "halt"),
       setRenewalFailing: (isFailing: boolean): void => context.setObstacle("access", isFailing ? {} : null),
-      ...bind(service, "announce", "shareAccess"),
+      ...bind(service, "announce", "shareAccess", "wantEmptyBatches"),
       key: (spec: AnySpec): string => client.key(names.resolve(spec)),
       ...bind(subscriptions, "unsubscribe", "want"),
       ...bind(appends, "watch", "wakeLeader"),
       subscribe(spec: AnySpec): string {
         const key = subscriptions.subscribe(names.resolve(spec));
         // A late subscriber learns what has already failed.
-        setTimeout(() => service.emitStatus());
+        service.repeatStatus();
         return key;
       },
       async read(key: string, after: bigint, maxBytes: number, maxItems?: number): Promise<PackedPage> {

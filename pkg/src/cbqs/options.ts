@@ -30,6 +30,8 @@ export interface WorkerOptions extends ServiceOptions {
   certificate?: AuthorCertificate | undefined;
   /** Whether the client has had a worker before. It may then have missed a grant or a key. */
   isRestart?: boolean;
+  /** Whether the page listens to `batch`. */
+  wantsEmptyBatches?: boolean;
   /** Whether the page has started before the endpoint had confirmed its user. */
   isUnconfirmed?: boolean;
   hasAuthors?: boolean;

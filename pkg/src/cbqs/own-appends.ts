@@ -9,6 +9,8 @@ import type { AppendEvent, AppendRecord, AppendState, OutboxEntry } from "./type
 /** How often a follower reminds the leader of queued appends. */
 const REMIND_MS = 5_000;
 const PAGE_BYTES = 1 << 20;
+/** How much of the outbox a routine poll reads. */
+const POLL_BYTES = 16 << 10;
 
 export class OwnAppends {
   #layer: Layer | undefined;
@@ -18,6 +20,8 @@ export class OwnAppends {
   readonly #states = new Map<bigint, AppendState | null>();
   readonly #keyWait: KeyWait | null;
   #remindedAtMs = 0;
+  /** The next routine poll continues after this entry. */
+  #polledThrough = 0n;
   /** The entries that earlier workers stored, by message id. It is read for the first retry. */
   #earlier: Promise<Map<string, bigint>> | undefined;
 
@@ -73,7 +77,7 @@ export class OwnAppends {
   /** Takes over the appends of the page's previous worker. */
   watch(entries: bigint[]): Promise<void> {
     for (const entry of entries) this.#states.set(entry, null);
-    return this.poll();
+    return this.poll(true);
   }
 
   update(event: AppendEvent): void {
@@ -94,22 +98,41 @@ export class OwnAppends {
     else this.#context.emit(event);
   }
 
-  async poll(): Promise<void> {
-    for (const entry of [...this.#states.keys()]) {
-      const [found]: OutboxEntry[] = await this.#client.outbox(entry - 1n, 1);
-      if (!this.#states.has(entry)) continue;
-      if (found?.entry !== entry) {
-        if (await this.#client.hasSuccessor()) return this.#haltAsMoved();
-        this.#states.delete(entry);
-        this.#context.emit({ type: "forgotten", entry });
-      } else if (this.#states.get(entry) !== found.state) {
-        const { messageId, state, record, failure } = found;
-        this.update({ type: "append", entry, messageId, state, record, failure });
-      }
+  /** Compares all unsettled appends with the outbox, or else the next page of them. Any tab can dismiss an entry or move the outbox. */
+  async poll(isComplete: boolean): Promise<void> {
+    const entries = [...this.#states.keys()].sort((a, b) => Number(a - b));
+    const next = isComplete ? [] : entries.filter((entry) => entry > this.#polledThrough);
+    let rest = next.length > 0 ? next : entries;
+    while (rest.length > 0) {
+      rest = await this.#comparePage(rest, isComplete ? PAGE_BYTES : POLL_BYTES);
+      if (!isComplete) break;
     }
     if (![...this.#states.values()].includes("queued") || Date.now() - this.#remindedAtMs < REMIND_MS) return;
     this.#remindedAtMs = Date.now();
     this.wakeLeader();
+  }
+
+  /** Returns the entries that lie after the page. `entries` ascend. */
+  async #comparePage(entries: bigint[], maxBytes: number): Promise<bigint[]> {
+    const after = (entries[0] as bigint) - 1n;
+    const page: OutboxEntry[] = await this.#client.outbox(after, entries.length > 1 ? maxBytes : 1);
+    const through = page.at(-1)?.entry ?? (entries.at(-1) as bigint);
+    this.#polledThrough = through;
+    const stored = new Map(page.map((found) => [found.entry, found]));
+    const covered = entries.filter((entry) => entry <= through && this.#states.has(entry));
+    for (const entry of covered) {
+      const found = stored.get(entry);
+      if (!found || this.#states.get(entry) === found.state) continue;
+      const { messageId, state, record, failure } = found;
+      this.update({ type: "append", entry, messageId, state, record, failure });
+    }
+    const missing = covered.filter((entry) => !stored.has(entry));
+    if (missing.length > 0 && (await this.#client.hasSuccessor())) {
+      await this.#haltAsMoved();
+      return [];
+    }
+    for (const entry of missing) if (this.#states.delete(entry)) this.#context.emit({ type: "forgotten", entry });
+    return entries.filter((entry) => entry > through);
   }
 
   /** The successor's outbox sends this tab's appends. If they looked forgotten, the application might append them again. */

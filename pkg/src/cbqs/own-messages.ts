@@ -22,6 +22,9 @@ export interface OwnListener {
   onError(thrown: unknown): void;
 }
 
+/** The part of the outbox that may have changed since the last read. */
+type Stale = "nothing" | "new" | "all";
+
 export class OwnMessages {
   /** By entry. */
   readonly #rows = new Map<bigint, OwnRow>();
@@ -30,19 +33,21 @@ export class OwnMessages {
   readonly #new = new Set<OwnListener>();
   /** The worker that has given the rows. The next one gives them all again. */
   #generation = -1;
-  #isStale = false;
+  #stale: Stale = "nothing";
   #isReading = false;
 
   constructor(private readonly remuda: Remuda) {
-    let counts = "";
+    let counts = remuda.status.outbox;
     remuda.addEventListener("append", ({ detail }) => this.#takeEvent(detail));
-    // Dismissing a failed entry changes only the status, perhaps before the database has deleted it.
     remuda.addEventListener("status", ({ detail }) => {
-      const before = counts;
-      counts = `${Object.values(detail.outbox)}`;
-      if (counts !== before || [...this.#rows.values()].some(({ outbox }) => outbox.failure)) this.#look();
+      const [{ queued, ...others }, before] = [detail.outbox, counts];
+      counts = detail.outbox;
+      const hasOthers = Object.entries(others).some(([state, count]) => count !== before[state as keyof typeof others]);
+      // Dismissing a failed entry changes only the status, perhaps before the database has deleted it.
+      if (hasOthers || queued < before.queued || this.#hasFailed()) this.#look("all");
+      else if (queued > before.queued) this.#look("new");
     });
-    for (const type of ["key", "outbox"]) remuda.addEventListener(type, () => this.#look());
+    for (const type of ["key", "outbox"]) remuda.addEventListener(type, () => this.#look("all"));
   }
 
   /** Calls `listener` until `signal` is aborted. */
@@ -52,7 +57,11 @@ export class OwnMessages {
       set.add(listener);
       signal.addEventListener("abort", () => set.delete(listener));
     }
-    this.#look();
+    this.#look("nothing");
+  }
+
+  #hasFailed(): boolean {
+    return [...this.#rows.values()].some(({ outbox }) => outbox.failure);
   }
 
   /** In a burst, the outbox can forget a durable entry before the next read. */
@@ -62,22 +71,20 @@ export class OwnMessages {
       this.#rows.set(entry, { ...row, outbox: { ...row.outbox, state, record, payload: null } });
       this.#tell(new Set([row.outbox.lane]));
     }
-    this.#look();
+    this.#look(state === "queued" && !row ? "new" : "all");
   }
 
-  #look(): void {
-    this.#isStale = true;
+  #look(stale: Stale): void {
+    if (stale === "all" || this.#stale === "nothing") this.#stale = stale;
     if (!this.#isReading) void this.#readAll();
   }
 
   async #readAll(): Promise<void> {
     this.#isReading = true;
     try {
-      while (this.#isStale && this.#listeners.size > 0) {
-        this.#isStale = false;
-        await this.#read();
-      }
+      while (this.#listeners.size > 0 && (this.#stale !== "nothing" || this.#new.size > 0)) await this.#read();
     } catch (thrown) {
+      this.#stale = "all";
       for (const listener of [...this.#listeners]) listener.onError(thrown);
     } finally {
       this.#isReading = false;
@@ -87,7 +94,9 @@ export class OwnMessages {
   async #read(): Promise<void> {
     const port: Port<"ownChanges"> = this.remuda.port;
     const waiting = [...this.#new];
-    const changes = await port.call("ownChanges", []);
+    const stale = this.remuda.port.generation === this.#generation ? this.#stale : "all";
+    this.#stale = "nothing";
+    const changes = stale === "nothing" ? [] : await port.call("ownChanges", [stale === "new"]);
     const { generation } = this.remuda.port;
     const dropped = generation === this.#generation ? [] : [...this.#rows.keys()].map((gone) => ({ gone }));
     this.#generation = generation;

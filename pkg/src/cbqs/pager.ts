@@ -77,11 +77,10 @@ export class Pager implements ItemSource {
 
   watch(key: string, changed: () => void): () => void {
     const unwatch = this.items.watch(key, changed);
-    const onStatus = (): unknown => this.#start === undefined && changed();
-    this.client.addEventListener("status", onStatus);
+    const unwatchStatus = this.client.statuses.watch(key, () => this.#start === undefined && changed());
     return () => {
       unwatch();
-      this.client.removeEventListener("status", onStatus);
+      unwatchStatus();
     };
   }
 
@@ -152,7 +151,7 @@ export class Pager implements ItemSource {
   }
 
   #status(key: string): SubscriptionStatus | undefined {
-    return this.client.status.subscriptions.find((status) => status.key === key);
+    return this.client.statuses.get(key);
   }
 
   #hasCaughtUp(key: string): boolean {
@@ -165,6 +164,7 @@ export class Pager implements ItemSource {
     if (typeof from !== "object" || this.after) this.#start ??= BigInt(this.after);
     else if (this.#start === undefined) {
       const isComplete = this.#hasCaughtUp(key);
+      if (this.#isNew && !isComplete) return undefined;
       const boundary = await this.#port.call("boundary", [key]);
       this.#isNew ??= !boundary;
       if (this.#isNew && !isComplete) return undefined;
@@ -202,7 +202,7 @@ export class Pager implements ItemSource {
       try {
         const hasPosition = (): boolean => client.status.connection === "open" && Boolean(this.#status(key)?.boundary);
         await this.#until(
-          null,
+          key,
           signal,
           () =>
             hasPosition() || this.#hasCaughtUp(key) || client.status.connection === "waiting" || !!this.failure(key),
@@ -233,23 +233,22 @@ export class Pager implements ItemSource {
     return items;
   }
 
-  /** Waits for a status. With a `key`, it throws the failure that ends that subscription. */
-  async #until(key: string | null, signal: AbortSignal | undefined, isDone: () => boolean): Promise<void> {
+  /** Waits for a status of this subscription. Until then, it throws the failure that ends it. */
+  async #until(key: string, signal: AbortSignal | undefined, isDone: () => boolean): Promise<void> {
     let wake = (): void => undefined;
     const onChange = (): void => wake();
-    // Each status wakes every waiting subscription, so the listeners are added only once.
-    this.client.addEventListener("status", onChange);
+    const unwatch = this.client.statuses.watch(key, onChange);
     signal?.addEventListener("abort", onChange);
     try {
       while (!isDone()) {
         signal?.throwIfAborted();
-        const failure = key && this.failure(key);
+        const failure = this.failure(key);
         if (failure) throw RemudaError.fromFailure(failure);
         if (this.client.status.connection === "closed") throw RemudaError.client("client/closed");
         await new Promise<void>((resolve) => (wake = resolve));
       }
     } finally {
-      this.client.removeEventListener("status", onChange);
+      unwatch();
       signal?.removeEventListener("abort", onChange);
     }
   }

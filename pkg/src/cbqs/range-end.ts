@@ -98,7 +98,7 @@ async function endsBefore(
   const { session } = remuda;
   const port: Port<"laneEnd"> = remuda.port;
   const key = await subscription.key({ signal });
-  const status = remuda.status.subscriptions.find((it) => it.key === key);
+  const status = remuda.statuses.get(key);
   const lane = status?.verification === "receipts" && status.lanes[0];
   if (!lane || !liesBefore(session, through, NEVER)) return false;
   const end = await askUntilAnswered(remuda, () => port.call("laneEnd", [lane], signal), signal);
@@ -119,7 +119,7 @@ export async function presentEnd(
   const port: Port<"laneEnd"> = remuda.port;
   const lane = await remuda.lane(laneName);
   const key = await subscription.key({ signal });
-  const status = remuda.status.subscriptions.find((it) => it.key === key);
+  const status = remuda.statuses.get(key);
   if (status?.verification === "receipts") {
     const end = await askUntilAnswered(remuda, () => port.call("laneEnd", [lane], signal), signal);
     return (boundary) => placeAfter(boundary) >= end;

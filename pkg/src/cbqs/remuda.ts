@@ -49,6 +49,7 @@ import { unpack } from "./page.js";
 import type { ClientPort } from "./port.js";
 import type { Session } from "./session.js";
 import { Setup } from "./setup.js";
+import { newlyFailed, Statuses } from "./statuses.js";
 import type {
   AppendEvent,
   AppendRecord,
@@ -129,6 +130,8 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
   readonly isRefused: boolean | undefined;
   /** @internal Present once a list has opened. The worker tells each change of the outbox once, so all lists share it. */
   ownMessages: OwnMessages | undefined;
+  /** @internal */
+  readonly statuses: Statuses = new Statuses();
   readonly #holdings: Holdings;
   readonly #evidence: EvidenceStore;
   /** Who iterates over which tail. */
@@ -543,7 +546,7 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
       read: (...args) => this.worker.call("read", args).then((page) => this.#noteOrders(unpack(page))) as Promise<Numbered[]> as Promise<T[]>,
       watch: (key, changed) => this.#holdings.watch(key, changed),
       failure: (key) => {
-        const status = this.#status.subscriptions.find((subscription) => subscription.key === key);
+        const status = this.statuses.get(key);
         return status?.state === "failed" ? status.failure : (this.#status.halted ?? null);
       },
       isClosed: () => this.worker.isClosed,
@@ -649,6 +652,7 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
 
   #setStatus(status: Status): void {
     this.#status = status;
+    this.statuses.update(status);
     this.#protectUnsent();
     this.#emit("status", status);
   }
@@ -688,11 +692,4 @@ function addTo<T>(map: Map<string, Set<T>>, key: string, value: T): () => void {
   return () => {
     if (set.delete(value) && set.size === 0) map.delete(key);
   };
-}
-
-/** The subscriptions that have failed since an earlier status, or have failed again. */
-function newlyFailed(before: Status, now: Status): string[] {
-  const failed = (status: Status) => status.subscriptions.filter(({ state }) => state === "failed");
-  const known = new Map(failed(before).map(({ key, failure }) => [key, failure?.atMs]));
-  return failed(now).filter(({ key, failure }) => !known.has(key) || known.get(key) !== failure?.atMs).map(({ key }) => key);
 }

@@ -2,7 +2,7 @@ import { abortable } from "../common/abort.js";
 import { invalid, toBytes, toId, toLimit, toOptions, toU64 } from "../common/arguments.js";
 import type { RemudaError } from "../common/error.js";
 import { hasCode } from "../common/failure.js";
-import { TypedEventTarget } from "../common/typed-event-target.js";
+import { observeListeners, TypedEventTarget } from "../common/typed-event-target.js";
 import { ReadableGenerator } from "../runtime/readable.js";
 import type { Supervisor } from "../runtime/supervisor.js";
 import { DEFAULT_GROUP } from "./group-defaults.js";
@@ -53,6 +53,22 @@ export abstract class Requests<Events> extends TypedEventTarget<Events> {
   /** @internal The requests that create a lane. */
   readonly creations: RateQueue = new RateQueue((ms, signal) => this.worker.call("wait", [ms], signal));
   readonly #sends = new RateQueue((ms, signal) => this.worker.call("wait", [ms], signal), LONGEST_SEND_MS);
+
+  constructor() {
+    super();
+    observeListeners(this, (type) => type === "batch" && this.#wantEmptyBatches());
+  }
+
+  /** @internal */
+  abstract report(thrown: unknown): void;
+
+  /** Each batch is an event of every subscription. The worker posts those without records only to a page that listens. */
+  #wantEmptyBatches(): void {
+    const { setup, worker } = this;
+    if (setup.options.wantsEmptyBatches) return;
+    setup.options.wantsEmptyBatches = true;
+    worker.call("wantEmptyBatches", []).catch((thrown) => worker.isClosed || worker.halted || this.report(thrown));
+  }
 
   /**
    * Creates a group, unless it exists with these settings or was created with them. Call it at every start: it never undoes an update.

@@ -22,24 +22,18 @@ import { OwnAppends } from "./own-appends.js";
 import { askOwner } from "./owner-answer.js";
 import { removalService } from "./removal.js";
 import { SharedKeys } from "./shared-keys.js";
+import { hasSameStates, SharedStatus } from "./shared-status.js";
 import { SharedSubscriptions } from "./shared-subscriptions.js";
 import type { StoreAccess } from "./store/http.js";
 import { OutlineReader } from "./store/outline-reader.js";
 import { memoryTable, storedTable } from "./store/outline-table.js";
 import { pacedRenewal } from "./store/paced-renewal.js";
-import type { AppendRecord, Status } from "./types.js";
+import type { AppendRecord, BatchEvent, Status } from "./types.js";
 
 /** How often a leader retries its fence while the database is full. */
 const FULL_RETRY_MS = 2_000;
 /** How long after a renewal the key stream may still bring the new data key. */
 const KEY_LAG_MS = 5_000;
-
-/** The parts of a status of which a page must see every change. */
-function statesOf({ connection, transport, storage, subscriptions }: Status): string {
-  return (
-    connection + transport + storage + subscriptions.map((it) => [it.key, it.state, it.caughtUp, it.failure?.atMs])
-  );
-}
 
 export function streamService(environment: Environment): OpenService {
   return async (options: WorkerOptions, context) => {
@@ -105,6 +99,11 @@ export class StreamService implements Service {
   /** The tabs that have sent presence messages through this one. */
   readonly #present = new Set<string>();
   #status: Status;
+  readonly #sharedStatus: SharedStatus;
+  #isRepeatingStatus = false;
+  /** In the leader: the batches without records of the current commit. Its status follows them. */
+  readonly #emptyBatches: BatchEvent[] = [];
+  #wantsEmptyBatches: boolean | undefined;
   /** The latest grant, once it has replaced the one that this worker opened with. */
   #grant: Uint8Array | undefined;
   #hasMissedAccess: boolean | undefined;
@@ -121,6 +120,8 @@ export class StreamService implements Service {
     this.#environment = environment;
     this.#hasKey = Boolean(options.key);
     this.#hasMissedAccess = options.isRestart;
+    this.#wantsEmptyBatches = options.wantsEmptyBatches;
+    this.#sharedStatus = new SharedStatus(context);
     this.#status = { ...UNKNOWN, storage: isDurable(options) ? "ready" : "memory" };
     this.authors = new AuthorChecks(client, context, () => (this.#isClosed ? "closed" : this.#status.connection));
     if (options.hasAuthors) this.authors.checkAuthors();
@@ -158,14 +159,14 @@ export class StreamService implements Service {
       const fence = await this.#claim().catch((thrown: unknown) => this.#awaitSpace(thrown));
       if (fence === undefined) continue;
       // The previous leader may have stored results that it could no longer announce.
-      this.poll().catch((thrown: unknown) => this.context.report(thrown));
+      this.poll(true).catch((thrown: unknown) => this.context.report(thrown));
       return this.client.run(fence);
     }
   }
 
-  async poll(): Promise<void> {
-    await this.subscriptions.poll();
-    await this.appends.poll();
+  async poll(hasMissed: boolean): Promise<void> {
+    if (hasMissed) await this.subscriptions.poll();
+    await this.appends.poll(hasMissed);
   }
 
   async receive(message: TabMessage, from: string): Promise<void> {
@@ -207,13 +208,23 @@ export class StreamService implements Service {
         return isLeader ? this.shareAccess() : undefined;
       case "committed":
         return this.subscriptions.committed(message.key, message.lastItem);
+      case "status-wanted":
+        return isLeader ? this.tabJoined() : undefined;
+      case "status-delta": {
+        if (isLeader) return;
+        const status = this.#sharedStatus.receive(message, from);
+        if (status) return this.#show({ type: "status", status });
+        return this.context.broadcast({ type: "status-wanted" } satisfies TabMessage, from);
+      }
+      case "empty-batches":
+        return isLeader ? undefined : this.#showEmpty(message.batches);
       default:
         if (!isLeader) this.#show(message);
     }
   }
 
   tabJoined(): void {
-    this.context.broadcast({ type: "status", status: this.#status });
+    this.#sharedStatus.sendComplete(this.#status);
   }
 
   tabLeft(tab: string): void {
@@ -261,6 +272,8 @@ export class StreamService implements Service {
   /** Takes an event of this tab's own engine. */
   handleEvent(event: ClientEvent): void {
     if (!this.context.isLeader) return;
+    if (event.type === "batch" && event.records === 0) return void this.#emptyBatches.push(event);
+    this.#shareEmptyBatches();
     if (event.type === "failure" && this.context.recover(event.failure)) return;
     // The lane waits for the page's decision, so a blocked page must be noticed.
     if (event.type === "void") this.context.callPage("ping").catch((thrown: unknown) => this.context.report(thrown));
@@ -310,8 +323,18 @@ export class StreamService implements Service {
     }
   }
 
-  emitStatus(): void {
-    this.context.emit({ type: "status", status: this.#status });
+  /** Emits the status again, after the replies of this turn. */
+  repeatStatus(): void {
+    if (this.#isRepeatingStatus) return;
+    this.#isRepeatingStatus = true;
+    setTimeout(() => {
+      this.#isRepeatingStatus = false;
+      this.context.emit({ type: "status", status: this.#status });
+    });
+  }
+
+  wantEmptyBatches(): void {
+    this.#wantsEmptyBatches = true;
   }
 
   /** Dates a record by the provider's clock. */
@@ -328,7 +351,9 @@ export class StreamService implements Service {
 
   #setStatus(status: Status): void {
     // A status can show a lost database before the failure's own event. It would end the subscription's iterators.
-    const isLost = status.subscriptions.some(({ failure }) => hasCode(failure, ["store/evicted", "store/aborted"]));
+    const isLost = status.subscriptions.some(
+      ({ failure }) => failure && hasCode(failure, ["store/evicted", "store/aborted"]),
+    );
     // Neither is broadcast: the next leader continues the other tabs' subscriptions.
     if (status.storage === "evicted" || isLost) this.context.report(EVICTED);
     else if (status.halted) this.context.halt(status.halted);
@@ -336,17 +361,29 @@ export class StreamService implements Service {
   }
 
   #share(event: ClientEvent): void {
-    this.context.broadcast(event);
+    if (event.type === "status") this.#sharedStatus.send(event.status);
+    else this.context.broadcast(event);
     this.#show(event);
   }
 
+  #shareEmptyBatches(): void {
+    if (this.#emptyBatches.length === 0) return;
+    const batches = this.#emptyBatches.splice(0);
+    this.context.broadcast({ type: "empty-batches", batches } satisfies TabMessage);
+    this.#showEmpty(batches);
+  }
+
+  #showEmpty(batches: BatchEvent[]): void {
+    if (this.#wantsEmptyBatches) for (const batch of batches) this.#show(batch);
+  }
+
   #show(event: ClientEvent): void {
-    const hasSameStates = event.type === "status" && statesOf(event.status) === statesOf(this.#status);
+    const isCounts = event.type === "status" && hasSameStates(event.status, this.#status);
     if (event.type === "status") this.#status = event.status;
     // A status follows each chain read, which names the active key.
     if (event.type === "status" || event.type === "key") this.keyWait.changed();
     if (event.type === "append") this.appends.update(event);
-    else this.authors.emit(event, hasSameStates ? COUNTS : event.type);
+    else this.authors.emit(event, isCounts ? COUNTS : event.type);
   }
 
   /** A full database refuses the fence. The worker stays up, so that the application can read and prune. */

@@ -136,10 +136,11 @@ export class SharedSubscriptions {
   }
 
   async poll(): Promise<void> {
-    for (const key of [...this.#own.keys()]) {
-      const boundary = await this.#client.boundary(key);
-      if (boundary) this.committed(key, boundary.lastItem);
-    }
+    const keys = [...this.#own.keys()];
+    if (keys.length === 0) return;
+    const lastItems: (bigint | null)[] = await this.#client.lastItems(keys);
+    for (const [at, lastItem] of lastItems.entries())
+      if (lastItem !== null) this.committed(keys[at] as string, lastItem);
   }
 
   #hold(key: string, holder: string | symbol): void {

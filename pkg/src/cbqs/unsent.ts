@@ -27,6 +27,9 @@ export class UnsentMessages<T> {
   /** By entry. The outbox drops the payload of a durable entry, which stays here until the list has read its place. */
   #own = new Map<bigint, Own<T>>();
   readonly #listed = new WeakMap<object, ListedMessage<T> | null>();
+  /** The messages of the last call of `after`, and their keys. */
+  readonly #shown: ListedMessage<T>[] = [];
+  readonly #keys = new Set<string>();
   /** The failed entries whose key the device has lost. They have no `data`, so they are no messages. */
   unreadable: readonly OutboxEntry[] = [];
 
@@ -58,21 +61,27 @@ export class UnsentMessages<T> {
       const { record } = outbox;
       if (record?.durable && placeKey(record.brokerEpoch, record.sequence) <= passed) this.#own.delete(entry);
     }
-    const keys = new Set<string>();
-    const listed = messages.map((message) => {
+    this.#show(messages);
+    const own = [...this.#own.values()].sort((a, b) => Number(a.outbox.entry - b.outbox.entry));
+    // An append that was tried again stands for its failed attempt.
+    const latest = new Map(own.map((entry) => [entry.key, entry]));
+    return this.#shown.concat([...latest.values()].filter(({ key }) => !this.#keys.has(key)));
+  }
+
+  /** A list mostly grows at its end, so only the messages after the unchanged ones are converted. */
+  #show(messages: readonly Message<T>[]): void {
+    const changed = this.#shown.findIndex(({ message }, at) => message !== messages[at]);
+    if (changed >= 0) for (const { key } of this.#shown.splice(changed)) this.#keys.delete(key);
+    for (const message of messages.slice(this.#shown.length)) {
       const { data, author, createdAt, record } = message;
       let shown = this.#listed.get(message);
       shown ??= { key: keyOf(record), data, author, createdAt, state: "confirmed", message, outbox: null };
       // Two members have sent the same bytes under one id.
-      if (keys.has(shown.key)) shown = { ...shown, key: `${shown.key} ${record.item}` };
-      keys.add(shown.key);
+      if (this.#keys.has(shown.key)) shown = { ...shown, key: `${shown.key} ${record.item}` };
+      this.#keys.add(shown.key);
       this.#listed.set(message, shown);
-      return shown;
-    });
-    const own = [...this.#own.values()].sort((a, b) => Number(a.outbox.entry - b.outbox.entry));
-    // An append that was tried again stands for its failed attempt.
-    const latest = new Map(own.map((entry) => [entry.key, entry]));
-    return listed.concat([...latest.values()].filter(({ key }) => !keys.has(key)));
+      this.#shown.push(shown);
+    }
   }
 
   /** Null for a row that is no message. Each row is parsed once. */

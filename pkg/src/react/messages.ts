@@ -117,7 +117,8 @@ class View<T> {
       const entries = new Entries(remuda, listPlan(remuda, this.lane, this.options), showSoon);
       this.#open = { entries, signal, changed };
       signal.addEventListener("abort", () => entries.stop());
-      remuda.addEventListener("status", () => remuda.hasLostUser && this.#show(), { signal });
+      const unwatch = remuda.statuses.watch(null, () => remuda.hasLostUser && this.#show());
+      signal.addEventListener("abort", unwatch);
       await entries.follow(this.withUnsent);
     } catch (thrown) {
       if (signal.aborted) return;

@@ -23,6 +23,7 @@ import type {
   WorkerMessage,
 } from "./service.js";
 import { EVICTED } from "./service.js";
+import { mapSubscriptions, StatusDelta } from "./status-delta.js";
 import type { Obstacle } from "./takeover.js";
 
 /** How long the network gets to close. */
@@ -55,7 +56,12 @@ export class Host implements ServiceContext {
   constructor(open: OpenService, origin: Origin, post: (message: FromWorker) => void, afterTurn?: AfterTurn) {
     this.#open = open;
     this.#origin = origin;
-    this.#post = batchTurns((message) => this.#isBroken || post(message), afterTurn);
+    const delta = new StatusDelta();
+    const pack = (message: WorkerMessage): WorkerMessage => mapSubscriptions(message, (all) => delta.pack(all));
+    // A status that waits for the end of its turn can still be replaced, so it is packed only when it is posted.
+    const send = (sent: FromWorker): unknown =>
+      this.#isBroken || post(Array.isArray(sent) ? sent.map(pack) : pack(sent));
+    this.#post = batchTurns(send, afterTurn);
     this.#page = new Caller(this.#post);
   }
 

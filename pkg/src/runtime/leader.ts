@@ -17,14 +17,14 @@ import { type Obstacles, Takeover } from "./takeover.js";
 const HEARTBEAT_MS = 1_000;
 /** How long a leader may be silent. */
 export const LEASE_MS = 10_000;
-/** How often a follower looks in the database. */
+/** How often a follower may look in the database. */
 export const POLL_MS = 250;
 /** How long a call waits for a leader to take it. */
 export const TAKE_MS = 30_000;
 
 type Payload =
   | { type: "hello" }
-  | { type: "alive"; obstacles: Obstacles }
+  | { type: "alive"; obstacles: Obstacles; sent: number }
   | { type: "online"; isChanged: boolean }
   | { type: "service"; message: object }
   | { type: "taken"; id: number }
@@ -81,6 +81,10 @@ export class Election {
   /** Counted in ticks, so that this tab's own sleep is not held against the leader. */
   #silentMs = 0;
   #isPolling = false;
+  /** In the leader: the messages that its service has sent to all tabs. In a follower: those that it has heard. */
+  #count = 0;
+  /** Whether a message of the leader was lost since the last poll. */
+  #hasMissed = false;
   /** Whether any other tab was heard. A follower greets each leader, so a leader that has heard nobody has no listener. */
   #hasHeard = false;
   #timer: ReturnType<typeof setInterval> | undefined;
@@ -130,6 +134,7 @@ export class Election {
   }
 
   broadcast(message: object, to?: string): void {
+    if (this.#isLeader && to === undefined) this.#count += 1;
     if (this.#hasHeard || !this.#isLeader) this.#post({ type: "service", message }, to);
   }
 
@@ -187,7 +192,7 @@ export class Election {
   }
 
   #postAlive(): void {
-    this.#post({ type: "alive", obstacles: this.#candidate.obstacles() });
+    this.#post({ type: "alive", obstacles: this.#candidate.obstacles(), sent: this.#count });
   }
 
   async #beat(): Promise<void> {
@@ -206,7 +211,10 @@ export class Election {
     }
     if (this.#isPolling) return;
     this.#isPolling = true;
-    this.#guard(this.#candidate.service.poll().finally(() => (this.#isPolling = false)));
+    // A leader can freeze between a commit and its message.
+    const hasMissed = this.#hasMissed || this.#silentMs > 2 * HEARTBEAT_MS;
+    this.#hasMissed = false;
+    this.#guard(this.#candidate.service.poll(hasMissed).finally(() => (this.#isPolling = false)));
   }
 
   #setLeader(tab: string): void {
@@ -257,12 +265,16 @@ export class Election {
         this.#silentMs = 0;
         if (this.#isLeader) return;
         this.#takeover.heard(from, message.obstacles);
-        if (this.#leader === from) return;
+        if (this.#leader === from && this.#count === message.sent) return;
+        this.#count = message.sent;
+        this.#hasMissed = true;
         this.#post({ type: "hello" });
+        if (this.#leader === from) return;
         this.#setLeader(from);
         return service.leaderChanged?.();
       case "service":
         if (this.#isLeader) this.#watch(from);
+        else if (from === this.#leader && to === undefined) this.#count += 1;
         return service.receive(message.message as never, from);
       case "call":
         this.#post({ type: "taken", id: message.id }, from);

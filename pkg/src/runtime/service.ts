@@ -42,8 +42,8 @@ export interface Service {
   methods: MethodTable;
   /** Runs the network until `close`. Called when this tab becomes the leader. */
   lead(): Promise<void>;
-  /** Looks in the database for what a lost message would have said. Called regularly in followers. */
-  poll(): Promise<void>;
+  /** Looks in the database for changes. Called regularly in followers. `hasMissed` says that a message of the leader may be lost. */
+  poll(hasMissed: boolean): Promise<void>;
   /** Takes what another tab's service sent. */
   receive(message: never, from: string): void | Promise<void>;
   /** In the leader: another tab opened. */

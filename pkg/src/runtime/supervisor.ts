@@ -15,6 +15,7 @@ import type { Call, Methods } from "./rpc.js";
 import { Caller, invoke, respond } from "./rpc.js";
 import type { FromWorker, Role, ServiceOptions, ToWorker, WorkerMessage } from "./service.js";
 import type { UserSession } from "./sign-out/sessions.js";
+import { mapSubscriptions, StatusDelta } from "./status-delta.js";
 import { type Alternative, FailedTurns } from "./takeover.js";
 
 /** The part of `Worker` that is used. */
@@ -268,9 +269,11 @@ export class Supervisor<Table extends Methods = Methods> {
     const giveUp = (): void => this.#broke(RemudaError.client("client/no-worker", isSilent));
     const deadline = spawn.isCustom || this.#files.script ? setTimeout(giveUp, START_MS) : undefined;
     this.#timer = deadline;
+    const delta = new StatusDelta();
     worker.onmessage = ({ data }) => {
       clearTimeout(deadline);
-      for (const message of [data].flat()) if (this.#worker === worker) this.#receive(worker, message);
+      const messages = [data].flat().map((message) => mapSubscriptions(message, (packed) => delta.unpack(packed)));
+      for (const message of messages) if (this.#worker === worker) this.#receive(worker, message);
     };
     worker.onerror = (event) => {
       event.preventDefault?.();

@@ -25,7 +25,7 @@ use crate::event::{BatchSummary, Connection, Event, FollowedBatch, Hydrated, Seg
 use crate::failure::Failure;
 use crate::group::GroupNews;
 use crate::outbox::Writer;
-use crate::subscription::{Load, Place, Subscription, SubscriptionSpec, SubscriptionState};
+use crate::subscription::{Load, Place, SubscriptionSpec, SubscriptionState};
 use crate::trail::{Frame, Trail};
 use crate::verifier::Verifier;
 use crate::watermarks::Watermarks;
@@ -36,6 +36,9 @@ use crate::Start;
 pub(super) const MAX_SEGMENT_RECORDS: usize = 4_096;
 /// Re-entries without progress before a failure is for good.
 pub(super) const MAX_RE_ENTRIES: u32 = 4;
+
+/// A position, its admission, and the events to emit after the commit.
+pub(super) type Move = (PositionKey, Admission, Vec<(Told, u64)>);
 
 impl Engine {
     /// Applies frames in order until one must wait.
@@ -198,7 +201,9 @@ impl Engine {
                     assurance: batch.assurance(),
                 };
                 let receipt = Box::new((**receipt).clone());
-                self.emit_signed([*receipt]);
+                if !self.passing.repeats(&summary) {
+                    self.emit_signed([*receipt]);
+                }
                 if let Some(proof) = dispute {
                     self.judge_dispute(key, &batch, &proof);
                 }
@@ -311,7 +316,7 @@ impl Engine {
         Ok(true)
     }
 
-    /// The same of a batch. One that has nothing for the subscription may wait for the next that has.
+    /// The same of a batch. One that has nothing for the subscription waits for [`Self::commit_passed`].
     fn admit_batch(
         &mut self,
         key: PositionKey,
@@ -324,16 +329,15 @@ impl Engine {
         let (told, last_item) = (Told::Batch(summary, receipt), admission.planned().last_item());
         let joins_next = self.joins_next_batch(key, &admission);
         if let Some(subscription) = self.subscriptions.get_mut(&key).filter(|_| joins_next) {
-            subscription.pass(admission.defer(), (told, last_item));
+            subscription.pass(admission.defer(), Some((told, last_item)), now_ms);
             return Ok(());
         }
-        let admission = match self.subscriptions.get_mut(&key).filter(|it| !it.is_internal() && it.moves_later(now_ms))
-        {
+        let admission = match self.subscriptions.get_mut(&key).filter(|it| !it.is_internal() && !it.is_transient) {
             None => admission,
             Some(subscription) => match admission.into_passage() {
                 Err(admission) => *admission,
                 Ok(passage) => {
-                    subscription.pass(passage, (told, last_item));
+                    subscription.pass(passage, Some((told, last_item)), now_ms);
                     return Ok(());
                 }
             },
@@ -379,30 +383,34 @@ impl Engine {
         self.write(key, admission, all);
     }
 
-    /// Writes where a subscription is that was only moved past batches, for long enough.
-    fn commit_passed(&mut self, now_ms: u64) {
-        let is_due = |it: &Subscription| it.writes_passed_at().is_some_and(|at_ms| at_ms <= now_ms);
-        let due = self.subscriptions.iter_mut().find(|(_, it)| is_due(it));
-        if let Some((key, passed)) = due.and_then(|(key, it)| Some((*key, it.passed.take()?))) {
-            self.write(key, passed.passage.into_admission(), passed.told);
-        }
-    }
-
     pub(super) fn write(&mut self, key: PositionKey, admission: Admission, told: Vec<(Told, u64)>) {
-        let admission = match self.outbox.take_changes(Writer::Commit) {
-            Some(changes) => admission.with_outbox(changes),
-            None => admission,
-        };
-        let receipts = self.subscriptions.get(&key).map(|it| it.trail.receipts(&it.spec.scope()));
-        self.outputs.push_back(Output::Commit(admission.with_receipts(receipts.unwrap_or_default())));
-        self.waiting = Waiting::Commit { key, told };
+        self.write_all(alloc::vec![(key, admission, told)]);
     }
 
-    /// The commit that was asked for is durable: the position has moved, with its rows.
-    pub fn handle_committed(&mut self, committed: Committed, now_ms: u64) {
-        let Waiting::Commit { key, told } = core::mem::replace(&mut self.waiting, Waiting::Nothing) else { return };
+    /// Asks for one transaction that moves these positions.
+    pub(super) fn write_all(&mut self, moves: Vec<Move>) {
+        let mut changes = self.outbox.take_changes(Writer::Commit);
+        let (mut admissions, mut positions) = (Vec::new(), Vec::new());
+        for (key, admission, told) in moves {
+            let admission = match changes.take() {
+                Some(changes) => admission.with_outbox(changes),
+                None => admission,
+            };
+            let receipts = self.subscriptions.get(&key).map(|it| it.trail.receipts(&it.spec.scope()));
+            admissions.push(admission.with_receipts(receipts.unwrap_or_default()));
+            positions.push((key, told));
+        }
+        self.outputs.push_back(Output::Commit(admissions));
+        self.waiting = Waiting::Commit(positions);
+    }
+
+    /// The commit that was asked for is durable: each position has moved, with its rows.
+    pub fn handle_committed(&mut self, committed: Vec<Committed>, now_ms: u64) {
+        let Waiting::Commit(positions) = core::mem::replace(&mut self.waiting, Waiting::Nothing) else { return };
         self.outbox_written(Writer::Commit);
-        if let Some(subscription) = self.subscriptions.get_mut(&key) {
+        let mut has_moved = false;
+        for ((key, told), committed) in positions.into_iter().zip(committed) {
+            let Some(subscription) = self.subscriptions.get_mut(&key) else { continue };
             subscription.boundary = committed.into_boundary();
             subscription.moved_at_ms = now_ms;
             subscription.failure = None;
@@ -410,6 +418,9 @@ impl Engine {
             for (told, last_item) in told {
                 self.tell_committed(key, told, last_item, now_ms);
             }
+            has_moved = true;
+        }
+        if has_moved {
             self.tell(Event::StatusChanged);
         }
         self.open_due(now_ms);
@@ -472,19 +483,24 @@ impl Engine {
         self.tell(event);
     }
 
-    /// The commit that was asked for failed: nothing of it was kept, so its subscription starts again at what is durable.
+    /// The commit that was asked for failed: nothing of it was kept, so its subscriptions start again at what is durable.
     pub fn handle_store_error(&mut self, error: &StoreError, now_ms: u64) {
-        let Waiting::Commit { key, told } = core::mem::replace(&mut self.waiting, Waiting::Nothing) else { return };
+        let Waiting::Commit(positions) = core::mem::replace(&mut self.waiting, Waiting::Nothing) else { return };
         self.outbox.not_written(Writer::Commit, |_| 0, now_ms);
-        for (told, _) in told {
-            if let Told::Begun(Begun::Snapshots { id, .. }) = told {
-                self.hydration_failed(id, Failure::from(error));
+        for (key, told) in positions {
+            for (told, _) in told {
+                if let Told::Begun(Begun::Snapshots { id, .. }) = told {
+                    self.hydration_failed(id, Failure::from(error));
+                }
             }
-        }
-        match error {
-            StoreError::Conflict => self.reload(key, now_ms),
-            StoreError::Fenced => self.fence_off(Some(key), now_ms),
-            _ => self.subscription_failed(key, Failure::from(error), now_ms),
+            match error {
+                StoreError::Conflict => self.reload(key, now_ms),
+                StoreError::Fenced => {
+                    self.fence_off(Some(key), now_ms);
+                    break;
+                }
+                _ => self.subscription_failed(key, Failure::from(error), now_ms),
+            }
         }
         self.open_due(now_ms);
         self.handle_channel(now_ms);

@@ -5,6 +5,7 @@ use alloc::vec::Vec;
 use remuda_position::{Admission, PositionKey};
 use remuda_verify::authentic::KeySource;
 use remuda_verify::receipt_batch::ReceiptBatch;
+use remuda_wire::Signed;
 
 use super::Engine;
 use crate::catch_up::RangeStep;
@@ -32,8 +33,21 @@ impl Engine {
                 Some(Work::Checkpoint(frame)) if self.keys.knows(&frame.receipt.served_at))
     }
 
+    /// Every subscription gets the same checkpoint, so its signature is checked once for all of them.
+    fn verify_checkpoint_ahead(&mut self) {
+        let Some(Work::Checkpoint(frame)) = self.work.front().filter(|_| self.subscriptions.len() > 1) else { return };
+        let signature = frame.receipt.signature;
+        if self.keys.last_checkpoint.is_some_and(|(known, _)| known == signature) {
+            return;
+        }
+        let Some(key) = self.keys.key_at(&frame.receipt.served_at) else { return };
+        let valid = key.verify_ahead(&[(frame.receipt.digest(), signature)]).pop().flatten();
+        self.keys.last_checkpoint = valid.map(|valid| (signature, valid));
+    }
+
     /// Checks the signatures of the append receipts at the front of the queue together.
     pub(super) fn verify_ahead(&mut self) {
+        self.verify_checkpoint_ahead();
         let receipts = self.work.iter().take(SIGNATURES).map_while(|work| match work {
             Work::Delivery(delivery) => delivery.append_receipt.as_ref(),
             _ => None,

@@ -25,7 +25,7 @@ use super::Engine;
 use crate::catch_up::{RangeStep, Reason, Target};
 use crate::recorder::Recorder;
 use crate::skips::{OutlineRequest, Parked};
-use crate::subscription::{Passed, Subscription, SubscriptionSpec};
+use crate::subscription::{Subscription, SubscriptionSpec};
 use crate::trail::{Frame, Trail, MAX_FILE_BYTES};
 use crate::verifier::Verifier;
 use crate::work::Work;
@@ -165,16 +165,15 @@ impl Engine {
     /// Moves past batches without a record of the scope. The position is written with the next commit.
     pub(super) fn pass_span(&mut self, key: PositionKey, span: EmptySpan) -> Result<(), Refusal> {
         let admission = self.plan(key, span)?;
-        let Some(Subscription { verifier: Some(Verifier::Fast(verifier)), trail, passed, .. }) =
-            self.subscriptions.get_mut(&key)
-        else {
+        let subscription = self.subscriptions.get_mut(&key).ok_or(ProtocolViolation::UnexpectedFrame)?;
+        let Some(Verifier::Fast(verifier)) = &mut subscription.verifier else {
             return Err(ProtocolViolation::UnexpectedFrame.into());
         };
         verifier.handle_span(&span)?;
-        *trail = Trail::default();
+        subscription.trail = Trail::default();
         if let Some(admission) = admission {
-            let told = passed.take().map_or_else(Vec::new, |passed| passed.told);
-            *passed = Some(Passed { passage: admission.defer(), told });
+            // No other subscription is about to pass this span, so it need not wait for them.
+            subscription.pass(admission.defer(), None, 0);
         }
         Ok(())
     }

@@ -37,8 +37,12 @@ pub async fn open(
     is_donor: &dyn Fn(&Coverage) -> bool,
 ) -> Result<Opened, StoreError> {
     let transaction = store.history(true)?;
-    let mut catalog = transaction.catalog().await?;
     let mut opened = Opened { position: transaction.position(own.key()).await?, expected_from: None };
+    let mut catalog = store.cached_catalog().borrow().to_vec();
+    // A replaced owner may have removed the entry together with its position.
+    if catalog.is_empty() || opened.position.is_none() && catalog.contains(own) {
+        catalog = transaction.catalog().await?;
+    }
     if opened.position.is_none() && inherits {
         for coverage in uncatalogued {
             if !catalog.contains(&coverage) && transaction.position(coverage.key()).await?.is_some() {
@@ -46,13 +50,13 @@ pub async fn open(
                 catalog.push(coverage);
             }
         }
-        let related: Vec<_> = catalog.iter().filter(|other| is_donor(other)).cloned().collect();
+        let related = catalog.iter().filter(|other| *other == own || own.overlaps(other));
+        let related: Vec<_> = related.filter(|other| is_donor(other)).cloned().collect();
         let donors = donors(&transaction, own, &related).await?;
         if own.is_fast {
             opened.position = inherit(&transaction, own, &donors).await?;
             // An earlier subscription that saw no checkpoint has no cursor to resume from.
-            let was_subscribed = related.iter().any(|other| other == own || own.overlaps(other));
-            opened.expected_from = was_subscribed.then_some(StreamPoint::START);
+            opened.expected_from = (!related.is_empty()).then_some(StreamPoint::START);
         } else {
             opened.expected_from = first_stored(&transaction, own, &donors).await?;
         }
@@ -63,8 +67,9 @@ pub async fn open(
         transaction.put_coverage(own)?;
         catalog.push(own.clone());
     }
-    transaction.complete().await?;
+    // The next transaction may start before this task hears of the commit.
     store.cached_catalog().replace(catalog.into());
+    transaction.complete().await.inspect_err(|_| drop(store.cached_catalog().take()))?;
     Ok(opened)
 }
 

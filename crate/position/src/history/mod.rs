@@ -66,7 +66,9 @@ pub trait HistoryStore {
     /// [`StoreError`].
     fn history(&self, is_writable: bool) -> Result<Self::Transaction<'_>, StoreError>;
 
-    /// The catalog as [`open`] last read it. Commits use it to find records that are already stored.
+    /// The catalog as [`open`] has left it, or empty. Commits use it to find records that are already stored.
+    ///
+    /// Only the stream's owner changes the catalog, so a store that others share empties this when it takes the fence.
     fn cached_catalog(&self) -> &RefCell<Rc<[Coverage]>>;
 }
 

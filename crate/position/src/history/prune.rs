@@ -68,7 +68,9 @@ pub async fn remove(store: &impl HistoryStore, key: PositionKey) -> Result<(), S
     transaction.delete_position(key)?;
     transaction.delete_rows(key.receipts(), u64::MAX)?;
     earlier::forget(&transaction, key)?;
-    transaction.complete().await
+    let rest = transaction.catalog().await?;
+    store.cached_catalog().replace(rest.into());
+    transaction.complete().await.inspect_err(|_| drop(store.cached_catalog().take()))
 }
 
 /// Moves the records that others refer to out of the items of `key` up to `through`. The first referrer gets the bytes.

@@ -53,6 +53,10 @@ pub struct Reporter {
 
 impl Reporter {
     pub fn observe(&mut self, engine: &Engine, event: &Event) -> Vec<News> {
+        // One commit has such an event for each quiet subscription, and a status follows them.
+        if matches!(event, Event::Batch { batch, .. } if batch.records == 0) {
+            return Vec::new();
+        }
         let mut news = self.moved_positions(engine);
         news.extend(news_of(engine, event));
         let earlier_counts = std::mem::replace(&mut self.outbox, engine.outbox());

@@ -2,7 +2,7 @@
 
 use remuda_client::Keyring;
 use remuda_position::outbox::hold::Hold;
-use remuda_position::outbox::{OutboxEntry, OutboxState};
+use remuda_position::outbox::{OutboxEntry, OutboxState, HEAD};
 use remuda_verify::authors::Envelope;
 use remuda_wire::Bytes32;
 
@@ -49,7 +49,24 @@ pub struct Unsent(Vec<Listed>);
 impl Unsent {
     /// The changes since the last listing. Those of [`Change::Gone`] come first.
     pub fn update<'a>(&mut self, listing: &[&'a Row], keyring: Option<&Keyring>, has_authors: bool) -> Vec<Change<'a>> {
-        let mut earlier: Vec<_> = std::mem::take(&mut self.0).into_iter().map(|it| (it, false)).collect();
+        self.update_after(HEAD, listing, keyring, has_authors)
+    }
+
+    /// The number of the last entry that was not durable. A listing after it has every new entry.
+    pub fn last_number(&self) -> u64 {
+        self.0.last().map_or(HEAD, |it| it.number)
+    }
+
+    /// As [`Self::update`], for a listing of only the entries after the number `after`.
+    pub fn update_after<'a>(
+        &mut self,
+        after: u64,
+        listing: &[&'a Row],
+        keyring: Option<&Keyring>,
+        has_authors: bool,
+    ) -> Vec<Change<'a>> {
+        let first = self.0.partition_point(|it| it.number <= after);
+        let mut earlier: Vec<_> = self.0.split_off(first).into_iter().map(|it| (it, false)).collect();
         let mut changes = Vec::new();
         let withdrawn = Failure::withdrawn_append().code;
         for &row in listing {

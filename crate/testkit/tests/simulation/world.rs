@@ -22,7 +22,7 @@ use remuda_client::{
 use remuda_dev_provider::settings::Settings;
 use remuda_position::memory::MemoryStore;
 use remuda_position::outbox::{AppendOrder, OutboxKey, OutboxWrite};
-use remuda_position::{commit, Admission, AdmissionBudget, Committed, Fence, PositionKey, Store, StoreError};
+use remuda_position::{commit_all, Admission, AdmissionBudget, Committed, Fence, PositionKey, Store, StoreError};
 use remuda_session::{CreditTarget, PostId, Slot, SocketId, TransportError, Transports};
 use remuda_verify::response::AnsweredResult;
 use remuda_wire::context::{FinalizedView, SigningContext};
@@ -53,8 +53,8 @@ pub enum Input {
     Chain { view: Option<FinalizedView>, answer: Result<Vec<u8>, ChainReadError>, time: Option<TimeReading> },
     Range { asker: RangeAsker, answer: Result<Vec<u8>, RangeFault>, claim: Option<Box<remuda_wire::claim::HeadClaim>> },
     Load(PositionKey),
-    Apply(Box<Admission>),
-    Committed(Box<Result<Committed, StoreError>>),
+    Apply(Vec<Admission>),
+    Committed(Box<Result<Vec<Committed>, StoreError>>),
     ReadOutbox { key: OutboxKey, after: u64 },
     Settle(OutboxWrite),
     Settled(Result<(), StoreError>),
@@ -488,8 +488,8 @@ impl World {
                 let opened = now(remuda_client::load_position(&self.store, engine, key, tab.stream == Stream::Main));
                 engine.handle_loaded(key, opened.expect("a store in memory"), now_ms);
             }
-            Input::Apply(admission) => {
-                self.apply(client, *admission);
+            Input::Apply(admissions) => {
+                self.apply(client, admissions);
                 return;
             }
             Input::ReadOutbox { .. } if self.random.chance(self.weather.unreadable) => {
@@ -527,7 +527,7 @@ impl World {
     }
 
     /// The transaction of a commit.
-    fn apply(&mut self, client: usize, admission: Admission) {
+    fn apply(&mut self, client: usize, admissions: Vec<Admission>) {
         if self.crash_here() {
             self.crash(client);
             return;
@@ -536,7 +536,7 @@ impl World {
             self.later(client, Input::Committed(Box::new(Err(StoreError::Aborted))));
             return;
         }
-        let mut result = now(commit(&self.store, admission));
+        let mut result = now(commit_all(&self.store, admissions));
         if self.crash_here() {
             self.crash(client);
             return;
@@ -608,11 +608,11 @@ impl World {
                     self.later(client, Input::Range { asker, answer, claim });
                 }
                 Output::Load { key } => self.later(client, Input::Load(key)),
-                Output::Commit(admission) => {
+                Output::Commit(admissions) => {
                     self.clients[client].commits += 1;
                     assert_eq!(self.clients[client].commits, 1, "one commit at a time");
                     let wait = Duration::from_millis(1 + self.weather.slow_disk_ms);
-                    self.later_exactly(client, wait, Input::Apply(Box::new(admission)));
+                    self.later_exactly(client, wait, Input::Apply(admissions));
                 }
                 Output::ReadOutbox { key, after } => self.later(client, Input::ReadOutbox { key, after }),
                 Output::Settle(write) => {

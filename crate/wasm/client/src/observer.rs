@@ -11,10 +11,12 @@ use vecmap::VecSet;
 use wasm_bindgen::JsValue;
 
 use crate::object::Builder;
+use crate::subscriptions::Subscriptions;
 use crate::{archive, group, to_js};
 
 pub struct Observer {
     on_event: Function,
+    subscriptions: RefCell<Subscriptions>,
     pub tails: RefCell<VecSet<TailKey>>,
     /// Who waits for the end of a recording, or for the beginning of the next one.
     pub recordings: RefCell<VecDeque<Function>>,
@@ -22,7 +24,7 @@ pub struct Observer {
 
 impl Observer {
     pub fn new(on_event: Function) -> Self {
-        Self { on_event, tails: RefCell::default(), recordings: RefCell::default() }
+        Self { on_event, subscriptions: RefCell::default(), tails: RefCell::default(), recordings: RefCell::default() }
     }
 
     pub fn notify(&self, client: &Client, notice: Notice<'_>) {
@@ -39,11 +41,14 @@ impl Observer {
         match event {
             // A page that waits to verify a document learns from this status that the stream's keys are known.
             Event::StatusChanged | Event::ChainRead => {
-                let status = to_js::status(engine, client.store.health());
+                let subscriptions = self.subscriptions.borrow_mut().of(engine);
+                let status = to_js::status(engine, &subscriptions, client.store.health());
                 self.tell(&Builder::new().with("type", "status").with_value("status", &status).build());
             }
             Event::Hydrated { outcome: Ok(hydrated), .. } => self.tell_committed(hydrated.key, hydrated.last_item),
             Event::Group { key, news } => news.iter().for_each(|one| self.tell_group(client, *key, one, news)),
+            // The status that follows has the position.
+            Event::Batch { batch, .. } if batch.records == 0 => {}
             Event::Batch { key, last_item, .. }
             | Event::Segment { key, last_item, .. }
             | Event::DeadLetters { key, last_item }

@@ -1,8 +1,9 @@
 //! Pruning, removal, usage and sign-out.
 
 use js_sys::Array;
+use remuda_position::history::{HistoryStore, HistoryTransaction};
 use remuda_position::retention::Usage;
-use remuda_position::{history, PositionKey, StoreError};
+use remuda_position::{history, Boundary, PositionKey, StoreError};
 use remuda_wasm_js::storage::{retention, usage};
 use remuda_web::IdbStore;
 use remuda_wire::Canonical;
@@ -28,6 +29,22 @@ impl Client {
             self.0.forget_valid_blocks(key).await.map_err(|failure| thrown(&failure))?;
         }
         Ok(count)
+    }
+
+    /// The number of the last stored item of each position, or null without a position. One transaction reads them all.
+    ///
+    /// # Errors
+    /// Throws `misuse/argument` or a `store/…`.
+    #[wasm_bindgen(js_name = lastItems)]
+    pub async fn last_items(&self, keys: Array) -> Result<Array, JsValue> {
+        let transaction = self.0.store.history(false).map_err(|error| store_error(&error))?;
+        let numbers = Array::new();
+        for key in keys.iter() {
+            let key = PositionKey(digest(&key.as_string().unwrap_or_default(), "key")?);
+            let stored = transaction.position(key).await.map_err(|error| store_error(&error))?;
+            numbers.push(&stored.map(|stored| Boundary::stored(key, stored).last_item()).to_js());
+        }
+        Ok(numbers)
     }
 
     /// Tells the leader that another tab has deleted items.

@@ -3,8 +3,8 @@
 use js_sys::{Array, Uint8Array};
 use remuda_client::member_keys::MemberKeyEvent;
 use remuda_client::{
-    CommandOutcome, Connection, Engine, Event, Failure, Keyring, OpenedPayload, OutboxCounts, Recording, Subscription,
-    SubscriptionSpec, SubscriptionState, TailKey, Watermarks,
+    CommandOutcome, Connection, Engine, Event, Failure, Keyring, OpenedPayload, OutboxCounts, Recording, TailKey,
+    Watermarks,
 };
 use remuda_position::outbox::{OutboxEntry, OutboxState};
 use remuda_position::{
@@ -13,7 +13,6 @@ use remuda_position::{
 };
 use remuda_session::{ProviderClock, Transport};
 use remuda_verify::response::AnsweredResult;
-use remuda_verify::retention::JustifiedRefusal;
 use remuda_web::clock::{date_ms, now_ms};
 use remuda_wire::delivery::RecordDelivery;
 use remuda_wire::lane::{LaneEvent, LaneRecord, LaneStatus};
@@ -27,7 +26,7 @@ use remuda_wire::Bytes32;
 use wasm_bindgen::JsValue;
 
 use crate::group::{config_members, dead_letter_members, state_members};
-use crate::object::{number, time_ms, Builder, ToJs};
+use crate::object::{number, time_ms, Builder};
 use crate::thrown::{failure_object, thrown, with_evidence};
 
 const fn assurance_name(assurance: ItemAssurance) -> &'static str {
@@ -227,58 +226,6 @@ pub fn boundary(boundary: &Boundary) -> JsValue {
         .build()
 }
 
-fn lanes(spec: &SubscriptionSpec) -> JsValue {
-    match spec {
-        SubscriptionSpec::FullStream => JsValue::from_str("all"),
-        SubscriptionSpec::StandardReplay(scope) => match scope.lanes() {
-            None => JsValue::from_str("all"),
-            Some(lanes) => lanes.iter().map(ToJs::to_js).collect::<Array>().into(),
-        },
-        SubscriptionSpec::Group(group) | SubscriptionSpec::DeadLetters(group) => {
-            [group.lane_id].iter().map(ToJs::to_js).collect::<Array>().into()
-        }
-        SubscriptionSpec::ScopedProofs(scope) => scope.lanes().iter().map(ToJs::to_js).collect::<Array>().into(),
-    }
-}
-
-fn subscription(engine: &Engine, key: PositionKey, subscription: &Subscription) -> JsValue {
-    let state = match subscription.state() {
-        SubscriptionState::Opening => "opening",
-        SubscriptionState::Live if subscription.is_stalled() => "stalled",
-        SubscriptionState::Live => "live",
-        SubscriptionState::Due { attempt: 0, .. } => "opening",
-        SubscriptionState::Due { .. } => "re-entering",
-        SubscriptionState::Failed => "failed",
-    };
-    let verification = match subscription.spec() {
-        SubscriptionSpec::ScopedProofs(_) => "scoped-proofs",
-        SubscriptionSpec::FullStream => "full-stream",
-        SubscriptionSpec::StandardReplay(_) => "receipts",
-        SubscriptionSpec::Group(_) => "group",
-        SubscriptionSpec::DeadLetters(_) => "dead-letters",
-    };
-    let (records, batches) = subscription.verified();
-    Builder::new()
-        .with("key", &key.0)
-        .with_value("lanes", &lanes(subscription.spec()))
-        .with("verification", verification)
-        .with("state", state)
-        .with_value("boundary", &boundary(subscription.boundary()))
-        .with_value("waiting", &number(subscription.waiting()))
-        .with("verifiedRecords", &records)
-        .with("verifiedBatches", &batches)
-        .with("durableWatermark", &subscription.watermark())
-        .with("caughtUp", &subscription.is_caught_up())
-        .with("floor", &subscription.floor().map(JustifiedRefusal::floor))
-        .with_value(
-            "failure",
-            &subscription.failure().map_or(JsValue::NULL, |(failure, at_ms)| {
-                with_evidence(failure_object(failure, at_ms), engine.evidence(Some(key), failure))
-            }),
-        )
-        .build()
-}
-
 fn outbox_counts(counts: OutboxCounts) -> JsValue {
     Builder::new()
         .with_value("queued", &number(counts.queued))
@@ -304,7 +251,7 @@ fn clock_offset(clock: ProviderClock) -> JsValue {
 }
 
 /// The whole status of an engine.
-pub fn status(engine: &Engine, storage: &str) -> JsValue {
+pub fn status(engine: &Engine, subscriptions: &Array, storage: &str) -> JsValue {
     let (connection, retry_at_ms, transport) = match engine.connection() {
         Connection::Idle => ("idle", None, None),
         Connection::Connecting => ("connecting", None, None),
@@ -313,19 +260,13 @@ pub fn status(engine: &Engine, storage: &str) -> JsValue {
         Connection::Waiting { retry_at_ms } => ("waiting", Some(date_ms(*retry_at_ms)), None),
         Connection::Closed => ("closed", None, None),
     };
-    let subscriptions: Array = engine
-        .subscriptions()
-        .iter()
-        .filter(|(_, one)| !one.is_internal())
-        .map(|(key, one)| subscription(engine, *key, one))
-        .collect();
     Builder::new()
         .with("connection", connection)
         .with_value("retryAtMs", &retry_at_ms.map_or(JsValue::NULL, time_ms))
         .with_value("transport", &transport.map_or(JsValue::NULL, JsValue::from_str))
         .with("halted", &engine.halted_by().map(|failure| failure_object(failure, date_ms(now_ms()))))
         .with("storage", storage)
-        .with_value("subscriptions", &subscriptions)
+        .with_value("subscriptions", subscriptions)
         .with_value("outbox", &outbox_counts(engine.outbox()))
         .with_value("clockOffsetMs", &clock_offset(engine.clock()))
         .with_value("watermarks", &engine.watermarks().map_or(JsValue::NULL, watermarks))

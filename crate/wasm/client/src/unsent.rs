@@ -13,15 +13,18 @@ use crate::thrown::store_error;
 #[wasm_bindgen]
 impl Client {
     /// Resolves to an `OwnChange` for each change of the outbox since the last call. Calls must not overlap.
+    /// With `only_new`, it reads only the entries that were added since.
     ///
     /// # Errors
     /// Throws a `store/…`.
     #[wasm_bindgen(js_name = ownChanges)]
-    pub async fn own_changes(&self) -> Result<Array, JsValue> {
+    pub async fn own_changes(&self, only_new: bool) -> Result<Array, JsValue> {
         let (outbox, rows) = self.open_outbox(false)?;
-        let listed = outbox.list(&rows, HEAD, usize::MAX).await.map_err(|error| store_error(&error))?;
+        let after = if only_new { self.2.borrow().last_number() } else { HEAD };
+        let listed = outbox.list(&rows, after, usize::MAX).await.map_err(|error| store_error(&error))?;
         let entries: Vec<_> = listed.iter().collect();
-        let changes = self.2.borrow_mut().update(&entries, self.0.keyring().as_deref(), self.0.authors().is_some());
+        let changes =
+            self.2.borrow_mut().update_after(after, &entries, self.0.keyring().as_deref(), self.0.authors().is_some());
         let objects = Array::new();
         for change in changes {
             let ((hold, entry), content) = match change {

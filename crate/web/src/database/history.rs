@@ -21,6 +21,17 @@ impl IdbHistory {
     fn catalog_key(&self, position: Bytes32) -> Vec<u8> {
         [self.stream.0, position.0].concat()
     }
+
+    /// Requests the positions together.
+    pub(super) async fn positions(&self, keys: &[PositionKey]) -> Result<Vec<Option<StoredPosition>>, StoreError> {
+        let store = self.transaction.store(POSITIONS)?;
+        let values = store.get_each(keys.iter().map(|PositionKey(key)| &key.0[..]))?;
+        values.await?.into_iter().map(decode_position).collect()
+    }
+}
+
+fn decode_position(bytes: Option<Vec<u8>>) -> Result<Option<StoredPosition>, StoreError> {
+    bytes.map(|bytes| StoredPosition::from_bytes(&bytes).map_err(|_| StoreError::Corrupt)).transpose()
 }
 
 impl HistoryStore for IdbStore {
@@ -49,8 +60,7 @@ impl HistoryTransaction for IdbHistory {
     }
 
     async fn position(&self, PositionKey(key): PositionKey) -> Result<Option<StoredPosition>, StoreError> {
-        let bytes = self.transaction.store(POSITIONS)?.get(&key.0).await?;
-        bytes.map(|bytes| StoredPosition::from_bytes(&bytes).map_err(|_| StoreError::Corrupt)).transpose()
+        decode_position(self.transaction.store(POSITIONS)?.get(&key.0).await?)
     }
 
     fn put_position(&self, PositionKey(key): PositionKey, position: &[u8]) -> Result<(), StoreError> {

@@ -8,7 +8,7 @@ use remuda_position::outbox::cursor::Cursor;
 use remuda_position::outbox::{
     AppendOrder, Enqueued, OutboxChanges, OutboxEntry, OutboxHead, OutboxKey, OutboxWrite, RowChange, HEAD,
 };
-use remuda_position::{Fence, PositionKey, RowBytes, Store, StoreError, StoredPosition, WriteSet};
+use remuda_position::{Fence, PositionKey, Store, StoreError, StoredPosition, Write};
 use remuda_wire::codec::{Canonical, VersionOne};
 use remuda_wire::request::AppendRequest;
 use remuda_wire::{object, Bytes32};
@@ -137,31 +137,37 @@ impl IdbStore {
             meta.put(key, value)?;
         }
         transaction.complete().await?;
+        self.catalog.take();
         Ok(Fence(raised))
     }
 
     /// Leaving before `complete` aborts: a refused write has written nothing.
-    async fn write(&self, write: &WriteSet, receipts: Option<RowBytes>) -> Result<(), StoreError> {
+    async fn write(&self, writes: &[Write<'_>]) -> Result<(), StoreError> {
         // Who enqueues waits for no commit that has nothing to say of appends.
         let mut stores = vec![META, POSITIONS, ROWS];
-        stores.extend(write.outbox.is_some().then_some(OUTBOX));
-        stores.extend(write.orders.first().map(|_| CATALOG));
+        stores.extend(writes.iter().any(|(it, _)| it.outbox.is_some()).then_some(OUTBOX));
+        stores.extend(writes.iter().any(|(it, _)| !it.orders.is_empty()).then_some(CATALOG));
         let history = IdbHistory { transaction: self.begin(&stores, Mode::WriteStrict)?, stream: self.stream };
-        if stored_fence(&history.transaction.store(META)?, &self.stream).await? != write.fence.0 {
+        let fence = stored_fence(&history.transaction.store(META)?, &self.stream).await?;
+        if writes.iter().any(|(it, _)| it.fence.0 != fence) {
             return Err(StoreError::Fenced);
         }
-        if history.position(write.key).await?.map(|position| position.revision()) != write.expected {
+        let keys: Vec<_> = writes.iter().map(|(it, _)| it.key).collect();
+        let revisions = history.positions(&keys).await?.into_iter().map(|it| it.map(|it| it.revision()));
+        if !revisions.eq(writes.iter().map(|(it, _)| it.expected)) {
             return Err(StoreError::Conflict);
         }
-        if let Some(changes) = &write.outbox {
-            change_outbox(&history.transaction.store(OUTBOX)?, changes).await?;
-        }
         let catalog = Rc::clone(&self.catalog.borrow());
-        let rows = share(&history, &catalog, write.key, &write.rows).await?;
-        rows.iter().try_for_each(|row| history.put_row(write.key, row))?;
-        receipts.iter().try_for_each(|row| history.put_row(write.key.receipts(), row))?;
-        history.put_position(write.key, &write.position)?;
-        erase(&history, &write.orders).await?;
+        for (write, receipts) in writes {
+            if let Some(changes) = &write.outbox {
+                change_outbox(&history.transaction.store(OUTBOX)?, changes).await?;
+            }
+            let rows = share(&history, &catalog, write.key, &write.rows).await?;
+            rows.iter().try_for_each(|row| history.put_row(write.key, row))?;
+            receipts.iter().try_for_each(|row| history.put_row(write.key.receipts(), row))?;
+            history.put_position(write.key, &write.position)?;
+            erase(&history, &write.orders).await?;
+        }
         history.complete().await
     }
 
@@ -192,12 +198,8 @@ impl Store for IdbStore {
         self.history(false)?.position(key).await.map_err(|fault| self.explain(fault))
     }
 
-    async fn apply(&self, write: &WriteSet) -> Result<(), StoreError> {
-        self.apply_with_receipts(write, None).await
-    }
-
-    async fn apply_with_receipts(&self, write: &WriteSet, receipts: Option<RowBytes>) -> Result<(), StoreError> {
-        self.write(write, receipts).await.map_err(|fault| self.explain(fault))
+    async fn apply_all(&self, writes: &[Write<'_>]) -> Result<(), StoreError> {
+        self.write(writes).await.map_err(|fault| self.explain(fault))
     }
 
     async fn rows_after(

@@ -1,0 +1,152 @@
+/** A quiet chat costs a message, an idle tab and the opening of another chat almost nothing. */
+import type { Tab } from "../support/device.js";
+import { startTeam } from "../support/team.js";
+import { expect, test } from "../support/test.js";
+import type { World } from "../support/world.js";
+
+const CHATS = 24;
+const LANES = Array.from({ length: CHATS }, (_, at) => `chat${at}`);
+
+/** Returns a function that gives the costs of a step: those of the device's database, and the posts of this tab's workers. */
+function meter(tab: Tab) {
+  let costs = { transactions: 0, commits: 0, rows: 0, posts: 0, subscriptions: 0 };
+  const { IDBDatabase, IDBObjectStore } = tab.realm.scope;
+  const [{ transaction }, { getAll }] = [IDBDatabase.prototype, IDBObjectStore.prototype];
+  IDBDatabase.prototype.transaction = function (...args) {
+    costs.transactions += 1;
+    if (args[1] === "readwrite") costs.commits += 1;
+    return transaction.apply(this, args);
+  };
+  IDBObjectStore.prototype.getAll = function (...args) {
+    const request = getAll.apply(this, args);
+    request.addEventListener("success", () => (costs.rows += request.result.length));
+    return request;
+  };
+  for (const { scope } of tab.workers) {
+    const { postMessage } = scope;
+    scope.postMessage = (message) => {
+      costs.posts += 1;
+      const listed = [message].flat().flatMap(({ event }) => event?.status?.subscriptions ?? []);
+      costs.subscriptions += listed.filter((it) => typeof it === "object").length;
+      postMessage(message);
+    };
+  }
+  return async (step: () => Promise<unknown>) => {
+    costs = { transactions: 0, commits: 0, rows: 0, posts: 0, subscriptions: 0 };
+    await step();
+    return { ...costs };
+  };
+}
+
+async function visit(world: World, tab: Tab) {
+  const remuda = await tab.imports.remuda.connect("/access");
+  const latest = new Map<string, readonly { data: unknown; message: unknown }[]>();
+  const follow = async (lane: string, options = {}) => {
+    const lists = (await remuda.messages(lane, options)).list();
+    void (async () => {
+      for await (const list of lists) latest.set(lane, list);
+    })();
+    await world.eventually(() => expect(lists.caughtUp).toBe(true));
+  };
+  return {
+    remuda,
+    latest,
+    measure: meter(tab),
+    open: (lanes: string[], options = {}) => Promise.all(lanes.map((lane) => follow(lane, options))),
+    /** Also waits until the quiet chats have stored their positions. */
+    async sees(text: string) {
+      await world.eventually(() => expect(latest.get("chat0").at(-1)).toMatchObject({ data: text, outbox: null }));
+      await world.sleep(2_500);
+    },
+  };
+}
+
+async function start(world: World, kind: "fast" | "standard" = "fast") {
+  const team = await startTeam(world, { encrypted: true, authors: true, class: kind });
+  const ben = await team.join("ben");
+  const say = async (text: string, lane = "chat0") => (await (await ben.messages(lane)).append(text)).durable;
+  await Promise.all(LANES.map((lane) => say("hello", lane)));
+  return { say, tab: team.device("ada").open() };
+}
+
+for (const kind of ["fast", "standard"] as const) {
+  test(`a message costs few transactions and posts, however many chats of a ${kind} stream are open`, async (world) => {
+    const { say, tab } = await start(world, kind);
+    const { remuda, open, sees, measure } = await visit(world, tab);
+    const chat = await remuda.messages("chat0");
+    const exchange = async (text: string) => ({
+      theirs: await measure(() => say(text).then(() => sees(text))),
+      own: await measure(() => chat.append(`${text}!`).then(() => sees(`${text}!`))),
+    });
+    await open(LANES.slice(0, 1));
+    await exchange("first");
+    const alone = await exchange("alone");
+    await open(LANES.slice(1));
+    await world.sleep(2_500);
+    const { theirs, own } = await exchange("among many");
+    expect(theirs.commits).toBeLessThanOrEqual(2);
+    expect(own.transactions).toBeLessThanOrEqual(20);
+    expect(theirs.posts).toBeLessThanOrEqual(alone.theirs.posts + 2);
+    expect(own.posts).toBeLessThanOrEqual(alone.own.posts + 6);
+    if (kind === "fast") expect(new Set(remuda.status.subscriptions.map((it) => it.boundary.checkpoint)).size).toBe(1);
+  });
+
+  for (const options of [{}, { from: { last: 50 } }])
+    test(`each chat of a ${kind} stream opens at a fixed cost, with ${JSON.stringify(options)}`, async (world) => {
+      let { tab } = await start(world, kind);
+      for (const device of ["new", "reloaded"]) {
+        const { open, measure, latest } = await visit(world, tab);
+        const costs = await measure(() => open(LANES, options));
+        expect(LANES.map((lane) => latest.get(lane).map(({ data }) => data))).toEqual(LANES.map(() => ["hello"]));
+        expect(costs.transactions / CHATS, device).toBeLessThanOrEqual(15);
+        expect(costs.subscriptions / CHATS, device).toBeLessThanOrEqual(10);
+        expect(costs.rows / CHATS, device).toBeLessThanOrEqual(8);
+        tab = await tab.reload();
+      }
+    });
+}
+
+test("an idle second tab reads nothing, and reads every position at once after a lost message", async (world) => {
+  const { say, tab } = await start(world);
+  await visit(world, tab);
+  const { open, measure, sees, remuda } = await visit(world, tab.device.open());
+  await open(LANES);
+  await world.sleep(3_000);
+  expect((await measure(() => world.sleep(5_000))).transactions).toBe(0);
+
+  tab.device.channels.loses = ({ type }) => type === "service";
+  const lost = await measure(() => say("unheard").then(() => sees("unheard")));
+  expect(lost.transactions).toBeLessThan(CHATS);
+  tab.device.channels.loses = null;
+  await say("heard").then(() => sees("heard"));
+  const stored = await (await remuda.messages("chat1")).subscription.boundary();
+  expect(remuda.status.subscriptions.map((it) => it.boundary.checkpoint)).toEqual(LANES.map(() => stored.checkpoint));
+});
+
+test("a page that listens to `batch` gets one for each subscription, in every tab", async (world) => {
+  const { say, tab } = await start(world);
+  const pages = [await visit(world, tab), await visit(world, tab.device.open())];
+  await pages[0].open(LANES);
+  await world.sleep(2_500);
+  const counts = pages.map(async ({ remuda }) => {
+    const keys = new Set<string>();
+    const next = () => new Promise<CustomEvent>((resolve) => remuda.addEventListener("batch", resolve, { once: true }));
+    while (keys.size < CHATS) keys.add((await next()).detail.key);
+    return keys.size;
+  });
+  await say("news");
+  expect(await Promise.all(counts)).toEqual([CHATS, CHATS]);
+});
+
+test("an offline append reads no earlier entry of the outbox", async (world) => {
+  const { tab } = await start(world);
+  const { remuda, open, measure, latest } = await visit(world, tab);
+  await open(["chat0"]);
+  tab.device.setOnline(false);
+  const chat = await remuda.messages("chat0");
+  const costs = await measure(async () => {
+    for (let number = 1; number <= 60; number++) await chat.append(number).then(() => world.sleep(20));
+    await world.eventually(() => expect(latest.get("chat0")).toHaveLength(61));
+  });
+  expect(costs.rows / 60).toBeLessThanOrEqual(4);
+});
