@@ -5,6 +5,7 @@ import { basename, dirname } from "node:path";
 import { fileURLToPath } from "node:url";
 import { gzipSync } from "node:zlib";
 import { rolldown } from "rolldown";
+import { writeCommands } from "./commands.mjs";
 import { writeCommonJs } from "./commonjs.mjs";
 
 const at = (path) => fileURLToPath(new URL(`../${path}`, import.meta.url));
@@ -49,4 +50,5 @@ const { output } = await thread.generate({ format: "cjs", minify: true, codeSpli
 const MODULES = Object.fromEntries(["admin", "feeds", "verifier"].map((name) => [name, packed(`${name}/remuda_${name}`)]));
 embed("node.js", { MODULES, THREAD: output[0].code });
 
+await writeCommands(at("dist"));
 await writeCommonJs(at("dist"));

@@ -4,6 +4,7 @@ import { createHash } from "node:crypto";
 import { createReadStream, existsSync } from "node:fs";
 import { mkdir, readdir, readFile, stat, writeFile } from "node:fs/promises";
 import { basename, dirname, join, relative, sep } from "node:path";
+import { mapParallel, STATE_WRITES } from "../admin/base/each.js";
 import { invalid } from "../common/arguments.js";
 import { EARLIER, KEYS_FILE, PRIVATE_FOLDER, STATE_FOLDER } from "../node/defaults.js";
 import { createPrivateFolder, GIT_IGNORE } from "../node/private-files.js";
@@ -42,16 +43,17 @@ export async function backUpOwner(
   const states = files.size - 1;
   if (states === 0 && !isDatabase(state))
     throw invalid("--state", "the folder that your servers use as `state`", state);
-  // The list is written last, so an interrupted backup does not verify.
   const lines = [...files].map(([name, bytes]) => `${createHash("sha256").update(bytes).digest("hex")}  ${name}\n`);
-  files.set(CHECKSUMS, Buffer.from(lines.join("")));
   const folder = join(parent, `owner-${Date.now()}`);
   createPrivateFolder(folder);
   if (places !== EARLIER) createPrivateFolder(join(folder, PRIVATE_FOLDER));
-  for (const [name, bytes] of files) {
+  const write = async ([name, bytes]: [string, Uint8Array]): Promise<void> => {
     await mkdir(dirname(join(folder, name)), { recursive: true, mode: 0o700 });
     await writeFile(join(folder, name), bytes, { flag: "wx", mode: 0o600, flush: true });
-  }
+  };
+  await mapParallel([...files], STATE_WRITES, write);
+  // The list is written last, so an interrupted backup does not verify.
+  await write([CHECKSUMS, Buffer.from(lines.join(""))]);
   return { folder, states };
 }
 

@@ -1,6 +1,7 @@
 /// <reference types="node" />
 /** `remuda stream recover`. */
 import { createInterface } from "node:readline/promises";
+import { mapParallel, SMALL_REQUESTS } from "../admin/base/each.js";
 import { nullIfLost } from "../admin/base/error.js";
 import type { CopyProgress, MigrationResult, RecoverTenantsOptions, RecoveryPlan, TenantRecovery } from "../admin.js";
 import { listStreams, readStream, recoverStream, recoverTenants } from "../admin.js";
@@ -89,13 +90,15 @@ export async function recoverAll(flags: RecoverFlags, provider: Partial<RecoverT
     if (isDryRun && RemudaError.from(thrown).code === "admin/not-confirmed") return tenants;
     throw thrown;
   });
-  const unnamed: string[] = [];
   const named = await tenantsById(flags);
-  for (const { streamId, status } of await listStreams(owner)) {
-    if (status === "closed" || named.has(streamId)) continue;
+  const others = (await listStreams(owner)).filter(
+    ({ streamId, status }) => status !== "closed" && !named.has(streamId),
+  );
+  const own = await mapParallel(others, SMALL_REQUESTS, async ({ streamId }) => {
     const record = await readStream({ ...owner, streamId }).catch(nullIfLost);
-    if (!record || record.stream.owner === owner.keys.owner) unnamed.push(streamId);
-  }
+    return !record || record.stream.owner === owner.keys.owner ? [streamId] : [];
+  });
+  const unnamed = own.flat();
   const results = tenants.map(({ result, ...tenant }) => ({
     ...tenant,
     ...result,

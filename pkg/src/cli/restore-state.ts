@@ -2,6 +2,7 @@
 /** The owner's part of `remuda stream restore`: reading the surviving state, and changing it as one step. */
 import { mkdir, realpath, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { mapParallel, STATE_WRITES } from "../admin/base/each.js";
 import type { Entries } from "../admin/restore/tenant-record.js";
 import { isOwnKey } from "../admin/state/directory.js";
 import { jsonObject } from "../common/http.js";
@@ -42,7 +43,9 @@ export async function keepAside({ location, stored }: SurvivingState): Promise<s
   const folder = isDatabase(location) ? `${STATE_FOLDER}.${name}` : join(location, name);
   await mkdir(folder, { recursive: true, mode: 0o700 });
   ignoreFolder(await realpath(folder));
-  for (const [key, value] of stored) await writeFile(join(folder, `${key}.json`), value, { mode: 0o600, flush: true });
+  await mapParallel([...stored], STATE_WRITES, ([key, value]) =>
+    writeFile(join(folder, `${key}.json`), value, { mode: 0o600, flush: true }),
+  );
   return folder;
 }
 
@@ -59,6 +62,6 @@ export async function writeState({ location, stored, entries }: SurvivingState, 
   if (changes.length === 0 && (stored.get(JOURNAL) ?? "false") === "false") return;
   const journal = JSON.stringify({ changes });
   await swap(JOURNAL, stored.get(JOURNAL) ?? null, journal);
-  for (const change of changes) await swap(...change);
+  await mapParallel(changes, STATE_WRITES, (change) => swap(...change));
   await swap(JOURNAL, journal, "false");
 }

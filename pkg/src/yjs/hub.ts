@@ -30,7 +30,7 @@ interface Connection {
 
 /** Gives the documents of one client to the parts of each connection. */
 export class Hub extends Stream implements Links {
-  readonly store: RowStore;
+  store: RowStore;
   readonly attached = new Set<Link>();
   /** The documents that have a provider, attached or not. */
   readonly provided = new Set<Link>();

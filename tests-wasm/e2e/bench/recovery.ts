@@ -1,6 +1,6 @@
 /**
  * The peak memory of a process that recovers a stream of 100 MB, and one of 1 GB. `REMUDA_MEGABYTES` sets the smaller size.
- * Streams of small records have a twentieth of those sizes, counted with the provider's overhead. Each record takes a round trip.
+ * Streams of small records have a twentieth of those sizes, counted with the provider's overhead.
  */
 import { execFile } from "node:child_process";
 import { randomBytes } from "node:crypto";

@@ -62,3 +62,28 @@ test("a call that cannot succeed ends with its cause", async (world) => {
   expect(await refusal(cut)).toMatch(/^transport\//);
   expect(await refusal(readDocument(stream, "plan"))).toMatch(/^admin\/unreachable/);
 });
+
+test("calls that follow each other share a connection, and each reads the latest edits", async (world) => {
+  const portal = startPortal(world, { encrypted: true, authors: true });
+  const [{ readDocument }, stream] = [portal.server.imports.keeper, await portal.streams.get("acme")];
+  const page = openDocument(portal.node.imports, await portal.join("acme"), "plan");
+  await page.type("0").whenDurable();
+  portal.server.link.latencyMs = portal.node.link.latencyMs = [1, 1];
+  const isServers = ({ from, line }) => from === portal.server.link.name && line.startsWith("WS");
+  const connections = () => world.network.requests.filter(isServers).length;
+  const before = connections();
+  for (const digit of "12345") {
+    const doc = await readDocument(stream, "plan");
+    expect(doc.getText().toJSON()).toBe(page.text);
+    // The result is the caller's own.
+    doc.getText().insert(0, "private");
+    await page.type(digit).whenDurable();
+  }
+  expect(connections() - before).toBe(1);
+  for (const digit of "6789") await portal.type("acme", "plan", digit);
+  expect(connections() - before).toBe(2);
+
+  await stream.revokeGrants();
+  await portal.type("acme", "plan", "!");
+  expect(await portal.text("acme", "plan")).toBe("0123456789!");
+});

@@ -6,11 +6,11 @@
 import { type StoreClient, storeClient } from "../../cbqs/store/client.js";
 import type { Replayed } from "../../cbqs/store/replay.js";
 import type { Batch, PlaceKey, Point } from "../../cbqs/store/types.js";
-import { inParallel } from "../../common/scheduling.js";
 import { completenessOf } from "../../documents/coverage.js";
 import { decode, type Entry, PART, UPDATE } from "../../documents/message.js";
 import { isMark, type ProofState, pointOf, UNPROVABLE } from "../../documents/proof-mark.js";
-import { LaneStore } from "../records/archive.js";
+import { mapParallel, SMALL_REQUESTS } from "../base/each.js";
+import { indexesOf, type LaneIndex, LaneStore, PARALLEL_DOCUMENTS } from "../records/archive.js";
 import { copiesOf } from "../records/copy-authors.js";
 import type { LaneCopy } from "../records/copy-lanes.js";
 import { type Goal, judgeLane, recordsOf, requireBefore } from "../records/read-lane.js";
@@ -35,6 +35,11 @@ interface Survey {
   registered: Set<string>;
 }
 
+interface Indexed {
+  lane: LaneCopy;
+  index: LaneIndex;
+}
+
 /** The outcome for one lane. */
 interface LaneResult {
   isDocument: boolean;
@@ -54,11 +59,14 @@ export async function copyFast(copy: RecordCopy & { splitter: Splitter }): Promi
   const results = new Map<LaneCopy, LaneResult>();
   let first: Promise<Batch> | undefined;
 
-  const copyLane = async (lane: LaneCopy, survey: Survey, { after, floor, send }: ArchiveCopy): Promise<void> => {
+  const copyLane = async (
+    { lane, index }: Indexed,
+    survey: Survey,
+    { after, floor, send }: ArchiveCopy,
+  ): Promise<void> => {
     const { goal, replayed } = survey;
     const { count, unreadable, hasOnlyEdits } = survey.lanes.get(lane.from) ?? { ...NONE, hasOnlyEdits: false };
     const store = new LaneStore(source, lane.from);
-    const index = await store.index();
     const snapshot = await store.snapshot(index);
     if (target) requireBefore(store, snapshot, goal);
     const { batches, expired } = await store.batches(index, after, floor);
@@ -94,7 +102,19 @@ export async function copyFast(copy: RecordCopy & { splitter: Splitter }): Promi
   };
   const counts = await copyRecords(copy, lanes, async (archives) => {
     const found = await survey(source, copy.end?.goal ?? (await source.heads({ lanes: [] })).checkpoint);
-    await inParallel(lanes, (lane) => copyLane(lane, found, archives));
+    const indexes = await indexesOf(
+      source,
+      lanes.map(({ from }) => from),
+    );
+    const indexed = lanes.map((lane, at) => ({ lane, index: indexes[at] as LaneIndex }));
+    const isLarge = ({ index }: Indexed): boolean => Boolean(index.snapshot || archives.floor);
+    const copyOne = (one: Indexed): Promise<void> => copyLane(one, found, archives);
+    await mapParallel(indexed.filter(isLarge), PARALLEL_DOCUMENTS, copyOne);
+    await mapParallel(
+      indexed.filter((one) => !isLarge(one)),
+      SMALL_REQUESTS,
+      copyOne,
+    );
   });
 
   const all = lanes.map((lane) => ({ lane: lane.to, ...(results.get(lane) as LaneResult) }));

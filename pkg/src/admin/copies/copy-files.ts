@@ -2,15 +2,18 @@
 import type { Remuda } from "../../cbqs/remuda.js";
 import type { Abortable } from "../../common/abort.js";
 import { hasCode } from "../../files/error.js";
-import { chunkIndexes } from "../../files/format.js";
+import { CHUNK_BYTES, chunkIndexes } from "../../files/format.js";
 import { type ListedFile, listAll } from "../../files/manage.js";
-import { Transfer } from "../../files/transfer.js";
+import { type Destination, Transfer } from "../../files/transfer.js";
+import { mapParallel, SMALL_REQUESTS } from "../base/each.js";
 import { adminError } from "../base/error.js";
 import { createMissing, mapLanes } from "../records/copy-lanes.js";
 import type { Progress } from "../records/copy-progress.js";
 import type { StreamAdmin } from "../streams/stream.js";
 
 const MAX_DELETIONS_BYTES = 16_384 * 32;
+/** Each of them has several chunks in transit. */
+const PARALLEL_LARGE_FILES = 8;
 
 /** The owner's client of a stream. */
 export interface Side {
@@ -31,27 +34,38 @@ export async function copyFiles(
   if (!files) return 0;
   if (to) await copyDeletions(source, new Transfer(to.remuda, { signal }));
   if (files.length === 0 || !to) return files.length;
-  const target = new Transfer(to.remuda, { signal });
   const lanes = new Map((await mapLanes(from.remuda, to.remuda)).map((copy) => [copy.from, copy]));
   // A custom copy may not have created them.
-  await createMissing(to.remuda, [...new Set(files.flatMap(({ lane }) => lanes.get(lane) ?? []))]);
+  await createMissing(to, [...new Set(files.flatMap(({ lane }) => lanes.get(lane) ?? []))]);
   const members = await mapMembers(from.admin, to.admin);
-  for (const file of files) {
+  const copyOne = async (file: ListedFile): Promise<void> => {
     const lane = lanes.get(file.lane)?.to;
     if (!lane) throw adminError("admin/migration-mismatch", `the lane of file ${file.hash} is not listed`);
-    const manifest = await source.manifest(file);
-    const destination = { lane, member: members.get(file.member) ?? file.member };
-    await target.upload(manifest, destination, (index) => source.chunk(manifest, index));
-    try {
-      await target.manifest(file);
-      await target.each(chunkIndexes(file.size), (index) => target.chunk(manifest, index));
-    } catch (thrown) {
-      const differs = hasCode(thrown, "client/file-corrupt") || hasCode(thrown, "client/file-not-found");
-      throw differs ? adminError("admin/migration-mismatch", `file ${file.hash}`, thrown) : thrown;
-    }
+    // A failure ends every request of its transfer, and must not be taken for that of another file.
+    const target = new Transfer(to.remuda, { signal });
+    await copyFile(file, source, target, { lane, member: members.get(file.member) ?? file.member });
     progress.add("files", 1, file.size);
-  }
+  };
+  const isLarge = ({ size }: ListedFile): boolean => size > CHUNK_BYTES;
+  await mapParallel(
+    files.filter((file) => !isLarge(file)),
+    SMALL_REQUESTS,
+    copyOne,
+  );
+  await mapParallel(files.filter(isLarge), PARALLEL_LARGE_FILES, copyOne);
   return files.length;
+}
+
+async function copyFile(file: ListedFile, source: Transfer, target: Transfer, destination: Destination): Promise<void> {
+  const manifest = await source.manifest(file);
+  await target.upload(manifest, destination, (index) => source.chunk(manifest, index));
+  try {
+    await target.manifest(file);
+    await target.each(chunkIndexes(file.size), (index) => target.chunk(manifest, index));
+  } catch (thrown) {
+    const differs = hasCode(thrown, "client/file-corrupt") || hasCode(thrown, "client/file-not-found");
+    throw differs ? adminError("admin/migration-mismatch", `file ${file.hash}`, thrown) : thrown;
+  }
 }
 
 /** Without them, a reader of the new stream would take a deleted file for one that is still queued. */

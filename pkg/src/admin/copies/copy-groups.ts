@@ -4,6 +4,7 @@ import type { Run } from "../../access/types.js";
 import { decryptReason, encryptReason } from "../../cbqs/reason-cipher.js";
 import { RemudaError } from "../../common/error.js";
 import { type PlaceKey, placeKey } from "../../common/place.js";
+import { mapParallel, SMALL_REQUESTS } from "../base/each.js";
 import { adminError } from "../base/error.js";
 import { storeRequest } from "../owner/store-request.js";
 import type { LaneCopy } from "../records/copy-lanes.js";
@@ -41,8 +42,9 @@ export async function copyGroups(
   if (!exported) return { leftOut: ["groups"] };
   const sequenceOf = (place: PlaceKey): number => Number(`0x0${place.slice(16)}`);
   const groups = { count: 0, waiting: 0, deadLetters: 0 };
-  for (const { nextRecord, ...group } of exported) {
-    const lane = lanes.find((copy) => copy.from === group.lane)?.to;
+  const copiedLanes = new Map(lanes.map((copy) => [copy.from, copy.to]));
+  await mapParallel(exported, SMALL_REQUESTS, async ({ nextRecord, ...group }) => {
+    const lane = copiedLanes.get(group.lane);
     if (!lane) throw adminError("admin/copy-incomplete", `lane ${group.lane} has a group, but is not listed`);
     const send = async (page: object): Promise<unknown> =>
       to && storeRequest(to.admin.owner, to.remuda, "groups/import", JSON.stringify({ ...group, lane, ...page }));
@@ -65,12 +67,12 @@ export async function copyGroups(
     await send({ jobs: [], nextRecord: sequenceOf(copyThrough(runs, placeKey(0, Math.max(nextRecord - 1, 0)))) + 1 });
     const status = await (to ?? from).remuda.readGroup({ lane, group: group.group });
     if (!status !== group.isDeleted) throw adminError("admin/migration-mismatch", `group ${group.group}`);
-    if (!status) continue;
+    if (!status) return;
     const deadLetters = to ? status.dead : dead;
     groups.count += 1;
     groups.waiting += status.waiting + status.leased + status.dead - deadLetters;
     groups.deadLetters += deadLetters;
-  }
+  });
   return groups.count > 0 ? { groups } : {};
 }
 

@@ -6,13 +6,11 @@ import { REFUSED_AUTHORSHIPS } from "../../cbqs/message.js";
 import { erasedItem, isAppended, type PlacedItem, placeOf } from "../../cbqs/placed.js";
 import type { Remuda } from "../../cbqs/remuda.js";
 import { storeClient } from "../../cbqs/store/client.js";
-import type { AppendRecord, GapItem, RecordItem, StandardRecordItem } from "../../cbqs/types.js";
-import { RemudaError } from "../../common/error.js";
+import type { GapItem, RecordItem, StandardRecordItem } from "../../cbqs/types.js";
 import { randomId } from "../../common/hex.js";
 import { type PlaceKey, placeKey } from "../../common/place.js";
 import { adminError } from "../base/error.js";
 import type { StreamClass } from "../base/types.js";
-import { whenOpen } from "../provider/session.js";
 import { type Copy, requireChecked, signatureOf } from "../records/copy-authors.js";
 import { isEqual, type LaneCopy, requireListedAsCreated } from "../records/copy-lanes.js";
 import type { PlaceRecorder } from "../records/copy-places.js";
@@ -22,25 +20,13 @@ import { readToEnd } from "../records/read-records.js";
 import { Tally } from "../records/tally.js";
 import type { MigrationResult } from "../state/state.js";
 import type { Splitter } from "./copy-parts.js";
+import { RecordSender } from "./record-sender.js";
 
 /** `isLeading` marks every part of a split record but its last. */
 type Readable = (RecordItem | StandardRecordItem) & { payload: Uint8Array; isLeading?: boolean };
 /** An erased record gets an empty copy, which the target erases too. Its place and its order then survive the move. */
 type Original = Readable | ErasedItem;
 type Records = AsyncGenerator<Original | GapItem, void>;
-
-const RETRY_MS = 250;
-
-/** The target has lost its connection, and perhaps its latest records. The copy must compare it with the source again. */
-export class Interruption extends RemudaError {
-  constructor() {
-    super({
-      code: "client/no-session",
-      remedy: "retry",
-      meaning: "The copy kept losing its connection. Run it again.",
-    });
-  }
-}
 
 export interface RecordCopy {
   source: Remuda;
@@ -115,23 +101,24 @@ export async function copyRecords(
     progress.add("copy", 1, payload?.length ?? 0);
   }
   await copy.begin();
-  const send = senderTo(target, progress);
+  const sender = new RecordSender(target, progress);
   const sendOriginal = (original: Original): Promise<void> => {
     const lane = lanes.get(original.lane) as string;
     if (original.kind === "erased") {
       const empty = { lane, payload: new Uint8Array(), messageId: original.messageId, signedAtMs: null };
-      return send(empty, substituteOf(original));
+      return sender.send(empty, () => substituteOf(original));
     }
     const { payload, expiresAtMs, messageId, authorship } = original;
     // Readers would accept such a record if the owner relayed it.
     const isUnverified = copy.isStrict && (authorship === "unsigned" || authorship === "unknown-key");
     const signature = isUnverified ? { unverified: authorship } : signatureOf(original);
-    return send({ lane, payload, expiresAtMs, messageId, ...signature }, substituteOf(original));
+    return sender.send({ lane, payload, expiresAtMs, messageId, ...signature }, () => substituteOf(original));
   };
   await originals.drain(sendOriginal, copyArchives, async (record) => {
     await expected.add(record.lane, record.payload);
-    if (!(await present.remove(record.lane, record.payload))) await send(record, randomId());
+    if (!(await present.remove(record.lane, record.payload))) await sender.send(record, randomId);
   });
+  await sender.flush();
 
   originals = new Originals(originalsOf(copy, lanes, counts));
   const erased: { place: PlaceKey; atMs: number }[] = [];
@@ -202,7 +189,7 @@ class Originals {
 /** It checks the provider's list of lanes against the records. The pass that has `counts` also fills the place map. */
 async function* originalsOf(copy: RecordCopy, lanes: Map<string, string>, counts?: RecordCounts): Records {
   const store = storeClient(copy.source);
-  const listed = new Set(copy.lanes.map(({ from }) => from));
+  const listed = new Map(copy.lanes.map((lane) => [lane.from, lane]));
   const revocations = [...copy.revocations];
   let foreign: ProvenPlace | undefined;
   const drop = (reason: keyof Required<RecordCounts>["dropped"]): void => {
@@ -221,7 +208,7 @@ async function* originalsOf(copy: RecordCopy, lanes: Map<string, string>, counts
     }
     if (item.kind === "erasure-order") continue;
     if (item.kind !== "erased" && item.record === "lane-created" && item.payload)
-      await requireListedAsCreated(copy.source, copy.lanes, item.payload);
+      await requireListedAsCreated(copy.source, listed, item.payload);
     if (!isAppended(item)) continue;
     if (!listed.has(item.lane))
       throw adminError("admin/copy-incomplete", `lane ${item.lane} has records, but is not listed`);
@@ -281,7 +268,7 @@ async function* pairs(
     const original = await originals.peek();
     count += 1;
     const mayHaveExpired = hasBegun && originals.followsGap;
-    const hasId = original && [original.messageId, substituteOf(original)].includes(item.messageId);
+    const hasId = original && (item.messageId === original.messageId || item.messageId === substituteOf(original));
     // The original may have been erased since it was copied. An expired record may have had the same payload.
     const hasContent =
       original?.payload && isEqual(original.payload, item.payload ?? undefined) && (hasId || !mayHaveExpired);
@@ -295,37 +282,4 @@ async function* pairs(
 
 function substituteOf(original: Original): string {
   return substituteId(original.messageId, placeOf(original));
-}
-
-/**
- * Sends without the outbox, which would keep order only within a lane, and would drop records past `expiresAtMs`.
- * A record gets the id `substitute` if the target knows its own with other content.
- */
-function senderTo(
-  target: Remuda,
-  progress: Progress,
-): (record: AppendRecord & Copy, substitute: string) => Promise<void> {
-  let isInterrupted = false;
-  target.addEventListener("status", ({ detail }) => {
-    isInterrupted ||= detail.connection !== "open";
-  });
-  return async (record, substitute) => {
-    for (let messageId = record.messageId ?? randomId(); !isInterrupted; ) {
-      const refusal = await target.send({ ...record, messageId }).then(() => null, RemudaError.from);
-      if (!refusal) break;
-      const { code, remedy } = refusal;
-      if (code === "provider/idempotency-conflict" && messageId !== substitute) messageId = substitute;
-      else if (code === "client/no-session" || code === "command/outcome-unknown") isInterrupted = true;
-      else if (remedy !== "retry" || code === "provider/backpressure") throw refusal;
-      else {
-        progress.wait(refusal.toFailure());
-        await target.wait(RETRY_MS);
-      }
-    }
-    if (isInterrupted) {
-      await whenOpen(target);
-      throw new Interruption();
-    }
-    progress.add("copy", 1, record.payload.length);
-  };
 }

@@ -2,6 +2,7 @@
 import { storeClient } from "../../cbqs/store/client.js";
 import { abortable } from "../../common/abort.js";
 import { RemudaError } from "../../common/error.js";
+import { revoke } from "../members/revocation.js";
 import { recallDeletions } from "../owner/deleted-documents.js";
 import { eraseAt } from "../owner/erasure-orders.js";
 import { provenPlaces } from "../owner/removal-place.js";
@@ -15,7 +16,8 @@ import { copyFast } from "./copy-fast.js";
 import { copyFiles, type Side } from "./copy-files.js";
 import { copyGroups } from "./copy-groups.js";
 import { Splitter } from "./copy-parts.js";
-import { copyRecords, Interruption } from "./copy-records.js";
+import { copyRecords } from "./copy-records.js";
+import { Interruption } from "./record-sender.js";
 
 /** Options of every copy of a stream. */
 export interface Copied {
@@ -46,6 +48,7 @@ export async function copyStream(
   ]);
   for (let interruptions = 0; ; ) {
     try {
+      await stopEarlierRun(from, to);
       return await withFiles(from, to, options, (...sides) => copyContent(...sides, purpose));
     } catch (thrown) {
       if (thrown instanceof Interruption && interruptions++ < MAX_INTERRUPTIONS) continue;
@@ -60,6 +63,12 @@ export async function copyStream(
   }
 }
 
+/** Records of an interrupted run may still be on their way. They would repeat those of this run, so their grant is voided. */
+async function stopEarlierRun(from: StreamAdmin, to: StreamAdmin): Promise<void> {
+  if ((await to.state.load()).copiedFrom !== from.streamId) return;
+  await to.state.exclusive((change) => revoke(to.owner, change, undefined, { keepsKey: true }));
+}
+
 /** Reads and verifies as {@link copyStream} does, but writes nothing. It therefore takes the provider's word for the end. */
 export async function countStream(from: StreamAdmin, purpose: Purpose, options: CopyOptions): Promise<MigrationResult> {
   return (await withFiles(from, null, options, (...sides) => copyContent(...sides, purpose))).result;
@@ -70,7 +79,7 @@ async function copyContent(from: Side, to: Side | null, progress: Progress, purp
   const { stream } = await from.admin.read();
   const { deliveryClass, config } = to ? (await to.admin.read()).stream : stream;
   const { authors, erasedMessages = [] } = await from.admin.state.load();
-  const listed = await copyLanes(source, target);
+  const listed = await copyLanes(source, to);
   const closed = listed.filter(({ isClosed }) => isClosed).map((lane) => lane.from);
   const deleted = await recallDeletions(from.admin.owner, closed, to === null);
   const lanes = listed.map((lane) => (lane.isClosed && deleted.has(lane.from) ? { ...lane, isDeleted: true } : lane));

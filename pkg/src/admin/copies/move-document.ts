@@ -6,12 +6,14 @@ import { type Abortable, abortable } from "../../common/abort.js";
 import { invalid } from "../../common/arguments.js";
 import type { RemudaError } from "../../common/error.js";
 import { placeKey } from "../../common/place.js";
+import { Alarm } from "../../common/scheduling.js";
 import { isTable } from "../../documents/author-table.js";
 import { deletedError, documentError } from "../../documents/error.js";
 import { encode, UPDATE } from "../../documents/message.js";
 import { UNPROVABLE } from "../../documents/proof-mark.js";
 import { type Lanes, laneNonce, lanesOf } from "../../yjs/lanes.js";
 import type { Room } from "../../yjs/types.js";
+import { mapParallel } from "../base/each.js";
 import { adminError } from "../base/error.js";
 import { TIMEOUT_MS } from "../provider/chain.js";
 import { whenOpen } from "../provider/session.js";
@@ -26,7 +28,7 @@ import { editsLackedBy, hasDeletions, recordsBeside, unlessCopied, withoutDelete
 import { requireProtection } from "./protection.js";
 
 /** Appends that await their receipt together. */
-const WINDOW = 32;
+const WINDOW = 256;
 
 /** Options of `moveDocument`: the Yjs document, and a client of each stream. */
 export interface MoveDocumentOptions extends Abortable {
@@ -172,18 +174,30 @@ async function appendLacking(to: Pick<Remuda, "append">, target: LaneStore, reco
     return lacking;
   };
   const lacking = await findLacking();
-  for (let at = 0; at < lacking.length; at += WINDOW) await appendAll(to, lane, lacking.slice(at, at + WINDOW));
+  await appendAll(to, lane, lacking);
   if (lacking.length > 0 && (await findLacking()).length > 0)
     throw adminError("admin/migration-mismatch", `lane ${lane}`);
 }
 
-function appendAll(remuda: Pick<Remuda, "append">, lane: string, records: Copy[]): Promise<DurableAppend[]> {
-  const append = async (record: Copy): Promise<DurableAppend> =>
-    (await remuda.append({ ...record, lane, ordered: true })).durable;
-  const signal = AbortSignal.timeout(2 * TIMEOUT_MS);
-  return abortable({ signal }, () => Promise.all(records.map(append))).catch((thrown) => {
-    throw signal.aborted ? adminError("admin/not-stored", `lane ${lane} took no records for a minute`) : thrown;
-  });
+async function appendAll(remuda: Pick<Remuda, "append">, lane: string, records: Copy[]): Promise<DurableAppend[]> {
+  const stalled = new AbortController();
+  const { signal } = stalled;
+  const giveUp = (): void => stalled.abort(adminError("admin/not-stored", `lane ${lane} took no records for a minute`));
+  const alarm = new Alarm(signal, giveUp);
+  const append = async (record: Copy): Promise<DurableAppend> => {
+    const durable = await abortable(
+      { signal },
+      async () => (await remuda.append({ ...record, lane, ordered: true })).durable,
+    );
+    alarm.postpone(2 * TIMEOUT_MS);
+    return durable;
+  };
+  alarm.within(2 * TIMEOUT_MS);
+  try {
+    return await mapParallel(records, WINDOW, append);
+  } finally {
+    alarm.cancel();
+  }
 }
 
 function checkOptions(options: MoveDocumentOptions): MoveDocumentOptions {

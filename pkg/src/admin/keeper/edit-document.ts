@@ -1,9 +1,10 @@
-/** A server's read or edit of a Yjs document in one call. Each call opens a client of the owner, and closes it. */
+/** A server's read or edit of a Yjs document in one call. */
 
 import * as Y from "yjs";
-import { inheritLanes, laneId } from "../../access/lineage.js";
+import { laneId } from "../../access/lineage.js";
 import { type Abortable, abortable } from "../../common/abort.js";
 import { invalid, toId, toOptions } from "../../common/arguments.js";
+import { RowStore } from "../../documents/row-store.js";
 import { Hub } from "../../yjs/hub.js";
 import { RemudaProvider } from "../../yjs/provider.js";
 import { encodeState, merge } from "../../yjs/updates.js";
@@ -14,6 +15,7 @@ import type { Owner } from "../owner/owner.js";
 import { migrationOf } from "../state/life-cycle.js";
 import { requireArrived } from "../state/standing.js";
 import type { StreamAdmin } from "../streams/stream.js";
+import { withIdleClient } from "./idle-clients.js";
 import { asCaller, type Caller, inTurn } from "./turns.js";
 
 const CHECK_MS = 250;
@@ -41,7 +43,7 @@ export async function readDocument(
 ): Promise<Y.Doc> {
   check(stream, document, options);
   return withDocument(stream, document, "read", options, async (provider) =>
-    // The client closes now, so the caller can have its document. One that keeps deleted content is copied without it.
+    // The provider ends now, so the caller can have its document. One that keeps deleted content is copied without it.
     provider.durableDoc.gc ? provider.durableDoc : copyOf(provider),
   );
 }
@@ -126,27 +128,30 @@ async function withDocument<T>(
     if (state.deletedLanes?.includes(lane)) throw adminError("admin/no-document", "it was deleted");
     if (migrationOf(state.life) && purpose === "edit") throw adminError("admin/migrating");
     if (state.facts?.class !== "fast") requireFast((await owner.read()).stream);
-    const remuda = await owner.connect(undefined, false, purpose === "read");
-    const doc = new Y.Doc();
-    try {
+    return withIdleClient(owner, state, purpose === "read", async (client) => {
       signal?.throwIfAborted();
       const room = typeof document === "string" ? document : { document: lane, awareness: lane };
-      const client = inheritLanes(remuda, state.redirection?.predecessors ?? []);
       const hub = Hub.of(client);
       hub.isForOneCall = prove;
+      // The caller may get the document itself, so no later call starts from its rows.
+      hub.store = RowStore.inMemory();
+      const doc = new Y.Doc();
       const provider = new RemudaProvider(client, room, doc, { presence: false, subdocuments: false, hasView: false });
-      doc.on("destroy", provider.document.replica.heap.share());
-      const wait: Await = (promise) => unlessStuck(provider, promise, options);
-      await wait(provider.whenSynced);
-      if (provider.document.leftOutError) throw provider.document.leftOutError;
-      if (prove) await wait(proofOf(provider));
-      const result = await task(provider, wait);
-      if (provider.document.hasEdited) await archiveBacklog(hub, signal);
-      return result;
-    } finally {
-      // A task that leaves edits unsent has thrown already.
-      await remuda.close({ discard: true }).finally(() => doc.destroy());
-    }
+      try {
+        doc.on("destroy", provider.document.replica.heap.share());
+        const wait: Await = (promise) => unlessStuck(provider, promise, options);
+        await wait(provider.whenSynced);
+        if (provider.document.leftOutError) throw provider.document.leftOutError;
+        if (prove) await wait(proofOf(provider));
+        const result = await task(provider, wait);
+        if (provider.document.hasEdited) await archiveBacklog(hub, provider, signal);
+        return result;
+      } finally {
+        // A connected provider would send its edits and publish a snapshot in the background.
+        provider.disconnect();
+        doc.destroy();
+      }
+    });
   });
 }
 
@@ -154,8 +159,8 @@ async function withDocument<T>(
  * Without a snapshot, each call would download the edits of all earlier ones.
  * The edit is already durable, so the call succeeds without the snapshot. The next edit then tries again.
  */
-async function archiveBacklog({ provided }: Hub, signal: AbortSignal | undefined): Promise<void> {
-  const [link] = provided;
+async function archiveBacklog(hub: Hub, { document }: RemudaProvider, signal: AbortSignal | undefined): Promise<void> {
+  const link = [...hub.provided].find((it) => it.document === document);
   if (!link?.publisher.hasBacklog) return;
   const limit = AbortSignal.any([AbortSignal.timeout(PATIENCE_MS), ...(signal ? [signal] : [])]);
   await Promise.allSettled([abortable({ signal: limit }, () => link.finish(true))]);

@@ -10,6 +10,7 @@ import { later } from "../../common/place.js";
 import { Joiner, PART_BYTES, split } from "../../documents/message.js";
 import { Replica } from "../../yjs/replica.js";
 import { isUpdate } from "../../yjs/updates.js";
+import { mapParallel } from "../base/each.js";
 import { adminError } from "../base/error.js";
 import { type DocumentName, findDocument, requireFast } from "../owner/documents.js";
 import type { Owner } from "../owner/owner.js";
@@ -24,6 +25,8 @@ import { addBatches, covers, isContent, MergedHistory } from "./merged-history.j
 
 /** The header of a part, and the tag of an encrypted payload. */
 const PART_OVERHEAD_BYTES = 13 + 16;
+/** Each of them must be durable within the time limit. */
+const PARTS_IN_FLIGHT = 8;
 
 /** A kept snapshot or record that was left out. */
 export interface Unreadable {
@@ -129,7 +132,8 @@ async function restore(remuda: Remuda, archive: LaneArchive, partBytes: number):
   if (summary.snapshots + summary.records + summary.unreadable.length === 0 && !summary.hasGap)
     return { ...summary, appendedBytes: 0 };
   const restored = Y.snapshot(whole.doc);
-  if (missing) for (const part of split(missing, partBytes)) await appendDurably(remuda, archive.lane, part);
+  const parts = missing ? split(missing, partBytes) : [];
+  await mapParallel(parts, PARTS_IN_FLIGHT, (part) => appendDurably(remuda, archive.lane, part));
   // The snapshot must also hold the edits that members have made meanwhile.
   const { checkpoint: end } = await archive.index();
   const { batches, expired } = await readLane(archive, end, null, readThrough);

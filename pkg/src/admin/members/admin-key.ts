@@ -14,17 +14,16 @@ import { RemudaError } from "../../common/error.js";
 import { pack } from "../../documents/content.js";
 import { documentError } from "../../documents/error.js";
 import { markEntries } from "../../documents/proof-mark.js";
+import { mapParallel } from "../base/each.js";
 import { adminError } from "../base/error.js";
 import type { StreamRecord } from "../base/types.js";
 import type { Owner } from "../owner/owner.js";
 import { TIMEOUT_MS } from "../provider/chain.js";
-import { LaneStore } from "../records/archive.js";
+import { indexesOf, LaneStore, PARALLEL_DOCUMENTS } from "../records/archive.js";
 import { readLane, recordsOf } from "../records/read-lane.js";
 import { noteAdminKey } from "../state/facts.js";
 import type { StateFile } from "../state/state.js";
 import { submitAccounted } from "./revocation.js";
-
-const LANES_PER_QUERY = 1_024;
 
 /** The result of `StreamAdmin.rotateAdminKey`. */
 export interface AdminKeyRotation {
@@ -64,33 +63,29 @@ export async function rotateAdminKey(
 }
 
 async function secureSnapshots(owner: Owner, remuda: Remuda, stream: StreamRecord): Promise<string[]> {
-  const republished: string[] = [];
   const client = storeClient(remuda);
-  for (const lane of await lanesWithSnapshots(remuda, client)) {
+  let checkpoint: Promise<void> | undefined;
+  const republished = await mapParallel(await lanesWithSnapshots(remuda, client), PARALLEL_DOCUMENTS, async (lane) => {
     const archive = new LaneStore(client, lane);
     const file = await client.getSnapshot(lane);
     const snapshot = file && (await archive.open(file));
     // A snapshot that nobody can open today has nothing to lose.
-    if (!file || !snapshot || snapshot instanceof RemudaError) continue;
+    if (!file || !snapshot || snapshot instanceof RemudaError) return [];
     const then = await streamAt(owner, snapshot.end);
     const generation = await owner.chain.platform.use((wasm) => wasm.snapshotGeneration(file));
-    if (then && (then.adminKey === stream.adminKey || generation <= then.authorizationGeneration)) continue;
-    if (republished.length === 0) await awaitCheckpointUnder(owner, remuda, stream.adminKey);
+    if (then && (then.adminKey === stream.adminKey || generation <= then.authorizationGeneration)) return [];
+    checkpoint ??= awaitCheckpointUnder(owner, remuda, stream.adminKey);
+    await checkpoint;
     await republish(archive, snapshot);
-    republished.push(lane);
-  }
-  return republished;
+    return [lane];
+  });
+  return republished.flat();
 }
 
 async function lanesWithSnapshots(remuda: Pick<Remuda, "lanes">, client: StoreClient): Promise<string[]> {
   const all: string[] = [];
   for await (const { lane } of remuda.lanes()) all.push(lane);
-  const found: string[] = [];
-  while (all.length > 0) {
-    const { lanes } = await client.heads({ lanes: all.splice(0, LANES_PER_QUERY) });
-    for (const { lane, snapshot } of lanes) if (snapshot) found.push(lane);
-  }
-  return found;
+  return (await indexesOf(client, all)).filter(({ snapshot }) => snapshot).map(({ lane }) => lane);
 }
 
 /** An idle stream has no checkpoint under its present admin key. The event of a new lane makes one. */

@@ -122,7 +122,13 @@ export class Certificates {
   attach(remuda: Remuda, first: AuthorsState): void {
     const { publicKey, privateKey } = this.authority;
     const load = async (): Promise<AuthorsState> => (await this.owner.state.load()).authors ?? first;
-    const copies = new Map<string, string>();
+    // A copy signs many records of one user at once.
+    const copies = new Map<string, Promise<string>>();
+    const register = (user: string): Promise<string> =>
+      this.#register({ user, key: publicKey, tenure: COPY_TENURE }).catch((thrown: unknown) => {
+        copies.delete(user);
+        throw thrown;
+      });
     const source = {
       current: async () => this.#signed(await load(), []),
       fetch: async (ids: string[]) => this.#lookUp(await load(), [], ids),
@@ -132,7 +138,7 @@ export class Certificates {
       isOwner: true,
       certificateId: async (user) => {
         if (user === undefined) return OWNER_ID;
-        const id = copies.get(user) ?? (await this.#register({ user, key: publicKey, tenure: COPY_TENURE }));
+        const id = copies.get(user) ?? register(user);
         copies.set(user, id);
         return id;
       },

@@ -2,6 +2,7 @@
 import { derivedNonce, laneId } from "../../access/lineage.js";
 import type { Remuda } from "../../cbqs/remuda.js";
 import { laneNonce } from "../../yjs/lanes.js";
+import { mapParallel, SESSION_REQUESTS } from "../base/each.js";
 import { nullFor } from "../base/error.js";
 import { dateDeletions } from "../state/erasures.js";
 import type { StreamState } from "../state/state.js";
@@ -57,6 +58,7 @@ export async function createLanes(remuda: Remuda, nonces: string[]): Promise<voi
   const missing = new Map(nonces.map((nonce) => [laneId(remuda.session.streamId, nonce), nonce]));
   for await (const { lane } of remuda.lanes()) missing.delete(lane);
   // In a stream without room for the lane, no member can create it either.
-  for (const laneNonce of missing.values())
-    await remuda.createLane({ laneNonce }).catch(nullFor("provider/lane-limit-exceeded"));
+  await mapParallel([...missing.values()], SESSION_REQUESTS, (laneNonce) =>
+    remuda.createLane({ laneNonce }).catch(nullFor("provider/lane-limit-exceeded")),
+  );
 }

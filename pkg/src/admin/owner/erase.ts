@@ -3,11 +3,12 @@ import { ownPosition, placeIn } from "../../access/origin.js";
 import { POSITION, recordPosition } from "../../cbqs/position.js";
 import { invalid } from "../../common/arguments.js";
 import { decode, PART, UPDATE } from "../../documents/message.js";
+import { mapParallel, SMALL_REQUESTS } from "../base/each.js";
 import { adminError } from "../base/error.js";
 import { addErasures, type ErasedFile, type ErasedMessage, type Erasures } from "../state/erasures.js";
 import { successorOf } from "../state/life-cycle.js";
 import { requireInCharge } from "../state/standing.js";
-import { attachmentsOf } from "./attachments.js";
+import { type Attachments, attachmentsOf } from "./attachments.js";
 import { carryOut, type FoundRecord, findRecords } from "./erasure-orders.js";
 import { settleErasures } from "./erasures.js";
 import { eraseInPredecessors } from "./inherited-erasures.js";
@@ -51,9 +52,10 @@ export async function erase(owner: Owner, given: unknown, { files = false }: { f
   const known = new Map(state.erasedMessages?.map(({ messageId, attached }) => [messageId, attached]));
   const erasures = { erasedMessages: [] as ErasedMessage[], erasedFiles: [] as ErasedFile[] };
   const foreign = new Set<string>();
+  const named = await mapParallel(records, SMALL_REQUESTS, (record) => attachmentsOf(owner, record));
   for (const [index, record] of records.entries()) {
     const { place, messageId, erasedAtMs, lane } = record;
-    const attachments = await attachmentsOf(owner, record);
+    const attachments = named[index] as Attachments;
     const attached = erasedAtMs === null ? attachments.own : (known.get(messageId) ?? []);
     const position = positions[index] as string;
     const lacksOrigin = /^0{12}/.test(position);

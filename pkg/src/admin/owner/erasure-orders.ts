@@ -1,12 +1,14 @@
 /** Signs erasure orders, and has the provider carry them out. `spec/ERASURE.md` has the rules. */
 import { hexToBytes } from "../../common/hex.js";
 import type { PlaceKey } from "../../common/place.js";
+import { chunks, mapParallel } from "../base/each.js";
 import { adminError } from "../base/error.js";
 import { type LocatedFile, type LocatedRecord, locate, postOrders } from "../provider/operator.js";
 import type { Owner } from "./owner.js";
 
 /** The most records or files in one order, and in one request to locate them. */
 const MAX_TARGETS = 32;
+const PARALLEL_LOOKUPS = 4;
 /** This many orders fit into one request. */
 const ORDERS_PER_REQUEST = 128;
 
@@ -36,34 +38,30 @@ export interface FoundRecord extends NamedRecord, Pick<LocatedRecord, "isDocumen
   content: Uint8Array | null;
 }
 
-export function chunks<T>(items: readonly T[], size: number): T[][] {
-  return Array.from({ length: Math.ceil(items.length / size) }, (_, at) => items.slice(at * size, (at + 1) * size));
-}
-
 /** The record at each place, or null where the provider has none. */
 export async function findRecords(owner: Owner, places: readonly PlaceKey[]): Promise<(FoundRecord | null)[]> {
-  const found: (FoundRecord | null)[] = [];
-  if (places.length === 0) return found;
+  if (places.length === 0) return [];
   const { stream } = await owner.read();
-  for (const asked of chunks(places, MAX_TARGETS)) {
+  const pages = await mapParallel(chunks(places, MAX_TARGETS), PARALLEL_LOOKUPS, async (asked) => {
+    const found: (FoundRecord | null)[] = [];
     const { records } = await locate(owner, { places: asked });
     for (const [index, place] of asked.entries()) {
       const located = records[index];
       const fields = located && (await owner.describeRecord(stream, hexToBytes(located.record)));
       found.push(located ? { ...(fields as FoundRecord), place, isDocument: located.isDocument } : null);
     }
-  }
-  return found;
+    return found;
+  });
+  return pages.flat();
 }
 
 /** The lane and the uploader of each file, or null where the provider has none. */
 export async function findFiles(owner: Owner, hashes: readonly string[]): Promise<(LocatedFile | null)[]> {
-  const found: (LocatedFile | null)[] = [];
-  for (const asked of chunks(hashes, MAX_TARGETS)) {
+  const pages = await mapParallel(chunks(hashes, MAX_TARGETS), PARALLEL_LOOKUPS, async (asked) => {
     const { files } = await locate(owner, { files: asked });
-    found.push(...asked.map((_, index) => files[index] ?? null));
-  }
-  return found;
+    return asked.map((_, index) => files[index] ?? null);
+  });
+  return pages.flat();
 }
 
 export function recordOrders(records: readonly (FoundRecord & { atMs: number })[]): Order[] {

@@ -1,6 +1,7 @@
 /** Makes a stream's provider apply the erasures and deletions that the owner's state has. */
 import { placeIn } from "../../access/origin.js";
 import type { PlaceKey } from "../../common/place.js";
+import { mapParallel, SESSION_REQUESTS } from "../base/each.js";
 import { nullFor } from "../base/error.js";
 import { readUsage } from "../provider/operator.js";
 import { countErasures, dateDeletions, type Erasures, erasuresAfter, isEmpty } from "../state/erasures.js";
@@ -74,11 +75,10 @@ async function laneOrders(owner: Owner, state: StreamState, lanes: string[], isC
   if (isClosed || lanes.length === 0) return lanes.map((lane) => closedLaneOrder(lane, dateOf(lane)));
   return owner.withClient(async (remuda) => {
     await createDeletedLanes(owner, remuda, state);
-    const orders: Order[] = [];
-    for (const lane of lanes) {
+    const orders = await mapParallel(lanes, SESSION_REQUESTS, async (lane): Promise<Order[]> => {
       const closing = await remuda.closeLane(lane).catch(nullFor("provider/lane-not-found"));
-      if (closing) orders.push({ lane, atMs: dateOf(lane), through: closing.place });
-    }
-    return orders;
+      return closing ? [{ lane, atMs: dateOf(lane), through: closing.place }] : [];
+    });
+    return orders.flat();
   });
 }

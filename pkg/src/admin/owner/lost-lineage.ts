@@ -6,12 +6,11 @@ import { storeClient } from "../../cbqs/store/client.js";
 import type { RemudaError } from "../../common/error.js";
 import { adminError, nullIfLost } from "../base/error.js";
 import type { StreamRecord } from "../base/types.js";
+import { indexesOf } from "../records/archive.js";
 import { DEFAULT_LANE } from "../records/copy-lanes.js";
 import { isStale } from "../state/generation.js";
 import type { Owner } from "./owner.js";
 import { hasAdmitted, isLost, possibleSuccessions, recallLineage } from "./stored-links.js";
-
-const LANES_PER_REQUEST = 64;
 
 /** Throws `admin/state-stale` if the stream may have a document in another lane than the one that `locate` gives. */
 export async function requireLocated(owner: Owner, locate: () => Promise<string>): Promise<void> {
@@ -37,12 +36,8 @@ export function documentLanes(owner: Owner): Promise<Set<string>> {
     for await (const { lane, metadataHash } of remuda.lanes())
       if (lane !== DEFAULT_LANE && (await remuda.laneId(metadataHash)) !== lane) unnamed.push(lane);
     if (owner.chain.isIndependent) return new Set(unnamed);
-    const written = new Set<string>();
-    for (let from = 0; from < unnamed.length; from += LANES_PER_REQUEST) {
-      const { lanes } = await storeClient(remuda).heads({ lanes: unnamed.slice(from, from + LANES_PER_REQUEST) });
-      for (const { lane, last, snapshot } of lanes) if (last || snapshot) written.add(lane);
-    }
-    return written;
+    const indexes = await indexesOf(storeClient(remuda), unnamed);
+    return new Set(indexes.filter(({ last, snapshot }) => last || snapshot).map(({ lane }) => lane));
   });
 }
 

@@ -316,16 +316,20 @@ export class Owner {
     return keys;
   }
 
-  /** A client in memory, with every verb and every data key. With `follower` it also connects to the key stream. */
+  /**
+   * A client in memory, with every verb and every data key. With `follower` it also connects to the key stream.
+   * `record` is the result of a `read` that the caller has just made.
+   */
   async connect(
     follower?: { memberKey: MemberKey; onlyPublishes: boolean },
     isOwner = false,
     onlyReads = false,
+    record?: BrokerState,
   ): Promise<Remuda> {
     const { chain, streamId } = this;
     const { client } = chain.platform;
     const [state, holder, member] = await Promise.all([
-      this.read(),
+      record ?? this.read(),
       generateHolderKey(),
       follower?.memberKey ?? client.generateMemberKey(),
     ]);

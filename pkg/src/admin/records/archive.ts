@@ -10,6 +10,7 @@ import { earlier, later, NEVER } from "../../common/place.js";
 import { entriesOf } from "../../documents/content.js";
 import { costOfContent } from "../../documents/cost.js";
 import type { Entry } from "../../documents/message.js";
+import { chunks } from "../base/each.js";
 import { adminError } from "../base/error.js";
 
 /** A snapshot's signer is unknown until the client has read the chain for an earlier admin key. These retries take about seven seconds. */
@@ -33,6 +34,24 @@ export interface LaneIndex extends LaneHead {
   checkpoint: Checkpoint | null;
 }
 
+const LANES_PER_QUERY = 1_024;
+/** The snapshots or archives that are in memory at once. */
+export const PARALLEL_DOCUMENTS = 8;
+
+/** The index of each lane, in their order. */
+export async function indexesOf(client: StoreClient, wanted: string[]): Promise<LaneIndex[]> {
+  const indexes: LaneIndex[] = [];
+  for (const asked of chunks(wanted, LANES_PER_QUERY)) {
+    const { checkpoint, lanes } = await client.heads({ lanes: asked });
+    for (const [at, lane] of asked.entries()) {
+      const head = lanes[at];
+      if (!head) throw RemudaError.client("client/snapshot-store", `it did not answer for lane ${lane}`);
+      indexes.push({ ...head, lane, checkpoint });
+    }
+  }
+  return indexes;
+}
+
 /** The current snapshot and the kept batches, through any client. The provider chooses which of them it shows. */
 export class LaneStore {
   constructor(
@@ -41,9 +60,8 @@ export class LaneStore {
   ) {}
 
   async index(): Promise<LaneIndex> {
-    const { checkpoint, lanes } = await this.client.heads({ lanes: [this.lane] });
-    if (!lanes[0]) throw RemudaError.client("client/snapshot-store", `it did not answer for lane ${this.lane}`);
-    return { ...lanes[0], checkpoint };
+    const [index] = await indexesOf(this.client, [this.lane]);
+    return index as LaneIndex;
   }
 
   /** The current snapshot. Null if there is none, or if it is damaged. One above the limits may be honest, so a copy keeps it. */

@@ -3,9 +3,18 @@ import type { Port } from "../../cbqs/port.js";
 import type { Remuda } from "../../cbqs/remuda.js";
 import type { LaneMutation, NewLane } from "../../cbqs/types.js";
 import { RemudaError } from "../../common/error.js";
+import { chunks, mapParallel, SESSION_REQUESTS } from "../base/each.js";
 import { adminError } from "../base/error.js";
 
 export const DEFAULT_LANE = "0".repeat(64);
+/** Each of the owner's grants may create 256 lanes a minute. A copy needs a few of those to mark its ends. */
+const LANES_PER_GRANT = 240;
+
+/** The owner's client of a stream, and the source of further ones. */
+interface LaneTarget {
+  remuda: Remuda;
+  admin: { owner: { withClient<T>(task: (remuda: Remuda) => Promise<T>): Promise<T> } };
+}
 
 export interface LaneCopy {
   from: string;
@@ -18,17 +27,25 @@ export interface LaneCopy {
 }
 
 /** Both clients must use nonces as they are given. Lanes from an interrupted run are reused. Without a target, ids stay. */
-export async function copyLanes(source: Remuda, target: Remuda | null): Promise<LaneCopy[]> {
+export async function copyLanes(source: Remuda, target: LaneTarget | null): Promise<LaneCopy[]> {
   if (!target) return (await mapLanes(source, source)).map((copy) => ({ ...copy, to: copy.from }));
-  const copies = await mapLanes(source, target);
+  const copies = await mapLanes(source, target.remuda);
   await createMissing(target, copies);
   return copies;
 }
 
-export async function createMissing(target: Remuda, copies: LaneCopy[]): Promise<void> {
+export async function createMissing({ remuda, admin }: LaneTarget, copies: LaneCopy[]): Promise<void> {
   const existing = new Set<string>([DEFAULT_LANE]);
-  for await (const { lane } of target.lanes()) existing.add(lane);
-  for (const { to, creation } of copies) if (!existing.has(to)) await target.createLane(creation);
+  for await (const { lane } of remuda.lanes()) existing.add(lane);
+  const missing = copies.filter(({ to }) => !existing.has(to));
+  const create = (client: Remuda, lanes: LaneCopy[]): Promise<unknown> =>
+    mapParallel(lanes, SESSION_REQUESTS, ({ creation }) => client.createLane(creation));
+  const [first = [], ...rest] = chunks(missing, LANES_PER_GRANT);
+  await create(remuda, first);
+  for (const lanes of rest) {
+    if (remuda.ended) throw remuda.ended;
+    await admin.owner.withClient((client) => create(client, lanes));
+  }
 }
 
 /** The id that each lane of `source` has in `target`, whether it exists there or not. */
@@ -54,16 +71,21 @@ export function decodeLaneEvent(remuda: Remuda, event: Uint8Array): Promise<{ la
  * The provider's list of lanes is not signed, but each retained `LaneEventV1` is.
  * A false metadata hash would file a named lane's records under no name.
  */
-export async function requireListedAsCreated(source: Remuda, copies: LaneCopy[], event: Uint8Array): Promise<void> {
+export async function requireListedAsCreated(
+  source: Remuda,
+  listed: Map<string, LaneCopy>,
+  event: Uint8Array,
+): Promise<void> {
   const { lane, metadataHash: signed } = await decodeLaneEvent(source, event);
-  const claimed = copies.find(({ from }) => from === lane)?.creation.metadataHash ?? signed;
+  const claimed = listed.get(lane)?.creation.metadataHash ?? signed;
   if (claimed !== signed)
     throw adminError("admin/copy-incomplete", `lane ${lane} has the metadata ${signed}, but is listed with ${claimed}`);
 }
 
 /** Call it once the copies are verified. Returns the new id of each lane by its old id. */
 export async function finishLanes(target: Remuda, copies: LaneCopy[]): Promise<Record<string, string>> {
-  for (const { to, isClosed } of copies) if (isClosed) await closeOnce(target, to);
+  const closed = copies.filter(({ isClosed }) => isClosed);
+  await mapParallel(closed, SESSION_REQUESTS, ({ to }) => closeOnce(target, to));
   return Object.fromEntries(copies.map(({ from, to }) => [from, to]));
 }
 

@@ -67,8 +67,8 @@ export const ENDED_ACTIONS: Partial<Record<Tenant["status"], TenantRecovery["act
 };
 
 const PARALLEL_READS = 8;
-/** Each recovery runs two clients in threads of their own. */
-const PARALLEL_RECOVERIES = 2;
+/** Each recovery runs two clients, and keeps a window of its records in memory. */
+const PARALLEL_RECOVERIES = 4;
 
 export async function recoverTenants(platform: Platform, options: RecoverTenantsOptions): Promise<TenantRecovery[]> {
   const { confirm, onTenant, signal, lost = false } = options;

@@ -1,7 +1,7 @@
 /** Any number of streams of one owner, created on demand. */
 import { type Abortable, abortable } from "../../common/abort.js";
 import { invalid, toOptions } from "../../common/arguments.js";
-import { each } from "../base/each.js";
+import { each, mapParallel } from "../base/each.js";
 import { adminError, nullFor, nullIfLost } from "../base/error.js";
 import { checkOwnerKeys } from "../base/keys.js";
 import { type UnreadHandlerOptions, unreadHandler } from "../endpoint/unread.js";
@@ -163,10 +163,10 @@ export function streamSet(platform: Platform, given: StreamSetOptions): StreamSe
   async function requireOwnState(): Promise<void> {
     const [{ directory }, chain] = [state, new Chain(platform, options)];
     if (chain.isIndependent || !(await directory.names.isEmpty())) return;
-    for (const { streamId } of await listStreams(chain)) {
+    await mapParallel(await listStreams(chain), PARALLEL_READS, async ({ streamId }) => {
       const isOwn = (await chain.find(streamId).catch(nullIfLost))?.stream.owner === address;
       if (isOwn && isBlank(await directory.stream(streamId).load())) throw unknownStream(streamId);
-    }
+    });
   }
 
   /** Every intent is stored before the provider is asked, so a stream's next access request can finish its part. */

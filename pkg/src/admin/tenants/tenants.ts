@@ -1,6 +1,7 @@
 /** Listing the names in the owner's state. */
 import type { Abortable } from "../../common/abort.js";
 import { invalid, toId } from "../../common/arguments.js";
+import { mapParallel } from "../base/each.js";
 import { checkOwnerKeys, type OwnerKeys } from "../base/keys.js";
 import type { Platform } from "../provider/platform.js";
 import { Directory } from "../state/directory.js";
@@ -32,6 +33,8 @@ export interface Tenant {
   otherStreamIds: string[];
 }
 
+const PARALLEL_READS = 8;
+
 /** A tenant's current stream is `awaiting`, `recovered` or `moved` only while two streams name each other. */
 const STATUSES: Record<Life["phase"], Tenant["status"]> = {
   active: "active",
@@ -61,13 +64,12 @@ export async function tenantsOf(
   const wanted = options.streamId === undefined ? undefined : toId(options.streamId, "streamId");
   const known = options.only ?? (wanted && (await directory.stream(wanted).load()).name);
   const names = known ? [known] : await directory.names.all();
-  const tenants: Tenant[] = [];
-  for (const name of [...names].sort()) {
+  const described = await mapParallel([...names].sort(), PARALLEL_READS, (name) => {
     options.signal?.throwIfAborted();
-    const tenant = await describe(directory, name);
-    if (tenant && (!wanted || [tenant.streamId, ...tenant.otherStreamIds].includes(wanted))) tenants.push(tenant);
-  }
-  return tenants;
+    return describe(directory, name);
+  });
+  const tenants = described.filter((tenant) => tenant !== undefined);
+  return tenants.filter(({ streamId, otherStreamIds }) => !wanted || [streamId, ...otherStreamIds].includes(wanted));
 }
 
 async function describe(directory: Directory, name: string): Promise<Tenant | undefined> {

@@ -1,0 +1,173 @@
+/**
+ * Sends the records of a copy in one order across lanes, with many in flight (`spec/PIPELINING.md`).
+ * The outbox would keep order only within a lane, and would drop records past `expiresAtMs`.
+ */
+import type { Port } from "../../cbqs/port.js";
+import type { Remuda } from "../../cbqs/remuda.js";
+import type { AppendRecord } from "../../cbqs/types.js";
+import { RemudaError } from "../../common/error.js";
+import { hasCode } from "../../common/failure.js";
+import { randomId } from "../../common/hex.js";
+import { limited } from "../../common/scheduling.js";
+import { adminError } from "../base/error.js";
+import { whenOpen } from "../provider/session.js";
+import type { Progress } from "../records/copy-progress.js";
+
+const MAX_IN_FLIGHT = 96;
+/** Bounds the memory, and what a refusal makes the copy upload again. */
+const MAX_BYTES_IN_FLIGHT = 4 << 20;
+const RETRY_MS = 250;
+/** A record is dated by the millisecond. */
+const NEW_DATE_MS = 2;
+
+/** The target has lost its connection, and perhaps its latest records. The copy must compare it with the source again. */
+export class Interruption extends RemudaError {
+  constructor() {
+    super({
+      code: "client/no-session",
+      remedy: "retry",
+      meaning: "The copy kept losing its connection. Run it again.",
+    });
+  }
+}
+
+interface Queued {
+  record: AppendRecord & { messageId: string };
+  /** Gives the id to use if the target knows the record's own with other content. Null once that id is used. */
+  substitute: (() => string) | null;
+}
+
+interface Sent extends Queued {
+  /** Whether the provider may store it only after an earlier record in flight. */
+  isFollower: boolean;
+  /** Null once it is accepted. */
+  refusal: Promise<RemudaError | null>;
+}
+
+/** The target always holds a prefix of the records, because a refusal also refuses each record behind it. */
+export class RecordSender {
+  readonly #port: Port<"send">;
+  readonly #inTurn = limited(1);
+  readonly #queued: Queued[] = [];
+  readonly #sent: Sent[] = [];
+  #sentBytes = 0;
+  #serial = 0n;
+  /** It halves with each refusal, and grows by one with each acceptance. */
+  #window = MAX_IN_FLIGHT;
+  #maxWindow = MAX_IN_FLIGHT;
+  #isInterrupted = false;
+  #failure: unknown;
+
+  constructor(
+    private readonly target: Remuda,
+    private readonly progress: Progress,
+  ) {
+    this.#port = target.port;
+    target.addEventListener("status", ({ detail }) => {
+      this.#isInterrupted ||= detail.connection !== "open";
+    });
+  }
+
+  /** Resolves once the record is in flight. Throws the failure of any earlier record. */
+  send(record: AppendRecord, substitute: () => string): Promise<void> {
+    return this.#run(async () => {
+      const messageId = record.messageId ?? randomId();
+      // The provider would take an equal record of the same date for a retry, and store nothing.
+      if (this.#sent.some((it) => it.record.messageId === messageId)) {
+        await this.#drain();
+        await this.target.wait(NEW_DATE_MS);
+      }
+      this.#queued.push({ record: { ...record, messageId }, substitute });
+      await this.#sendQueued();
+    });
+  }
+
+  /** Resolves once the provider has accepted every record. */
+  flush(): Promise<void> {
+    return this.#run(() => this.#drain());
+  }
+
+  /** Nothing is sent after a failure, because it could leave a hole. */
+  #run(task: () => Promise<void>): Promise<void> {
+    return this.#inTurn(async () => {
+      if (this.#failure) throw this.#failure;
+      await task().catch((thrown: unknown) => {
+        this.#failure = thrown;
+        throw thrown;
+      });
+    });
+  }
+
+  async #drain(): Promise<void> {
+    while (this.#sent.length > 0) {
+      await this.#settleOldest();
+      await this.#sendQueued();
+    }
+  }
+
+  async #sendQueued(): Promise<void> {
+    while (this.#queued.length > 0) {
+      if (this.#isInterrupted) await this.#interrupt();
+      const isFull = this.#sent.length >= this.#window || this.#sentBytes >= MAX_BYTES_IN_FLIGHT;
+      if (isFull) await this.#settleOldest();
+      else this.#start(this.#queued.shift() as Queued);
+    }
+  }
+
+  #start({ record, substitute }: Queued): void {
+    const isFollower = this.#sent.length > 0;
+    const after = isFollower ? this.#serial : 0n;
+    this.#serial += 1n;
+    const answer = this.#port.call("send", [{ ...record, series: { serial: this.#serial, after } }]);
+    this.#sent.push({ record, substitute, isFollower, refusal: answer.then(() => null, RemudaError.from) });
+    this.#sentBytes += record.payload.length;
+  }
+
+  async #settleOldest(): Promise<void> {
+    const oldest = this.#sent[0] as Sent;
+    const refusal = await oldest.refusal;
+    if (this.#isInterrupted) await this.#interrupt();
+    if (refusal) return this.#requeue(oldest, refusal);
+    this.#sent.shift();
+    this.#sentBytes -= oldest.record.payload.length;
+    this.#window = Math.min(this.#window + 1, this.#maxWindow);
+    this.progress.add("copy", 1, oldest.record.payload.length);
+  }
+
+  /** Queues the refused record again, with those behind it. */
+  async #requeue(oldest: Sent, refusal: RemudaError): Promise<void> {
+    const refusals = await Promise.all(this.#sent.map((it) => it.refusal));
+    if (refusals.some(isOutcomeUnknown)) await this.#interrupt();
+    if (refusals.includes(null))
+      throw adminError("admin/migration-mismatch", "the provider has accepted a record before its predecessor");
+    // The session offers no pipelining.
+    if (oldest.isFollower && refusal.code === "misuse/queue-full") this.#maxWindow = 1;
+    this.#window = Math.min(Math.ceil(this.#window / 2), this.#maxWindow);
+    this.#queued.unshift(...this.#sent.splice(0));
+    this.#sentBytes = 0;
+
+    const { record, substitute, isFollower } = oldest;
+    const { code, remedy } = refusal;
+    const isAmbiguous = ["provider/backpressure", "client/no-session", "misuse/queue-full"].includes(code);
+    // As the first in flight, it gets its own refusal, if there is one.
+    if (isFollower && isAmbiguous) return;
+    if (code === "provider/idempotency-conflict" && substitute) {
+      record.messageId = substitute();
+      oldest.substitute = null;
+    } else if (code === "client/no-session") await this.#interrupt();
+    else if (remedy !== "retry" || code === "provider/backpressure") throw refusal;
+    else {
+      this.progress.wait(refusal.toFailure());
+      await this.target.wait(RETRY_MS);
+    }
+  }
+
+  async #interrupt(): Promise<never> {
+    await whenOpen(this.target);
+    throw new Interruption();
+  }
+}
+
+function isOutcomeUnknown(refusal: RemudaError | null): boolean {
+  return hasCode(refusal, ["command/outcome-unknown", "client/owner-lost"]);
+}
