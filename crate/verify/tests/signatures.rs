@@ -25,10 +25,11 @@ fn busy_keys_get_a_bounded_number_of_tables_and_each_signature_its_own_verdict()
     let signature = Signature(key(1).0.sign(&[1; 32]).to_bytes());
     let signed = [1, 2, 1].map(|digest| (Bytes32([digest; 32]), signature));
     let accepts = |key: &PublicKey| key.verify_ahead(&signed).iter().map(Option::is_some).collect::<Vec<_>>();
-    let mut keys: Vec<_> = (0..17).map(|_| key(1).1).collect();
+    let mut keys: Vec<_> = (0..128).map(|_| key(1).1).collect();
     for (number, key) in keys.iter().enumerate() {
-        assert!((0..16).all(|_| accepts(key) == [false; 3]), "the library judges the first 48");
-        assert_eq!(accepts(key), [number < 16, false, number < 16]);
+        assert!((0..2).all(|_| accepts(key) == [false; 3]), "the library judges the first ones");
+        // The base point has one of the 128 small tables.
+        assert_eq!(accepts(key), [number < 127, false, number < 127]);
     }
     keys.swap_remove(0);
     assert_eq!(accepts(&keys[0]), [true, false, true], "a dropped key makes room");

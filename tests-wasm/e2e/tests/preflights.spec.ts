@@ -63,12 +63,15 @@ test("only sessions, topics, feeds and the access endpoint have a preflight, onc
   );
 
   const repeats = (route: string) => gateway.paths.filter((path) => routeOf(path) === route).length;
-  for (const route of ["cbqs", "range", "Publish", "get_since"]) await expect.poll(() => repeats(route)).toBeGreaterThan(1);
+  for (const route of ["cbqs", "range", "Publish", "get_since"])
+    await expect.poll(() => repeats(route)).toBeGreaterThan(1);
   expect(gateway.paths.join()).toContain("/files/");
   expect(gateway.preflights.filter((path) => !/^\/(streams|xmtp|watchtower)/.test(path))).toEqual([]);
   // Long-poll's two sessions may both start before the first preflight is answered.
   for (const path of gateway.preflights)
-    expect(gateway.preflights.filter((it) => it === path).length, path).toBeLessThanOrEqual(routeOf(path) === "cbqs" ? 2 : 1);
+    expect(gateway.preflights.filter((it) => it === path).length, path).toBeLessThanOrEqual(
+      routeOf(path) === "cbqs" ? 2 : 1,
+    );
   expect(methods.filter((method) => method === "OPTIONS")).toHaveLength(1);
   const preflight = await fetch(access, { method: "OPTIONS", headers: { origin: pages.url } });
   expect(preflight.headers.get("access-control-max-age")).toBe("7200");

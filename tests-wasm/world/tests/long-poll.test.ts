@@ -76,7 +76,10 @@ for (const kind of CLASSES) {
         (pass) => pass().then(pass),
         (pass) => Promise.all([pass(), pass()]).then(random.pick.bind(random)),
         // It arrives after the requests that replace it.
-        (pass) => (void world.timer(random.between(0, 2_000)).then(pass), lose()),
+        (pass) => {
+          void world.timer(random.between(0, 2_000)).then(pass);
+          return lose();
+        },
       ];
       let faultyBatches = 0;
       const calm = proxy((body, pass) => {

@@ -177,7 +177,7 @@ fn on_any_schedule_nothing_is_lost_and_no_record_comes_twice() {
 /// A client that knows the provider's time sends an unanswered append again sooner.
 #[test]
 fn on_any_schedule_a_stated_time_repeats_no_more_appends() {
-    check_schedules("fast, with a stated time", share(10), true);
+    check_schedules("fast, with a stated time", share(12), true);
 }
 
 fn check_schedules(name: &'static str, count: u64, states_time: bool) {

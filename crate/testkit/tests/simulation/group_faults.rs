@@ -51,7 +51,8 @@ fn caught(lie: Lie, transports: Transports) {
         let mut app = Application::begin(world, config).await;
         let mut rounds = 0;
         while *app.state(world) != SubscriptionState::Failed {
-            fill(world, app.client, 2).await;
+            // An honest delivery is not stored if it arrives together with a lie.
+            fill(world, app.client, 1).await;
             world.run_for(500).await;
             app.read(world);
             rounds += 1;

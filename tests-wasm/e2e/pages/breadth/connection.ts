@@ -23,7 +23,7 @@ export interface Connection {
 }
 
 export async function openConnection(environment: Environment): Promise<Connection> {
-  if (environment.client === "plain") return (await import("./plain/chat.js")).PlainChat.open(environment);
+  if (environment.client === "plain") return (await import("./plain/chats.js")).PlainChat.open(environment);
   if (environment.client === "crate") return (await import("./crate.js")).openCrateChat(environment);
   return (await import("./package.js")).openPackageChat(environment);
 }

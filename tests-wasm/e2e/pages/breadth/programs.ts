@@ -2,7 +2,7 @@
 import type { Environment } from "./settings.js";
 
 export const PROGRAMS = {
-  chat: () => import("./chat.js"),
+  chat: () => import("./chats.js"),
   documents: () => import("./documents.js"),
   feeds: () => import("./feeds.js"),
   files: () => import("./files.js"),

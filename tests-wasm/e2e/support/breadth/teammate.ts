@@ -1,6 +1,6 @@
 /** A teammate who writes the messages that a measured device reads. */
 import type { StreamAdmin } from "remuda/admin";
-import { start } from "../../pages/breadth/chat.js";
+import { start } from "../../pages/breadth/chats.js";
 import type { Actions } from "./devices.js";
 import type { Run } from "./scenario.js";
 
