@@ -42,9 +42,11 @@ test("a keystroke takes two messages at a reader, who still gets every public ev
   const client = await tab.imports.remuda.connect("/access");
   const shown = openDocument(tab.imports, client, "page", { presence: false });
   await shown.whenProven();
-  await world.sleep(60_000);
-  const [messages, events] = [messagesFrom(tab), [] as string[]];
+  const events: string[] = [];
   for (const type of ["signed", "batch", "status"] as const) client.addEventListener(type, () => events.push(type));
+  await world.sleep(60_000);
+  const messages = messagesFrom(tab);
+  events.length = 0;
   for (const letter of "bcdef") {
     await written.type(letter).whenDurable();
     await world.sleep(100);
