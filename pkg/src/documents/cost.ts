@@ -10,10 +10,8 @@ export function costOf(update: Uint8Array, clockOf?: ClockOf): Cost {
   return new Meter(clockOf).measure([update]);
 }
 
-/** The same for the content of a snapshot. */
-export function costOfContent(content: Uint8Array, clockOf?: ClockOf): Cost {
+/** The same for the content of a snapshot. The caller may continue with its `meter`. */
+export function costOfContent(content: Uint8Array, meter: Meter = new Meter()): Cost {
   const entries = entriesOf(content);
-  return entries
-    ? new Meter(clockOf).measure(updatesOf(entries))
-    : { verdict: "malformed", heapBytes: 0, repeatedBytes: 0 };
+  return entries ? meter.measure(updatesOf(entries)) : { verdict: "malformed", heapBytes: 0, repeatedBytes: 0 };
 }

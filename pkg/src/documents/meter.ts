@@ -97,6 +97,9 @@ export class Meter {
   #waiting = 0;
   /** The next clock of each client. */
   readonly #clocks = new Map<number, number>();
+  /** The end of each client's structs so far, also after a hole. */
+  readonly #ends = new Map<number, number>();
+  #hasOverlap = false;
   /** The clock that the current update needs each client to reach. */
   readonly #needed = new Map<number, number>();
   /** The clocks at which the structs of the current update start or end, for each client. */
@@ -114,6 +117,11 @@ export class Meter {
   measure(updates: Uint8Array[]): Cost {
     for (const update of updates) if (this.#cost.verdict === "within-limits") this.#add(update);
     return this.#cost;
+  }
+
+  /** Measures more updates. Returns whether all so far are within the limits, and each client's structs come after its earlier ones. */
+  areAscending(updates: Uint8Array[]): boolean {
+    return this.measure(updates).verdict === "within-limits" && this.#fitsHeap && !this.#hasOverlap;
   }
 
   /** Reports the ids in one update. Returns false if it could not read them all. */
@@ -179,6 +187,7 @@ export class Meter {
     if (known === 0) cost.heapBytes += HEAP.client;
     const reached = this.#clocks.get(client) ?? 0;
     const boundaries = [clock];
+    this.#hasOverlap ||= clock < (this.#ends.get(client) ?? 0);
     let isContinuous = clock <= reached;
     for (let left = count; left > 0; left--) {
       const before = cost.heapBytes;
@@ -194,6 +203,7 @@ export class Meter {
       boundaries.push(clock);
       this.#stopIfFull();
     }
+    this.#ends.set(client, clock);
     if (count > 1 && this.#fitsHeap) this.#boundaries.set(client, boundaries);
     if (isContinuous) this.#clocks.set(client, Math.max(reached, clock));
     return isContinuous;

@@ -9,6 +9,7 @@ import { costOf, costOfContent } from "../documents/cost.js";
 import { Coverage } from "../documents/coverage.js";
 import { overLimitsError } from "../documents/error.js";
 import { type Entry, encode, Joiner, UPDATE } from "../documents/message.js";
+import { Meter } from "../documents/meter.js";
 import { markEntries } from "../documents/proof-mark.js";
 import { type Row, rowId, type Signers } from "../documents/row-store.js";
 import { screen } from "../documents/update-rules.js";
@@ -139,10 +140,10 @@ export class Replica {
   }
 
   /** Takes the content of a verified snapshot and returns its updates. The replica is then at most as proven as the snapshot. */
-  hydrate(content: Uint8Array, end: Checkpoint | null): Uint8Array[] {
-    const cost = costOfContent(content);
+  hydrate(content: Uint8Array, end: Checkpoint | null, meter?: Meter): Uint8Array[] {
+    const cost = costOfContent(content, meter);
     if (cost.verdict !== "within-limits") throw unusableSnapshot(cost.verdict === "excessive");
-    const refusal = this.heap.admit((clockOf) => [clockOf ? costOfContent(content, clockOf) : cost]);
+    const refusal = this.heap.admit((clockOf) => [clockOf ? costOfContent(content, new Meter(clockOf)) : cost]);
     if (refusal) throw refusal;
     if (end) this.coverage.addSnapshot(unpack(content), end);
     const updates = this.restore([{ ...this.#row(content), end }]);
