@@ -2,6 +2,7 @@
 
 import { invalid } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
+import { limited } from "../common/scheduling.js";
 import { type ItemSource, PAGE_BYTES } from "../runtime/items.js";
 import { noteHidden } from "./message.js";
 import { isPlaced } from "./placed.js";
@@ -51,6 +52,7 @@ export class Pager implements ItemSource {
   /** How many records the start of `from: { last }` lacks. It is 0 once the application pages backwards itself. */
   #shortfall: number | undefined;
   #turn: Promise<unknown> = Promise.resolve();
+  readonly #inTurn = limited(1);
 
   constructor(
     private readonly client: Remuda,
@@ -159,7 +161,12 @@ export class Pager implements ItemSource {
     return status !== undefined && status.caughtUp !== false;
   }
 
+  /** Searches take turns, so that a second caller gets the start that the first has found. */
   async #findStart(key: string): Promise<bigint | undefined> {
+    return this.#start ?? this.#inTurn(() => this.#searchStart(key));
+  }
+
+  async #searchStart(key: string): Promise<bigint | undefined> {
     const { from } = this.spec;
     if (typeof from !== "object" || this.after) this.#start ??= BigInt(this.after);
     else if (this.#start === undefined) {
