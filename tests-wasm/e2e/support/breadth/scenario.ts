@@ -14,7 +14,7 @@ import { GROWTH, SAMPLE, type Sample } from "./table.js";
 const SCALE = Number(process.env.REMUDA_SCALE ?? 1);
 const SMALLEST_SIZE = 2;
 /** Ends a side that hangs, so that the others still run. */
-const TIMEOUT_MS = 240_000;
+const TIMEOUT_MS = 120_000;
 
 export interface Device<Name extends ProgramName> extends Metered {
   do: Actions<Name>;

@@ -8,7 +8,8 @@ const PAGE_ROWS = 1_000;
 const FRAME_HEADER_BYTES = 5;
 const GROUP_TOPIC = 0;
 
-const varint = (value: number): number[] => (value < 128 ? [value] : [(value % 128) + 128, ...varint(value >>> 7)]);
+const varint = (value: number): number[] =>
+  value < 128 ? [value] : [(value % 128) + 128, ...varint(Math.floor(value / 128))];
 const numberField = (tag: number, value: number): number[] => [tag << 3, ...varint(value)];
 
 function bytesField(tag: number, ...parts: ArrayLike<number>[]): Bytes {
