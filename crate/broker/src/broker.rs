@@ -14,6 +14,7 @@ use anyhow::Context;
 use remuda_store::Transaction;
 use remuda_wire::chain::DeliveryClass;
 use remuda_wire::checkpoint::CheckpointReceipt;
+use remuda_wire::range::StreamPoint;
 use remuda_wire::record::FastRecordId;
 use remuda_wire::response::DurableWatermark;
 use remuda_wire::retention::FastRetentionAnchor;
@@ -23,7 +24,7 @@ use remuda_wire::{Bytes32, Canonical, ProviderEpoch, Signature};
 use tokio::sync::{watch, Notify};
 
 use crate::batch::{range_root, Batch, LaneMap};
-use crate::batches::{self, CHECKPOINTS, CLEAN, FLOORS, TRANSITIONS};
+use crate::batches::{self, CHECKPOINTS, CLEAN, FLOORS, RECORDS, TRANSITIONS};
 use crate::env::Env;
 use crate::epoch::{self, Head};
 use crate::lane_index::{self, Place};
@@ -31,7 +32,7 @@ use crate::opened::Opened;
 use crate::quota::Member;
 use crate::record::StoredRecord;
 use crate::refusal::{Code, Refusal};
-use crate::retries::{self, RetryKey};
+use crate::retries::{self, RetryKey, Sender};
 use crate::unpublished::Unpublished;
 
 /// Batches kept in memory: a live subscriber never reads the store.
@@ -51,6 +52,26 @@ struct Provisional {
     retries: BTreeMap<RetryKey, u64>,
     /// Their charge to the records budget.
     bytes: u64,
+}
+
+/// How an append relates to the earlier ones.
+enum Known {
+    /// It gets these keys if it is stored.
+    New([Option<RetryKey>; 2]),
+    /// Its bytes are stored after this point.
+    Retry(StreamPoint),
+    /// The record after this point has its message id.
+    Repeat { at: StreamPoint, is_copy: bool },
+}
+
+impl Head {
+    const fn is_provisional(&self, at: StreamPoint) -> bool {
+        at.broker_epoch == self.epoch && at.next_sequence >= self.next_sequence
+    }
+}
+
+fn cannot_write() -> Refusal {
+    Refusal::new(Code::Backpressure, "the provider cannot write to its storage")
 }
 
 /// Whoever holds it appends or commits.
@@ -142,33 +163,82 @@ impl Broker {
         Ok(self.accept(&mut open, &head, record, author))
     }
 
-    /// As [`Self::append`], but a record whose key is known gets the id of its first copy. `admit` judges only a new record.
+    /// As [`Self::append`], but a retry gets the id of its first copy, and a repeat is refused. `admit` judges only a new record.
     pub(crate) async fn append_once(
         &self,
         record: StoredRecord,
-        author: Member,
-        key: Option<RetryKey>,
+        sender: Sender,
+        remembers: bool,
         admit: impl FnOnce(&StoredRecord) -> anyhow::Result<Result<(), Refusal>>,
     ) -> anyhow::Result<Result<(FastRecordId, DurableWatermark), Refusal>> {
         let (mut open, head) = match self.room().await {
             Ok(room) => room,
             Err(refusal) => return Ok(Err(refusal)),
         };
-        if let Some(id) = key.map(|key| self.first_copy(&head, key)).transpose()?.flatten() {
-            return Ok(Ok((id, self.watermark_of(id.broker_epoch)?)));
+        let known = if remembers { self.recognise(&head, &record, &sender)? } else { Known::New([None; 2]) };
+        match known {
+            Known::Retry(StreamPoint { broker_epoch, next_sequence: sequence }) => {
+                let id = FastRecordId { provider_epoch: ProviderEpoch, broker_epoch, sequence };
+                Ok(Ok((id, self.watermark_of(broker_epoch)?)))
+            }
+            Known::Repeat { at, is_copy } => {
+                // The client reads the original next, and a refusal must not rest on a record that can become void.
+                if head.is_provisional(at) {
+                    if let Err(error) = self.commit(&mut open).await {
+                        tracing::error!("a batch could not be committed and will be tried again: {error:#}");
+                        return Ok(Err(cannot_write()));
+                    }
+                }
+                Ok(Err(retries::repeated(at, is_copy)))
+            }
+            Known::New(keys) => Ok(admit(&record)?.map(|()| {
+                let (id, watermark) = self.accept(&mut open, &head, record, sender.member);
+                self.provisional().retries.extend(keys.into_iter().flatten().map(|key| (key, id.sequence)));
+                (id, watermark)
+            })),
         }
-        Ok(admit(&record)?.map(|()| {
-            let (id, watermark) = self.accept(&mut open, &head, record, author);
-            self.provisional().retries.extend(key.map(|key| (key, id.sequence)));
-            (id, watermark)
-        }))
     }
 
-    fn first_copy(&self, head: &Head, key: RetryKey) -> anyhow::Result<Option<FastRecordId>> {
-        let Some(sequence) = self.provisional().retries.get(&key).copied() else {
+    fn recognise(&self, head: &Head, record: &StoredRecord, sender: &Sender) -> anyhow::Result<Known> {
+        let header = &record.header;
+        // An earlier attempt may have had no mark, or may have reached an earlier release.
+        let bytes_key = sender.may_retry().then(|| sender.bytes_key(record));
+        if let Some(at) = bytes_key.map(|key| self.place_of(head, key)).transpose()?.flatten() {
+            return Ok(Known::Retry(at));
+        }
+        if sender.identity == Member::NOBODY {
+            return Ok(Known::New([bytes_key, sender.key_as_copy(header)]));
+        }
+        let (key, older_key) = sender.message_keys(header, self.env.now_ms());
+        for key in [Some(key), older_key] {
+            match self.record_of(head, key)? {
+                Some((at, first)) if sender.may_retry() && first == *record => return Ok(Known::Retry(at)),
+                Some((at, _)) if sender.refuses_repeats() => return Ok(Known::Repeat { at, is_copy: false }),
+                _ => {}
+            }
+        }
+        if let Some((at, _)) = self.record_of(head, sender.key_of_copy(header))? {
+            return Ok(Known::Repeat { at, is_copy: true });
+        }
+        Ok(Known::New([if sender.once.is_some() { Some(key) } else { bytes_key }, None]))
+    }
+
+    fn place_of(&self, head: &Head, key: RetryKey) -> anyhow::Result<Option<StreamPoint>> {
+        let Some(next_sequence) = self.provisional().retries.get(&key).copied() else {
             return retries::find(&*self.env.store, key);
         };
-        Ok(Some(FastRecordId { provider_epoch: ProviderEpoch, broker_epoch: head.epoch, sequence }))
+        Ok(Some(StreamPoint { broker_epoch: head.epoch, next_sequence }))
+    }
+
+    /// The record of a key, unless it has expired.
+    fn record_of(&self, head: &Head, key: Option<RetryKey>) -> anyhow::Result<Option<(StreamPoint, StoredRecord)>> {
+        let Some(at) = key.map(|key| self.place_of(head, key)).transpose()?.flatten() else { return Ok(None) };
+        let record = if head.is_provisional(at) {
+            self.provisional().records.get(usize::try_from(at.next_sequence - head.next_sequence)?).cloned()
+        } else {
+            RECORDS.get(&*self.env.store, (at.broker_epoch, at.next_sequence))?
+        };
+        Ok(record.map(|record| (at, record)))
     }
 
     /// Locks the open batch once it has room for a record.
@@ -181,7 +251,7 @@ impl Broker {
                 return Err(closing());
             }
             if open.has_failed {
-                return Err(Refusal::new(Code::Backpressure, "the provider cannot write to its storage"));
+                return Err(cannot_write());
             }
             let current = head.borrow_and_update().clone();
             if self.provisional().records.len() < self.batch_limit() {

@@ -10,6 +10,7 @@ use remuda_wire::frame::ServerMessage;
 use remuda_wire::pipelining::Position;
 use remuda_wire::request::{AuthenticatedRequest, RequestBody};
 use remuda_wire::response::{Response, ResponseBody, SubscriptionState};
+use remuda_wire::retries::Once;
 use remuda_wire::session::{CompleteSession, OpenSession, SessionChallenge, SessionOpened};
 use remuda_wire::{pipelining, retries, Bytes32, ProviderEpoch};
 use tokio::sync::watch;
@@ -360,8 +361,10 @@ impl Exchange {
         let answer = match body {
             RequestBody::Append(body) => {
                 return match Position::of(request_id).filter(|_| pipelining::is_offered(&session.id)) {
-                    Some(position) => self.append_pipelined(body, position, session, state).await,
-                    None => self.append(body, session).await,
+                    Some(position) => {
+                        self.append_pipelined(body, (position, Once::of(request_id)), session, state).await
+                    }
+                    None => self.append(body, None, session).await,
                 };
             }
             RequestBody::OpenSubscription(body) => {

@@ -35,6 +35,8 @@ fixed_keys!(Member);
 impl Member {
     /// Owns the provider's own rows, and those from before usage was counted per member.
     pub const NOBODY: Self = Self { high: 0, low: 0 };
+    /// Owns the message ids of all clients on the owner's server. Each of them has its own share.
+    pub(crate) const SERVER: Self = Self::FIRST;
     const FIRST: Self = Self { high: 0, low: 1 };
     const LAST: Self = Self { high: u64::MAX, low: u32::MAX };
 

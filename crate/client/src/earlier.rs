@@ -44,6 +44,8 @@ pub struct EarlierReader {
     scope: LaneScope,
     verifier: Verifier,
     front: Front,
+    /// Whether the range must end with the links of `front`.
+    is_linked: bool,
     start: RangeStart,
     records: Vec<StoredItem>,
     /// Where the range starts, once its first batch or record is verified.
@@ -84,6 +86,7 @@ impl EarlierReader {
             provider_key: archive.provider_key.0,
             scope: spec.scope(),
             front,
+            is_linked: true,
             start: RangeStart::Last(count),
             records: Vec::new(),
             first: None,
@@ -98,6 +101,13 @@ impl EarlierReader {
             trail: Trail::default(),
             read: archive.read.clone(),
         }
+    }
+
+    /// A reader of the one record of a lane after the point `at`. The provider's signature is its only proof.
+    /// [`Self::take`] then gives that record last, if the provider has it.
+    pub fn of_record(archive: &Archive, spec: &SubscriptionSpec, at: StreamPoint) -> Self {
+        let front = Front { known_from: at.next(), until: at.next(), links: List::EMPTY, has_earlier: true };
+        Self { is_linked: false, ..Self::new(archive, spec, front, 1) }
     }
 
     #[doc(hidden)]
@@ -141,6 +151,7 @@ impl EarlierReader {
                 self.start = RangeStart::Continue(next);
                 Ok(None)
             }
+            _ if !self.is_linked => Ok(Some((self.front.clone(), take(&mut self.records)))),
             _ if self.origin.is_none() && (self.first.is_none() || self.records.is_empty() && !self.has_earlier) => {
                 Ok(self.start_at(StreamPoint::START, None))
             }

@@ -20,7 +20,7 @@ use crate::command::{CommandId, CommandOutcome};
 use crate::engine::{SnapshotDraft, TailKey};
 use crate::failure::Failure;
 use crate::group::GroupNews;
-use crate::outbox::AppendUpdate;
+use crate::outbox::{AppendUpdate, Repeat};
 use crate::recorder::Recording;
 
 /// How the engine stands to its provider.
@@ -114,6 +114,8 @@ pub enum Event {
     StatusChanged,
     /// The latest view of the chain was read: [`crate::Engine::stream`].
     ChainRead,
+    /// The provider has refused an append as a repeat. Answer with [`crate::Engine::handle_repeat`].
+    Repeat(Repeat),
     /// A verified batch is durable.
     Batch {
         /// Of which position.

@@ -12,6 +12,7 @@ mod entry;
 mod index;
 mod late;
 mod order;
+mod repeats;
 mod sending;
 mod stale;
 #[cfg(test)]
@@ -34,6 +35,7 @@ pub(crate) use entry::Reconciliation;
 use entry::{displaced, Entry};
 use index::{Among, Entries, InLane};
 use order::Placement;
+pub use repeats::{Repeat, RepeatVerdict};
 pub(crate) use stale::Rules;
 pub use stale::StalePolicy;
 pub(crate) use window::Sharing;

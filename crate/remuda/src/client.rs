@@ -420,6 +420,7 @@ impl Client {
                     self.settle(id, Outcome::Decided(outcome.clone()));
                 }
             }),
+            Event::Repeat(repeat) => self.check_repeat(repeat.clone(), engine.stream().map(|it| it.delivery_class)),
             Event::Stale(appends) => appends
                 .iter()
                 .for_each(|(number, append)| self.reseal(*number, append, engine.date_for(append, now_ms()))),

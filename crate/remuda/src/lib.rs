@@ -23,6 +23,7 @@ mod item;
 mod members;
 pub mod messages;
 mod names;
+mod original;
 pub mod parts;
 mod publication;
 mod reading;

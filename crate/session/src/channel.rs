@@ -21,7 +21,7 @@ use crate::entropy::Entropy;
 use crate::handshake::HandshakeConfig;
 use crate::long_poll::LongPollSession;
 use crate::misuse::ApiMisuse;
-use crate::output::{CloseCause, Output, PostId, RequestHandle, Slot};
+use crate::output::{CloseCause, Conditions, Output, PostId, RequestHandle, Slot};
 use crate::provider_clock::ProviderClock;
 use crate::provider_error::ProviderError;
 use crate::slow_link::SlowStart;
@@ -153,14 +153,14 @@ impl LongPollChannel {
     /// # Errors
     /// Those of [`LongPollSession::submit`]; [`ApiMisuse::NotStarted`] before `handle_start`.
     pub fn submit(&mut self, body: RequestBody, now_ms: u64) -> Result<RequestHandle, ApiMisuse> {
-        self.submit_after(body, 0, now_ms)
+        self.submit_if(body, Conditions::default(), now_ms)
     }
 
-    /// As [`Self::submit`], with the `after` of [`LongPollSession::submit_after`].
-    pub(crate) fn submit_after(
+    /// As [`Self::submit`], with the `conditions` of [`LongPollSession::submit_if`].
+    pub(crate) fn submit_if(
         &mut self,
         body: RequestBody,
-        after: u64,
+        conditions: Conditions,
         now_ms: u64,
     ) -> Result<RequestHandle, ApiMisuse> {
         if !self.started {
@@ -171,7 +171,7 @@ impl LongPollChannel {
             self.command.restart(now_ms);
         }
         let opens = matches!(body, RequestBody::OpenSubscription(_));
-        let handle = self.session(slot).submit_after(body, after, now_ms)?;
+        let handle = self.session(slot).submit_if(body, conditions, now_ms)?;
         if opens {
             self.give_up_poll(now_ms.saturating_add(POLL_PATIENCE_MS));
         }

@@ -58,7 +58,7 @@ pub use handshake::HandshakeConfig;
 pub use link::{Link, Transports};
 pub use long_poll::LongPollSession;
 pub use misuse::ApiMisuse;
-pub use output::{CloseCause, Output, PostId, RequestHandle, Slot, SocketId, Transport};
+pub use output::{CloseCause, Conditions, Output, PostId, RequestHandle, Slot, SocketId, Transport};
 pub use provider_clock::ProviderClock;
 pub use provider_error::{ErrorKind, ProviderError};
 pub use remuda_wire::backoff::{self, Backoff};

@@ -21,7 +21,7 @@ use crate::credit::CreditPolicy;
 use crate::entropy::Entropy;
 use crate::handshake::HandshakeConfig;
 use crate::misuse::ApiMisuse;
-use crate::output::{CloseCause, Output, PostId, RequestHandle, Slot, SocketId};
+use crate::output::{CloseCause, Conditions, Output, PostId, RequestHandle, Slot, SocketId};
 use crate::provider_clock::ProviderClock;
 use crate::subscription::Subscriptions;
 use crate::transport_error::TransportError;
@@ -144,20 +144,25 @@ impl Link {
     /// # Errors
     /// Those of [`WebSocketSession::submit`] or [`LongPollChannel::submit`].
     pub fn submit(&mut self, body: RequestBody, now_ms: u64) -> Result<RequestHandle, ApiMisuse> {
-        self.submit_after(body, 0, now_ms)
+        self.submit_if(body, Conditions::default(), now_ms)
     }
 
-    /// As [`Self::submit`], with the `after` of [`WebSocketSession::submit_after`].
+    /// As [`Self::submit`], with the `conditions` of [`WebSocketSession::submit_if`].
     ///
     /// # Errors
     /// As [`Self::submit`].
-    pub fn submit_after(&mut self, body: RequestBody, after: u64, now_ms: u64) -> Result<RequestHandle, ApiMisuse> {
+    pub fn submit_if(
+        &mut self,
+        body: RequestBody,
+        conditions: Conditions,
+        now_ms: u64,
+    ) -> Result<RequestHandle, ApiMisuse> {
         let handle = match &self.active {
-            Active::WebSocket => self.socket.submit_after(body, after, now_ms)?,
+            Active::WebSocket => self.socket.submit_if(body, conditions, now_ms)?,
             Active::LongPoll(Trial::Ready { .. }) if Slot::of(&body) == Slot::Command => {
-                self.socket.submit_after(body, after, now_ms)?
+                self.socket.submit_if(body, conditions, now_ms)?
             }
-            Active::LongPoll(_) => self.polls.submit_after(body, after, now_ms)?,
+            Active::LongPoll(_) => self.polls.submit_if(body, conditions, now_ms)?,
         };
         self.collect(now_ms);
         Ok(handle)

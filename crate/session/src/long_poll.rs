@@ -40,7 +40,7 @@ use crate::handshake::{
     handshake_answer, is_forgotten_challenge, AwaitChallenge, AwaitOpened, AwaitSignature, HandshakeConfig, Open,
 };
 use crate::misuse::ApiMisuse;
-use crate::output::{CloseCause, Output, PostId, RequestHandle, Slot};
+use crate::output::{CloseCause, Conditions, Output, PostId, RequestHandle, Slot};
 use crate::provider_clock::ProviderClock;
 use crate::provider_error::{ErrorKind, ProviderError};
 use crate::queue::RequestQueue;
@@ -183,14 +183,14 @@ impl LongPollSession {
     /// [`ApiMisuse::NotStarted`] when closed for good; `QueueFull`; `SubscriptionExists` for the id of a subscription that
     /// is open or being opened; `UnknownSubscription` for credit to, or the close of, one that is neither.
     pub fn submit(&mut self, body: RequestBody, now_ms: u64) -> Result<RequestHandle, ApiMisuse> {
-        self.submit_after(body, 0, now_ms)
+        self.submit_if(body, Conditions::default(), now_ms)
     }
 
-    /// As [`Self::submit`], with the `after` of [`crate::WebSocketSession::submit_after`].
-    pub(crate) fn submit_after(
+    /// As [`Self::submit`], with the `conditions` of [`crate::WebSocketSession::submit_if`].
+    pub(crate) fn submit_if(
         &mut self,
         body: RequestBody,
-        after: u64,
+        conditions: Conditions,
         now_ms: u64,
     ) -> Result<RequestHandle, ApiMisuse> {
         if self.is_closed() {
@@ -198,7 +198,7 @@ impl LongPollSession {
         }
         let (live, state) = (&self.subscriptions, &self.state);
         let is_opening = |id: &Bytes32| matches!(state, State::Open(open) if open.exchange.opens(id));
-        let handle = self.queue.push(body, after, |id| live.is_live(id) || is_opening(id))?;
+        let handle = self.queue.push(body, conditions, |id| live.is_live(id) || is_opening(id))?;
         self.advance(now_ms);
         Ok(handle)
     }

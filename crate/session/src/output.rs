@@ -69,8 +69,17 @@ pub enum Transport {
 pub struct RequestHandle {
     pub(crate) slot: Slot,
     pub(crate) number: u64,
-    /// The number of the append that it is pipelined behind, or zero.
-    pub(crate) after: u64,
+    pub(crate) conditions: Conditions,
+}
+
+/// The conditions under which the provider may perform a request. Its request id states them.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct Conditions {
+    /// The [`RequestHandle::serial`] of the append that must be accepted first, or the revision that a group must still have.
+    /// Zero names none.
+    pub after: u64,
+    /// For an append. A session without pipelining cannot state it, and sends the append all the same.
+    pub once: Option<remuda_wire::retries::Once>,
 }
 
 impl RequestHandle {

@@ -88,7 +88,7 @@ kinds! {
     Backpressure = 3914, "provider/backpressure", Retry,
         "The provider has no room now. Wait, or raise the stream's limits.";
     IdempotencyConflict = 3915, "provider/idempotency-conflict", FixRequest,
-        "This id was used with other contents. Use a new id.";
+        "An earlier request has used this id, and its result stays. Use a new id for other contents.";
     IdempotencyExpired = 3916, "provider/idempotency-expired", Surface,
         "The record is too old to deduplicate. Check whether it arrived, then append it again.";
     CursorTooOld = 3917, "provider/cursor-too-old", ReEnterAtBoundary,

@@ -7,7 +7,7 @@ use remuda_wire::request::RequestBody;
 use remuda_wire::Bytes32;
 
 use crate::misuse::ApiMisuse;
-use crate::output::{RequestHandle, Slot};
+use crate::output::{Conditions, RequestHandle, Slot};
 
 /// While a WebSocket replaces long-poll, an append can name a predecessor that travels on the other transport.
 /// Their serial numbers never meet, so the provider cannot mistake another append for that predecessor.
@@ -37,7 +37,7 @@ impl RequestQueue {
     pub(crate) fn push(
         &mut self,
         body: RequestBody,
-        after: u64,
+        conditions: Conditions,
         is_known: impl Fn(&Bytes32) -> bool,
     ) -> Result<RequestHandle, ApiMisuse> {
         if self.waiting.len() >= self.capacity {
@@ -57,7 +57,7 @@ impl RequestQueue {
             _ => {}
         }
         self.issued = self.issued.saturating_add(1);
-        let handle = RequestHandle { slot: self.slot, number: self.issued, after };
+        let handle = RequestHandle { slot: self.slot, number: self.issued, conditions };
         self.waiting.push_back((handle, body));
         Ok(handle)
     }
@@ -95,7 +95,7 @@ impl RequestQueue {
 
     /// Takes out the appends that are pipelined behind another.
     pub(crate) fn take_followers(&mut self) -> Vec<RequestHandle> {
-        self.take(&|handle, body| handle.after != 0 && matches!(body, RequestBody::Append(_)))
+        self.take(&|handle, body| handle.conditions.after != 0 && matches!(body, RequestBody::Append(_)))
     }
 
     pub(crate) fn starts_with_append(&self) -> bool {

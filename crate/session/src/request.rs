@@ -13,7 +13,7 @@ use remuda_wire::{group_revision, Bytes32, Signature, Signed};
 
 use crate::conversation::Pending;
 use crate::handshake::Open;
-use crate::output::RequestHandle;
+use crate::output::{Conditions, RequestHandle};
 
 /// A request that awaits its signature, or that of another request.
 #[derive(Debug)]
@@ -34,10 +34,11 @@ impl Signing {
 
 /// A request id that states what the request follows. `None` if this session cannot state that.
 pub(crate) fn request_id(open: &Open, handle: RequestHandle, body: &RequestBody, unique: Bytes32) -> Option<Bytes32> {
-    let after = handle.after;
+    let Conditions { after, once } = handle.conditions;
     match body {
         RequestBody::Append(_) if pipelining::is_offered(&open.session_id()) => {
-            Some(Position { after, serial: handle.number }.request_id(unique))
+            let id = Position { after, serial: handle.number }.request_id(unique);
+            Some(once.map_or(id, |once| once.mark(id)))
         }
         _ if after == 0 => Some(unique),
         RequestBody::UpdateGroup(_) => Some(group_revision::request_id(after, unique)),

@@ -34,7 +34,7 @@ use crate::handshake::{
     handshake_answer, is_forgotten_challenge, AwaitChallenge, AwaitOpened, AwaitSignature, HandshakeConfig, Open,
 };
 use crate::misuse::ApiMisuse;
-use crate::output::{CloseCause, Output, RequestHandle, Slot, SocketId};
+use crate::output::{CloseCause, Conditions, Output, RequestHandle, Slot, SocketId};
 use crate::provider_clock::ProviderClock;
 use crate::queue::RequestQueue;
 use crate::request::{request_id, Signing};
@@ -160,21 +160,25 @@ impl WebSocketSession {
     /// [`ApiMisuse::NotStarted`] when closed for good; `QueueFull`, `SubscriptionExists` and `UnknownSubscription` as over
     /// long-poll.
     pub fn submit(&mut self, body: RequestBody, now_ms: u64) -> Result<RequestHandle, ApiMisuse> {
-        self.submit_after(body, 0, now_ms)
+        self.submit_if(body, Conditions::default(), now_ms)
     }
 
-    /// Queues an append that the provider may accept only after the one whose [`RequestHandle::serial`] is `after`. Zero names none.
-    /// Any other value needs a session that offers pipelining, or the append is settled as unsent.
-    /// For the update of a group, `after` is the revision that the group must still have.
+    /// Queues a request with conditions. An append with a predecessor needs a session that offers pipelining, or it is
+    /// settled as unsent.
     ///
     /// # Errors
     /// As [`Self::submit`].
-    pub fn submit_after(&mut self, body: RequestBody, after: u64, now_ms: u64) -> Result<RequestHandle, ApiMisuse> {
+    pub fn submit_if(
+        &mut self,
+        body: RequestBody,
+        conditions: Conditions,
+        now_ms: u64,
+    ) -> Result<RequestHandle, ApiMisuse> {
         if self.is_closed() {
             return Err(ApiMisuse::NotStarted);
         }
         let state = &self.state;
-        let handle = self.queue.push(body, after, |id| match state {
+        let handle = self.queue.push(body, conditions, |id| match state {
             State::Open(open) => open.knows(id),
             _ => false,
         })?;
@@ -542,7 +546,10 @@ impl WebSocketSession {
         for credit in grants {
             let subscription_id = credit.subscription_id;
             // A full queue is tried again when it has moved.
-            if let Ok(handle) = self.queue.push(RequestBody::Credit(CreditRequest { stream_id, credit }), 0, |_| true) {
+            if let Ok(handle) =
+                self.queue
+                    .push(RequestBody::Credit(CreditRequest { stream_id, credit }), Conditions::default(), |_| true)
+            {
                 self.granting.insert(handle, subscription_id);
             }
         }

@@ -18,7 +18,7 @@ use futures_util::future::{select, try_join, AbortHandle, Either, LocalBoxFuture
 use futures_util::StreamExt;
 use remuda_client::{
     ChainAnswer, CommandId, Decision, Engine, EngineConfig, Event, Failure, Output, RangeAsker, RangeFault,
-    SnapshotGeneration, SnapshotPart, Start, SubscriptionSpec, TailKey, TimeReading,
+    RepeatVerdict, SnapshotGeneration, SnapshotPart, Start, SubscriptionSpec, TailKey, TimeReading,
 };
 use remuda_client::{OutlineRequest, OwnerFacts, ProofScope};
 use remuda_position::history::{HistoryStore, Opened};
@@ -243,6 +243,8 @@ pub enum Command {
     Reseal,
     /// An append has another seal, or will have none.
     Resealed(u64, Box<Result<AppendRequest, Failure>>),
+    /// The original of a repeated append was read.
+    Repeated(u64, Box<RepeatVerdict>),
     /// Send a void append again.
     Resend(u64),
     /// A failed append was seen, or a void one is not to be sent again: it may be forgotten.
@@ -579,6 +581,7 @@ impl<S: Store + HistoryStore + 'static, H: Holder + 'static> Driver<S, H> {
             Input::Command(Command::Activate(generation)) => engine.activate_generation(generation),
             Input::Command(Command::Reseal) => engine.tell_stale(),
             Input::Command(Command::Resealed(number, sealed)) => engine.handle_resealed(number, *sealed, now),
+            Input::Command(Command::Repeated(number, verdict)) => engine.handle_repeat(number, *verdict, now),
             Input::Command(Command::Resend(number)) => engine.resend(number, now),
             Input::Command(Command::Dismiss(number)) => engine.dismiss(number, now),
             Input::Command(Command::Online) => engine.handle_online(now),

@@ -163,7 +163,10 @@ export type SubscriptionSpec =
 export interface AppendRecord {
   lane: string;
   payload: Uint8Array;
-  /** 64 hex digits; random when absent. New for every message: it names this one over every retry (CIP-39 §11.1). */
+  /**
+   * 64 hex digits; random when absent. For a day, the provider stores a member's id once in each lane. A repeat gets the first
+   * record, or fails with `provider/idempotency-conflict` if its content differs.
+   */
   messageId?: string;
   expiresAtMs?: bigint;
   /**

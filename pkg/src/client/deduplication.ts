@@ -1,6 +1,6 @@
 /**
- * An append whose lane and message id are known gets the outcome of the first one. The provider cannot do this:
- * a repeated call has a new time and nonce, so it is another message to the provider.
+ * An append whose lane and message id are known gets the outcome of the first one.
+ * Unlike the provider's memory (`spec/RETRIES.md`), this one lasts longer than a day, and needs no network.
  */
 import type { Sent, SentMethods } from "../access/types.js";
 import type { Enqueued } from "../cbqs/events.js";

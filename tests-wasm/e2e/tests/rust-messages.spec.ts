@@ -53,10 +53,12 @@ test("a chat leaves out retries, other types and erased messages", async ({ prog
   const team = await startHosted(programs, PRIVATE);
   const page = await visit(context, team);
   expect([await open(page), await earlier(page, 10)]).toEqual([[], 0]);
-  for (const _ of [1, 2]) {
-    const chat = await (await team.join("bot")).messages("chat");
-    await (await chat.append("paged", { messageId: "ab".repeat(32) })).durable;
-  }
+  const { messageId, durable } = await (await (await team.join("bot")).messages("chat")).append("paged");
+  await durable;
+  // The provider stores a generated id again if it comes with `send`.
+  const bot = await team.join("bot");
+  await put(bot, "1", "side");
+  await bot.send({ lane: "chat", payload: '"paged"', messageId });
   const bob = await team.join("bob");
   for (const payload of ["{}", '"secret"', '"end"']) await put(bob, payload);
   await lists(page, ["bot: paged", "bob: secret", "bob: end"]);

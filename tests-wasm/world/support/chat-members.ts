@@ -24,8 +24,8 @@ export async function say(team: Team, user: string, ...values: unknown[]): Promi
 }
 
 /** A client with explicit options. It neither signs nor checks authors. */
-export async function joinAsBot(team: Team): Promise<Remuda> {
-  await using member = await team.join("bot");
+export async function joinAsBot(team: Team, user = "bot"): Promise<Remuda> {
+  await using member = await team.join(user);
   const { context, streamId, nodes, endpoints, grant, key, dataKeys, facts } = member.setup.options;
   const options = { context, streamId, grant, node: nodes, endpoint: endpoints, signer: key, class: facts.class };
   return await team.node.imports.remuda.connect({

@@ -105,8 +105,11 @@ for (const kind of ["fast", "standard"] as const) {
       const subscription = mallory.subscribe({ lanes: ["chat"], from: "start" });
       await subscription.caughtUp();
       const records = (await subscription.read(0, 1 << 20)).filter(({ record }) => record === "application");
+      // `append` would take a copied record with these bytes for its own.
+      await put(mallory, "connected", "side");
       for (const { payload, messageId } of records.slice(0, 2))
-        await (await mallory.append({ lane: "chat", payload, messageId })).durable;
+        await mallory.send({ lane: "chat", payload, messageId });
+      await put(mallory, "durable", "side");
     }
     const expected = [
       ["alice", "default id", true],

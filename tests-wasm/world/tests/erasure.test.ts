@@ -13,8 +13,8 @@ const SECRET = "the password is hunter2";
 const CHAT = ["first", SECRET, "third"];
 const confirm = () => true;
 
-async function startChat(world: World, kind = {}) {
-  const team = await startOwned(world, { authors: true, config: { retentionMs: Infinity }, ...kind });
+async function startChat(world: World, kind = {}, flags: string[] = []) {
+  const team = await startOwned(world, { authors: true, config: { retentionMs: Infinity }, ...kind }, flags);
   const chat = await (await team.join("ada")).messages("chat");
   for (const text of CHAT) await (await chat.append(text)).durable;
   const { positions } = await read(team);
@@ -145,7 +145,8 @@ for (const kind of ["fast", "standard"] as const) {
   });
 
   test(`an erasure in a ${kind} stream uncovers no repeat of its message`, async (world) => {
-    const { team } = await startChat(world, { class: kind });
+    // Only such a provider stores the repeat.
+    const { team } = await startChat(world, { class: kind }, ["--no-pipelining"]);
     for (const _ of [1, 2]) {
       await using bot = await team.admin.connect();
       await (await (await bot.messages("chat")).append("twice", { messageId: "ab".repeat(32) })).durable;

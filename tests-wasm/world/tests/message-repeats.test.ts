@@ -1,10 +1,11 @@
-/** A lane that holds a message twice, as after a restarted sender's retry. */
+/** A lane that holds a message twice, as after a restarted sender's retry at a provider of CIP-39 alone. */
 import { collect, outcome } from "../support/demo-user.js";
 import { renderHook } from "../support/react.js";
 import { put, startTeam } from "../support/team.js";
 import { expect, test } from "../support/test.js";
 
 const ID = "ab".repeat(32);
+const STORES_REPEATS = ["--no-pipelining"];
 const dataOf = (list) => list.map(({ data }) => data);
 
 /** Each send is of a new device, so the provider takes it for a new message. */
@@ -41,7 +42,11 @@ const READERS = {
 
 for (const authors of [true, false])
   test(`every reader shows a retry once, ${authors ? "with" : "without"} authors`, async (world) => {
-    const team = await startTeam(world, { encrypted: true, authors, class: authors ? "standard" : "fast" });
+    const team = await startTeam(
+      world,
+      { encrypted: true, authors, class: authors ? "standard" : "fast" },
+      STORES_REPEATS,
+    );
     const ben = await team.join("ben");
     await sendAs(team, "bot", "paged");
     await put(ben, '"between"');
@@ -60,7 +65,7 @@ for (const authors of [true, false])
   });
 
 test("a reader that resumes knows the original, and another member's copy hides nothing", async (world) => {
-  const team = await startTeam(world, { encrypted: true, authors: true });
+  const team = await startTeam(world, { encrypted: true, authors: true }, STORES_REPEATS);
   await sendAs(team, "bot", "paged");
   let tab = team.device("ada").open();
   const read = async (after?: bigint) => {
@@ -76,7 +81,7 @@ test("a reader that resumes knows the original, and another member's copy hides 
 
 for (const [name, open] of Object.entries(READERS))
   test(`the last position of \`${name}\` marks a lane as read that ends with a retry`, async (world) => {
-    const team = await startTeam(world, { encrypted: true, authors: true });
+    const team = await startTeam(world, { encrypted: true, authors: true }, STORES_REPEATS);
     const { name: tenant, ...owner } = team.owner;
     const handler = team.server.imports.admin.streamSet(owner).unreadHandler({ authorize: () => ({ user: "ada" }) });
     team.server.serve("https://unread.example", handler);

@@ -32,7 +32,7 @@ function refuseOwner(world: World, team: Team, code: number): () => void {
 }
 
 /** Queues a message on a device that is offline. `smuggle` has another member append its signed bytes. */
-async function queue(team: Team, device, value: string): Promise<{ smuggle(): Promise<unknown> }> {
+async function queue(team: Team, device, value: string): Promise<{ smuggle(user?: string): Promise<unknown> }> {
   const tab = device.open();
   const client = await tab.imports.remuda.connect(team.url);
   device.setOnline(false);
@@ -41,8 +41,8 @@ async function queue(team: Team, device, value: string): Promise<{ smuggle(): Pr
   await tab.close();
   device.setOnline(true);
   return {
-    async smuggle() {
-      await using bot = await joinAsBot(team);
+    async smuggle(user) {
+      await using bot = await joinAsBot(team, user);
       return await (await bot.append({ lane: "chat", payload: Uint8Array.from(payload), messageId })).durable;
     },
   };
@@ -101,7 +101,8 @@ for (const kind of ["fast", "standard"] as const) {
     await tab.close();
     await stolen.smuggle();
     await team.admin.removeMember("bob");
-    await queued.smuggle();
+    // The provider would not store the first bot's repeat.
+    await queued.smuggle("bot2");
     for (const view of [open, await readChat(await team.join("carol"))]) {
       await world.eventually(() => expect(view.skipped).toHaveLength(3));
       expect(view.messages.map(({ author, data }) => `${author}: ${data}`)).toEqual([

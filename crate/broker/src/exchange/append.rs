@@ -10,6 +10,7 @@ use remuda_wire::preimage::{request_body_hash, signing_key_id};
 use remuda_wire::record::RecordId;
 use remuda_wire::request::{AppendRequest, RequestBody};
 use remuda_wire::response::{AppendResult, ResponseBody};
+use remuda_wire::retries::Once;
 
 use super::{Exchange, Staged};
 use crate::lane_book;
@@ -18,7 +19,7 @@ use crate::log::check_generation;
 use crate::quota::{exceeded, writers, Budget, Exceeded, Member};
 use crate::record::StoredRecord;
 use crate::refusal::{Code, Refusal};
-use crate::retries;
+use crate::retries::Sender;
 use crate::session::{Session, SessionState};
 
 /// The payload bytes that were appended in one second.
@@ -34,33 +35,40 @@ impl Exchange {
     pub(super) async fn append_pipelined(
         &self,
         body: AppendRequest,
-        position: Position,
+        (position, once): (Position, Option<Once>),
         session: &Session,
         state: &mut SessionState,
     ) -> anyhow::Result<Staged> {
         if let Err(refusal) = state.pipeline.check(position) {
             return Ok((Err(refusal), None));
         }
-        let staged = self.append(body, session).await?;
+        let staged = self.append(body, once, session).await?;
         if staged.0.is_ok() {
             state.pipeline.accepted(position);
         }
         Ok(staged)
     }
 
-    pub(super) async fn append(&self, body: AppendRequest, session: &Session) -> anyhow::Result<Staged> {
-        let (member, bytes) = (session.admitted.member(), u64::try_from(body.payload.len())?);
+    pub(super) async fn append(
+        &self,
+        body: AppendRequest,
+        once: Option<Once>,
+        session: &Session,
+    ) -> anyhow::Result<Staged> {
+        let (sender, bytes) = (Sender::of(&session.admitted, once), u64::try_from(body.payload.len())?);
         let admitted = match self.check_append(&body, session) {
             Ok(class) => self.spend_rate(session, bytes)?.map(|()| class),
             refused => refused,
         };
         match admitted {
-            Ok(DeliveryClass::Fast) => self.append_fast(body, member, |record| self.admit_fast(record, member)).await,
+            Ok(DeliveryClass::Fast) => {
+                self.append_fast(body, sender, |record| self.admit_fast(record, sender.member)).await
+            }
             Ok(DeliveryClass::Standard) => {
                 let holder = signing_key_id(&session.admitted.grant.holder_signing_key);
                 let session_ms = session.now_ms(self.env.clock.steady_ms());
                 self.stage(session, |transaction| {
-                    Ok(self.log.append(transaction, body, (&holder, member), session_ms)?.map(ResponseBody::Append))
+                    Ok(self.log.append(transaction, body, (&holder, sender), session_ms)?.map(ResponseBody::Append))
                 })
             }
             Err(refusal) if matches!(refusal.code, Code::VerbDenied | Code::LaneScopeDenied) => {
@@ -81,26 +89,26 @@ impl Exchange {
         if body.stream_id != records.stream.stream_id {
             return Ok((Err(denial), None));
         }
+        let sender = Sender::of(&session.admitted, None);
         if records.stream.delivery_class == DeliveryClass::Fast {
-            return self.append_fast(body, session.admitted.member(), |_| Ok(Err(denial))).await;
+            return self.append_fast(body, sender, |_| Ok(Err(denial))).await;
         }
-        let (holder, message_id) = (signing_key_id(&session.admitted.grant.holder_signing_key), body.client_message_id);
+        let (holder, header) = (signing_key_id(&session.admitted.grant.holder_signing_key), body.header());
         let body_hash = request_body_hash(&RequestBody::Append(body));
         self.stage(session, |transaction| {
-            let earlier = self.log.answer_retry(transaction, &holder, &message_id, &body_hash)?;
-            Ok(earlier.and_then(Result::ok).map(ResponseBody::Append).ok_or(denial))
+            let earlier = self.log.recognise(transaction, (&holder, sender), &header, &body_hash)?;
+            Ok(earlier.into_result().map(ResponseBody::Append).ok_or(denial))
         })
     }
 
     async fn append_fast(
         &self,
         body: AppendRequest,
-        member: Member,
+        sender: Sender,
         admit: impl FnOnce(&StoredRecord) -> anyhow::Result<Result<(), Refusal>>,
     ) -> anyhow::Result<Staged> {
-        let record = StoredRecord::from(body);
-        let key = self.options.pipelining.then(|| retries::key(member, &record));
-        let appended = self.broker.append_once(record, member, key, admit).await?.map(|(id, watermark)| AppendResult {
+        let appended = self.broker.append_once(body.into(), sender, self.options.pipelining, admit).await?;
+        let appended = appended.map(|(id, watermark)| AppendResult {
             record_id: RecordId::Fast(id),
             append_receipt: None,
             durable_watermark: Some(watermark),

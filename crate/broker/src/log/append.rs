@@ -3,7 +3,9 @@
 use anyhow::Context;
 use remuda_store::Transaction;
 use remuda_wire::preimage::{keccak256, request_body_hash};
+use remuda_wire::range::StreamPoint;
 use remuda_wire::receipt::AppendReceipt;
+use remuda_wire::record::RecordHeader;
 use remuda_wire::request::{AppendRequest, RequestBody};
 use remuda_wire::response::AppendResult;
 use remuda_wire::{object, Bytes32};
@@ -14,6 +16,7 @@ use crate::grant::MAX_CLOCK_SKEW_MS;
 use crate::lane_book;
 use crate::quota::{Budget, Charged, Member};
 use crate::refusal::{Code, Refusal};
+use crate::retries::{self, Sender};
 use crate::table::{size, Step, Table};
 
 /// By sequence, which is also the order in which they expire.
@@ -35,6 +38,14 @@ object! {
 impl Accepted {
     pub(crate) fn key(holder: &Bytes32, message_id: &Bytes32) -> Bytes32 {
         keccak256([holder.0, message_id.0].as_flattened())
+    }
+
+    /// The entry of a key, and the sequence of its record.
+    fn find(transaction: &Transaction<'_>, key: Option<Bytes32>) -> anyhow::Result<Option<(u64, Self)>> {
+        let Some(Charged { number, .. }) = key.map(|key| KEYS.get(transaction, key)).transpose()?.flatten() else {
+            return Ok(None);
+        };
+        Ok(Some((number, ACCEPTED.get(transaction, number)?.context("a retry key has no entry")?)))
     }
 
     pub(crate) fn insert(&self, transaction: &Transaction<'_>, sequence: u64, payer: Member) -> anyhow::Result<()> {
@@ -60,6 +71,24 @@ impl Accepted {
     }
 }
 
+/// How an append relates to the earlier ones.
+pub(crate) enum Known {
+    /// It is a retry or a repeat.
+    Answered(Result<AppendResult, Refusal>),
+    /// It takes the key of an entry whose record has expired, or is not the client's own.
+    New { replaced: Option<(u64, Accepted)> },
+}
+
+impl Known {
+    /// The first answer, if the append is a retry.
+    pub(crate) fn into_result(self) -> Option<AppendResult> {
+        match self {
+            Self::Answered(answer) => answer.ok(),
+            Self::New { .. } => None,
+        }
+    }
+}
+
 fn answer(receipt: AppendReceipt) -> AppendResult {
     AppendResult { record_id: receipt.record_id, append_receipt: Some(receipt), durable_watermark: None }
 }
@@ -71,17 +100,18 @@ impl Log {
         &self,
         transaction: &Transaction<'_>,
         body: AppendRequest,
-        (holder, member): (&Bytes32, Member),
+        (holder, sender): (&Bytes32, Sender),
         session_ms: u64,
     ) -> anyhow::Result<Result<AppendResult, Refusal>> {
         let body = RequestBody::Append(body);
         let body_hash = request_body_hash(&body);
         let RequestBody::Append(body) = body else { anyhow::bail!("an append is an append") };
         let (now_ms, horizon) = (self.env.now_ms(), self.env.chain.records().stream.config.idempotency_horizon_ms);
-        let key = Accepted::key(holder, &body.client_message_id);
-        if let Some(earlier) = self.answer_retry(transaction, holder, &body.client_message_id, &body_hash)? {
-            return Ok(earlier);
-        }
+        let (header, member) = (body.header(), sender.member);
+        let replaced = match self.recognise(transaction, (holder, sender), &header, &body_hash)? {
+            Known::Answered(answer) => return Ok(answer),
+            Known::New { replaced } => replaced,
+        };
         // A client may still go by the time from before a step of the provider's clock.
         let fitting = |at_ms| check_created(&body, at_ms, horizon).map(|()| at_ms.max(now_ms));
         let is_near = now_ms.saturating_sub(session_ms) <= horizon;
@@ -99,32 +129,70 @@ impl Log {
         if let Err(refusal) = admitted {
             return Ok(Err(refusal));
         }
-        Accepted { key, body_hash, received_at_ms, receipt: None }.insert(
-            transaction,
-            self.state(transaction)?.next_sequence,
-            member,
-        )?;
+        let key = match sender.once {
+            Some(_) => sender.message(&header),
+            None => Accepted::key(holder, &body.client_message_id),
+        };
+        if let Some((sequence, entry)) = replaced {
+            entry.remove(transaction, sequence)?;
+        }
+        let sequence = self.state(transaction)?.next_sequence;
+        Accepted { key, body_hash, received_at_ms, receipt: None }.insert(transaction, sequence, member)?;
+        if let Some(key) = sender.key_as_copy(&header) {
+            retries::add(transaction, key, (0, sequence), now_ms);
+        }
         Ok(Ok(answer(self.append_in(transaction, body.into(), member)?)))
     }
 
-    /// The answer to an append with a message id that this holder has used. `None` for a new id.
-    pub(crate) fn answer_retry(
+    /// Looks for the append that this one retries or repeats.
+    pub(crate) fn recognise(
         &self,
         transaction: &Transaction<'_>,
-        holder: &Bytes32,
-        message_id: &Bytes32,
+        (holder, sender): (&Bytes32, Sender),
+        header: &RecordHeader,
         body_hash: &Bytes32,
-    ) -> anyhow::Result<Option<Result<AppendResult, Refusal>>> {
-        let Some(Charged { number: sequence, .. }) = KEYS.get(transaction, Accepted::key(holder, message_id))? else {
-            return Ok(None);
-        };
-        let before = ACCEPTED.get(transaction, sequence)?.context("a retry key has no entry")?;
+    ) -> anyhow::Result<Known> {
+        // §11.1 knows a message by its holder. An earlier attempt of a marked append may have been stored that way.
+        let holder_key = sender.may_retry().then(|| Accepted::key(holder, &header.client_message_id));
+        if let Some((sequence, before)) = Accepted::find(transaction, holder_key)? {
+            if sender.once.is_none() || before.body_hash == *body_hash {
+                return self.answer_retry(transaction, sequence, before, body_hash).map(Known::Answered);
+            }
+        }
+        let message_key = (sender.identity != Member::NOBODY).then(|| sender.message(header));
+        let mut replaced = None;
+        if let Some((sequence, before)) = Accepted::find(transaction, message_key)? {
+            if sender.may_retry() && before.body_hash == *body_hash {
+                return self.answer_retry(transaction, sequence, before, body_hash).map(Known::Answered);
+            }
+            if sender.refuses_repeats() && self.record(transaction, sequence)?.is_some() {
+                let at = StreamPoint { broker_epoch: 0, next_sequence: sequence };
+                return Ok(Known::Answered(Err(retries::repeated(at, false))));
+            }
+            replaced = sender.once.map(|_| (sequence, before));
+        }
+        let copy = sender.key_of_copy(header).map(|key| retries::find(transaction, key)).transpose()?.flatten();
+        Ok(match copy {
+            Some(at) if self.record(transaction, at.next_sequence)?.is_some() => {
+                Known::Answered(Err(retries::repeated(at, true)))
+            }
+            _ => Known::New { replaced },
+        })
+    }
+
+    fn answer_retry(
+        &self,
+        transaction: &Transaction<'_>,
+        sequence: u64,
+        before: Accepted,
+        body_hash: &Bytes32,
+    ) -> anyhow::Result<Result<AppendResult, Refusal>> {
         let horizon = self.env.chain.records().stream.config.idempotency_horizon_ms;
         if let Err(refusal) = judge_retry(&before, body_hash, self.env.now_ms(), horizon) {
-            return Ok(Some(Err(refusal)));
+            return Ok(Err(refusal));
         }
         let retained = self.record(transaction, sequence)?.map(|record| record.receipt);
-        Ok(Some(Ok(answer(before.receipt.or(retained).context("a retry entry has no receipt")?))))
+        Ok(Ok(answer(before.receipt.or(retained).context("a retry entry has no receipt")?)))
     }
 
     /// Forgets what no retry can name any more: a message that old is refused by its own time.

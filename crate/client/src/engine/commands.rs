@@ -4,6 +4,7 @@ use alloc::vec::Vec;
 
 use remuda_position::history::Opened;
 use remuda_position::{Boundary, PositionKey, StoreError};
+use remuda_session::Conditions;
 use remuda_verify::group::mark_newcomer;
 use remuda_wire::chain::Purpose;
 use remuda_wire::erasure::mark_reader;
@@ -225,7 +226,8 @@ impl Engine {
             _ => Some(request.revision),
         };
         let Some(after) = after else { return };
-        match self.channel.submit_after(request.request.clone(), after, now_ms) {
+        let conditions = Conditions { after, once: self.once(&request) };
+        match self.channel.submit_if(request.request.clone(), conditions, now_ms) {
             Ok(handle) => {
                 if let Asker::Outbox(number) = request.asker {
                     self.outbox.submitted(number, handle.serial(), now_ms);

@@ -7,6 +7,7 @@ use remuda_position::outbox::cursor::Cursor;
 use remuda_position::outbox::{DurableAppend, OutboxEntry, OutboxState, OutboxWrite};
 use remuda_position::{CheckpointEnd, DeliveredRecord, PositionKey, StoreError, StreamPoint};
 use remuda_session::{ErrorKind, ProviderError, Slot};
+use remuda_verify::authors::date_in;
 use remuda_verify::fast::VerifiedBatch;
 use remuda_verify::response::AnsweredResult;
 use remuda_wire::audit::HeldObject;
@@ -14,8 +15,9 @@ use remuda_wire::bound::MAX_CLOCK_SKEW_MS;
 use remuda_wire::chain::DeliveryClass;
 use remuda_wire::record::FastRecordId;
 use remuda_wire::request::{AppendRequest, RequestBody};
+use remuda_wire::retries::{Among, Once, Original};
 use remuda_wire::verdict::Refusal;
-use remuda_wire::{pipelining, Bytes32, ProviderEpoch};
+use remuda_wire::{pipelining, Bytes32, Canonical, ProviderEpoch};
 
 use super::{Engine, Output, Reread};
 use crate::append_check::{check_append, CLOCK_WINDOW};
@@ -23,7 +25,7 @@ use crate::command::{Asker, PendingRequest};
 use crate::event::Event;
 use crate::failure::Failure;
 use crate::key_book::KeyBook;
-use crate::outbox::{Reading, Reconciliation, Rules, Sharing, StalePolicy, Writer};
+use crate::outbox::{Reading, Reconciliation, RepeatVerdict, Rules, Sharing, StalePolicy, Writer};
 use crate::start::Start;
 use crate::subscription::{Subscription, SubscriptionSpec, SubscriptionState};
 use crate::watermarks::Watermarks;
@@ -51,6 +53,28 @@ impl Engine {
     pub fn handle_resealed(&mut self, number: u64, sealed: Result<AppendRequest, Failure>, now_ms: u64) {
         self.outbox.resealed(number, sealed);
         self.handle_channel(now_ms);
+    }
+
+    /// The original of an [`Event::Repeat`] was read.
+    pub fn handle_repeat(&mut self, number: u64, verdict: RepeatVerdict, now_ms: u64) {
+        self.outbox.repeat_judged(number, &verdict);
+        if let RepeatVerdict::Postponed(failure) = verdict {
+            self.pause_outbox(now_ms);
+            self.fail(None, failure);
+        }
+        self.handle_channel(now_ms);
+    }
+
+    /// The mark that asks the provider to look for an original.
+    pub(super) fn once(&self, request: &PendingRequest) -> Option<Once> {
+        match (request.asker, &request.request) {
+            (Asker::Outbox(number), _) => self.outbox.once(number),
+            // Nobody reads a command's original, so the refusal is its outcome. A generated id has a date, and is new.
+            (Asker::Command(_), RequestBody::Append(append)) if request.position.is_none() => {
+                date_in(&append.client_message_id).is_none().then_some(Once { among: Among::Own, is_resent: true })
+            }
+            _ => None,
+        }
     }
 
     /// Sends a void append again, as the same bytes.
@@ -258,6 +282,9 @@ impl Engine {
         } else if held.stale {
             self.tell_stale();
         }
+        for repeat in self.outbox.take_repeats() {
+            self.tell(Event::Repeat(repeat));
+        }
         let Self { outbox, subscriptions, keys, .. } = self;
         let mut due = Vec::new();
         if can_send {
@@ -329,6 +356,10 @@ impl Engine {
                 self.fail(None, Failure::from(error));
             }
         } else {
+            let original = Original::from_bytes(&error.details).ok().filter(|_| kind == ErrorKind::IdempotencyConflict);
+            if original.is_some_and(|original| self.outbox.refused_as_repeat(number, original)) {
+                return;
+            }
             if kind == ErrorKind::EncryptionGenerationStale {
                 // What is sealed from now on is to be under the generation that is active now.
                 // What is held for it is told once that is read.

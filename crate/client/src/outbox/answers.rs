@@ -56,6 +56,7 @@ impl Outbox {
         let Some(mut entry) = self.landed(number) else { return };
         // An answer can be judged after its session has ended.
         (entry.session, entry.waits_since_ms) = (sent_in, Some(now_ms));
+        entry.may_be_stored = true;
         drop(entry);
         self.place(number, state);
     }
@@ -92,7 +93,9 @@ impl Outbox {
     /// The provider does not know the long-poll session. The entry is sent again unchanged, because a proxy may have
     /// repeated a request that had taken effect.
     pub(crate) fn session_unknown(&mut self, number: u64) {
-        self.landed(number);
+        if let Some(mut entry) = self.landed(number) {
+            entry.may_be_stored = true;
+        }
     }
 
     /// It was sent, and nobody knows what came of it: it is sent again, unchanged.

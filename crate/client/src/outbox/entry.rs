@@ -9,6 +9,7 @@ use remuda_wire::request::AppendRequest;
 use remuda_wire::{Bytes24, Remedy};
 
 use super::index::Membership;
+use super::repeats::Search;
 use super::Writer;
 use crate::failure::Failure;
 
@@ -50,6 +51,11 @@ pub(super) struct Entry {
     pub(super) is_lost: bool,
     /// That session offered to recognise a retry.
     pub(super) is_remembered: bool,
+    /// An attempt may have stored it, also if nothing is waited for.
+    pub(super) may_be_stored: bool,
+    /// Its latest request was not its first.
+    pub(super) was_sent_before: bool,
+    pub(super) search: Search,
     pub(super) false_answers: u32,
     pub(super) postponements: u32,
     /// Its encryption generation is over, and it waits for another seal.
@@ -83,6 +89,7 @@ impl Entry {
         let seal = seal_of(&request);
         // Sent in another life: whether it arrived nobody here knows.
         let waits_since_ms = (state == OutboxState::Sent).then_some(0);
+        let may_be_stored = state != OutboxState::Queued;
         let oldest_peer = if state == OutboxState::Queued { u64::MAX } else { 0 };
         Self {
             request,
@@ -98,6 +105,9 @@ impl Entry {
             sent_in: None,
             is_lost: false,
             is_remembered: false,
+            may_be_stored,
+            was_sent_before: may_be_stored,
+            search: Search::Wanted,
             false_answers: 0,
             postponements: 0,
             is_stale: false,

@@ -50,7 +50,8 @@ impl Outbox {
             let entry = self.entries.get(number).filter(|it| !is_held && number < end && window.admits(number, it))?;
             let waits_for = entry.waits_since_ms.zip(reconciliation).filter(|_| !self.is_retry_safe(entry));
             let reconciled_ms = waits_for.map(|(since_ms, it)| it.over_at(since_ms, self.last_batch_ms));
-            let at_ms = if entry.is_stale { u64::MAX } else { reconciled_ms.unwrap_or(0).max(self.not_before_ms) };
+            let is_blocked = entry.is_stale || entry.search.blocks_sending();
+            let at_ms = if is_blocked { u64::MAX } else { reconciled_ms.unwrap_or(0).max(self.not_before_ms) };
             Some(Candidate { number, entry, at_ms, reconciled_ms })
         })
     }
@@ -239,6 +240,7 @@ impl Outbox {
         let Some(lane_id) = self.entries.get(number).map(|entry| entry.request.lane_id) else { return };
         let (oldest, sent_in) = (self.entries.lane_mut(lane_id).oldest(), (self.entries.session(), self.session_epoch));
         let Some(mut entry) = self.entries.edit(number) else { return };
+        entry.was_sent_before |= entry.sent_in.is_some();
         (entry.is_in_flight, entry.sent_in, entry.serial, entry.sent_at_ms) = (true, Some(sent_in), serial, now_ms);
         (entry.is_lost, entry.is_doomed, entry.is_remembered) = (false, false, self.remembered_ms.is_some());
         if entry.waits_since_ms.is_none() {

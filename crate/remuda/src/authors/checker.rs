@@ -100,6 +100,27 @@ impl AuthorChecker {
         }
     }
 
+    /// Whether readers accept `record`, and name the author who has signed this client's payload `own`.
+    ///
+    /// # Errors
+    /// The endpoint's failure, or `client/author-unchecked`.
+    pub(crate) async fn has_same_author(&self, record: Subject<'_>, own: &[u8]) -> Result<bool, Failure> {
+        let patience = Patience::WhileOnline;
+        let verdict = self.judge(&[record], &[], patience).await?.pop();
+        let authorship = verdict.and_then(|it| it.authorship).ok_or_else(no_endpoint)?;
+        let id = match Envelope::parse(own).map(|it| it.certificate_id) {
+            None => return Ok(authorship == Authorship::Unsigned),
+            Some(OWNER_ID) => return Ok(authorship == Authorship::Owner),
+            Some(id) => id,
+        };
+        let current = self.endpoint().current().await?;
+        match self.directory.find(&current, &[id], StreamPoint::START, patience).await.pop() {
+            Some(Lookup::Found(own)) => Ok(authorship.author() == Some(own.certificate.user.as_str())),
+            Some(Lookup::Unknown) => Ok(false),
+            Some(Lookup::Unchecked) | None => Err(no_endpoint()),
+        }
+    }
+
     /// For each certificate its user, if it is for the given key and that user has not been removed.
     ///
     /// # Errors

@@ -1,11 +1,13 @@
 //! What a tab appends, and the disk under its outbox.
 
-use remuda_client::Append;
-use remuda_position::outbox::{AppendOrder, OutboxState, OutboxWrite};
+use remuda_client::{Append, Failure, Repeat, RepeatVerdict};
+use remuda_position::outbox::{AppendOrder, DurableAppend, OutboxState, OutboxWrite};
 use remuda_position::{Store, StoreError};
 use remuda_wire::preimage::keccak256;
+use remuda_wire::range::StreamPoint;
+use remuda_wire::record::{FastRecordId, RecordId, StandardRecordId};
 use remuda_wire::request::AppendRequest;
-use remuda_wire::{Bytes, Bytes24, Bytes32};
+use remuda_wire::{Bytes, Bytes24, Bytes32, ProviderEpoch, Remedy};
 
 use super::world::{now, Input, World};
 
@@ -79,6 +81,26 @@ impl World {
             result = Err(StoreError::Aborted);
         }
         self.later(client, Input::Settled(result));
+    }
+
+    /// Believes the place of an original, and verifies nothing. Two entries with one id always differ in their content here.
+    pub fn judge_repeat(&mut self, client: usize, Repeat { number, request, original }: &Repeat) {
+        let StreamPoint { broker_epoch, next_sequence: sequence } = original.at;
+        let record_id = if self.provider.is_fast() {
+            RecordId::Fast(FastRecordId { provider_epoch: ProviderEpoch, broker_epoch, sequence })
+        } else {
+            RecordId::Standard(StandardRecordId { provider_epoch: ProviderEpoch, sequence })
+        };
+        let mut others = self.appended.iter().filter(|(other, _)| *other != number);
+        let verdict = if others.any(|(_, it)| it.client_message_id == request.client_message_id) {
+            RepeatVerdict::Failed(Failure::new("provider/idempotency-conflict", Remedy::FixRequest, ""))
+        } else {
+            RepeatVerdict::Stored {
+                durable: DurableAppend { record_id, evidence: Bytes32::ZERO },
+                has_same_bytes: true,
+            }
+        };
+        self.later(client, Input::Repeated(*number, Box::new(verdict)));
     }
 
     /// Seals anew what there is a key for, as a page does.

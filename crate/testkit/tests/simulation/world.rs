@@ -59,6 +59,7 @@ pub enum Input {
     Settle(OutboxWrite),
     Settled(Result<(), StoreError>),
     Resealed(u64, Box<AppendRequest>),
+    Repeated(u64, Box<remuda_client::RepeatVerdict>),
 }
 
 /// An input of one life of one client.
@@ -508,6 +509,7 @@ impl World {
                 self.appended.insert(number, (*sealed).clone());
                 engine.handle_resealed(number, Ok(*sealed), now_ms);
             }
+            Input::Repeated(number, verdict) => engine.handle_repeat(number, *verdict, now_ms),
             Input::Settled(result) => {
                 tab.settlements -= 1;
                 match result {
@@ -624,6 +626,9 @@ impl World {
                 Output::Event(event) => {
                     if let Event::Settled { id, outcome } = &event {
                         self.clients[client].settled.entry(id.0).or_default().push(outcome.clone());
+                    }
+                    if let Event::Repeat(repeat) = &event {
+                        self.judge_repeat(client, repeat);
                     }
                     if let Event::Stale(appends) = &event {
                         self.reseal(client, appends);

@@ -105,13 +105,14 @@ pub fn claimed_scope(spec: &JsValue, lanes: &SubscriptionSpec) -> Result<Option<
 /// `{ lane, payload, createdAtMs, messageId?, expiresAtMs? }`: what is appended. It is dated by the provider's clock.
 pub fn append(record: &JsValue) -> Result<Append, JsValue> {
     let random = || random_bytes().map_err(|_| bad_argument("without randomness a `messageId` is needed"));
+    let client_created_at_ms = unsigned(record, "createdAtMs")?;
     Ok(Append {
         lane_id: digest(&text(record, "lane")?, "lane")?,
         client_message_id: match optional_text(record, "messageId")? {
             Some(id) => digest(&id, "messageId")?,
-            None => Bytes32(random()?),
+            None => remuda_verify::authors::dated_id(client_created_at_ms, Bytes32(random()?)),
         },
-        client_created_at_ms: unsigned(record, "createdAtMs")?,
+        client_created_at_ms,
         expires_at_ms: optional(record, "expiresAtMs").map_or(Ok(0), |_| unsigned(record, "expiresAtMs"))?,
         payload: Bytes::new(bytes(record, "payload")?)
             .map_err(|error| bad_argument(&format!("`payload` is too long: {error} bytes. Split it.")))?,

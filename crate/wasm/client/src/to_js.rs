@@ -291,6 +291,7 @@ pub fn event(event: &Event) -> Option<JsValue> {
         | Event::Recorded(_)
         | Event::Void(_)
         | Event::Stale(_)
+        | Event::Repeat(_)
         | Event::DeadLetters { .. }
         | Event::Group { .. } => return None,
         Event::Gap { key, last_item } => {

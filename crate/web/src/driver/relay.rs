@@ -123,8 +123,11 @@ impl Relay {
 
 /// Whether the input concerns only a running driver's state, which a new driver reads anew or does not have.
 const fn is_prompt(input: &Input) -> bool {
-    use Command::{Dismiss, Enqueued, Online, Reseal, Resealed, Unsubscribe};
-    matches!(input, Input::Command(Dismiss(_) | Enqueued | Online | Reseal | Resealed(..) | Unsubscribe(_)))
+    use Command::{Dismiss, Enqueued, Online, Repeated, Reseal, Resealed, Unsubscribe};
+    matches!(
+        input,
+        Input::Command(Dismiss(_) | Enqueued | Online | Repeated(..) | Reseal | Resealed(..) | Unsubscribe(_))
+    )
 }
 
 #[cfg(test)]

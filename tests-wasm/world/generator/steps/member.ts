@@ -96,7 +96,10 @@ export const MEMBER_STEPS: Record<string, StepKind> = {
         if (item.record !== "application" || !item.payload) continue;
         const original = [...stage.model.items.values()].find(({ text }) => Buffer.from(item.payload).includes(text));
         if (original) original.isRepeated = true;
-        await client.send({ lane, payload: item.payload, messageId: item.messageId });
+        await client.send({ lane, payload: item.payload, messageId: item.messageId }).catch((error) => {
+          // The provider refuses an id that this member has chosen before.
+          if (error.code !== "provider/idempotency-conflict") throw error;
+        });
         break;
       }
       await client.close();
