@@ -84,7 +84,10 @@ export interface CertificateSource {
   /** Null for a client without network access. */
   fetch: ((ids: string[]) => Promise<AuthorsAnswer>) | null;
   /** By certificate id. */
-  store?: { get<T>(id: string): Promise<T | undefined>; put(id: string, row: object): Promise<void> };
+  store?: {
+    getAll<T>(ids: string[]): Promise<(T | undefined)[]>;
+    putAll(rows: [id: string, row: object][]): Promise<void>;
+  };
 }
 
 /** @internal A payload for the verifier. */

@@ -17,7 +17,7 @@ interface CertificateEndpoint {
   /** Null for a client without network access. */
   ask(ids: string[]): Promise<AuthorsAnswer | null>;
   load(ids: string[]): Promise<StoredCertificate[]>;
-  store(certificate: StoredCertificate & { id: string }): void;
+  store(certificates: (StoredCertificate & { id: string })[]): void;
   connection(): Status["connection"];
   report(thrown: unknown): void;
 }
@@ -66,7 +66,7 @@ export class AuthorChecks {
       },
       ask: (ids) => ask("ask", ids),
       load: (ids) => ask("load", ids),
-      store: (certificate) => void ask("store", certificate).catch(endpoint.report),
+      store: (certificates) => void ask("store", certificates).catch(endpoint.report),
       connection: this.connection,
       report: (thrown) => this.#report(thrown),
     };

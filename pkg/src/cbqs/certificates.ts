@@ -18,10 +18,10 @@ function methodsOf(remuda: Remuda, source: CertificateSource): Methods {
     }),
     ask: async (ids: string[]): Promise<AuthorsAnswer | null> => (fetch ? fetch(ids) : null),
     async load(ids: string[]): Promise<StoredCertificate[]> {
-      const rows = await Promise.all(ids.map((id) => store?.get<StoredCertificate>(id)));
+      const rows = (await store?.getAll<StoredCertificate>(ids)) ?? [];
       return rows.filter((row) => row !== undefined);
     },
-    store: ({ id, ...certificate }: StoredCertificate & { id: string }) =>
-      store?.put(id, { version: 1, ...certificate }),
+    store: (certificates: (StoredCertificate & { id: string })[]) =>
+      store?.putAll(certificates.map(({ id, ...certificate }) => [id, { version: 1, ...certificate }])),
   };
 }

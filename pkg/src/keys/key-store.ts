@@ -12,6 +12,9 @@ export interface KeyStore {
   /** Stores it unless there is one. `onAdded` is called before the commit, if there was none. */
   add(name: string, value: unknown, onAdded?: () => void): Promise<void>;
   put(name: string, value: unknown): Promise<void>;
+  /** Each of these two takes one transaction. */
+  getAll(names: string[]): Promise<unknown[]>;
+  putAll(entries: [name: string, value: unknown][]): Promise<void>;
   delete(names: string | IDBKeyRange): Promise<void>;
   /** The names that start with `prefix`, without it. */
   names(prefix: string): Promise<string[]>;
@@ -60,6 +63,13 @@ export async function openKeyStore(databaseName: string, profile: Profile = glob
   return {
     needsExtractable: profile.needsExtractableKeys === true,
     get: (name) => read((store) => store.get(name)),
+    getAll: async (names) => {
+      let requests: IDBRequest[] = [];
+      // Requests end in order, so the last one is the one to wait for.
+      const work = (store: IDBObjectStore): unknown => (requests = names.map((name) => store.get(name))).at(-1);
+      await database.transact("readonly", work).catch(refuse);
+      return requests.map(({ result, error }) => (error ? refuse(error) : result));
+    },
     names: async (prefix) => {
       const names = await read((store) => store.getAllKeys(profile.IDBKeyRange.bound(prefix, `${prefix}\uffff`)));
       return names.map((name) => String(name).slice(prefix.length));
@@ -70,6 +80,7 @@ export async function openKeyStore(databaseName: string, profile: Profile = glob
         request.onsuccess = () => onAdded?.();
       }),
     put: (name, value) => write((store) => store.put(value, name)),
+    putAll: (entries) => write((store) => entries.map(([name, value]) => store.put(value, name))),
     delete: (names) => write((store) => store.delete(names)),
     close,
   };

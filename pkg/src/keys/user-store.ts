@@ -9,6 +9,9 @@ export type { StoreSession };
 export interface Table {
   get<T>(name: string): Promise<T | undefined>;
   put(name: string, row: unknown): Promise<void>;
+  /** Each of these two takes one transaction. */
+  getAll<T>(names: string[]): Promise<(T | undefined)[]>;
+  putAll(rows: [name: string, row: unknown][]): Promise<void>;
   /** Stores the row unless there is one. */
   add(name: string, row: unknown): Promise<void>;
   delete(name: string): Promise<void>;
@@ -53,6 +56,8 @@ export class UserStore {
     return {
       get: <T>(row: string) => this.use((store) => store.get(entry(row))) as Promise<T | undefined>,
       put: (row, value) => this.use((store) => store.put(entry(row), value)),
+      getAll: <T>(rows: string[]) => this.use((store) => store.getAll(rows.map(entry))) as Promise<(T | undefined)[]>,
+      putAll: (rows) => this.use((store) => store.putAll(rows.map(([row, value]) => [entry(row), value]))),
       add: (row, value) => this.use((store) => store.add(entry(row), value)),
       delete: (row) => this.use((store) => store.delete(entry(row))),
       names: () => this.use((store) => store.names(entry(""))),
@@ -85,6 +90,10 @@ export class UserStore {
     return task({
       get: async (name) => rows.get(name),
       put: async (name, value) => void rows.set(name, value),
+      getAll: async (names) => names.map((name) => rows.get(name)),
+      putAll: async (entries) => {
+        for (const [name, value] of entries) rows.set(name, value);
+      },
       add: async (name, value) => void (rows.has(name) || rows.set(name, value)),
       delete: async (name) => void rows.delete(name as string),
       names: async (prefix) => [...rows.keys()].flatMap((it) => (it.startsWith(prefix) ? it.slice(prefix.length) : [])),

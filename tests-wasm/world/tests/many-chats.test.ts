@@ -150,3 +150,18 @@ test("an offline append reads no earlier entry of the outbox", async (world) => 
   });
   expect(costs.rows / 60).toBeLessThanOrEqual(4);
 });
+
+test("the certificates of a chat's authors share their transactions", async (world) => {
+  const team = await startTeam(world, { encrypted: true, authors: true });
+  const costs = [];
+  for (const [lane, authors] of Object.entries({ few: 1, many: 10 })) {
+    for (let number = 0; number < authors; number++) {
+      const member = await team.join(`${lane}${number}`);
+      await (await (await member.messages(lane)).append("hello")).durable;
+    }
+    const { open, measure, latest } = await visit(world, team.device(`reader-of-${lane}`).open());
+    costs.push(await measure(() => open([lane]).then(() => world.sleep(2_500))));
+    expect(latest.get(lane)).toHaveLength(authors);
+  }
+  expect(costs[1].transactions).toBeLessThanOrEqual(costs[0].transactions + 4);
+});

@@ -174,7 +174,7 @@ impl Directory {
         wanted: &[CertificateId],
         through: StreamPoint,
     ) -> Vec<CertificateId> {
-        let mut found = Vec::new();
+        let (mut found, mut verified) = (Vec::new(), Vec::new());
         for issued in &answer.certificates {
             let id = issued.certificate.id(&self.stream_id);
             if !wanted.contains(&id) {
@@ -191,10 +191,13 @@ impl Directory {
                 }
                 let (revision, checked) = (revision.max(answer.revision), checked.max(through));
                 let known = Known { issued: issued.clone(), revision, checked };
-                self.endpoint.store(id, &known);
+                verified.push((id, known.clone()));
                 self.entries.borrow_mut().get_or_insert_with(id, Entry::default).known = Some(known);
             }
             found.push(id);
+        }
+        if !verified.is_empty() {
+            self.endpoint.store(&verified);
         }
         found
     }

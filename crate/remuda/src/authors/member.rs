@@ -43,11 +43,12 @@ impl Endpoint for Certificates {
         })
     }
 
-    fn store(&self, id: CertificateId, known: &Known) {
-        let (store, link, row) = (Rc::clone(&self.store), self.source.link(), to_row(known));
+    fn store(&self, certificates: &[(CertificateId, Known)]) {
+        let (store, link) = (Rc::clone(&self.store), self.source.link());
+        let rows: Vec<_> = certificates.iter().map(|(id, known)| (key_of(id), to_row(known))).collect();
         self.source.link().spawn(async move {
             let Some(database) = store.database() else { return };
-            if let Err(error) = database.cache(&[(key_of(&id), row)]).await {
+            if let Err(error) = database.cache(&rows).await {
                 link.report(error.into());
             }
         });

@@ -94,8 +94,8 @@ pub trait Endpoint {
     /// Those of these certificates that the device has stored.
     fn load<'a>(&'a self, ids: &'a [CertificateId]) -> Pending<'a, Vec<Known>>;
 
-    /// Stores a verified certificate in the background.
-    fn store(&self, id: CertificateId, known: &Known);
+    /// Stores verified certificates in the background, in one transaction.
+    fn store(&self, certificates: &[(CertificateId, Known)]);
 
     /// The state of the connection.
     fn reach(&self) -> Reach;

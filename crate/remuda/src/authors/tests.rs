@@ -100,8 +100,8 @@ impl Endpoint for Rc<Server> {
         Box::pin(async { Ok(self.stored.borrow().clone()) })
     }
 
-    fn store(&self, _: CertificateId, known: &Known) {
-        self.stored.borrow_mut().push(known.clone());
+    fn store(&self, certificates: &[(CertificateId, Known)]) {
+        self.stored.borrow_mut().extend(certificates.iter().map(|(_, known)| known.clone()));
     }
 
     fn reach(&self) -> Reach {

@@ -42,23 +42,8 @@ impl Endpoint for PageEndpoint {
         Box::pin(async move { self.request("load", ids).await.and_then(parse).map_err(failure) })
     }
 
-    fn store(&self, id: CertificateId, Known { issued, revision, checked }: &Known) {
-        let Certificate { user, key, tenure, signature, until } = &issued.certificate;
-        let mut row = Builder::new()
-            .with("id", &hex::encode(id))
-            .with("user", user)
-            .with("key", key)
-            .with_value("tenure", &number(*tenure))
-            .with("signature", &hex::encode(signature.0))
-            .with_value("revision", &time_ms(*revision))
-            .with("checked", &place_before(*checked));
-        if let Some(until) = until {
-            row = row.with("until", &place_before(*until));
-        }
-        if let Some(rights) = &issued.rights {
-            row = row.with("rights", &hex::encode(rights));
-        }
-        self.call("store", &row.build());
+    fn store(&self, certificates: &[(CertificateId, Known)]) {
+        self.call("store", &certificates.iter().map(to_row).collect::<Array>());
     }
 
     fn reach(&self) -> Reach {
@@ -89,6 +74,25 @@ fn answer(given: &JsValue) -> Result<AuthorsAnswer, JsValue> {
         revision: count(given, "revision")?,
         certificates: certificates.iter().map(|it| issued(&it)).collect::<Result<_, _>>()?,
     })
+}
+
+fn to_row((id, Known { issued, revision, checked }): &(CertificateId, Known)) -> JsValue {
+    let Certificate { user, key, tenure, signature, until } = &issued.certificate;
+    let mut row = Builder::new()
+        .with("id", &hex::encode(id))
+        .with("user", user)
+        .with("key", key)
+        .with_value("tenure", &number(*tenure))
+        .with("signature", &hex::encode(signature.0))
+        .with_value("revision", &time_ms(*revision))
+        .with("checked", &place_before(*checked));
+    if let Some(until) = until {
+        row = row.with("until", &place_before(*until));
+    }
+    if let Some(rights) = &issued.rights {
+        row = row.with("rights", &hex::encode(rights));
+    }
+    row.build()
 }
 
 /// The first reader stores rows without `checked`.
