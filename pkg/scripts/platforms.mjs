@@ -6,7 +6,7 @@
 import { posix } from "node:path";
 
 /** These run only in Node. */
-const NODE_ONLY = /^(cli|dev|platform\/node)\/|^testing\/(node|playwright|test-stream)\./;
+const NODE_ONLY = /^(cli|dev|platform\/node)\/|^testing\/(node|playwright|test-stream|writer)\./;
 /** These have no Node version. */
 const BROWSER_ONLY = /^testing\/|(^|\/)worker\.js$/;
 const SPECIFIER = /(?<=\b(?:from |import ?\(?)")(?:#platform\/|\.\.?\/)[^"]+/g;

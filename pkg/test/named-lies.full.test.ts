@@ -9,8 +9,7 @@ const ALL = Object.keys(LIES) as Lie[];
 /** The code with which a default reader of three messages ends, or how the kit objects. */
 async function outcome(kind: "fast" | "standard", lie: Lie): Promise<string> {
   const provider = await startProvider({ class: kind, batchMs: 5 });
-  const refusal = await provider.lie(lie).catch((error: Error) => error);
-  if (refusal) return provider.close().then(() => refusal.message);
+  await provider.lie(lie);
   for (const text of ["1", "2", "3"]) await provider.write("chat", text);
   const remuda = await connect(provider.url);
   const read = async () => {
@@ -25,12 +24,10 @@ async function outcome(kind: "fast" | "standard", lie: Lie): Promise<string> {
 }
 
 test.each(["fast", "standard"] as const)("no lie passes a reader of a %s stream in silence", async (kind) => {
-  for (const lie of ALL)
-    expect.soft(await outcome(kind, lie), lie).toMatch(/^(verify|protocol|evidence)\/|needs a provider|never told/);
+  for (const lie of ALL) expect.soft(await outcome(kind, lie), lie).toMatch(/^(verify|protocol|evidence)\/|never told/);
 });
 
-test("a lie for another stream is refused at the start", async () => {
-  await expect(startProvider({ lie: "forge-lease" })).rejects.toThrow('needs a provider with `class: "standard"`');
+test("an unknown lie is refused at the start", async () => {
   await expect(startProvider({ lie: "fib" as Lie })).rejects.toMatchObject({ code: "client/invalid-argument" });
 });
 

@@ -65,13 +65,12 @@ test.each([
   await expect(provider.play([{ afterMs: 3_600_000 }, step as never])).rejects.toThrow(message);
 });
 
-test.each([false, true])("a fault fails the test unless its stream is used: %s", async (isUsed) => {
+test("a fault that no client meets only warns in a test of the built-in stream", async () => {
   const warn = vi.spyOn(console, "warn").mockReturnValue();
   onTestFinished(() => warn.mockRestore());
   const own = await startProvider();
-  await own.createStream({ name: "room", users: { alice: {} } });
   await own.fault({ delayMs: 1 });
-  if (isUsed) await own.member();
-  const advice = expect.stringContaining("only the stream at `provider.url`");
-  expect([await own.close().catch(String), warn.mock.calls]).toEqual([isUsed ? undefined : advice, [[advice]]]);
+  await own.member();
+  await own.close();
+  expect(warn.mock.calls).toEqual([[expect.stringContaining("The fault `delayMs` reached no client")]]);
 });

@@ -1,5 +1,6 @@
 //! `POST /access` of demo mode: the access endpoint of `connect(url)`, which admits everybody.
 
+use std::sync::atomic::Ordering;
 use std::sync::Arc;
 
 use axum::extract::State;
@@ -25,6 +26,7 @@ pub(crate) async fn answer(
     State(site): State<Arc<Site>>,
     Json(keys): Json<Keys>,
 ) -> Result<Json<Value>, (StatusCode, String)> {
+    site.is_visited.store(true, Ordering::Relaxed);
     let request = GrantRequest {
         holder_key: keys.holder_key,
         hpke_key: keys.member_key,

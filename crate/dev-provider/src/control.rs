@@ -9,6 +9,8 @@
 //! collect {"keepMs": 0}                               prune now what is older, or than the retention without it
 //! write   {"lane": "chat", "text": "…", "times": 1}       another writer's records
 //! ```
+//!
+//! They act on every stream. `write`, and operations that need the owner's keys, act only on the demo stream.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -24,6 +26,7 @@ use remuda_wire::preimage::lane_id;
 use remuda_wire::Bytes;
 use serde::Deserialize;
 
+use crate::fault::Kind;
 use crate::lanes::lane_of;
 use crate::lie::Lie;
 use crate::node::NodeFault;
@@ -117,6 +120,7 @@ pub fn routes() -> Router<Arc<Site>> {
 /// Whoever waits looks again.
 fn done(site: &Site) -> Response {
     site.exchange.env.signal.raise();
+    site.hosted.streams().iter().for_each(|stream| stream.exchange.env.signal.raise());
     StatusCode::NO_CONTENT.into_response()
 }
 
@@ -139,7 +143,8 @@ async fn on_chain(State(site): State<Arc<Site>>, Json(body): Json<OnChain>) -> R
     for _ in 0..body.times.unwrap_or(1) {
         let done = match body.operation {
             Operation::ActivateGeneration => site.activate_generation(),
-            operation => site.perform(operation).map(|()| true),
+            operation if operation.needs_owner() => site.perform(operation).map(|()| true),
+            operation => site.perform(operation).and_then(|()| site.hosted.perform(operation)).map(|()| true),
         };
         match done {
             Ok(true) => {}
@@ -151,7 +156,11 @@ async fn on_chain(State(site): State<Arc<Site>>, Json(body): Json<OnChain>) -> R
 }
 
 async fn node(State(site): State<Arc<Site>>, Json(body): Json<Node>) -> Response {
+    if body.fault.is_some() {
+        site.faults.note(Kind::Node, false);
+    }
     site.node.set_fault(body.fault);
+    site.hosted.set_node_fault(body.fault);
     done(&site)
 }
 
@@ -166,17 +175,24 @@ async fn refuse(State(site): State<Arc<Site>>, Json(body): Json<Refuse>) -> Resp
 async fn link(State(site): State<Arc<Site>>, Json(body): Json<Link>) -> Response {
     let faults = &site.faults;
     body.delay_ms.into_iter().for_each(|delay| faults.set_delay(Duration::from_millis(delay)));
-    body.offline.into_iter().for_each(|offline| faults.set_offline(offline));
-    if body.cut == Some(true) {
-        faults.cut();
+    match (body.offline, body.cut) {
+        // Going offline cuts the connections too.
+        (Some(true), _) => faults.set_offline(true),
+        (offline, cut) => {
+            offline.into_iter().for_each(|offline| faults.set_offline(offline));
+            if cut == Some(true) {
+                faults.cut();
+            }
+        }
     }
     done(&site)
 }
 
 async fn collect(State(site): State<Arc<Site>>, Json(body): Json<Collect>) -> Response {
-    let collecting = Arc::clone(&site);
-    match site.exchange.env.clock.write(move || collecting.exchange.collect(body.keep_ms)).await {
-        Ok(_) => done(&site),
+    let streams = [vec![site.served()], site.hosted.streams()].concat();
+    let collect = move || streams.iter().try_for_each(|stream| stream.exchange.collect(body.keep_ms).map(drop));
+    match site.exchange.env.clock.write(collect).await {
+        Ok(()) => done(&site),
         Err(error) => failed(&error),
     }
 }

@@ -1,6 +1,8 @@
 //! What a demo page needs to begin: where the stream is, and a grant for its own key. No production broker does this.
 
-use remuda_wire::chain::DeliveryClass;
+use std::sync::atomic::Ordering;
+
+use remuda_wire::chain::{DeliveryClass, StreamStatus};
 use remuda_wire::grant::{StreamGrant, Verb, Verbs};
 use remuda_wire::key::{HpkePublicKey, SigningPublicKey};
 use remuda_wire::scope::{GroupScope, LaneScope, LaneSet};
@@ -10,6 +12,7 @@ use serde::{Deserialize, Serialize};
 use crate::lanes::lane_of;
 use crate::owner::Owner;
 use crate::site::Site;
+use remuda_broker::chain::Chain;
 use remuda_broker::grant::MAX_GRANT_TTL_MS;
 use remuda_broker::signer::{random32, sign};
 use remuda_provider::http::bytes32;
@@ -34,7 +37,55 @@ pub struct Info {
     web_socket: String,
     lanes: Vec<InfoLane>,
     lies: Vec<String>,
-    lie_record: serde_json::Value,
+    #[serde(flatten)]
+    record: Record,
+}
+
+/// The facts by which the test kit tells whether its controls had an effect.
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Record {
+    #[serde(rename = "lieRecord")]
+    lies: serde_json::Value,
+    #[serde(rename = "faultRecord")]
+    faults: serde_json::Value,
+    /// The streams of applications.
+    streams: Vec<HostedStream>,
+    /// Whether a client has used the demo stream's access endpoint.
+    is_visited: bool,
+}
+
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+struct HostedStream {
+    stream_id: String,
+    owner: String,
+    has_ended: bool,
+}
+
+impl Record {
+    /// The same fields as in [`Info`].
+    pub fn to_json(&self) -> String {
+        serde_json::json!(self).to_string()
+    }
+}
+
+/// The record since the provider's start.
+pub fn record(site: &Site) -> Record {
+    let streams = site.hosted.streams().into_iter().map(|served| {
+        let stream = &served.node.chain.records().stream;
+        HostedStream {
+            stream_id: stream.stream_id.to_string(),
+            owner: hex::encode(stream.owner.0),
+            has_ended: matches!(stream.status, StreamStatus::Closed | StreamStatus::DataExpired),
+        }
+    });
+    Record {
+        lies: site.liar.record(),
+        faults: site.faults.record(),
+        streams: streams.collect(),
+        is_visited: site.is_visited.load(Ordering::Relaxed),
+    }
 }
 
 #[derive(Debug, Serialize)]
@@ -69,7 +120,7 @@ pub fn info(site: &Site, address: &str) -> Info {
         web_socket: format!("ws://{address}/cbqs"),
         lanes: site.lanes.iter().map(|lane| InfoLane { id: lane.id.to_string(), name: lane.name.clone() }).collect(),
         lies: site.liar.lies().iter().map(|lie| lie.name()).collect(),
-        lie_record: site.liar.record(),
+        record: record(site),
     }
 }
 

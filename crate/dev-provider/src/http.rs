@@ -9,9 +9,8 @@
 
 use std::sync::Arc;
 
-use axum::extract::{DefaultBodyLimit, Request, State};
+use axum::extract::{DefaultBodyLimit, State};
 use axum::http::{header, HeaderMap, StatusCode};
-use axum::middleware::{from_fn_with_state, Next};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use axum::{Json, Router};
@@ -30,20 +29,11 @@ pub fn router(site: Arc<Site>, endpoint: Arc<dyn Endpoint>, beside: Router, cont
         .route("/demo/info", get(info))
         .route("/demo/grant", post(grant))
         .merge(application::routes())
-        .with_state(Arc::clone(&site))
+        .with_state(site)
         .merge(stream_routes(endpoint, "/cbqs"))
         .merge(beside)
-        .layer(from_fn_with_state(site, refuse_while_offline))
         .layer(DefaultBodyLimit::max(MAX_WIRE_FRAME_BYTES))
         .layer(cors())
-}
-
-async fn refuse_while_offline(State(site): State<Arc<Site>>, request: Request, next: Next) -> Response {
-    let path = request.uri().path();
-    if site.faults.is_offline() && (path == "/cbqs" || path.starts_with("/snapshots/")) {
-        return (StatusCode::SERVICE_UNAVAILABLE, "offline").into_response();
-    }
-    next.run(request).await
 }
 
 async fn info(State(site): State<Arc<Site>>, headers: HeaderMap) -> Response {

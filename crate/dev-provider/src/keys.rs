@@ -1,5 +1,7 @@
 //! The keys of a dev chain, derived from the provider's seed.
 
+use std::sync::Arc;
+
 use ed25519_dalek::SigningKey;
 use remuda_provider::identity::{public_key, Identity};
 use remuda_wire::chain::StreamRecord;
@@ -11,7 +13,7 @@ const MAX_ROTATION_KEYS: u32 = 1_024;
 /// Everything secret, and the addresses that go with it.
 pub struct DevKeys {
     /// The provider's own identity.
-    pub identity: Identity,
+    pub identity: Arc<Identity>,
     /// Signs receipts, checkpoints and transitions.
     pub provider: SigningKey,
     /// In no chain record: what a lying provider signs with.
@@ -29,8 +31,13 @@ impl DevKeys {
         self.numbered("authority", 0)
     }
 
+    /// Whether these are also the keys of the stream's owner. That holds only for the demo stream.
+    pub fn owns(&self, stream: &StreamRecord) -> bool {
+        stream.owner == self.identity.address("owner")
+    }
+
     /// The keys of a provider.
-    pub fn new(identity: Identity) -> Self {
+    pub fn new(identity: Arc<Identity>) -> Self {
         let stranger = SigningKey::from_bytes(&identity.derive("stranger").0);
         Self { provider: SigningKey::clone(&identity.key), stranger, identity }
     }

@@ -3,7 +3,8 @@
 //! | Modules | Job |
 //! |---|---|
 //! | [`settings`], [`keys`], [`lanes`], [`operation`], [`site`] | The demo stream, its keys and its chain operations |
-//! | [`fault`], [`node`], [`lie`], [`wrapper`], [`control`] | Faults and lies, the wrapper that applies them, and their routes |
+//! | [`fault`], [`node`], [`lie`], [`control`] | Faults and lies, and their routes |
+//! | [`served`], [`hosted`], [`wrapper`], [`gateway`] | Applying them to the demo stream and to the streams of applications |
 //! | [`demo`], [`access`], [`http`], `pages`, [`writer`], `server` | Demo grants, routes, static files and a writer |
 //! | [`application`] | The demo wiki's backend (§16.2) |
 //! | `watchtower`, `bps`, `backend` | The provider's feeds, BPS broker and topics with lies and faults, and the mock chain of paid feeds |
@@ -19,6 +20,8 @@ pub mod bps;
 pub mod control;
 pub mod demo;
 pub mod fault;
+pub mod gateway;
+pub mod hosted;
 pub mod http;
 pub mod keys;
 pub mod lanes;
@@ -28,6 +31,7 @@ pub mod operation;
 mod owner;
 #[cfg(not(target_arch = "wasm32"))]
 pub mod pages;
+pub mod served;
 #[cfg(not(target_arch = "wasm32"))]
 pub mod server;
 pub mod settings;

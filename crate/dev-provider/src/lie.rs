@@ -138,8 +138,8 @@ struct State {
     lies: Vec<Lie>,
     after: u64,
     honest: HashMap<Bytes32, u64>,
-    /// The first floor that was told.
-    floor: Option<u64>,
+    /// The first floor that was told, by stream.
+    floors: HashMap<Bytes32, u64>,
     /// Every lie that was ever named, and whether it has changed an answer.
     named: HashMap<Lie, bool>,
 }

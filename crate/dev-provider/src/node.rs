@@ -36,18 +36,22 @@ struct Fault {
 #[derive(Debug)]
 pub struct Node {
     /// The chain itself.
-    pub chain: LocalChain,
+    pub chain: Arc<LocalChain>,
     fault: Mutex<Option<Fault>>,
 }
 
 impl Node {
     /// A node without a fault.
-    pub fn new(chain: LocalChain) -> Self {
+    pub fn new(chain: Arc<LocalChain>) -> Self {
         Self { chain, fault: Mutex::default() }
     }
 
     fn fault(&self) -> MutexGuard<'_, Option<Fault>> {
         self.fault.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(crate) fn has_fault(&self) -> bool {
+        self.fault().is_some()
     }
 
     /// Breaks the way to the node, or repairs it.

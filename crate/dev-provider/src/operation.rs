@@ -4,7 +4,8 @@ use clap::ValueEnum;
 use remuda_wire::chain::{StreamRecord, StreamStatus};
 use serde::Deserialize;
 
-use remuda_broker::chain::Records;
+use remuda_broker::chain::{Chain, Records};
+use remuda_provider::chain::LocalChain;
 use remuda_provider::identity::public_key;
 
 use crate::keys::DevKeys;
@@ -38,7 +39,19 @@ pub enum Operation {
     Expire,
 }
 
-pub(crate) fn apply(records: &mut Records, operation: Operation, keys: &DevKeys, height: u64) {
+impl Operation {
+    /// Whether it changes the owner's keys or grants. On an application's stream, only that application can do so.
+    pub const fn needs_owner(self) -> bool {
+        matches!(self, Self::RotateAdmin | Self::BumpAuthorization | Self::ActivateGeneration | Self::SetRotationKey)
+    }
+}
+
+/// Finalizes one more block with this change.
+pub(crate) fn perform(chain: &LocalChain, operation: Operation, keys: &DevKeys) -> anyhow::Result<()> {
+    chain.change(|records| apply(records, operation, keys, chain.view().height.saturating_add(1)))
+}
+
+fn apply(records: &mut Records, operation: Operation, keys: &DevKeys, height: u64) {
     let bump = |stream: &mut StreamRecord| {
         stream.authorization_generation = stream.authorization_generation.saturating_add(1);
     };

@@ -17,13 +17,14 @@ use tokio::task::JoinHandle;
 use crate::backend::settings::BackendSettings;
 use crate::backend::Backend;
 use crate::bps::BrokerSettings;
+use crate::hosted::Hosted;
 use crate::http::router;
 use crate::settings::Settings;
 use crate::site::Site;
 use crate::watchtower::chain::Chain;
 use crate::watchtower::{chain_routes, FeedSettings};
 use crate::wrapper::Wrapper;
-use crate::{bps, pages, watchtower, writer};
+use crate::{bps, gateway, pages, watchtower, writer};
 
 /// Arguments of `serve` for what is beside the CBQS streams.
 #[derive(Clone, Debug, Args)]
@@ -91,6 +92,7 @@ impl Server {
         anyhow::ensure!(settings.writer == 0 || !settings.encrypted, "the writer has no key for an encrypted stream");
         let volume = Directory::new(&settings.data);
         volume.create_ignored()?;
+        let hosted = Hosted::new(settings);
         let registry = Registry::open(Options {
             address: address.to_owned(),
             operator_tokens: Vec::new(),
@@ -102,9 +104,11 @@ impl Server {
             backups: None,
             spawn: |task| drop(tokio::spawn(task)),
             sockets: websocket::loopback_routes,
+            decorator: hosted.decorator(),
             clock: clock.clone(),
         })?;
-        let site = Arc::new(Site::open(settings, Arc::clone(registry.root()), clock, address, closing.clone())?);
+        let root = Arc::clone(registry.root());
+        let site = Arc::new(Site::open_beside(hosted, settings, root, clock, address, closing.clone())?);
         let running = tokio::spawn(writer::run_beside(Arc::clone(&site), settings.block_ms, settings.writer));
         let backend = Backend::open(beside.backend, Some(&settings.data), &closing)?;
         let feeds = watchtower::open(&beside.watchtower, feed_clock.clone())?.merge(bps::open(
@@ -115,7 +119,7 @@ impl Server {
         let seed = site.keys.identity.derive("watchtower");
         let chain = Chain::open(&settings.data, seed, beside.watchtower.feed_block_ms, feed_clock)?;
         let feeds = feeds.merge(chain_routes::routes(chain, settings.control));
-        let endpoint: Arc<dyn Endpoint> = Arc::new(Wrapper::new(Arc::clone(&site)));
+        let endpoint: Arc<dyn Endpoint> = Arc::new(Wrapper::new(site.served()));
         let routes = router(
             Arc::clone(&site),
             Arc::clone(&endpoint),
@@ -127,6 +131,7 @@ impl Server {
             None => routes,
         };
         let routes = registry.routes(Router::new(), routes.merge(backend.routes()));
+        let routes = gateway::before(routes, Arc::clone(&site), websocket::loopback_routes, settings.control);
         Ok(Self { routes, site, registry, running, stop })
     }
 

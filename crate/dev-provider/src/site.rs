@@ -1,29 +1,29 @@
 //! The demo stream: a production broker, with the keys of its owner and the faults and lies that are in force.
 
+use std::sync::atomic::AtomicBool;
 use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Result;
-use remuda_broker::chain::{Chain, Records};
+use remuda_broker::chain::Records;
 use remuda_broker::clock::Clock;
 use remuda_broker::env::Env;
 use remuda_broker::exchange::Exchange;
-use remuda_broker::record::{application_header, StoredRecord};
-use remuda_broker::signer::random32;
+use remuda_broker::record::StoredRecord;
 use remuda_provider::chain::{endpoints, new_records, LocalChain};
 use remuda_provider::identity::{public_key, Identity};
 use remuda_registry::instruction::CreateStream;
 use remuda_store::Store;
-use remuda_wire::chain::DeliveryClass;
-use remuda_wire::{Bytes32, Payload};
 use tokio::sync::watch;
 
 use crate::fault::Faults;
+use crate::hosted::Hosted;
 use crate::keys::DevKeys;
 use crate::lanes::{demo_lanes, DemoLane};
-use crate::lie::{Liar, Lie};
+use crate::lie::Liar;
 use crate::node::Node;
-use crate::operation::{apply, Operation};
+use crate::operation::{perform, Operation};
+use crate::served::Served;
 use crate::settings::Settings;
 
 /// The demo stream without a listener. Its methods fail when the store does.
@@ -34,11 +34,13 @@ pub struct Site {
     /// Its chain.
     pub node: Arc<Node>,
     /// The keys of the provider and of the stream's owner.
-    pub keys: DevKeys,
+    pub keys: Arc<DevKeys>,
     /// The lies in force.
-    pub liar: Liar,
+    pub liar: Arc<Liar>,
     /// The faults in force.
-    pub faults: Faults,
+    pub faults: Arc<Faults>,
+    /// The streams of applications, which have the same faults and lies.
+    pub hosted: Arc<Hosted>,
     /// The demo lanes, by name.
     pub lanes: Vec<DemoLane>,
     /// Host and port that it is reached at.
@@ -47,6 +49,8 @@ pub struct Site {
     pub blob_bytes: u64,
     /// Whether it serves no range reads.
     pub lacks_ranges: bool,
+    /// Whether a client has asked for the demo stream since the start.
+    pub(crate) is_visited: AtomicBool,
 }
 
 impl Site {
@@ -58,27 +62,41 @@ impl Site {
         address: &str,
         closing: watch::Receiver<bool>,
     ) -> Result<Self> {
-        let keys = DevKeys::new(Identity::open(&store)?);
+        Self::open_beside(Hosted::new(settings), settings, store, clock, address, closing)
+    }
+
+    /// Like [`Self::open`], beside the streams of a registry.
+    pub fn open_beside(
+        hosted: Arc<Hosted>,
+        settings: &Settings,
+        store: Arc<Store>,
+        clock: Clock,
+        address: &str,
+        closing: watch::Receiver<bool>,
+    ) -> Result<Self> {
+        let keys = Arc::new(DevKeys::new(Arc::new(Identity::open(&store)?)));
         if LocalChain::stored(&store)?.is_none() {
             LocalChain::create(&store, 0, &genesis(settings, &keys, address)?)?;
         }
-        let node = Arc::new(Node::new(LocalChain::open(Arc::clone(&store), keys.identity.context.clone(), address)?));
+        let chain = LocalChain::open(Arc::clone(&store), keys.identity.context.clone(), address)?;
+        let node = Arc::new(Node::new(Arc::new(chain)));
         let env =
             Env { store, chain: node.clone(), signer: keys.identity.key.clone(), clock, signal: Default::default() };
         let (stream_id, exchange) = (env.stream_id(), Arc::new(Exchange::open(env, settings.options(), closing)?));
         let lanes = demo_lanes(&stream_id, settings.lanes);
         exchange.lanes.preset(&stream_id, lanes.iter().map(|lane| lane.id))?;
-        let (liar, faults) = (Liar::new(settings.lies.clone(), settings.lie_after), Faults::default());
         Ok(Self {
             exchange,
             node,
             keys,
-            liar,
-            faults,
+            liar: Arc::clone(&hosted.liar),
+            faults: Arc::clone(&hosted.faults),
+            hosted,
             lanes,
             address: address.to_owned(),
             blob_bytes: settings.blob_bytes,
             lacks_ranges: settings.no_ranges,
+            is_visited: AtomicBool::new(false),
         })
     }
 
@@ -94,7 +112,8 @@ impl Site {
         let clock = &self.exchange.env.clock;
         loop {
             clock.sleep(Duration::from_millis(block_ms)).await;
-            if let Err(error) = clock.write_here(|| self.perform(Operation::Advance)) {
+            let advance = || self.perform(Operation::Advance).and_then(|()| self.hosted.advance_while_behind());
+            if let Err(error) = clock.write_here(advance) {
                 tracing::error!(%error, "the chain stands still");
             }
         }
@@ -102,8 +121,7 @@ impl Site {
 
     /// Finalizes one more block with this change.
     pub fn perform(&self, operation: Operation) -> Result<()> {
-        let chain = &self.node.chain;
-        chain.change(|records| apply(records, operation, &self.keys, chain.view().height.saturating_add(1)))
+        perform(&self.node.chain, operation, &self.keys)
     }
 
     /// Activates the next encryption generation (§9.4). Returns false if no batch of it is committed.
@@ -115,27 +133,24 @@ impl Site {
         Ok(is_ready)
     }
 
-    /// Waits as long as each frame is to be delayed.
-    pub(crate) async fn delay(&self) {
-        if !self.faults.delay().is_zero() {
-            self.exchange.env.clock.sleep(self.faults.delay()).await;
+    /// The demo stream, for a wrapper.
+    pub fn served(&self) -> Served {
+        Served {
+            exchange: Arc::clone(&self.exchange),
+            node: Arc::clone(&self.node),
+            keys: Arc::clone(&self.keys),
+            liar: Arc::clone(&self.liar),
+            readers_liar: Arc::clone(&self.liar),
+            faults: Arc::clone(&self.faults),
+            lacks_ranges: self.lacks_ranges,
+            announced: None,
         }
     }
 
     /// Appends a record of a writer inside the process.
     pub async fn write(&self, record: StoredRecord) -> Result<()> {
         self.exchange.write(record).await?;
-        self.write_decoy().await
-    }
-
-    /// [`Lie::InjectRecord`] needs a sequence that the reader does not see, so a record on the default lane follows each append.
-    pub(crate) async fn write_decoy(&self) -> Result<()> {
-        let env = &self.exchange.env;
-        if !self.liar.tells(Lie::InjectRecord) || env.stream().delivery_class != DeliveryClass::Fast {
-            return Ok(());
-        }
-        let header = application_header(&env.stream_id(), &Bytes32::ZERO, &random32()?, env.now_ms());
-        self.exchange.write(StoredRecord { header, payload: Payload::new(b"{\"decoy\":true}".to_vec())? }).await
+        self.served().write_decoy().await
     }
 }
 

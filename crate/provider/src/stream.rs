@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use anyhow::Result;
 use futures_util::future::BoxFuture;
+use remuda_broker::chain::Chain;
 use remuda_broker::documents::Denied;
 use remuda_broker::exchange::{Connection, Ended, Exchange};
 use remuda_broker::grant::AdmittedGrant;
@@ -15,6 +16,7 @@ use remuda_wire::range::{RangePage, RangeQuery};
 use remuda_wire::Bytes32;
 
 use crate::chain::LocalChain;
+use crate::identity::Identity;
 
 /// Encoded server frames, in order.
 pub type Frames = Vec<Vec<u8>>;
@@ -49,6 +51,19 @@ pub trait Link: Send {
 
     /// The grant that the peer has proved. See [`Connection::caller`].
     fn caller(&self) -> Option<&AdmittedGrant>;
+}
+
+/// Opens a stream's broker on a view of its chain.
+pub type OpenBroker<'a> = Box<dyn FnOnce(Arc<dyn Chain>) -> Result<Arc<Exchange>> + 'a>;
+
+/// Stands between each stream of a registry and its routes. The production provider has none.
+pub trait Decorator: Send + Sync {
+    /// Opens the stream's broker, and returns the endpoint that its routes call.
+    ///
+    /// # Errors
+    /// Those of `open`.
+    fn open(&self, identity: &Arc<Identity>, chain: Arc<LocalChain>, open: OpenBroker<'_>)
+        -> Result<Arc<dyn Endpoint>>;
 }
 
 /// A broker with its chain.

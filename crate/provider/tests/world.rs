@@ -57,6 +57,7 @@ pub fn options(catalog: Arc<dyn Catalog>, clock: &Clock) -> Options {
         backups: None,
         spawn: |task| drop(tokio::spawn(task)),
         sockets: |_, _| Router::new(),
+        decorator: None,
         clock: clock.clone(),
     }
 }

@@ -15,8 +15,8 @@ export interface MemoryConnection {
 export interface MemoryBroker {
   start(): void;
   kill(): void;
-  /** A `LieRecord` as JSON. Undefined while it does not run. */
-  lieRecord(): string | undefined;
+  /** A `ProviderRecord` as JSON. Undefined while it does not run. */
+  record(): string | undefined;
   /** Undefined while it does not run. */
   answer(method: string, path: string, headers: string[], body: Uint8Array): Promise<MemoryAnswer | undefined>;
   /** `told` is given each message, and at last the code that the connection closes with. Undefined where none is accepted. */

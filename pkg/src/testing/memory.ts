@@ -2,7 +2,7 @@
 import init, { Provider as Broker } from "../../generated/testing/remuda_testing.js";
 import { SharedModule } from "../common/shared-module.js";
 import type { MemoryBroker, MemoryBrokerFactory, MemoryConnection } from "./glue.js";
-import type { LieLedger } from "./lie-ledger.js";
+import type { Ledger } from "./ledger.js";
 import type { Met } from "./provider.js";
 import { argumentsOf, meet, Provider } from "./provider.js";
 import type { ProviderOptions } from "./types.js";
@@ -29,18 +29,19 @@ export async function memoryProvider(options: ProviderOptions = {}): Promise<Mem
 /** A test provider that runs in WebAssembly and stores its data in memory. Create one with `memoryProvider`. */
 export class MemoryProvider extends Provider {
   readonly #network: Network;
-  readonly #lies: LieLedger;
+  readonly #ledger: Ledger;
 
   /** Made by {@link memoryProvider}. */
   constructor(network: Network, met: Met) {
     super(met);
     this.#network = network;
-    this.#lies = met.lies;
+    this.#ledger = met.ledger;
   }
 
   /** Ends it as SIGKILL ends a process: records of a fast stream that were not durable yet are void. */
   kill(): void {
-    this.#lies.add(JSON.parse(this.#network.broker.lieRecord() ?? "{}"));
+    const record = this.#network.broker.record();
+    if (record) this.#ledger.add(JSON.parse(record));
     this.#network.broker.kill();
   }
 
@@ -54,11 +55,11 @@ export class MemoryProvider extends Provider {
     this.start();
   }
 
-  /** Ends it for good. Then throws if it has told none of the lies that were named. */
+  /** Ends it for good. Then throws if a fault, a lie or another control had no effect. */
   close(): void {
     this.kill();
     this.#network.close();
-    this.#lies.settle();
+    this.#ledger.settle();
   }
 
   [Symbol.dispose](): void {
@@ -103,7 +104,7 @@ class Network {
         if (typeof what !== "number") return this.#say({ id, type: "frame", frame: what });
         this.#connections.delete(id);
         this.#say({ id, type: "closed", code: what });
-      }, "/cbqs");
+      }, message.path);
       if (connection) this.#connections.set(id, connection);
       this.#say(connection ? { id, type: "connected" } : { id, type: "closed", code: 1006 });
     } else if (message.type === "frame") {

@@ -28,7 +28,7 @@ async function answer(request: Request): Promise<Response> {
       request.signal.addEventListener("abort", () => reject(request.signal.reason));
       open.set(id, (message) => {
         const response = message.type === "response" ? message.response : null;
-        if (response) resolve(new Response(new Uint8Array(response.body), { status: response.status, headers: response.headers }));
+        if (response) resolve(new Response(response.status === 204 ? null : new Uint8Array(response.body), { status: response.status, headers: response.headers }));
         else reject(new TypeError("Failed to fetch"));
       });
       say(hostname, { id, type: "request", ...asked, body });
@@ -53,7 +53,7 @@ class MemorySocket extends EventTarget {
     super();
     this.#host = url.hostname;
     open.set(this.#id, (message) => this.#receive(message));
-    say(this.#host, { id: this.#id, type: "connect" });
+    say(this.#host, { id: this.#id, type: "connect", path: url.pathname });
   }
 
   send(frame: Uint8Array): void {

@@ -9,16 +9,17 @@ import { delimiter, join } from "node:path";
 import { createInterface } from "node:readline";
 import { generateOwnerKeys } from "../admin/base/keys.js";
 import type { OwnerOptions } from "../admin/streams/open.js";
-import { RemudaError } from "../common/error.js";
 import { packagePath } from "../node/files.js";
 import type { AccessRoute } from "./access-server.js";
 import { AccessServer } from "./access-server.js";
 import { meetAt } from "./attach.js";
-import type { Met } from "./provider.js";
+import type { HostedStream } from "./ledger.js";
+import type { Met, Write } from "./provider.js";
 import { argumentsOf, Provider, readInfo } from "./provider.js";
 import type { TestStream, TestStreamOptions } from "./test-stream.js";
 import { createTestStream } from "./test-stream.js";
-import type { Fault, ProviderOptions } from "./types.js";
+import type { ProviderOptions } from "./types.js";
+import { writeAsServer } from "./writer.js";
 
 export type { AccessRoute } from "./access-server.js";
 export { attachProvider } from "./attach.js";
@@ -29,7 +30,6 @@ export type { TestStream, TestStreamOptions, UserRights } from "./test-stream.js
 export type * from "./types.js";
 
 const LISTENING = " listening on ";
-const UNMET_FAULT = "A fault reaches only the stream at `provider.url`, which this test has not used. For other streams, call `kill`, `stop` or `restart`";
 
 /** Options of `startProvider`: the stream's settings, the program to run and the pages to serve. */
 export interface StartOptions extends ProviderOptions {
@@ -70,8 +70,6 @@ export class ProviderProcess extends Provider {
   readonly #run: Run;
   readonly #met: Met;
   readonly #access = new AccessServer();
-  #hasOtherStreams = false;
-  #hasFault = false;
 
   /** Made by {@link startProvider}. */
   constructor(url: string, run: Run, met: Met) {
@@ -82,34 +80,27 @@ export class ProviderProcess extends Provider {
 
   /** Where its pages and routes are, without a slash at the end. It stays over restarts. */
   get url(): string {
-    this.isOwnStreamUsed = true;
+    this.#met.ledger.hasUrl = true;
     return this.owner.node;
   }
 
-  /** Starts or ends a fault of the provider's own stream. `close` throws if the test has used only other streams. */
-  override async fault(fault: Fault): Promise<void> {
-    await super.fault(fault);
-    this.#hasFault ||= Object.values(fault).some(Boolean);
-    // The test may still connect to that stream, or may time out before `close`.
-    if (this.#isFaultUnmet) console.warn(UNMET_FAULT);
-  }
-
-  get #isFaultUnmet(): boolean {
-    return this.#hasFault && this.#hasOtherStreams && !this.isOwnStreamUsed;
+  /** @internal */
+  protected override async writeAsOwner(streams: HostedStream[], write: Write): Promise<boolean> {
+    const own = streams.filter(({ owner }) => owner === this.owner.keys.owner);
+    for (const { streamId } of own) await writeAsServer(this.owner, streamId, write);
+    return own.length > 0;
   }
 
   /**
-   * Creates another stream, and an access endpoint that admits `users`. Faults and lies do not apply to it, but restarts do.
+   * Creates a stream as an application does, and an access endpoint that admits `users`.
    * Throws `client/invalid-argument`, or an `admin/…` code such as `admin/stream-exists`.
    */
   createStream(options: TestStreamOptions): Promise<TestStream> {
-    this.#hasOtherStreams = true;
     return createTestStream(this.owner, this.#access, options);
   }
 
   /** Serves an application's own access route until `close`, and returns its URL. Pages on this machine may call it. */
   serveAccess(route: AccessRoute): Promise<string> {
-    this.#hasOtherStreams = true;
     return this.#access.add(route);
   }
 
@@ -120,13 +111,13 @@ export class ProviderProcess extends Provider {
 
   /** Ends it with SIGKILL: records of a fast stream that were not durable yet are void. */
   async kill(): Promise<void> {
-    if (this.#met.lies.hasUntold) await this.#collectLies();
+    if (this.#met.ledger.needsRecord) await this.#collectRecord();
     return this.#run.end("SIGKILL");
   }
 
   /** Ends it with SIGTERM: everything is durable before it is gone. */
   async stop(): Promise<void> {
-    await this.#collectLies();
+    await this.#collectRecord();
     return this.#run.end("SIGTERM");
   }
 
@@ -140,25 +131,22 @@ export class ProviderProcess extends Provider {
     await this.start();
   }
 
-  /** Ends it for good, with its data. Then throws if it has told none of the lies that were named, or if no client could meet its faults. */
+  /** Ends it for good, with its data. Then throws if a fault, a lie or another control had no effect. */
   async close(): Promise<void> {
     this.#access.close();
-    await this.#collectLies().finally(() => this.#run.dispose());
-    this.#met.lies.settle();
-    const isUnmet = this.#isFaultUnmet;
-    this.#hasFault = false;
-    if (isUnmet) throw RemudaError.client("client/invalid-argument", UNMET_FAULT);
+    await this.#collectRecord().finally(() => this.#run.dispose());
+    this.#met.ledger.settle();
   }
 
-  /** The process forgets its lies when it ends. */
-  async #collectLies(): Promise<void> {
+  /** The process forgets its record when it ends. */
+  async #collectRecord(): Promise<void> {
     if (!this.#run.isRunning) return;
-    const { ask, lies } = this.#met;
+    const { ask, ledger } = this.#met;
     try {
-      lies.add((await readInfo(ask)).lieRecord);
+      ledger.add(await readInfo(ask));
     } catch (thrown) {
-      // A test without lies may have replaced `fetch`.
-      if (lies.hasUntold) throw thrown;
+      // A test without faults or lies may have replaced `fetch`.
+      if (ledger.needsRecord) throw thrown;
     }
   }
 

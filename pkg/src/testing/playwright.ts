@@ -9,13 +9,13 @@ export { expect } from "@playwright/test";
 export interface ProviderFixtures {
   /** Set it with `test.use({ providerOptions })`. */
   providerOptions: StartOptions;
-  /** Pages connect to `provider.url`. A failed test gets the provider's log as an attachment. */
+  /** Give `provider.owner` to the application's server. A failed test gets the provider's log as an attachment. */
   provider: ProviderProcess;
 }
 
 /**
  * Playwright's `test` with a `provider` fixture. Each test that uses the fixture gets its own provider process.
- * The provider and its data are removed after the test. A test fails if none of its lies was told.
+ * The provider and its data are removed after the test. A test fails if its faults or lies had no effect.
  */
 export const test: ReturnType<typeof base.extend<ProviderFixtures>> = base.extend<ProviderFixtures>({
   providerOptions: [{}, { option: true }],

@@ -2,8 +2,9 @@
 import { generateHolderKey } from "../keys/holder-key.js";
 import { generateMemberKey } from "../index.js";
 import type { ConnectOptions } from "../cbqs/types.js";
-import type { LieRecord } from "./lie-ledger.js";
-import { checkLies, LieLedger } from "./lie-ledger.js";
+import type { HostedStream, ProviderRecord } from "./ledger.js";
+import { Ledger } from "./ledger.js";
+import { checkLies } from "./lie-ledger.js";
 import type { Lie } from "./lies.js";
 import { checkFault, checkScript } from "./steps.js";
 import type { ChainOperation, Fault, GrantOptions, Lane, ProviderOptions, Step } from "./types.js";
@@ -12,7 +13,7 @@ import type { ChainOperation, Fault, GrantOptions, Lane, ProviderOptions, Step }
 export type Ask = (method: string, path: string, body?: object) => Promise<Response>;
 
 /** `GET /demo/info`. */
-interface Info {
+interface Info extends ProviderRecord {
   context: string;
   streamId: string;
   class: "fast" | "standard";
@@ -20,15 +21,26 @@ interface Info {
   keyStreamId: string | null;
   rotationSeed: string | null;
   lanes: Lane[];
-  lieRecord: LieRecord;
 }
+
+/** The arguments of `write`. */
+export type Write = NonNullable<Step["write"]>;
+
+/** The operations that only a stream's owner can perform, with the owner's call for each. */
+const OWNER_CALLS: Partial<Record<ChainOperation, string>> = {
+  "rotate-admin": "rotateAdminKey",
+  "bump-authorization": "revokeGrants",
+  "activate-generation": "removeMember",
+  "set-rotation-key": "submit",
+};
+const TOO_EARLY = "found no open stream of the application. Call it after the stream is created.";
 
 const ALL_VERBS = ["APPEND", "CONSUME", "ACKNOWLEDGE", "REPLAY", "GROUP_ADMIN", "REDRIVE", "LANE_ADMIN"] as const;
 
 /** Arguments of `remuda-dev-provider serve`. */
 export function argumentsOf(options: ProviderOptions): string[] {
   const { lie, encrypted, ...rest } = options;
-  checkLies([lie ?? []].flat(), options);
+  checkLies([lie ?? []].flat());
   const named = Object.entries(rest).filter(([, value]) => value !== undefined);
   return [
     ...named.flatMap(([name, value]) => [`--${name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`, String(value)]),
@@ -39,25 +51,24 @@ export function argumentsOf(options: ProviderOptions): string[] {
 
 /**
  * The controls that all test providers share: options for new clients, faults, lies and chain operations.
+ * They act on every stream: the built-in one, and those that an application creates.
  * Get one from `memoryProvider` or `startProvider`.
  */
 export class Provider {
   readonly #ask: Ask;
   readonly #info: Info;
   readonly #connect: Partial<ConnectOptions>;
-  readonly #lies: LieLedger;
+  readonly #ledger: Ledger;
   readonly #options: ConnectOptions;
-  /** @internal Whether the test has taken a way to connect to the provider's own stream. */
-  protected isOwnStreamUsed = false;
 
-  protected constructor({ ask, info, connect, options, lies }: Met) {
-    this.#lies = lies;
+  protected constructor({ ask, info, connect, options, ledger }: Met) {
+    this.#ledger = ledger;
     [this.#ask, this.#info, this.#connect, this.#options] = [ask, info, connect, options];
   }
 
   /** For `connect`: a member with every verb, and a database of its own. */
   get options(): ConnectOptions {
-    this.isOwnStreamUsed = true;
+    this.#ledger.isBuiltInUsed = true;
     return this.#options;
   }
 
@@ -72,43 +83,67 @@ export class Provider {
 
   /** Options for one more client: of another holder, and with another database. */
   member(grant: GrantOptions = {}): Promise<ConnectOptions> {
-    this.isOwnStreamUsed = true;
+    this.#ledger.isBuiltInUsed = true;
     return member(this.#ask, this.#info, this.#connect, grant);
   }
 
   /**
    * Tells these lies from now on, to each holder after so many honest frames. An empty list ends the lies.
-   * Throws `client/invalid-argument` if this stream can tell none of them. The provider's `close` throws if none was told.
+   * They also reach streams that are created later. The provider's `close` throws if none was told.
    */
   async lie(lies: Lie | readonly Lie[], after = 0): Promise<void> {
     const named = [lies].flat();
-    checkLies(named, { class: this.#info.class, encrypted: this.#info.keyStreamId !== null });
+    checkLies(named);
     await this.#control("lies", { lies: named, after });
-    this.#lies.name(named);
+    this.#ledger.lies.name(named);
   }
 
-  /** Has something go wrong, or mends it. */
+  /** Starts or ends a fault, also of later streams. The provider's `close` throws if it reached no client of an application. */
   async fault(fault: Fault): Promise<void> {
     checkFault(fault);
     const { refuse, node, ...link } = fault;
+    this.#ledger.hasFault = true;
     if (refuse !== undefined) await this.#control("refuse", typeof refuse === "object" ? refuse : { code: refuse });
     if (node !== undefined) await this.#control("node", { fault: node });
     if (Object.keys(link).length > 0) await this.#control("link", link);
   }
 
-  /** Finalizes blocks with this change. */
-  chain(operation: ChainOperation, times = 1): Promise<void> {
-    return this.#control("chain", { operation, times });
+  /**
+   * Finalizes blocks with this change, for every stream that exists.
+   * The keys and grants of an application's stream are its owner's, so an operation on those throws `client/invalid-argument`.
+   */
+  async chain(operation: ChainOperation, times = 1): Promise<void> {
+    const streams = await this.#openStreams();
+    const [name, call] = [`\`chain("${operation}")\``, OWNER_CALLS[operation]];
+    if (call) this.#ledger.miss(`${name} has no keys of an application's stream. Call that stream's \`${call}\`.`);
+    else if (streams.length === 0) this.#ledger.miss(`${name} ${TOO_EARLY}`);
+    await this.#control("chain", { operation, times });
   }
 
-  /** Appends as another writer, to a lane with this name or id. It has no key of an encrypted stream. */
-  write(lane: string, text: string, times = 1): Promise<void> {
-    return this.#control("write", { lane: String(lane).normalize(), text, times });
+  /**
+   * Appends to a lane of every stream that exists, as another writer. It also works while clients are offline.
+   * On a stream of `startProvider`'s `owner`, the writer is the application's server. It has no keys of other encrypted streams.
+   */
+  async write(lane: string, text: string, times = 1): Promise<void> {
+    const write = { lane: String(lane).normalize(), text, times };
+    const streams = await this.#openStreams();
+    const isWritten = await this.writeAsOwner(streams, write);
+    const lacksKeys = "needs the keys of `startProvider`'s `owner`. Append with a client from `stream.connect()`.";
+    if (!isWritten) this.#ledger.miss(`\`write\` ${streams.length === 0 ? TOO_EARLY : lacksKeys}`);
+    // A lane's id belongs to one stream.
+    const fitsBuiltIn = this.#info.keyStreamId === null && !/^(0x)?[\da-f]{64}$/i.test(write.lane);
+    if (!isWritten || fitsBuiltIn) await this.#control("write", write);
   }
 
-  /** Prunes now what is older than `retentionMs`. */
-  prune(): Promise<void> {
-    return this.#control("collect", {});
+  /** @internal Writes to those of the streams whose keys it has. Returns false if there is none. */
+  protected async writeAsOwner(_streams: HostedStream[], _write: Write): Promise<boolean> {
+    return false;
+  }
+
+  /** Prunes now the records that are older than their stream's `retentionMs`. */
+  async prune(): Promise<void> {
+    if ((await this.#openStreams()).length === 0) this.#ledger.miss(`\`prune\` ${TOO_EARLY}`);
+    await this.#control("collect", {});
   }
 
   /** Kills it, and starts it again over what was durable. Throws where this page did not start it. */
@@ -137,6 +172,12 @@ export class Provider {
     return crypto.subtle.importKey("pkcs8", bytes(`302e020100300506032b657004220420${this.#info.rotationSeed}`), "Ed25519", false, ["sign"]);
   }
 
+  async #openStreams(): Promise<HostedStream[]> {
+    const info = await readInfo(this.#ask);
+    this.#ledger.add(info);
+    return info.streams.filter(({ hasEnded }) => !hasEnded);
+  }
+
   async #control(what: string, how: object): Promise<void> {
     await asked(this.#ask("POST", `/demo/control/${what}`, how));
   }
@@ -148,15 +189,15 @@ export interface Met {
   info: Info;
   connect: Partial<ConnectOptions>;
   options: ConnectOptions;
-  lies: LieLedger;
+  ledger: Ledger;
 }
 
 /** Asks a provider what a client needs; `connect` is how clients reach it. */
 export async function meet(ask: Ask, connect: Partial<ConnectOptions>): Promise<Met> {
   const info = await readInfo(ask);
-  const lies = new LieLedger();
-  lies.add(info.lieRecord);
-  return { ask, info, connect, lies, options: await member(ask, info, connect, {}) };
+  const ledger = new Ledger();
+  ledger.add(info);
+  return { ask, info, connect, ledger, options: await member(ask, info, connect, {}) };
 }
 
 export async function readInfo(ask: Ask): Promise<Info> {

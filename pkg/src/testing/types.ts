@@ -1,7 +1,10 @@
 import type { FailureCode } from "../common/codes.js";
 import type { Lie } from "./lies.js";
 
-/** How a provider for tests is started. What is left out is as `remuda-dev-provider serve --help` says. */
+/**
+ * How a provider for tests is started. The defaults are those of `remuda-dev-provider serve --help`.
+ * The settings of a stream, such as `class`, are for the built-in stream. An application's stream has its own.
+ */
 export interface ProviderOptions {
   /** Default `fast`. */
   class?: "fast" | "standard";
@@ -31,11 +34,11 @@ export interface ProviderOptions {
 
 /** What goes wrong without anybody lying. What is left out stays as it is. */
 export interface Fault {
-  /** Every open connection ends. */
+  /** Every open connection and waiting request ends. */
   cut?: true;
   /** No request is answered and no connection accepted, until it is false. */
   offline?: boolean;
-  /** Milliseconds that each frame waits before it is looked at. */
+  /** Milliseconds that each frame and each range read waits. */
   delayMs?: number;
   /** The next request is refused with this `provider/…` code, or its number in CIP-39 §17. With `times`, that many are. */
   refuse?: number | FailureCode | { code: number | FailureCode; times: number };

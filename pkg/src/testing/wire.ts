@@ -6,7 +6,7 @@ const RESERVED = ".remuda.test";
 /** From a client. `id` is of one request or one connection. */
 export type ToProvider = { id: string } & (
   | { type: "request"; method: string; path: string; headers: [string, string][]; body: Uint8Array }
-  | { type: "connect" }
+  | { type: "connect"; path: string }
   | { type: "frame"; frame: Uint8Array }
   | { type: "close" }
 );

@@ -1,7 +1,9 @@
 /** What a developer's own tests look like with `remuda/testing`: the client that ships, against a provider that does what it is told. */
 import type * as Client from "remuda";
+import { connect } from "remuda";
+import type * as Admin from "remuda/admin";
 import type * as Testing from "remuda/testing";
-import { startProvider } from "remuda/testing/node";
+import { LIES, startProvider } from "remuda/testing/node";
 import { servePackage } from "../support/package.js";
 import { expect, test } from "../support/test.js";
 
@@ -78,3 +80,43 @@ test("a page follows a provider that its test starts, kills and starts again", a
     await provider.close();
   }
 });
+
+test("a provider in memory lies on a default stream that the page has created", async ({ page }) => {
+  await page.goto(served.url);
+  const code = await page.evaluate(async (url) => {
+    const { connect } = (await import(`${url}/index.js`)) as typeof Client;
+    const { accessHandler, createStream, generateOwnerKeys } = (await import(`${url}/admin.js`)) as typeof Admin;
+    const provider = await ((await import(`${url}/testing/index.js`)) as typeof Testing).memoryProvider();
+    const { node, worker } = provider.options;
+    const stream = await createStream({ node: String(node), keys: generateOwnerKeys(), state: "owner", name: "team" });
+    const [access, network] = [accessHandler({ stream, authorize: () => ({ user: "alice" }) }), self.fetch];
+    self.fetch = (input, init) => (String(input).endsWith("/access") ? access(new Request(input, init)) : network(input, init));
+    const remuda = await connect("/access", { token: "alice", worker: worker! });
+    const chat = await remuda.messages("chat");
+    const messages = chat[Symbol.asyncIterator]();
+    await chat.append("honest");
+    await messages.next();
+    await provider.lie("wrong-key");
+    await chat.append("signed by a stranger");
+    const code = await messages.next().catch((error: Client.RemudaError) => error.code);
+    await remuda.close();
+    provider.close();
+    return code;
+  }, `${served.url}/pkg/dist`);
+  expect(code).toBe(LIES["wrong-key"]);
+});
+
+for (const transport of ["web-socket", "long-poll"] as const)
+  test(`the native provider cuts, writes to and lies on an application's stream over ${transport}`, async () => {
+    await using provider = await startProvider();
+    const room = await provider.createStream({ name: "room", users: { alice: {} } });
+    await using remuda = await connect(room.url, { token: "alice", transport });
+    const messages = (await remuda.messages("chat"))[Symbol.asyncIterator]();
+    await provider.write("chat", "1");
+    expect((await messages.next()).value?.data).toBe(1);
+    await provider.play([{ fault: { offline: true } }, { write: { lane: "chat", text: "2" } }, { fault: { offline: false } }]);
+    expect((await messages.next()).value?.data).toBe(2);
+    await provider.lie("withhold-record");
+    await provider.write("chat", "3");
+    await expect(messages.next()).rejects.toMatchObject({ code: LIES["withhold-record"] });
+  });

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use anyhow::Result;
 use remuda_broker::batch::Batch;
+use remuda_broker::env::Env;
 use remuda_broker::record::application_header;
 use remuda_broker::signer::sign;
 use remuda_wire::checkpoint::CheckpointFrame;
@@ -45,6 +46,7 @@ impl BentBatch {
         &mut self,
         liar: &Liar,
         keys: &DevKeys,
+        env: &Env,
         mut delivery: RecordDelivery,
     ) -> Result<Vec<RecordDelivery>> {
         let RecordId::Fast(id) = &mut delivery.record_id else { return Ok(vec![delivery]) };
@@ -60,7 +62,7 @@ impl BentBatch {
         if let Some(other) = other.filter(|_| is_first && liar.commits(Lie::RelabelLane)) {
             delivery.header.lane_id = *other;
         }
-        super::erasure::bend(liar, keys, &mut delivery)?;
+        super::erasure::bend(liar, keys, env, &mut delivery)?;
         let is_withheld = is_first && (self.owes_credit || liar.commits(Lie::WithholdRecord));
         sent.extend((!is_withheld).then_some(delivery));
         Ok(sent)

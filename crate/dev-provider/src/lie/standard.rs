@@ -30,8 +30,8 @@ impl Liar {
             anchor.previous_lane_receipt = Some(keccak256(b"its last receipt"));
         }
         if self.tells(Lie::RegressFloor) {
-            let told = self.state().floor;
-            self.state().floor = told.or(Some(anchor.first_retained_sequence));
+            let told = self.state().floors.get(&anchor.stream_id).copied();
+            self.state().floors.entry(anchor.stream_id).or_insert(anchor.first_retained_sequence);
             if let Some(told) = told.filter(|_| self.commits(Lie::RegressFloor)) {
                 anchor.first_retained_sequence = told.saturating_sub(1);
                 (anchor.served_at, anchor.committed_at_ms) = (env.chain.view(), env.now_ms());

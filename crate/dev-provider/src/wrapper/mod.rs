@@ -1,4 +1,4 @@
-//! The demo stream as its clients meet it: the honest broker behind a wrapper that applies faults and lies.
+//! A stream as its clients meet it: the honest broker behind a wrapper that applies faults and lies.
 
 mod page;
 mod peer;
@@ -21,15 +21,15 @@ use remuda_wire::{Bytes32, Signed};
 
 use self::peer::Peer;
 use crate::lie::Part;
-use crate::site::Site;
+use crate::served::Served;
 
 /// Beyond this many grants or long-poll sessions, the wrapper forgets them and is honest to their holders.
 const MAX_REMEMBERED: usize = 16_384;
 
-/// Serves a [`Site`].
+/// Serves one stream.
 #[derive(Debug)]
 pub struct Wrapper {
-    site: Arc<Site>,
+    served: Served,
     /// grant id -> holder key
     holders: Mutex<HashMap<Bytes32, Bytes32>>,
     /// The long-poll sessions, by id.
@@ -49,9 +49,13 @@ fn bounded<T>(map: &Mutex<HashMap<Bytes32, T>>) -> std::sync::MutexGuard<'_, Has
 }
 
 impl Wrapper {
-    /// Wraps a site.
-    pub fn new(site: Arc<Site>) -> Self {
-        Self { site, holders: Mutex::default(), peers: Mutex::default() }
+    /// Wraps a stream.
+    pub fn new(served: Served) -> Self {
+        Self { served, holders: Mutex::default(), peers: Mutex::default() }
+    }
+
+    pub(crate) const fn served(&self) -> &Served {
+        &self.served
     }
 
     /// Notes who a frame is from and what it subscribes to. Returns the refusal if one is ordered for it.
@@ -64,9 +68,10 @@ impl Wrapper {
                 peer.add_session(complete.proof.session_id, *lock(&self.holders).get(&complete.proof.grant_id)?);
             }
             ClientMessage::Request(request) => {
-                if let Err(refusal) = self.site.faults.check() {
+                if let Err(refusal) = self.served.faults.check() {
                     return Some(refusal.frame(request.request_id));
                 }
+                self.served.note_chain_use();
                 peer.note(request);
             }
         }
@@ -76,14 +81,14 @@ impl Wrapper {
     async fn after(&self, frame: &ClientFrame) -> Result<()> {
         match &frame.0 {
             ClientMessage::Request(request) if matches!(request.body, remuda_wire::request::RequestBody::Append(_)) => {
-                self.site.write_decoy().await
+                self.served.write_decoy().await
             }
             _ => Ok(()),
         }
     }
 
     async fn poll(&self, frames: Vec<ClientFrame>) -> Result<Vec<u8>> {
-        self.site.delay().await;
+        self.served.delay().await;
         let session = match frames.first().map(|frame| &frame.0) {
             None | Some(ClientMessage::OpenSession(_)) => Bytes32::ZERO,
             Some(ClientMessage::CompleteSession(complete)) => complete.proof.session_id,
@@ -98,8 +103,8 @@ impl Wrapper {
             }
         }
         if !passed.is_empty() {
-            let honest = self.site.exchange.answer(passed.clone()).await?;
-            let is_honest = self.site.liar.lies().is_empty();
+            let honest = self.served.exchange.answer(passed.clone()).await?;
+            let is_honest = self.served.is_honest();
             if is_honest && messages.is_empty() {
                 return Ok(honest);
             }
@@ -110,9 +115,9 @@ impl Wrapper {
                 // The answers come first, in the order of their requests.
                 for frame in &passed {
                     self.after(frame).await?;
-                    messages.extend(lock(&peer).bend(&self.site, Some(frame), honest.next().into_iter())?);
+                    messages.extend(lock(&peer).bend(&self.served, Some(frame), honest.next().into_iter())?);
                 }
-                messages.extend(lock(&peer).bend(&self.site, None, honest)?);
+                messages.extend(lock(&peer).bend(&self.served, None, honest)?);
             }
         }
         Ok(ServerFrameBatch(messages.into_iter().map(ServerFrame).collect()).to_bytes())
@@ -121,11 +126,11 @@ impl Wrapper {
 
 impl Endpoint for Wrapper {
     fn exchange(&self) -> &Arc<Exchange> {
-        &self.site.exchange
+        &self.served.exchange
     }
 
     fn broker_state(&self, stream_id: &Bytes32, block: Option<&Bytes32>) -> Result<Option<BrokerState>> {
-        self.site.node.broker_state(stream_id, block)
+        self.served.broker_state(stream_id, block)
     }
 
     fn answer(&self, frames: Vec<ClientFrame>) -> BoxFuture<'_, Result<Vec<u8>>> {
@@ -133,13 +138,13 @@ impl Endpoint for Wrapper {
     }
 
     fn range(&self, grant: &StreamGrant, query: &RangeQuery, may_skip: bool) -> Result<Option<RangePage>, Denied> {
-        let Site { liar, keys, exchange, .. } = &*self.site;
-        if self.site.lacks_ranges {
+        let Served { liar, keys, exchange, .. } = &self.served;
+        if self.served.lacks_ranges {
             return Ok(None);
         }
         let mut page = range::read(exchange, grant, query, may_skip)?;
         if liar.lies().iter().any(|lie| lie.part() != Part::Range) {
-            page::bend(&self.site, &grant.holder_signing_key.0, query, &mut page)?;
+            page::bend(&self.served, &grant.holder_signing_key.0, query, &mut page)?;
         } else if !liar.lies().is_empty() {
             liar.bend_page(&mut page, keys)?;
         }
@@ -147,7 +152,7 @@ impl Endpoint for Wrapper {
     }
 
     fn connect(&self) -> Box<dyn Link + '_> {
-        let (honest, cuts) = (Connection::new(&self.site.exchange), self.site.faults.cuts());
+        let (honest, cuts) = (Connection::new(&self.served.exchange), self.served.faults.cuts());
         Box::new(WrappedLink { wrapper: self, honest, peer: Peer::default(), cuts })
     }
 }
@@ -162,12 +167,12 @@ struct WrappedLink<'a> {
 
 impl WrappedLink<'_> {
     async fn receive(&mut self, messages: &[Vec<u8>]) -> Result<Result<Frames, Ended>> {
-        let site = &self.wrapper.site;
+        let served = &self.wrapper.served;
         let Ok(frames) = messages.iter().map(|message| ClientFrame::from_bytes(message)).collect::<Result<Vec<_>, _>>()
         else {
             return self.honest.take(messages).await;
         };
-        if site.faults.delay().is_zero() && site.liar.lies().is_empty() {
+        if served.faults.delay().is_zero() && served.is_honest() {
             let (mut sent, mut passed) = (Vec::new(), Vec::new());
             for frame in frames {
                 match self.wrapper.observe(&mut self.peer, &frame) {
@@ -183,7 +188,7 @@ impl WrappedLink<'_> {
         }
         let mut sent = Vec::new();
         for frame in frames {
-            site.delay().await;
+            served.delay().await;
             if let Some(refusal) = self.wrapper.observe(&mut self.peer, &frame) {
                 sent.push(ServerFrame(refusal).to_bytes());
                 continue;
@@ -211,11 +216,11 @@ impl WrappedLink<'_> {
     }
 
     fn bend(&mut self, request: Option<&ClientFrame>, honest: Frames) -> Result<Frames> {
-        if self.wrapper.site.liar.lies().is_empty() {
+        if self.wrapper.served.liar.lies().is_empty() {
             return Ok(honest);
         }
         let messages = honest.iter().map(|bytes| Ok(ServerFrame::from_bytes(bytes)?.0)).collect::<Result<Vec<_>>>()?;
-        let bent = self.peer.bend(&self.wrapper.site, request, messages.into_iter())?;
+        let bent = self.peer.bend(&self.wrapper.served, request, messages.into_iter())?;
         Ok(bent.into_iter().map(|message| ServerFrame(message).to_bytes()).collect())
     }
 }

@@ -14,7 +14,7 @@ use remuda_wire::retention::StandardRetentionAnchor;
 use remuda_wire::{Bytes32, Canonical};
 
 use crate::lie::{BentBatch, Lie};
-use crate::site::Site;
+use crate::served::Served;
 
 #[derive(Debug)]
 struct Subscription {
@@ -61,30 +61,31 @@ impl Peer {
     /// Changes honest frames. If they answer `request`, the first is the answer.
     pub fn bend(
         &mut self,
-        site: &Site,
+        served: &Served,
         request: Option<&ClientFrame>,
         mut honest: impl Iterator<Item = ServerMessage>,
     ) -> Result<Vec<ServerMessage>> {
         let mut sent = Vec::new();
         if let Some(ClientFrame(ClientMessage::Request(request))) = request {
-            sent.push(self.bend_answer(site, request, honest.next().context("a request has no answer")?)?);
+            sent.push(self.bend_answer(served, request, honest.next().context("a request has no answer")?)?);
         }
         for message in honest {
             match message {
-                ServerMessage::BrokerEpochTransition(_) if site.liar.commits(Lie::VoidWithoutTransition) => {}
+                ServerMessage::BrokerEpochTransition(_) if served.liar.commits(Lie::VoidWithoutTransition) => {}
                 ServerMessage::Delivery(delivery) => match self.subscriptions.get_mut(&delivery.subscription_id) {
                     Some(subscription) => sent
-                        .extend(subscription.bend_delivery(site, delivery)?.into_iter().map(ServerMessage::Delivery)),
+                        .extend(subscription.bend_delivery(served, delivery)?.into_iter().map(ServerMessage::Delivery)),
                     None => sent.push(ServerMessage::Delivery(delivery)),
                 },
                 ServerMessage::Checkpoint(mut frame) => {
                     if let Some(subscription) = self.subscriptions.get_mut(&frame.subscription_id) {
                         let batch =
-                            subscription.batch_of(site, frame.receipt.broker_epoch, frame.receipt.last_sequence)?;
-                        let injected =
-                            batch.map(|batch| batch.bend_checkpoint(&site.liar, &site.keys, &mut frame)).transpose()?;
+                            subscription.batch_of(served, frame.receipt.broker_epoch, frame.receipt.last_sequence)?;
+                        let injected = batch
+                            .map(|batch| batch.bend_checkpoint(&served.liar, &served.keys, &mut frame))
+                            .transpose()?;
                         sent.extend(injected.flatten().map(ServerMessage::Delivery));
-                        site.liar.count(&subscription.holder);
+                        served.liar.count(&subscription.holder);
                     }
                     sent.push(ServerMessage::Checkpoint(frame));
                 }
@@ -96,15 +97,15 @@ impl Peer {
 
     fn bend_answer(
         &mut self,
-        site: &Site,
+        served: &Served,
         request: &AuthenticatedRequest,
         mut answer: ServerMessage,
     ) -> Result<ServerMessage> {
-        let (liar, request_id) = (&site.liar, request.request_id);
+        let (liar, request_id) = (&served.liar, request.request_id);
         if matches!(&answer, ServerMessage::Error(error) if error.code == Code::InvalidKeyBatch.number())
             && liar.commits(Lie::TakeForgedBatch)
         {
-            let body = self.take_forged(site, &request.body)?;
+            let body = self.take_forged(served, &request.body)?;
             return Ok(body.map_or(answer, |body| ServerMessage::Response(Response { request_id, body })));
         }
         if !self.holders.get(&request.proof.session_id).is_some_and(|holder| liar.is_armed(holder)) {
@@ -117,26 +118,26 @@ impl Peer {
         }) = &request.body
         {
             let anchor = match &answer {
-                _ if liar.commits(Lie::UnjustifiedFloor) => Some(site.exchange.log_of(stream_id).floor()?),
+                _ if liar.commits(Lie::UnjustifiedFloor) => Some(served.exchange.log_of(stream_id).floor()?),
                 ServerMessage::Error(error) if error.code == Code::CursorTooOld.number() => {
                     Some(StandardRetentionAnchor::from_bytes(&error.details)?)
                 }
                 _ => None,
             };
             if let Some(mut anchor) = anchor {
-                liar.bend_anchor(&mut anchor, &site.exchange.env);
+                liar.bend_anchor(&mut anchor, &served.exchange.env);
                 return Ok(cursor_too_old(&anchor).frame(request_id));
             }
         }
         if let ServerMessage::Response(response) = &mut answer {
-            liar.bend_answer(&mut response.body, &site.keys);
+            liar.bend_answer(&mut response.body, &served.keys);
         }
         Ok(answer)
     }
 
     /// Stages and commits a key batch that the broker has refused.
-    fn take_forged(&mut self, site: &Site, body: &RequestBody) -> Result<Option<ResponseBody>> {
-        Ok(match (body, &mut self.forged, &site.exchange.key_stream) {
+    fn take_forged(&mut self, served: &Served, body: &RequestBody) -> Result<Option<ResponseBody>> {
+        Ok(match (body, &mut self.forged, &served.exchange.key_stream) {
             (RequestBody::BeginKeyBatch(begin), forged, Some(_)) => {
                 let (batch_digest, total_chunks) = (remuda_wire::Signed::digest(&begin.batch), begin.total_chunks);
                 let progress = KeyBatchStageResult {
@@ -156,7 +157,7 @@ impl Peer {
             }
             (RequestBody::CommitKeyBatch(_), Some(ForgedBatch { batch, envelopes, .. }), Some(keys)) => {
                 Some(ResponseBody::CommitKeyBatch(
-                    site.exchange.env.write(|transaction| keys.materialize_in(transaction, batch, envelopes))?,
+                    served.exchange.env.write(|transaction| keys.materialize_in(transaction, batch, envelopes))?,
                 ))
             }
             _ => None,
@@ -165,11 +166,11 @@ impl Peer {
 }
 
 impl Subscription {
-    fn bend_delivery(&mut self, site: &Site, mut delivery: RecordDelivery) -> Result<Vec<RecordDelivery>> {
-        let Site { liar, keys, .. } = site;
+    fn bend_delivery(&mut self, served: &Served, mut delivery: RecordDelivery) -> Result<Vec<RecordDelivery>> {
+        let Served { liar, keys, .. } = served;
         if let remuda_wire::record::RecordId::Fast(id) = delivery.record_id {
-            return match self.batch_of(site, id.broker_epoch, id.sequence)? {
-                Some(batch) => batch.bend_record(liar, keys, delivery),
+            return match self.batch_of(served, id.broker_epoch, id.sequence)? {
+                Some(batch) => batch.bend_record(liar, keys, &served.exchange.env, delivery),
                 None => Ok(vec![delivery]),
             };
         }
@@ -189,14 +190,14 @@ impl Subscription {
     }
 
     /// The durable batch that covers a sequence, if the holder is lied to about it.
-    fn batch_of(&mut self, site: &Site, epoch: u64, sequence: u64) -> Result<Option<&mut BentBatch>> {
+    fn batch_of(&mut self, served: &Served, epoch: u64, sequence: u64) -> Result<Option<&mut BentBatch>> {
         let SubscriptionSource::Fast(source) = &self.request.source else { return Ok(None) };
-        if !site.liar.is_armed(&self.holder) {
+        if !served.liar.is_armed(&self.holder) {
             self.batch = None;
             return Ok(None);
         }
         if !self.batch.as_ref().is_some_and(|batch| batch.covers(epoch, sequence)) {
-            let batch = site.exchange.broker.batch_covering(epoch, sequence)?;
+            let batch = served.exchange.broker.batch_covering(epoch, sequence)?;
             self.batch = batch.map(|batch| {
                 BentBatch::new(batch, self.request.subscription_id, source.scope.clone(), self.batch.as_ref())
             });

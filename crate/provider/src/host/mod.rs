@@ -196,6 +196,7 @@ impl Start<'_> {
             backups: host.backups.clone().map(|folder| -> Box<dyn Backups> { Box::new(BackupFolder(folder)) }),
             spawn: |task| drop(tokio::spawn(task)),
             sockets: websocket::routes,
+            decorator: None,
             clock: self.clock.clone(),
         }
     }

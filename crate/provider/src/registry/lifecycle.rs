@@ -93,28 +93,29 @@ impl Registry {
     }
 
     fn open_stream(&self, id: &Bytes32) -> Result<Serving> {
-        let Options { catalog, cors, sockets, clock, streams, .. } = &self.options;
+        let Options { catalog, cors, sockets, decorator, clock, streams, .. } = &self.options;
         let store = Arc::new(Store::new(catalog.open(&id.to_string())?.context("its database is missing or empty")?));
         let chain =
             Arc::new(LocalChain::open(Arc::clone(&store), self.identity.context.clone(), &self.address_of(id))?);
         ensure!(chain.records().stream.stream_id == *id, "its database belongs to another stream");
         // A crash can come between closing a stream and listing it as closed.
-        if chain.records().stream.status != StreamStatus::Active {
+        if matches!(chain.records().stream.status, StreamStatus::Closed | StreamStatus::DataExpired) {
             self.index.advance(id, Status::Closed)?;
         }
         let (stop, closing) = watch::channel(false);
-        let env = Env {
-            store,
-            chain: chain.clone(),
-            signer: self.identity.key.clone(),
-            clock: clock.clone(),
-            signal: Default::default(),
-        };
         let earlier = self.suspended(id)?;
         let open = if earlier.is_some() { Exchange::resume } else { Exchange::open };
-        let exchange = open(env, *streams, closing)?.with_safeguards(Arc::clone(&self.safeguards))?;
-        let stream = Arc::new(Stream { exchange: Arc::new(exchange), chain });
-        let (endpoint, path): (Arc<dyn Endpoint>, _) = (stream.clone(), format!("/streams/{id}/cbqs"));
+        let open_broker = |chain: Arc<dyn Chain>| {
+            let signer = self.identity.key.clone();
+            let env = Env { store, chain, signer, clock: clock.clone(), signal: Default::default() };
+            anyhow::Ok(Arc::new(open(env, *streams, closing)?.with_safeguards(Arc::clone(&self.safeguards))?))
+        };
+        let endpoint: Arc<dyn Endpoint> = match decorator {
+            Some(decorator) => decorator.open(&self.identity, Arc::clone(&chain), Box::new(open_broker))?,
+            None => Arc::new(Stream { exchange: open_broker(chain.clone())?, chain: Arc::clone(&chain) }),
+        };
+        let stream = Arc::new(Stream { exchange: Arc::clone(endpoint.exchange()), chain });
+        let path = format!("/streams/{id}/cbqs");
         let routes = stream_routes(Arc::clone(&endpoint), &path).merge(sockets(endpoint, &path));
         Ok(Serving {
             publication: Publication::new(&stream.exchange)?,

@@ -46,7 +46,7 @@ use self::instructions::Census;
 pub use self::operator::Report;
 pub use self::routes::{stream_named_by, MAX_INSTRUCTION_BYTES};
 use crate::identity::{public_key, Identity};
-use crate::stream::{Endpoint, Stream};
+use crate::stream::{Decorator, Endpoint, Stream};
 
 /// The default limit on streams that are not closed.
 pub const MAX_STREAMS: usize = 100_000;
@@ -73,6 +73,8 @@ pub struct Options {
     pub spawn: fn(BoxFuture<'static, ()>),
     /// The WebSocket route of a stream at a path.
     pub sockets: fn(Arc<dyn Endpoint>, &str) -> Router,
+    /// Changes how each stream is served.
+    pub decorator: Option<Arc<dyn Decorator>>,
     /// The time.
     pub clock: Clock,
 }

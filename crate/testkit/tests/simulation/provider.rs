@@ -111,7 +111,7 @@ impl Provider {
         let site = Arc::new(site.expect("a site"));
         let exchange = Arc::clone(&site.exchange);
         let run = tokio::spawn(async move { exchange.broker.run().await });
-        let wrapper = Arc::new(Wrapper::new(Arc::clone(&site)));
+        let wrapper = Arc::new(Wrapper::new(site.served()));
         self.running = Some(Running { site, wrapper, run, stop, requests: Vec::new() });
     }
 

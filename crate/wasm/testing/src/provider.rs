@@ -11,11 +11,13 @@ use clap::Parser;
 use futures_util::future::{AbortHandle, Abortable};
 use js_sys::Function;
 use remuda_broker::clock::Clock;
+use remuda_dev_provider::gateway::{self, DIRECT};
+use remuda_dev_provider::hosted::Hosted;
 use remuda_dev_provider::http::router;
 use remuda_dev_provider::settings::Settings;
 use remuda_dev_provider::site::Site;
 use remuda_dev_provider::wrapper::Wrapper;
-use remuda_dev_provider::writer;
+use remuda_dev_provider::{demo, writer};
 use remuda_provider::http::{cors, is_loopback};
 use remuda_provider::registry::{Options, Registry, MAX_STREAMS};
 use remuda_provider::stream::Endpoint;
@@ -53,6 +55,26 @@ struct Running {
     tasks: AbortHandle,
     /// What its connections are told when it ends.
     code: Rc<Cell<u16>>,
+}
+
+impl Running {
+    /// The endpoint of a WebSocket, unless it is refused.
+    fn endpoint_at(&self, path: &str) -> Option<Arc<dyn Endpoint>> {
+        if let Some(path) = path.strip_prefix(DIRECT) {
+            return gateway::direct_endpoint(&self.site, &path.parse().ok()?);
+        }
+        if self.site.faults.blocks_client() {
+            return None;
+        }
+        if path == "/cbqs" {
+            return Some(Arc::clone(&self.endpoint));
+        }
+        let stream = self.registry.stream(&path.parse().ok()?)?;
+        match self.site.hosted.wrapper(&stream.exchange.env.stream_id()) {
+            Some(wrapper) => Some(wrapper),
+            None => Some(stream),
+        }
+    }
 }
 
 /// A provider in memory.
@@ -124,6 +146,7 @@ impl Provider {
         }
         let (stop, closing) = watch::channel(false);
         let clock = Clock::Host(Arc::new(Page));
+        let hosted = Hosted::new(&self.settings);
         let options = Options {
             address: self.host.clone(),
             operator_tokens: Vec::new(),
@@ -135,11 +158,12 @@ impl Provider {
             backups: None,
             spawn: spawn_local,
             sockets: |_, _| Router::new(),
+            decorator: hosted.decorator(),
             clock: clock.clone(),
         };
         let registry = Registry::open(options).map_err(thrown)?;
-        let site =
-            Site::open(&self.settings, Arc::clone(registry.root()), clock, &self.host, closing).map_err(thrown)?;
+        let root = Arc::clone(registry.root());
+        let site = Site::open_beside(hosted, &self.settings, root, clock, &self.host, closing).map_err(thrown)?;
         let site = Arc::new(site);
         let (tasks, registration) = AbortHandle::new_pair();
         let running = Abortable::new(
@@ -150,11 +174,12 @@ impl Provider {
             // It ends when it is killed.
             let _ = running.await;
         });
-        let endpoint: Arc<dyn Endpoint> = Arc::new(Wrapper::new(Arc::clone(&site)));
+        let endpoint: Arc<dyn Endpoint> = Arc::new(Wrapper::new(site.served()));
         let routes = registry.routes(
             Router::new(),
             router(Arc::clone(&site), Arc::clone(&endpoint), Router::new(), self.settings.control),
         );
+        let routes = gateway::before(routes, Arc::clone(&site), |_, _| Router::new(), self.settings.control);
         self.running = Some(Running { site, endpoint, registry, routes, stop, tasks, code: Rc::new(Cell::new(AWAY)) });
         Ok(())
     }
@@ -173,10 +198,9 @@ impl Provider {
         Ok(())
     }
 
-    /// JSON that says of every lie named since the start whether it was told. Undefined while it does not run.
-    #[wasm_bindgen(js_name = lieRecord)]
-    pub fn lie_record(&self) -> Option<String> {
-        Some(self.running.as_ref()?.site.liar.record().to_string())
+    /// JSON that says which faults and lies since the start have reached a client. Undefined while it does not run.
+    pub fn record(&self) -> Option<String> {
+        Some(demo::record(&self.running.as_ref()?.site).to_json())
     }
 
     /// Ends it as SIGTERM ends a process. The promise resolves when every record is durable.
@@ -226,15 +250,10 @@ impl Provider {
     /// not run or accepts none.
     pub fn connect(&self, told: Function, path: Option<String>, origin: Option<String>) -> Option<Connection> {
         let path = path.unwrap_or_else(|| "/cbqs".into());
-        let running = self.running.as_ref().filter(|running| !running.site.faults.is_offline())?;
+        let running = self.running.as_ref()?;
         if origin.is_some_and(|origin| !origin.parse().is_ok_and(|origin| is_loopback(&origin))) {
             return None;
         }
-        let endpoint = if path == "/cbqs" {
-            Arc::clone(&running.endpoint)
-        } else {
-            running.registry.stream(&path.parse().ok()?)?
-        };
-        Some(web_socket::open(endpoint, Rc::clone(&running.code), told))
+        Some(web_socket::open(running.endpoint_at(&path)?, Rc::clone(&running.code), told))
     }
 }
