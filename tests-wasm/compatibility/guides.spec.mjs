@@ -17,6 +17,7 @@ const NATIVE_PAGE_GUIDE = "tutorial";
 /** @type {(name: string) => Promise<void>} */
 function runGuide(name) {
   if (name === "nextjs") return drivers.nextGuide(...tarballs);
+  if (name === "testing" && drivers.testingGuide) return drivers.testingGuide(...tarballs);
   if (name === NATIVE_PAGE_GUIDE) return drivers.pageGuide(name, ...tarballs);
   if (name in drivers.pageDrivers) return drivers.pageGuide(name, TARBALL);
   // The driver runs its whole list, and each guide needs a result of its own.

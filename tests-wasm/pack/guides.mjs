@@ -16,18 +16,7 @@ import { withPostgres } from "./postgres.mjs";
 import { checkViteDev, expectNoSecrets } from "./secrets.mjs";
 
 const MODULES = fileURLToPath(new URL("../../node_modules", import.meta.url));
-const NODE_GUIDES = [
-  "messages",
-  "modelling",
-  "tenants",
-  "files",
-  "groups",
-  "jobs",
-  "monitoring",
-  "exports",
-  "erasing",
-  "testing",
-];
+const NODE_GUIDES = ["messages", "modelling", "tenants", "files", "groups", "jobs", "monitoring", "exports", "erasing"];
 
 /** @type {(tarball: string, name: string) => string} */
 export const readPage = (tarball, name) => {
@@ -264,6 +253,22 @@ export function nextGuide(...tarballs) {
       });
     }),
   );
+}
+
+/**
+ * The guide to testing. It installs the starter from the registry, and Playwright takes this machine's browser.
+ * @type {(...tarballs: string[]) => Promise<void>}
+ */
+export function testingGuide(...tarballs) {
+  return inEmptyFolder(async (cwd) => {
+    for (const tarball of tarballs) cpSync(tarball, join(cwd, basename(tarball)));
+    const config = { timeout: 240_000, expect: { timeout: 120_000 }, use: { launchOptions: SHELL_OPTIONS } };
+    mkdirSync(join(cwd, "remuda-app"));
+    writeFileSync(join(cwd, "remuda-app/playwright.config.js"), `export default ${JSON.stringify(config)};`);
+    await follow(readPage(tarballs[0], "testing"), cwd, {
+      visit: async ({ shell }) => assert.match(shell.output, /\b1 passed/),
+    });
+  });
 }
 
 /** The setting of the page on installing, with the checkout's Vite. @type {(tarball: string) => Promise<void>} */

@@ -12,7 +12,7 @@ import { promisify } from "node:util";
 import { ENGINES } from "../support/machine.mjs";
 import { bundledServer } from "./bundled-server.mjs";
 import { deploy } from "./deploy.mjs";
-import { nextGuide, nodeGuides, pageGuide, viteSetting } from "./guides.mjs";
+import { nextGuide, nodeGuides, pageGuide, testingGuide, viteSetting } from "./guides.mjs";
 import { init } from "./init.mjs";
 import { POLICY, expect, show, showFolder } from "./pages.mjs";
 import { lowestPeers } from "./peers.mjs";
@@ -37,6 +37,7 @@ const projects = {
   peers: () => lowestPeers(tarball),
   guides: () => nodeGuides(tarball, platformTarball),
   init: () => init(tarball, platformTarball),
+  testing: () => testingGuide(tarball, platformTarball),
   tutorial: () => pageGuide("tutorial", tarball, platformTarball),
   tiptap: () => pageGuide("tiptap", tarball),
   react: () => pageGuide("react", tarball),
