@@ -1,10 +1,11 @@
-//! The requests that share one long-poll exchange (`spec/PIPELINING.md`), and how large their body may be.
+//! The requests that share one long-poll exchange (`spec/PIPELINING.md`).
 
 use alloc::vec::Vec;
 
 use remuda_wire::request::RequestBody;
 use remuda_wire::{Bytes32, Canonical, Signature, Writer};
 
+use crate::body_limit::BodyLimit;
 use crate::conversation::Pending;
 use crate::output::RequestHandle;
 use crate::request::Signing;
@@ -14,46 +15,6 @@ use crate::subscription::SubscriptionKind;
 pub(crate) const MAX_REQUESTS: usize = 128;
 /// The bytes of a request beside its body, with its length in the batch.
 const OVERHEAD_BYTES: usize = 217;
-
-const FIRST_BYTES: usize = 128 << 10;
-/// Half of nginx's default limit.
-const MAX_BYTES: usize = 512 << 10;
-/// A handshake can be this large, so a smaller body is not lost for its size.
-const MIN_BYTES: usize = 4 << 10;
-
-/// The size up to which requests share a body. A single request may exceed it.
-///
-/// A proxy can refuse a large body, and a poor link can fail to carry it, although each of its requests would pass.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct BodyLimit {
-    bytes: usize,
-    ceiling: usize,
-}
-
-impl BodyLimit {
-    pub const fn new() -> Self {
-        Self { bytes: FIRST_BYTES, ceiling: MAX_BYTES }
-    }
-
-    /// The limit doubles after it has held requests back.
-    pub fn answered(&mut self, sent: &Sent) {
-        if sent.was_full {
-            self.bytes = (2 * self.bytes).min(self.ceiling);
-        }
-    }
-
-    pub fn lost(&mut self, sent: &Sent) {
-        if sent.is_batch() && sent.bytes > MIN_BYTES {
-            self.bytes = (sent.bytes / 2).max(MIN_BYTES).min(self.ceiling);
-        }
-    }
-
-    /// A proxy has answered a batch with HTTP 413.
-    pub const fn refused(&mut self, sent: &Sent) {
-        self.ceiling = sent.bytes / 2;
-        self.bytes = self.ceiling;
-    }
-}
 
 /// The requests of the next exchange. More can join until all are signed.
 #[derive(Debug, Default)]
@@ -73,7 +34,7 @@ impl Batch {
             return false;
         }
         let bytes = self.bytes + OVERHEAD_BYTES + body.to_bytes().len();
-        if !self.is_empty() && bytes > limit.bytes {
+        if !self.is_empty() && !limit.admits(bytes) {
             self.is_full = true;
             return false;
         }
@@ -147,8 +108,9 @@ pub(crate) struct Sent {
     pub pending: Vec<Pending>,
     /// The requests of a batch, which are queued again if a proxy refuses its size.
     pub bodies: Vec<(RequestHandle, RequestBody)>,
-    bytes: usize,
-    was_full: bool,
+    pub bytes: usize,
+    /// Whether the limit has held a request back.
+    pub was_full: bool,
 }
 
 impl Sent {

@@ -13,7 +13,7 @@
 //! | [`backoff`], [`entropy`] | full-jitter delays and correlation ids from one seed |
 //! | [`provider_error`], [`transport_error`], [`misuse`] | errors by who is at fault, each with its remedy |
 //! | [`long_poll`] | one virtual session over HTTPS long-poll, one exchange in flight by construction |
-//! | `batch` | `PIPELINING.md`: the requests that share one exchange |
+//! | `batch`, [`body_limit`] | `PIPELINING.md`: the requests that share one exchange |
 //! | [`channel`] | a command session beside a poll session, with a credit policy |
 //! | [`web_socket`] | one session over a WebSocket, requests pipelined, frames pushed |
 //! | [`link`] | whichever of both works, and back to the WebSocket later |
@@ -29,6 +29,7 @@
 extern crate alloc;
 
 mod batch;
+pub mod body_limit;
 pub mod channel;
 pub mod config;
 mod conversation;

@@ -32,7 +32,8 @@ use remuda_wire::request::RequestBody;
 use remuda_wire::verdict::ProtocolViolation;
 use remuda_wire::{pipelining, Bytes32, Refusal, Remedy, Signature};
 
-use crate::batch::{Batch, BodyLimit, Sent};
+use crate::batch::{Batch, Sent};
+use crate::body_limit::BodyLimit;
 use crate::config::SessionConfig;
 use crate::conversation::{Conversation, Pending};
 use crate::entropy::Entropy;
@@ -129,7 +130,7 @@ impl LongPollSession {
     pub fn new(config: SessionConfig, slot: Slot) -> Self {
         Self {
             queue: RequestQueue::new(slot, config.max_queued_requests),
-            body_limit: BodyLimit::new(),
+            body_limit: BodyLimit::FIRST,
             config,
             entropy: Entropy::new([0; 32]),
             state: State::Closed,
@@ -506,7 +507,9 @@ impl LongPollSession {
             State::Open(OpenState { exchange: Exchange::InFlight(sent, _), open, renew_at_ms, resume_at_ms }) => {
                 match judge(&sent.pending, &self.subscriptions, frames) {
                     Ok(judged) => {
-                        self.body_limit.answered(&sent);
+                        if sent.was_full {
+                            self.body_limit.answered_full();
+                        }
                         let exchange = Exchange::idle();
                         self.state = State::Open(OpenState { open, renew_at_ms, resume_at_ms, exchange });
                         self.settle(judged, now_ms);
@@ -551,10 +554,12 @@ impl LongPollSession {
         let State::Open(open) = &mut self.state else { return self.fail(CloseCause::Transport(error), now_ms) };
         let Exchange::InFlight(sent, _) = core::mem::replace(&mut open.exchange, Exchange::idle()) else { return };
         if sent.is_batch() && error == (TransportError::Http { status: 413 }) {
-            self.body_limit.refused(&sent);
+            self.body_limit.refused(sent.bytes);
             return self.queue.restore(sent.bodies);
         }
-        self.body_limit.lost(&sent);
+        if sent.is_batch() {
+            self.body_limit.lost(sent.bytes);
+        }
         self.settle_unanswered(&sent);
         let opens = sent.pending.iter().any(|pending| pending.opens().is_some());
         if opens || !self.subscriptions.is_empty() || error.remedy() != Remedy::Retry {

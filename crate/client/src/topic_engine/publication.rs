@@ -5,6 +5,7 @@
 use alloc::vec::Vec;
 
 use remuda_position::topic::sending::ToPublish;
+use remuda_session::body_limit::BodyLimit;
 use remuda_streaming::bound::{MAX_ENVELOPE_BYTES, MAX_QUERY_LIMIT};
 use remuda_streaming::envelope::payload_of;
 use remuda_streaming::method::Method;
@@ -49,13 +50,16 @@ pub(super) struct Publication {
     group: Topic,
     settled: usize,
     batch_size: usize,
+    /// How many of the attempts the link's limit has admitted to the current call.
+    admitted: usize,
     search: Option<Search>,
     refusal: Option<CallFailure>,
 }
 
 impl Publication {
     pub fn new(group: Topic, sent: ToPublish) -> Self {
-        Self { batch_size: sent.envelopes.len(), sent, group, settled: 0, search: None, refusal: None }
+        let batch_size = sent.envelopes.len();
+        Self { batch_size, admitted: batch_size, sent, group, settled: 0, search: None, refusal: None }
     }
 
     /// Follows this publication. The rest of a halved batch starts at the size that was reached.
@@ -81,13 +85,34 @@ impl Publication {
 
     fn batch(&self) -> &[Vec<u8>] {
         let rest = self.sent.envelopes.get(self.settled..).unwrap_or_default();
-        rest.get(..self.batch_size).unwrap_or(rest)
+        rest.get(..self.batch_size.min(self.admitted)).unwrap_or(rest)
     }
 
-    pub fn request(&self) -> (Method, Vec<u8>) {
+    pub fn request(&mut self, limit: BodyLimit) -> (Method, Vec<u8>) {
+        if self.has_attempts() && self.search.is_none() {
+            let mut bytes = 0;
+            let fitting = self.sent.envelopes.iter().take_while(|envelope| {
+                bytes += envelope.len();
+                limit.admits(bytes)
+            });
+            self.admitted = fitting.count().max(1);
+        }
         match self.search.as_ref().map(Search::query) {
             Some(Ok(query)) => (Method::Query, query.to_bytes()),
             _ => (Method::Publish, publish_request(self.batch())),
+        }
+    }
+
+    /// Tells the limit what the response to [`Self::request`] says about the link.
+    pub fn adjust(&self, limit: &mut BodyLimit, answer: &Result<Bytes, CallFailure>) {
+        if !self.has_attempts() || self.search.is_some() {
+            return;
+        }
+        let batch = self.batch();
+        match answer {
+            Ok(_) if batch.len() == self.admitted && self.admitted < self.sent.envelopes.len() => limit.answered_full(),
+            Err(failure) if failure.is_retryable() && batch.len() > 1 => limit.lost(batch.iter().map(Vec::len).sum()),
+            _ => {}
         }
     }
 

@@ -13,6 +13,7 @@ use remuda_position::topic::sending::{
 use remuda_position::topic::state::read_state;
 use remuda_position::topic::store::TopicStore;
 use remuda_position::StoreError;
+use remuda_session::body_limit::BodyLimit;
 use remuda_streaming::{Bytes, GrpcCode, SequenceId, Topic};
 
 use super::checks::Ticket;
@@ -59,6 +60,7 @@ pub(super) struct Sends {
     samples: BTreeMap<Topic, Sample>,
     /// Whether the last call got no response.
     is_offline: bool,
+    body_limit: BodyLimit,
     config: StreamsConfig,
     failures: u32,
 }
@@ -71,6 +73,7 @@ impl Sends {
             replacements: BTreeMap::new(),
             samples: BTreeMap::new(),
             is_offline: false,
+            body_limit: BodyLimit::FIRST,
             config,
             failures: 0,
         }
@@ -218,7 +221,7 @@ impl<S: TopicStore, P: Processor> TopicEngine<S, P> {
     }
 
     async fn publish(&mut self, group: Topic, sent: ToPublish) -> Result<(), StoreError> {
-        let publication = match self.sends.publications.remove(&group) {
+        let mut publication = match self.sends.publications.remove(&group) {
             None => Publication::new(group, sent),
             Some(previous) if previous.sent == sent && !previous.is_done() => previous,
             Some(previous) => {
@@ -229,7 +232,7 @@ impl<S: TopicStore, P: Processor> TopicEngine<S, P> {
                 previous.followed_by(sent)
             }
         };
-        let (method, message) = publication.request();
+        let (method, message) = publication.request(self.sends.body_limit);
         self.sends.publications.insert(group, publication);
         self.sends.groups.insert(group, Sending::InFlight);
         self.out.call(Asked::Publish(group), method, message);
@@ -253,6 +256,7 @@ impl<S: TopicStore, P: Processor> TopicEngine<S, P> {
         self.sends.groups.insert(group, Sending::Due(now_ms));
         let Some(publication) = self.sends.publications.get_mut(&group) else { return Ok(()) };
         let processed = if answer.is_err() { progress(&self.store, &group).await?.processed } else { None };
+        publication.adjust(&mut self.sends.body_limit, &answer);
         match publication.handle(answer, processed.map_or(SequenceId::BEGINNING, |at| at.sequence_id())) {
             Next::Continue => {}
             Next::Done(Ok(published)) => {

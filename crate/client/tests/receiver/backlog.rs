@@ -60,6 +60,24 @@ fn a_refusal_fails_only_its_own_message_of_a_batch() {
 }
 
 #[test]
+fn a_backlog_passes_a_link_that_loses_large_requests() {
+    let mut world = World::new(&[1]);
+    let texts: Vec<_> = (0..100).map(|number| format!("{number:4000}")).collect();
+    for text in &texts {
+        now(enqueue(&world.store, &group(1), text.as_bytes())).expect("a store");
+    }
+    let mut sizes = Vec::new();
+    while world.backend.rows.get(&group(1)).is_none_or(|rows| rows.len() < texts.len()) {
+        // UNAVAILABLE.
+        sizes.extend(publish(&mut world, |envelopes| if envelopes.len() > 5 { 14 } else { 0 }));
+        world.now_ms += 1_000;
+        assert!(sizes.len() <= 40, "{sizes:?}");
+    }
+    world.advance(2_000);
+    assert_eq!(world.of(1), texts);
+}
+
+#[test]
 fn a_lost_answer_and_a_crash_neither_reorder_nor_repeat_a_batch() {
     for is_stored in [false, true] {
         let (mut world, texts) = backlog(300);

@@ -27,7 +27,7 @@ pub const MAX_PENDING_WELCOME: Limit = Limit { rows: 1_024, bytes: 64 * MIB };
 pub const MAX_PENDING_IDENTITY: Limit = Limit { rows: 4_096, bytes: 32 * MIB };
 /// Envelopes that are attempted for one transaction: as many as one admission brings, so that neither gets ahead of the other.
 pub const MAX_ATTEMPTS: usize = MAX_ADMISSION.rows;
-/// The sends of a group in one Publish. The request is no larger than one with a single envelope may be.
+/// The sends of a group that are prepared together.
 pub const MAX_SEND_BATCH: Limit = Limit { rows: 128, bytes: remuda_streaming::bound::MAX_ENVELOPE_BYTES };
 /// Dependency requests in flight in one process.
 pub const MAX_DEPENDENCY_REQUESTS: usize = 8;
