@@ -4,7 +4,7 @@ import { pause } from "./backoff.js";
 /** A longer pause is shortened to this, so that one bad header cannot disable a client. */
 const MAX_PAUSE_MS = 3_600_000;
 /** A request waits for the rest of a pause that is this short. */
-const AWAITED_MS = 2_000;
+export const AWAITED_MS = 2_000;
 const PAUSING_STATUSES = [429, 503];
 
 interface Pause {

@@ -153,3 +153,23 @@ test("a copy of more lanes than one grant may create does not wait for the next 
   const { lanes } = await (await migration(team, { class: "standard" }))();
   expect([Object.keys(lanes).length > 280, world.now - startMs < 30_000]).toEqual([true, true]);
 });
+
+test("a copy waits out the pauses of a rate limit", async (world) => {
+  const kind = { ...DEFAULTS, class: "standard" } as const;
+  const team = await startTeam(world, kind);
+  const owner = await team.admin.connect();
+  for (const number of range(6)) await owner.createGroup({ lane: "jobs", group: `group${number}` });
+  await owner.close();
+  const migrate = await migration(team, kind);
+  let requests = 0;
+  world.network.wrap(team.provider.url, (server) => ({
+    async fetch(request, from) {
+      const isLimited = request.url.includes("/groups/") && ++requests % 4 === 0;
+      return isLimited
+        ? new Response("", { status: 429, headers: { "retry-after": "1" } })
+        : server.fetch(request, from);
+    },
+  }));
+  expect((await migrate()).groups.count).toBe(6);
+  expect(requests).toBeGreaterThan(12);
+});

@@ -7,7 +7,7 @@ import { describe } from "../../common/common-error.js";
 import { concatenate } from "../../common/concatenate.js";
 import { bytesToHex } from "../../common/hex.js";
 import { isRedirect, readBounded } from "../../common/http.js";
-import { pacedFetch } from "../../common/retry-after.js";
+import { AWAITED_MS, pacedFetch, requestedPauseMs } from "../../common/retry-after.js";
 import { WorkerError } from "../../common/worker-error.js";
 import { TimeLimit } from "./time-limit.js";
 
@@ -16,6 +16,7 @@ const MAX_RESPONSE_BYTES = 320 << 20;
 const MAX_REFUSAL_BYTES = 64 << 10;
 const MAX_CAUSE_LENGTH = 300;
 const SILENCE_MS = 20_000;
+const MAX_PAUSES = 10;
 /** A proxy is unlikely to refuse a smaller body for its size. */
 const LARGE_BODY_BYTES = 16 << 10;
 
@@ -69,10 +70,22 @@ export function unanswered(cause: string): Answer {
   return { status: 0, bytes: new Uint8Array(), cause };
 }
 
-/** Like `post`, but throws `client/snapshot-store` or `client/snapshot-refused` unless the status is 200. */
+function asksForShortPause({ status, headers }: Answer): boolean {
+  const pauseMs = requestedPauseMs(headers);
+  return status === 429 && pauseMs > 0 && pauseMs <= AWAITED_MS;
+}
+
+/**
+ * Like `post`, but waits out the short pauses of a rate limit.
+ * Throws `client/snapshot-store` or `client/snapshot-refused` unless the status is 200.
+ */
 export async function request(access: StoreAccess, route: string, body: Uint8Array | string): Promise<Uint8Array> {
   const encoded = typeof body === "string" ? new TextEncoder().encode(body) : body;
-  const { status, bytes, cause } = await post(access, route, encoded);
+  let answer = await post(access, route, encoded);
+  // `pacedFetch` waits for the end of the pause.
+  for (let pauses = 0; pauses < MAX_PAUSES && asksForShortPause(answer); pauses++)
+    answer = await post(access, route, encoded);
+  const { status, bytes, cause } = answer;
   if (status === 200) return bytes;
   throw WorkerError.client(REFUSED.includes(status) ? "client/snapshot-refused" : "client/snapshot-store", cause);
 }
