@@ -1,6 +1,7 @@
 /** Finds the verified chunks of one file: in the queue, in the cache, or at the provider. */
 import { BATCH_CHUNKS } from "./batches.js";
 import { CachedFile } from "./cache.js";
+import { hasCode } from "./error.js";
 import { CHUNK_BYTES, chunkIndexes, type FileId, Manifest } from "./format.js";
 import { LocalStore } from "./local.js";
 import { QueueStore } from "./queue-store.js";
@@ -42,16 +43,24 @@ export async function openChunks(
   };
   let fetched = new Map<number, Uint8Array>();
   let left = chunkIndexes(file.size).length;
+  const store = async (): Promise<void> => {
+    const batch = fetched;
+    fetched = new Map();
+    if (batch.size > 0) await cached.write(manifest, batch);
+  };
+  // The next attempt continues with the chunks that this one has verified.
+  const onEnd = (): void => {
+    const { reason } = transfer.signal;
+    if (!hasCode(reason, "client/file-not-found") && !hasCode(reason, "client/file-denied")) void store();
+  };
+  transfer.signal.addEventListener("abort", onEnd);
   const chunkAt = async (index: number): Promise<Uint8Array> => {
     const own = stored ? await readLocal(index) : undefined;
     const chunk = own ?? (await transfer.chunk(manifest, index));
     if (!own) fetched.set(index, chunk);
     left -= 1;
-    if (fetched.size >= (left === 0 ? 1 : BATCH_CHUNKS)) {
-      const batch = fetched;
-      fetched = new Map();
-      await cached.write(manifest, batch);
-    }
+    if (left === 0) transfer.signal.removeEventListener("abort", onEnd);
+    if (left === 0 || fetched.size >= BATCH_CHUNKS) await store();
     return chunk;
   };
   return { isQueued: queued !== null, chunkAt };

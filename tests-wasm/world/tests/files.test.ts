@@ -146,6 +146,20 @@ test("a file of one chunk takes two requests up and one down, and is verified", 
   expect(await listed(alice), "the retry has found its first upload").toHaveLength(3);
 });
 
+test("a download that has failed continues with the chunks that it has verified", async (world) => {
+  const team = await startTeam(world);
+  const { digestOf, putFile } = filesOf(team);
+  const [alice, bob, network] = [await team.join("alice"), await team.join("bob"), intercept(team)];
+  const data = world.random.bytes(7 * CHUNK);
+  const reference = await putFile(alice, data, { ...CHAT, cache: false });
+  network.handle = async ({ route }, forward) =>
+    /\/[56]$/.test(route) ? new Response("", { status: 502 }) : forward();
+  expect(await refusal(digestOf(bob, reference, { cache: true, retryMs: 0 }))).toMatch(/^client\/file-unreachable/);
+  [network.handle, network.seen] = [null, []];
+  expect(await digestOf(bob, reference, { cache: true })).toBe(digest(data));
+  expect(network.count(/files/)).toBe(2);
+});
+
 test("a browser stores eight chunks in a transaction, and lists its cache once for many small files", async (world) => {
   const team = await startTeam(world, { encrypted: true });
   const tab = team.device("alice").open();
