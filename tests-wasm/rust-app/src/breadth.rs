@@ -4,27 +4,10 @@ use std::future::ready;
 
 use futures_util::{StreamExt, TryStreamExt};
 use remuda::topics::{Options, Plaintext, Scope, Topic, TopicKind, Topics};
-use remuda::{Callback, Item};
+use remuda::Callback;
 use wasm_bindgen::prelude::wasm_bindgen;
 
-use crate::{code, App};
-
-#[wasm_bindgen]
-impl App {
-    /// Reads a lane's first `count` records, with their authors.
-    pub async fn read(&self, lane: &str, count: usize) -> Result<(), String> {
-        let mut items = self.0.subscribe_with_authors(&[self.0.lane(lane)], 0);
-        let mut left = count;
-        while left > 0 {
-            let (item, _) = items.try_next().await.map_err(code)?.ok_or("the lane has ended")?;
-            if let Item::Record(record) = item {
-                record.payload.map_err(code)?;
-                left -= 1;
-            }
-        }
-        Ok(())
-    }
-}
+use crate::code;
 
 /// One group without encryption.
 #[wasm_bindgen]

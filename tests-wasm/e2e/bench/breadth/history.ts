@@ -14,7 +14,8 @@ async function longChat(run: Run): Promise<[StreamAdmin, lane: string]> {
   return [await filledStream(run, lane, [lane], run.size), lane];
 }
 
-scenario("history, iterator", MESSAGES, [PAGE, CRATE, NODE], async (run) => {
+// The crate reads earlier messages only as a list.
+scenario("history, iterator", MESSAGES, [PAGE, NODE], async (run) => {
   const [stream, lane] = await longChat(run);
   const device = await run.device("chat", stream);
   await run.measure("Iterate over N messages", device, () => device.do.read(lane, run.size));

@@ -30,7 +30,7 @@ export async function openCrateChat(settings: Settings): Promise<Connection> {
   while (!app.status().startsWith("Open")) await new Promise((resolve) => setTimeout(resolve, 10));
   return {
     list: async (lane, last) => follow(await app.chat(lane, last)),
-    read: (lane, count) => app.read(lane, count),
+    read: async (lane, count) => follow(await app.chat(lane)).confirmed.reach(count),
     queue: (lane, text) => app.queue(lane, JSON.stringify(text)),
     put: (lane, text) => app.put(lane, JSON.stringify(text)),
     resume: async () => void reportOnline(),
