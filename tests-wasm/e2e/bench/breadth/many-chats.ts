@@ -1,6 +1,7 @@
 /** A member who has many chats open. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { range } from "../../pages/breadth/workload.js";
+import { rest } from "../../support/breadth/meter.js";
 import { scenario } from "../../support/breadth/scenario.js";
 import { CRATE, NODE, PAGE } from "../../support/breadth/sides.js";
 import { chatTeammate, filledStream } from "../../support/breadth/teammate.js";
@@ -19,7 +20,11 @@ scenario("many chats", 20, [PAGE, CRATE, NODE], async (run) => {
   const lanes = [busy, ...quiet];
 
   const device = await run.device("chat", stream);
-  await run.measureEach("Open N chats, each", run.size, device, () => device.do.open(lanes, 1, LATEST));
+  await run.measureEach("Open N chats, each", run.size, device, async () => {
+    await device.do.open(lanes, 1, LATEST);
+    // A short chat shows first, and then proves that it has no earlier message.
+    await rest(device);
+  });
   await sleep(PAUSE_MS);
   await run.measureEach("A teammate's message, N chats open", 1, device, async () => {
     await teammate.put(busy, 1);

@@ -8,7 +8,7 @@ const TAIL_MS = 100;
 /** A process is at rest when it uses less than `RESTING_MS` of processor time in `SAMPLE_MS`. */
 const SAMPLE_MS = 50;
 const RESTING_MS = 4;
-const MOST_SAMPLES = 20;
+const MOST_SAMPLES = 200;
 
 interface Traffic {
   roundTrips: number;
@@ -22,8 +22,8 @@ export interface Cost extends Partial<StorageCounts & Traffic> {
   processorMs: number;
 }
 
-/** Waits until the set-up has stopped using the processor. */
-async function rest(device: Metered): Promise<void> {
+/** Waits until the device has stopped using the processor. */
+export async function rest(device: Metered): Promise<void> {
   let totalMs = await device.processorMs();
   for (let sample = 0; sample < MOST_SAMPLES; sample++) {
     const beforeMs = totalMs;
