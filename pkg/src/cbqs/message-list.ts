@@ -4,6 +4,7 @@ import type { RemudaError } from "../common/error.js";
 import { later, type PlaceKey } from "../common/place.js";
 import type { ErasureOrderItem } from "./erasure-types.js";
 import { isHidden, type Message, positionOfRecord, type Skipped } from "./message.js";
+import { isUnchecked } from "./message-items.js";
 import { OwnMessages, type OwnRow } from "./own-messages.js";
 import { afterOrder, isErasedBy, isPlaced, placeOf } from "./placed.js";
 import { recordPosition } from "./position.js";
@@ -172,7 +173,7 @@ export class MessageList<T> {
 
   #pass(item: Item): void {
     this.#hasPassedOver ||= isHidden(item);
-    if ("record" in item && item.authorship === "unchecked" && item.payload) {
+    if (isUnchecked(item)) {
       this.#hasUnchecked = true;
       // The client may have connected since the read.
       setTimeout(() => this.#recheck().catch(this.#fail));

@@ -7,11 +7,11 @@ import { type ListedMessages, listMessages } from "./listed-messages.js";
 import type { Decodable, Message, Parse, Skipped } from "./message.js";
 import { decodeRecord, encodeData } from "./message.js";
 import { MessageFilter } from "./message-filter.js";
+import { readItems, unlessClosed } from "./message-items.js";
 import { prepareLatest } from "./message-latest.js";
 import type { ListListener, ListPlan, ListSource } from "./message-list.js";
 import { NEAR_END, type Reader, readRange, toRange } from "./message-range.js";
 import type { HistoryOptions } from "./pager.js";
-import type { Port } from "./port.js";
 import { presentEnd, untilPassed } from "./range-end.js";
 import type { Remuda, SubscribeOptions } from "./remuda.js";
 import type { Subscription } from "./subscription.js";
@@ -55,8 +55,6 @@ export interface Messages<T> extends AsyncIterable<Message<T>> {
   /** Decodes a record from another source, such as a work queue. Returns null if it is no message. */
   decode<Source extends Decodable>(record: Source): Message<T, Source> | null;
 }
-
-const KEY_WAIT_MS = 5_000;
 
 export function openMessages<T>(remuda: Remuda, lane: string, options?: MessagesOptions<T>): Messages<T> {
   const { subscription, loadEarlier, [Symbol.asyncIterator]: iterator } = openReader(remuda, lane, options);
@@ -127,8 +125,10 @@ function openReader<T>(
     const goal = caughtUp.then((isCaughtUp) => () => isCaughtUp);
     return source.iterateTowards({ goal, onReached: listener.onCaughtUp });
   };
+  // A list shows an unchecked message, and judges it again later. An iterator gives each message once.
+  const reading = { itemsOf, waitsForAuthors: !listener };
   const catchUp = (signal: AbortSignal): AsyncIterable<Item> =>
-    readItems(remuda, remuda.subscribe({ ...spec, from: start }), itemsOf, signal);
+    readItems(remuda, remuda.subscribe({ ...spec, from: start }), reading, signal);
   const isLatest = through === "now" && typeof from === "object" && from !== null && !afterItem;
   const prepare = isLatest ? prepareLatest(remuda, subscription, from.last, catchUp) : undefined;
   return {
@@ -147,7 +147,7 @@ function openReader<T>(
       const signal = rest.signal ? AbortSignal.any([rest.signal, end.signal]) : end.signal;
       const open = (from: HistoryOptions["from"] = start): Reader => {
         const source = from === start ? subscription : remuda.subscribe({ ...spec, from });
-        const read = (until: AbortSignal): Reader["items"] => readItems(remuda, source, itemsOf, until);
+        const read = (until: AbortSignal): Reader["items"] => readItems(remuda, source, reading, until);
         if (!range.through) return { subscription: source, items: read(signal) };
         const bounds = { afterItem, through: range.through, isNearEnd: from === NEAR_END };
         return { subscription: source, items: untilPassed(remuda, source, read, bounds, signal) };
@@ -164,35 +164,6 @@ function reportSkip(remuda: Remuda, lane: string, { reason }: Skipped): void {
   const error = RemudaError.client("client/messages-missing", `lane ${lane}`);
   console.warn(`remuda: ${error.message}`);
   remuda.report(error);
-}
-
-/** Closing the client ends an iteration without an error. */
-function unlessClosed(remuda: Remuda): (thrown: unknown) => void {
-  return (thrown) => {
-    if (!remuda.port.isClosed) throw thrown;
-  };
-}
-
-async function* readItems(
-  remuda: Remuda,
-  subscription: Subscription,
-  itemsOf: (subscription: Subscription, signal: AbortSignal) => ItemIterator,
-  signal: AbortSignal,
-): AsyncGenerator<Item> {
-  signal.throwIfAborted();
-  const done = new AbortController();
-  const items = itemsOf(subscription, done.signal);
-  const unseal = keyWait(remuda, subscription);
-  const leave = (): void => void items.return();
-  signal.addEventListener("abort", leave);
-  try {
-    for await (const item of items)
-      yield "record" in item && item.sealed ? await abortable({ signal }, () => unseal(item)) : item;
-    signal.throwIfAborted();
-  } finally {
-    done.abort();
-    signal.removeEventListener("abort", leave);
-  }
 }
 
 function iterate<T>(
@@ -217,30 +188,6 @@ function iterate<T>(
       return finish(undefined);
     },
   });
-}
-
-/** A record can overtake its key. The first record of a newer generation waits up to five seconds for it. */
-function keyWait(remuda: Remuda, subscription: Subscription): (item: Item) => Promise<Item> {
-  const { session } = remuda;
-  const port: Port<"keyChange"> = remuda.port;
-  let awaited = -1n;
-  const isSealed = (item: Item): boolean => "record" in item && item.sealed === "encryption/no-key";
-  return async (first) => {
-    if (!(session.followsKeyStream || session.renewsGrant) || !("record" in first) || !isSealed(first)) return first;
-    const generation = first.encryptionGeneration;
-    if (generation <= awaited || session.dataKeys?.some((key) => key.generation > generation)) return first;
-    let item: Item = first;
-    try {
-      for (let seen = -1, dueMs = performance.now() + KEY_WAIT_MS; isSealed(item) && performance.now() < dueMs; ) {
-        seen = await port.call("keyChange", [seen, dueMs - performance.now()]);
-        item = (await subscription.read(first.item - 1n, 1)).find((it) => it.item === first.item) ?? item;
-      }
-    } catch (thrown) {
-      unlessClosed(remuda)(thrown);
-    }
-    if (isSealed(item)) awaited = generation;
-    return item;
-  };
 }
 
 /** Loads further pages in place of skipped records. */

@@ -110,6 +110,10 @@ export class Pager implements ItemSource {
     return this.#status(key)?.caughtUp === true;
   }
 
+  whenConnected(key: string, signal: AbortSignal): Promise<void> {
+    return this.#until(key, signal, () => this.client.status.connection === "open");
+  }
+
   loadEarlier(key: string, count: number, before: bigint | undefined, signal?: AbortSignal): Promise<Item[]> {
     if (!Number.isInteger(count) || count < 1 || count > MAX_COUNT) throw invalid("count", "1 to 10,000", count);
     this.#shortfall = 0;

@@ -100,6 +100,11 @@ export class Subscription implements AsyncIterable<Item> {
     });
   }
 
+  /** @internal Throws the failure that ends the subscription meanwhile, or `client/closed`. */
+  whenConnected(signal: AbortSignal): Promise<void> {
+    return this.#held(signal, (key) => this.#source.whenConnected(key, signal));
+  }
+
   /**
    * Resolves to true once the subscription has stored all that the provider had when it opened. It waits while offline.
    * Resolves to false if the provider has no range reads and so cannot tell. Throws the failure that ends the subscription, or `client/closed`.

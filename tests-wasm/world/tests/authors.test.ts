@@ -112,6 +112,52 @@ test("jobs and dead letters have authors, and a worker waits for the endpoint", 
   expect([record.author, textOf(record)]).toEqual(["alice", "one"]);
 });
 
+/** Bob iterates while the endpoint fails. He receives Alice's messages, and then loses the provider too. */
+async function readDuringOutage(world: World) {
+  const team = await startOwned(world, { encrypted: true, authors: true });
+  const [alice, bob] = await Promise.all([team.join("alice"), team.join("bob")]);
+  const seen: string[] = [];
+  const read = async () => {
+    for await (const { author, data } of await bob.messages("chat")) seen.push(`${author}: ${data}`);
+  };
+  const ended = read().then(
+    () => "ended",
+    ({ code }) => code,
+  );
+  await (await (await bob.messages("chat")).append("zero")).durable;
+  await world.eventually(() => expect(seen).toEqual(["bob: zero"]));
+  team.portal = 503;
+  const chat = await alice.messages("chat");
+  await Promise.all(["one", "two", "three"].map(async (text) => (await chat.append(text)).durable));
+  await world.sleep(1_000);
+  team.node.link.cut(team.provider.url);
+  await world.sleep(120_000);
+  expect(seen).toEqual(["bob: zero"]);
+  return { team, bob, seen, ended };
+}
+
+test("an iterator waits for a new device's certificate, also while the provider is unreachable", async (world) => {
+  const { team, seen } = await readDuringOutage(world);
+  team.portal = 0;
+  team.node.link.restore();
+  await world.eventually(() => expect(seen).toEqual(["bob: zero", "alice: one", "alice: two", "alice: three"]));
+});
+
+test("that wait ends with the client", async (world) => {
+  const { bob, seen, ended } = await readDuringOutage(world);
+  await bob.close();
+  expect([await ended, seen]).toEqual(["ended", ["bob: zero"]]);
+});
+
+test("that wait ends when the reader is removed", async (world) => {
+  const { team, seen, ended } = await readDuringOutage(world);
+  await team.admin.removeMember("bob");
+  team.decisions.bob = "forbidden";
+  team.portal = 0;
+  team.node.link.restore();
+  expect([await ended, seen]).toEqual(["client/access-denied", ["bob: zero"]]);
+});
+
 /** The author of each character. A name that comes from a snapshot is in brackets. */
 function authors(team: OwnedTeam, page: Page): (string | null)[] {
   const text = page.doc.getText();
