@@ -55,7 +55,7 @@ test("only sessions, topics, feeds and the access endpoint have a preflight, onc
         for await (const _ of await remuda.messages("chat", { through: "now" }));
         const file = await files.putFile(remuda, new Blob([token]), { lane: "chat" });
         await files.getFileBlob(remuda, file, { cache: false });
-        await topics.confirmed(group, (await topics.send(group, Uint8Array.of(1))).number);
+        await topics.confirmed(group, (await topics.send(group, new TextEncoder().encode(token))).number);
         await remuda.close();
       }
     },
@@ -75,5 +75,4 @@ test("only sessions, topics, feeds and the access endpoint have a preflight, onc
   expect(methods.filter((method) => method === "OPTIONS")).toHaveLength(1);
   const preflight = await fetch(access, { method: "OPTIONS", headers: { origin: pages.url } });
   expect(preflight.headers.get("access-control-max-age")).toBe("7200");
-  if (process.env.SHOW) console.log(gateway.preflights, gateway.paths.map(routeOf).join(), methods);
 });
