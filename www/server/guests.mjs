@@ -14,6 +14,7 @@ import { isLive } from "./shares.mjs";
 
 /** A guest's page asks every few seconds, or once a minute in a hidden tab. */
 const IDLE_MS = 90_000;
+const CHANGING = "This link has just changed. Try again.";
 
 export class Guests {
   #team;
@@ -35,6 +36,12 @@ export class Guests {
 
   /** @type {(share: Share) => Promise<StreamAdmin>} Resolves to the link's stream, once that has the current page. */
   async visit(share) {
+    await this.copyOf(share);
+    return this.#streams.ofShare(share);
+  }
+
+  /** @type {(share: Share) => Promise<string>} Resolves to the lane of the page's copy, once that is current. */
+  async copyOf(share) {
     const target = await this.#streams.ofShare(share);
     const source = await this.#streams.ofSpace(share.space);
     const documents = await this.#documents();
@@ -42,9 +49,17 @@ export class Guests {
     const mayPublish = () => isCurrent(this.#team.roster, share);
     const mirror = this.#visits.get(share.id)?.mirror ?? documents.mirror(source, share.page, target, mayPublish);
     this.#visits.set(share.id, { share, mirror, visitedAtMs: Date.now() });
-    if (!(await mirror.hasPage()))
-      throw refusal(404, "This page is archived, or its author has not sent it yet. It opens here when it is back.");
-    return target;
+    const lane = await mirror.copy();
+    if (lane) return lane;
+    if (mirror.hasEnded) throw refusal(503, CHANGING);
+    throw refusal(404, "This page is archived, or its author has not sent it yet. It opens here when it is back.");
+  }
+
+  /** @type {(share: Share) => Promise<void>} Call it after `visit`, and before a guest gets the stream's key. */
+  async eraseEarlier(share) {
+    if (!(await this.#visits.get(share.id)?.mirror.eraseEarlier())) throw refusal(503, CHANGING);
+    // The page may have been archived meanwhile, and its copy is then out of date.
+    await this.copyOf(share);
   }
 
   /** @returns {Promise<void>} Resolves when the provider has nothing of any ended link. */

@@ -1,28 +1,29 @@
 /**
  * Copies one page's title, text and files to the stream of a guest link, and follows the page's verified edits.
- * The copy is written anew, so it has no comment, version, name or earlier text.
+ * The copy is written anew, so it has no comment, version or name.
  */
 import { setTimeout as pause } from "node:timers/promises";
-import type { Remuda } from "remuda";
 import type { StreamAdmin } from "remuda/admin";
-import { deleteFile } from "remuda/files";
-import { RemudaProvider } from "remuda/yjs";
-import * as Y from "yjs";
-import { filesIn } from "../wiki/files/address.js";
-import { FileIndex } from "../wiki/files/file-index.js";
-import { GUEST_PAGE, GuestCopy } from "../wiki/sharing/guest-copy.js";
+import { documentHeads, type RemudaProvider } from "remuda/yjs";
+import { hasReached } from "../wiki/heads.js";
+import { textForGuests } from "../wiki/sharing/guest-text.js";
 import { type SpaceClient, unlessStuck } from "../wiki/sharing/space-client.js";
 import { contentOf } from "../wiki/text.js";
+import { GuestStream } from "./guest-stream.js";
 
 /** The edits within this time reach guests together. */
 const ROUND_MS = 250;
 
 export class Mirror {
   hasEnded = false;
-  #hasPage = false;
+  /** The lane of the copy. Null while the page is archived or unknown. */
+  #copy: string | null = null;
   #isDue = true;
   #original: RemudaProvider | undefined;
+  /** The callers of `eraseEarlier` that wait for the next round. */
+  readonly #waiting: (() => void)[] = [];
   readonly #first: Promise<void>;
+  readonly #running: Promise<void>;
   readonly #changed = (): void => {
     this.#isDue = true;
   };
@@ -33,69 +34,86 @@ export class Mirror {
     target: StreamAdmin,
     private readonly mayPublish: () => boolean,
   ) {
-    this.#first = new Promise((resolve, reject) => {
-      useSource(async (source) => this.#run(source, await target.connect(), resolve)).then(resolve, (error) => {
-        if (!this.hasEnded) console.error("A guest link stopped following its page, and starts again.", error);
-        this.close();
-        reject(error);
-      });
+    let onCurrent: () => void;
+    const current = new Promise<void>((resolve) => {
+      onCurrent = resolve;
     });
+    this.#running = useSource(async (source) => {
+      await this.#run(source, new GuestStream(target, await target.connect()), onCurrent);
+    });
+    this.#running.catch((error: unknown) => {
+      if (!this.hasEnded) console.error("A guest link stopped following its page, and starts again.", error);
+      this.close();
+    });
+    this.#first = Promise.race([current, this.#running]);
   }
 
-  /** Waits for the first copy. False while the page is archived or unknown. */
-  async hasPage(): Promise<boolean> {
+  /** Waits for the first copy, and resolves to its lane. Null while the page is archived or unknown. */
+  async copy(): Promise<string | null> {
     await this.#first;
-    return this.#hasPage;
+    return this.#copy;
+  }
+
+  /** Resolves to true when the stream has only the page as it is saved now, and to false if the mirror ends first. */
+  eraseEarlier(): Promise<boolean> {
+    const erased = new Promise<boolean>((resolve) => this.#waiting.push(() => resolve(true)));
+    return Promise.race([erased, this.#running.then(() => false)]);
   }
 
   close(): void {
     this.hasEnded = true;
   }
 
-  async #run(source: SpaceClient, target: Remuda, onCurrent: () => void): Promise<void> {
-    const copy = new RemudaProvider(target, GUEST_PAGE, new Y.Doc(), { presence: false });
+  async #run(source: SpaceClient, target: GuestStream, onCurrent: () => void): Promise<void> {
     source.tree.doc.on("update", this.#changed);
     try {
       await unlessStuck(source.tree, source.tree.whenSynced);
-      await unlessStuck(copy, copy.whenSynced);
       while (!this.hasEnded) {
         const error = source.tree.error ?? this.#original?.error;
         if (error) throw error;
-        if (this.#isDue) await this.#publish(source, target, copy);
+        const waiting = this.#waiting.splice(0);
+        if (waiting.length > 0) await this.#catchUp(source);
+        if (this.hasEnded || !this.mayPublish()) return;
+        if (this.#isDue) await this.#publish(source, target);
+        if (waiting.length > 0) await target.eraseEarlier();
+        this.#copy &&= target.lane;
+        for (const done of waiting) done();
         onCurrent();
         await pause(ROUND_MS);
       }
     } finally {
+      this.close();
       source.tree.doc.off("update", this.#changed);
       this.#original?.doc.destroy();
-      // The next start copies the page again.
-      await target.close({ discard: true });
-      copy.doc.destroy();
+      await target.close();
     }
   }
 
-  async #publish(source: SpaceClient, target: Remuda, copy: RemudaProvider): Promise<void> {
+  /** Waits for the edits that are saved by now. A member may send the link right after a deletion. */
+  async #catchUp({ remuda, tree }: SpaceClient): Promise<void> {
+    for (const provider of this.#original ? [tree, this.#original] : [tree]) {
+      const [head] = await documentHeads(remuda, [provider.roomname]);
+      while (head && !hasReached(provider, head) && !this.hasEnded) {
+        if (provider.error) throw provider.error;
+        await pause(ROUND_MS);
+      }
+    }
+  }
+
+  async #publish(source: SpaceClient, target: GuestStream): Promise<void> {
     this.#isDue = false;
     const page = source.catalog.page(this.lane);
     if (!page || page.isArchived || page.hasLeft) {
-      this.#hasPage = false;
+      this.#copy = null;
       return;
     }
     if (!this.#original) {
       this.#original = await source.read(page);
       this.#original.doc.on("update", this.#changed);
     }
+    const content = await textForGuests(page, contentOf(this.#original.doc));
     if (!this.mayPublish()) return;
-    const content = contentOf(this.#original.doc);
-    new GuestCopy(copy.doc).write({ title: page.title, content });
-
-    const files = new FileIndex(copy.doc);
-    const wanted = filesIn(content).map(({ id }) => id);
-    for (const id of wanted) await source.copyFile(id, target, files);
-    const unused = [...files.references].filter(([id]) => !wanted.includes(id));
-    for (const [id] of unused) files.references.delete(id);
-    await unlessStuck(copy, copy.whenDurable());
-    for (const [, reference] of unused) await deleteFile(target, reference);
-    this.#hasPage = true;
+    await target.write({ title: page.title, content }, source);
+    this.#copy = target.lane;
   }
 }

@@ -1,6 +1,6 @@
 /** Notes each open page in the index once it is at rest, and then closes it unless it is held. */
-import type { DocumentHead, RemudaProvider } from "remuda/yjs";
-import type { Heads } from "./heads.js";
+import type { RemudaProvider } from "remuda/yjs";
+import { type Heads, hasReached } from "./heads.js";
 import type { PageText, Summary } from "./page-index.js";
 import type { Search } from "./search.js";
 import type { Workspace } from "./workspace.js";
@@ -86,11 +86,4 @@ export class Closer {
     }
     if (!space.isPrivate) document.body.dataset.openPages = String(this.#pages.size);
   }
-}
-
-function hasReached({ durable }: RemudaProvider, { last }: DocumentHead): boolean {
-  if (!last || !durable) return !last;
-  return durable.brokerEpoch === last.brokerEpoch
-    ? (durable.sequence ?? -1n) >= last.sequence
-    : durable.brokerEpoch > last.brokerEpoch;
 }

@@ -1,5 +1,5 @@
 /** The provider's latest word on each page. It only chooses the pages to open, and the package verifies those. */
-import { type DocumentHead, documentHeads, lanesOf } from "remuda/yjs";
+import { type DocumentHead, documentHeads, lanesOf, type RemudaProvider } from "remuda/yjs";
 import type { Workspace } from "./workspace.js";
 
 export class Heads {
@@ -46,4 +46,12 @@ export class Heads {
       return false;
     }
   }
+}
+
+/** Whether a document has every edit up to this head. */
+export function hasReached({ durable }: RemudaProvider, { last }: DocumentHead): boolean {
+  if (!last || !durable) return !last;
+  return durable.brokerEpoch === last.brokerEpoch
+    ? (durable.sequence ?? -1n) >= last.sequence
+    : durable.brokerEpoch > last.brokerEpoch;
 }

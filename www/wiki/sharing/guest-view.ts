@@ -16,7 +16,7 @@ import { showBlank } from "../page.js";
 import { isThisWiki } from "../route.js";
 import type { SaveState } from "../save-state.js";
 import { hasStatus, Service } from "../service.js";
-import { GUEST_PAGE, GuestCopy } from "./guest-copy.js";
+import { GuestCopy } from "./guest-copy.js";
 
 /** Each request keeps the server's copy live, and tells the guest when the link has ended. */
 const VISIT_MS = 3_000;
@@ -30,12 +30,17 @@ export async function showToGuest(node: string, code: string): Promise<void> {
   byTestId("crumbs").replaceChildren(element("li", {}, "Shared with you"));
   for (; ; await new Promise((resolve) => setTimeout(resolve, VISIT_MS))) {
     try {
-      await service.visitAsGuest();
+      let lane = await service.visitAsGuest();
       if (view?.needsRestart) view = await view.close();
-      view ??= new GuestView(await connect(`${node}/app/guest/access`, { token: code, storage: "memory" }));
+      if (!view) {
+        view = new GuestView(await connect(`${node}/app/guest/access`, { token: code, storage: "memory" }));
+        // The server replaces a copy that has earlier versions when it admits a guest.
+        lane = await service.visitAsGuest();
+      }
+      view.follow(lane);
       view.setLive(true);
     } catch (error) {
-      if (view && hasStatus(error, 403, 404)) view = await view.close();
+      if (view && (!view.hasCopy || hasStatus(error, 403, 404))) view = await view.close();
       if (view) view.setLive(false);
       else showUnavailable(error);
       if (hasStatus(error, 403)) return;
@@ -61,23 +66,19 @@ function drawBadge({ tone, label, detail }: SaveState): void {
 }
 
 class GuestView {
-  readonly #provider: RemudaProvider;
-  readonly #copy: GuestCopy;
   readonly #files: FileSource;
+  #provider: RemudaProvider | null = null;
+  #index = new FileIndex(new Y.Doc());
   #editor: Editor | null = null;
+  /** The JSON of the page on screen. */
+  #drawn = "";
   #isLive = true;
+  /** Whether the server still names a copy that lacks history. A replaced copy lacks it too, for a moment. */
+  #isIncomplete = false;
   #fault: string | null = null;
 
   constructor(private readonly remuda: Remuda) {
-    const doc = new Y.Doc();
-    const index = new FileIndex(doc);
-    this.#provider = new RemudaProvider(remuda, GUEST_PAGE, doc, { presence: false, paint: false });
-    this.#copy = new GuestCopy(doc);
-    this.#files = Object.assign(new EventTarget(), { read: (id: string) => index.download(remuda, id, {}) });
-    index.references.observe(() => this.#files.dispatchEvent(new Event("available")));
-    this.#copy.json.observe(() => this.#drawPage());
-    for (const name of ["sync-status", "assurance", "sync", "status"] as const)
-      this.#provider.on(name, () => drawBadge(this.#state));
+    this.#files = Object.assign(new EventTarget(), { read: (id: string) => this.#index.download(remuda, id, {}) });
     remuda.addEventListener("failure", ({ detail: { failure } }) => {
       if (PROVIDER_FAULTS.test(failure.code)) this.#fault = failure.code;
     });
@@ -88,13 +89,34 @@ class GuestView {
     return Boolean(this.remuda.status.halted) && !this.#fault;
   }
 
+  get hasCopy(): boolean {
+    return this.#provider !== null;
+  }
+
+  /** Shows the copy in this lane. The text of an earlier copy stays on screen until it has arrived. */
+  follow(lane: string): void {
+    const isSame = this.#provider?.roomname === lane;
+    this.#isIncomplete = isSame && Boolean(this.#provider?.historyError);
+    if (isSame) return;
+    this.#provider?.doc.destroy();
+    const doc = new Y.Doc();
+    const copy = new GuestCopy(doc);
+    const room = { document: lane, awareness: lane };
+    this.#provider = new RemudaProvider(this.remuda, room, doc, { presence: false, paint: false });
+    this.#index = new FileIndex(doc);
+    this.#index.references.observe(() => this.#files.dispatchEvent(new Event("available")));
+    copy.json.observe(() => this.#drawPage(copy));
+    for (const name of ["sync-status", "assurance", "sync", "status"] as const)
+      this.#provider.on(name, () => drawBadge(this.#state));
+  }
+
   setLive(isLive: boolean): void {
     this.#isLive = isLive;
     drawBadge(this.#state);
   }
 
   async close(): Promise<null> {
-    this.#provider.doc.destroy();
+    this.#provider?.doc.destroy();
     this.#editor?.destroy();
     byTestId("text").replaceChildren();
     byTestId<HTMLTextAreaElement>("title").value = "";
@@ -103,19 +125,20 @@ class GuestView {
   }
 
   get #state(): SaveState {
-    const { synced, assurance, historyError } = this.#provider;
+    const { synced, assurance, historyError } = this.#provider ?? {};
     if (this.#fault)
       return { tone: "bad", label: "Check failed", detail: `The provider sent something false (${this.#fault}).` };
     if (!this.#isLive)
       return { tone: "quiet", label: "Offline", detail: "The wiki cannot be reached. This page may be out of date." };
-    if (historyError) return { tone: "bad", label: "Incomplete", detail: historyError.meaning };
-    if (!synced || assurance === "none") return { tone: "wait", label: "Checking", detail: "" };
+    if (historyError && this.#isIncomplete) return { tone: "bad", label: "Incomplete", detail: historyError.meaning };
+    if (!synced || historyError || assurance === "none") return { tone: "wait", label: "Checking", detail: "" };
     return { tone: "good", label: "Live and verified", detail: "" };
   }
 
-  #drawPage(): void {
-    const page = this.#copy.read();
-    if (!page) return;
+  #drawPage(copy: GuestCopy): void {
+    const page = copy.read();
+    if (!page || copy.json.toString() === this.#drawn) return;
+    this.#drawn = copy.json.toString();
     document.title = page.title;
     byTestId<HTMLTextAreaElement>("title").value = page.title;
     this.#editor ??= this.#openEditor();
@@ -144,7 +167,10 @@ class GuestView {
 
   #followLink(event: MouseEvent): void {
     const link = (event.target as Element).closest("a");
-    if (link?.hash.startsWith("#/") && isThisWiki(new URL(link.href))) {
+    if (link?.getAttribute("href") === "#") {
+      event.preventDefault();
+      byTestId("title").scrollIntoView();
+    } else if (link?.hash.startsWith("#/") && isThisWiki(new URL(link.href))) {
       event.preventDefault();
       showError("This link leads to another page of the wiki, which is not shared with you.");
     } else {
