@@ -15,7 +15,8 @@ import { action } from "./dialog.js";
 import { openUploads } from "./files/dialogs.js";
 import type { Membership } from "./membership.js";
 import { showNote } from "./note.js";
-import { type SaveState, saveState } from "./save-state.js";
+import { countUnopened, OtherTabs } from "./other-tabs.js";
+import { isUnanswered, type SaveState, saveState } from "./save-state.js";
 import { openSignIn } from "./sign-in.js";
 import type { Workspace } from "./workspace.js";
 
@@ -27,6 +28,8 @@ const BUSY_DRAW_MS = 100;
 const STALL_MS = 15_000;
 /** A provider creates 256 lanes a minute, so the pages of a large import wait that long for their turn. */
 const NEW_PAGE_STALL_MS = 60_000 + STALL_MS;
+/** The client gives up a dead connection within this time. One that stays open for longer is no outage. */
+const SILENT_STALL_MS = 120_000;
 const CAUGHT: SaveState = {
   tone: "bad",
   label: "Check failed",
@@ -44,6 +47,7 @@ export class Assurance {
   /** The space on screen. Verification covers only this one, and saving covers all. */
   #workspace: Workspace | null = null;
   readonly #spaces = new Map<Workspace, { remuda: Remuda; buttons: HTMLElement[] } | null>();
+  readonly #otherTabs = new WeakMap<Workspace, OtherTabs>();
   #isCaught = false;
   #isMarking = false;
   #isDue = false;
@@ -71,7 +75,7 @@ export class Assurance {
     addEventListener("beforeunload", (event) => {
       if ([...this.#providers, ...this.#files, membership.drafts].some(({ stored }) => !stored)) event.preventDefault();
     });
-    for (const name of ["online", "offline"]) addEventListener(name, this.#update);
+    for (const name of ["online", "offline", "storage"]) addEventListener(name, this.#update);
     membership.addEventListener("change", this.#update);
     setInterval(this.#update, STALL_MS / 10);
   }
@@ -79,6 +83,7 @@ export class Assurance {
   add(workspace: Workspace): void {
     this.#spaces.set(workspace, null);
     this.#workspace ??= workspace;
+    this.#otherTabs.set(workspace, new OtherTabs(workspace));
     for (const name of ["status", "page"]) workspace.library.addEventListener(name, this.#update);
     workspace.files.addEventListener("status", this.#update);
     workspace.closed.addEventListener("abort", () => {
@@ -194,7 +199,10 @@ export class Assurance {
     const files = counted.filter((it) => it === workspace || it.files.uploads.length > 0).map((it) => it.files);
     const connection = !navigator.onLine ? "offline" : status?.connection === "open" ? "open" : "connecting";
     const imported = counted.reduce((sum, { index }) => sum + index.unsent.size, 0);
-    const queue = { stored: true, pendingDurable: imported, saveError: null };
+    const loading = counted.reduce((sum, it) => sum + (this.#otherTabs.get(it)?.loading ?? 0), 0);
+    const opened = this.#workspaces.filter((it) => this.#spaces.get(it)).map((it) => it.space.id);
+    const unread = loading + countUnopened(membership, opened);
+    const queue = { stored: true, pendingDurable: imported + unread, saveError: null };
     const pending = [...all, queue].reduce((sum, { pendingDurable }) => sum + pendingDurable, 0);
     const waiting = all.filter(({ pendingDurable }) => pendingDurable > 0);
     const confirmed = waiting.map(({ doc, durableDoc }) => Y.getState(durableDoc.store, doc.clientID)).join();
@@ -203,6 +211,7 @@ export class Assurance {
     this.#confirmed = confirmed;
     const isWaiting = connection === "open" ? pending > 0 : all.some(({ stored }) => !stored);
     this.#waitingSinceMs = isWaiting ? (this.#waitingSinceMs ?? Date.now()) : null;
+    const patienceMs = all.some(isUnanswered) ? SILENT_STALL_MS : areNew ? NEW_PAGE_STALL_MS : STALL_MS;
     const state = saveState({
       all: [...all, ...files, queue],
       shown: [provider, tree],
@@ -212,8 +221,7 @@ export class Assurance {
       isReader: space.isReader,
       isMissing: this.#shown?.isMissing ?? false,
       halted: status?.halted?.meaning ?? null,
-      isStalled:
-        this.#waitingSinceMs !== null && Date.now() - this.#waitingSinceMs > (areNew ? NEW_PAGE_STALL_MS : STALL_MS),
+      isStalled: this.#waitingSinceMs !== null && Date.now() - this.#waitingSinceMs > patienceMs,
     });
     const { tone, label, detail } = this.#isCaught ? CAUGHT : state;
     for (const { verifiedRecords } of status?.subscriptions ?? [])

@@ -42,10 +42,16 @@ const CAUSES: Record<string, string> = {
 
 const cause = ({ code, meaning }: Failure): string => CAUSES[code] ?? `${meaning} (${code})`;
 
+/** Whether a document waits in vain for the provider. A dead connection counts as open for up to a minute. */
+export const isUnanswered = ({ stored, saveError }: Facts["all"][number]): boolean =>
+  stored && saveError?.code === "client/no-progress";
+
 const state = (tone: SaveState["tone"], label: string, detail: string): SaveState => ({ tone, label, detail });
 
 export function saveState(facts: Facts): SaveState {
-  const { all, shown, connection, isRemoved, refusal, isReader, halted, isStalled, isMissing } = facts;
+  const { all, shown, isRemoved, refusal, isReader, halted, isStalled, isMissing } = facts;
+  const isSilent = all.some(isUnanswered);
+  const connection = isSilent && facts.connection === "open" ? "connecting" : facts.connection;
   const isStored = all.every(({ stored }) => stored);
   const isPending = !isStored || all.some(({ pendingDurable }) => pendingDurable > 0);
   const unsent = isStored
@@ -60,7 +66,9 @@ export function saveState(facts: Facts): SaveState {
       `${refusal ?? "You are no longer a member of this wiki."} You can still read and export the pages on this device.`,
     );
   if (halted) return stopped("Stopped", `Reload the page to reconnect. Cause: ${halted}`);
-  const saveError = all.find(({ saveError }) => saveError)?.saveError;
+  const isOutage = (it: Facts["all"][number]): boolean =>
+    isUnanswered(it) || (isSilent && it.stored && it.saveError?.code === "client/file-unreachable");
+  const saveError = all.find((it) => it.saveError && !isOutage(it))?.saveError;
   if (saveError) return state("bad", "Not saved", `${unsent} Cause: ${cause(saveError)}`);
   if (isStalled) return stopped("Not saved", "Saving is taking too long. The wiki keeps trying.");
   if (!isStored) return state("wait", "Saving", "Your edits are being saved on this device.");
