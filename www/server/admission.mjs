@@ -67,7 +67,8 @@ export function admitByCode(roster, browser, name, code) {
     delete roster.links[key];
     return attach(roster, browser, returning, origin, link?.signedInAtMs);
   }
-  if (known && hasAccess(roster, known) && link?.role !== "owner") return known;
+  const member = known && hasAccess(roster, known) ? known : undefined;
+  if (member && !link) return member;
   if (!link?.role) {
     throw refusal(
       403,
@@ -77,20 +78,13 @@ export function admitByCode(roster, browser, name, code) {
   delete roster.links[key];
   if (!known) return attach(roster, browser, addPerson(roster, browser, name, link.role), "invite");
   const person = personOf(roster, known);
-  if (known.revokedAtMs !== null)
-    throw refusal(
-      409,
-      `This browser belonged to ${person.name}, who signs in with a device link. To join as another person: ${START_AGAIN}`,
-    );
-  if (person.removedAtMs !== null) {
-    // The invite is for the person at this browser, who may not be the one who was removed.
-    for (const other of roster.devices)
-      if (other.person === person.id && other !== known) revokeDevice(roster, other, true);
-    delete person.recovery;
-    delete person.account;
+  // The server's owner link also makes an owner of the member who opens it.
+  if (member && link.role === "owner") {
+    changeRights(roster, person, { role: link.role });
+    return member;
   }
-  changeRights(roster, person, { role: link.role, removedAtMs: null });
-  return known;
+  // The invite stays unused. Its new person needs new keys, and must not get this browser's pages.
+  throw refusal(409, `This browser belongs to ${person.name}. To join as another person: ${START_AGAIN}`);
 }
 
 /**

@@ -5,6 +5,7 @@ import { HTTPException } from "hono/http-exception";
 import { accessHandler } from "remuda/admin";
 import { NO_MEMBER } from "./admission.mjs";
 import { deviceLabel } from "./device-label.mjs";
+import { guestRoutes } from "./guest-routes.mjs";
 import { describeMoves } from "./mover.mjs";
 import { logSignIn } from "./oidc.mjs";
 import { logError, refusal } from "./refusal.mjs";
@@ -200,6 +201,12 @@ export function createService(wiki) {
     team.revokeDevice(c.req.param("id"), caller(c));
     return enforced(c);
   });
+  app.post("/sign-outs", async (c) => {
+    const { tokenHash } = await bodyOf(c);
+    if (!isKey(tokenHash)) throw refusal(400, "`tokenHash` must have 64 hexadecimal digits.");
+    team.signOut(tokenHash);
+    return enforced(c);
+  });
   app.post("/recovery-code", (c) => c.json({ code: team.newRecoveryCode(caller(c)) }));
   app.post("/invites", async (c) => {
     const { role = "editor" } = await bodyOf(c);
@@ -211,5 +218,6 @@ export function createService(wiki) {
     team.cancelLinks();
     return c.body(null, 204);
   });
+  app.route("/guest", guestRoutes(wiki));
   return app.route("/", sharingRoutes(wiki, enforced));
 }

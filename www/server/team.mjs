@@ -172,6 +172,14 @@ export class Team {
     });
   }
 
+  /** @type {(tokenHash: string) => void} Revokes the device of this token. An unknown one is no error. */
+  signOut(tokenHash) {
+    this.update((roster) => {
+      const device = roster.devices.find((it) => it.tokenHash === tokenHash);
+      if (device?.revokedAtMs === null) revokeDevice(roster, device, false);
+    });
+  }
+
   /** @type {(person: Person) => boolean} An account at an issuer that the wiki no longer uses does not count. */
   #hasAccount({ account }) {
     return account !== undefined && account.issuer === this.#sessions?.issuer;

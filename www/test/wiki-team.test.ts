@@ -58,12 +58,18 @@ describe("an invite", () => {
     expect(use(old)).toThrow("expired");
   });
 
-  it("readmits only the browser that opens it, and never a revoked one", () => {
+  it("makes a new person, and stays unused in the browser of a present, removed or revoked member", () => {
     const { team, as } = sample();
+    const code = team.invite("editor");
+    const use = (id: string) => () => team.join(browser(id), "Cy", code);
+    team.revokeDevice("phone", as("ben"));
+    for (const id of ["ben", "phone"]) expect(use(id)).toThrow("belongs to Ben");
     team.changeRights("ben", { removedAtMs: 1 });
-    team.join(browser("ben"), "Ben", team.invite("editor"));
-    expect(as("ben").person.name).toBe("Ben");
-    expect(() => team.join(browser("phone"), "Cy", team.invite("editor"))).toThrow("belonged to Ben");
+    expect(use("ben")).toThrow("belongs to Ben");
+    expect(() => team.join(browser("ben"), "Cy", team.invite("owner"))).toThrow("belongs to Ben");
+    expect(() => as("ben")).toThrow("no longer a member");
+    use("new")();
+    expect(as("new").person).toMatchObject({ id: "new", name: "Cy" });
   });
 });
 
@@ -89,6 +95,14 @@ describe("a device", () => {
     expect(as("new").person.id).toBe("ben");
     team.changeRights("ben", { removedAtMs: 1 });
     expect(() => team.join(browser("newer"), "", code)).toThrow("no longer a member");
+  });
+
+  it("signs out by the hash of its token, which signs nobody in", () => {
+    const { team, as } = sample();
+    expect(() => as(hash("ben"))).toThrow("private");
+    for (const token of ["ben", "ben", "unknown"]) team.signOut(hash(token));
+    expect(() => as("ben")).toThrow("signed out");
+    expect(as("phone").person.name).toBe("Ben");
   });
 
   it("never becomes another person's, and nobody takes another's name", () => {

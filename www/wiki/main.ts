@@ -10,7 +10,7 @@ import { action, chooseFiles, openDialog } from "./dialog.js";
 import { openFinder } from "./finder.js";
 import { History } from "./history/versions.js";
 import { openHistory } from "./history/dialog.js";
-import { askName, openMembers } from "./members.js";
+import { askName, askToReplace, openMembers } from "./members.js";
 import { Membership } from "./membership.js";
 import { MergeNotices } from "./merges/notices.js";
 import { messageOf, showError, showNote } from "./note.js";
@@ -29,6 +29,7 @@ import { LateEdits } from "./sharing/late-edits.js";
 import { showUnfinishedMoves } from "./sharing/move-notes.js";
 import { openShare } from "./sharing/share-dialog.js";
 import { signInChoices, takeSignInAnswer } from "./sign-in.js";
+import { SignOuts } from "./sign-outs.js";
 import { leaveAfterSignOut } from "./signed-out.js";
 import { type Lookup, lookUp } from "./spaces/lookup.js";
 import type { OpenSpace } from "./spaces/open-space.js";
@@ -347,10 +348,17 @@ function failed(thrown: unknown): void {
   showBlank("This wiki cannot be opened", messageOf(thrown), action("Try again", {}, async () => location.reload()));
 }
 
+function showSignedOut(): void {
+  document.body.dataset["state"] = "refused";
+  const text = "The wiki is deleted from this browser. Its server cannot be reached, and learns of the sign-out when this page is next online.";
+  showBlank("You have signed out", text, action("Sign in", {}, async () => location.reload()));
+}
+
 /** Shows a team server's refusal, with the ways to get in. */
 async function refused(thrown: unknown): Promise<void> {
-  if (!hasStatus(thrown, 401, 403, 409, 502)) throw thrown;
   const wiki = parameters(new URL(location.href), true);
+  if (hasStatus(thrown, 0) && new SignOuts(wiki).arePending && !inHash("invite") && !inHash("device")) return showSignedOut();
+  if (!hasStatus(thrown, 401, 403, 409, 502)) throw thrown;
   const info = await new Service(wiki.node).info().catch(() => null);
   if (info?.kind !== "team") throw thrown;
   document.body.dataset["state"] = "refused";
@@ -366,8 +374,9 @@ async function main(): Promise<void> {
   if (guest) return showToGuest(parameters(new URL(location.href), true).node, guest);
   const answer = takeSignInAnswer();
   const address = new URL(location.href);
+  new SignOuts(parameters(address, true)).send().catch(showError);
   const [code, device] = [inHash("invite"), inHash("device")];
-  const visitor = { name: address.searchParams.get("name"), ...(code && { invite: { code, askName } }), ...(device && { code: device }), ...(answer && { answer }) };
+  const visitor = { name: address.searchParams.get("name"), ...(code && { invite: { code, askName, askToReplace } }), ...(device && { code: device }), ...(answer && { answer }) };
   const open = (hasWiki: boolean) => Membership.open(parameters(address, hasWiki), visitor);
   const membership = await open(true).catch((thrown: unknown) => {
     if (address.searchParams.has("node") || !hasStatus(thrown, 0, 404)) throw thrown;

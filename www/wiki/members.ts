@@ -7,6 +7,7 @@ import { messageOf } from "./note.js";
 import { DAY, face, roleSelect } from "./people.js";
 import { linkTo } from "./route.js";
 import type { Member, Role } from "./service.js";
+import { lockOutWarning, unsentWarning } from "./sign-in.js";
 
 const nameInput = (value: string): HTMLInputElement =>
   element("input", { value, maxlength: "60", "data-testid": "my-name", autocomplete: "name" });
@@ -16,21 +17,41 @@ function nameIn({ value }: HTMLInputElement): string {
   return value.trim();
 }
 
-export function askName(title: string): Promise<string> {
-  return new Promise((resolve, reject) => {
+/** Resolves to the newcomer's name, or to null if the dialog is closed. */
+function askToJoin(title: string, label: string, ...warnings: HTMLElement[]): Promise<string | null> {
+  return new Promise((resolve) => {
     const name = nameInput("");
     const join = (): void => {
       resolve(nameIn(name));
       dialog.close();
     };
-    const dialog = openDialog(
-      "join",
-      `Join ${title}`,
-      submitForm("Join", join, element("label", {}, "Your name", name)),
-    );
-    dialog.addEventListener("close", () => reject(new Error("You have not joined yet. Your invite was not used.")));
+    const form = submitForm(label, join, element("label", {}, "Your name", name));
+    const dialog = openDialog("join", `Join ${title}`, ...warnings, form);
+    dialog.addEventListener("close", () => resolve(null));
     name.focus();
   });
+}
+
+export async function askName(title: string): Promise<string> {
+  const name = await askToJoin(title, "Join");
+  if (name === null) throw new Error("You have not joined yet. Your invite was not used.");
+  return name;
+}
+
+/** An invite makes a new person, so the browser's member must sign out first. */
+export async function askToReplace(current: Membership): Promise<string | null> {
+  const { name } = current.me;
+  const losses = ((await unsentWarning(current)) + lockOutWarning(current)).trim();
+  const consequence = `An invite makes a new member. Joining signs ${name} out, and deletes their copy of the wiki from this browser.`;
+  const stay = element("button", { type: "button", class: "plain", "data-testid": "stay" }, `Continue as ${name}`);
+  stay.addEventListener("click", () => stay.closest("dialog")?.close());
+  return askToJoin(
+    current.info.title,
+    "Sign out and join",
+    element("p", {}, element("strong", {}, `This browser belongs to ${name}. `), consequence),
+    element("p", { hidden: losses ? undefined : "" }, `If you are ${name}: ${losses}`),
+    element("p", {}, stay),
+  );
 }
 
 export async function openMembers(membership: Membership): Promise<void> {
@@ -41,6 +62,7 @@ export async function openMembers(membership: Membership): Promise<void> {
   );
   const removed = element("ul", { class: "people" });
   const former = element("div", { hidden: "" }, element("h3", {}, "Removed"), removed);
+  const failure = element("p", { class: "fine", role: "status", hidden: "" });
   const name = nameInput(membership.me.name);
   const draw = (): void => {
     const rows = (isCurrent: boolean): HTMLElement[] =>
@@ -63,14 +85,19 @@ export async function openMembers(membership: Membership): Promise<void> {
         : "Every member can read the pages outside private spaces. Readers cannot edit or comment. Owners manage the members.",
     ),
     current,
+    failure,
     former,
     element("div", { class: "rename" }, element("label", {}, "Your name", name), rename),
     ...(membership.me.isOwner ? invites(membership) : []),
   );
   follow(dialog, membership, draw);
-  await membership.directory.load().then(draw, (error: unknown) => {
-    current.replaceChildren(element("li", { class: "fine" }, messageOf(error)));
+  // The stored list leads to the member's devices, and so to the sign-out, while the server does not answer.
+  if (membership.directory.members.length > 0) draw();
+  await membership.directory.load().catch((error: unknown) => {
+    failure.textContent = `This list may be out of date. ${messageOf(error)}`;
+    failure.hidden = false;
   });
+  draw();
 }
 
 function invites({ service }: Membership): HTMLElement[] {

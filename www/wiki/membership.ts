@@ -19,12 +19,19 @@ import {
   type Session,
   type SpaceInfo,
 } from "./service.js";
+import { SignOuts } from "./sign-outs.js";
+import { LostSpaces } from "./spaces/lost-spaces.js";
 import { Space } from "./spaces/space.js";
 import { forgetInterruptedImports } from "./transfer/interruption.js";
 
 export interface Visitor {
   name: string | null;
-  invite?: { code: string; askName(title: string): Promise<string> };
+  invite?: {
+    code: string;
+    askName(title: string): Promise<string>;
+    /** Asks for the name in another member's browser. Resolves to null if that member is to stay signed in. */
+    askToReplace(current: Membership): Promise<string | null>;
+  };
   /** The code of a device link, or a recovery code. */
   code?: string;
   /** The query with which the identity provider sent the browser back. */
@@ -63,6 +70,7 @@ export class Membership extends EventTarget {
   readonly directory: Directory;
   readonly outbox: Outbox;
   readonly drafts: CommentDrafts;
+  readonly lostSpaces: LostSpaces;
   /** The private spaces. One that the member has left stays until `forgetSpace`. */
   spaces: SpaceInfo[];
   moves: MoveInfo[] = [];
@@ -83,6 +91,7 @@ export class Membership extends EventTarget {
     this.spaces = remembered.get("spaces") ?? [];
     this.outbox = new Outbox(parameters.database);
     this.drafts = new CommentDrafts(`${remembered.slot} draft `, draftKey);
+    this.lostSpaces = new LostSpaces(remembered);
     this.directory = new Directory(service, remembered);
     this.directory.addEventListener("change", () => {
       this.me = this.directory.members.find(({ holderKey }) => holderKey === this.me.holderKey) ?? this.me;
@@ -109,7 +118,18 @@ export class Membership extends EventTarget {
       const chosen = me?.name || name || (await invite?.askName(info.title)) || guestName(unhex(keys.holderKey));
       return service.join({ name: chosen, ...keys }, invite?.code ?? code);
     };
-    const session = await join();
+    let session: Session;
+    try {
+      session = await join();
+    } catch (error) {
+      // The invite is valid, but the browser is a member's.
+      if (!invite || !me || !hasStatus(error, 409)) throw error;
+      const current = new Membership(browser, parameters, me, draftKey);
+      const newName = await invite.askToReplace(current);
+      if (newName === null) return current;
+      await current.signOut();
+      return Membership.open(parameters, { name: newName, invite });
+    }
     const membership = new Membership(browser, parameters, session.member, draftKey);
     membership.#adopt(session);
     return membership;
@@ -203,16 +223,17 @@ export class Membership extends EventTarget {
     return { hasEdits: appends + documents > 0, files: files + (await this.outbox.list()).length };
   }
 
-  /** Revokes this device if it still has access, and deletes the wiki from it. */
+  /** Deletes the wiki from this device. The server revokes the device as soon as it can be reached. */
   async signOut(): Promise<void> {
-    await this.service.revokeDevice(this.device).catch((error: unknown) => {
-      if (!hasStatus(error, 401, 403)) throw error;
-    });
+    const signOuts = new SignOuts(this.parameters);
+    if (this.service.token) await signOuts.add(this.service.token);
+    void signOuts.send();
     await signOut("default", { database: this.parameters.database });
     await this.outbox.clear();
     for (const space of this.allSpaces) await space.forget();
     await forgetInterruptedImports(this.parameters.database);
     this.drafts.clear();
+    this.lostSpaces.clear();
     await deleteDraftKey(draftKeyName(this.parameters));
     this.remembered.delete("joined", "token", "members", "receipt", "spaces", "conflict");
   }

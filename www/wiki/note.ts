@@ -3,7 +3,17 @@ import { byTestId, type Child, element } from "../shared/dom.js";
 
 /** An `action` note lasts until another page is opened. The others last until they are replaced. */
 type Topic =
-  "upgrade" | "storage" | "sync" | "moving" | "page" | "waiting" | "import" | "export" | "action" | TopicOfSpace;
+  | "upgrade"
+  | "storage"
+  | "sync"
+  | "moving"
+  | "page"
+  | "waiting"
+  | "import"
+  | "export"
+  | "action"
+  | "spaces"
+  | TopicOfSpace;
 type TopicOfSpace = `${"moved" | "merge"} ${string}`;
 
 const notes = new Map<Topic, HTMLElement>();

@@ -180,6 +180,11 @@ export class Service {
     await this.#request("DELETE", `devices/${id}`);
   }
 
+  /** Revokes the device whose token has this hash. It needs no token. */
+  async signOut(tokenHash: string): Promise<void> {
+    await this.#request("POST", "sign-outs", { tokenHash });
+  }
+
   async setRole(member: string, role: Role): Promise<void> {
     await this.#request("PUT", `members/${member}/role`, { role });
   }
@@ -231,9 +236,9 @@ export class Service {
     await this.#request("DELETE", `shares/${id}`);
   }
 
-  /** The token is the code of a guest link. Resolves once the link's stream has the current page. */
-  async visitAsGuest(): Promise<void> {
-    await this.#request("GET", "guest");
+  /** The token is the code of a guest link. Resolves to the lane of the page's copy, once that is current. */
+  async visitAsGuest(): Promise<string> {
+    return (await (await this.#request("GET", "guest")).json()).lane;
   }
 
   // Demo only.

@@ -58,12 +58,15 @@ export function signInChoices(parameters: Parameters, signIn: SignInInfo | undef
   );
 }
 
+/** Empty if the member can sign in again without help. */
+export function lockOutWarning({ me, isRemoved }: Membership): string {
+  const { account, hasRecoveryCode, devices = [] } = me;
+  if (account || hasRecoveryCode || devices.length > 1 || isRemoved) return "";
+  return " You have no other device and no recovery code, so you will need a new link to return.";
+}
+
 export function signOutButton(membership: Membership): HTMLElement {
-  const { account, hasRecoveryCode, devices = [] } = membership.me;
-  const hasWayBack = account || hasRecoveryCode || devices.length > 1 || membership.isRemoved;
-  const consequence = `The wiki is deleted from this browser, with any unsent comments.${
-    hasWayBack ? "" : " You have no other device and no recovery code, so you will need a new link to return."
-  }`;
+  const consequence = `The wiki is deleted from this browser, with any unsent comments.${lockOutWarning(membership)}`;
   const signOut = async (): Promise<void> => {
     await membership.signOut();
     leave();
@@ -80,7 +83,7 @@ export function signOutButton(membership: Membership): HTMLElement {
 }
 
 /** Empty if everything is saved. A failing storage must not prevent a sign-out, which is the way out of that error. */
-async function unsentWarning(membership: Membership): Promise<string> {
+export async function unsentWarning(membership: Membership): Promise<string> {
   try {
     const { hasEdits, files } = await membership.countUnsent();
     const lost = [hasEdits && "your unsaved edits", files > 0 && `${files} unsent ${files === 1 ? "file" : "files"}`];

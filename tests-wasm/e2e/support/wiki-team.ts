@@ -13,6 +13,8 @@ interface TeamWiki {
   stop(): Promise<unknown>;
   start(): Promise<unknown>;
   startProvider(): Promise<unknown>;
+  /** Pauses or resumes the provider. Its connections stay open. */
+  signalProvider(signal: "SIGSTOP" | "SIGCONT"): void;
   startServer(): Promise<unknown>;
   /** Runs the server's command with more flags, to its end. */
   run(...flags: string[]): Promise<{ code: number | string; stdout: string; stderr: string }>;
@@ -39,6 +41,7 @@ export const test = mergeTests(withPrograms, withMembers).extend<{ team: TeamWik
       stop: () => Promise.all([host.end(), server.end()]),
       start: () => host.start().then(() => server.start()),
       startProvider: () => host.start(),
+      signalProvider: (signal) => void host.child.kill(signal),
       startServer: () => server.start(),
       stopServer: () => server.end(),
       run: (...more) => programs.run([...command, ...more]),

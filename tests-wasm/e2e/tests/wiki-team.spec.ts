@@ -67,16 +67,21 @@ test("only invited people get in, and a removed member gets nothing new", { tag:
 
   await ada.write("After the removal.");
   await ada.verified();
-  const [later, again] = [await ada.invite(), await ada.invite()];
-  await ada.context.close();
+  const later = await ada.invite();
+  const address = ada.page.url();
+  await ada.page.goto("about:blank");
   const joan = await team.join("Joan", later);
   await expect(joan.editor.locator("p")).toHaveText(["Before the removal.", "After the removal."]);
   await ben.page.reload();
   await expect(ben.part("note")).toContainText("no longer a member");
   await expect(ben.editor.locator("p")).toHaveText(["Before the removal.", "Too late."]);
 
-  await test.step("a new invite lets a removed member back in, with the unsent edit", async () => {
-    await ben.page.goto(again);
+  await test.step("an owner lets a removed member back in, with the unsent edit", async () => {
+    await ada.page.goto(address);
+    await ada.part("members").click();
+    await ada.page.getByLabel("Let Ben back in").click();
+    await expect(ada.page.getByLabel("Remove Ben")).toBeVisible();
+    await ben.page.reload();
     await ben.sees("After the removal.");
     await joan.sees("Too late.");
   });

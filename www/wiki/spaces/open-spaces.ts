@@ -83,6 +83,8 @@ export class OpenSpaces extends EventTarget {
 
   openFirst(): OpenSpace {
     this.membership.addEventListener("change", () => this.#followMembership());
+    addEventListener("storage", () => this.membership.lostSpaces.draw());
+    this.membership.lostSpaces.draw();
     return this.#add(this.listed.find(isInAddress) ?? new Space(this.membership));
   }
 
@@ -105,6 +107,7 @@ export class OpenSpaces extends EventTarget {
   dismiss(space: Space): void {
     space.remembered.delete("hasUnsent");
     this.#followMembership();
+    this.membership.lostSpaces.dismiss(space.id);
   }
 
   async #openMissing(): Promise<void> {
@@ -140,16 +143,20 @@ export class OpenSpaces extends EventTarget {
   }
 
   #followMembership(): void {
-    for (const space of this.membership.allSpaces) {
+    const { allSpaces, lostSpaces } = this.membership;
+    for (const space of allSpaces) {
       const open = this.get(space.id);
       if (open?.wasRefused && !space.hasLeft) this.#restart().catch(showError);
       if (open) open.wasRefused = space.hasLeft;
+      if (!space.hasLeft) lostSpaces.delete(space.id);
       if (!space.hasLeft || space.remembered.get("hasUnsent")) continue;
+      lostSpaces.add(space.id, space.name);
       this.membership.forgetSpace(space.id);
       this.#close(space)
         .then(() => space.forget())
         .catch(showError);
     }
+    lostSpaces.draw();
     this.#changed();
     this.#openMissing().catch(showError);
   }

@@ -33,9 +33,10 @@ export function openSpaceSettings(membership: Membership, space: SpaceInfo): voi
       ? "You lose its pages, and your guest links to them end. Only its members can add you again."
       : "You are its last member, so nobody can open it again. Move or export its pages first.";
   const leave = action("Leave this space", { class: "plain", "data-testid": "leave-space" }, async () =>
-    confirmAction(`Leave ${space.name}?`, consequence, "Leave", () =>
-      save({ members: { [membership.me.holderKey]: null } }),
-    ),
+    confirmAction(`Leave ${space.name}?`, consequence, "Leave", async () => {
+      await save({ members: { [membership.me.holderKey]: null } });
+      membership.lostSpaces.dismiss(space.id);
+    }),
   );
   const dialog = openDialog(
     "space",
