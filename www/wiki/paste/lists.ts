@@ -1,4 +1,5 @@
 /** Rebuilds the lists that office programs put on the clipboard as flat paragraphs or items. */
+import { isTickedBullet, listLooseTasks, markTasks } from "./tasks.js";
 
 interface Item {
   /** Gives the item its content, and is then removed. */
@@ -56,6 +57,8 @@ function wordItems(root: ParentNode): Item[] {
     const kind = (id || nodes.length > 0) && !source.closest("li") && kindOf(marker.trim());
     if (!kind) return [];
     for (const node of nodes) node.remove();
+    const isTicked = isTickedBullet(marker);
+    if (isTicked !== undefined) source.setAttribute("data-checked", String(isTicked));
     return { source, level: Number(level), id, ...kind };
   });
 }
@@ -134,36 +137,11 @@ function nest(items: Item[]): void {
   }
 }
 
-/** Google Docs marks a task by its role and draws the box as a picture. Web pages use a checkbox. */
-function markTasks(root: ParentNode): void {
-  const boxOf = (item: Element): Element | undefined =>
-    [...item.querySelectorAll("input[type=checkbox]")].find((box) => box.closest("li") === item);
-  for (const list of root.querySelectorAll("ul:not([data-type]), ol")) {
-    const items = [...list.children].filter(({ localName }) => localName === "li");
-    const tasks = items.filter((item) => item.getAttribute("role") === "checkbox" || boxOf(item));
-    const isTaskList = list.localName === "ul" && tasks.length > 0 && tasks.length === items.length;
-    if (isTaskList) list.setAttribute("data-type", "taskList");
-    for (const item of tasks) {
-      const box = boxOf(item);
-      const isChecked = box ? box.hasAttribute("checked") : item.getAttribute("aria-checked") === "true";
-      (box ?? (item.firstElementChild?.localName === "img" ? item.firstElementChild : null))?.replaceWith(
-        isTaskList ? "" : isChecked ? "[x] " : "[ ] ",
-      );
-      if (!isTaskList) continue;
-      item.setAttribute("data-type", "taskItem");
-      item.setAttribute("data-checked", String(isChecked));
-      // The editor reads a task's content from its first `div`.
-      const content = item.ownerDocument.createElement("div");
-      content.append(...item.childNodes);
-      item.append(content);
-    }
-  }
-}
-
 export function rebuildLists(root: ParentNode): void {
+  listLooseTasks(root);
   nest(wordItems(root));
   nest(levelledItems(root));
-  // Google Docs puts a sublist beside its item.
+  // Google Docs and Confluence put a sublist beside its item.
   for (const list of root.querySelectorAll("li + ul, li + ol")) list.previousElementSibling?.append(list);
   markTasks(root);
 }
