@@ -7,10 +7,21 @@ import { codeBlock } from "../markdown/nodes.js";
 import { Turn } from "../turn.js";
 import { type Category, readCategories } from "./categories.js";
 import { decodeAs, decodeUnicode, guessEncoding } from "./encoding.js";
+import { LinkedFiles } from "./linked-files.js";
 import { MANIFEST, type ManifestPage, markdownHash, parseManifest } from "./manifest.js";
 import { childFolders, isDatabase, joinDatabases, readDatabase, shadowedDatabases, withoutId } from "./notion.js";
 import { findOrigins, type Origin } from "./origins.js";
-import { folded, folderOf, HIDDEN, join, MARKDOWN, nameOf, OTHER_MARKUP, withoutExtension } from "./paths.js";
+import {
+  folded,
+  folderOf,
+  HIDDEN,
+  join,
+  MARKDOWN,
+  nameOf,
+  OTHER_MARKUP,
+  PLAIN_TEXT,
+  withoutExtension,
+} from "./paths.js";
 import type { Report } from "./report.js";
 import type { SourceFile } from "./sources.js";
 
@@ -89,29 +100,27 @@ export async function readDrafts(
       ? !shadowed.has(path)
       : MARKDOWN.test(path) || (originOf(path).tool === "github" && OTHER_MARKUP.test(path));
   const texts = visible.filter(({ path }) => isPage(path) && !fileNames.has(folded(path)));
-  if (texts.length > MAX_PAGES)
-    throw new Error(`These are ${texts.length} Markdown files, and one import takes ${MAX_PAGES}. Import fewer.`);
-  if (texts.reduce((sum, { size }) => sum + (size > MAX_FILE_BYTES ? 0 : size), 0) > MAX_TEXT_BYTES)
-    throw new Error("These files hold more than 200 MB of text. Import fewer.");
-  const drafts: Draft[] = [];
-  const turn = new Turn(TURN_MS);
-  for (let from = 0; from < texts.length; from += READ_AHEAD) {
-    const batch = texts.slice(from, from + READ_AHEAD);
-    const contents = await Promise.allSettled(batch.map(readBounded));
-    for (const [index, content] of contents.entries()) {
-      const { path } = batch[index] as SourceFile;
-      try {
-        if (content.status === "rejected") throw content.reason;
-        const text = await decode(path, content.value, reading);
-        drafts.push(await toDraft(newDraft(path, originOf(path)), text, exported.get(folded(path)), reading.report));
-      } catch (error) {
-        reading.report.fail(path, error);
-      }
-      exported.delete(folded(path));
-      reading.onProgress("Reading", from + index + 1, texts.length);
-      await turn.share();
+  const plain = texts.filter(({ path }) => PLAIN_TEXT.test(path));
+  const markdown = texts.filter(({ path }) => !PLAIN_TEXT.test(path));
+  const read = new Map<SourceFile, Draft>();
+  let done = 0;
+  const readPage = async (file: SourceFile, content: Promise<Uint8Array>): Promise<void> => {
+    const { path } = file;
+    try {
+      const text = await decode(path, await content, reading);
+      read.set(file, await toDraft(newDraft(path, originOf(path)), text, exported.get(folded(path)), reading.report));
+    } catch (error) {
+      reading.report.fail(path, error);
     }
-  }
+    exported.delete(folded(path));
+    reading.onProgress("Reading", ++done, texts.length);
+  };
+  requireWithinLimits(markdown);
+  await readEach(markdown, readPage);
+  const unlinked = withoutLinked(plain, [...read.values()], files);
+  requireWithinLimits([...markdown, ...unlinked]);
+  await readEach(unlinked, readPage);
+  const drafts = texts.flatMap((file) => read.get(file) ?? []);
   for (const { path } of exported.values()) reading.report.fail(path, `${MANIFEST} lists it, but the file is missing`);
   const categories = await readCategories(visible, reading.report);
   const arranged = arrange(drafts, new Set(["", ...manifests.map(folderOf)]), originOf, categories);
@@ -121,6 +130,36 @@ export async function readDrafts(
     manifests: [...manifests, ...Array.from(categories.values(), ({ path }) => path)],
     fileNames,
   };
+}
+
+function requireWithinLimits(pages: SourceFile[]): void {
+  if (pages.length > MAX_PAGES)
+    throw new Error(`These are ${pages.length} Markdown files, and one import takes ${MAX_PAGES}. Import fewer.`);
+  if (pages.reduce((sum, { size }) => sum + (size > MAX_FILE_BYTES ? 0 : size), 0) > MAX_TEXT_BYTES)
+    throw new Error("These files hold more than 200 MB of text. Import fewer.");
+}
+
+function withoutLinked(candidates: SourceFile[], drafts: Draft[], all: readonly SourceFile[]): SourceFile[] {
+  if (candidates.length === 0) return [];
+  const files = new LinkedFiles(all);
+  const linked = new Set(drafts.flatMap((draft) => files.of(draft)));
+  return candidates.filter((file) => !linked.has(file));
+}
+
+/** Reads a few files at a time, and hands them to `use` in order. */
+async function readEach(
+  files: SourceFile[],
+  use: (file: SourceFile, content: Promise<Uint8Array>) => Promise<void>,
+): Promise<void> {
+  const turn = new Turn(TURN_MS);
+  for (let from = 0; from < files.length; from += READ_AHEAD) {
+    const batch = files.slice(from, from + READ_AHEAD).map((file) => ({ file, content: readBounded(file) }));
+    await Promise.allSettled(batch.map(({ content }) => content));
+    for (const { file, content } of batch) {
+      await use(file, content);
+      await turn.share();
+    }
+  }
 }
 
 async function readBounded(file: SourceFile): Promise<Uint8Array> {

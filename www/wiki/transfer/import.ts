@@ -10,7 +10,7 @@ import { addressOf } from "../route.js";
 import { type Draft, type Reading, readDrafts } from "./drafts.js";
 import { Linker } from "./linker.js";
 import { isDatabase } from "./notion.js";
-import { HIDDEN, MARKDOWN } from "./paths.js";
+import { HIDDEN, MARKDOWN, PLAIN_TEXT } from "./paths.js";
 import type { Report } from "./report.js";
 import { listFiles, type SourceFile } from "./sources.js";
 
@@ -88,8 +88,9 @@ function fill(doc: Y.Doc, { blocks, comments }: Draft): void {
 function reportUnused(files: SourceFile[], report: Report): void {
   for (const { path } of files) {
     const [hidden] = HIDDEN.exec(path) ?? [];
+    const isMarkdown = MARKDOWN.test(path) && !PLAIN_TEXT.test(path);
     if (hidden) report.note(hidden, "Skipped: it is hidden, or belongs to a tool.");
-    else if (MARKDOWN.test(path) || isDatabase(path) || report.failed.has(path)) continue;
+    else if (isMarkdown || isDatabase(path) || report.failed.has(path)) continue;
     else if (imageType(path)) report.note(path, "Skipped: no page shows this image.");
     else if (/ [0-9a-f]{32}\.html$/.test(path)) report.fail(path, "It is HTML", "In Notion, export as Markdown & CSV.");
     else report.fail(path, "It is not Markdown, and no page links to it");

@@ -5,9 +5,10 @@ import { type FileStore, MAX_FILE_BYTES } from "../files/file-store.js";
 import { imageType, MAX_IMAGE_BYTES } from "../files/image-types.js";
 import type { Draft } from "./drafts.js";
 import { Headings } from "./headings.js";
+import { byName, LinkedFiles } from "./linked-files.js";
 import { Names } from "./names.js";
 import { idInAddress, notionId } from "./notion.js";
-import { folded, folderOf, HIDDEN, join, nameOf, withoutExtension } from "./paths.js";
+import { folded, folderOf, join, nameOf, withoutExtension } from "./paths.js";
 import type { Report } from "./report.js";
 import type { SourceFile } from "./sources.js";
 import { Targets } from "./targets.js";
@@ -35,13 +36,11 @@ export class Linker {
   /** The address of each file that a page names. */
   readonly stored = new Map<SourceFile, Promise<string>>();
   readonly #pages = new Targets<Draft>();
-  readonly #files = new Targets<SourceFile>();
+  readonly #files: LinkedFiles;
   readonly #pageNames = new Names<Draft>();
   readonly #aliases = new Names<Draft>();
-  readonly #fileNames = new Names<SourceFile>();
   readonly #notionPages = new Map<string | undefined, Draft>();
   readonly #headings = new Map<Draft, Headings>();
-  readonly #hasFolders: boolean;
 
   constructor(
     drafts: Draft[],
@@ -59,12 +58,7 @@ export class Linker {
       for (const alias of draft.aliases) this.#aliases.add(alias, draft);
       if (draft.origin.tool === "notion") this.#notionPages.set(notionId(draft.path), draft);
     }
-    // A link must not publish a file such as `.env`. Some tools keep their images in a hidden folder.
-    for (const file of files.filter(({ path }) => imageType(path) || !HIDDEN.test(path))) {
-      this.#files.add(file.path, file);
-      this.#fileNames.add(file.path, file);
-    }
-    this.#hasFolders = files.some(({ path }) => path.includes("/"));
+    this.#files = new LinkedFiles(files);
     // A heading can have a wikilink, so every page needs its final text before any anchor is looked up.
     for (const draft of drafts) resolveWikiLinks(draft, this.#lookup, parts.report);
   }
@@ -76,29 +70,22 @@ export class Linker {
     );
   }
 
-  readonly #lookup: Lookup = ({ path, origin: { root } }, name) => {
-    const page = this.#pageNames.find(name, path, root);
-    const file = page ? undefined : this.#fileNames.find(name, path, root);
+  readonly #lookup: Lookup = (draft, name) => {
+    const page = this.#pageNames.find(name, draft.path, draft.origin.root);
+    const file = page ? undefined : this.#files.named(draft, name);
     const found = page ?? file ?? this.#aliases.find(name, "", "");
     return found && { path: found.path, isPage: !file };
   };
-
-  /** Obsidian and GitHub also find the target of a Markdown link by its name. */
-  #byName<T>(names: Names<T>, { path, origin: { tool, root } }: Draft, address: string): T | undefined {
-    if (tool !== "obsidian" && tool !== "github") return undefined;
-    const name = percentDecoded(address.replace(/[?#].*/s, ""));
-    return names.find(name, path, root) ?? (tool === "github" ? names.find(nameOf(name), path, root) : undefined);
-  }
 
   #page(draft: Draft, href: string): Draft | undefined {
     const { tool, root } = draft.origin;
     if (/^#(?!\/|file\/)/.test(href)) return draft;
     const [, repository, name] = (tool === "github" && GITHUB_PAGE.exec(href)) || [];
     if (repository && folded(nameOf(root)) === folded(`${repository}.wiki`))
-      return this.#byName(this.#pageNames, draft, name || "Home");
+      return byName(this.#pageNames, draft, name || "Home");
     if (!isRelative(href)) return tool === "notion" ? this.#notionPages.get(idInAddress(href)) : undefined;
     if (tool === "notion" && href.endsWith("?attachment")) return undefined;
-    const found = this.#pages.find(draft.path, href) ?? this.#byName(this.#pageNames, draft, href);
+    const found = this.#pages.find(draft.path, href) ?? byName(this.#pageNames, draft, href);
     return (
       found ??
       (tool === "notion" ? this.#notionPages.get(notionId(percentDecoded(href.replace(/#.*/s, "")))) : undefined)
@@ -131,7 +118,7 @@ export class Linker {
     if (!isRelative(href) && !UNREACHABLE.test(href)) return href;
     try {
       if (!isRelative(href)) throw new Error("The wiki opens only web, email and telephone links.");
-      const file = this.#find(draft, href);
+      const file = this.#files.atAddress(draft, href);
       if (!file) throw new Error("No imported page or file has that address.");
       return await this.#store(file);
     } catch (error) {
@@ -144,7 +131,7 @@ export class Linker {
     const inline = fromDataUrl(src);
     if (inline) return this.parts.store.add(new Blob([inline.bytes]), `image.${inline.extension}`);
     if (!isRelative(src) && (!UNREACHABLE.test(src) || src.startsWith("data:"))) return src;
-    const file = this.#find(draft, src);
+    const file = this.#files.atAddress(draft, src);
     try {
       if (!file || !imageType(file.path))
         throw new Error("It is not among the imported files, or is not in a format for the web.");
@@ -154,11 +141,6 @@ export class Linker {
       this.parts.report.note(draft.path, `The image ${src} is missing. ${(error as Error).message}`);
       return src;
     }
-  }
-
-  #find(draft: Draft, address: string): SourceFile | undefined {
-    const found = this.#files.find(draft.path, address) ?? this.#byName(this.#fileNames, draft, address);
-    return found ?? (this.#hasFolders ? undefined : this.#files.findByName(address));
   }
 
   #store(file: SourceFile): Promise<string> {

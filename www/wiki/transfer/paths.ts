@@ -5,6 +5,8 @@ const MAX_NAME_BYTES = 100;
 const RESERVED = /^((con|prn|aux|nul|com\d|lpt\d)(\.|$)|__MACOSX$|node_modules$)/i;
 
 export const MARKDOWN = /\.(md|markdown|mdown|mkdown|mdwn|mkdn?|mdx|[rq]md|txt)$/i;
+/** Such a file is an attachment if a Markdown page links to it, and otherwise a page. */
+export const PLAIN_TEXT = /\.txt$/i;
 /** The other formats in which a GitHub wiki stores pages. */
 export const OTHER_MARKUP = /\.(adoc|asciidoc|creole|mediawiki|org|pod|rdoc|re?st|textile|wiki)$/i;
 
