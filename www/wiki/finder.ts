@@ -2,7 +2,7 @@
 import { byTestId, element, say } from "../shared/dom.js";
 import type { Page } from "./catalog.js";
 import { openDialog } from "./dialog.js";
-import { type Found, Search } from "./search.js";
+import { type Found, MOST, Search } from "./search.js";
 import type { OpenSpaces } from "./spaces/open-spaces.js";
 
 export function openFinder(spaces: OpenSpaces, recent: readonly Page[], open: (found: Found) => void): void {
@@ -52,7 +52,7 @@ export function openFinder(spaces: OpenSpaces, recent: readonly Page[], open: (f
     const size = searches.reduce((sum, { workspace }) => sum + workspace.catalog.size, 0);
     const unopened = searches.length < spaces.listed.length ? " Some spaces are not open yet." : "";
     const all = complete < size ? ` Still reading: ${complete} of ${size} pages.` : unopened;
-    say(told, words === "" ? `Recent pages. Your searches stay in this browser.${all}` : found.length === 0 ? `No page has “${words}”.${all}` : `${found.length === 30 ? "The best 30" : found.length} found.${all}`);
+    say(told, words === "" ? `Recent pages. Your searches stay in this browser.${all}` : found.length === 0 ? `No page has “${words}”.${all}` : `${found.length >= MOST ? `The best ${found.length}` : found.length} found.${all}`);
     choose(chosen);
   };
   input.addEventListener("input", () => {
@@ -89,7 +89,8 @@ export function openFinder(spaces: OpenSpaces, recent: readonly Page[], open: (f
 function row({ lane, title, before, match, after }: Found, index: number, spaces: OpenSpaces): HTMLElement {
   const { workspace, page } = spaces.find(lane) ?? {};
   const above = (page && workspace?.catalog.ancestors(page).map((it) => it.title)) ?? [];
-  const path = (workspace?.space.isPrivate ? [workspace.space.name, ...above] : above).join(" / ");
+  const place = (workspace?.space.isPrivate ? [workspace.space.name, ...above] : above).join(" / ");
+  const path = [page?.isArchived && "Archived", place].filter(Boolean).join(" · ");
   return element(
     "li",
     { role: "option", id: `found-${index}`, "data-lane": lane, "aria-selected": "false" },

@@ -26,7 +26,7 @@ const COMMENTS_START = "\n\u2063";
 const SMALL_WIKI = 500;
 /** How long a page rests after a change before it is read again. */
 const REST_MS = 400;
-const MOST = 30;
+export const MOST = 30;
 const AROUND = 70;
 
 /** The words of a text, block by block. */
@@ -78,14 +78,14 @@ export class Search extends EventTarget {
   }
 
   get #candidates() {
-    const pages = this.workspace.catalog.all.filter(({ isArchived }) => !isArchived);
-    return pages.map(({ lane, title }) => ({ lane, name: title, title: this.#termsOfTitle(lane, title), text: "", terms: "", ...this.#texts.get(lane) }));
+    return this.workspace.catalog.all.map(({ lane, title, isArchived }) => ({ lane, isArchived, name: title, title: this.#termsOfTitle(lane, title), text: "", terms: "", ...this.#texts.get(lane) }));
   }
 
-  /** Ranks the pages of several spaces together. */
+  /** Ranks the pages of several spaces together. Archived pages come after the others, and have their own limit. */
   static find(searches: readonly Search[], query: string): Found[] {
-    return rank(searches.flatMap((search) => search.#candidates), query)
-      .slice(0, MOST)
+    const ranked = rank(searches.flatMap((search) => search.#candidates), query);
+    return [false, true]
+      .flatMap((isArchived) => ranked.filter(({ page }) => page.isArchived === isArchived).slice(0, MOST))
       .map(({ page: { lane, name, text }, words }) => {
         const shown = around(text, [fold(query), ...words]);
         const marked = shown.match && !fold(name).includes(fold(query)) ? [fold(shown.match)] : [];

@@ -1,6 +1,8 @@
 /** Adds chosen, pasted and dropped files to a page, as images or as links. */
 import type { Editor, Extension, JSONContent } from "@tiptap/core";
 import { FileHandler } from "@tiptap/extension-file-handler";
+import { Fragment } from "@tiptap/pm/model";
+import { TextSelection, type Transaction } from "@tiptap/pm/state";
 import { fromDataUrl, toDataUrl } from "../files/data-url.js";
 import type { FileStore } from "../files/file-store.js";
 import { imageExtension, imageType, MAX_IMAGE_BYTES } from "../files/image-types.js";
@@ -32,7 +34,20 @@ async function contentFor(store: FileStore, file: File, kind: Kind): Promise<JSO
   ];
 }
 
-/** Inserts each file at the cursor. A file that fails is reported and does not stop the others. */
+/** Replaces nothing, because the selection can change while a file is read. A code block can hold no link or image. */
+function insertAfterSelection(tr: Transaction, content: JSONContent[]): boolean {
+  const { $to, empty } = tr.selection;
+  const { schema } = tr.doc.type;
+  const isInline = $to.parent.inlineContent && !$to.parent.type.spec.code;
+  const needsSpace = isInline && !empty && /\S$/.test($to.nodeBefore?.text ?? "");
+  const inline = Fragment.fromJSON(schema, needsSpace ? [{ type: "text", text: " " }, ...content] : content);
+  const at = $to.parent.type.spec.code ? $to.after() : $to.pos;
+  tr.insert(at, isInline ? inline : schema.node("paragraph", null, inline));
+  tr.setSelection(TextSelection.near(tr.doc.resolve(tr.mapping.map(at)), -1));
+  return true;
+}
+
+/** Inserts each file after the selection. A file that fails is reported and does not stop the others. */
 export async function insertFiles(editor: Editor, store: FileStore, files: readonly File[], kind: Kind): Promise<void> {
   const failures: string[] = [];
   for (const file of files) {
@@ -40,7 +55,12 @@ export async function insertFiles(editor: Editor, store: FileStore, files: reado
       const content = await contentFor(store, file, kind);
       if (editor.isDestroyed) throw new Error(`${file.name} was not added because you left the page. Add it again.`);
       if (!editor.isEditable) throw new Error(`${file.name} was not added because this page is read-only.`);
-      editor.chain().focus().insertContent(content).run();
+      editor
+        .chain()
+        .focus()
+        .command(({ tr }) => insertAfterSelection(tr, content))
+        .scrollIntoView()
+        .run();
     } catch (error) {
       failures.push(
         error instanceof DOMException

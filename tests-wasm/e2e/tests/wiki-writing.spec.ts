@@ -1,0 +1,80 @@
+/** Searching the archive, attaching, linking, importing text files, pasting checklists, and the drawer. */
+import { readFileSync } from "node:fs";
+import { look } from "../support/look.js";
+import { expect } from "../support/test.js";
+import { test } from "../support/wiki-team.js";
+
+const file = (name: string, text: string) => ({ name, mimeType: "text/plain", buffer: Buffer.from(text) });
+
+test("search finds an archived page after the others, and says that it is archived", async ({ team }) => {
+  const ada = await team.join("Ada", team.ownerLink);
+  await ada.addPage("Harbour", "The old harbour had a crane.");
+  await ada.menu("archive-page");
+  await ada.addPage("Travel", "Meet at the harbour.");
+  await ada.open("Meet at");
+  await ada.part("find").click();
+  await ada.part("finder-input").fill("harbour");
+  await expect(ada.part("found").getByRole("option")).toContainText([/^Travel/, /^HarbourArchived/]);
+  await look(ada.page, "search-archived");
+  await ada.closeDialogs();
+  await ada.open("crane");
+  await expect(ada.part("note")).toContainText("This page is archived");
+  await expect(ada.editor.locator("mark")).toHaveText("crane");
+});
+
+test("an attached file keeps the selected words, and is a link after a code block", async ({ team }) => {
+  const ada = await team.join("Ada", team.ownerLink);
+  const { editor, page } = ada;
+  const attach = (...names: string[]) =>
+    ada.choose(
+      page.getByRole("button", { name: "Attach a file" }),
+      names.map((name) => file(name, name)),
+    );
+  await ada.addPage("Offer", "See the contract");
+  await page.keyboard.press("Control+Shift+ArrowLeft");
+  await attach("a.pdf", "b.pdf");
+  await expect(editor).toHaveText("See the contract a.pdf b.pdf");
+  await page.keyboard.press("Control+a");
+  await attach("c.pdf");
+  await expect(editor.locator("p")).toHaveText(["See the contract a.pdf b.pdf", "c.pdf"]);
+
+  await ada.addPage("Script", "make all");
+  await page.getByRole("button", { name: "Code block" }).click();
+  await page.keyboard.press("Control+Shift+ArrowLeft");
+  await attach("d.log", "e.log");
+  await expect(editor.locator("pre + p a")).toHaveText(["d.log", "e.log"]);
+  await expect(editor.locator("pre")).toHaveText("make all");
+
+  await ada.addPage("Table");
+  await ada.paste({ "text/plain": "| one | two |\n| --- | --- |\n| three | four |" });
+  await editor.getByText("three").click();
+  await editor.getByText("four").click({ modifiers: ["Shift"] });
+  await attach("f.csv");
+  await expect(editor.locator("td")).toHaveText(["three", /four\s*f\.csv/]);
+});
+
+test("an import attaches a linked text file, and makes a page of an unlinked one", async ({ team }) => {
+  const ada = await team.join("Ada", team.ownerLink);
+  const packages = "# pinned\nflask==2.*\n__main__\n";
+  await ada.choose(ada.part("first-import"), [
+    file("Setup.md", "Install [the packages](requirements.txt)."),
+    file("requirements.txt", packages),
+    file("Ideas.txt", "A loose note."),
+  ]);
+  await expect(ada.part("tree").getByRole("treeitem")).toHaveText(["Setup", "Ideas"]);
+  const [download] = await Promise.all([ada.page.waitForEvent("download"), ada.editor.getByText("packages").click()]);
+  expect(readFileSync(await download.path(), "utf8")).toBe(packages);
+});
+
+test("a pasted checklist of Confluence keeps its ticks", async ({ team }) => {
+  const ada = await team.join("Ada", team.ownerLink);
+  for (const html of [
+    '<ul class="inline-task-list"><li class="checked" data-inline-task-id="1">desks</li><li data-inline-task-id="2">movers</li></ul>',
+    '<div data-node-type="actionList" data-pm-slice="0 0 []"><div data-task-local-id="1" data-task-state="DONE">desks</div><div data-task-local-id="2" data-task-state="TODO">movers</div></div>',
+  ]) {
+    await ada.addPage("Move");
+    await ada.paste({ "text/html": html });
+    await expect(ada.editor.locator("li[data-checked=true] p")).toHaveText("desks");
+    await expect(ada.editor.locator("li[data-checked=false] p")).toHaveText("movers");
+  }
+});
