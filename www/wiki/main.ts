@@ -7,6 +7,7 @@ import type { Page } from "./catalog.js";
 import { addProperty } from "./content/properties.js";
 import { openDevices } from "./devices.js";
 import { action, chooseFiles, openDialog } from "./dialog.js";
+import { installDrawer, showDrawer } from "./drawer.js";
 import { openFinder } from "./finder.js";
 import { History } from "./history/versions.js";
 import { openHistory } from "./history/dialog.js";
@@ -66,7 +67,7 @@ class Wiki {
     this.#assurance = new Assurance(membership);
     this.#spaces = new OpenSpaces(membership, texts, (space) => this.#attach(space));
     this.#sidebar = new Sidebar(membership, this.#spaces, (id) => void this.#add(this.#spaces.get(id)?.workspace, null).catch(showError));
-    drawTools(() => this.#view?.editor ?? null, () => this.#view?.workspace ?? null);
+    drawTools(() => this.#view?.editor ?? null, () => this.#view?.workspace ?? null, () => [...this.#views.keys()]);
   }
 
   async run(): Promise<void> {
@@ -178,7 +179,7 @@ class Wiki {
     this.#sidebar.select(lane);
     if (lane === null) document.title = this.membership.info.title;
     if (found.kind === "absent") return;
-    if (lane !== null || found.workspace !== this.#view?.workspace) this.#side(false);
+    if (lane !== null || found.workspace !== this.#view?.workspace) showDrawer(false);
     this.#view = this.#views.get(found.workspace);
     this.#assurance.select(found.workspace);
     if (lane === null) return;
@@ -196,6 +197,7 @@ class Wiki {
   }
 
   #showFound(found: Found): void {
+    showDrawer(false);
     this.#navigate(found.lane);
     this.#view?.mark(found);
     if (found.words.length > 0) this.#place.showHit();
@@ -216,9 +218,7 @@ class Wiki {
       event.preventDefault();
       byTestId("page").focus();
     });
-    on("open-side", () => this.#side(true));
-    on("close-side", () => this.#side(false));
-    on("scrim", () => this.#side(false));
+    installDrawer();
     on("more", () => this.#menu(byTestId("menu").hidden));
     document.addEventListener("keydown", (event) => {
       if (event.key === "k" && (event.ctrlKey || event.metaKey)) {
@@ -227,7 +227,7 @@ class Wiki {
       }
       if (event.key === "Escape") {
         this.#menu(false);
-        this.#side(false);
+        showDrawer(false);
       }
     });
     document.addEventListener("pointerdown", ({ target }) => {
@@ -322,15 +322,6 @@ class Wiki {
         : element("ul", { class: "people" }, ...archived.map(row)),
     );
     dialog.addEventListener("click", ({ target }) => (target as Element).closest("a") && dialog.close());
-  }
-
-  #side(isOpen: boolean): void {
-    const closesOverFocus = !isOpen && document.body.dataset["side"] === "open" && byTestId("side").contains(document.activeElement);
-    if (closesOverFocus) byTestId("open-side").focus();
-    document.body.dataset["side"] = isOpen ? "open" : "closed";
-    byTestId("open-side").setAttribute("aria-expanded", String(isOpen));
-    byTestId("scrim").hidden = !isOpen;
-    if (isOpen) byTestId("close-side").focus();
   }
 
   #drawMembers(): void {

@@ -2,11 +2,10 @@
 import type { Editor } from "@tiptap/core";
 import { byTestId, element, graphic } from "../shared/dom.js";
 import { insertFiles } from "./content/insert-files.js";
+import { linkTargets } from "./content/link-targets.js";
 import { openLinkDialog } from "./content/links.js";
 import { chooseFiles } from "./dialog.js";
 import type { Workspace } from "./workspace.js";
-
-type Parts = Pick<Workspace, "catalog" | "files">;
 
 interface Tool {
   name: string;
@@ -14,7 +13,7 @@ interface Tool {
   face: string;
   keys?: string;
   isOn?: (editor: Editor) => boolean;
-  run(editor: Editor, parts: Parts): void;
+  run(editor: Editor, workspace: Workspace, all: Workspace[]): void;
 }
 
 const TOOLS: readonly (Tool | null)[] = [
@@ -31,7 +30,7 @@ const TOOLS: readonly (Tool | null)[] = [
   { name: "Quote", face: "M3 3v10M6.5 5H14M6.5 8H14M6.5 11h5", isOn: (editor) => editor.isActive("blockquote"), run: (editor) => editor.chain().focus().toggleBlockquote().run() },
   { name: "Code block", face: "M2 3h12v10H2zM5 6l2 2-2 2M9 10h2", isOn: (editor) => editor.isActive("codeBlock"), run: (editor) => editor.chain().focus().toggleCodeBlock().run() },
   null,
-  { name: "Link", face: "M6 10l4-4M7 4.5l1-1a3.1 3.1 0 014.5 4.5l-1 1M9 11.5l-1 1A3.1 3.1 0 013.5 8l1-1", isOn: (editor) => editor.isActive("link"), run: (editor, { catalog }) => openLinkDialog(editor, catalog) },
+  { name: "Link", face: "M6 10l4-4M7 4.5l1-1a3.1 3.1 0 014.5 4.5l-1 1M9 11.5l-1 1A3.1 3.1 0 013.5 8l1-1", isOn: (editor) => editor.isActive("link"), run: (editor, workspace, all) => openLinkDialog(editor, linkTargets(workspace, all)) },
   { name: "Image", face: "M2 3h12v10H2zM2 11l4-4 5 6M11 6h.01", run: (editor, { files }) => chooseFiles("image/*", (chosen) => void insertFiles(editor, files, chosen, "image")) },
   { name: "Attach a file", face: "M13 7.5l-5 5a3.2 3.2 0 01-4.5-4.5l5-5a2.1 2.1 0 013 3l-5 5a1 1 0 01-1.5-1.5L9.5 5", run: (editor, { files }) => chooseFiles("", (chosen) => void insertFiles(editor, files, chosen, "attachment")) },
   { name: "Table", face: "M2 3h12v10H2zM2 7h12M6 3v10M10 3v10", run: (editor) => editor.chain().focus().insertTable().run() },
@@ -91,7 +90,7 @@ function tableMenu(editor: () => Editor | null): HTMLSelectElement {
 const bar = () => byTestId("tools");
 
 /** Draws the buttons once, before there is an editor: nothing moves when it comes. */
-export function drawTools(editor: () => Editor | null, parts: () => Parts | null): void {
+export function drawTools(editor: () => Editor | null, workspace: () => Workspace | null, all: () => Workspace[]): void {
   const made = TOOLS.map((tool) => {
     if (!tool) return element("span", { class: "gap", "aria-hidden": "true" });
     const { name, face, keys, isOn, run } = tool;
@@ -101,8 +100,8 @@ export function drawTools(editor: () => Editor | null, parts: () => Parts | null
     button.addEventListener("mousedown", (event) => event.preventDefault());
     button.addEventListener("click", () => {
       const open = editor();
-      const shown = parts();
-      if (open && shown) run(open, shown);
+      const shown = workspace();
+      if (open && shown) run(open, shown, all());
     });
     return button;
   });

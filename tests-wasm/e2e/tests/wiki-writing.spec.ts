@@ -2,6 +2,7 @@
 import { readFileSync } from "node:fs";
 import { look } from "../support/look.js";
 import { expect } from "../support/test.js";
+import { addPageIn, createSpace } from "../support/wiki-spaces.js";
 import { test } from "../support/wiki-team.js";
 
 const file = (name: string, text: string) => ({ name, mimeType: "text/plain", buffer: Buffer.from(text) });
@@ -53,6 +54,35 @@ test("an attached file keeps the selected words, and is a link after a code bloc
   await expect(editor.locator("td")).toHaveText(["three", /four\s*f\.csv/]);
 });
 
+test("the link dialog takes a title in any letter case, and of another space", async ({ team }) => {
+  const ada = await team.join("Ada", team.ownerLink);
+  const addresses: string[] = [];
+  const note = () => addresses.push(new URL(ada.page.url()).hash);
+  await ada.addPage("Café Rules");
+  note();
+  await ada.addPage("Budget");
+  note();
+  await createSpace(ada, "Board");
+  await addPageIn(ada, "Board", "Budget", "");
+  note();
+  await addPageIn(ada, "Board", "Minutes", "See ");
+  const [rules, common, own] = addresses;
+  const wiki = await ada.part("wiki-name").textContent();
+  for (const [typed, address] of [
+    ["Café Rules", rules],
+    ["cafe rules", rules],
+    ["BUDGET", own],
+    [`${wiki} / budget`, common],
+  ]) {
+    await ada.write("");
+    await ada.page.getByRole("button", { name: "Link", exact: true }).click();
+    await ada.part("link-target").fill(typed);
+    await ada.page.keyboard.press("Enter");
+    await expect(ada.editor.locator("p").last().locator("a"), typed).toHaveAttribute("href", address);
+    await ada.page.keyboard.type(" and more words");
+  }
+});
+
 test("an import attaches a linked text file, and makes a page of an unlinked one", async ({ team }) => {
   const ada = await team.join("Ada", team.ownerLink);
   const packages = "# pinned\nflask==2.*\n__main__\n";
@@ -77,4 +107,25 @@ test("a pasted checklist of Confluence keeps its ticks", async ({ team }) => {
     await expect(ada.editor.locator("li[data-checked=true] p")).toHaveText("desks");
     await expect(ada.editor.locator("li[data-checked=false] p")).toHaveText("movers");
   }
+});
+
+test("at phone width the drawer takes the focus, holds it and gives it back", async ({ team }) => {
+  const ada = await team.join("Ada", team.ownerLink);
+  const { page } = ada;
+  await ada.addPage("Plans", "Text");
+  // The drawer slides in only with motion.
+  await page.emulateMedia({ reducedMotion: "no-preference" });
+  await page.setViewportSize({ width: 390, height: 800 });
+  await expect(ada.part("side")).toBeHidden();
+  await ada.part("open-side").press("Enter");
+  await expect(ada.part("close-side")).toBeFocused();
+  await page.keyboard.press("Shift+Tab");
+  await expect(ada.part("archive")).toBeFocused();
+  await page.keyboard.press("Tab");
+  await expect(ada.part("close-side")).toBeFocused();
+  await page.keyboard.press("Escape");
+  await expect(ada.part("open-side")).toBeFocused();
+  await page.keyboard.press("Enter");
+  await ada.open("Plans");
+  await expect(ada.part("side"), "a search for the open page closes the drawer too").toBeHidden();
 });

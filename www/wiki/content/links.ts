@@ -1,7 +1,6 @@
 /** Following and editing links. */
 import type { Editor } from "@tiptap/core";
 import { element } from "../../shared/dom.js";
-import type { Catalog } from "../catalog.js";
 import { openDialog, submitForm } from "../dialog.js";
 import { parseFileAddress } from "../files/address.js";
 import { download } from "../files/dialogs.js";
@@ -10,6 +9,7 @@ import { showError } from "../note.js";
 import { addressOf, isThisWiki } from "../route.js";
 import { isRelative } from "./addresses.js";
 import { findPlace } from "./anchors.js";
+import { findTarget, type LinkTarget } from "./link-targets.js";
 
 const PROTOCOLS = ["http:", "https:", "mailto:", "tel:"];
 
@@ -54,13 +54,13 @@ function toAddress(text: string): string {
   throw new Error("Enter a page title, a web address or an email address.");
 }
 
-export function openLinkDialog(editor: Editor, catalog: Catalog): void {
-  const pages = catalog.outline();
+export function openLinkDialog(editor: Editor, targets: readonly LinkTarget[]): void {
+  const offered = targets.filter(({ page }) => !page.isArchived);
   const input = element("input", { list: "link-pages", autocomplete: "off", "data-testid": "link-target" });
   input.value = editor.getAttributes("link").href ?? "";
   const apply = (): void => {
     const text = input.value.trim();
-    const page = pages.find((page) => catalog.path(page) === text) ?? pages.find(({ title }) => title === text);
+    const page = findTarget(targets, text);
     const href = page ? addressOf(page) : text && toAddress(text);
     dialog.close();
     const chain = editor.chain().focus().extendMarkRange("link");
@@ -73,7 +73,7 @@ export function openLinkDialog(editor: Editor, catalog: Catalog): void {
     "link",
     "Link",
     submitForm("Apply", apply, element("label", {}, "Page title or web address", input)),
-    element("datalist", { id: "link-pages" }, ...pages.map((page) => element("option", { value: catalog.path(page) }))),
+    element("datalist", { id: "link-pages" }, ...offered.map(({ label }) => element("option", { value: label }))),
     element("p", { class: "fine" }, "Leave the field empty to remove the link."),
   );
   input.focus();
