@@ -152,9 +152,10 @@ impl Log {
         header: &RecordHeader,
         body_hash: &Bytes32,
     ) -> anyhow::Result<Known> {
-        // §11.1 knows a message by its holder. An earlier attempt of a marked append may have been stored that way.
-        let holder_key = sender.may_retry().then(|| Accepted::key(holder, &header.client_message_id));
-        if let Some((sequence, before)) = Accepted::find(transaction, holder_key)? {
+        // §11.1 knows a message by its holder. An earlier attempt of a marked append may have been stored that way,
+        // also one that the client does not remember.
+        let holder_key = Accepted::key(holder, &header.client_message_id);
+        if let Some((sequence, before)) = Accepted::find(transaction, Some(holder_key))? {
             if sender.once.is_none() || before.body_hash == *body_hash {
                 return self.answer_retry(transaction, sequence, before, body_hash).map(Known::Answered);
             }
