@@ -36,8 +36,6 @@ for (const transport of ["web-socket", "long-poll"] as const) {
     await world.eventually(() => expect(failures).toContain("provider/stream-suspended"));
     expect(view.shown).toEqual([1]);
     await app.control("chain", { operation: "resume" });
-    // The client tries again only in a new session.
-    await app.control("link", { cut: true });
     await world.eventually(() => expect(view.shown).toEqual([1, 2]));
   });
 

@@ -346,7 +346,8 @@ impl Engine {
             self.pause_outbox(now_ms);
         } else if kind.invalidates_session() {
             self.append_not_taken(number, now_ms);
-        } else if kind.may_pass() {
+        } else if kind.may_pass() || kind == ErrorKind::StreamSuspended {
+            // A session outlasts a suspension, and is not told of its end.
             self.append_not_taken(number, now_ms);
             self.fail(None, Failure::from(error));
         } else if is_of_session(kind) {
@@ -533,7 +534,6 @@ const fn is_of_session(kind: ErrorKind) -> bool {
     matches!(
         kind,
         ErrorKind::StreamNotActive
-            | ErrorKind::StreamSuspended
             | ErrorKind::ProviderEpochStale
             | ErrorKind::AuthorizationGenerationStale
             | ErrorKind::InvalidGrant
