@@ -480,3 +480,17 @@ test("appends that wait behind one of a lost history go out in order after a rec
   const { texts } = follow(await team.join("reader"), "chat", { from: "start" });
   await world.eventually(() => expect(texts).toEqual(["before", "acknowledged", "queued"]));
 });
+
+for (const move of ["recover", "migrate"]) {
+  test(`the owner's client that appends all through a call of ${move} names the change`, async (world) => {
+    const team = await start(world, { encrypted: true, authors: true });
+    const owner = await team.admin.connect();
+    await Promise.all(Array.from({ length: 300 }, (_, number) => put(owner, `${number}`)));
+    const append = async () => {
+      for (;;) await put(owner, "more");
+    };
+    const appending = append().catch(({ code }) => code);
+    await team[move]();
+    expect(await appending).toBe("client/stream-changed");
+  });
+}

@@ -108,12 +108,14 @@ export function jsonEndpoint(
   };
 }
 
+const MIGRATING = "The stream is moving. Try again shortly. If it has moved, the endpoint must serve the new stream.";
+
 function failureReply(thrown: unknown, onError: (error: unknown) => void): Reply {
   const error = RemudaError.from(thrown);
   const { code, remedy } = error;
   if (isDeletion(error)) return refusal(410, "stream-deleted", "The stream was deleted.");
   if (NON_MEMBERS[code]) return [403, NON_MEMBERS[code]];
-  if (code === "admin/migrating") return refusal(503, "migrating", "The stream is moving. Try again shortly.");
+  if (code === "admin/migrating") return refusal(503, "migrating", MIGRATING);
   onError(thrown);
   return refusal(remedy === "retry" ? 503 : 500, "failed", `The access endpoint failed with ${code}. See its log.`);
 }

@@ -392,7 +392,7 @@ export class Owner {
 
   /** Resolves to the error of the halt, if there is one. */
   async #haltIfReplaced(remuda: Remuda): Promise<Error | null> {
-    const error = await findReplacement(this.state);
+    const error = await findReplacement(this.state, remuda);
     if (!error || remuda.ended) return error;
     const halting = remuda.halt(error);
     remuda.report(error);

@@ -3,16 +3,24 @@ import type { Remuda } from "../../cbqs/remuda.js";
 import { RemudaError } from "../../common/error.js";
 import { hasCode } from "../../common/failure.js";
 import { serialized } from "../../common/scheduling.js";
-import { withoutClosing } from "../state/life-cycle.js";
+import { migrationOf, withoutClosing } from "../state/life-cycle.js";
 import type { StateFile } from "../state/state.js";
 
-const MEANING = "A recovery or a migration has replaced this stream. Call `connect` again, on the tenant's new stream.";
+const REPLACED =
+  "A recovery or a migration has replaced this stream. Call `connect` again, on the tenant's new stream.";
+const REPLACING =
+  "A recovery or a migration is replacing this stream, so it takes no appends. Call `connect` again once that has ended.";
 
-/** The error with which a client of this stream must halt. Null while the stream is still the tenant's. */
-export async function findReplacement(state: StateFile): Promise<RemudaError | null> {
-  const { phase } = withoutClosing((await state.load()).life);
-  if (phase !== "recovered" && phase !== "moved") return null;
-  return new RemudaError({ code: "client/stream-changed", remedy: "surface", meaning: MEANING });
+const changed = (meaning: string): RemudaError =>
+  new RemudaError({ code: "client/stream-changed", remedy: "surface", meaning });
+
+/** The error with which this client must halt. Null while the stream is the tenant's, or is copied and only read. */
+export async function findReplacement(state: StateFile, remuda: Remuda): Promise<RemudaError | null> {
+  const { life } = await state.load();
+  const { phase } = withoutClosing(life);
+  if (phase === "recovered" || phase === "moved") return changed(REPLACED);
+  const { queued, sent } = remuda.status.outbox;
+  return migrationOf(life) && queued + sent > 0 ? changed(REPLACING) : null;
 }
 
 /** A provider that has lost the stream refuses no grant, so no renewal would notice its successor. */

@@ -361,7 +361,7 @@ export class StreamAdmin {
 
   /**
    * A client with memory storage, every verb and every data key. Close it when you are done.
-   * It only reads while the stream is copied, and halts with `client/stream-changed` once the copy has replaced the stream.
+   * It halts with `client/stream-changed` once a copy has replaced the stream, or if it appends while that copy is made.
    */
   connect(options: Abortable = {}): Promise<Remuda> {
     return abortable(options, async () => {
