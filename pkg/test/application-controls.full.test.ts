@@ -79,6 +79,12 @@ test("a write to a stream of other keys throws", async () => {
   await expect(provider.write("chat", "1")).rejects.toThrow("stream.connect()");
 });
 
+test("a write to a stream of another state throws", async () => {
+  const { provider } = await startApp();
+  await createStream({ ...provider.owner, state: `${provider.owner.state}-other`, name: "other" });
+  await expect(provider.write("chat", "1")).rejects.toMatchObject({ code: "admin/state-stale" });
+});
+
 test.each<[string, (provider: ProviderProcess) => Promise<void>]>([
   ["`write` found no open stream", (provider) => provider.write("chat", "1")],
   ['`chain("suspend")` found no open stream', (provider) => provider.chain("suspend")],

@@ -121,7 +121,7 @@ export class ProviderProcess extends Provider {
     return this.#run.end("SIGTERM");
   }
 
-  /** Starts it again, at its address and over its data. */
+  /** Starts it again, at its address and over its data. The faults and lies of `fault` and `lie` have ended with the old process. */
   async start(): Promise<void> {
     await this.#run.start();
   }

@@ -36,7 +36,7 @@ export interface ProviderOptions {
 export interface Fault {
   /** Every open connection and waiting request ends. */
   cut?: true;
-  /** No request is answered and no connection accepted, until it is false. */
+  /** No request is answered and no connection accepted, until it is false or the provider restarts. */
   offline?: boolean;
   /** Milliseconds that each frame and each range read waits. */
   delayMs?: number;

@@ -16,13 +16,15 @@ const LASTING: readonly FailureCode[] = [
   "provider/chain-unreachable",
 ];
 
-/** Resolves when the records are durable. Throws if the provider refuses them, as it does on a suspended stream. */
+/** Resolves when the records are durable. Throws if the provider refuses them, as it does on a suspended stream, or if another `state` has the stream. */
 export async function writeAsServer(
   owner: OwnerOptions & { node: string },
   streamId: string,
   { lane, text, times = 1 }: Write,
 ): Promise<void> {
   const stream = await openStream({ ...owner, node: owner.node + DIRECT, usualNode: owner.node, streamId });
+  // Another state has the stream's certificates, and readers would refuse a record without one.
+  await stream.owner.requireKnown();
   const remuda = await stream.connect();
   const refused = new Promise<never>((_, reject) => {
     remuda.addEventListener("failure", ({ detail: { failure } }) => {
@@ -30,7 +32,8 @@ export async function writeAsServer(
     });
   });
   const append = async (): Promise<void> => {
-    for (let count = 0; count < times; count++) await (await remuda.append({ lane, payload: text })).durable;
+    const one = async (): Promise<unknown> => (await remuda.append({ lane, payload: text })).durable;
+    await Promise.all(Array.from({ length: times }, one));
   };
   try {
     await Promise.race([append(), refused]);
