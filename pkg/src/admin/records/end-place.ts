@@ -5,8 +5,10 @@ import { storeClient } from "../../cbqs/store/client.js";
 import type { PlaceKey } from "../../cbqs/store/types.js";
 import { RemudaError } from "../../common/error.js";
 import { placeKey } from "../../common/place.js";
+import { type Limited, limited } from "../../common/scheduling.js";
 import { adminError } from "../base/error.js";
 import { randomHex } from "../base/keys.js";
+import { sharedRead } from "../base/shared-read.js";
 import type { StreamClass } from "../base/types.js";
 import { DEFAULT_LANE, decodeLaneEvent } from "./copy-lanes.js";
 import type { Goal } from "./read-lane.js";
@@ -30,8 +32,20 @@ export function provenPlaceOf(record: PlacedItem): ProvenPlace {
   return { place: placeOf(record), digest: evidenceOf(record) };
 }
 
-/** Creates a lane. Its random id makes the receipt new, so every earlier record lies before it. */
-export async function markEnd(remuda: Remuda, streamClass: StreamClass): Promise<End> {
+const marks = new WeakMap<Remuda, () => Promise<End>>();
+const turns = new WeakMap<Remuda, Limited>();
+
+/**
+ * Creates a lane. Its random id makes the receipt new, so every earlier record lies before it.
+ * The calls that wait for one client share its next lane.
+ */
+export function markEnd(remuda: Remuda, streamClass: StreamClass): Promise<End> {
+  const mark = marks.get(remuda) ?? sharedRead(() => createMark(remuda, streamClass));
+  marks.set(remuda, mark);
+  return mark();
+}
+
+async function createMark(remuda: Remuda, streamClass: StreamClass): Promise<End> {
   if (streamClass === "fast") {
     // The receipt of a fast record is not part of the stream's history, so only a checkpoint proves its place.
     const [{ place, digest }, { receipt }] = await readBack(remuda, (laneNonce) => remuda.createLane({ laneNonce }));
@@ -54,7 +68,14 @@ export async function endPlace(remuda: Remuda): Promise<ProvenPlace> {
 }
 
 /** Finds the record that `write` makes from a random nonce, which is its lane's nonce or its message id. */
-async function readBack<T>(remuda: Remuda, write: (nonce: string) => Promise<T>): Promise<[ProvenPlace, T]> {
+function readBack<T>(remuda: Remuda, write: (nonce: string) => Promise<T>): Promise<[ProvenPlace, T]> {
+  // All calls of a client use one subscription, and each removes it at its end.
+  const inTurn = turns.get(remuda) ?? limited(1);
+  turns.set(remuda, inTurn);
+  return inTurn(() => writeAndFind(remuda, write));
+}
+
+async function writeAndFind<T>(remuda: Remuda, write: (nonce: string) => Promise<T>): Promise<[ProvenPlace, T]> {
   const [nonce, stop, spec] = [randomHex(32), new AbortController(), { lanes: [DEFAULT_LANE], from: "now" as const }];
   const lane = await remuda.laneId(nonce);
   const events = remuda.subscribe({ ...spec, onGap: "accept", signal: stop.signal });
