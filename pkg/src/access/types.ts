@@ -29,6 +29,11 @@ export interface AccessOptions extends Pick<ConnectOptions, Shared | "transport"
    * or anything else to decide at the next start. A page asks with the browser's `confirm` by default.
    */
   onDisputed?: (changes: { sinceMs: number; appends: number; documents: number }) => unknown;
+  /**
+   * For an application that moves documents. A deleted document with unsent edits stays stored until `discardEdits()`,
+   * so that the edits can follow the copy. An open `Y.Doc` of a deleted document keeps its content.
+   */
+  keepUnsentEdits?: boolean;
   /** Defaults to `reseal`: an append that waited through a key rotation is encrypted again. */
   staleAppends?: "fail" | "reseal";
   /**

@@ -60,6 +60,8 @@ interface Extensions {
   formers?: ReadonlyMap<string, () => Promise<Remuda>>;
   /** Asks the owner to erase a stored file. */
   eraseFile?: (hash: string) => Promise<FileErasure>;
+  /** The option of `connect(url)`. */
+  keepsUnsentEdits?: boolean;
   /** On a successor stream: the nonce of the copy of the lane that a nonce had before. `isLookup` is set for `laneId`. */
   laneNonce?: (nonce: string, isLookup: boolean) => Promise<string>;
   /** On a successor stream: where a record was first appended. */
@@ -155,6 +157,10 @@ export class Session {
 
   get eraseFile(): Extensions["eraseFile"] {
     return this.#extensions.eraseFile;
+  }
+
+  get keepsUnsentEdits(): Extensions["keepsUnsentEdits"] {
+    return this.#extensions.keepsUnsentEdits;
   }
 
   get laneNonce(): Extensions["laneNonce"] {

@@ -127,7 +127,7 @@ export function clientApi(wasm: (() => WasmSource | Promise<WasmSource>) | null,
         .catch(() => undefined);
       page.usesMemory ||= !isDurable(options);
       const client = { ...api, forgetTenant };
-      const follow = (remuda: Remuda): Remuda => followErasures(remuda, isDurable(options));
+      const follow = (remuda: Remuda): Remuda => followErasures(remuda, isDurable(options), options.keepUnsentEdits);
       if (isNode) return connectThrough(client, target, options).then(follow);
       const guard = new StartGuard(options, options.sessions as Sessions);
       return guard.run((guarded) => connectThrough(client, target, guarded, guard)).then(follow).finally(() => void delayed.then(discardWorker));

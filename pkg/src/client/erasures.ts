@@ -12,8 +12,9 @@ function load(): Promise<typeof import("./forget.js")> {
 }
 
 /** A client that starts without stored data needs only the orders that come later. */
-export function followErasures(remuda: Remuda, hasStoredData: boolean): Remuda {
+export function followErasures(remuda: Remuda, hasStoredData: boolean, keepsUnsentEdits = false): Remuda {
   const { session } = remuda;
+  session.extend({ keepsUnsentEdits });
   const report = (thrown: unknown): unknown => remuda.ended || remuda.report(thrown);
   const fetchOrders = (isClaimed: boolean): unknown =>
     session.authority && load().then((module) => module.fetchOrders(remuda, isClaimed), report);

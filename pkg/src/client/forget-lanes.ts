@@ -20,13 +20,23 @@ export async function takeOrders(remuda: Remuda, orders: VerifiedOrder[]): Promi
   await forget(remuda, news);
 }
 
-/** It can be repeated after an interruption. */
-export async function forget(remuda: Remuda, orders: VerifiedOrder[]): Promise<void> {
-  const lanes = new Set(orders.filter(({ isWholeLane }) => isWholeLane).map(({ lane }) => lane));
+/** It can be repeated after an interruption. Resolves to false if a document stays for its unsent edits. */
+export async function forget(remuda: Remuda, orders: VerifiedOrder[]): Promise<boolean> {
+  const { keepsUnsentEdits } = remuda.session;
+  const ordered = new Set(orders.filter(({ isWholeLane }) => isWholeLane).map(({ lane }) => lane));
+  const kept = keepsUnsentEdits && ordered.size > 0 ? await editedAmong(remuda, ordered) : new Set();
+  const lanes = new Set([...ordered].filter((lane) => !kept.has(lane)));
   const hashes = new Set(orders.flatMap(({ files }) => files));
   if (lanes.size > 0) await inTurn(() => forgetDocuments(remuda, lanes));
-  if (lanes.size + hashes.size > 0) await forgetFiles(remuda, hashes, lanes);
+  // After a restore, a cached file that the provider lacks may be the only copy. Moved files get orders of their own.
+  const fileLanes = keepsUnsentEdits ? new Set<string>() : lanes;
+  if (fileLanes.size + hashes.size > 0) await forgetFiles(remuda, hashes, fileLanes);
   if (lanes.size > 0) await dismissAll(remuda, lanes);
+  return kept.size === 0;
+}
+
+async function editedAmong(remuda: Remuda, lanes: Set<string>): Promise<Set<string>> {
+  return (await findRemains(documentsOf(remuda), lanes)).editedLanes;
 }
 
 async function forgetDocuments(remuda: Remuda, lanes: Set<string>): Promise<void> {

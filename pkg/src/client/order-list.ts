@@ -24,6 +24,9 @@ interface Cursor {
   announced: number;
 }
 
+/** `isApplied` says whether everything that the orders since the last call name is deleted. */
+type StoreCursor = (cursor: Cursor, isApplied: boolean) => Promise<void>;
+
 const START: Cursor = { version: 1, last: "0".repeat(64), listed: 0, announced: 0 };
 
 const turns = new WeakMap<Remuda, Limited>();
@@ -53,8 +56,13 @@ async function applyNew(remuda: Remuda, isClaimed: boolean): Promise<void> {
   const announced = remuda.session.facts?.erasures ?? 0;
   const stored = (await table.get<Cursor>("cursor")) ?? START;
   if (stored.announced === announced && !isClaimed) return;
-  const store = (cursor: Cursor): Promise<void> =>
-    remuda.ended ? Promise.reject(remuda.ended) : table.put("cursor", cursor);
+  let isComplete = true;
+  const store: StoreCursor = async (cursor, isApplied) => {
+    if (remuda.ended) throw remuda.ended;
+    // The order of a document that stays for its unsent edits must be read again.
+    isComplete &&= isApplied;
+    if (isComplete) await table.put("cursor", cursor);
+  };
   // A restored provider gets its orders again, perhaps fewer and in another sequence. New ones may then lie before the cursor.
   let cursor = await applyAfter(remuda, announced < stored.announced && !isClaimed ? START : stored, store);
   if (cursor.listed < announced) cursor = await applyAfter(remuda, START, store);
@@ -62,10 +70,10 @@ async function applyNew(remuda: Remuda, isClaimed: boolean): Promise<void> {
     const details = `it lists ${cursor.listed} of the owner's ${announced} erasure orders`;
     throw RemudaError.client("client/snapshot-store", details);
   }
-  await store({ ...cursor, announced });
+  await store({ ...cursor, announced }, true);
 }
 
-async function applyAfter(remuda: Remuda, from: Cursor, store: (cursor: Cursor) => Promise<void>): Promise<Cursor> {
+async function applyAfter(remuda: Remuda, from: Cursor, store: StoreCursor): Promise<Cursor> {
   const port: Port<"applyOrders"> = remuda.port;
   const passed = new Set<string>();
   for (let cursor = from; ; ) {
@@ -74,12 +82,15 @@ async function applyAfter(remuda: Remuda, from: Cursor, store: (cursor: Cursor) 
     });
     if (status !== 200) throw RemudaError.client("client/snapshot-store", `the erasure orders: ${cause}`);
     const orders = await port.call("applyOrders", [bytes, remuda.session.authority as string]);
-    await forget(remuda, orders);
+    const isApplied = await forget(remuda, orders);
     await forgetOriginals(remuda, orders);
     passed.add(cursor.last);
     cursor = { ...cursor, last: orders.at(-1)?.id ?? cursor.last, listed: cursor.listed + orders.length };
-    if (orders.length < PAGE_ORDERS) return cursor;
+    if (orders.length < PAGE_ORDERS) {
+      if (!isApplied) await store(cursor, false);
+      return cursor;
+    }
     if (passed.has(cursor.last)) throw RemudaError.client("client/snapshot-store", "its list of orders repeats itself");
-    await store(cursor);
+    await store(cursor, isApplied);
   }
 }

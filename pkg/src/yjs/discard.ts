@@ -43,10 +43,12 @@ export async function discardEdits({ document, journal, lane, stream: { remuda }
   for (;;) {
     const changed = new Promise((resolve) => remuda.addEventListener("status", resolve, { once: true }));
     const left = (await dismissible(remuda, lane)).filter((entry) => copies.includes(entry));
-    if (left.length === 0) return;
+    if (left.length === 0) break;
     await Promise.all(left.map((entry) => remuda.dismiss(entry)));
     await changed;
   }
+  // A deleted document may have stayed for these edits.
+  if (remuda.session.keepsUnsentEdits) remuda.dispatchEvent(new Event("orders-claimed"));
 }
 
 /** An emptied document has a new client id. Editors would show the cursor of the old one as a collaborator's. */

@@ -350,7 +350,7 @@ export class Document {
     replica.clear();
     edits.dropRelayed();
     this.unaccepted.clear();
-    if (view && edits.all.length === 0) {
+    if (view && edits.all.length === 0 && !this.link?.stream.remuda.session.keepsUnsentEdits) {
       this.#observed(() => clear(view, this.observer?.origin));
       this.#observed(() => this.observer?.refilled());
     }

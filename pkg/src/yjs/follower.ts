@@ -102,7 +102,8 @@ export class Follower {
     const subscription = this.#subscription;
     if (batch.key !== subscription?.id) return;
     const { end, firstSequence, erasedLanes } = batch;
-    if (erasedLanes.length > 0) this.hub.erase(new Set(erasedLanes));
+    // With `keepUnsentEdits`, the client first looks for the stored edits of all tabs.
+    if (erasedLanes.length > 0 && !this.hub.remuda.session.keepsUnsentEdits) this.hub.erase(new Set(erasedLanes));
     const startOfEpoch = Number(end.brokerEpoch) === this.#heads?.epoch ? subscription.place : NEVER;
     const after = batch.after ?? (firstSequence > 0n ? placeKey(end.brokerEpoch, firstSequence - 1n) : startOfEpoch);
     subscription.place = end.place;

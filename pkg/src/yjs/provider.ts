@@ -1,5 +1,5 @@
 import { Awareness } from "y-protocols/awareness";
-import type * as Y from "yjs";
+import * as Y from "yjs";
 import { typistOf } from "../access/typist.js";
 import { documentItem } from "../cbqs/document-items.js";
 import type { Remuda } from "../cbqs/remuda.js";
@@ -15,6 +15,7 @@ import { disputedError, documentError, unacceptedError, WRONG_CLASS } from "../d
 import { Diagnosis } from "./diagnosis.js";
 import { discardEdits, followClientId } from "./discard.js";
 import { Document } from "./document.js";
+import type { Edits } from "./edits.js";
 import { Emitter } from "./emitter.js";
 import { Hub } from "./hub.js";
 import { laneNonce, lanesOf } from "./lanes.js";
@@ -31,12 +32,17 @@ import { isOpened, type State } from "./state.js";
 import { claim, Subdocuments } from "./subdocuments.js";
 import type { Completeness, DocumentAuthor, DurablePlace, ProviderOptions, PublishedSnapshot, Room } from "./types.js";
 import { UnsentEdits } from "./unsent-edits.js";
+import { encodeState } from "./updates.js";
 
 const ROLLED_BACK = /* @__PURE__ */ documentError("client/stream-rolled-back");
 const UNACCEPTED = /* @__PURE__ */ unacceptedError();
 const DISPUTED = /* @__PURE__ */ disputedError();
 /** The code of a `closed` event: that of a server which took a decision. */
 const CLOSED = 4_400;
+
+function checkRoom(room: Room): void {
+  if (typeof room !== "string" && !room?.awareness) throw invalid("room", "a name or { document, awareness }", room);
+}
 
 /** The events of a {@link RemudaProvider}, as `y-websocket` has them, and what only a verified stream can tell. */
 export interface ProviderEvents {
@@ -80,12 +86,14 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
   shouldConnect = false;
   wsconnected = false;
   wsconnecting = false;
-  readonly #document: Document;
-  readonly #safetyNet: SafetyNet | null;
-  readonly #preview: Preview;
+  #document!: Document;
+  #safetyNet!: SafetyNet | null;
+  #preview!: Preview;
   readonly #end = new AbortController();
-  readonly #startup: Startup;
-  readonly #stall: Stall;
+  #startup!: Startup;
+  #stall!: Stall;
+  /** The documents that `switchRoom` has left, until the present one has their edits. */
+  readonly #formerLinks: Link<Hub>[] = [];
   readonly #subdocuments: Subdocuments<RemudaProvider> | null;
   /** Aborted when the stored copy may enter `doc`. Lexical misses content that arrives before it observes. */
   readonly #held = new AbortController();
@@ -105,48 +113,20 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
     allowProxy(this);
     if (!remuda || typeof remuda !== "object" || !("then" in remuda || "unsent" in remuda))
       throw invalid("remuda", "the result of `connect()`", remuda);
-    if (typeof room !== "string" && !room?.awareness) throw invalid("room", "a name or { document, awareness }", room);
+    checkRoom(room);
     if (!doc?.store) throw invalid("doc", "a Y.Doc", doc);
     this.roomname = typeof room === "string" ? room : "document" in room ? room.document : room.name;
     this.doc = doc;
     this.awareness = options.awareness ?? new Awareness(doc);
-    const document: Document = new Document(options, options.hasView === false ? null : doc, {
-      origin: this,
-      changed: () => this.#update(),
-      wantsEveryBatch: () => this.hasListener("durable"),
-      edited: (row) => {
-        this.#begin();
-        this.#members?.shareEdit(row.bytes);
-        if (document.link) return;
-        this.#safetyNet?.add(row);
-        this.#preview.storeEdit?.(row);
-      },
-      refilled: () => followClientId(this.awareness),
-      heard: (payload) => this.#members?.hear(payload),
-      transition: (item) => {
-        this.#emit("epoch", item);
-        if (item.transition === "void") this.#emit("void", item);
-      },
-      published: (snapshot) => this.#emit("snapshot", snapshot),
-      error: (error) => this.#emit("connection-error", error, this),
-    });
-    this.#document = document;
-    this.#safetyNet = mayUseDisk(remuda) ? new SafetyNet(document, room, typistOf(remuda)) : null;
-    this.#preview = new Preview(remuda, room);
-    const preview = (): void => this.#preview.run(document, () => this.shouldConnect, this.#safetyNet !== null);
-    this.#held.signal.addEventListener("abort", preview);
     const { signal } = this.#end;
-    const load = (opened: Remuda): Promise<void> => this.#load(opened, room);
-    this.#startup = new Startup(remuda, document, load, () => {
-      if (this.#startFailure) this.#safetyNet?.release();
-      this.#attach();
-    });
-    this.#stall = new Stall(document, () => this.remuda);
-    const initial = document.unaccepted.attach(doc, this.roomname);
-    if (initial) document.type(initial);
+    this.#enter(remuda, room, options);
+    const preview = (): void => this.#preview.run(this.#document, () => this.shouldConnect, this.#safetyNet !== null);
+    this.#held.signal.addEventListener("abort", preview);
+    const initial = this.#document.unaccepted.attach(doc, this.roomname);
+    if (initial) this.#document.type(initial);
     guardListeners(doc);
-    onLocalUpdate(doc, this, signal, (update) => document.type(update));
-    onStuck(doc, signal, () => document.noteStuckView());
+    onLocalUpdate(doc, this, signal, (update) => this.#document.type(update));
+    onStuck(doc, signal, () => this.#document.noteStuckView());
     // A client may be closed in this turn already. A connection that fails is reported by the startup.
     if ("then" in remuda) void Promise.allSettled([remuda.then((opened) => this.#countEditsIn(opened))]);
     else this.#countEditsIn(remuda);
@@ -209,7 +189,8 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
 
   /** How many of this user's edits in `doc`, from any tab and merged as they are appended, are not durable at the provider. */
   get pendingDurable(): number {
-    return this.#children.reduce((sum, { pendingDurable }) => sum + pendingDurable, this.#document.pending);
+    const own = this.#formerLinks.reduce((sum, { document }) => sum + document.pending, this.#document.pending);
+    return this.#children.reduce((sum, { pendingDurable }) => sum + pendingDurable, own);
   }
 
   /** Whether every edit is in a published snapshot, and so safe beyond the stream's retention. */
@@ -337,11 +318,13 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
     if (isInTransaction(this.doc)) await Promise.resolve();
     if (this.#document.viewError) throw this.#document.viewError;
     this.#document.flush();
-    const { edits } = this.#document;
-    let last: number | undefined;
+    let last: { edits: Edits; count: number } | undefined;
     const isDurable = (): boolean => {
-      if (isOpened(this.#state)) last ??= edits.count;
-      return last !== undefined && edits.unsaved.every(({ number }) => number > (last as number));
+      const { edits } = this.#document;
+      if (!isOpened(this.#state) || this.#formerLinks.length > 0) return false;
+      if (last?.edits !== edits) last = { edits, count: edits.count };
+      const { count } = last;
+      return edits.unsaved.every(({ number }) => number > count);
     };
     const durable = this.#until(options, isDurable, () => this.#link?.sender.refusal ?? this.#ended());
     await Promise.all([durable, ...this.#children.map((child) => child.whenDurable(options))]);
@@ -399,6 +382,38 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
     await abortable(options, () => discardEdits(this.#link as Link));
   }
 
+  /**
+   * Continues with the same `doc` in the copy that `moveDocument` has made in this stream. `roomname` stays.
+   * Resolves when the copy is in `doc` and this user's unsent edits are stored with it. Until then they stay with the original.
+   * Rejects with `client/history-missing` if the copy is deleted, with the storage error, or with the error that ended the client.
+   */
+  async switchRoom(room: Room, options: Abortable = {}): Promise<void> {
+    checkRoom(room);
+    await this.#until(options, () => isOpened(this.#state), this.#ended);
+    const { signal } = this.#end;
+    if (signal.aborted) return;
+    const former = this.#link as Link<Hub>;
+    const { remuda } = former.stream;
+    former.document.flush();
+    former.stream.detach(former);
+    former.document.dropProvider();
+    this.#formerLinks.push(former);
+    this.#members?.close();
+    this.#members = this.#durable = this.#whenSynced = null;
+    this.#link = undefined;
+    this.#enter(remuda, room, former.document.options);
+    this.#countEditsIn(remuda);
+    this.connect();
+    former.document.changed();
+    // The copy's deletions reach `doc` first, so that deleted content is not sent again.
+    await this.#until(
+      options,
+      () => this.#document.isSynced,
+      () => this.#deletion ?? this.#ended(),
+    );
+    await this.#takeOver(options);
+  }
+
   /** Calls `listener` at each event of this name. Returns the listener, to pass to `off`. */
   override on<Name extends keyof ProviderEvents>(name: Name, listener: ProviderEvents[Name]): ProviderEvents[Name] {
     // An idle document moves without events. This wakes it for the next batch.
@@ -449,6 +464,7 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
     void Promise.resolve(this.#startup.attempt).then(async () => {
       if (!isOpened(this.#state)) this.#safetyNet?.release();
       await (this.#link ? this.#link.stream.release(this.#link, sends) : document.close());
+      for (const link of this.#formerLinks.splice(0)) await link.stream.release(link, false);
       if (this.#parent) this.#parent.#document.changed();
     });
   }
@@ -501,6 +517,55 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
 
   get #subdocumentError(): RemudaError | null {
     return this.#children.find(({ error }) => error)?.error ?? null;
+  }
+
+  /** Makes the parts that belong to one room. */
+  #enter(remuda: Remuda | PromiseLike<Remuda>, room: Room, options: ProviderOptions): void {
+    const document: Document = new Document(options, options.hasView === false ? null : this.doc, {
+      origin: this,
+      changed: () => this.#update(),
+      wantsEveryBatch: () => this.hasListener("durable"),
+      edited: (row) => {
+        this.#begin();
+        this.#members?.shareEdit(row.bytes);
+        if (document.link) return;
+        this.#safetyNet?.add(row);
+        this.#preview.storeEdit?.(row);
+      },
+      refilled: () => followClientId(this.awareness),
+      heard: (payload) => this.#members?.hear(payload),
+      transition: (item) => {
+        this.#emit("epoch", item);
+        if (item.transition === "void") this.#emit("void", item);
+      },
+      published: (snapshot) => this.#emit("snapshot", snapshot),
+      error: (error) => this.#emit("connection-error", error, this),
+    });
+    this.#document = document;
+    this.#safetyNet = mayUseDisk(remuda) ? new SafetyNet(document, room, typistOf(remuda)) : null;
+    this.#preview = new Preview(remuda, room);
+    const load = (opened: Remuda): Promise<void> => this.#load(opened, room);
+    this.#startup = new Startup(remuda, document, load, () => {
+      if (this.#startFailure) this.#safetyNet?.release();
+      this.#attach();
+    });
+    this.#stall = new Stall(document, () => this.remuda);
+  }
+
+  /** Gives the present room what only `doc` has, and then deletes the unsent edits of the former rooms. */
+  async #takeOver(options: Abortable): Promise<void> {
+    const document = this.#document;
+    const formers = this.#formerLinks.map((link) => link.document);
+    if (this.#link?.stream.canAppend || formers.some(({ pending }) => pending > 0)) {
+      const lacking = encodeState(this.doc, Y.encodeStateVector(document.replica.doc));
+      document.type([document, ...formers].reduce((update, { unaccepted }) => unaccepted.removeFrom(update), lacking));
+    }
+    await this.whenStored(options);
+    for (const link of this.#formerLinks.splice(0)) {
+      await discardEdits(link);
+      await link.stream.release(link, false);
+    }
+    document.changed();
   }
 
   #openSubdocument(connection: Remuda | PromiseLike<Remuda>, subdocument: Y.Doc): RemudaProvider {
@@ -569,7 +634,14 @@ export class RemudaProvider extends Emitter<ProviderEvents> {
 
   #until(options: Abortable, isDone: () => unknown, error: () => unknown): Promise<void> {
     this.#begin();
-    return abortable(options, () => this.#document.until(isDone, () => options.signal?.reason ?? error()));
+    const obstacle = (): unknown => options.signal?.reason ?? error();
+    return abortable(options, async () => {
+      // A wait continues in the room that `switchRoom` enters.
+      for (let document: Document | undefined; document !== this.#document; ) {
+        document = this.#document;
+        await document.until(() => document !== this.#document || isDone(), obstacle);
+      }
+    });
   }
 
   /** Nobody has to await the result: the `closed` event reports the same error. */

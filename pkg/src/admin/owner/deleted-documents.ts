@@ -38,10 +38,11 @@ export async function recallDeletions(owner: Owner, closedLanes: string[], isDry
   const known = new Set((await owner.state.load()).deletedLanes);
   const unknown = closedLanes.filter((lane) => !known.has(lane));
   const deletions = await findDeletions(owner, unknown);
-  const lanes = deletions.flatMap((deletion) => deletion.lanes);
-  const names = deletions.flatMap((deletion) => deletion.names);
-  if (deletions.length > 0 && !isDryRun) await owner.state.change((state) => markDeleted(state, lanes, names));
-  return new Set([...known, ...lanes]);
+  const final = deletions.filter(({ movedAtMs }) => movedAtMs === undefined);
+  const lanes = final.flatMap((deletion) => deletion.lanes);
+  const names = final.flatMap((deletion) => deletion.names);
+  if (final.length > 0 && !isDryRun) await owner.state.change((state) => markDeleted(state, lanes, names));
+  return new Set([...known, ...deletions.flatMap((deletion) => deletion.lanes)]);
 }
 
 export async function documentNonces(owner: Owner, { deletedDocuments = [] }: StreamState): Promise<string[]> {

@@ -55,7 +55,7 @@ export async function findDocument(owner: Owner, remuda: Remuda, document: Docum
   return { lane: first.lane, existing };
 }
 
-export async function deleteDocument(owner: Owner, document: DocumentName): Promise<DeletedDocument> {
+export async function requireDeletable(owner: Owner): Promise<void> {
   const { stream } = await owner.read();
   requireFast(stream);
   if (isClosed(stream))
@@ -63,6 +63,10 @@ export async function deleteDocument(owner: Owner, document: DocumentName): Prom
   // A call that the provider would refuse must not leave a decision behind.
   await owner.chain.registry();
   await owner.requireRoot(stream);
+}
+
+export async function deleteDocument(owner: Owner, document: DocumentName): Promise<DeletedDocument> {
+  await requireDeletable(owner);
   await settleErasures(owner, await owner.state.load());
   const { lane, existing } = await owner.withClient((remuda) => findDocument(owner, remuda, document));
   const lanes = [...new Set([lane, ...existing.map((entry) => entry.lane)])];

@@ -10,6 +10,8 @@ export interface Deletion {
   lanes: string[];
   /** The document's name, unless it was deleted by its lane. */
   names: string[];
+  /** The date of `eraseMoved`. No state gets such a deletion, so that an earlier backup keeps the original. */
+  movedAtMs?: number;
 }
 
 const ID_DIGITS = 32;

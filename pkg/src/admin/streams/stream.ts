@@ -33,6 +33,7 @@ import { eraseFile } from "../owner/delete-file.js";
 import type { DeletedDocument, DocumentName } from "../owner/documents.js";
 import { deleteDocument } from "../owner/documents.js";
 import { type Erased, erase } from "../owner/erase.js";
+import { eraseMoved, type MovedOriginals } from "../owner/erase-moved.js";
 import { acceptGap } from "../owner/expiry.js";
 import { publishKeys } from "../owner/key-batches.js";
 import type { Owner } from "../owner/owner.js";
@@ -325,6 +326,15 @@ export class StreamAdmin {
    */
   deleteDocument(document: DocumentName, options: { now?: boolean } & Abortable = {}): Promise<DeletedDocument> {
     return this.#changeStream(options, async (owner) => deleteDocument(await owner.withAnyState(), document));
+  }
+
+  /**
+   * Closes and erases the originals of documents and files that have verified copies elsewhere. It needs the operator token.
+   * Unlike `deleteDocument`, a restore to an earlier backup brings them back, because that backup may lack the copies.
+   * An unknown name or hash is no error. `goneAtMs` is the time by which the provider's data folder has no remains.
+   */
+  eraseMoved(originals: MovedOriginals, options: Abortable = {}): Promise<{ goneAtMs: number }> {
+    return this.#changeStream(options, (owner) => eraseMoved(owner, originals));
   }
 
   /**
