@@ -4,6 +4,20 @@ import { afterEach, describe, expect, it, vi } from "vitest";
 import { Causality } from "../wiki/binding/causality.js";
 import { discardStranded, showStranded } from "../wiki/merges/stranded.js";
 import { SEEN } from "../wiki/names.js";
+import {
+  type Action,
+  after,
+  backspace,
+  before,
+  below,
+  both,
+  cut,
+  erase,
+  move,
+  pasteAtEnd,
+  replace,
+  undo,
+} from "./editing/actions.js";
 import { Member, sync } from "./editing/member.js";
 import { type Source, shown, storedPage } from "./editing/pages.js";
 
@@ -19,24 +33,6 @@ afterEach(() => {
   vi.clearAllTimers();
 });
 
-type Action = (member: Member) => unknown;
-const pasteAtEnd = (member: Member, html: string) => member.at("End.").press("Enter").editor.view.pasteHTML(html);
-const cut = (first: string, last?: string) => (it: Member) => it.select(first, last).cutSelection();
-const move = (first: string, last?: string) => (it: Member) => pasteAtEnd(it, cut(first, last)(it));
-const erase = (first: string, last?: string) => (it: Member) => it.select(first, last).run((c) => c.deleteSelection());
-const replace = (old: string, text: string) => (it: Member) => it.select(old).type(text);
-const after = (old: string, text: string) => (it: Member) => it.at(old).type(text);
-const before = (old: string, text: string) => (it: Member) => it.at(old, "start").type(text);
-const below = (old: string, text: string) => (it: Member) => it.at(old).press("Enter").type(text);
-const undo: Action = (it) => it.run((c) => c.undo());
-const both =
-  (...actions: Action[]) =>
-  (it: Member) =>
-    actions.map((action) => action(it));
-const backspace = (text: string) => (it: Member) => {
-  const end = it.at(text).editor.state.selection.head;
-  for (let to = end; to > end - text.length; to--) it.run((c) => c.deleteRange({ from: to - 1, to }));
-};
 const bold = (text: string) => (it: Member) => it.select(text).run((c) => c.toggleBold());
 const heading = (text: string, level: 2 | 3) => (it: Member) => it.at(text).run((c) => c.toggleHeading({ level }));
 const FIRST = "We meet in Oslo. ";

@@ -41,6 +41,8 @@ export interface Copied {
 export const UNTITLED = "Untitled";
 
 const COPIED = "moved-pages";
+/** Starts the field of each member who has written in a page offline. */
+const OFFLINE = "writtenOfflineBy";
 
 /** The fields that decide where a page is in the tree. */
 const SHAPE = ["parent", "order", "archived", "room", "movedTo"];
@@ -225,7 +227,36 @@ export class Catalog {
     this.doc.transact(() => {
       if (!isArchived && parent !== page.parent) this.place(lane, parent, null);
       this.#pages.get(lane)?.set("archived", isArchived);
+      if (!isArchived) return;
+      this.#pages.get(lane)?.set("archivedBy", this.member);
+      this.acceptArchival(lane);
     });
+  }
+
+  /** The topmost pages that this member placed, or wrote in offline, and that went into the archive unseen. */
+  get archivedUnseen(): Page[] {
+    const isUnseen = (page: Page): boolean => {
+      const entry = this.#pages.get(page.lane);
+      if (!page.isArchived || (entry?.get("placedBy") !== this.member && !entry?.has(`${OFFLINE} ${this.member}`))) return false;
+      // An earlier release does not record which pages it has seen.
+      const roots = [...this.ancestors(page), page].filter(({ isArchiveRoot }) => isArchiveRoot);
+      return roots.every(({ lane }) => this.#pages.get(lane)?.has("archivedBy"));
+    };
+    return this.all.filter((page) => isUnseen(page) && !this.ancestors(page).some(isUnseen));
+  }
+
+  /** Records that a branch belongs in the archive as this device has it. */
+  acceptArchival(lane: string): void {
+    this.doc.transact(() => {
+      for (const page of this.branch(lane)) {
+        const entry = this.#pages.get(page.lane) as Fields;
+        for (const key of [...entry.keys()]) if (key === "placedBy" || key.startsWith(`${OFFLINE} `)) entry.delete(key);
+      }
+    });
+  }
+
+  markWrittenOffline(lane: string): void {
+    this.#pages.get(lane)?.set(`${OFFLINE} ${this.member}`, true);
   }
 
   markEdited(lane: string): void {

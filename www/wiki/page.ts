@@ -9,6 +9,7 @@ import { Comments } from "./comments/comments.js";
 import { markHit } from "./content/search-hit.js";
 import { action } from "./dialog.js";
 import { openEditor } from "./editor.js";
+import { recordVersions } from "./history/recorder.js";
 import { History } from "./history/versions.js";
 import { showNote } from "./note.js";
 import { face, tintOf } from "./people.js";
@@ -123,7 +124,7 @@ export class PageView {
     });
     editor.on("transaction", () => drawPressed(editor));
     drawPressed(editor);
-    new History(doc).record(editor, () => membership.me.name);
+    recordVersions(new History(doc), editor, () => membership.me.name);
     const authors = new Authors(provider, membership.directory);
     if (space.mayWrite)
       for (const former of catalog.page(lane)?.formerLanes ?? []) membership.drafts.follow(former, lane);

@@ -4,8 +4,10 @@
  * The field `title` is a string, as in earlier releases. Two members could not both replace it with a `Y.Text`, so it stays,
  * and further fields hold the edits to it: `ID + OFFSET CLIENT` is text inserted at an offset, and `ID - FROM TO` is a deletion.
  * `ID` is the Yjs id of the string, so a rename by an earlier release replaces the whole title.
+ * If concurrent edits of one place would run together, one member's whole title shows instead.
  */
 import * as Y from "yjs";
+import { isConflict, type Proposal, proposalsIn } from "./title-proposals.js";
 
 interface Letter {
   /** Stays the same through all edits. */
@@ -20,6 +22,8 @@ interface Letter {
 const WORD = /[\p{Cased}\p{N}\p{M}\p{sc=Arabic}\p{sc=Hebrew}]/u;
 
 export class Title {
+  /** The titles of a conflict. The first one shows. */
+  readonly rivals: Proposal[];
   readonly #id: string;
   readonly #letters: Letter[] = [];
 
@@ -37,29 +41,47 @@ export class Title {
       if (offset < base.length && !isDeleted)
         this.#letters.push({ key: String(offset), char: base.charAt(offset), offset });
     }
+    const proposals = proposalsIn(fields, this.#id);
+    this.rivals = isConflict(this.#merged, proposals) ? proposals : [];
   }
 
   get text(): string {
+    return this.rivals[0]?.text ?? this.#merged;
+  }
+
+  get #merged(): string {
     return this.#letters.map(({ char }) => char).join("");
   }
 
   /** Where a caret of the `earlier` title is in this one. */
   follow(earlier: Title, caret: number): number {
+    if (this.rivals.length + earlier.rivals.length > 0)
+      return this.text === earlier.text ? Math.min(caret, this.text.length) : this.text.length;
     const before = new Set(earlier.#letters.slice(0, caret).map(({ key }) => key));
     return this.#letters.map(({ key }) => before.has(key)).lastIndexOf(true) + 1;
   }
 
   /** Call it once, in a transaction. The field that was edited showed the title `shown`. `caret` is the end of the new text. */
   change(title: string, caret = 0, shown: Title = this): void {
-    const [from, tail] = commonEnds(shown.text, title, caret);
+    if (title === shown.text) return;
+    if (this.rivals.length + shown.rivals.length > 0) this.#replace(0, 0, title, this);
+    else {
+      const [from, tail] = commonEnds(shown.text, title, caret);
+      this.#replace(from, tail, title.slice(from, title.length - tail), shown);
+    }
+    for (const { key } of proposalsIn(this.fields, this.#id)) this.fields.delete(key);
+    this.fields.set(`${this.#id} = ${this.fields.doc?.clientID.toString(36)}`, new Title(this.fields).text);
+  }
+
+  /** Keeps the first `from` and the last `tail` letters of `shown`. */
+  #replace(from: number, tail: number, added: string, shown: Title): void {
     const keys = new Set(shown.#letters.slice(from, shown.#letters.length - tail).map(({ key }) => key));
     const gone = this.#letters.filter(({ key }) => keys.has(key)).reverse();
     for (const { inserted } of gone) inserted?.text.delete(inserted.index, 1);
     const offsets = gone.flatMap(({ inserted, offset }) => (inserted ? [] : offset));
     if (offsets[0] !== undefined) this.fields.set(`${this.#id} - ${offsets.at(-1)} ${offsets[0] + 1}`, true);
-    const added = title.slice(from, title.length - tail);
     if (!added) return;
-    const { inserted, offset = -1 } = this.#letters[this.follow(shown, from) - 1] ?? {};
+    const { inserted, offset = -1 } = (from > 0 && this.#letters[this.follow(shown, from) - 1]) || {};
     if (inserted) inserted.text.insert(inserted.index + 1, added);
     else this.#textAt(offset + 1).insert(0, added);
   }

@@ -116,7 +116,10 @@ class History implements Dice {
     const kept = [...new Set(titles.flat())].filter(
       (word) => !title.includes(word) || titles.every((it) => it.includes(word)),
     );
-    deepStrictEqual(titleWords(this.members[0]).sort(), kept.sort());
+    const rivals = this.members[0].catalog.titleOf(LANE)?.rivals.map(({ text }) => wordsIn(text)) ?? [];
+    const areRivals = titles.every((own) => rivals.some((rival) => rival.join() === own.join()));
+    if (areRivals) deepStrictEqual(titleWords(this.members[0]), rivals[0]);
+    else deepStrictEqual(titleWords(this.members[0]).sort(), kept.sort());
     for (const [own, other] of [sides, [sides[1], sides[0]]] as [Side, Side][]) {
       this.#checkWords(own, other, merged);
       this.#checkPlaces(own, other, merged);

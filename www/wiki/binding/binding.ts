@@ -12,7 +12,8 @@ import { jsonOf } from "./json.js";
 import { type Box, type Layout, layoutOf } from "./layout.js";
 import { Moves } from "./moves.js";
 import { patch, patchText } from "./patch.js";
-import { isRedraw, REDRAW } from "./redraw.js";
+import { isRedraw, REDRAW, UNDO } from "./redraw.js";
+import { markRestored } from "./restorations.js";
 import { revert } from "./revert.js";
 import { stepsOf } from "./steps.js";
 import { writePage } from "./write.js";
@@ -165,7 +166,7 @@ class Binding {
       if (changes.length === 0) continue;
       this.stacks[direction === "undo" ? "redo" : "undo"].push({ changes, selection: this.#selection });
       if (positionOf(this.#layout, step.selection?.head ?? null) !== null) this.#selection = step.selection;
-      this.#draw(view, view.state.tr.scrollIntoView());
+      this.#draw(view, view.state.tr.scrollIntoView().setMeta(UNDO, true));
       this.#noteSelection(view.state);
       return true;
     }
@@ -195,6 +196,11 @@ class Binding {
     let hasMovedTask = false;
     const changes = this.#edit((edit) => {
       writePage(edit, this.#layout, view.state.doc, steps);
+      if (steps.isRestore)
+        markRestored(
+          edit,
+          this.stacks.undo.flatMap((step) => step.changes),
+        );
       hasMovedTask = this.#moves.note(edit, steps.isMove);
     });
     if (changes.length > 0) this.#remember(changes);

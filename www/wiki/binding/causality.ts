@@ -6,7 +6,7 @@ import { append, firstIndex, shifted } from "./stored.js";
 
 type State = [client: number, clock: number];
 /** From this clock on, the client had these states, and everything that their clients had by then. */
-type Entry = [client: number, from: number, states: State[]];
+type Entry = [client: number, from: number, states: State[], keepsNumbersWhole?: true];
 type StateVector = Map<number, number>;
 
 const isEntry = (value: unknown): value is Entry =>
@@ -43,6 +43,16 @@ export class Causality {
     return left.client !== right.client && !this.hadSeen(left, right) && !this.hadSeen(right, left);
   }
 
+  /** False for an edit of an earlier release, which stored a changed digit by itself. */
+  keepsNumbersWhole(edit: Y.ID): boolean {
+    return this.#entryAt(edit)?.[3] === true;
+  }
+
+  /** Whether this tab's last edit typed this character last. */
+  isLastTyped(id: Y.ID): boolean {
+    return Y.compareIDs(id, this.#last.typed);
+  }
+
   /** Call it at the end of an edit. Continued typing needs no entry until somebody deletes. */
   record({ beforeState }: Y.Transaction, changes: readonly Change[]): void {
     const { doc } = this;
@@ -57,7 +67,7 @@ export class Causality {
       ([client, clock]) => client !== doc.clientID && clock > (this.#listed.get(client) ?? 0),
     );
     if (this.#entries.has(doc.clientID) && (isContinued || states.length === 0)) return;
-    doc.getArray<Entry>(SEEN).push([[doc.clientID, beforeState.get(doc.clientID) ?? 0, states]]);
+    doc.getArray<Entry>(SEEN).push([[doc.clientID, beforeState.get(doc.clientID) ?? 0, states, true]]);
   }
 
   #readEntries(): void {

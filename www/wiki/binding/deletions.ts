@@ -25,6 +25,10 @@ class Deletions {
 
   constructor(private readonly doc: Y.Doc) {}
 
+  of({ client, clock }: Y.ID): readonly Deletion[] {
+    return this.#lists.get(client)?.[clock] ?? NONE;
+  }
+
   /** Cuts a run into parts whose characters have the same deletions. */
   partsOf(run: Run): { run: Run; deletions: readonly Deletion[] }[] {
     const lists = this.#lists.get(run.id.client);

@@ -41,6 +41,14 @@ export const follows = (left: Y.ID, right: Y.ID): boolean =>
   left.client === right.client && left.clock + 1 === right.clock;
 export const textOf = (chars: readonly NewChar[]): string => chars.map(({ text }) => text).join("");
 
+export const textsOf = (changes: readonly Change[], kind: "insert" | "delete"): Char[][] =>
+  changes.flatMap((change) => (change.kind === kind ? [change.chars] : []));
+
+export function trimmed(chars: Char[]): Char[] {
+  const text = textOf(chars);
+  return chars.slice(text.length - text.trimStart().length, text.trimEnd().length);
+}
+
 /** Cuts a list wherever two neighbours do not belong together. */
 export function groups<T>(items: readonly T[], belong: (left: T, right: T) => boolean): [T, ...T[]][] {
   const all: [T, ...T[]][] = [];
@@ -49,6 +57,15 @@ export function groups<T>(items: readonly T[], belong: (left: T, right: T) => bo
     else all.push([item]);
   }
   return all;
+}
+
+export function takeWhile<T>(items: Iterable<T>, fits: (item: T) => boolean): T[] {
+  const taken: T[] = [];
+  for (const item of items) {
+    if (!fits(item)) break;
+    taken.push(item);
+  }
+  return taken;
 }
 
 /** Makes changes in one transaction, and returns them. */

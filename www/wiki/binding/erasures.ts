@@ -6,6 +6,7 @@ import * as Y from "yjs";
 import { COPIES, ERASED } from "../names.js";
 import { causalityOf } from "./causality.js";
 import { layoutOf } from "./layout.js";
+import { overruledCopies } from "./restorations.js";
 import { append, type Char, type Copy, charsOf, keyOf, type Range } from "./stored.js";
 
 /** Each character that a move has copied, in the order of the moves. */
@@ -34,7 +35,7 @@ export function erasedCopies(doc: Y.Doc): [erased: string, copy: Y.ID][] {
     const first = Y.isDeleted(erased, source) ? keyOf(source) : found.size > 0 && found.get(keyOf(source))?.[0];
     if (first) found.set(keyOf(copy), [first, copy]);
   }
-  return [...found.values()];
+  return [...found.values(), ...overruledCopies(doc)];
 }
 
 /** If two members move a character and one erases their copy, the other copy goes too. */
@@ -50,7 +51,7 @@ function erasedTwins(doc: Y.Doc): Y.ID[] {
   });
 }
 
-/** The copies that are still to be deleted. A character stays if an undo has restored it. */
+/** The copies that are still to be deleted. A character stays if the member who erased it has restored it. */
 export function dueErasures(doc: Y.Doc): Char[] {
   if (doc.getArray(COPIES).length === 0) return [];
   const copies = [...erasedCopies(doc).map(([, id]) => id), ...erasedTwins(doc)];

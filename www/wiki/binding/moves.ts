@@ -2,7 +2,7 @@
 
 import { CUT, ERASED } from "../names.js";
 import { recordDeletion } from "./deletions.js";
-import { type Change, type Edit, isSame, textOf } from "./edit.js";
+import { type Edit, isSame, textOf, textsOf, trimmed } from "./edit.js";
 import { type Box, hasText, KINDS, Layout, runsIn } from "./layout.js";
 import { append, type Char, charsOf, type Fields, keyOf, ROOT } from "./stored.js";
 
@@ -14,9 +14,6 @@ interface Move {
   /** The nodes as the member saw them when the text left its place. */
   seen: Nodes;
 }
-
-const textsOf = (changes: Change[], kind: "insert" | "delete"): Char[][] =>
-  changes.flatMap((change) => (change.kind === kind ? [change.chars] : []));
 
 export class Moves {
   /** The text that was cut last and is not pasted yet, block by block. */
@@ -35,6 +32,8 @@ export class Moves {
     // Browsers change the spaces at the ends of pasted text.
     for (const chars of textsOf(edit.changes, "delete").map(trimmed)) append(deleted, textOf(chars), chars);
     for (const chars of textsOf(edit.changes, "insert").map(trimmed)) {
+      // A restored version has given them their origins already.
+      if (chars.some(({ id, origin }) => keyOf(id) !== keyOf(origin))) continue;
       const text = textOf(chars);
       const seen = deleted.get(text)?.length ? edit.stored.nodes : this.#nodesAtCut;
       const source = text ? (deleted.get(text)?.shift() ?? this.#cut.get(text)?.shift()) : undefined;
@@ -54,11 +53,6 @@ export class Moves {
     edit.changes.sort((left, right) => Number(right.kind === "delete") - Number(left.kind === "delete"));
     return hasTask;
   }
-}
-
-function trimmed(chars: Char[]): Char[] {
-  const text = textOf(chars);
-  return chars.slice(text.length - text.trimStart().length, text.trimEnd().length);
 }
 
 /** A task whose whole text becomes another task stays the same item, so a teammate's tick still applies to it. */

@@ -1,11 +1,13 @@
 /** Takes back a member's own changes, and leaves everything that others have done since. */
 import { SCHEMA } from "../content/schema.js";
 import { CUT } from "../names.js";
-import { recordDeletion } from "./deletions.js";
+import { returnCorrections } from "./corrections.js";
+import { deletionsOf, recordDeletion } from "./deletions.js";
 import { type Change, type Edit, groups, isSame } from "./edit.js";
 import { erasedCopies } from "./erasures.js";
 import { formatText } from "./formats.js";
 import { Layout } from "./layout.js";
+import { recordRestoration } from "./restorations.js";
 import { type Char, charsOf, keyOf, type Run } from "./stored.js";
 
 const NO_MARKS = Object.fromEntries(Object.keys(SCHEMA.marks).map((name) => [name, null]));
@@ -15,7 +17,11 @@ export function revert(edit: Edit, changes: readonly Change[]): void {
   const live = new Map(all.map((char) => [keyOf(char.origin), char]));
   const present = ({ origin }: Char): Char | never[] => live.get(keyOf(origin)) ?? [];
   const moved = new Map(erasedCopies(edit.doc));
-  const atNewPlace = (char: Char): Char => ({ ...char, id: moved.get(keyOf(char.id)) ?? char.id });
+  const deletions = deletionsOf(edit.doc);
+  const isOwnCut = (char: Char): boolean =>
+    deletions.of(char.id).some(({ id, isCut }) => isCut && id.client === edit.doc.clientID);
+  const atNewPlace = (char: Char): Char =>
+    isOwnCut(char) ? char : { ...char, id: moved.get(keyOf(char.id)) ?? char.id };
   const restored = new Set<string>();
   for (const change of [...changes].reverse()) {
     if (change.kind === "field") {
@@ -35,15 +41,18 @@ export function revert(edit: Edit, changes: readonly Change[]): void {
       edit.delete(change.chars.flatMap(present));
       for (const { origin } of change.chars) live.delete(keyOf(origin));
     } else {
-      for (const char of edit.restore(
-        change.chars.filter(({ origin }) => !live.has(keyOf(origin))).map(atNewPlace),
-        NO_MARKS,
-      )) {
+      const absent = change.chars.filter(({ origin }) => !live.has(keyOf(origin)));
+      const byOrigin = new Map(absent.map((char) => [keyOf(char.origin), char]));
+      const copies = edit.restore(absent.map(atNewPlace), NO_MARKS);
+      const sources = copies.map(({ origin }) => byOrigin.get(keyOf(origin)) as Char);
+      recordRestoration(edit.doc, copies, sources);
+      for (const char of copies) {
         live.set(keyOf(char.origin), char);
         restored.add(keyOf(char.id));
       }
     }
   }
+  returnCorrections(edit, changes, live);
   // Undoing a move is a move too.
   const deleted = edit.changes.flatMap((change) => (change.kind === "delete" ? change.chars : []));
   const returned = deleted.filter(({ origin }) => live.has(keyOf(origin)));

@@ -8,6 +8,9 @@ import { isWrapper } from "./layout.js";
 /** A replacement with more changed blocks than this keeps none. */
 const MAX_EDITS = 200;
 
+/** Marks a transaction that restores a version. */
+export const RESTORE = "restore";
+
 export interface Steps {
   mapping: Mapping;
   /** The blocks before the edit, by the position of their content. */
@@ -15,6 +18,7 @@ export interface Steps {
   after: Node | undefined;
   /** Whether the deleted text was cut or dragged away. */
   isMove: boolean;
+  isRestore: boolean;
   /** The start of the one text block that the edit stays within, if there is one. */
   within: number | null;
 }
@@ -34,6 +38,7 @@ export function stepsOf(transactions: Transaction[]): Steps {
     before,
     after: transactions.at(-1)?.doc,
     isMove,
+    isRestore: transactions.some((tr) => tr.getMeta(RESTORE)),
     within: isMove ? null : typedBlock(transactions),
   };
 }

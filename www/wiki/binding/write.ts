@@ -4,6 +4,7 @@ import { type Edit, groups, isSame, type Side } from "./edit.js";
 import { formatText } from "./formats.js";
 import { type Box, blocksIn, hasText, KINDS, type Layout, runsIn } from "./layout.js";
 import { boxOf, charsIn, leavesOf, leavingTexts, match, type Target, targetOf, targetsIn } from "./match.js";
+import { releaseChangedNumbers } from "./numbers.js";
 import type { Steps } from "./steps.js";
 import { type Char, type Fields, ROOT, type Segment } from "./stored.js";
 import { writeGrid } from "./write-grid.js";
@@ -71,7 +72,11 @@ class FlowWriter {
   /** Writes an edit that stays within one block. */
   retype(box: Box, node: Node): void {
     const target = targetOf(node, box.start);
-    for (const chars of match([box], [target], this.steps).deleted) this.edit.delete(chars);
+    const { deleted } = match([box], [target], this.steps);
+    const old = this.steps.before.get(box.start) as Node;
+    const digits = releaseChangedNumbers(this.edit.doc, box, old, target);
+    // As one text, because the digits that are written again are no move.
+    this.edit.delete([...deleted.flat(), ...digits]);
     this.#text(target, box.segments[0] as Segment);
   }
 

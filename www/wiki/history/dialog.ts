@@ -3,7 +3,6 @@ import type { Editor } from "@tiptap/core";
 import { DOMSerializer } from "@tiptap/pm/model";
 import { type Child, element } from "../../shared/dom.js";
 import { type Authors, type Byline, byline } from "../authors.js";
-import { patch } from "../binding/patch.js";
 import { setDirections } from "../content/direction.js";
 import { loadImages } from "../content/image-view.js";
 import { followLink } from "../content/links.js";
@@ -11,6 +10,7 @@ import { openDialog, submitForm } from "../dialog.js";
 import type { FileStore } from "../files/file-store.js";
 import { messageOf } from "../note.js";
 import { drawChanges } from "./changes.js";
+import { restoreContent } from "./restore.js";
 import type { History, Version } from "./versions.js";
 
 const TIME = new Intl.DateTimeFormat(undefined, { dateStyle: "medium", timeStyle: "short" });
@@ -64,6 +64,11 @@ export function openHistory(history: History, editor: Editor, authors: Authors, 
       const quote = element("q", {}, String(displaced.text).trim());
       preview.prepend(element("p", { class: "displaced" }, `A merge removed this ${displaced.kind}: `, quote));
     }
+    const slips = history.slips(versions[select.selectedIndex] as Version);
+    if (slips.length > 0) {
+      const quote = element("q", {}, slips.join(", "));
+      preview.append(element("p", { class: "displaced" }, "Typed and corrected after this version: ", quote));
+    }
     for (const scroller of preview.querySelectorAll<HTMLElement>("pre, .tableWrapper")) scroller.tabIndex = 0;
     for (const box of preview.querySelectorAll("input")) {
       box.disabled = true;
@@ -97,9 +102,7 @@ export function openHistory(history: History, editor: Editor, authors: Authors, 
   const restore = (): void => {
     if (!editor.isEditable) throw new Error("This page is read-only.");
     history.save(editor.getJSON());
-    const [{ tr }, { content }] = [editor.state, editor.schema.nodeFromJSON(selected())];
-    patch(tr, tr.doc.type.createChecked(null, content.size > 0 ? content : editor.schema.node("paragraph")));
-    editor.view.dispatch(tr);
+    restoreContent(editor, selected());
     dialog.close();
   };
   for (const menu of [select, other]) menu.addEventListener("change", draw);

@@ -1,17 +1,13 @@
 /** Earlier versions of a page, stored in the page's document. Each holds only its differences from an earlier one. */
-import type { Editor, JSONContent } from "@tiptap/core";
+import type { JSONContent } from "@tiptap/core";
 import * as Y from "yjs";
 import type { Authors, Byline, Id } from "../authors.js";
-import { isRedraw } from "../binding/redraw.js";
+import { keyOf } from "../binding/stored.js";
 import type { Displaced } from "../merges/displaced.js";
 import { TEXT } from "../names.js";
 import { applyDelta, type Delta, deltaOf } from "./delta.js";
 
-/** Continuous editing produces one version in this time. */
-const VERSION_INTERVAL_MS = 5 * 60_000;
 const STAMP_INTERVAL_MS = 30_000;
-/** An edit that removes this many characters always saves a version first. */
-const LARGE_DELETION = 20;
 
 type Edit = [client: number, clock: number, name: string | null];
 
@@ -41,6 +37,8 @@ export class History {
   readonly #blocks: Y.Map<string>;
   /** Name to time of last edit, since the newest version. */
   readonly #authors: Y.Map<number>;
+  /** A key starts with the id of a version. */
+  readonly #slips: Y.Map<string>;
   /** The version that was last read or saved. The next one usually builds on it. */
   #cached: { version: Version; json: string } | null = null;
 
@@ -48,6 +46,7 @@ export class History {
     this.#versions = doc.getArray("versions");
     this.#blocks = doc.getMap("version-blocks");
     this.#authors = doc.getMap("authors");
+    this.#slips = doc.getMap("version-slips");
   }
 
   /** Newest first. */
@@ -140,7 +139,7 @@ export class History {
       edits: this.#newEdits(ownClock),
       atMs: authors.length > 0 ? Math.max(...this.#authors.values()) : null,
       blocks: [],
-      id: [this.doc.clientID, Y.getState(this.doc.store, this.doc.clientID)].map((part) => part.toString(36)).join("."),
+      id: this.#nextId,
       base: base === null ? null : (newest?.id ?? null),
       delta: deltaOf(base ?? "", json),
       ...more,
@@ -175,26 +174,35 @@ export class History {
     return [...edits.values()];
   }
 
-  /** Saves the text as it was before a visit's first edit, before a large deletion, and at intervals. */
-  record(editor: Editor, author: () => string): void {
-    let [savedAtMs, ownClock] = [0, 0];
-    editor.on("beforeTransaction", ({ transaction }) => {
-      if (transaction.docChanged) ownClock = Y.getState(this.doc.store, this.doc.clientID);
-    });
-    editor.on("update", ({ transaction }) => {
-      if (!transaction.docChanged || isRedraw(transaction)) return;
-      let removed = 0;
-      for (const map of transaction.mapping.maps) {
-        map.forEach((from, to) => {
-          removed += to - from;
-        });
-      }
-      const now = Date.now();
-      if (now - savedAtMs > VERSION_INTERVAL_MS || removed >= LARGE_DELETION) {
-        this.save(transaction.before.toJSON(), ownClock);
-        savedAtMs = now;
-      }
-      if (now - (this.#authors.get(author()) ?? 0) > STAMP_INTERVAL_MS) this.#authors.set(author(), now);
-    });
+  /** Notes who is editing, for the next version. */
+  stamp(author: string): void {
+    if (Date.now() - (this.#authors.get(author) ?? 0) > STAMP_INTERVAL_MS) this.#authors.set(author, Date.now());
+  }
+
+  /** Adds a word that its typist is correcting to the newest version. Returns its key, or null without such a version. */
+  saveSlip(word: string): string | null {
+    const version = this.versions[0]?.id;
+    if (!version) return null;
+    const key = `${version} ${this.#nextId}`;
+    this.#slips.set(key, word);
+    return key;
+  }
+
+  forgetSlip(key: string): void {
+    this.#slips.delete(key);
+  }
+
+  /** The words that were corrected as they were typed, between this version and the next. */
+  slips({ id }: Version): string[] {
+    return [...this.#slips].flatMap(([key, word]) => (key.startsWith(`${id} `) ? String(word).trim() : []));
+  }
+
+  /** The Yjs clock of this tab's next edit. */
+  get clock(): number {
+    return Y.getState(this.doc.store, this.doc.clientID);
+  }
+
+  get #nextId(): string {
+    return keyOf(Y.createID(this.doc.clientID, this.clock));
   }
 }

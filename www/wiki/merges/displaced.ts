@@ -8,6 +8,7 @@ import * as Y from "yjs";
 import { layoutOf, runsIn } from "../binding/layout.js";
 import { charsOf, type Range, type Run } from "../binding/stored.js";
 import { TYPISTS } from "../names.js";
+import { isProposal } from "../title-proposals.js";
 
 /** Each entry lists the content of deleted blocks, as triples of client, clock and length. */
 const REMOVALS = "removals";
@@ -85,7 +86,8 @@ export const writersOf = ({ beforeState, afterState }: Y.Transaction): number[] 
 /** Records who has typed in a local transaction, and what the blocks that it deleted held. Call it in `afterTransaction`. */
 export function recordEdit(transaction: Y.Transaction, member: string): void {
   const { doc, changed, origin } = transaction;
-  const isField = (keys: Set<string | null>): boolean => Object.keys(FIELDS).some((key) => keys.has(key));
+  const isField = (keys: Set<string | null>): boolean =>
+    [...keys].some((key) => key !== null && (key in FIELDS || isProposal(key)));
   // The editor gives its transactions an origin.
   const isTyped = changed.size > 0 && (origin !== null || [...changed.values()].some(isField));
   for (const client of isTyped ? [doc.clientID, ...writersOf(transaction)] : [])

@@ -2,15 +2,15 @@
 import type { JSONContent } from "@tiptap/core";
 import type { RemudaProvider } from "remuda/yjs";
 import type * as Y from "yjs";
-import { jsonOf } from "../binding/json.js";
-import { Layout } from "../binding/layout.js";
 import { History } from "../history/versions.js";
 import { COPIES, ERASED, FORMATS, NODES } from "../names.js";
 import { contentOf } from "../text.js";
 import { type Displaced, displacedText, hasUnsavedRemovals, lossesIn, recordEdit, writersOf } from "./displaced.js";
 import { followErasures, followMoves } from "./follow.js";
 import { followFormats } from "./follow-formats.js";
-import { hideStrays, strandedText } from "./stranded.js";
+import { followTables } from "./follow-tables.js";
+import { watchLostTitles } from "./lost-titles.js";
+import { contentWithStranded, hideStrays, strandedText } from "./stranded.js";
 
 /** A typist who is online moves their own text within this time. Two members would each make a copy. */
 const TYPIST_MS = 1_200;
@@ -37,6 +37,9 @@ export function keepDisplaced(provider: Page, keeper: Keeper): void {
     await page.whenLoaded;
     keep(page.doc, page.doc, displaced);
   };
+  watchLostTitles(doc, keeper.member, (lane, title) => {
+    if (keeper.mayWrite()) keepField(keeper.page(lane), title).catch(keeper.onError);
+  });
   doc.on("afterTransaction", (transaction: Y.Transaction) => {
     if (transaction.local) return recordEdit(transaction, keeper.member());
     // A reader's version could never be sent, unless it waits with the reader's earlier edits.
@@ -77,6 +80,7 @@ function keepStranded(provider: Page, keeper: Keeper): void {
     if (!keeper.mayWrite()) return;
     if (mayHaveStrays) hideStrays(doc);
     mayHaveStrays = false;
+    followTables(doc);
     if (followMoves(doc, member)) {
       timer ??= setTimeout(() => follow(), TYPIST_MS);
       return;
@@ -109,7 +113,7 @@ function keepStranded(provider: Page, keeper: Keeper): void {
     for (const text of keeper.mayWrite() ? texts : []) {
       const history = new History(doc);
       if ((hasEdited || text.by === member) && !history.hasDisplaced(text))
-        history.saveDisplaced(jsonOf(new Layout(doc, true).root), text);
+        history.saveDisplaced(contentWithStranded(doc, text.by), text);
     }
     keeper.onStranded?.(texts.find(({ by }) => by === member));
   };

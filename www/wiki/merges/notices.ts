@@ -8,6 +8,7 @@ import { History, type Version } from "../history/versions.js";
 import { showError, showNote } from "../note.js";
 import { addressOf } from "../route.js";
 import type { Workspace } from "../workspace.js";
+import { archivedNotes, markOfflineEdits } from "./archived.js";
 import { type Displaced, MEMBER_DIGITS } from "./displaced.js";
 import { keepDisplaced } from "./keep.js";
 import { putBack } from "./put-back.js";
@@ -40,6 +41,7 @@ export class MergeNotices {
     workspace.catalog.watch(() => this.#draw());
     workspace.closed.addEventListener("abort", () => this.#draw());
     openUnsentPages(workspace);
+    markOfflineEdits(workspace);
   }
 
   get #member(): string {
@@ -88,7 +90,7 @@ export class MergeNotices {
     // The copy of a moved page has the same notes.
     const present = [...this.#losses].filter(([lane]) => !closed.aborted && !catalog.page(lane)?.hasLeft);
     const notes = present.flatMap(([lane, losses]) => losses.map((loss) => this.#note(lane, loss)));
-    showNote(`merge ${space.id}`, ...notes);
+    showNote(`merge ${space.id}`, ...notes, ...(closed.aborted ? [] : archivedNotes(this.workspace)));
   }
 
   #note(lane: string, loss: Loss): HTMLElement {
@@ -125,8 +127,11 @@ export class MergeNotices {
     const { kind, text, spots = [] } = loss.displaced;
     const editor = this.open(lane);
     if (!editor?.isEditable) throw new Error("This page is read-only. Copy the text instead.");
-    if (!loss.version) showStranded(doc, this.#member);
-    else if (kind === "title") this.workspace.catalog.rename(lane, text);
+    if (!loss.version) {
+      // The text can replace a teammate's.
+      new History(doc).save(editor.getJSON());
+      showStranded(doc, this.#member);
+    } else if (kind === "title") this.workspace.catalog.rename(lane, text);
     else if (kind === "comment") {
       const field = byTestId<HTMLTextAreaElement>("comment-text");
       field.value = [field.value, text].filter(Boolean).join("\n\n");

@@ -1,10 +1,10 @@
 /** If two members move the same text, only the first copy shows. This finds the words that were typed into the second. */
 import type * as Y from "yjs";
 import { causalityOf } from "../binding/causality.js";
-import type { Side } from "../binding/edit.js";
+import { type Side, takeWhile } from "../binding/edit.js";
 import { layoutOf } from "../binding/layout.js";
 import { type Duplicate, keyOf, type Run } from "../binding/stored.js";
-import { type Stray, takeWhile } from "./surroundings.js";
+import type { Stray } from "./surroundings.js";
 
 /** `copies` has the characters that show, by the key of their origin. */
 export function inSecondCopies(doc: Y.Doc, copies: ReadonlyMap<string, { id: Y.ID }>): Stray[] {

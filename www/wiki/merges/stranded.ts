@@ -1,15 +1,20 @@
 /** Text that a member typed while a teammate removed its surroundings. It stays stored, but hidden. */
-import type * as Y from "yjs";
+import type { JSONContent } from "@tiptap/core";
+import * as Y from "yjs";
+import { causalityOf } from "../binding/causality.js";
+import { recordDeletion } from "../binding/deletions.js";
 import { type Edit, editPage } from "../binding/edit.js";
-import { Layout, layoutOf } from "../binding/layout.js";
+import { Layout, layoutOf, runsIn } from "../binding/layout.js";
 import { reveal } from "../binding/revert.js";
-import { append, charsOf, keyOf, type Run } from "../binding/stored.js";
+import { append, type Char, charsOf, keyOf, type Run } from "../binding/stored.js";
 import { hideRun } from "../binding/strays.js";
-import { NODES } from "../names.js";
+import { ERASED, NODES } from "../names.js";
+import { contentOf } from "../text.js";
 import { type Displaced, quoted, typistOf } from "./displaced.js";
-import { findStrays } from "./surroundings.js";
+import { findStrays, type Stray } from "./surroundings.js";
 
 const ORIGIN = "stranded";
+const WORD = /^[\p{Cased}\p{N}]+$/u;
 
 export const strandedRuns = (doc: Y.Doc): Set<Run> =>
   new Set(doc.getMap(NODES).size === 0 ? [] : layoutOf(doc).stranded.flatMap(({ runs }) => runs));
@@ -57,9 +62,50 @@ export function hideStrays(doc: Y.Doc): void {
   });
 }
 
-/** Brings back the member's text, with the blocks, rows and columns that hold it. */
-export const showStranded = (doc: Y.Doc, member: string): void =>
-  change(doc, (edit) => reveal(edit, ({ id }) => typistOf(doc, id.client) === member));
+/** Brings back the member's text, with the blocks, rows and columns that hold it. It replaces a rival replacement. */
+export function showStranded(doc: Y.Doc, member: string): void {
+  const hidden = strandedRuns(doc);
+  const isWanted = ({ id }: Run): boolean => typistOf(doc, id.client) === member;
+  const strays = findStrays(doc).filter(({ runs }) => runs.some((run) => hidden.has(run) && isWanted(run)));
+  const rivals = strays.flatMap((stray) => rivalText(doc, stray, hidden));
+  const own = new Set(charsOf([...hidden].filter(isWanted)).map(({ id }) => keyOf(id)));
+  change(doc, (edit) => {
+    reveal(edit, isWanted);
+    edit.delete(rivals);
+    recordDeletion(doc, ERASED, rivals);
+    separate(edit, own);
+  });
+}
+
+/** The page as `showStranded` would leave it. */
+export function contentWithStranded(doc: Y.Doc, member: string): JSONContent {
+  const copy = new Y.Doc();
+  Y.applyUpdate(copy, Y.encodeStateAsUpdate(doc));
+  showStranded(copy, member);
+  return contentOf(copy);
+}
+
+/** The words that a teammate wrote at the same time. Words that were added after the merge stay. */
+function rivalText(doc: Y.Doc, { runs: [own], rivals = [] }: Stray, hidden: Set<Run>): Char[] {
+  const chars = charsOf(rivals.filter((run) => !hidden.has(run)));
+  const isConcurrent = chars.map(({ id }) => own !== undefined && causalityOf(doc).areConcurrent(id, own.id));
+  const end = chars.findIndex(({ text }, at) => at > isConcurrent.lastIndexOf(true) && /\s/.test(text));
+  return end < 0 ? chars : chars.slice(0, end);
+}
+
+/** Puts a space where a revealed character would form one word with a character that its typist had not seen. */
+function separate(edit: Edit, revealed: Set<string>): void {
+  for (const box of new Layout(edit.doc).textBlocks) {
+    const chars = charsOf(runsIn(box));
+    for (const [at, right] of chars.entries()) {
+      const left = chars[at - 1];
+      if (!left || revealed.has(keyOf(left.id)) === revealed.has(keyOf(right.id))) continue;
+      const [own, other] = revealed.has(keyOf(left.id)) ? [left, right] : [right, left];
+      if (!WORD.test(left.text + right.text) || causalityOf(edit.doc).hadSeen(own.id, other.id)) continue;
+      edit.insert(edit.beside(left.id, "after"), [{ text: " ", marks: left.marks }]);
+    }
+  }
+}
 
 export const discardStranded = (doc: Y.Doc, member: string): void =>
   change(doc, (edit) => edit.delete(charsOf(runsByMember(doc).get(member)?.flat() ?? [])));

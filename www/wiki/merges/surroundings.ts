@@ -1,11 +1,13 @@
 /** Finds new words and blocks whose surrounding text a teammate has cut, moved or deleted at the same time. */
 import type * as Y from "yjs";
 import { type Causality, causalityOf } from "../binding/causality.js";
-import type { Deletion } from "../binding/deletions.js";
-import type { Side } from "../binding/edit.js";
+import { type Deletion, deletionsOf } from "../binding/deletions.js";
+import { type Side, takeWhile } from "../binding/edit.js";
 import { layoutOf } from "../binding/layout.js";
+import { restoredSource } from "../binding/restorations.js";
 import type { Run } from "../binding/stored.js";
 import { CUT, ERASED, SEEN } from "../names.js";
+import { rivalNumbers } from "./rival-numbers.js";
 import { type Block, type Line, linesOf, type Part, Viewpoint } from "./viewpoint.js";
 
 /** Deleted text beside which a stray belongs. */
@@ -23,6 +25,8 @@ export interface Stray {
   blocks: Block[];
   /** Best first. */
   anchors: Anchor[];
+  /** A teammate's replacement of the same text. */
+  rivals?: Run[];
 }
 
 /** Yjs does not keep deleted text, so these stand for it when words and sentences are told apart. */
@@ -37,26 +41,40 @@ const sharedDepth = (left: string[], right: string[]): number => left.filter((id
 
 /** Leaves out the text that its typist has put back. */
 export function findStrays(doc: Y.Doc): Stray[] {
-  if (doc.getArray(SEEN).length < 2 || doc.getArray(CUT).length + doc.getArray(ERASED).length === 0) return [];
+  if (doc.getArray(SEEN).length < 2) return [];
   const { strays } = layoutOf(doc);
   const found: Stray[] = [];
   const taken = new Set<Run>();
   const isSettled = (run: Run): boolean => taken.has(run) || strays.of(run)?.isHidden === false;
-  for (const lines of linesOf(doc)) {
+  const add = (stray: Stray | null): void => {
+    if (!stray || stray.runs.some(isSettled)) return;
+    for (const own of stray.runs) taken.add(own);
+    found.push(stray);
+  };
+  const hasDeletions = doc.getArray(CUT).length + doc.getArray(ERASED).length > 0;
+  for (const lines of hasDeletions ? linesOf(doc) : []) {
     for (const { index, run, deletion } of suspects(lines, causalityOf(doc))) {
-      if (isSettled(run)) continue;
+      if (isSettled(run) || isUnchangedFor(doc, run, deletion)) continue;
       const view = new Viewpoint(doc, lines, run, deletion.id);
       const block = view.blockAt(index);
-      const stray = view.isNew(block) ? strayBlocks(view, block) : strayWords(view, block, run);
-      if (!stray || stray.runs.some(isSettled)) continue;
-      for (const own of stray.runs) taken.add(own);
-      found.push(stray);
+      add(view.isNew(block) ? strayBlocks(view, block) : strayWords(view, block, run));
     }
   }
+  const isShown = (run: Run): boolean => !taken.has(run) && !strays.of(run)?.isHidden;
+  for (const stray of rivalNumbers(doc)) if (stray.rivals?.every(isShown)) add(stray);
   return found;
 }
 
-/** The runs that touch a concurrent deletion. Only the deleter's own text can lie in between. */
+/** Whether a run only restores text that the deleter still had. */
+function isUnchangedFor(doc: Y.Doc, run: Run, deletion: Deletion): boolean {
+  const source = restoredSource(doc, run.id);
+  if (!source) return false;
+  const isKnown = ({ id }: Deletion): boolean =>
+    id.client !== deletion.id.client && causalityOf(doc).hadSeen(deletion.id, id);
+  return causalityOf(doc).hadSeen(deletion.id, run.origin) && !deletionsOf(doc).of(source).some(isKnown);
+}
+
+/** The runs that touch a concurrent deletion. Only the deleter's own text, and text that they had not seen, can lie in between. */
 function* suspects(lines: Line[], causality: Causality): Generator<{ index: number; run: Run; deletion: Deletion }> {
   const pieces = lines.flatMap(({ pieces }, index) => pieces.map(({ run, deletions }) => ({ index, run, deletions })));
   for (const sweep of [pieces, [...pieces].reverse()]) {
@@ -66,24 +84,15 @@ function* suspects(lines: Line[], causality: Causality): Generator<{ index: numb
       if (run.text) {
         const deletion = near.find(({ id }) => causality.areConcurrent(id, run.id));
         if (deletion) yield { index, run, deletion };
-        near = near.filter(({ id }) => id.client === run.id.client);
+        near = near.filter(({ id }) => id.client === run.id.client || !causality.hadSeen(id, run.id));
         isAfterText = true;
       } else if (deletions.length > 0) {
-        if (isAfterText) near = [];
+        if (isAfterText) near = near.filter(({ id }) => causality.areConcurrent(id, run.id));
         near.push(...deletions);
         isAfterText = false;
       }
     }
   }
-}
-
-export function takeWhile<T>(items: Iterable<T>, fits: (item: T) => boolean): T[] {
-  const taken: T[] = [];
-  for (const item of items) {
-    if (!fits(item)) break;
-    taken.push(item);
-  }
-  return taken;
 }
 
 /** `parts` lead away from the stray. The spaces at the ends of a cut have no copy, so the anchor reaches further. */
@@ -104,9 +113,13 @@ function strayWords(view: Viewpoint, block: Block, run: Run): Stray | null {
   const own = parts.slice(from, to);
   // Two replacements of one text would run together, as 80 and 90 in 8090.
   const isSecond = own.some(isLost) && view.followsRival(block);
-  if (!isSecond && !hasLostPlace(parts.slice(0, from), own, parts.slice(to))) return null;
+  // An undo puts its copy where it would be without the new words.
+  const [left, right] = [parts[from - 1], parts[to]];
+  const isParted = (left && view.wasRestored(left, "last")) || (right && view.wasRestored(right, "first"));
+  if (!isSecond && !isParted && !hasLostPlace(parts.slice(0, from), own, parts.slice(to))) return null;
   const anchors = [anchorIn(parts.slice(0, to).reverse(), "after"), anchorIn(parts.slice(to), "before")];
-  return { runs: newRuns(own), blocks: [], anchors };
+  const isSameText = own.some(isLost) && [left, right].every((part) => !part || !isLost(part));
+  return { runs: newRuns(own), blocks: [], anchors, rivals: isSameText ? view.rivalsIn(block) : [] };
 }
 
 function hasLostPlace(before: Part[], own: Part[], after: Part[]): boolean {

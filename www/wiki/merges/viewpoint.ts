@@ -1,10 +1,11 @@
 /** Reads a merged page as a typist saw it, and tells which of that text a teammate has taken away meanwhile. */
-import type * as Y from "yjs";
+import * as Y from "yjs";
 import { type Causality, causalityOf } from "../binding/causality.js";
 import { type Deletion, deletionsOf } from "../binding/deletions.js";
 import { groups } from "../binding/edit.js";
 import { layoutOf, type Placed } from "../binding/layout.js";
-import { type Fields, overlap, type Run } from "../binding/stored.js";
+import { restoredCopies } from "../binding/restorations.js";
+import { type Fields, overlap, type Run, shifted } from "../binding/stored.js";
 import { NODES } from "../names.js";
 
 /** A run whose characters have the same deletions. */
@@ -91,6 +92,13 @@ export class Viewpoint {
     };
   }
 
+  /** Whether an undo has restored the character at one end of a taken run, before the typed run had arrived. */
+  wasRestored({ run, role }: Part, end: "first" | "last"): boolean {
+    const source = shifted(run.id, end === "first" ? 0 : run.length - 1);
+    const copies = role === "taken" ? restoredCopies(this.doc, source) : [];
+    return copies.some((id) => !Y.getItem(this.doc.store, id).deleted && !this.#causality.hadSeen(id, this.typed.id));
+  }
+
   /** The blocks with text before or after one, nearest first. */
   *beside(block: Block, side: "before" | "after"): Generator<Block> {
     for (let next = block; ; ) {
@@ -108,19 +116,30 @@ export class Viewpoint {
     return isOwn && parts.every(({ role }) => role === "new");
   }
 
-  /** Whether the teammate has written just before the typed run, and has deleted all that the typist deleted there. */
-  followsRival({ first, last }: Block): boolean {
+  /** The text that teammates have written in the place of the typed run. */
+  rivalsIn(block: Block): Run[] {
+    const runs = this.#gapIn(block).flatMap((piece) => (this.#roleOf(piece) === "absent" ? piece.run : []));
+    return runs.filter(({ text }) => text);
+  }
+
+  /** Whether a teammate has written just before the typed run, and has deleted all that the typist deleted there. */
+  followsRival(block: Block): boolean {
     const causality = this.#causality;
-    const pieces = this.lines.slice(first, last + 1).flatMap((line) => line.pieces);
-    const gaps = groups(pieces, (left, right) => this.#roleOf(left) !== "kept" && this.#roleOf(right) !== "kept");
-    const gap: Piece[] = gaps.find((some) => some.some(({ run }) => run === this.typed)) ?? [];
+    const gap = this.#gapIn(block);
     const isOnlyOwn = ({ run, deletions }: Piece): boolean =>
       deletions.length > 0 &&
       causality.hadSeen(this.deletion, run.id) &&
       deletions.every(({ id }) => this.#knew(id) && !causality.hadSeen(this.deletion, id));
     const leading = gap.find(({ run }) => run.text)?.run.id;
-    const isRival = leading?.client === this.deletion.client && causality.areConcurrent(leading, this.typed.id);
+    const isRival = leading !== undefined && causality.areConcurrent(leading, this.typed.id);
     return isRival && !gap.some(isOnlyOwn);
+  }
+
+  /** The pieces between the kept characters on either side of the typed run. */
+  #gapIn({ first, last }: Block): Piece[] {
+    const pieces = this.lines.slice(first, last + 1).flatMap((line) => line.pieces);
+    const gaps = groups(pieces, (left, right) => this.#roleOf(left) !== "kept" && this.#roleOf(right) !== "kept");
+    return gaps.find((some) => some.some(({ run }) => run === this.typed)) ?? [];
   }
 
   /** Whether the typist had this edit before the deletion arrived. */
