@@ -209,6 +209,14 @@ describe.each<[Source, number]>([
       .at("70")
       .press("Tab")
       .type("paid");
+  it("two answers in one empty cell do not run together", async () => {
+    const [ada, ben] = team(TABLE);
+    ada.at("Anna").press("Tab").type("yes");
+    ben.at("Anna").press("Tab").type("no");
+    const [page, noted] = await merged(ada, ben);
+    expect(page + noted).toMatch(/yes.+no|no.+yes/);
+  });
+
   const HEAD = "|Name|Note|Sum|";
 
   describe.each<[string, Action, string]>([

@@ -199,9 +199,10 @@ class History implements Dice {
     }
     for (const word of merged.keys()) {
       const isDeleted = own.views[0]?.has(word) && !mine.has(word);
-      // A deletion reaches the copy of one concurrent move, but not that of an undo or of a second move.
+      // A deletion reaches the copy of one concurrent move or undo, but not that of a second move.
+      // An undo or a redo records no deletion.
       const mayReturn =
-        other.steps.includes("undo") ||
+        (other.steps.includes("undo") && own.steps.some((name) => /^(undo|redo|move)/.test(name))) ||
         (this.#hasMoves && [...own.steps, ...other.steps].some((name) => /^(undo|redo)/.test(name))) ||
         [own, other].every(({ steps }) => steps.some((name) => MOVES.test(name)));
       ok(!isDeleted || mayReturn, `${word} was deleted, but is back`);

@@ -7,7 +7,7 @@ import { layoutOf } from "../binding/layout.js";
 import { restoredSource } from "../binding/restorations.js";
 import type { Run } from "../binding/stored.js";
 import { CUT, ERASED, SEEN } from "../names.js";
-import { rivalNumbers } from "./rival-numbers.js";
+import { rivalValues } from "./rival-values.js";
 import { type Block, type Line, linesOf, type Part, Viewpoint } from "./viewpoint.js";
 
 /** Deleted text beside which a stray belongs. */
@@ -61,7 +61,7 @@ export function findStrays(doc: Y.Doc): Stray[] {
     }
   }
   const isShown = (run: Run): boolean => !taken.has(run) && !strays.of(run)?.isHidden;
-  for (const stray of rivalNumbers(doc)) if (stray.rivals?.every(isShown)) add(stray);
+  for (const stray of rivalValues(doc)) if (stray.rivals?.every(isShown)) add(stray);
   return found;
 }
 
