@@ -5,9 +5,10 @@ import type { RemudaProvider } from "remuda/yjs";
 import { Catalog } from "../wiki/catalog.js";
 import { FileIndex, MissingFile } from "../wiki/files/file-index.js";
 import { Library } from "../wiki/library.js";
-import { TREE } from "../wiki/names.js";
+import { TREE, treeName } from "../wiki/names.js";
 import { catchUp } from "../wiki/transfer/catch-up.js";
 import { exportWiki } from "../wiki/transfer/export.js";
+import { findTree } from "./trees.js";
 
 const PATIENCE_MS = 60_000;
 
@@ -28,7 +29,7 @@ export async function backUp(stream: StreamAdmin, title: string, file: string): 
     throw new Error(`Nothing was exported, because ${behind.length} documents could not be read: ${cause}`);
   };
   try {
-    const tree = library.open(TREE, TREE);
+    const tree = library.open(TREE, treeName((await findTree(remuda)).generation));
     await requireSynced([tree]);
     // A page that is added from now on would be exported without its text.
     tree.disconnect();

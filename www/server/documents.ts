@@ -1,37 +1,158 @@
-/** Opens spaces as their owner, for moves and guest links. The tasks of one space share its client and its tree. */
+/** Opens spaces as their owner, for moves, erasures and guest links. The tasks of one space share its client and its tree. */
 import type { StreamAdmin } from "remuda/admin";
 import { type Move, movePages } from "../wiki/sharing/move-pages.js";
-import { SpaceClient } from "../wiki/sharing/space-client.js";
+import { openTree, SpaceClient } from "../wiki/sharing/space-client.js";
+import { Copies } from "./copies.js";
+import { erase } from "./erase.js";
 import { Mirror } from "./mirror.js";
+import { type Obstacle, type Verified, verifyCopies } from "./originals.js";
+import { eraseRetiredTrees, findTree, type TreeStore } from "./trees.js";
+
+type Task<T> = (client: SpaceClient) => Promise<T>;
+
+interface Shared {
+  client: Promise<SpaceClient>;
+  tasks: number;
+  /** The generation of its tree, once that is known. */
+  generation?: number;
+}
+
+interface Lease {
+  client: Promise<SpaceClient>;
+  release(hasFailed: boolean): Promise<void>;
+}
+
+/** The spaces that may have the copy of a moved page. */
+export interface SpaceStreams {
+  ids: string[];
+  streamOf(id: string): Promise<StreamAdmin>;
+}
 
 export class Documents {
-  readonly #open = new Map<StreamAdmin, { client: Promise<SpaceClient>; tasks: number }>();
+  readonly #open = new Map<StreamAdmin, Shared>();
+  readonly #copies: Copies;
+  #lastChange: Promise<unknown> = Promise.resolve();
 
-  move(from: StreamAdmin, to: StreamAdmin, move: Move): Promise<void> {
-    return this.#use(from, (source) => this.#use(to, (target) => movePages(source, target, move)));
+  constructor(
+    private readonly trees: TreeStore,
+    root: string,
+  ) {
+    this.#copies = new Copies(root);
+  }
+
+  /** Resolves to whether this move has moved its page. */
+  move(from: StreamAdmin, to: StreamAdmin, move: Move): Promise<boolean> {
+    return this.#inTurn(() => this.#use(from, (source) => this.#use(to, (target) => movePages(source, target, move))));
+  }
+
+  /** Erases what a space still has of the pages that have left it. Resolves to the originals that must stay for now. */
+  eraseOriginals(stream: StreamAdmin, spaces: SpaceStreams, afterBackups: () => Promise<void>): Promise<Obstacle[]> {
+    return this.#inTurn(async () => {
+      const { pages, departures, obstacles } = await this.#use(stream, async (client) => {
+        await eraseRetiredTrees(stream, client.remuda, this.trees);
+        await client.whenRead();
+        const verified = await this.#verifyCopies(client, spaces);
+        if (verified.pages.length + verified.files.length === 0) return verified;
+        // A backup that starts from now on has the copies.
+        await afterBackups();
+        await erase({ stream, client }, this.trees, { ...verified, remove: (stored) => stream.eraseMoved(stored) });
+        return verified;
+      });
+      if (pages.length + departures.length === 0) return obstacles;
+      await this.#use(stream, async (client) => {
+        await client.whenRead();
+        for (const { lane } of pages) client.catalog.finishErasure(lane);
+        for (const departure of departures) client.files.forgetDeparture(departure);
+        await client.saveTree();
+      });
+      return obstacles;
+    });
   }
 
   mirror(from: StreamAdmin, page: string, to: StreamAdmin, mayPublish: () => boolean): Mirror {
-    return new Mirror((task) => this.#use(from, task), page, to, mayPublish);
+    let generation: number;
+    const useSource = (task: Task<void>): Promise<void> =>
+      this.#use(from, (client) => {
+        generation = this.#generationOf(from);
+        return task(client);
+      });
+    // The guest's next request starts a mirror of the new tree.
+    return new Mirror(useSource, page, to, () => mayPublish() && generation === this.#generationOf(from));
   }
 
-  async #use(stream: StreamAdmin, task: (client: SpaceClient) => Promise<void>): Promise<void> {
-    const entry = this.#open.get(stream) ?? { client: stream.connect().then((it) => new SpaceClient(it)), tasks: 0 };
-    const retire = (): unknown => this.#open.get(stream) === entry && this.#open.delete(stream);
-    this.#open.set(stream, entry);
-    entry.tasks++;
+  /** Opens each other space when it is first needed. */
+  async #verifyCopies(source: SpaceClient, { ids, streamOf }: SpaceStreams): Promise<Verified> {
+    const leases = new Map<string, Promise<Lease>>();
+    const open = async (id: string): Promise<SpaceClient> => {
+      const lease = leases.get(id) ?? streamOf(id).then((stream) => this.#lease(stream));
+      leases.set(id, lease);
+      const client = await (await lease).client;
+      await client.whenRead();
+      return client;
+    };
+    let hasFailed = true;
     try {
-      await task(await entry.client);
-    } catch (error) {
-      // The client may have halted, so the next task gets a new one.
-      retire();
-      throw error;
+      const verified = await verifyCopies(source, this.#copies, { ids, open });
+      hasFailed = verified.obstacles.length > 0;
+      return verified;
     } finally {
-      entry.tasks--;
-      if (entry.tasks === 0) {
-        retire();
-        await (await entry.client).close();
-      }
+      // `open` has reported a space that did not open.
+      await Promise.allSettled([...leases.values()].map(async (lease) => (await lease).release(hasFailed)));
     }
+  }
+
+  /** An erasure replaces the tree, so no move or other erasure may write to it meanwhile. */
+  #inTurn<T>(change: () => Promise<T>): Promise<T> {
+    const result = this.#lastChange.then(change);
+    this.#lastChange = Promise.allSettled([result]);
+    return result;
+  }
+
+  async #use<T>(stream: StreamAdmin, task: Task<T>): Promise<T> {
+    const { client, release } = this.#lease(stream);
+    let hasFailed = true;
+    try {
+      const result = await task(await client);
+      hasFailed = false;
+      return result;
+    } finally {
+      await release(hasFailed);
+    }
+  }
+
+  #lease(stream: StreamAdmin): Lease {
+    const known = this.#open.get(stream);
+    const isReplaced = known?.generation !== undefined && known.generation !== this.#generationOf(stream);
+    const shared = known && !isReplaced ? known : this.#connect(stream);
+    this.#open.set(stream, shared);
+    shared.tasks++;
+    const release = async (hasFailed: boolean): Promise<void> => {
+      shared.tasks--;
+      // After a failure the client may have halted, so the next task gets a new one.
+      if ((hasFailed || shared.tasks === 0) && this.#open.get(stream) === shared) this.#open.delete(stream);
+      if (shared.tasks === 0) await (await shared.client).close();
+    };
+    return { client: shared.client, release };
+  }
+
+  #connect(stream: StreamAdmin): Shared {
+    const open = async (): Promise<SpaceClient> => {
+      const remuda = await stream.connect();
+      try {
+        const found = this.trees.get(stream.streamId) ?? (await findTree(remuda));
+        if (!this.trees.get(stream.streamId)) this.trees.set(stream.streamId, found);
+      } catch (error) {
+        await remuda.close();
+        throw error;
+      }
+      shared.generation = this.#generationOf(stream);
+      return new SpaceClient(remuda, openTree(remuda, shared.generation));
+    };
+    const shared: Shared = { client: open(), tasks: 0 };
+    return shared;
+  }
+
+  #generationOf({ streamId }: StreamAdmin): number {
+    return this.trees.get(streamId)?.generation ?? 0;
   }
 }

@@ -189,7 +189,11 @@ async function main() {
   const enforcer = new Enforcer(team, stream);
   await enforcer.settle().catch(logError);
   const streams = new Streams(team, options, { stream, enforcer });
-  const sharing = { streams, codes: new ShareCodes(keys.root), ...startSharing(team, streams) };
+  const sharing = {
+    streams,
+    codes: new ShareCodes(keys.root),
+    ...startSharing(team, streams, { root: keys.root, data }),
+  };
 
   // The redirect URI of a sign-in needs the port, which the system may choose.
   const server = serve({ fetch: (request) => app.fetch(request), hostname: host, port: Number(port) });

@@ -3,13 +3,16 @@ import { refusal } from "./refusal.mjs";
 import { newId, requireEditor, roleIn } from "./spaces.mjs";
 
 /**
- * @import { MoveInfo } from "../wiki/service.js"
+ * @import { MoveInfo, MoveState } from "../wiki/service.js"
  * @import { Documents } from "./bundle.js"
  * @import { Move, Roster } from "./roster.mjs"
  * @import { Streams } from "./streams.mjs"
+ * @import { Sweeper } from "./sweeper.mjs"
  * @import { Team } from "./team.mjs"
  */
 
+/** A dialog asks for its move's outcome within seconds. */
+const KEPT_OUTCOMES = 1_000;
 const FIRST_RETRY_MS = 2_000;
 /** Each attempt uses up lanes, so a lasting failure is retried rarely. */
 const LAST_RETRY_MS = 3_600_000;
@@ -24,7 +27,10 @@ export class Mover {
   #team;
   #streams;
   #documents;
+  #sweeper;
   #isRunning = false;
+  /** @type {string[]} The last moves that have moved their page. */
+  #succeeded = [];
   /** @type {Map<string, { atMs: number, pauseMs: number }>} */
   #retries = new Map();
 
@@ -32,11 +38,13 @@ export class Mover {
    * @param {Team} team
    * @param {Streams} streams
    * @param {() => Promise<Documents>} documents
+   * @param {Pick<Sweeper, "finishMove">} sweeper
    */
-  constructor(team, streams, documents) {
+  constructor(team, streams, documents, sweeper) {
     this.#team = team;
     this.#streams = streams;
     this.#documents = documents;
+    this.#sweeper = sweeper;
   }
 
   /** @type {(wanted: Omit<Move, "id">) => string} Returns the move's id. Asking again retries the same move at once. */
@@ -57,6 +65,13 @@ export class Mover {
       this.#retries.delete(id);
       return id;
     });
+  }
+
+  /** @type {(id: string) => MoveState} Only the members who have asked for a move know its id. */
+  stateOf(id) {
+    const move = this.#team.roster.moves?.find((it) => it.id === id);
+    if (move && !move.isStopped) return { state: "moving", error: move.error ?? null };
+    return { state: this.#succeeded.includes(id) ? "moved" : "ended", error: null };
   }
 
   /** @type {(id: string, person: string) => void} The pages that have moved stay in their new space. */
@@ -94,20 +109,25 @@ export class Mover {
     /** @type {(page: string, copy: string) => void} */
     const redirectShares = (page, copy) =>
       this.#team.update(({ shares = [] }) => {
-        for (const share of shares)
-          if (share.space === from && share.page === page)
-            Object.assign(share, { space: to, page: copy, moves: (share.moves ?? 0) + 1 });
+        for (const share of shares.filter((it) => it.space === from && it.page === page)) {
+          // A link that the member has not seen must not publish the edits of the new space.
+          const isNamed = move.shares ? move.shares.includes(share.id) : page === move.page;
+          if (isNamed) Object.assign(share, { space: to, page: copy, moves: (share.moves ?? 0) + 1 });
+          else share.isEnded = true;
+        }
       });
     const isStopped = () => Boolean(this.#team.roster.moves?.find((it) => it.id === id)?.isStopped);
     try {
       const source = await this.#streams.ofSpace(from);
       const target = await this.#streams.ofSpace(to);
-      await (await this.#documents()).move(source, target, {
+      const hasMoved = await (await this.#documents()).move(source, target, {
         id,
         page: move.page,
         onCopied: redirectShares,
         isStopped,
       });
+      await this.#sweeper.finishMove(move);
+      if (hasMoved) this.#succeeded = [...this.#succeeded.slice(-KEPT_OUTCOMES), id];
       this.#forget(id);
     } catch (thrown) {
       const { message, code } = /** @type {Error & { code?: string }} */ (thrown);

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { REMUDA } from "./provider.mjs";
 import { correct, print, refusedDevices, storeRecovered } from "./recover.mjs";
 import { hasAccess, joinRosters, markPending, ROSTER_KEY, readRoster } from "./roster.mjs";
+import { markWhileRunning } from "./running-backups.mjs";
 
 /**
  * @typedef {object} Site
@@ -19,7 +20,7 @@ import { hasAccess, joinRosters, markPending, ROSTER_KEY, readRoster } from "./r
 
 /** @type {(site: Site) => number} Returns the exit code. */
 export function backUp(site) {
-  return runCommand(site, ["backup"]).code;
+  return markWhileRunning(site.data, () => runCommand(site, ["backup"]).code);
 }
 
 /** @type {(site: Site, team: import("./team.mjs").Team, backup: string, flags: Flags) => number} Returns the exit code. */

@@ -72,6 +72,7 @@ import { createHash } from "node:crypto";
  * @property {string} from
  * @property {string} to
  * @property {string} page
+ * @property {string[]} [shares] The guest links that follow their pages. By default, only those of `page` do. The others end.
  * @property {string} [error] Why the last attempt failed.
  * @property {boolean} [isStopped] Whether only the pages that the target lists are still to be finished.
  *
@@ -80,6 +81,7 @@ import { createHash } from "node:crypto";
  * @property {Space[]} [spaces]
  * @property {Share[]} [shares]
  * @property {Move[]} [moves]
+ * @property {Record<string, import("./trees.js").TreeState>} [trees] By stream.
  * @property {import("remuda/admin").ConfigChanges} [storage] The retention and budget of every space.
  * @property {Person[]} people
  * @property {Device[]} devices Revoked ones stay, because their edits name them.

@@ -13,6 +13,7 @@ import { bodyOf, isKey, MAX_NAME_LENGTH, nameOf, roleOf, tokenOf } from "./reque
 import { hash } from "./roster.mjs";
 import { sharingRoutes } from "./sharing-routes.mjs";
 import { describeSpaces, HOME, newId, ROLES, requireRole } from "./spaces.mjs";
+import { describeTrees } from "./sweeper.mjs";
 
 /**
  * @typedef {import("hono").Context} Context
@@ -24,6 +25,7 @@ import { describeSpaces, HOME, newId, ROLES, requireRole } from "./spaces.mjs";
  * @property {import("./team.mjs").Team} team
  * @property {import("./streams.mjs").Streams} streams
  * @property {import("./mover.mjs").Mover} mover
+ * @property {import("./sweeper.mjs").Sweeper} sweeper
  * @property {import("./guests.mjs").Guests} guests
  * @property {import("./budgets.mjs").Budgets} budgets
  * @property {import("./shares.mjs").ShareCodes} codes
@@ -83,6 +85,7 @@ export function createService(wiki) {
       spaces,
       storagePercent: budgets.fullest([HOME, ...spaces.map(({ id }) => id)]),
       moves: describeMoves(roster, person.id),
+      trees: describeTrees(roster, [HOME, ...spaces.map(({ id }) => id)]),
       receipt: receipts.issue(roster, person.id),
     };
     return { member, device: device.id, members, ...sharing, revision: hash(JSON.stringify([sharing, startId])) };

@@ -29,6 +29,13 @@ function pageOf(value) {
   return value;
 }
 
+/** @type {(shares: unknown) => { shares?: string[] }} */
+function namedSharesOf(shares) {
+  if (shares === undefined) return {};
+  if (Array.isArray(shares) && shares.every((id) => typeof id === "string")) return { shares };
+  throw refusal(400, "`shares` must list the ids of the guest links that follow their pages.");
+}
+
 /** @type {(lifeMs: unknown) => number | null} The server's clock counts, because a browser's may be wrong. */
 function expiryOf(lifeMs) {
   if (lifeMs === null) return null;
@@ -38,7 +45,7 @@ function expiryOf(lifeMs) {
 }
 
 /** @type {(wiki: Wiki, enforced: (c: Context) => Promise<Response>) => Hono} */
-export function sharingRoutes({ team, mover, guests, codes }, enforced) {
+export function sharingRoutes({ team, mover, sweeper, guests, codes }, enforced) {
   /** @type {(c: Context) => string} */
   const callerOf = (c) => team.authenticate(tokenOf(c)).person.id;
   /** @type {(c: Context) => import("./roster.mjs").Share} */
@@ -56,10 +63,20 @@ export function sharingRoutes({ team, mover, guests, codes }, enforced) {
   });
 
   app.post("/spaces/:space/moves", async (c) => {
-    const { page, to } = await bodyOf(c);
-    const id = mover.add({ person: callerOf(c), from: c.req.param("space"), to: String(to), page: pageOf(page) });
+    const { page, to, shares } = await bodyOf(c);
+    const route = { from: c.req.param("space"), to: String(to) };
+    const id = mover.add({ person: callerOf(c), ...route, page: pageOf(page), ...namedSharesOf(shares) });
     mover.run().catch(logError);
     return c.json({ id });
+  });
+  app.post("/spaces/:space/erase-originals", (c) => {
+    requireRole(team.roster, c.req.param("space"), callerOf(c));
+    sweeper.request(c.req.param("space"));
+    return c.body(null, 202);
+  });
+  app.get("/moves/:id", (c) => {
+    callerOf(c);
+    return c.json(mover.stateOf(c.req.param("id")));
   });
   app.delete("/moves/:id", (c) => {
     mover.giveUp(c.req.param("id"), callerOf(c));

@@ -5,6 +5,7 @@ import { Budgets } from "./budgets.mjs";
 import { Guests } from "./guests.mjs";
 import { Mover } from "./mover.mjs";
 import { logError } from "./refusal.mjs";
+import { Sweeper, treeStoreOf } from "./sweeper.mjs";
 
 /**
  * @import { Documents } from "./bundle.js"
@@ -22,15 +23,16 @@ export async function loadBundle() {
   return import(bundle.href);
 }
 
-/** @type {(team: Team, streams: Streams) => { mover: Mover, guests: Guests, budgets: Budgets }} */
-export function startSharing(team, streams) {
+/** @type {(team: Team, streams: Streams, site: { root: string, data: string }) => { mover: Mover, sweeper: Sweeper, guests: Guests, budgets: Budgets }} */
+export function startSharing(team, streams, { root, data }) {
   /** @type {Promise<Documents> | undefined} */
   let loading;
   const documents = () => {
-    loading ??= loadBundle().then((bundle) => new bundle.Documents());
+    loading ??= loadBundle().then((bundle) => new bundle.Documents(treeStoreOf(team), root));
     return loading;
   };
-  const mover = new Mover(team, streams, documents);
+  const sweeper = new Sweeper(team, streams, documents, data);
+  const mover = new Mover(team, streams, documents, sweeper);
   const guests = new Guests(team, streams, documents);
   // Opening a space gives it the wiki's retention and budget.
   streams.settle({ all: true }).catch(logError);
@@ -39,8 +41,9 @@ export function startSharing(team, streams) {
   void repeat(() => budgets.measure(), BUDGET_ROUND_MS);
   void repeat(() => streams.settle());
   void repeat(() => mover.run());
+  void repeat(() => sweeper.run());
   void repeat(() => guests.sweep());
-  return { mover, guests, budgets };
+  return { mover, sweeper, guests, budgets };
 }
 
 /** @type {(task: () => Promise<void>, roundMs?: number) => Promise<never>} Logs the first failure of each outage. */

@@ -42,22 +42,25 @@ function sample() {
   };
   const client = (name: string) => ({
     remuda: { step, closed },
-    tree: { whenSynced: Promise.resolve() },
+    whenRead: async () => undefined,
+    firstTreeLane: async () => "tree",
     catalog: new Catalog(new Y.Doc(), "ada"),
     read: async () => ({ doc: new Y.Doc() }),
     saveTree: async () => step(`save the ${name}`),
   });
   const clients = { [HOME]: client("source"), [board]: client("target"), [other]: client("other") };
-  const mover = new Mover(team, { ofSpace: async (id: string) => clients[id] }, async () => ({ move: movePages }));
+  const streams = { ofSpace: async (id: string) => clients[id] };
+  const sweeper = { finishMove: async () => step("erase") };
+  const mover = new Mover(team, streams, async () => ({ move: movePages }), sweeper);
   const source = clients[HOME].catalog;
   source.add("pay", "Pay", null, "pay");
   source.add("bonus", "Bonus", "pay", "bonus");
-  const move = async (page: string, to = board): Promise<string> => {
-    const id = mover.add({ person: "ada", from: HOME, to, page });
+  const move = async (page: string, to = board, shares?: string[]): Promise<string> => {
+    const id = mover.add({ person: "ada", from: HOME, to, page, shares });
     await mover.run();
     return id;
   };
-  return { team, mover, move, at, closed, other, source, target: clients[board].catalog };
+  return { team, mover, move, at, closed, board, other, source, target: clients[board].catalog };
 }
 
 it.each(STEPS)("a rename at the step '%s' reaches the copy", async (step) => {
@@ -112,4 +115,56 @@ it("a late page below a moved one is reported to its author, and can rejoin its 
   expect(new Catalog(source.doc, "ben").leftBehind).toEqual([]);
   await move("late");
   expect(pathsIn(target)).toEqual(["Pay", "Pay / Bonus", "Pay / late"]);
+});
+
+it("a move has succeeded only after its originals are erased", async () => {
+  const { mover, move, at } = sample();
+  at.set("erase", fail);
+  const id = await move("pay");
+  expect(mover.stateOf(id)).toEqual({ state: "moving", error: "The provider is down." });
+  await move("pay");
+  expect(mover.stateOf(id).state).toBe("moved");
+});
+
+it("a move of a page that has left already, and a stopped one, have not succeeded", async () => {
+  const { mover, move, at, other } = sample();
+  await move("bonus");
+  expect(mover.stateOf(await move("bonus", other)).state).toBe("ended");
+  at.set("copy", fail);
+  const stopped = await move("pay");
+  mover.giveUp(stopped, "ada");
+  await mover.run();
+  expect(mover.stateOf(stopped).state).toBe("ended");
+});
+
+it.each([
+  [undefined, ["pay"]],
+  [["bonus"], ["bonus"]],
+])("of the guest links, a move that names %j keeps %j and ends the others", async (named, kept) => {
+  const { team, move, board } = sample();
+  team.update((roster) => {
+    const terms = { space: HOME, person: "ada", madeBy: "ada", expiresAtMs: null };
+    roster.shares = ["pay", "bonus"].map((page) => ({ id: page, page, ...terms }));
+  });
+  await move("pay", board, named);
+  const live = team.roster.shares.filter(({ isEnded }) => !isEnded);
+  expect(live).toMatchObject(kept.map((id) => ({ id, space: board })));
+});
+
+it("an erased entry has no title, and takes no late rename", async () => {
+  const { move, source } = sample();
+  const offline = new Catalog(new Y.Doc());
+  Y.applyUpdate(offline.doc, Y.encodeStateAsUpdate(source.doc));
+  offline.rename("bonus", "Zanzibar");
+  await move("pay");
+  source.erase("bonus");
+  Y.applyUpdate(source.doc, Y.encodeStateAsUpdate(offline.doc));
+  expect(Buffer.from(Y.encodeStateAsUpdate(source.doc)).toString()).not.toMatch(/Bonus|Zanzibar/);
+  expect(source.page("bonus")).toMatchObject({ hasLeft: true, room: "bonus" });
+
+  // The member who is typing in it keeps the title, and sends no more of it.
+  Y.applyUpdate(offline.doc, Y.encodeStateAsUpdate(source.doc));
+  offline.rename("bonus", "Zanzibar trip");
+  expect(offline.titleOf("bonus").text).toBe("Zanzibar trip");
+  expect(Buffer.from(Y.encodeStateAsUpdate(offline.doc)).toString()).not.toMatch(/Zanzibar|trip/);
 });

@@ -1,7 +1,7 @@
 /** The buttons that export a page or the whole wiki for an outside auditor. The auditor's tab makes the export. */
 import type { RemudaProvider } from "remuda/yjs";
 import { openAuditor } from "../shared/audit-request.js";
-import { action, confirmAction } from "./dialog.js";
+import { action } from "./dialog.js";
 import type { Workspace } from "./workspace.js";
 
 export function exportActions(workspace: Workspace, shown: () => RemudaProvider | undefined): HTMLElement[] {
@@ -25,17 +25,12 @@ export function exportActions(workspace: Workspace, shown: () => RemudaProvider 
     if (!lane) throw new Error("Open a page first.");
     await open([lane]);
   };
-  const openAll = async (): Promise<void> => {
-    if (workspace.catalog.departed.length === 0) return open("all");
-    const consequence = "Some pages have moved to other spaces. The export has them as they were before the move.";
-    confirmAction("Export moved pages too?", consequence, "Export", () => open("all"));
-  };
   return [
     action("Export this page for an auditor", { class: "plain", "data-testid": "audit-export-page" }, openPage),
     action(
       `Export the ${workspace.space.isPrivate ? "space" : "wiki"} for an auditor`,
       { class: "plain", "data-testid": "audit-export-all" },
-      openAll,
+      () => open("all"),
     ),
   ];
 }

@@ -36,6 +36,12 @@ export interface Copied {
   /** The lane of the old space's tree, which a restore changes. */
   tree: string;
   state: [client: number, clock: number][];
+  /** The id of the move. Releases through 0.7.0 did not store it. */
+  move?: string;
+  /** The copy's space and entry, which only the server can decrypt. */
+  forwarding?: string;
+  /** Whether that tree's stream has nothing of the page any more. */
+  isErased?: boolean;
 }
 
 export const UNTITLED = "Untitled";
@@ -43,6 +49,9 @@ export const UNTITLED = "Untitled";
 const COPIED = "moved-pages";
 /** Starts the field of each member who has written in a page offline. */
 const OFFLINE = "writtenOfflineBy";
+const ERASED_TITLE = "A page";
+/** The fields that an erased page keeps, so that links and late edits find its copy. */
+const KEPT = ["parent", "order", "archived", "room", "movedTo", "formerLanes"];
 
 /** The fields that decide where a page is in the tree. */
 const SHAPE = ["parent", "order", "archived", "room", "movedTo"];
@@ -56,6 +65,10 @@ export class Catalog {
   #children: Map<string | null, Page[]> | null = null;
   #byLane = new Map<string, Page>();
   #departed = new Map<string, Page>();
+  /** The last title of each page. A member may still be typing in it when the page is erased. */
+  readonly #lastTitles = new Map<string, string>();
+  /** Those titles after the erasure. They are only in this tab's memory. */
+  readonly #erasedTitles = new Y.Doc().getMap<Fields>();
   /** Called when this tab changes a title. */
   onRename?: (lane: string) => void;
 
@@ -204,10 +217,16 @@ export class Catalog {
     });
   }
 
-  /** The title as it was typed. Null for an unknown page. */
+  /** The title as it was typed. Null for an unknown page, and for one that was erased before this tab saw it. */
   titleOf(lane: string): Title | null {
-    const page = this.#pages.get(lane);
+    const page = this.isErased(lane) ? this.#erasedTitle(lane) : this.#pages.get(lane);
     return page ? new Title(page as Y.Map<unknown>) : null;
+  }
+
+  #erasedTitle(lane: string): Fields | undefined {
+    const title = this.#lastTitles.get(lane);
+    if (title !== undefined && !this.#erasedTitles.has(lane)) this.#erasedTitles.set(lane, fields({ title }));
+    return this.#erasedTitles.get(lane);
   }
 
   /** `Title.change` explains the arguments. */
@@ -309,8 +328,29 @@ export class Catalog {
     this.doc.transact(() => {
       this.#pages.get(lane)?.delete("departing");
       this.#pages.get(lane)?.set("movedTitle", copiedTitle);
-      this.doc.getMap<Copied>(COPIED).set(lane, copied);
+      this.noteCopied(lane, copied);
     });
+  }
+
+  noteCopied(lane: string, copied: Copied): void {
+    this.doc.getMap<Copied>(COPIED).set(lane, copied);
+  }
+
+  /** Replaces a page's entry by one without its title. Yjs then also drops the renames that arrive later. */
+  erase(lane: string): void {
+    const page = this.#pages.get(lane);
+    if (!page || page.has("erased")) return;
+    const kept = [...page].filter(([key]) => KEPT.includes(key));
+    this.#pages.set(lane, fields({ ...Object.fromEntries(kept), erased: true }));
+  }
+
+  isErased(lane: string): boolean {
+    return this.#pages.get(lane)?.has("erased") ?? false;
+  }
+
+  finishErasure(lane: string): void {
+    const copied = this.copied(lane);
+    if (copied) this.noteCopied(lane, { ...copied, isErased: true });
   }
 
   copied(lane: string): Copied | undefined {
@@ -325,8 +365,10 @@ export class Catalog {
 
   #details(lane: string): Pick<Page, "title" | "isEdited" | "isWritten" | "movedTo"> {
     const page = this.#pages.get(lane);
+    const title = this.titleOf(lane)?.text;
+    if (title !== undefined) this.#lastTitles.set(lane, title);
     return {
-      title: this.titleOf(lane)?.text.trim() || UNTITLED,
+      title: title?.trim() || (this.isErased(lane) ? ERASED_TITLE : UNTITLED),
       isEdited: page?.get("edited") === true,
       isWritten: (page?.get("written") as boolean | undefined) ?? null,
       movedTo: (page?.get("movedTo") as string | undefined) ?? null,

@@ -23,6 +23,7 @@ import { SignOuts } from "./sign-outs.js";
 import { LostSpaces } from "./spaces/lost-spaces.js";
 import { Space } from "./spaces/space.js";
 import { forgetInterruptedImports } from "./transfer/interruption.js";
+import { noteFirstTrees } from "./tree-generation.js";
 
 export interface Visitor {
   name: string | null;
@@ -74,6 +75,8 @@ export class Membership extends EventTarget {
   /** The private spaces. One that the member has left stays until `forgetSpace`. */
   spaces: SpaceInfo[];
   moves: MoveInfo[] = [];
+  /** The present generation of each space's tree, once the server has named it. */
+  trees: Record<string, number> = {};
   storagePercent: number | undefined;
   readonly #keys: Keys;
   #revision: string | undefined;
@@ -183,7 +186,9 @@ export class Membership extends EventTarget {
     }
   }
 
-  #adopt({ member, device, members, info, spaces = [], moves = [], storagePercent, revision }: Session): void {
+  #adopt(session: Session): void {
+    const { member, device, members, info, spaces = [], moves = [], trees = {}, storagePercent, revision } = session;
+    noteFirstTrees(this, session);
     this.me = member;
     this.remembered.set("joined", { member, ...(device && { device }) });
     if (info) this.info = this.remembered.set("wiki", info);
@@ -192,6 +197,7 @@ export class Membership extends EventTarget {
     const left = this.spaces.filter(({ id }) => !spaces.some((space) => space.id === id));
     this.spaces = [...spaces, ...left.map((space) => ({ ...space, role: null, members: {}, mayManage: false }))];
     this.moves = moves;
+    this.trees = trees;
     this.storagePercent = storagePercent;
     this.#revision = revision;
     if (this.spaces.length > 0) this.remembered.set("spaces", this.spaces);

@@ -23,6 +23,8 @@ interface Memory {
   addresses: string;
   /** Whether a private space has edits or files that are not sent. */
   hasUnsent: boolean;
+  /** The generation of the space's tree that this browser has stored. */
+  tree: number;
   /** The pages whose new title may not be sent yet. */
   renamed: string[];
   /** The pages that moved before this browser's last edits to them were sent. */

@@ -6,6 +6,10 @@ export const TEXT = "text";
 export const COMMENTS = "comments";
 /** The document name of a team wiki's tree. */
 export const TREE = "wiki/tree";
+/** Erasing a title replaces the tree by its next generation. */
+export const treeName = (generation: number): string => (generation === 0 ? TREE : `${TREE}/${generation}`);
+/** The map in which a tree announces its next generation. */
+export const SUCCESSOR = "successor";
 /** One lane holds all files of a space, because its members may read all its pages. */
 export const FILES = "wiki/files";
 /** The fields of a page's blocks, lists, rows and columns. */

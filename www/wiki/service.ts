@@ -77,6 +77,12 @@ export interface MoveInfo {
   error: string | null;
 }
 
+/** A move has `ended` if it was stopped, or if another move took its page first. */
+export interface MoveState {
+  state: "moving" | "moved" | "ended";
+  error: string | null;
+}
+
 /** A guest link. Only its maker gets its `code`. */
 export interface ShareInfo {
   id: string;
@@ -97,6 +103,8 @@ export interface Session {
   info?: Info;
   spaces?: SpaceInfo[];
   moves?: MoveInfo[];
+  /** The present generation of each space's tree, once the server knows it. */
+  trees?: Record<string, number>;
   /** How full the fullest budget of the member's spaces is. It is absent below 80%. */
   storagePercent?: number | undefined;
   /** Changes with the spaces, the moves, `storagePercent` and the receipt. */
@@ -215,9 +223,18 @@ export class Service {
     await this.#request("PATCH", `spaces/${id}`, change);
   }
 
-  /** Returns the id of the move, which the server has stored but not finished. */
-  async move(from: string, page: string, to: string): Promise<string> {
-    return (await (await this.#request("POST", `spaces/${from}/moves`, { page, to })).json()).id;
+  /** Returns the id of the move, which the server has stored but not finished. Only the guest links in `shares` follow. */
+  async move(from: string, page: string, to: string, shares?: string[]): Promise<string> {
+    return (await (await this.#request("POST", `spaces/${from}/moves`, { page, to, shares })).json()).id;
+  }
+
+  async moveState(id: string): Promise<MoveState> {
+    return (await this.#request("GET", `moves/${id}`)).json();
+  }
+
+  /** The server then looks for originals of moved pages in the space. */
+  async eraseOriginals(space: string): Promise<void> {
+    await this.#request("POST", `spaces/${space}/erase-originals`);
   }
 
   async giveUpMove(id: string): Promise<void> {

@@ -10,10 +10,11 @@ import { type LegacyHead, readLegacyRecords } from "./legacy.js";
 import { Library } from "./library.js";
 import type { Membership } from "./membership.js";
 import { MEMBER_DIGITS } from "./merges/displaced.js";
-import { TREE } from "./names.js";
+import { TREE, treeName } from "./names.js";
 import { PageIndex } from "./page-index.js";
 import { Space } from "./spaces/space.js";
 import { reportSnapshot, type StartingTexts, startingTexts } from "./start.js";
+import { followTreeGenerations } from "./tree-generation.js";
 
 const REPORT_DELAY_MS = 500;
 
@@ -37,9 +38,9 @@ export class Workspace {
     this.remuda = space.connect();
     this.library = new Library(this.remuda, texts);
     const [document, awareness] = membership.info.lanes;
-    this.tree = this.library.open(document ?? TREE, document && awareness ? { document, awareness } : TREE, {
-      presence: true,
-    });
+    const generation = space.remembered.get("tree") ?? 0;
+    const room = document && awareness ? { document, awareness } : treeName(generation);
+    this.tree = this.library.open(document ?? TREE, room, { presence: true });
     this.catalog = new Catalog(this.tree.doc, membership.me.holderKey.slice(0, MEMBER_DIGITS));
     this.files = new FileStore(this.remuda, this.tree, new Outbox(space.storageName));
     const start = membership.remembered.get("start");
@@ -50,6 +51,7 @@ export class Workspace {
       this.catalog.markWritten(lane);
     });
     if (membership.info.kind === "demo") this.#reportSnapshots();
+    else followTreeGenerations(this, generation);
   }
 
   /** `hasSamples` applies to a demo wiki that nobody has opened yet. */

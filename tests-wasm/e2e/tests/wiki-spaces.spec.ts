@@ -177,6 +177,8 @@ test("an owner, two members and a guest go through a move, a removal, a revoked 
     await expect(guest.part("blank")).toContainText("The wiki was restored");
     await ben.page.goto(address);
     await expect(guest.part("blank")).toContainText("expired or was revoked");
+    // The tab shows its stored copy, and then reloads for the restored stream.
+    await expect(() => ben.connected()).toPass(MOVE);
     await ben.sees("After the removal.");
     await ben.write("After the restore.");
     await guest.page.goto(kept);
@@ -320,7 +322,7 @@ test("the dialogs of spaces and the guest's page break no rule of axe, wide and 
   const guest = await visit(await createGuestLink(ada));
   await ada.menu("move-to-space");
   await ada.part("guest-link").waitFor();
-  await expect(ada.part("share-dialog")).toContainText("people who join later can get them too");
+  await expect(ada.part("share-dialog")).toContainText("are then erased from Wiki");
   await look(ada, "share-team");
   await ada.part("move").click();
   await ada.part("space-name").fill("People and pay");
@@ -336,11 +338,6 @@ test("the dialogs of spaces and the guest's page break no rule of axe, wide and 
   await look(ada, "leave-space");
   await ada.closeDialogs();
   await ada.open("Welcome");
-  await ada.part("badge").click();
-  await ada.part("audit-export-all").click();
-  await expect(ada.page.locator("dialog")).toContainText("as they were before the move");
-  await look(ada, "export-moved");
-  await ada.closeDialogs();
   await ada.open("Salary bands");
   await ada.part("open-side").dispatchEvent("click");
   await look(ada, "spaces");

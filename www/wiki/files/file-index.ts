@@ -16,40 +16,57 @@ export interface FileSource extends EventTarget {
   read(id: string): Promise<Blob>;
 }
 
+/** A file of a page that has moved. */
+export interface Departure {
+  id: string;
+  lane: string;
+}
+
 export class FileIndex {
   readonly references: Y.Map<FileReference>;
-  /** Has `ID LANE` for each file of a page that has moved. The value says whether the page's new space has the file. */
+  /** The files that are erased. A restore can bring such a file back without its copy, and the server then needs its key. */
+  readonly withdrawn: Y.Map<FileReference>;
+  /** Has `ID LANE` for each file of a moved page, until the server has verified its copy and erased it here. */
   readonly #departures: Y.Map<boolean>;
 
   constructor(tree: Y.Doc) {
     this.references = tree.getMap("files");
+    this.withdrawn = tree.getMap("erased-files");
     this.#departures = tree.getMap("moved-files");
   }
 
-  get departures(): { id: string; lane: string; isCopied: boolean }[] {
-    return [...this.#departures].map(([key, isCopied]) => {
+  /** Leaves out the files that are not uploaded yet. */
+  get storedDepartures(): Departure[] {
+    const departures = [...this.#departures.keys()].map((key) => {
       const [id = "", lane = ""] = key.split(" ");
-      return { id, lane, isCopied };
+      return { id, lane };
     });
+    return departures.filter(({ id }) => this.references.has(id) || this.withdrawn.has(id));
   }
 
-  /** The ids of the files of pages that have moved. */
-  get departed(): Set<string> {
-    return new Set(this.departures.map(({ id }) => id));
+  noteDeparture({ id, lane }: Departure): void {
+    if (!this.#departures.has(`${id} ${lane}`)) this.#departures.set(`${id} ${lane}`, true);
   }
 
-  /** The files that were not uploaded yet when their page moved. */
-  get awaited(): { id: string; lane: string }[] {
-    return this.departures.filter(({ isCopied }) => !isCopied);
+  forgetDeparture({ id, lane }: Departure): void {
+    this.#departures.delete(`${id} ${lane}`);
   }
 
-  noteDeparture(id: string, lane: string, isCopied: boolean): void {
-    if (this.#departures.get(`${id} ${lane}`) !== isCopied) this.#departures.set(`${id} ${lane}`, isCopied);
+  /** Takes a file out of the index, before it is erased. */
+  withdraw(id: string): void {
+    const reference = this.references.get(id);
+    if (!reference) return;
+    this.withdrawn.set(id, reference);
+    this.references.delete(id);
   }
 
   /** Any writer can change the index, so the content is checked against the id in the page. */
-  async download(remuda: Remuda, id: string, options: TransferOptions): Promise<Blob> {
-    const reference = this.references.get(id);
+  async download(
+    remuda: Remuda,
+    id: string,
+    options: TransferOptions,
+    reference = this.references.get(id),
+  ): Promise<Blob> {
     if (!reference) throw new MissingFile();
     const content = await getFileBlob(remuda, reference, options);
     if ((await sha256(await content.arrayBuffer())) === id) return content;

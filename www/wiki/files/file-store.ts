@@ -75,11 +75,6 @@ export class FileStore extends EventTarget {
     return new Map(this.#index.references);
   }
 
-  /** The ids of the files of pages that have moved to another space. */
-  get departed(): Set<string> {
-    return this.#index.departed;
-  }
-
   has(id: string): boolean {
     return this.#index.references.has(id) || this.uploads.some((upload) => upload.id === id);
   }

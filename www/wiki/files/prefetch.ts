@@ -13,10 +13,9 @@ export async function prefetchImages(store: FileStore, remembered: Remembered): 
   for (;;) {
     const change = new Promise((resolve) => store.addEventListener("available", resolve, { once: true }));
     const fetched = new Set(remembered.get("images"));
-    const { departed } = store;
     let left = BUDGET_BYTES;
     for (const [id, reference] of store.references) {
-      if (departed.has(id) || !String(reference?.type).startsWith("image/")) continue;
+      if (!String(reference?.type).startsWith("image/")) continue;
       left -= Math.max(reference.size, MIN_BYTES);
       if (!(left >= 0) || !store.isOnline) break;
       if (fetched.has(id.slice(0, ID_DIGITS))) continue;

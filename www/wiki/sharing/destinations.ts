@@ -6,20 +6,32 @@ import { addressOf, linkTo, roomOf } from "../route.js";
 import type { OpenSpaces } from "../spaces/open-spaces.js";
 import { askNewSpace } from "../spaces/space-dialog.js";
 import { Workspace } from "../workspace.js";
+import type { GuestLinks } from "./guest-links.js";
 import { SpaceClient } from "./space-client.js";
 
 const POLL_MS = 500;
-const COPYING = "Copying and verifying the pages…";
+
+export interface Steps {
+  /** Throws if the dialog is out of date. */
+  check(): void;
+  /** The move has begun. */
+  onBegun(): void;
+}
 
 export interface Destination {
   heading: string;
   field: HTMLElement;
   hint: HTMLElement | null;
   /** Resolves to the page's address after the move. */
-  move(report: (status: string) => void): Promise<string>;
+  move(steps: Steps): Promise<string>;
 }
 
-export function otherSpace(spaces: OpenSpaces, { membership, space }: Workspace, page: Page): Destination {
+export function otherSpace(
+  spaces: OpenSpaces,
+  { membership, space }: Workspace,
+  page: Page,
+  links: GuestLinks,
+): Destination {
   const targets = spaces.listed.filter(({ id, mayWrite }) => id !== space.id && mayWrite);
   const field = element(
     "select",
@@ -33,25 +45,35 @@ export function otherSpace(spaces: OpenSpaces, { membership, space }: Workspace,
   const drawHint = (): void => {
     const target = targets.find(({ id }) => id === field.value);
     const readers = target ? `${target.readers} will read it.` : "You choose its members next.";
-    hint.textContent = `${readers} A guest link keeps working if its maker may edit there.`;
+    hint.textContent = `${readers} A guest link ends if its maker may not edit there.`;
   };
   field.addEventListener("change", drawHint);
   drawHint();
 
-  const move: Destination["move"] = async (report) => {
+  const move: Destination["move"] = async ({ check, onBegun }) => {
     const to = field.value || (await askNewSpace(membership));
     if (!to) throw new Error("Nothing was moved, because no space was created.");
-    const id = await membership.service.move(space.id, page.lane, to);
-    report(`${COPYING} The move continues if you close this.`);
-    for (; ; await new Promise((resolve) => setTimeout(resolve, POLL_MS))) {
-      if (!(await membership.refresh()))
-        throw new Error("The wiki’s server does not answer. It finishes the move when it is back.");
-      const unfinished = membership.moves.find((it) => it.id === id);
-      if (unfinished?.error) throw new Error(`The move has not finished. The wiki keeps trying. ${unfinished.error}`);
-      if (!unfinished) return addressOf(page);
-    }
+    check();
+    const shares = links.shares?.map((share) => share.id);
+    const id = await membership.change((service) => service.move(space.id, page.lane, to, shares));
+    onBegun();
+    await whenMoved(membership, id);
+    return addressOf(page);
   };
   return { heading: "Move it to another space", field, hint, move };
+}
+
+async function whenMoved(membership: Membership, id: string): Promise<void> {
+  for (; ; await new Promise((resolve) => setTimeout(resolve, POLL_MS))) {
+    const { state, error } = await membership.service.moveState(id).catch((cause: unknown) => {
+      throw new Error("The wiki’s server does not answer. It finishes the move when it is back.", { cause });
+    });
+    await membership.refresh();
+    if (error) throw new Error(`The move has not finished. The wiki keeps trying. ${error}`);
+    if (state === "ended")
+      throw new Error("This move did not take place: another move came first, or it was stopped. Close this dialog.");
+    if (state === "moved") return;
+  }
 }
 
 export function otherWiki(workspace: Workspace, page: Page): Destination {
@@ -62,11 +84,11 @@ export function otherWiki(workspace: Workspace, page: Page): Destination {
     "data-testid": "move-node",
   });
   field.value = roomOf(new URL(location.href), service.node);
-  const move: Destination["move"] = (report) => {
+  const move: Destination["move"] = ({ onBegun }) => {
     const node = field.value.replace(/\/+$/, "");
     if (!/^https?:/.test(node) || !URL.canParse(node) || node === service.node)
       throw new Error("Enter the address of another wiki, starting with http:// or https://.");
-    report(COPYING);
+    onBegun();
     return moveToWiki(workspace, page.lane, node);
   };
   return { heading: "Move it to another wiki", field, hint: null, move };

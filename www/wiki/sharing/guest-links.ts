@@ -6,6 +6,7 @@ import { messageOf } from "../note.js";
 import { linkTo } from "../route.js";
 import type { Service, ShareInfo } from "../service.js";
 import type { Workspace } from "../workspace.js";
+import { requireInPlace } from "./outdated.js";
 
 const HOUR_MS = 3_600_000;
 const LIVES: Record<string, number | null> = {
@@ -17,41 +18,77 @@ const LIVES: Record<string, number | null> = {
 };
 const WHEN = new Intl.DateTimeFormat(undefined, { dateStyle: "medium", timeStyle: "short" });
 
-export function guestLinks({ membership, space }: Workspace, page: Page): HTMLElement {
-  const list = element("ul", { class: "people guest-links", "data-testid": "guest-links" });
-  const load = async (): Promise<void> => {
-    try {
-      const shares = await membership.service.shares(space.id);
-      const rows = shares.filter((share) => share.page === page.lane).map(row);
-      redraw(list, ...rows, rows.length === 0 && element("li", { class: "fine" }, "This page has no guest link."));
-    } catch (error) {
-      redraw(list, element("li", { class: "fine" }, messageOf(error)));
-    }
-  };
-  const change = (run: (service: Service) => Promise<void>): Promise<void> => membership.change(run).finally(load);
-  const row = ({ id, person, expiresAtMs, code }: ShareInfo): HTMLElement => {
+/** The guest links of a page and of the pages below it. */
+export class GuestLinks {
+  /** The links that the dialog shows. Null until they are known. */
+  shares: ShareInfo[] | null = null;
+  readonly #listeners: { draw(shares: ShareInfo[]): void; fail?(error: unknown): void }[] = [];
+
+  constructor(
+    private readonly workspace: Workspace,
+    private readonly page: Page,
+  ) {
+    void this.#load();
+  }
+
+  follow(draw: (shares: ShareInfo[]) => void, fail?: (error: unknown) => void): void {
+    this.#listeners.push({ draw, ...(fail && { fail }) });
+  }
+
+  change(run: (service: Service) => Promise<void>): Promise<void> {
+    return this.workspace.membership.change(run).finally(() => this.#load());
+  }
+
+  /** With a `title`, the row names its page and leaves out the address. */
+  row({ id, person, expiresAtMs, code }: ShareInfo, title?: string): HTMLElement {
+    const { membership, space } = this.workspace;
     const term = expiresAtMs === null ? "Does not expire" : `Until ${WHEN.format(expiresAtMs)}`;
-    const revoke = (): Promise<void> => change((service) => service.revokeShare(id));
+    const maker = `by ${membership.directory.nameBy(person)}`;
+    const revoke = (): Promise<void> => this.change((service) => service.revokeShare(id));
     return element(
       "li",
       {},
       element(
         "div",
         {},
-        element("strong", {}, term),
-        element("small", {}, `by ${membership.directory.nameBy(person)}`),
+        element("strong", { dir: "auto" }, title ?? term),
+        element("small", {}, title ? `${term}, ${maker}` : maker),
       ),
       space.mayWrite && action("Revoke", { class: "plain", "data-testid": "revoke-guest-link" }, revoke),
-      code !== null && copyField("Guest link", "guest-link", linkTo(`#guest=${code}`)),
+      code !== null && !title && copyField("Guest link", "guest-link", linkTo(`#guest=${code}`)),
     );
+  }
+
+  async #load(): Promise<void> {
+    const { catalog, membership, space } = this.workspace;
+    try {
+      const all = await membership.service.shares(space.id);
+      const lanes = new Set(catalog.branch(this.page.lane).map(({ lane }) => lane));
+      this.shares = all.filter((share) => lanes.has(share.page));
+      for (const { draw } of this.#listeners) draw(this.shares);
+    } catch (error) {
+      for (const { fail } of this.#listeners) fail?.(error);
+    }
+  }
+}
+
+export function guestSection(workspace: Workspace, page: Page, links: GuestLinks): HTMLElement {
+  const { space } = workspace;
+  const list = element("ul", { class: "people guest-links", "data-testid": "guest-links" });
+  const say = (text: string): void => redraw(list, element("li", { class: "fine" }, text));
+  const draw = (shares: ShareInfo[]): void => {
+    const own = shares.filter((share) => share.page === page.lane);
+    if (own.length > 0) redraw(list, ...own.map((share) => links.row(share)));
+    else say(shares.length > 0 ? "Only pages below this one have guest links." : "This page has no guest link.");
   };
+  links.follow(draw, (error) => say(messageOf(error)));
 
   const life = element("select", { "data-testid": "guest-expiry" }, ...Object.keys(LIVES).map((it) => new Option(it)));
   life.value = "After 7 days";
-  const create = action("Create a guest link", { class: "plain", "data-testid": "create-guest-link" }, () =>
-    change((service) => service.share(space.id, page.lane, LIVES[life.value] ?? null)),
-  );
-  void load();
+  const create = action("Create a guest link", { class: "plain", "data-testid": "create-guest-link" }, async () => {
+    requireInPlace(workspace, page);
+    await links.change((service) => service.share(space.id, page.lane, LIVES[life.value] ?? null));
+  });
   return element(
     "section",
     {},

@@ -11,7 +11,8 @@ import { showNote } from "../note.js";
 import { addressOf } from "../route.js";
 import type { OpenSpaces } from "../spaces/open-spaces.js";
 import type { Workspace } from "../workspace.js";
-import { carryTitle, isStillMoving } from "./late-titles.js";
+import { ErasureRequests } from "./erasure-requests.js";
+import { carryTitle, isStillMoving, keepTitle, lateTitle } from "./late-titles.js";
 import { leftBehindNotes } from "./left-behind.js";
 import { filesOfPage } from "./page-files.js";
 import { ReopenedPages } from "./reopened-pages.js";
@@ -22,6 +23,7 @@ const RETRY_MS = 10_000;
 export class LateEdits {
   readonly #files: FileIndex;
   readonly #reopened: ReopenedPages;
+  readonly #erasures: ErasureRequests;
 
   constructor(
     private readonly spaces: OpenSpaces,
@@ -30,8 +32,20 @@ export class LateEdits {
     const { catalog, tree } = workspace;
     this.#files = new FileIndex(tree.doc);
     this.#reopened = new ReopenedPages(workspace);
+    this.#erasures = new ErasureRequests(workspace);
     catalog.onRename = (lane) => this.#note("renamed", lane, true);
+    // The list of spaces reports a tree that does not load.
+    void Promise.allSettled([tree.whenLoaded.then(() => this.#reviewTitles())]);
     void this.#run();
+  }
+
+  /** Runs before the news of a move can erase a title. */
+  #reviewTitles(): void {
+    const { catalog, space, tree } = this.workspace;
+    for (const lane of space.remembered.get("renamed") ?? []) {
+      const isSent = tree.pendingDurable === 0 && catalog.page(lane)?.hasLeft === false;
+      if (!catalog.isErased(lane)) this.#note("renamed", lane, !isSent);
+    }
   }
 
   async #run(): Promise<void> {
@@ -53,8 +67,7 @@ export class LateEdits {
     notes.push(...leftBehindNotes(this.spaces, this.workspace));
     showNote(`moved ${space.id}`, ...notes, ...this.#carryTitles(), ...this.#draftNotes());
     for (const page of lateEdits) await this.#carryEdits(page);
-    for (const { id, lane } of this.#files.awaited) await this.#carryFile(id, lane);
-    await this.#replaceLostFiles();
+    await this.#erasures.send();
   }
 
   /** The copy has the original's Yjs history, so it takes exactly the edits that it lacks. */
@@ -66,37 +79,20 @@ export class LateEdits {
     const original = this.workspace.page(lane);
     await original.whenLoaded;
     Y.applyUpdate(target.doc, Y.encodeStateAsUpdate(original.doc), this);
+    // The server copies these files once they are uploaded.
     for (const { id } of filesOfPage(original.doc))
-      if (!copy?.workspace.files.has(id)) this.#files.noteDeparture(id, lane, false);
+      if (!copy?.workspace.files.has(id)) this.#files.noteDeparture({ id, lane });
     await Promise.all([target.whenStored(), this.workspace.tree.whenStored()]);
     await this.#discard(lane);
   }
 
-  async #carryFile(id: string, lane: string): Promise<void> {
-    const { files, space } = this.workspace;
-    const copy = space.mayWrite && files.has(id) && this.spaces.findEditable(lane);
-    if (!copy) return;
-    await copy.workspace.files.copyFrom(files, id);
-    if (copy.workspace.files.stored) this.#files.noteDeparture(id, lane, true);
-  }
-
-  /** A backup from before a move has the page's files only in the old space. Browsers keep no unopened attachment. */
-  async #replaceLostFiles(): Promise<void> {
-    const { files } = this.workspace;
-    if (this.spaces.all.every(({ workspace }) => workspace.files.lost.size === 0)) return;
-    for (const { id, lane } of this.#files.departures) {
-      const target = this.spaces.findEditable(lane)?.workspace.files;
-      if (target?.lost.has(id) && files.has(id) && !files.lost.has(id)) await target.replace(id, await files.read(id));
-    }
-  }
-
   /** Returns the notes for stranded titles. */
   #carryTitles(): HTMLElement[] {
-    const { tree, catalog, space } = this.workspace;
+    const { tree, space } = this.workspace;
     if (!tree.synced || !this.spaces.isListed) return [];
     return (space.remembered.get("renamed") ?? []).flatMap((lane) => {
       if (isStillMoving(this.spaces, this.workspace, lane) || carryTitle(this.spaces, this.workspace, lane)) return [];
-      const title = catalog.lateTitle(lane);
+      const title = lateTitle(this.workspace, lane);
       if (title !== null) return this.#titleNote(lane, title);
       if (tree.pendingDurable === 0) this.#note("renamed", lane, false);
       return [];
@@ -112,8 +108,9 @@ export class LateEdits {
   #note(list: "renamed" | "late", lane: string, isListed: boolean): void {
     const { remembered } = this.workspace.space;
     const lanes = remembered.get(list) ?? [];
-    if (lanes.includes(lane) === isListed) return;
     try {
+      if (list === "renamed") keepTitle(this.workspace, lane, isListed);
+      if (lanes.includes(lane) === isListed) return;
       remembered.set(list, isListed ? [...lanes, lane] : lanes.filter((it) => it !== lane));
     } catch (error) {
       console.warn("The list of pages with unsent changes was not stored.", error);

@@ -7,13 +7,9 @@ import { lanesOf } from "remuda/yjs";
 import * as Y from "yjs";
 import { sha256 } from "../bytes.js";
 import type { Copied, Page } from "../catalog.js";
-import { TREE } from "../names.js";
 import { addressOf } from "../route.js";
 import { filesOfPage } from "./page-files.js";
-import { roomOf, type SpaceClient, unlessStuck } from "./space-client.js";
-
-/** The pages that move together. */
-const WAVE = 8;
+import { inWaves, roomOf, type SpaceClient, WAVE } from "./space-client.js";
 
 export interface Move {
   /** The names of the copies derive from it. */
@@ -25,15 +21,14 @@ export interface Move {
   isStopped?(): boolean;
 }
 
-export async function movePages(source: SpaceClient, target: SpaceClient, move: Move): Promise<void> {
-  for (const { tree } of [source, target]) await unlessStuck(tree, tree.whenSynced);
+/** Resolves to false if the page has not moved, or if another move has taken it. */
+export async function movePages(source: SpaceClient, target: SpaceClient, move: Move): Promise<boolean> {
+  for (const client of [source, target]) await client.whenRead();
   if (!source.catalog.page(move.page) && !move.isStopped?.())
     throw new Error("The page has not reached the provider yet.");
-  for (let wave = nextWave(source, target, move); wave.length > 0; wave = nextWave(source, target, move)) {
-    // No page may still be moving when the caller tries again.
-    const results = await Promise.allSettled(wave.map((page) => movePage(source, target, move, page)));
-    for (const result of results) if (result.status === "rejected") throw result.reason;
-  }
+  for (let wave = nextWave(source, target, move); wave.length > 0; wave = nextWave(source, target, move))
+    await inWaves(wave, (page) => movePage(source, target, move, page));
+  return source.catalog.copied(move.page)?.move === move.id;
 }
 
 /** Children go before their parents, so the rest stays one branch. That includes pages which are added meanwhile. */
@@ -84,9 +79,21 @@ async function movePage(source: SpaceClient, target: SpaceClient, move: Move, pa
   const title = currentTitle();
   target.catalog.finishArrival(copy.lane, title);
   await target.saveTree();
-  const { document: tree } = await lanesOf(source.remuda, TREE);
-  source.catalog.finishDeparture(page.lane, title, { tree, state });
+  source.catalog.finishDeparture(page.lane, title, { tree: await source.firstTreeLane(), state, move: move.id });
   await source.saveTree();
+}
+
+/** Gives the copy of a moved page all that its original has, and closes the original. Returns the original's final state. */
+export async function copyAgain(
+  source: SpaceClient,
+  target: SpaceClient,
+  page: Page,
+  copy: Page,
+): Promise<Copied["state"]> {
+  const { include } = await copyFiles(source, target, page);
+  const names = { document: roomOf(page), as: copy.room as string };
+  await moveDocument({ from: source.remuda, to: target.remuda, ...names, ...(include && { include }) });
+  return (await copyFiles(source, target, page)).state;
 }
 
 /** Reads the page and copies its files. `include` is the content of an empty page or a sample, which no lane has. */
@@ -98,8 +105,8 @@ async function copyFiles(
   const { doc } = await source.read(page);
   try {
     for (const { id } of filesOfPage(doc)) {
-      const isCopied = await source.copyFile(id, target.remuda, target.files);
-      source.files.noteDeparture(id, page.lane, isCopied);
+      await source.copyFile(id, target.remuda, target.files);
+      source.files.noteDeparture({ id, lane: page.lane });
     }
     const isWritten = doc.store.clients.size > 0;
     const state = [...Y.decodeStateVector(Y.encodeStateVector(doc))];

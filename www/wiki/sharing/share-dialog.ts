@@ -5,8 +5,11 @@ import { action, copyField, openDialog } from "../dialog.js";
 import { addressOf, linkTo } from "../route.js";
 import type { OpenSpaces } from "../spaces/open-spaces.js";
 import type { Workspace } from "../workspace.js";
+import { branchLinks } from "./branch-links.js";
 import { type Destination, otherSpace, otherWiki } from "./destinations.js";
-import { guestLinks } from "./guest-links.js";
+import { GuestLinks, guestSection } from "./guest-links.js";
+import { MoveProgress } from "./move-progress.js";
+import { requireSameBranch } from "./outdated.js";
 
 const DEMO_ACCESS =
   "In this demo, anyone who opens the link becomes a member. The demo server holds the keys, so it can read the pages.";
@@ -22,27 +25,41 @@ export function openShare(spaces: OpenSpaces, workspace: Workspace, page: Page):
     element("p", { "data-testid": "readers" }, `${space.readers}. `, isDemo && DEMO_ACCESS),
   );
   if (page.movedTo !== null) return dialog;
-  if (!isDemo) dialog.append(guestLinks(workspace, page));
+  const links = isDemo ? null : new GuestLinks(workspace, page);
+  if (links) dialog.append(guestSection(workspace, page, links));
   if (!space.mayWrite) return dialog;
-  const destination = isDemo ? otherWiki(workspace, page) : otherSpace(spaces, workspace, page);
-  dialog.append(moveSection(workspace, page, destination));
+  const destination = links ? otherSpace(spaces, workspace, page, links) : otherWiki(workspace, page);
+  dialog.append(moveSection(workspace, page, destination, links));
   return dialog;
 }
 
-function moveSection(workspace: Workspace, page: Page, destination: Destination): HTMLElement {
-  const below = workspace.catalog.branch(page.lane).length - 1;
+/** The demo has no `links`, and no server that could erase the original. */
+function moveSection(
+  workspace: Workspace,
+  page: Page,
+  destination: Destination,
+  links: GuestLinks | null,
+): HTMLElement {
+  const lanes = workspace.catalog.branch(page.lane).map(({ lane }) => lane);
+  const below = lanes.length - 1;
   const children = below === 1 ? "the page below it" : `the ${below} pages below it`;
-  const status = element("p", { role: "status", "data-testid": "move-status" });
+  const progress = new MoveProgress(workspace, lanes, links !== null);
   const move = action("Move", { class: "plain", "data-testid": "move" }, async () => {
-    status.textContent = "Sending your latest edits…";
+    const check = (): void => requireSameBranch(workspace, page, lanes);
+    check();
+    progress.say("Sending your latest edits…");
     try {
       await whenSent(workspace, page);
-      const href = await destination.move((text) => status.replaceChildren(text));
-      showMoved(section, href);
+      check();
+      showMoved(section, await destination.move({ check, onBegun: () => progress.begin() }));
     } finally {
-      status.textContent = "";
+      progress.end();
     }
   });
+  const { name } = workspace.space;
+  const original = links
+    ? `The titles, text, comments and files are then erased from ${name}, except files that other pages use there.`
+    : `Today’s title, text, comments and files stay stored in ${name}, where people who join later can get them too.`;
   const section = element(
     "section",
     {},
@@ -51,13 +68,12 @@ function moveSection(workspace: Workspace, page: Page, destination: Destination)
       "p",
       {},
       `Its new readers get this page${below > 0 ? ` and ${children}` : ""}, with the comments, files and history. `,
-      element("strong", {}, "Earlier readers keep what they had."),
-      ` A move hides only later changes. Today’s title, text, comments and files stay stored in ${workspace.space.name},`,
-      " where people who join later can get them too.",
+      `${original} Earlier readers keep what they had exported or copied.`,
     ),
+    links && branchLinks(workspace, page, links),
     element("div", { class: "rename" }, destination.field, move),
     destination.hint,
-    status,
+    progress.element,
   );
   return section;
 }

@@ -1,16 +1,19 @@
 /** A space's tree, pages and files, for the tasks that copy them. It runs in the server and in the demo's page. */
 import { type Remuda, RemudaError } from "remuda";
-import { putFile } from "remuda/files";
-import { RemudaProvider, type Room } from "remuda/yjs";
+import { type FileReference, putFile } from "remuda/files";
+import { lanesOf, RemudaProvider, type Room } from "remuda/yjs";
 import * as Y from "yjs";
 import { Catalog, type Page } from "../catalog.js";
-import { FileIndex } from "../files/file-index.js";
-import { FILES, TREE } from "../names.js";
+import { FileIndex, MissingFile } from "../files/file-index.js";
+import { FILES, TREE, treeName } from "../names.js";
 import type { StartingTexts } from "../start.js";
 
 const CHECK_MS = 500;
 /** A document may report a failure for this long before a task gives up. A restart of the provider takes less. */
 const PATIENCE_MS = 10_000;
+/** The pages that a task handles together. */
+export const WAVE = 8;
+const DOWNLOAD = { cache: false, retryMs: CHECK_MS };
 const VERIFIED_ONLY = { presence: false, paint: false };
 
 /** A document waits for ever, and shows its `error` meanwhile. A task must end, so that it can report the cause. */
@@ -26,6 +29,20 @@ export function unlessStuck<T>(provider: RemudaProvider, step: Promise<T>): Prom
   return Promise.race([step, stuck]).finally(() => clearInterval(timer));
 }
 
+/** No task is still running when it throws. */
+export async function inWaves(pages: Page[], task: (page: Page) => Promise<unknown>): Promise<void> {
+  for (let start = 0; start < pages.length; start += WAVE) {
+    const results = await Promise.allSettled(pages.slice(start, start + WAVE).map(task));
+    for (const result of results) if (result.status === "rejected") throw result.reason;
+  }
+}
+
+export const openTree = (remuda: Remuda, generation: number): RemudaProvider =>
+  new RemudaProvider(remuda, treeName(generation), new Y.Doc(), VERIFIED_ONLY);
+
+const isAbsent = (error: unknown): boolean =>
+  error instanceof MissingFile || (RemudaError.is(error) && error.code === "client/file-not-found");
+
 export const roomOf = ({ lane, room }: Page): Room => room ?? { document: lane, awareness: lane };
 
 export class SpaceClient {
@@ -34,7 +51,7 @@ export class SpaceClient {
 
   constructor(
     readonly remuda: Remuda,
-    readonly tree: RemudaProvider = new RemudaProvider(remuda, TREE, new Y.Doc(), VERIFIED_ONLY),
+    readonly tree: RemudaProvider,
     private readonly startingTexts: StartingTexts = new Map(),
   ) {
     this.catalog = new Catalog(tree.doc);
@@ -55,22 +72,44 @@ export class SpaceClient {
     }
   }
 
+  whenRead(): Promise<void> {
+    return unlessStuck(this.tree, this.tree.whenSynced);
+  }
+
+  /** It stands for the stream, and changes with each restore. */
+  async firstTreeLane(): Promise<string> {
+    return (await lanesOf(this.remuda, TREE)).document;
+  }
+
   saveTree(): Promise<void> {
     return unlessStuck(this.tree, this.tree.whenDurable());
   }
 
   /** Uploads a file to another stream, under a new key. Resolves to false if this space lacks the file. */
   async copyFile(id: string, target: Remuda, index: FileIndex): Promise<boolean> {
-    if (index.references.has(id)) return true;
-    const reference = this.files.references.get(id);
-    if (!reference) return false;
+    return index.references.has(id) || this.#upload(id, this.files.references.get(id), target, index);
+  }
+
+  /** Reads a file back from another space, and copies it if that space lacks it. This space may have erased it before a restore. */
+  async verifyFile(id: string, target: SpaceClient): Promise<void> {
+    const readBack = (): Promise<Blob> => target.files.download(target.remuda, id, DOWNLOAD);
     try {
-      const content = await this.files.download(this.remuda, id, { cache: false, retryMs: CHECK_MS });
-      const options = { lane: FILES, type: reference.type ?? "", cache: false };
+      await readBack();
+    } catch (error) {
+      if (!isAbsent(error)) throw error;
+      const reference = this.files.references.get(id) ?? this.files.withdrawn.get(id);
+      if (await this.#upload(id, reference, target.remuda, target.files)) await readBack();
+    }
+  }
+
+  async #upload(id: string, reference: FileReference | undefined, target: Remuda, index: FileIndex): Promise<boolean> {
+    try {
+      const content = await this.files.download(this.remuda, id, DOWNLOAD, reference);
+      const options = { lane: FILES, type: reference?.type ?? "", cache: false };
       index.references.set(id, await putFile(target, content, options));
       return true;
     } catch (error) {
-      if (RemudaError.is(error) && error.code === "client/file-not-found") return false;
+      if (isAbsent(error)) return false;
       throw error;
     }
   }

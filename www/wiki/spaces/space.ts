@@ -59,7 +59,9 @@ export class Space {
     const checkedToken = (): Promise<string | undefined> => membership.checkIn().then(() => token);
     // A browser is the device of one member, so all its changes are theirs.
     const onDisputed = (): boolean => true;
-    const options = { database: membership.parameters.database, onDisputed, ...(token && { token: checkedToken }) };
+    // Late edits must outlast the erasure of a moved page, so that they can follow it.
+    const stored = { database: membership.parameters.database, keepUnsentEdits: true };
+    const options = { ...stored, onDisputed, ...(token && { token: checkedToken }) };
     const remuda = await connect(accessUrl, options).catch((error: unknown) => {
       const { code } = RemudaError.from(error);
       this.#noteRefusal(code);

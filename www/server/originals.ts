@@ -1,0 +1,83 @@
+/** Decides which originals of moved pages may be erased: those whose text and files were just read back from their copy. */
+import * as Y from "yjs";
+import type { Copied, Page } from "../wiki/catalog.js";
+import type { Departure } from "../wiki/files/file-index.js";
+import { copyAgain } from "../wiki/sharing/move-pages.js";
+import { inWaves, type SpaceClient } from "../wiki/sharing/space-client.js";
+import type { Copies, Copy, Spaces } from "./copies.js";
+import { filesUnusedBy } from "./erase.js";
+
+/** An original that stays for now. */
+export interface Obstacle {
+  /** The id of the move that has copied it, if that is known. */
+  move: string | undefined;
+  error: unknown;
+}
+
+export interface Verified {
+  pages: Page[];
+  /** The files that no remaining page uses. */
+  files: string[];
+  /** The departures that need no more care once the pages and files are erased. */
+  departures: Departure[];
+  obstacles: Obstacle[];
+}
+
+export async function verifyCopies(source: SpaceClient, copies: Copies, spaces: Spaces): Promise<Verified> {
+  const { catalog } = source;
+  const tree = await source.firstTreeLane();
+  const isErased = ({ lane }: Page): boolean => {
+    const copied = catalog.copied(lane);
+    return copied?.tree === tree && copied.isErased === true;
+  };
+  const departuresOf = ({ lane }: Page): Departure[] => source.files.storedDepartures.filter((it) => it.lane === lane);
+  const withFiles = new Set(source.files.storedDepartures.map(({ lane }) => lane));
+  const due = catalog.departed.filter((it) => !catalog.isMoving(it.lane) && (!isErased(it) || withFiles.has(it.lane)));
+
+  const verified: Verified = { pages: [], files: [], departures: [], obstacles: [] };
+  const noteObstacle = (lane: string, error: unknown): unknown =>
+    verified.obstacles.push({ move: catalog.copied(lane)?.move, error });
+  const verify = async (page: Page): Promise<void> => {
+    const copy = await copies.find(spaces, source, page);
+    if (!copy) throw new Error("No space has the copy of a moved page, so its original stays stored.");
+    const isDeleted = copy.client.catalog.isErased(copy.page.lane);
+    if (!isErased(page)) {
+      const copied = isDeleted ? { tree, state: [] } : await verifyText(source, page, copy, tree);
+      const forwarding = copies.seal(page.lane, copy);
+      catalog.noteCopied(page.lane, { ...catalog.copied(page.lane), ...copied, forwarding, isErased: false });
+      verified.pages.push(page);
+    }
+    const departures = departuresOf(page);
+    for (const { id } of isDeleted ? [] : departures) await source.verifyFile(id, copy.client);
+    await copy.client.saveTree();
+    verified.departures.push(...departures);
+  };
+  await inWaves(due, (page) => verify(page).catch((error) => noteObstacle(page.lane, error)));
+
+  const isVerified = ({ id, lane }: Departure): boolean =>
+    verified.departures.some((it) => it.id === id && it.lane === lane);
+  const needed = new Set(source.files.storedDepartures.filter((it) => !isVerified(it)).map(({ id }) => id));
+  const files = verified.departures.map(({ id }) => id).filter((id) => !needed.has(id));
+  try {
+    verified.files = await filesUnusedBy(source, catalog.all, files);
+  } catch (error) {
+    for (const { lane } of verified.departures.splice(0)) noteObstacle(lane, error);
+  }
+  return verified;
+}
+
+/** A restore can open the original again and can lose the copy, so an earlier stream's record of the copy is void. */
+async function verifyText(source: SpaceClient, page: Page, copy: Copy, tree: string): Promise<Copied> {
+  const copied = source.catalog.copied(page.lane);
+  if (copied?.tree === tree && (await hasState(copy, copied.state))) return copied;
+  const state = await copyAgain(source, copy.client, page, copy.page);
+  if (await hasState(copy, state)) return { tree, state };
+  throw new Error("The copy of a moved page lacks some of its text, so its original stays stored.");
+}
+
+async function hasState({ client, page }: Copy, state: Copied["state"]): Promise<boolean> {
+  const { doc } = await client.read(page);
+  const isComplete = state.every(([writer, clock]) => Y.getState(doc.store, writer) >= clock);
+  doc.destroy();
+  return isComplete;
+}
