@@ -91,7 +91,8 @@ function textOf({ text, node }: Run): string {
 }
 
 function commentOf(comment: Y.Map<unknown>): string {
-  const { name, text, quote, isDone } = comment.toJSON();
+  const { name, text, quote, isDone, replyTo } = comment.toJSON();
   const about = quote ? ` on ${JSON.stringify(quote)}` : "";
-  return `${isDone ? "Resolved comment" : "Comment"}${about}, under the unverified name ${JSON.stringify(name)}: ${text}`;
+  const kind = replyTo ? (isDone ? "Resolved reply" : "Reply") : isDone ? "Resolved comment" : "Comment";
+  return `${kind}${about}, under the unverified name ${JSON.stringify(name)}: ${text}`;
 }

@@ -201,7 +201,8 @@ async function main() {
   const address = /** @type {import("node:net").AddressInfo} */ (server.address());
   const page = `${values.url?.replace(/\/+$/, "") ?? `http://${host}:${address.port}`}/wiki.html`;
   const [receipts, oidc] = [new Receipts(keys.root, stream.streamId), signIn && new Oidc(signIn, page)];
-  const app = createApp({ title, provider, team, enforcer, receipts, oidc, ...sharing });
+  const readComments = openState(join(data, "read-comments"));
+  const app = createApp({ title, provider, readComments, team, enforcer, receipts, oidc, ...sharing });
   if (people.length === 0 || values["new-owner"])
     console.log(`Owner link (works once): ${page}#invite=${team.invite("owner")}`);
   if (returning) console.log(`Sign-in link (works once): ${page}#device=${team.deviceLink(returning.id)}`);

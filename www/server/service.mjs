@@ -8,6 +8,7 @@ import { deviceLabel } from "./device-label.mjs";
 import { guestRoutes } from "./guest-routes.mjs";
 import { describeMoves } from "./mover.mjs";
 import { logSignIn } from "./oidc.mjs";
+import { readRoutes } from "./read-routes.mjs";
 import { logError, refusal } from "./refusal.mjs";
 import { bodyOf, isKey, MAX_NAME_LENGTH, nameOf, roleOf, tokenOf } from "./request.mjs";
 import { hash } from "./roster.mjs";
@@ -22,6 +23,7 @@ import { describeTrees } from "./sweeper.mjs";
  * @typedef {object} Wiki
  * @property {string} title
  * @property {string} provider The provider's public URL.
+ * @property {import("./state.mjs").State} readComments By member. No backup has it, because the browsers send it again.
  * @property {import("./team.mjs").Team} team
  * @property {import("./streams.mjs").Streams} streams
  * @property {import("./mover.mjs").Mover} mover
@@ -222,5 +224,6 @@ export function createService(wiki) {
     return c.body(null, 204);
   });
   app.route("/guest", guestRoutes(wiki));
+  app.route("/", readRoutes(wiki));
   return app.route("/", sharingRoutes(wiki, enforced));
 }

@@ -1,5 +1,6 @@
 /** Notes each open page in the index once it is at rest, and then closes it unless it is held. */
 import type { RemudaProvider } from "remuda/yjs";
+import { threadsToRead } from "./comments/threads.js";
 import { type Heads, hasReached } from "./heads.js";
 import type { PageText, Summary } from "./page-index.js";
 import type { Search } from "./search.js";
@@ -68,6 +69,7 @@ export class Closer {
         version: isDone ? head.version : null,
         lane: heads.laneOf(lane),
         isEmpty: provider.doc.store.clients.size === 0,
+        threads: threadsToRead(provider.doc, workspace.membership.me),
       };
       return [[lane, summary, search.textOf(lane)]];
     });

@@ -5,6 +5,7 @@ import { Selection } from "@tiptap/pm/state";
 import type { EditorView } from "@tiptap/pm/view";
 import { pageBinding } from "./binding/binding.js";
 import { type CaretParts, carets } from "./binding/carets.js";
+import { QuoteDecorations } from "./comments/quote-marks.js";
 import { Confirmations } from "./confirmed.js";
 import { Directions } from "./content/direction.js";
 import { imageView } from "./content/image-view.js";
@@ -59,6 +60,7 @@ export function openEditor(parts: EditorParts): Editor {
       Confirmations,
       Directions,
       SearchHit,
+      QuoteDecorations,
       FocusableScrollers,
     ],
   });

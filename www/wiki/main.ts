@@ -94,6 +94,7 @@ class Wiki {
     resumeMove(workspace).catch(showError);
     dataset["state"] = "connected";
     this.#loadMembers();
+    if (membership.info.kind === "team") membership.readComments.share();
     if (membership.info.kind === "team") void persistStorage().then((answer) => (dataset["storage"] = answer));
     // The other spaces and the files for offline use must not delay the first page.
     await loader.whenFirstShown;

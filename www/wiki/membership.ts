@@ -3,6 +3,7 @@ import { countUnsent, holderKey, memberKey, signOut } from "remuda";
 import { hex, randomHex, unhex } from "./bytes.js";
 import { deleteDraftKey, openDraftKey } from "./comments/draft-key.js";
 import { CommentDrafts } from "./comments/drafts.js";
+import { ReadComments } from "./comments/read-comments.js";
 import { Directory } from "./directory.js";
 import { Outbox } from "./files/outbox.js";
 import { Remembered } from "./memory.js";
@@ -71,6 +72,7 @@ export class Membership extends EventTarget {
   readonly directory: Directory;
   readonly outbox: Outbox;
   readonly drafts: CommentDrafts;
+  readonly readComments: ReadComments;
   readonly lostSpaces: LostSpaces;
   /** The private spaces. One that the member has left stays until `forgetSpace`. */
   spaces: SpaceInfo[];
@@ -95,6 +97,7 @@ export class Membership extends EventTarget {
     this.outbox = new Outbox(parameters.database);
     this.drafts = new CommentDrafts(`${remembered.slot} draft `, draftKey);
     this.lostSpaces = new LostSpaces(remembered);
+    this.readComments = new ReadComments(me.holderKey, remembered, service);
     this.directory = new Directory(service, remembered);
     this.directory.addEventListener("change", () => {
       this.me = this.directory.members.find(({ holderKey }) => holderKey === this.me.holderKey) ?? this.me;
@@ -241,6 +244,6 @@ export class Membership extends EventTarget {
     this.drafts.clear();
     this.lostSpaces.clear();
     await deleteDraftKey(draftKeyName(this.parameters));
-    this.remembered.delete("joined", "token", "members", "receipt", "spaces", "conflict");
+    this.remembered.delete("joined", "token", "members", "receipt", "spaces", "conflict", "read");
   }
 }

@@ -33,6 +33,8 @@ interface Memory {
   settled: Record<string, number>;
   /** The demo's unfinished move to another wiki. */
   move: { page: string; node: string };
+  /** The ids of the comments that a member has read. */
+  read: { member: string; ids: string[] };
   start: Start;
   snapshotKeys: string[];
   /** Written by release c33c22d. Present until the records of that release have been imported. */

@@ -7,6 +7,8 @@ export interface Summary {
   /** The lane that holds the page now. After a move to another stream, it is not the lane that names the page. */
   lane: string;
   isEmpty: boolean;
+  /** As `threadsToRead` returns them. Releases through 0.7.0 did not store them. */
+  threads?: string[][];
   /** Whether this browser has imported the page, and has not sent its text and its snapshot yet. */
   isUnsent?: boolean;
 }
@@ -61,8 +63,9 @@ export class PageIndex {
       for (const name of STORES) transaction.objectStore(name).clear();
       transaction.objectStore("keys").put(fresh, scope);
     }
+    // A page whose threads are unknown must be opened once more.
     for (const { page, ...summary } of await rtop(transaction.objectStore("summaries").getAll()))
-      this.#note(page, summary);
+      this.#note(page, summary.threads ? summary : { ...summary, version: null });
     return { db, key: key ?? fresh };
   }
 

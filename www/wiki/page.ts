@@ -128,7 +128,7 @@ export class PageView {
     const authors = new Authors(provider, membership.directory);
     if (space.mayWrite)
       for (const former of catalog.page(lane)?.formerLanes ?? []) membership.drafts.follow(former, lane);
-    const comments = new Comments(provider, editor, authors, () => membership.me, membership.drafts, lane);
+    const comments = new Comments(provider, editor, authors, membership, lane);
     this.#open = { lane, editor, authors, comments, release: this.workspace.library.hold("shown", lane) };
     this.#loading = setTimeout(() => {
       this.#loading = undefined;
@@ -149,8 +149,8 @@ export class PageView {
 
   close(): void {
     if (!this.#open) return;
-    this.#open.editor.destroy();
     this.#open.comments.close();
+    this.#open.editor.destroy();
     this.#open.release();
     this.#open = null;
     this.#writesAnyway = this.#isMissing = false;

@@ -281,6 +281,15 @@ export class Service {
     }
   }
 
+  /** The ids of the comments that this member has read on any device. */
+  async readComments(): Promise<string[]> {
+    return (await (await this.#request("GET", "read-comments")).json()).ids;
+  }
+
+  async addReadComments(ids: string[]): Promise<void> {
+    await this.#request("POST", "read-comments", { ids });
+  }
+
   /** The keys of snapshots written by release c33c22d, indexed by generation. */
   async snapshotKeys(holderKey: string): Promise<string[]> {
     return (await this.#request("GET", `members/${holderKey}/snapshot-keys`)).json();

@@ -1,6 +1,8 @@
 /** The tree of pages at the side: a navigation tree for mouse, touch, keyboard and screen reader. What is closed is not in the page. */
+import { counted } from "../audit/words.js";
 import { element } from "../shared/dom.js";
 import type { Catalog, Page } from "./catalog.js";
+import type { UnreadThreads } from "./comments/unread-threads.js";
 import { addressOf } from "./route.js";
 
 /** Wide enough for any depth to be seen as one. */
@@ -23,6 +25,7 @@ export class Tree {
     root: HTMLUListElement,
     private readonly catalog: Catalog,
     private readonly mayMove: () => boolean,
+    private readonly unread: UnreadThreads,
   ) {
     this.#root = root;
     this.#root.addEventListener("click", (event) => this.#click(event));
@@ -30,6 +33,7 @@ export class Tree {
     this.#root.addEventListener("focusin", ({ target }) => this.#reach((target as HTMLElement).dataset["lane"] ?? null));
     this.#allowDragging();
     catalog.watch((lanes) => (lanes ? this.#retitle(lanes) : this.draw()));
+    unread.addEventListener("change", () => this.draw());
     this.draw();
   }
 
@@ -60,6 +64,7 @@ export class Tree {
     this.#drawn = new Map();
     this.#fill(this.#root, null, 0, earlier);
     this.#retitle([...this.#drawn.keys()]);
+    this.#markUnread();
     this.#root.removeAttribute("aria-busy");
     const links = this.#links();
     const reached = links.find(({ dataset }) => dataset["lane"] === this.#focus) ?? links[0];
@@ -93,6 +98,20 @@ export class Tree {
       link.title = title;
       link.lastElementChild?.replaceChildren(title);
       link.nextElementSibling?.setAttribute("aria-label", title);
+    }
+  }
+
+  /** A page also counts the unread threads of the pages that are hidden below it. */
+  #markUnread(): void {
+    const count = (lane: string): number => this.catalog.children(lane).reduce((sum, child) => sum + (this.#drawn.has(child.lane) ? 0 : count(child.lane)), this.unread.count(lane));
+    for (const [lane, link] of this.#drawn) {
+      const threads = count(lane);
+      if (threads === Number(link.dataset["unread"] ?? 0)) continue;
+      if (threads === 0) for (const name of ["data-unread", "aria-description"]) link.removeAttribute(name);
+      else {
+        link.dataset["unread"] = String(threads);
+        link.setAttribute("aria-description", counted(threads, "unread thread"));
+      }
     }
   }
 

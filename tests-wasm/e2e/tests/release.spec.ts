@@ -62,7 +62,14 @@ test("c33c22d: a wiki opens whole after a key change and after its records expir
     await member.open("Old notes");
     await member.sees("In the snapshot.");
     await member.sees("Only in the browser.");
-    await expect(member.part("comment")).toContainText("An old comment.");
+    await expect(member.part("comment").first()).toContainText("An old comment.");
+    // The comment is now a thread. The first browser replies, and the second one gets the reply.
+    if (database === "wiki") {
+      await member.part("comment-reply").click();
+      await member.part("comment-reply-text").fill("A new reply.");
+      await member.part("comment-reply-add").click();
+    }
+    await expect(member.part("thread").getByTestId("comment")).toContainText(["An old comment.", "A new reply."]);
     await member.verified();
     await member.open("Expenses");
     await member.verified();

@@ -1,41 +1,42 @@
-/** Comments of a page, in its document: they travel, and are verified, with the text. */
+/** The threads below a page. They are in its document, so they travel, and are verified, with the text. */
 import type { Editor } from "@tiptap/core";
 import type { RemudaProvider } from "remuda/yjs";
-import * as Y from "yjs";
+import type * as Y from "yjs";
 import { byTestId, element } from "../../shared/dom.js";
-import { type Authors, type Byline, byline } from "../authors.js";
+import type { Authors, Byline } from "../authors.js";
+import { shownLayout } from "../binding/binding.js";
 import { confirmAction } from "../dialog.js";
-import { COMMENTS } from "../names.js";
+import type { Membership } from "../membership.js";
 import { showError } from "../note.js";
-import { face } from "../people.js";
-import type { Member } from "../service.js";
 import { locate } from "../terms.js";
-import type { CommentDrafts } from "./drafts.js";
-import { CommentForm } from "./form.js";
+import { type CommentView, commentButton, commentView, type Look } from "./comment-view.js";
+import type { Quoted } from "./drafts.js";
+import type { CommentForm } from "./form.js";
+import { Forms } from "./forms.js";
+import { QuoteMarks } from "./quote-marks.js";
+import { anchorAt, type Span } from "./quotes.js";
+import { Reading } from "./reading.js";
+import {
+  addComment,
+  type Comment,
+  commentsOf,
+  type Fields,
+  isOwn,
+  setOpen,
+  type Thread,
+  threadsOf,
+} from "./threads.js";
 
-export interface Comment {
-  by: string;
-  name: string;
-  atMs: number;
-  text: string;
-  /** What was selected. */
-  quote?: string;
-  isDone?: boolean;
-  editedAtMs?: number;
-}
-
-const WHEN = new Intl.DateTimeFormat(undefined, { dateStyle: "medium", timeStyle: "short" });
 const QUOTE = 160;
-/** Any member may resolve a comment. Its author must have signed the other fields. */
-const SIGNED_FIELDS = ["text", "quote", "atMs", "editedAtMs"];
+/** Any member may close a thread. A comment's author must have signed its other fields. */
+const SIGNED_FIELDS = ["text", "quote", "anchor", "replyTo", "atMs", "editedAtMs"];
 /** After these, more authors may be known. */
 const PROOF_EVENTS = ["durable", "sync", "sync-status"] as const;
 
-type Fields = Y.Map<string | number | boolean>;
-
-interface Rendered {
+interface ThreadView {
   item: HTMLLIElement;
-  showAuthor(author: Byline): void;
+  list: HTMLOListElement;
+  reply: HTMLButtonElement;
 }
 
 export function bylineOf(comment: Fields, authors: Authors): Byline {
@@ -44,70 +45,106 @@ export function bylineOf(comment: Fields, authors: Authors): Byline {
   return authors.of(ids, { name: String(comment.get("name")), by: String(comment.get("by")) });
 }
 
+function quotedIn(editor: Editor): Quoted {
+  const { doc, selection } = editor.state;
+  // A selection of cells has a range for each.
+  const spans = selection.ranges.map(({ $from, $to }): Span => [$from.pos, $to.pos]).sort(([a], [b]) => a - b);
+  const quote = spans.map(([from, to]) => doc.textBetween(from, to, " ")).join(" ");
+  return quote ? { quote: quote.slice(0, QUOTE), anchor: anchorAt(shownLayout(editor), spans) } : { quote };
+}
+
+/** Leaves the elements that stay in their place, so that a redraw loses no click, focus or selection. */
+function setChildren(parent: Element, children: Element[]): void {
+  const wanted = new Set(children);
+  for (const child of [...parent.children]) if (!wanted.has(child)) child.remove();
+  let next = parent.firstElementChild;
+  for (const child of children) {
+    if (child === next) next = child.nextElementSibling;
+    else parent.insertBefore(child, next);
+  }
+}
+
 export class Comments {
-  readonly #where = byTestId("comments");
-  readonly #list: Y.Array<Fields>;
+  readonly #doc: Y.Doc;
   readonly #items = element("ol");
   readonly #title = element("h2", { id: "comments-title" });
   readonly #toggle = element("button", { type: "button", class: "quiet", "data-testid": "show-resolved" });
-  readonly #changed = () => this.#draw();
-  readonly #form: CommentForm;
-  /** The open edits, by the key of their draft. They outlast a redraw. */
-  readonly #edits = new Map<string, CommentForm>();
+  readonly #closing = new AbortController();
+  readonly #forms: Forms;
+  readonly #marks: QuoteMarks;
+  readonly #reading: Reading;
   /** Each comment's element, and what it was made from. */
-  readonly #drawn = new WeakMap<Fields, Rendered & { fields: string; form: CommentForm | null }>();
+  readonly #commentViews = new WeakMap<Fields, CommentView & { look: string; form: CommentForm | undefined }>();
+  /** By the thread's first comment. */
+  readonly #threadViews = new WeakMap<Fields, ThreadView>();
+  #threads: Thread[] = [];
   #showsResolved = false;
   #drawnBylines = "";
   /** The folded words that a search has found in a comment. */
   #found: readonly string[] = [];
 
   constructor(
-    private readonly provider: RemudaProvider,
+    provider: RemudaProvider,
     editor: Editor,
     private readonly authors: Authors,
-    private readonly me: () => Member,
-    private readonly drafts: CommentDrafts,
-    private readonly lane: string,
+    private readonly membership: Pick<Membership, "me" | "drafts" | "readComments">,
+    lane: string,
   ) {
-    this.#list = provider.doc.getArray(COMMENTS);
-    this.#form = new CommentForm({
-      drafts,
-      key: lane,
-      selection() {
-        const { doc, selection } = editor.state;
-        return doc.textBetween(selection.from, selection.to, " ").slice(0, QUOTE);
+    const { doc } = provider;
+    const { signal } = this.#closing;
+    const draw = (): void => this.#draw();
+    this.#doc = doc;
+    this.#forms = new Forms({
+      doc,
+      drafts: membership.drafts,
+      lane,
+      selection: () => quotedIn(editor),
+      startThread: ({ text, ...quoted }) => {
+        addComment(doc, membership.me, { text, ...(quoted.quote && quoted) });
+        // Otherwise the next comment would quote the same words.
+        editor.commands.setTextSelection(editor.state.selection.to);
       },
-      send: ({ text, quote }) => {
-        const { holderKey: by, name } = me();
-        const comment: Comment = { by, name, atMs: Date.now(), text, ...(quote !== "" && { quote }) };
-        this.#list.push([new Y.Map(Object.entries(comment))]);
-      },
+      onChange: draw,
+      signal,
     });
-    addEventListener("storage", this.#followDrafts);
-    this.#where.replaceChildren(element("header", {}, this.#title, this.#toggle), this.#items, this.#form.element);
+    this.#marks = new QuoteMarks(
+      editor,
+      (id) => this.#goTo(this.#threads.find((it) => it.id === id)?.comments[0]),
+      signal,
+    );
+    this.#reading = new Reading({
+      read: membership.readComments,
+      me: () => membership.me,
+      elementOf: (comment) => this.#commentViews.get(comment)?.item,
+      goTo: (comment) => this.#goTo(comment),
+      signal,
+    });
+    const section = byTestId("comments");
+    const header = element("header", {}, this.#title, this.#toggle);
+    section.replaceChildren(header, this.#items, this.#forms.newThread.element);
+    section.hidden = false;
     this.#toggle.addEventListener("click", () => {
       this.#showsResolved = !this.#showsResolved;
-      this.#draw();
+      draw();
     });
-    this.#where.hidden = false;
-    this.#list.observeDeep(this.#changed);
+    membership.readComments.addEventListener("change", draw, { signal });
+    commentsOf(doc).observeDeep(draw);
     for (const name of PROOF_EVENTS) provider.on(name, this.refresh);
-    this.#draw();
+    signal.addEventListener("abort", () => {
+      commentsOf(doc).unobserveDeep(draw);
+      for (const name of PROOF_EVENTS) provider.off(name, this.refresh);
+    });
+    draw();
   }
 
+  /** Call it while the text is still on screen, because the comments in view then count as read. */
   close(): void {
-    removeEventListener("storage", this.#followDrafts);
-    this.#list.unobserveDeep(this.#changed);
-    for (const name of PROOF_EVENTS) this.provider.off(name, this.refresh);
+    this.#closing.abort();
   }
 
   mark(words: readonly string[]): void {
     this.#found = words;
     this.#draw();
-  }
-
-  #hitIn(comment: Fields): { from: number; to: number } | null {
-    return this.#found.length > 0 ? locate(String(comment.get("text")), this.#found) : null;
   }
 
   /** Draws the comments again if a name or its standing has changed. */
@@ -116,180 +153,122 @@ export class Comments {
   };
 
   #bylines(): string {
-    return JSON.stringify(this.#list.map((comment) => bylineOf(comment, this.authors)));
+    return JSON.stringify(commentsOf(this.#doc).map((comment) => bylineOf(comment, this.authors)));
   }
 
-  readonly #followDrafts = ({ key }: StorageEvent): void => {
-    if (!key?.startsWith(this.drafts.prefix + this.lane)) return;
-    for (const form of [this.#form, ...this.#edits.values()]) form.load();
-    this.#draw();
-  };
-
-  #draftKey({ _item: item }: Fields): string {
-    return `${this.lane} ${item?.id.client}.${item?.id.clock}`;
+  #hitIn(comment: Fields): Look["hit"] {
+    return this.#found.length > 0 ? locate(String(comment.get("text")), this.#found) : null;
   }
 
-  /** A comment can be deleted on another device while it is being edited here. The edit then becomes a new draft. */
-  #rescueEdits(): void {
-    const present = new Set(this.#list.map((comment) => this.#draftKey(comment)));
-    for (const key of this.drafts.keys(`${this.lane} `)) {
-      const [client = 0, clock = 0] = key
-        .slice(this.lane.length + 1)
-        .split(".")
-        .map(Number);
-      // Until the page has loaded, a missing comment is not a deleted one.
-      if (present.has(key) || Y.getState(this.provider.doc.store, client) <= clock) continue;
-      this.#form.append(this.drafts.get(key)?.text ?? "");
-      this.drafts.set(key, null);
-      showError("The comment that you were editing was deleted. Your text is in the box for a new comment.");
-    }
+  #goTo(comment: Fields | undefined): void {
+    const item = comment && this.#commentViews.get(comment)?.item;
+    item?.scrollIntoView({ block: "center" });
+    item?.focus({ preventScroll: true });
   }
 
   #draw(): void {
-    this.#rescueEdits();
+    this.#forms.rescueDrafts();
     this.#drawnBylines = this.#bylines();
-    const all = this.#list.toArray();
-    const open = all.filter((comment) => comment.get("isDone") !== true);
-    this.#title.textContent = open.length === 0 ? "Comments" : `Comments (${open.length})`;
-    const resolved = all.length - open.length;
-    const active = document.activeElement;
-    const focused = [...this.#items.children].findIndex((item) => item.contains(active));
+    this.#threads = threadsOf(this.#doc);
+    this.#marks.show(this.#threads);
+    this.#reading.show(this.#threads);
+    const open = this.#threads.filter(({ isOpen }) => isOpen).length;
+    const resolved = this.#threads.length - open;
+    this.#title.textContent = open === 0 ? "Comments" : `Comments (${open})`;
     this.#toggle.hidden = resolved === 0;
     this.#toggle.textContent = `${this.#showsResolved ? "Hide" : "Show"} resolved (${resolved})`;
-    const shown = all.filter(
-      (it) =>
-        this.#showsResolved || it.get("isDone") !== true || this.drafts.get(this.#draftKey(it)) || this.#hitIn(it),
-    );
-    const items = new Set<Element>(shown.map((comment) => this.#item(comment)));
-    for (const child of [...this.#items.children]) if (!items.has(child)) child.remove();
-    let next = this.#items.firstElementChild;
-    for (const item of items) {
-      if (item === next) next = item.nextElementSibling;
-      else this.#items.insertBefore(item, next);
-    }
-    if (focused < 0) return;
-    const target = active?.isConnected
-      ? (active as HTMLElement)
-      : this.#items.children[focused]?.querySelector<HTMLElement>("textarea, button");
-    (target ?? this.#form.field).focus({ preventScroll: true });
+
+    const active = document.activeElement;
+    const focused = [...this.#items.children].findIndex((item) => item.contains(active));
+    const isWanted = (comment: Fields): boolean => this.#forms.hasDraft(comment) || this.#hitIn(comment) !== null;
+    const shown = this.#threads.filter((it) => it.isOpen || this.#showsResolved || it.comments.some(isWanted));
+    const items = shown.map((thread) => this.#drawThread(thread));
+    setChildren(this.#items, items);
+    if (focused < 0 || active?.isConnected) return;
+    // The next key must not close the thread that a reply has just been sent to.
+    const wasInReply = active?.matches(".reply, .reply *");
+    const successor = items[focused]?.querySelector<HTMLElement>(wasInReply ? "button.reply" : "textarea, button");
+    (successor ?? this.#forms.newThread.field).focus({ preventScroll: true });
   }
 
-  /** Null unless the comment is being edited. */
-  #editForm(comment: Fields): CommentForm | null {
-    const key = this.#draftKey(comment);
-    const send = ({ text }: { text: string }): void => {
-      if (text === comment.get("text")) return;
-      this.provider.doc.transact(() => {
-        comment.set("text", text);
-        comment.set("editedAtMs", Date.now());
+  /** A thread's elements outlast its replies, so their actions look it up again. */
+  #threadOf(comment: Fields): Thread | undefined {
+    return this.#threads.find(({ comments }) => comments.includes(comment));
+  }
+
+  #drawThread(thread: Thread): HTMLLIElement {
+    const [first] = thread.comments;
+    const { item, list, reply } = this.#threadViews.get(first) ?? this.#addThreadView(first);
+    const form = this.#forms.of("reply", first, (text) => {
+      this.#reading.markRead(this.#threadOf(first)?.comments ?? []);
+      addComment(this.#doc, this.membership.me, { text, replyTo: thread.id });
+    });
+    const comments = thread.comments.map((comment) => this.#drawComment(comment, thread));
+    setChildren(list, comments);
+    setChildren(item, [list, form?.element ?? reply]);
+    return item;
+  }
+
+  #addThreadView(first: Fields): ThreadView {
+    const reply = commentButton("Reply", "reply", String(first.get("text")), () =>
+      this.#forms.begin("reply", first, ""),
+    );
+    reply.classList.add("reply");
+    const view = { item: element("li", { class: "thread", "data-testid": "thread" }), list: element("ol"), reply };
+    this.#threadViews.set(first, view);
+    return view;
+  }
+
+  #drawComment(comment: Fields, { comments: [first], isOpen }: Thread): HTMLLIElement {
+    const look: Look = {
+      comment: comment.toJSON() as Comment,
+      thread: comment !== first ? null : isOpen ? "open" : "closed",
+      isOwn: isOwn(comment, this.membership.me),
+      hit: this.#hitIn(comment),
+    };
+    const form = this.#forms.of("edit", comment, (text) => this.#edit(comment, text));
+    let view = this.#commentViews.get(comment);
+    if (view?.look !== JSON.stringify(look) || view.form !== form) {
+      const made = commentView(look, form?.element, {
+        toggle: () => this.#toggleThread(comment),
+        edit: () => this.#forms.begin("edit", comment, look.comment.text),
+        remove: () => this.#remove(comment),
+        showQuote: () => this.#showQuote(comment),
       });
-    };
-    if (!this.drafts.get(key)) this.#edits.delete(key);
-    else if (!this.#edits.has(key))
-      this.#edits.set(key, new CommentForm({ drafts: this.drafts, key, send, onClose: this.#changed }));
-    return this.#edits.get(key) ?? null;
+      view = { ...made, look: JSON.stringify(look), form };
+      this.#commentViews.set(comment, view);
+    }
+    view.showHeading(bylineOf(comment, this.authors), isOpen && this.#reading.isNew(comment));
+    return view.item;
   }
 
-  #isOwn(comment: Fields): boolean {
-    const { holderKey, users = [] } = this.me();
-    return [holderKey, ...users].includes(String(comment.get("by")));
+  #toggleThread(comment: Fields): void {
+    const thread = this.#threadOf(comment);
+    if (!thread) return;
+    setOpen(this.#doc, thread, !thread.isOpen);
+    this.#reading.markRead(thread.comments);
   }
 
-  #actions(comment: Fields): HTMLElement {
-    const { text, isDone } = comment.toJSON() as Comment;
-    const button = (label: string, id: string, run: () => void): HTMLElement => {
-      const made = element(
-        "button",
-        {
-          type: "button",
-          class: "plain",
-          "aria-label": `${label}: ${text.slice(0, 40)}`,
-          "data-testid": `comment-${id}`,
-        },
-        label,
-      );
-      made.addEventListener("click", run);
-      return made;
-    };
-    const edit = (): void => {
-      try {
-        this.drafts.set(this.#draftKey(comment), { text, quote: "" });
-      } catch (error) {
-        showError(error);
-      }
-      this.#draw();
-      this.#editForm(comment)?.field.focus();
-    };
-    const remove = (): void =>
-      confirmAction(
-        "Delete this comment?",
-        "It is removed for every member, and cannot be restored.",
-        "Delete",
-        async () => {
-          const at = this.#list.toArray().indexOf(comment);
-          if (at >= 0) this.#list.delete(at);
-        },
-      );
-    const isOwn = this.#isOwn(comment);
-    const done = button(isDone ? "Reopen" : "Done", "done", () => comment.set("isDone", !isDone));
-    return element(
-      "span",
-      { class: "buttons" },
-      done,
-      isOwn && button("Edit", "edit", edit),
-      isOwn && button("Delete", "delete", remove),
-    );
+  #showQuote(comment: Fields): void {
+    if (!this.#marks.scrollTo(comment)) showError("The quoted words are no longer in the text.");
   }
 
-  /** An unchanged comment keeps its element, so that a redraw loses no click, focus or selection. */
-  #item(comment: Fields): HTMLLIElement {
-    const [fields, form] = [
-      JSON.stringify([comment.toJSON(), this.#isOwn(comment), this.#hitIn(comment)]),
-      this.#editForm(comment),
-    ];
-    let drawn = this.#drawn.get(comment);
-    if (drawn?.fields !== fields || drawn.form !== form) drawn = { fields, form, ...this.#render(comment, form) };
-    this.#drawn.set(comment, drawn);
-    drawn.showAuthor(bylineOf(comment, this.authors));
-    return drawn.item;
+  #edit(comment: Fields, text: string): void {
+    if (text === comment.get("text")) return;
+    this.#doc.transact(() => {
+      comment.set("text", text);
+      comment.set("editedAtMs", Date.now());
+    });
   }
 
-  #render(comment: Fields, form: CommentForm | null): Rendered {
-    const { atMs, text, quote, isDone, editedAtMs } = comment.toJSON() as Comment;
-    const date = new Date(atMs);
-    const time = element(
-      "time",
-      { datetime: date.toISOString() },
-      WHEN.format(date),
-      editedAtMs !== undefined && " (edited)",
-    );
-    const resolved = isDone === true ? [element("span", { class: "resolved" }, "Resolved")] : [];
-    const hit = this.#hitIn(comment);
-    const said = hit
-      ? [text.slice(0, hit.from), element("mark", { class: "hit" }, text.slice(hit.from, hit.to)), text.slice(hit.to)]
-      : [text];
-    const heading = element("p", { class: "by" });
-    const item = element(
-      "li",
-      { "data-testid": "comment" },
-      element("span"),
-      element(
-        "div",
-        {},
-        heading,
-        quote !== undefined && element("blockquote", { dir: "auto" }, quote),
-        form?.element ?? element("p", { class: "said", dir: "auto" }, ...said),
-      ),
-      !form && this.#actions(comment),
-    );
-    const showAuthor = (author: Byline): void => {
-      item.firstElementChild?.replaceWith(
-        author.standing === "unverified"
-          ? element("span", { class: "face unknown", "aria-hidden": "true" }, "?")
-          : face(author.name, author.key),
-      );
-      heading.replaceChildren(byline(author), " ", time, ...resolved);
-    };
-    return { item, showAuthor };
+  #remove(comment: Fields): void {
+    const [first, reply] = this.#threadOf(comment)?.comments ?? [];
+    const replies = first === comment && reply ? " Its replies stay." : "";
+    const consequence = `It is removed for every member, and cannot be restored.${replies}`;
+    confirmAction("Delete this comment?", consequence, "Delete", async () => {
+      const list = commentsOf(this.#doc);
+      const at = list.toArray().indexOf(comment);
+      if (at >= 0) list.delete(at);
+    });
   }
 }

@@ -5,12 +5,18 @@
 import { xchacha20poly1305 } from "@noble/ciphers/chacha.js";
 import { managedNonce } from "@noble/ciphers/utils.js";
 import { fromBase64, toBase64 } from "lib0/buffer";
+import type { Anchor } from "./quotes.js";
 
 const cipher = managedNonce(xchacha20poly1305);
 
-export interface Draft {
-  text: string;
+export interface Quoted {
+  /** Empty if nothing was selected. */
   quote: string;
+  anchor?: Anchor;
+}
+
+export interface Draft extends Quoted {
+  text: string;
 }
 
 /** Releases through 0.7.0 stored the draft itself. */

@@ -1,17 +1,23 @@
-/** The form for a new or an edited comment. Its text is always a stored draft. */
+/** The form for a new comment, a reply or an edit. Its text is always a stored draft. */
 import { element, grouped } from "../../shared/dom.js";
 import { messageOf } from "../note.js";
-import type { CommentDrafts, Draft } from "./drafts.js";
+import type { CommentDrafts, Draft, Quoted } from "./drafts.js";
 
 const MAX_LENGTH = 4_000;
+const KINDS = {
+  new: { label: "Add a comment", verb: "Comment", fieldId: "comment-text", submitId: "comment-add" },
+  reply: { label: "Your reply", verb: "Reply", fieldId: "comment-reply-text", submitId: "comment-reply-add" },
+  edit: { label: "Edit your comment", verb: "Save", fieldId: "comment-edit-text", submitId: "comment-save" },
+};
 
 export interface FormOptions {
+  kind: keyof typeof KINDS;
   drafts: CommentDrafts;
   key: string;
   send(draft: Draft): void;
   /** For a new comment: the text that is selected in the page. */
-  selection?(): string;
-  /** For an edit: called after it was sent or cancelled. */
+  selection?(): Quoted;
+  /** For an edit or a reply: called after it was sent or cancelled. */
   onClose?(): void;
 }
 
@@ -20,26 +26,23 @@ export class CommentForm {
   readonly field: HTMLTextAreaElement;
   readonly #quote = element("blockquote", { hidden: "", dir: "auto" });
   readonly #wrong = element("p", { class: "wrong", role: "alert" });
+  #quoted: Quoted = { quote: "" };
 
   constructor(private readonly options: FormOptions) {
     const { selection, onClose } = options;
-    const [label, id] = onClose ? ["Edit your comment", "comment-edit-text"] : ["Add a comment", "comment-text"];
+    const { label, verb, fieldId, submitId } = KINDS[options.kind];
     this.field = element("textarea", {
       rows: "1",
       dir: "auto",
       placeholder: label,
       "aria-label": label,
-      "data-testid": id,
+      "data-testid": fieldId,
     });
-    const submit = element(
-      "button",
-      { type: "submit", "data-testid": onClose ? "comment-save" : "comment-add" },
-      onClose ? "Save" : "Comment",
-    );
+    const submit = element("button", { type: "submit", "data-testid": submitId }, verb);
     const cancel = element("button", { type: "button", class: "plain" }, "Cancel");
     this.element = element(
       "form",
-      {},
+      { class: options.kind === "reply" ? "reply" : undefined },
       this.#quote,
       this.field,
       element("span", { class: "buttons" }, onClose ? cancel : null, submit),
@@ -50,7 +53,7 @@ export class CommentForm {
     this.field.addEventListener("focus", () => {
       // A draft keeps its quote until something else is selected.
       const selected = selection?.();
-      if (selected === undefined || (!selected && this.field.value)) return;
+      if (selected === undefined || (!selected.quote && this.field.value)) return;
       this.#showQuote(selected);
       this.#store();
     });
@@ -63,9 +66,9 @@ export class CommentForm {
 
   /** Shows the stored draft, which another tab may have changed. */
   load(): void {
-    const { text = "", quote = "" } = this.options.drafts.get(this.options.key) ?? {};
+    const { text, ...quoted } = this.options.drafts.get(this.options.key) ?? { text: "", quote: "" };
     if (this.field.value !== text) this.field.value = text;
-    this.#showQuote(quote);
+    this.#showQuote(quoted);
   }
 
   append(text: string): void {
@@ -73,16 +76,17 @@ export class CommentForm {
     this.#store();
   }
 
-  #showQuote(quote: string): void {
-    this.#quote.textContent = quote;
-    this.#quote.hidden = quote === "";
+  #showQuote(quoted: Quoted): void {
+    this.#quoted = quoted;
+    this.#quote.textContent = quoted.quote;
+    this.#quote.hidden = quoted.quote === "";
   }
 
   #store(): void {
     const { drafts, key, onClose } = this.options;
     const text = this.field.value;
     try {
-      drafts.set(key, text || onClose ? { text, quote: this.#quote.textContent } : null);
+      drafts.set(key, text || onClose ? { text, ...this.#quoted } : null);
       this.#wrong.textContent = "";
     } catch (error) {
       this.#wrong.textContent = messageOf(error);
@@ -94,9 +98,9 @@ export class CommentForm {
     if (text.length > MAX_LENGTH)
       this.#wrong.textContent = `A comment has at most ${grouped(MAX_LENGTH)} characters, and this one has ${grouped(text.length)}. Shorten or split it.`;
     else if (text) {
-      this.options.send({ text, quote: this.#quote.textContent });
+      this.options.send({ text, ...this.#quoted });
       this.#end();
-    } else if (this.options.onClose)
+    } else if (this.options.kind === "edit")
       this.#wrong.textContent = "Enter some text. To remove the comment, cancel and choose Delete.";
   }
 

@@ -1,5 +1,6 @@
 /** The list at the side: the pages of all members, and then each private space with its pages. */
 import { byTestId, element, graphic, say } from "../../shared/dom.js";
+import { UnreadThreads } from "../comments/unread-threads.js";
 import { confirmAction } from "../dialog.js";
 import type { Membership } from "../membership.js";
 import { addressOfSpace } from "../route.js";
@@ -47,7 +48,7 @@ export class Sidebar {
     const list = space.isPrivate ? element("ul", attributes) : byTestId<HTMLUListElement>("tree");
     this.#draw();
     this.#sections.get(space.id)?.element.append(list);
-    this.#trees.set(workspace, new Tree(list, catalog, () => space.mayWrite));
+    this.#trees.set(workspace, new Tree(list, catalog, () => space.mayWrite, new UnreadThreads(workspace)));
     closed.addEventListener("abort", () => {
       this.#trees.delete(workspace);
       if (space.isPrivate) list.remove();

@@ -1,11 +1,11 @@
 /** Reads the Markdown files of an import, and arranges them as a tree of pages that do not exist yet. */
 import type { JSONContent } from "@tiptap/core";
-import type { Comment } from "../comments/comments.js";
 import { SCHEMA } from "../content/schema.js";
 import { readMarkdownFile } from "../markdown/file.js";
 import { codeBlock } from "../markdown/nodes.js";
 import { Turn } from "../turn.js";
 import { type Category, readCategories } from "./categories.js";
+import { type ExportedComment, withoutPositions } from "./comments.js";
 import { decodeAs, decodeUnicode, guessEncoding } from "./encoding.js";
 import { LinkedFiles } from "./linked-files.js";
 import { MANIFEST, type ManifestPage, markdownHash, parseManifest } from "./manifest.js";
@@ -42,7 +42,7 @@ export interface Draft {
   parent: Draft | null;
   rank: number;
   blocks: JSONContent[];
-  comments: Comment[];
+  comments: ExportedComment[];
   isArchived: boolean;
   movedTo: string | null;
   /** Whether it comes from this wiki's own export. */
@@ -211,6 +211,7 @@ async function toDraft(draft: Draft, text: string, exported: Exported | undefine
     Object.assign(draft, { rank, comments, isArchived: isArchived === true, movedTo, isExported: true });
     if (sha256 === (await markdownHash(text)) && fitsSchema(content))
       return { ...draft, title, blocks: content.content ?? [] };
+    draft.comments = withoutPositions(comments);
     report.note(path, `It differs from ${MANIFEST}, so the page was made from the Markdown.`);
   }
   if (OTHER_MARKUP.test(path)) {

@@ -7,9 +7,9 @@ import { changeAddresses } from "../content/addresses.js";
 import { type FileName, parseFileAddress } from "../files/address.js";
 import { fromDataUrl } from "../files/data-url.js";
 import { writeMarkdown } from "../markdown/write.js";
-import { COMMENTS } from "../names.js";
 import { parseAddress } from "../route.js";
 import { contentOf } from "../text.js";
+import { exportComments } from "./comments.js";
 import { FORMAT, MANIFEST, type Manifest, markdownHash } from "./manifest.js";
 import { fileName, folded, join, relativeAddress, safeFileName } from "./paths.js";
 
@@ -100,10 +100,11 @@ export async function exportWiki(
   for (const { lane, title, isArchiveRoot, movedTo } of pages) {
     const [path, doc] = [`${paths.get(lane)}.md`, await source.read(lane)];
     const content = contentOf(doc);
+    const comments = exportComments(doc);
     await changeAddresses(content, { link: (href) => link(path, href), image: (src) => image(path, src) });
     const markdown = writeMarkdown(title, content);
     await add(path, markdown);
-    const [comments, sha256] = [doc.getArray(COMMENTS).toJSON(), await markdownHash(markdown)];
+    const sha256 = await markdownHash(markdown);
     manifest.pages.push({ path, sha256, title, isArchived: isArchiveRoot, movedTo, comments, content });
     onProgress(manifest.pages.length, pages.length);
   }

@@ -1,12 +1,13 @@
 /** Imports files, a folder or a zip as pages, with their tree, images, attachments and links. */
 import { prosemirrorToYXmlFragment } from "@tiptap/y-tiptap";
-import * as Y from "yjs";
+import type * as Y from "yjs";
 import { SCHEMA } from "../content/schema.js";
 import type { FileStore } from "../files/file-store.js";
 import { imageType } from "../files/image-types.js";
 import type { ImportedPage } from "../imported-pages.js";
-import { COMMENTS, TEXT } from "../names.js";
+import { TEXT } from "../names.js";
 import { addressOf } from "../route.js";
+import { importComments } from "./comments.js";
 import { type Draft, type Reading, readDrafts } from "./drafts.js";
 import { Linker } from "./linker.js";
 import { isDatabase } from "./notion.js";
@@ -81,7 +82,7 @@ function* batches<T>(items: T[]): Generator<T[]> {
 function fill(doc: Y.Doc, { blocks, comments }: Draft): void {
   doc.transact(() => {
     prosemirrorToYXmlFragment(SCHEMA.nodeFromJSON({ type: "doc", content: blocks }), doc.getXmlFragment(TEXT));
-    if (comments.length > 0) doc.getArray(COMMENTS).push(comments.map((comment) => new Y.Map(Object.entries(comment))));
+    importComments(doc, comments);
   });
 }
 

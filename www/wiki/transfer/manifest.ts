@@ -1,7 +1,8 @@
 /** `wiki.json` in an export: everything about the pages that Markdown cannot hold. */
 import type { JSONContent } from "@tiptap/core";
 import { sha256 } from "../bytes.js";
-import type { Comment } from "../comments/comments.js";
+import { areTuples } from "../comments/quotes.js";
+import type { ExportedComment } from "./comments.js";
 
 export const MANIFEST = "wiki.json";
 export const FORMAT = "remuda-wiki";
@@ -14,7 +15,7 @@ export interface ManifestPage {
   title: string;
   isArchived: boolean;
   movedTo: string | null;
-  comments: Comment[];
+  comments: ExportedComment[];
   content: JSONContent;
 }
 
@@ -34,8 +35,9 @@ export const markdownHash = (markdown: string): Promise<string> =>
 
 const isText = (...values: unknown[]): boolean => values.every((value) => typeof value === "string");
 
-const isComment = (comment: Comment | null): boolean =>
-  isText(comment?.by, comment?.name, comment?.text, comment?.quote ?? "") &&
+const isComment = (comment: ExportedComment | null): boolean =>
+  isText(comment?.by, comment?.name, comment?.text, comment?.quote ?? "", comment?.replyTo ?? "") &&
+  areTuples(comment?.spans ?? [], 2) &&
   typeof comment?.atMs === "number" &&
   !Number.isNaN(new Date(comment.atMs).getTime());
 
