@@ -46,6 +46,9 @@ test("a later reader gets no text, title or file of a moved page, and a teammate
   await createSpace(ada, "Board", { Ben: "editor" });
   await ada.addPage("Menu", "Soup on Monday");
   await addImage(ada, 11);
+  // The next page must find this image uploaded.
+  await seesImage(ada, 11);
+  await ada.verified();
   await ada.addPage("Zanzibar plans", "We close the Oslo office");
   for (const width of [11, 12]) await addImage(ada, width);
   await ada.comment("Quietly, please");
@@ -62,9 +65,11 @@ test("a later reader gets no text, title or file of a moved page, and a teammate
   await ben.page.goto("about:blank");
   await ben.context.setOffline(false);
 
+  const secrets = /Zanzibar|Timbuktu|Oslo|Quietly|Bergen/;
+  const readEarly = await joinAsReader(ada);
+  expect(await readEarly()).toEqual({ text: expect.stringMatching(/Zanzibar.*Oslo/s), files: 2 });
   await moveTo(ada, "Board");
   const read = await joinAsReader(ada);
-  const secrets = /Zanzibar|Timbuktu|Oslo|Quietly|Bergen/;
   const remains = await read();
   expect(remains.text).toMatch(/Menu/);
   expect(remains.text).toMatch(/Soup on Monday/);
