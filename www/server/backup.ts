@@ -44,7 +44,8 @@ export async function backUp(stream: StreamAdmin, title: string, file: string): 
     const target = failed.length > 0 ? `${file}.incomplete` : file;
     await writeFile(`${file}.partial`, new Uint8Array(await zip.arrayBuffer()), { mode: 0o600, flush: true });
     await rename(`${file}.partial`, target);
-    if (failed.length === 0) return { pages: catalog.size, waiting: missing.map(({ label }) => label) };
+    const waiting = missing.filter(({ error }) => error instanceof MissingFile && !error.isErased);
+    if (failed.length === 0) return { pages: catalog.size, waiting: waiting.map(({ label }) => label) };
     const causes = failed.map(({ label, error }) => `\n  ${label}: ${error.message}`).join("");
     throw new Error(`${file} was not written, because files could not be read. The rest is in ${target}.${causes}`);
   } finally {

@@ -42,7 +42,7 @@ export class Copies {
   async find(spaces: Spaces, source: SpaceClient, original: Page): Promise<Copy | null> {
     const passed = new Set([original.lane]);
     let copy = await this.#next(spaces, source, original);
-    while (copy?.page.hasLeft) {
+    while (copy?.page.hasLeft && !copy.page.isDeleted) {
       if (passed.has(copy.page.lane)) return null;
       passed.add(copy.page.lane);
       copy = await this.#next(spaces, copy.client, copy.page);

@@ -3,6 +3,8 @@ import type { StreamAdmin } from "remuda/admin";
 import { type Move, movePages } from "../wiki/sharing/move-pages.js";
 import { openTree, SpaceClient } from "../wiki/sharing/space-client.js";
 import { Copies } from "./copies.js";
+import { whenCurrent } from "./current.js";
+import { deleteItems, type Item, type Plan, planFile, planPage } from "./delete-content.js";
 import { erase } from "./erase.js";
 import { Mirror } from "./mirror.js";
 import { type Obstacle, type Verified, verifyCopies } from "./originals.js";
@@ -67,6 +69,29 @@ export class Documents {
       });
       return obstacles;
     });
+  }
+
+  /** No move starts before `decide` has had the plan. */
+  async planDeletion(
+    stream: StreamAdmin,
+    wanted: { page: string } | { file: string },
+    decide: (plan: Plan) => void,
+  ): Promise<void> {
+    const plan = async (client: SpaceClient): Promise<Plan> => {
+      await client.whenRead();
+      await whenCurrent(client.tree);
+      return "page" in wanted ? planPage(client, wanted.page) : planFile(client, wanted.file);
+    };
+    await this.#inTurn(async () => decide(await this.#use(stream, plan)));
+  }
+
+  delete(stream: StreamAdmin, items: Item[]): Promise<void> {
+    const task = async (client: SpaceClient): Promise<void> => {
+      await eraseRetiredTrees(stream, client.remuda, this.trees);
+      await client.whenRead();
+      await deleteItems({ stream, client }, this.trees, items);
+    };
+    return this.#inTurn(() => this.#use(stream, task));
   }
 
   mirror(from: StreamAdmin, page: string, to: StreamAdmin, mayPublish: () => boolean): Mirror {

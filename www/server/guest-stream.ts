@@ -30,7 +30,9 @@ export class GuestStream {
     const provider = this.#provider ?? (await this.#resume());
     new GuestCopy(provider.doc).write(page);
     const files = new FileIndex(provider.doc);
-    const wanted = filesIn(page.content).map(({ id }) => id);
+    const named = filesIn(page.content).map(({ id }) => id);
+    // An owner may have deleted a file that the page still names.
+    const wanted = named.filter((id) => source.files.references.has(id) || !source.files.withdrawn.has(id));
     for (const id of wanted) await source.copyFile(id, this.remuda, files);
     const unused = [...files.references].filter(([id]) => !wanted.includes(id));
     for (const [id] of unused) files.references.delete(id);

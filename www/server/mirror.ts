@@ -4,11 +4,11 @@
  */
 import { setTimeout as pause } from "node:timers/promises";
 import type { StreamAdmin } from "remuda/admin";
-import { documentHeads, type RemudaProvider } from "remuda/yjs";
-import { hasReached } from "../wiki/heads.js";
+import type { RemudaProvider } from "remuda/yjs";
 import { textForGuests } from "../wiki/sharing/guest-text.js";
 import { type SpaceClient, unlessStuck } from "../wiki/sharing/space-client.js";
 import { contentOf } from "../wiki/text.js";
+import { whenCurrent } from "./current.js";
 import { GuestStream } from "./guest-stream.js";
 
 /** The edits within this time reach guests together. */
@@ -90,14 +90,9 @@ export class Mirror {
   }
 
   /** Waits for the edits that are saved by now. A member may send the link right after a deletion. */
-  async #catchUp({ remuda, tree }: SpaceClient): Promise<void> {
-    for (const provider of this.#original ? [tree, this.#original] : [tree]) {
-      const [head] = await documentHeads(remuda, [provider.roomname]);
-      while (head && !hasReached(provider, head) && !this.hasEnded) {
-        if (provider.error) throw provider.error;
-        await pause(ROUND_MS);
-      }
-    }
+  async #catchUp({ tree }: SpaceClient): Promise<void> {
+    await whenCurrent(tree);
+    if (this.#original) await whenCurrent(this.#original);
   }
 
   async #publish(source: SpaceClient, target: GuestStream): Promise<void> {

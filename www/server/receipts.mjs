@@ -4,6 +4,7 @@
  */
 import { createHmac, timingSafeEqual } from "node:crypto";
 import { changeRights, revokeDevice } from "./admission.mjs";
+import { addDeleted, deletedFor } from "./deletions.mjs";
 import { markPending } from "./roster.mjs";
 import { admittedDevices, roleIn, setSeat } from "./spaces.mjs";
 
@@ -15,6 +16,7 @@ import { admittedDevices, roleIn, setSeat } from "./spaces.mjs";
  * @property {Roster["key"]} key
  * @property {SpaceReceipt[]} [spaces]
  * @property {string[]} [endedShares]
+ * @property {import("./deletions.mjs").Deleted} [deleted]
  * @property {{ id: string, space: string, page: string, moves: number }[]} [movedShares]
  *
  * @typedef {import("./roster.mjs").Space} Space
@@ -49,6 +51,7 @@ export class Receipts {
       revoked: devices.flatMap(({ id, revokedAtMs }) => (revokedAtMs === null ? [] : [[id, revokedAtMs]])),
       key,
       spaces: spaces.flatMap((space) => receiptOf(space, holder) ?? []),
+      deleted: deletedFor(roster, holder),
       endedShares: ended.filter((it) => it.person === holder || roleIn(roster, it.space, holder)).map(({ id }) => id),
       movedShares: shares.flatMap(({ id, space, page, moves, isEnded }) =>
         moves && !isEnded && roleIn(roster, space, holder) ? { id, space, page, moves } : [],
@@ -72,6 +75,7 @@ export class Receipts {
       revoked,
       key,
       spaces = [],
+      deleted = {},
       endedShares = [],
       movedShares = [],
     } = JSON.parse(Buffer.from(body, "base64url").toString());
@@ -90,6 +94,8 @@ export class Receipts {
       if (device?.revokedAtMs === null && device.addedAtMs < atMs) revokeDevice(roster, device, true);
     }
     for (const space of spaces) applyToSpace(roster, space);
+    // An earlier receipt may have just brought a deleted space back.
+    addDeleted(roster, deleted);
     for (const share of roster.shares ?? []) if (endedShares.includes(share.id)) share.isEnded = true;
     for (const moved of movedShares) {
       const share = roster.shares?.find(({ id }) => id === moved.id);

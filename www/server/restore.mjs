@@ -2,6 +2,7 @@
 import { spawnSync } from "node:child_process";
 import { existsSync, lchownSync, statSync } from "node:fs";
 import { join } from "node:path";
+import { addDeleted } from "./deletions.mjs";
 import { REMUDA } from "./provider.mjs";
 import { correct, print, refusedDevices, storeRecovered } from "./recover.mjs";
 import { hasAccess, joinRosters, markPending, ROSTER_KEY, readRoster } from "./roster.mjs";
@@ -31,7 +32,9 @@ export function restore(site, team, backup, flags) {
     throw new Error(
       verdict ? "Nothing was changed." : `${backup} has no members. Name a folder that --backup has written.`,
     );
-  const roster = joinRosters(team.roster, readRoster({ get: () => entry }));
+  const backedUp = readRoster({ get: () => entry });
+  const roster = joinRosters(team.roster, backedUp);
+  for (const other of [team.roster, backedUp]) addDeleted(roster, other);
   correct(roster, flags);
   print(roster);
   const isConfirmed = flags.yes && !flags["dry-run"];

@@ -81,6 +81,8 @@ import { createHash } from "node:crypto";
  * @property {Space[]} [spaces]
  * @property {Share[]} [shares]
  * @property {Move[]} [moves]
+ * @property {import("./deletions.mjs").Deletion[]} [deletions]
+ * @property {import("./deletions.mjs").DeletedSpace[]} [deletedSpaces]
  * @property {Record<string, import("./trees.js").TreeState>} [trees] By stream.
  * @property {import("remuda/admin").ConfigChanges} [storage] The retention and budget of every space.
  * @property {Person[]} people

@@ -4,6 +4,8 @@ import { bodyLimit } from "hono/body-limit";
 import { HTTPException } from "hono/http-exception";
 import { accessHandler } from "remuda/admin";
 import { NO_MEMBER } from "./admission.mjs";
+import { deletionRoutes } from "./deletion-routes.mjs";
+import { deletedFor } from "./deletions.mjs";
 import { deviceLabel } from "./device-label.mjs";
 import { guestRoutes } from "./guest-routes.mjs";
 import { describeMoves } from "./mover.mjs";
@@ -28,6 +30,7 @@ import { describeTrees } from "./sweeper.mjs";
  * @property {import("./streams.mjs").Streams} streams
  * @property {import("./mover.mjs").Mover} mover
  * @property {import("./sweeper.mjs").Sweeper} sweeper
+ * @property {import("./deleter.mjs").Deleter} deleter
  * @property {import("./guests.mjs").Guests} guests
  * @property {import("./budgets.mjs").Budgets} budgets
  * @property {import("./shares.mjs").ShareCodes} codes
@@ -85,6 +88,7 @@ export function createService(wiki) {
     const spaces = describeSpaces(roster, person.id);
     const sharing = {
       spaces,
+      deletedSpaces: deletedFor(roster, person.id).deletedSpaces.map(({ id }) => id),
       storagePercent: budgets.fullest([HOME, ...spaces.map(({ id }) => id)]),
       moves: describeMoves(roster, person.id),
       trees: describeTrees(roster, [HOME, ...spaces.map(({ id }) => id)]),
@@ -223,6 +227,7 @@ export function createService(wiki) {
     team.cancelLinks();
     return c.body(null, 204);
   });
+  app.route("/", deletionRoutes(wiki));
   app.route("/guest", guestRoutes(wiki));
   app.route("/", readRoutes(wiki));
   return app.route("/", sharingRoutes(wiki, enforced));

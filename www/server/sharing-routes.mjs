@@ -1,6 +1,5 @@
 /** The routes below `/app` for private spaces, moves and guest links. */
 import { Hono } from "hono";
-import { accessHandler } from "remuda/admin";
 import { logError, refusal } from "./refusal.mjs";
 import { bodyOf, isKey, nameOf, roleOf, tokenOf } from "./request.mjs";
 import { createShare, revokeShare } from "./shares.mjs";
@@ -12,7 +11,6 @@ import { changeSpace, createSpace, ROLES, requireRole } from "./spaces.mjs";
  * @import { SpaceChange } from "./spaces.mjs"
  */
 
-const GUEST_GRANT_MS = 10 * 60_000;
 const LAST_DATE_MS = 8.64e15;
 
 /** @type {(body: Record<string, unknown>) => SpaceChange} */
@@ -45,11 +43,9 @@ function expiryOf(lifeMs) {
 }
 
 /** @type {(wiki: Wiki, enforced: (c: Context) => Promise<Response>) => Hono} */
-export function sharingRoutes({ team, mover, sweeper, guests, codes }, enforced) {
+export function sharingRoutes({ team, mover, sweeper, codes }, enforced) {
   /** @type {(c: Context) => string} */
   const callerOf = (c) => team.authenticate(tokenOf(c)).person.id;
-  /** @type {(c: Context) => import("./roster.mjs").Share} */
-  const shareOf = (c) => codes.authenticate(team.roster, tokenOf(c));
 
   const app = new Hono();
   app.post("/spaces", async (c) => {
@@ -98,20 +94,6 @@ export function sharingRoutes({ team, mover, sweeper, guests, codes }, enforced)
   app.delete("/shares/:id", (c) => {
     team.update((roster) => revokeShare(roster, c.req.param("id"), callerOf(c)));
     return enforced(c);
-  });
-
-  app.get("/guest", async (c) => {
-    await guests.visit(shareOf(c));
-    return c.body(null, 204);
-  });
-  app.post("/guest/access", async (c) => {
-    const stream = await guests.visit(shareOf(c));
-    /** @returns {import("remuda/admin").Admission} */
-    const authorize = () => ({ user: "guest", role: "viewer", ttlMs: GUEST_GRANT_MS });
-    const answer = await accessHandler({ stream, authorize, onError: logError })(c.req.raw);
-    // The link may have ended meanwhile.
-    shareOf(c);
-    return answer;
   });
   return app;
 }

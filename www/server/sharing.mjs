@@ -2,6 +2,7 @@
 import { existsSync } from "node:fs";
 import { setTimeout as pause } from "node:timers/promises";
 import { Budgets } from "./budgets.mjs";
+import { Deleter } from "./deleter.mjs";
 import { Guests } from "./guests.mjs";
 import { Mover } from "./mover.mjs";
 import { logError } from "./refusal.mjs";
@@ -23,7 +24,7 @@ export async function loadBundle() {
   return import(bundle.href);
 }
 
-/** @type {(team: Team, streams: Streams, site: { root: string, data: string }) => { mover: Mover, sweeper: Sweeper, guests: Guests, budgets: Budgets }} */
+/** @type {(team: Team, streams: Streams, site: { root: string, data: string }) => { mover: Mover, sweeper: Sweeper, deleter: Deleter, guests: Guests, budgets: Budgets }} */
 export function startSharing(team, streams, { root, data }) {
   /** @type {Promise<Documents> | undefined} */
   let loading;
@@ -33,6 +34,7 @@ export function startSharing(team, streams, { root, data }) {
   };
   const sweeper = new Sweeper(team, streams, documents, data);
   const mover = new Mover(team, streams, documents, sweeper);
+  const deleter = new Deleter(team, streams, documents);
   const guests = new Guests(team, streams, documents);
   // Opening a space gives it the wiki's retention and budget.
   streams.settle({ all: true }).catch(logError);
@@ -42,8 +44,9 @@ export function startSharing(team, streams, { root, data }) {
   void repeat(() => streams.settle());
   void repeat(() => mover.run());
   void repeat(() => sweeper.run());
+  void repeat(() => deleter.run());
   void repeat(() => guests.sweep());
-  return { mover, sweeper, guests, budgets };
+  return { mover, sweeper, deleter, guests, budgets };
 }
 
 /** @type {(task: () => Promise<void>, roundMs?: number) => Promise<never>} Logs the first failure of each outage. */

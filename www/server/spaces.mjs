@@ -71,7 +71,8 @@ export function membersOf(roster, { id, seats }) {
  * A space whose owners have all left is managed by its editors, or else by its readers.
  * @type {(members: Record<string, Role>, person: string) => boolean}
  */
-const mayManage = (members, person) => members[person] === ROLES.find((it) => Object.values(members).includes(it));
+export const mayManage = (members, person) =>
+  members[person] === ROLES.find((it) => Object.values(members).includes(it));
 
 /** @type {(roster: Roster, person: string) => Space[]} */
 export const spacesOf = ({ spaces = [] }, person) => spaces.filter(({ seats }) => seats[person]?.role);

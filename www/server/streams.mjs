@@ -74,11 +74,23 @@ export class Streams {
   async deleteShare(share) {
     // A creation that is still running would leave its stream behind.
     await Promise.allSettled([this.#shares.get(share.id)]);
-    await deleteStream({ ...this.#owner, name: shareStreamName(share) }).catch((error) => {
-      if (RemudaError.from(error).code !== "admin/no-stream") throw error;
-    });
+    await this.#delete(shareStreamName(share));
     this.#shares.delete(share.id);
     this.#noteStream(share, false);
+  }
+
+  /** @type {(id: string) => Promise<void>} Call it after the space has left the roster. */
+  async deleteSpace(id) {
+    await Promise.allSettled([this.#spaces.get(id)]);
+    await this.#delete(streamNameOf(id));
+    this.#spaces.delete(id);
+  }
+
+  /** @type {(name: string) => Promise<void>} */
+  async #delete(name) {
+    await deleteStream({ ...this.#owner, name }).catch((error) => {
+      if (RemudaError.from(error).code !== "admin/no-stream") throw error;
+    });
   }
 
   /** @type {(share: Share, hasStream: boolean) => void} */

@@ -1,5 +1,6 @@
 /** The server's rules for private spaces and guest links. */
 import { afterEach, expect, it, vi } from "vitest";
+import { addDeleted, deletedFor, deleteSpace, requireOwner } from "../server/deletions.mjs";
 import { Enforcer } from "../server/enforcer.mjs";
 import { Mover } from "../server/mover.mjs";
 import { Receipts } from "../server/receipts.mjs";
@@ -97,4 +98,38 @@ it("a restore keeps a departure, from the surviving roster or from a receipt", (
     expect(roleIn(roster, space, "cy")).toBeNull();
     expect(roster.shares).toMatchObject([{ isEnded: true }]);
   }
+});
+
+it("only a space's own owner deletes in it", () => {
+  const { team, space } = sample();
+  const { roster } = team;
+  expect(() => requireOwner(roster, HOME, "ben")).toThrow("Only an owner");
+  expect(() => deleteSpace(roster, space, "cy")).toThrow("Only an owner");
+  expect(() => deleteSpace(roster, space, "ada")).toThrow("not a member");
+  expect(() => deleteSpace(roster, HOME, "ada")).toThrow("cannot be deleted");
+  roster.moves = [{ id: "move", person: "cy", from: HOME, to: space, page: "page" }];
+  expect(() => deleteSpace(roster, space, "ben")).toThrow("is moving");
+});
+
+it("a deleted space ends its guest links, and no receipt or restore brings it back", () => {
+  const { state, team, space, share } = sample();
+  const restored = new Team(new Map(state));
+  const earlier = receipts.issue(team.roster, "cy");
+  for (const _ of [1, 2]) team.update((roster) => deleteSpace(roster, space, "ben"));
+  expect(() => codes.authenticate(team.roster, share.code)).toThrow("revoked");
+  expect(team.update((roster) => receipts.apply(roster, earlier))).toBe(false);
+  expect(deletedFor(team.roster, "ada").deletedSpaces).toEqual([]);
+  restored.update((roster) => receipts.apply(roster, receipts.issue(team.roster, "cy")));
+  for (const { roster } of [team, restored]) expect(roster.spaces).toEqual([]);
+});
+
+it("a restored server repeats a deletion that a member's receipt names", () => {
+  const { state, team, space } = sample();
+  const restored = new Team(new Map(state));
+  team.update((roster) => addDeleted(roster, { deletions: [{ space, page: "page", doneIn: "stream" }] }));
+  restored.update((roster) => receipts.apply(roster, receipts.issue(team.roster, "ada")));
+  expect(restored.roster.deletions).toBeUndefined();
+  restored.update((roster) => receipts.apply(roster, receipts.issue(team.roster, "cy")));
+  expect(restored.roster.deletions).toEqual([{ space, page: "page" }]);
+  expect(restored.roster.shares).toMatchObject([{ isEnded: true }]);
 });

@@ -23,6 +23,8 @@ export interface Page {
   movedTo: string | null;
   /** Whether it has moved to another space of this wiki. Its entry then shows nowhere. */
   hasLeft: boolean;
+  /** Whether an owner has deleted it for good. It then counts as having left, for no other place. */
+  isDeleted: boolean;
   /** Its lanes before each move, so that older links keep working. */
   formerLanes: string[];
 }
@@ -49,6 +51,8 @@ export const UNTITLED = "Untitled";
 const COPIED = "moved-pages";
 /** Starts the field of each member who has written in a page offline. */
 const OFFLINE = "writtenOfflineBy";
+/** The `movedTo` of a deleted page. */
+const DELETED = "#deleted";
 const ERASED_TITLE = "A page";
 /** The fields that an erased page keeps, so that links and late edits find its copy. */
 const KEPT = ["parent", "order", "archived", "room", "movedTo", "formerLanes"];
@@ -110,7 +114,7 @@ export class Catalog {
   /** The pages that have left for another space. */
   get departed(): Page[] {
     this.#build();
-    return [...this.#departed.values()];
+    return [...this.#departed.values()].filter(({ isDeleted }) => !isDeleted);
   }
 
   /** The pages that this member put below a page which has left without them. */
@@ -125,7 +129,7 @@ export class Catalog {
   }
 
   get entries(): Page[] {
-    return [...this.all, ...this.departed];
+    return [...this.all, ...this.#departed.values()];
   }
 
   /** Also finds a page that has left. */
@@ -344,6 +348,13 @@ export class Catalog {
     this.#pages.set(lane, fields({ ...Object.fromEntries(kept), erased: true }));
   }
 
+  delete(lane: string): void {
+    this.doc.transact(() => {
+      this.erase(lane);
+      this.#pages.get(lane)?.set("movedTo", DELETED);
+    });
+  }
+
   isErased(lane: string): boolean {
     return this.#pages.get(lane)?.has("erased") ?? false;
   }
@@ -395,6 +406,7 @@ export class Catalog {
         isWritten,
         movedTo,
         hasLeft: String(movedTo).startsWith("#"),
+        isDeleted: movedTo === DELETED,
         formerLanes: page.has("formerLanes") ? String(page.get("formerLanes")).split(" ") : [],
       };
       (made.hasLeft ? this.#departed : this.#byLane).set(lane, made);

@@ -5,6 +5,7 @@ import { keepOffline } from "../shared/offline/keep.js";
 import { Assurance } from "./assurance.js";
 import type { Page } from "./catalog.js";
 import { addProperty } from "./content/properties.js";
+import { askToDeletePage, openFiles } from "./deleting/dialogs.js";
 import { openDevices } from "./devices.js";
 import { action, chooseFiles, openDialog } from "./dialog.js";
 import { installDrawer, showDrawer } from "./drawer.js";
@@ -278,6 +279,8 @@ class Wiki {
         item(page.isArchived ? "Restore from the archive" : "Archive", "archive-page", () => this.#archive(page, !page.isArchived)),
       );
     }
+    if (page?.isArchived && !page.hasLeft && space.mayDelete) menu.append(item("Delete for good…", "delete-page", () => askToDeletePage(workspace, page)));
+    if (space.mayDelete) menu.append(item("Delete a file…", "delete-files", () => openFiles(workspace, page)));
     if (editor?.isEditable) menu.append(item("Add a property", "add-property", () => addProperty(editor)));
     if (page && editor && authors && !this.#view.isMissing) {
       menu.append(
@@ -317,7 +320,7 @@ class Wiki {
     const dialog = openDialog(
       "archive",
       "Archive",
-      element("p", {}, "Archived pages, and the pages below them, keep their text and their history. Open one to read it or to restore it."),
+      element("p", {}, "Archived pages, and the pages below them, keep their text and their history. Open one to read or restore it. An owner can also delete it for good there."),
       archived.length === 0
         ? element("p", { class: "fine empty" }, "Nothing is archived. Use a page’s menu to archive it.")
         : element("ul", { class: "people" }, ...archived.map(row)),

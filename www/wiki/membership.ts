@@ -76,6 +76,7 @@ export class Membership extends EventTarget {
   readonly lostSpaces: LostSpaces;
   /** The private spaces. One that the member has left stays until `forgetSpace`. */
   spaces: SpaceInfo[];
+  deletedSpaces: string[] = [];
   moves: MoveInfo[] = [];
   /** The present generation of each space's tree, once the server has named it. */
   trees: Record<string, number> = {};
@@ -199,6 +200,7 @@ export class Membership extends EventTarget {
     if (revision === this.#revision) return;
     const left = this.spaces.filter(({ id }) => !spaces.some((space) => space.id === id));
     this.spaces = [...spaces, ...left.map((space) => ({ ...space, role: null, members: {}, mayManage: false }))];
+    this.deletedSpaces = session.deletedSpaces ?? [];
     this.moves = moves;
     this.trees = trees;
     this.storagePercent = storagePercent;

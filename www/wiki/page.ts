@@ -202,7 +202,7 @@ export class PageView {
           `${page.isArchiveRoot ? "This page" : "A page above this one"} is archived.${space.mayWrite ? " Use the page menu to restore this page." : ""}`,
       );
     } else if (page.hasLeft) {
-      showNote("page", isClosed && "This is your copy from before the move.");
+      showNote("page", isClosed && `This is your copy from before the ${page.isDeleted ? "deletion" : "move"}.`);
     } else {
       const link = /^(https?:|\/)/.test(page.movedTo) && element("a", { href: page.movedTo }, "Open it there");
       showNote("page", "This page has moved to another wiki. ", link);

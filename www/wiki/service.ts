@@ -102,6 +102,8 @@ export interface Session {
   receipt?: string;
   info?: Info;
   spaces?: SpaceInfo[];
+  /** The ids of the member's former spaces that were deleted. */
+  deletedSpaces?: string[];
   moves?: MoveInfo[];
   /** The present generation of each space's tree, once the server knows it. */
   trees?: Record<string, number>;
@@ -128,6 +130,8 @@ export const hasStatus = (error: unknown, ...statuses: number[]): boolean =>
 const TIMEOUT_MS = 30_000;
 /** `connect` waits 30 s for the token, which follows this request. A page that starts without it cannot send its edits. */
 const SESSION_TIMEOUT_MS = 20_000;
+/** The server may have to read every page of the space, to see which files they use. */
+const DELETION_TIMEOUT_MS = 10 * 60_000;
 const BLOB_CACHE = "remuda-wiki-blobs";
 
 export class Service {
@@ -221,6 +225,19 @@ export class Service {
 
   async changeSpace(id: string, change: SpaceChange): Promise<void> {
     await this.#request("PATCH", `spaces/${id}`, change);
+  }
+
+  async deleteSpace(id: string): Promise<void> {
+    await this.#request("DELETE", `spaces/${id}`, undefined, {}, DELETION_TIMEOUT_MS);
+  }
+
+  /** Deletes an archived page and the pages below it. */
+  async deletePage(space: string, lane: string): Promise<void> {
+    await this.#request("DELETE", `spaces/${space}/pages/${lane}`, undefined, {}, DELETION_TIMEOUT_MS);
+  }
+
+  async deleteFile(space: string, id: string): Promise<void> {
+    await this.#request("DELETE", `spaces/${space}/files/${id}`, undefined, {}, DELETION_TIMEOUT_MS);
   }
 
   /** Returns the id of the move, which the server has stored but not finished. Only the guest links in `shares` follow. */

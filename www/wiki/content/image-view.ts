@@ -68,7 +68,8 @@ export function loadImages(root: Element, store: FileSource, signal: AbortSignal
         Object.assign(image, { src: await toDataUrl(await store.read(file.id), file.name), title });
         image.dataset.state = "shown";
       } catch (error) {
-        const text = error instanceof MissingFile ? "Image not uploaded yet" : "Image not available";
+        const absence = error instanceof MissingFile && error.isErased ? "Image deleted" : "Image not uploaded yet";
+        const text = error instanceof MissingFile ? absence : "Image not available";
         Object.assign(image, { src: placeholder(text), title: whyUnreadable(error) });
         image.dataset.state = "missing";
         await chance;

@@ -6,8 +6,10 @@ import { sha256 } from "../bytes.js";
 
 /** A page names the file, but the index does not have it. */
 export class MissingFile extends Error {
-  constructor() {
-    super("It has not been uploaded yet. It arrives when its author opens the wiki online.");
+  constructor(readonly isErased = false) {
+    super(
+      isErased ? "It was deleted." : "It has not been uploaded yet. It arrives when its author opens the wiki online.",
+    );
   }
 }
 
@@ -67,7 +69,7 @@ export class FileIndex {
     options: TransferOptions,
     reference = this.references.get(id),
   ): Promise<Blob> {
-    if (!reference) throw new MissingFile();
+    if (!reference) throw new MissingFile(this.withdrawn.has(id));
     const content = await getFileBlob(remuda, reference, options);
     if ((await sha256(await content.arrayBuffer())) === id) return content;
     throw new Error("The stored file is not the one that was added to the page. Add it again.");

@@ -20,6 +20,8 @@ import { ReopenedPages } from "./reopened-pages.js";
 const ROUND_MS = 500;
 const RETRY_MS = 10_000;
 
+const fateOf = ({ isDeleted }: Page): string => (isDeleted ? "was deleted" : "moved");
+
 export class LateEdits {
   readonly #files: FileIndex;
   readonly #reopened: ReopenedPages;
@@ -123,7 +125,7 @@ export class LateEdits {
   #draftNotes(): HTMLElement[] {
     const { catalog, membership } = this.workspace;
     const { drafts } = membership;
-    if (!this.spaces.isListed || catalog.departed.length === 0) return [];
+    if (!this.spaces.isListed) return [];
     return drafts.keys().flatMap((key) => {
       const [lane = ""] = key.split(" ");
       const page = catalog.page(lane);
@@ -132,7 +134,7 @@ export class LateEdits {
       return element(
         "span",
         { class: "displaced" },
-        `${page.title} moved before you sent this comment. `,
+        `${page.title} ${fateOf(page)} before you sent this comment. `,
         element("q", { tabindex: "0", dir: "auto" }, drafts.get(key)?.text ?? ""),
         element("span", { class: "buttons" }, discard),
       );
@@ -155,7 +157,7 @@ export class LateEdits {
       "span",
       { "data-testid": "late-edits" },
       element("a", { href: addressOf(page) }, page.title),
-      " moved before your last edits to it were sent. They are only on this device. Open the page to copy or export them.",
+      ` ${fateOf(page)} before your last edits to it were sent. They are only on this device. Open the page to copy or export them.`,
       element("span", { class: "buttons" }, discard),
     );
   }

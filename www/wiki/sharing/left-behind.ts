@@ -22,7 +22,7 @@ export function leftBehindNotes(spaces: OpenSpaces, { catalog, membership, space
       "span",
       { "data-testid": "left-behind" },
       element("a", { href: addressOf(page) }, page.title),
-      ` stayed in ${space.name} when the page above it moved. ${space.readers} can read it.`,
+      ` stayed in ${space.name} when the page above it ${parent?.isDeleted ? "was deleted" : "moved"}. ${space.readers} can read it.`,
       element("span", { class: "buttons" }, follow, keep),
     );
   });

@@ -13,6 +13,7 @@ const absent = (heading: string, reason: string): Lookup => ({ kind: "absent", h
 
 const LOADING = absent("Loading…", "This page will open as soon as it reaches this device.");
 const MOVED = absent("This page has moved", "It is now in a private space. It opens here if you are a member there.");
+const DELETED = absent("This page was deleted", "An owner has deleted it for good.");
 const NO_SPACE = absent("Space not found", "You are not a member of this space. Ask one of its owners to add you.");
 const NO_PAGE = absent(
   "Page not found",
@@ -31,6 +32,7 @@ function lookUpPage(spaces: OpenSpaces, prefix: string): Lookup {
   const isStranded = departed?.workspace.hasUnsent(departed.page.lane) && !found?.workspace.space.mayWrite;
   const shown = isStranded ? departed : found;
   if (shown) return { kind: "page", ...shown };
+  if (departed?.page.isDeleted) return DELETED;
   if (departed && spaces.isListed) return MOVED;
   return spaces.isSynced ? NO_PAGE : LOADING;
 }

@@ -4,6 +4,11 @@ import { action } from "../dialog.js";
 import type { Remembered } from "../memory.js";
 import { showNote } from "../note.js";
 
+interface Loss {
+  name: string;
+  isDeleted: boolean;
+}
+
 export class LostSpaces {
   readonly #prefix: string;
 
@@ -16,8 +21,8 @@ export class LostSpaces {
     return keys.map((key) => key.slice(this.#prefix.length)).sort();
   }
 
-  add(id: string, name: string): void {
-    localStorage.setItem(this.#prefix + id, name);
+  add(id: string, loss: Loss): void {
+    localStorage.setItem(this.#prefix + id, JSON.stringify(loss));
   }
 
   delete(id: string): void {
@@ -38,13 +43,14 @@ export class LostSpaces {
   }
 
   #note(id: string): HTMLElement {
+    const { name, isDeleted }: Loss = JSON.parse(localStorage.getItem(this.#prefix + id) ?? "{}");
     const dismiss = action("Dismiss", { class: "plain" }, async () => this.dismiss(id));
     return element(
       "span",
       { "data-testid": "lost-space" },
-      "You are no longer a member of the space “",
-      element("bdi", {}, localStorage.getItem(this.#prefix + id)),
-      "”, so its pages are gone from your wiki. One of its owners can add you again, unless it was deleted.",
+      isDeleted ? "An owner has deleted the space “" : "You are no longer a member of the space “",
+      element("bdi", {}, name),
+      isDeleted ? "”, with all its pages." : "”, so you cannot open its pages. One of its owners can add you again.",
       element("span", { class: "buttons" }, dismiss),
     );
   }

@@ -35,6 +35,7 @@ export class OpenSpace {
   async #connect(): Promise<void> {
     const { files, tree, space, index, remuda } = this.workspace;
     await index.whenLoaded;
+    this.#forgetDeleted();
     files.follow(await remuda);
     await tree.whenLoaded;
     tree.whenSynced
@@ -45,6 +46,21 @@ export class OpenSpace {
       .then(() => this.loader.whenLoaded)
       .then(() => prefetchImages(files, space.remembered))
       .catch(showError);
+  }
+
+  /** The package deletes its copy of a deleted page, but the search index has the text too. */
+  #forgetDeleted(): void {
+    const { catalog, index } = this.workspace;
+    const forget = (): void => {
+      const stored = catalog.entries.filter(
+        ({ lane, isDeleted }) => isDeleted && index.summaries.get(lane)?.isEmpty === false,
+      );
+      void index.store(
+        stored.map(({ lane }) => [lane, { version: null, lane, isEmpty: true }, { text: "", terms: "" }]),
+      );
+    };
+    catalog.watch((changed) => changed ?? forget());
+    forget();
   }
 
   /** The next start uses these notes to choose the spaces that it opens, and their order. */

@@ -1,5 +1,5 @@
 /** Opens this member's spaces: first the one that the address names, and the others once its page shows. */
-import type { Page } from "../catalog.js";
+import { hasPrefix, type Page } from "../catalog.js";
 import type { Membership } from "../membership.js";
 import { messageOf, showError } from "../note.js";
 import { parseAddress, spaceInAddress } from "../route.js";
@@ -74,11 +74,14 @@ export class OpenSpaces extends EventTarget {
 
   /** Finds the entry that a page has left behind. */
   findDeparted(prefix: string): Located | null {
-    for (const { workspace } of this.all) {
-      const page = workspace.catalog.entries.find(({ lane, hasLeft }) => hasLeft && lane.startsWith(prefix));
-      if (page) return { workspace, page };
-    }
-    return null;
+    const isNamed = (page: Page): boolean =>
+      page.isDeleted ? hasPrefix(page, prefix) : page.hasLeft && page.lane.startsWith(prefix);
+    const found = this.all.flatMap(({ workspace }) =>
+      workspace.catalog.entries.filter(isNamed).map((page) => ({ workspace, page })),
+    );
+    // The page may have been deleted after its move.
+    const isShown = ({ workspace, page }: Located): boolean => workspace.hasUnsent(page.lane);
+    return found.find(isShown) ?? found.find(({ page }) => page.isDeleted) ?? found[0] ?? null;
   }
 
   openFirst(): OpenSpace {
@@ -150,7 +153,7 @@ export class OpenSpaces extends EventTarget {
       if (open) open.wasRefused = space.hasLeft;
       if (!space.hasLeft) lostSpaces.delete(space.id);
       if (!space.hasLeft || space.remembered.get("hasUnsent")) continue;
-      lostSpaces.add(space.id, space.name);
+      lostSpaces.add(space.id, { name: space.name, isDeleted: this.membership.deletedSpaces.includes(space.id) });
       this.membership.forgetSpace(space.id);
       this.#close(space)
         .then(() => space.forget())

@@ -1,11 +1,13 @@
 /** The dialogs that create a private space and change its name and members. */
 import { element } from "../../shared/dom.js";
+import { FOR_GOOD } from "../deleting/dialogs.js";
 import { action, confirmAction, openDialog, submitForm } from "../dialog.js";
 import type { Membership } from "../membership.js";
 import { face, roleSelect } from "../people.js";
 import type { Member, Role, SpaceChange, SpaceInfo } from "../service.js";
 
 const PRIVACY = "Only its members get this space’s key. The wiki’s server can read every space.";
+const DELETION = "The space goes for all its members, with every page, comment, version, file and guest link.";
 
 type Settings = Pick<SpaceInfo, "name" | "members" | "mayManage">;
 
@@ -38,12 +40,19 @@ export function openSpaceSettings(membership: Membership, space: SpaceInfo): voi
       membership.lostSpaces.dismiss(space.id);
     }),
   );
+  const remove = action("Delete this space", { class: "plain", "data-testid": "delete-space" }, async () =>
+    confirmAction(`Delete ${space.name} for good?`, `${DELETION} ${FOR_GOOD}`, "Delete for good", async () => {
+      await membership.change((service) => service.deleteSpace(space.id));
+      membership.lostSpaces.dismiss(space.id);
+      dialog.close();
+    }),
+  );
   const dialog = openDialog(
     "space",
     space.name,
     element("p", {}, `${PRIVACY} A person who leaves keeps what they had, and cannot read later changes.`),
     settingsForm(membership, space, "Save", save),
-    element("p", {}, leave),
+    element("p", { class: "buttons" }, leave, space.mayManage && remove),
   );
 }
 

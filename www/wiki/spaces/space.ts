@@ -41,6 +41,12 @@ export class Space {
     return (this.info ?? this.membership.me).role === "reader";
   }
 
+  /** Whether this member may delete its pages and files for good. */
+  get mayDelete(): boolean {
+    const { isRemoved, me } = this.membership;
+    return !isRemoved && (this.isPrivate ? this.info?.mayManage : me.role === "owner") === true;
+  }
+
   /** The provider enforces it. The page only avoids edits that would be refused. */
   get mayWrite(): boolean {
     return !this.membership.isRemoved && !this.hasLeft && !this.isReader;

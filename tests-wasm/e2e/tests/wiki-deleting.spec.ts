@@ -1,0 +1,156 @@
+/** An owner deletes pages, files and spaces for good. */
+import { readdirSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { look } from "../support/look.js";
+import { freePort } from "../support/ports.js";
+import { PRODUCTION } from "../support/programs.js";
+import { ROOT } from "../support/root.js";
+import { expect } from "../support/test.js";
+import type { Member } from "../support/wiki.js";
+import { joinAsReader } from "../support/wiki-remains.js";
+import {
+  addImage,
+  addPageIn,
+  call,
+  createGuestLink,
+  createSpace,
+  fillPage,
+  MOVE,
+  section,
+  seesImage,
+} from "../support/wiki-spaces.js";
+import { test } from "../support/wiki-team.js";
+
+test.describe.configure({ timeout: 300_000 });
+test.use({ actionTimeout: 45_000 });
+
+async function accept(member: Member, picture: string): Promise<void> {
+  await look(member.page, picture);
+  await member.part("accept").click();
+  await expect(member.part("question-dialog")).toHaveCount(0, MOVE);
+}
+
+test("an owner deletes an archived branch and a file, and nobody can read them again", async ({ team, visit }) => {
+  const ada = await team.join("Ada", team.ownerLink);
+  const ben = await team.join("Ben", await ada.invite());
+  const readAll = await joinAsReader(ada);
+  await ada.addPage("Menu", "Soup on Monday.");
+  await addImage(ada, 11);
+  await ada.addPage("Quokka", "We close the Oslo office.");
+  for (const width of [11, 12]) await addImage(ada, width);
+  const address = ada.page.url();
+  const lane = await ada.part("article").getAttribute("data-lane");
+  const link = await createGuestLink(ada);
+  for (const [title, text] of [
+    ["Wombat", "Severance terms."],
+    ["Numbat", ""],
+  ]) {
+    await ada.menu("add-below");
+    await fillPage(ada, title, text);
+  }
+  await ada.page.goto(address);
+  await ben.open("Quokka");
+  await seesImage(ben, 12);
+  await ada.verified();
+  expect(await readAll()).toMatchObject({ text: expect.stringContaining("Oslo"), files: 2 });
+
+  const remove = async (member: Member): Promise<number> =>
+    (await call(member, "DELETE", `spaces/wiki/pages/${lane}`)).status;
+  expect([await remove(ben), await remove(ada)]).toEqual([403, 409]);
+  await ada.menu("archive-page");
+  await ada.page.goto(address);
+  await ada.menu("delete-page");
+  await expect(ada.part("question-dialog")).toContainText("the 2 pages below it");
+  await accept(ada, "delete-page");
+  const remains = await readAll();
+  expect(remains).toMatchObject({ text: expect.stringContaining("Soup on Monday"), files: 1 });
+  expect(remains.text).not.toMatch(/Quokka|Oslo|Wombat|Severance|Numbat/);
+  for (const member of [ada, ben]) await expect(member.part("blank")).toContainText("This page was deleted");
+  await expect((await visit(link)).part("blank")).toContainText("expired or was revoked");
+  await ben.part("archive").click();
+  await expect(ben.part("archive-dialog")).toContainText("Nothing is archived");
+  await ben.closeDialogs();
+  await ben.verified();
+
+  await test.step("a file goes from every page and guest link", async () => {
+    await ada.open("Menu");
+    await seesImage(ada, 11);
+    const guest = await visit(await createGuestLink(ada));
+    await seesImage(guest, 11);
+    await ada.menu("delete-files");
+    await look(ada.page, "files");
+    await ada.part("page-files").getByTestId("delete-file").click();
+    await accept(ada, "delete-file");
+    await expect(ada.part("page-files")).toHaveText("None.");
+    await ada.closeDialogs();
+    await ben.page.reload();
+    await ben.open("Menu");
+    await expect(ben.editor.getByAltText("11")).toHaveAttribute("title", "It was deleted.");
+    await ben.verified();
+    expect((await readAll()).files).toBe(0);
+    await guest.page.reload();
+    await guest.sees("Soup on Monday.");
+    await expect(guest.editor.getByAltText("11")).toHaveAttribute("data-state", "missing");
+  });
+});
+
+test("a deleted space and page stay deleted after a restore to an earlier backup", async ({ programs, visit }) => {
+  const ports = ["--port", `${await freePort()}`, "--provider-port", `${await freePort()}`];
+  const command = [
+    process.execPath,
+    join(ROOT, "www/server/main.mjs"),
+    "--data",
+    "wiki",
+    ...ports,
+    "--provider-program",
+    PRODUCTION,
+  ];
+  const run = async (...flags: string[]): Promise<void> =>
+    expect(await programs.run([...command, ...flags])).toMatchObject({ code: 0 });
+  const server = await programs.start(command, /The wiki is at/);
+  const enter = async (name: string, link: string): Promise<Member> => {
+    const member = await visit(link);
+    await member.part("my-name").fill(name);
+    await member.page.keyboard.press("Enter");
+    await member.connected();
+    return member;
+  };
+  const ada = await enter("Ada", /\S+#invite=\S+/.exec(server.output)[0]);
+  const ben = await enter("Ben", await ada.invite());
+  const readAll = await joinAsReader(ada);
+  await ada.addPage("Menu", "Soup on Monday.");
+  const home = ada.page.url();
+  await ada.addPage("Quokka", "We close the Oslo office.");
+  const address = ada.page.url();
+  const space = await createSpace(ada, "Board", { Ben: "editor" });
+  await addPageIn(ada, "Board", "Minutes", "We agreed.");
+  await ben.open("Minutes");
+  await ada.verified();
+  await run("--backup");
+
+  expect((await call(ben, "DELETE", `spaces/${space}`)).status).toBe(403);
+  await section(ada, "Board").getByTestId("space-settings").click();
+  await look(ada.page, "space-settings");
+  await ada.part("delete-space").click();
+  await accept(ada, "delete-space");
+  await expect(ben.part("lost-space")).toContainText("An owner has deleted the space “Board”");
+  await ada.page.goto(address);
+  await ada.menu("archive-page");
+  await ada.page.goto(address);
+  await ada.menu("delete-page");
+  await accept(ada, "delete-page");
+
+  for (const member of [ada, ben]) await member.page.goto("about:blank");
+  await server.end("SIGTERM");
+  const data = join(programs.folder, "wiki");
+  for (const name of readdirSync(data))
+    if (name !== "backups" && name !== "owner-keys.json") rmSync(join(data, name), { recursive: true, maxRetries: 9 });
+  await run("--restore", join(data, "backups", readdirSync(join(data, "backups")).at(-1)), "--yes");
+  await server.start();
+  await ada.page.goto(home);
+  await ada.sees("Soup on Monday.");
+  await expect.poll(async () => (await readAll()).text, MOVE).not.toMatch(/Quokka|Oslo/);
+  await ada.connected();
+  await expect(ada.part("space")).toHaveCount(0);
+  expect((await call(ada, "POST", `spaces/${space}/access`, {})).status).toBe(403);
+});

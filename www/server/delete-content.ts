@@ -1,0 +1,67 @@
+/** Deletes pages and files for good. Unlike the erasure of a moved page, a restore does not undo it. */
+import { RemudaError } from "remuda";
+import { deleteFile } from "remuda/files";
+import { filesOfPage } from "../wiki/sharing/page-files.js";
+import { inWaves, type SpaceClient } from "../wiki/sharing/space-client.js";
+import { erase, filesUnusedBy, type OpenSpace } from "./erase.js";
+import type { TreeStore } from "./trees.js";
+
+/** A page by its lane, or a file by its id in the index. `hash` names one upload, so that a later one of the same file stays. */
+export type Item = { page: string } | { file: string; hash: string };
+
+/** The items that go, or the reason for a refusal. */
+export type Plan = { items: Item[] } | { refusal: string };
+
+/** An archived page goes with the pages below it, and with the files that no other page uses. */
+export async function planPage(client: SpaceClient, lane: string): Promise<Plan> {
+  const { catalog } = client;
+  const page = catalog.page(lane);
+  if (page?.isDeleted) return { items: [] };
+  if (!page?.isArchived || page.hasLeft) return { refusal: "This page is not in the archive. Archive it first." };
+  const pages = catalog.branch(lane);
+  if (pages.some((it) => catalog.isMoving(it.lane)))
+    return { refusal: "This page is moving between spaces. Try again after the move." };
+  const used = new Set<string>();
+  await inWaves(pages, async (it) => {
+    const { doc } = await client.read(it);
+    for (const { id } of filesOfPage(doc)) used.add(id);
+    doc.destroy();
+  });
+  // A page that has moved may still await its copy of a file.
+  for (const { id } of client.files.storedDepartures) used.delete(id);
+  const lanes = new Set(pages.map((it) => it.lane));
+  const others = catalog.all.filter((it) => !lanes.has(it.lane));
+  const files = await filesUnusedBy(client, others, [...used]);
+  return { items: [...pages.map((it) => ({ page: it.lane })), ...files.flatMap((id) => uploadOf(client, id))] };
+}
+
+export function planFile(client: SpaceClient, id: string): Plan {
+  const items = uploadOf(client, id);
+  const isKnown = items.length > 0 || client.files.withdrawn.has(id);
+  return isKnown ? { items } : { refusal: "This file has not been uploaded yet. Try again when it has arrived." };
+}
+
+function uploadOf({ files }: SpaceClient, file: string): Item[] {
+  const hash = files.references.get(file)?.hash;
+  return hash ? [{ file, hash }] : [];
+}
+
+/** It can be repeated. An item that a restored space lacks is no error. */
+export async function deleteItems({ stream, client }: OpenSpace, trees: TreeStore, items: Item[]): Promise<void> {
+  const { catalog, files, remuda } = client;
+  const pages = items.flatMap((item) => ("page" in item && catalog.page(item.page)) || []);
+  const uploads = items.filter((item) => "file" in item);
+  const listed = uploads.filter(({ file, hash }) => files.references.get(file)?.hash === hash);
+  const remove = async ({ documents }: { documents: string[] }): Promise<void> => {
+    for (const document of documents)
+      await stream.deleteDocument(document).catch((error: unknown) => {
+        // Nobody has written in the page.
+        if (RemudaError.from(error).code !== "admin/no-document") throw error;
+      });
+    for (const upload of uploads) await deleteFile(remuda, upload);
+  };
+  client.tree.doc.transact(() => {
+    for (const { lane } of pages) catalog.delete(lane);
+  });
+  await erase({ stream, client }, trees, { pages, files: listed.map(({ file }) => file), remove });
+}

@@ -1,0 +1,60 @@
+/** The roster's record of what owners have deleted. It stays, so that a restore cannot bring anything back. */
+import { refusal } from "./refusal.mjs";
+import { HOME, mayManage, membersOf, requireRole, roleIn, spaceOf } from "./spaces.mjs";
+
+/**
+ * @import { Roster } from "./roster.mjs"
+ * @typedef {import("./delete-content.js").Item & { space: string, doneIn?: string }} Deletion `doneIn` is the stream that lacks the item.
+ * @typedef {{ id: string, people: string[] }} DeletedSpace `people` have ever had a seat in it.
+ * @typedef {Pick<Roster, "deletions" | "deletedSpaces">} Deleted
+ */
+
+/** A browser sends its receipt with each request for access, so the receipt has only the latest deletions. */
+const MAX_IN_RECEIPT = 500;
+
+/** @type {(deletion: Deletion) => string} */
+export const keyOf = (deletion) => `${deletion.space} ${"page" in deletion ? deletion.page : deletion.hash}`;
+
+/** @type {(roster: Roster, space: string, person: string) => void} */
+export function requireOwner(roster, space, person) {
+  const role = requireRole(roster, space, person);
+  const isOwner = space === HOME ? role === "owner" : mayManage(membersOf(roster, spaceOf(roster, space)), person);
+  if (!isOwner) throw refusal(403, "Only an owner can delete for good.");
+}
+
+/** @type {(roster: Roster, id: string, person: string) => void} */
+export function deleteSpace(roster, id, person) {
+  if (id === HOME) throw refusal(400, "The space of all members cannot be deleted.");
+  if (deletedFor(roster, person).deletedSpaces.some((it) => it.id === id)) return;
+  requireOwner(roster, id, person);
+  if (roster.moves?.some(({ from, to }) => from === id || to === id))
+    throw refusal(409, "A page is moving into or out of this space. Try again after the move.");
+  addDeleted(roster, { deletedSpaces: [{ id, people: Object.keys(spaceOf(roster, id).seats) }] });
+}
+
+/** @type {(roster: Roster, deleted: Deleted) => void} Also drops what the roster has of deleted spaces, and ends guest links. */
+export function addDeleted(roster, { deletions = [], deletedSpaces = [] }) {
+  const knownSpaces = new Set(roster.deletedSpaces?.map(({ id }) => id));
+  const newSpaces = deletedSpaces.filter(({ id }) => !knownSpaces.has(id));
+  if (newSpaces.length > 0) roster.deletedSpaces = [...(roster.deletedSpaces ?? []), ...newSpaces];
+  const known = new Set(roster.deletions?.map(keyOf));
+  const added = deletions.filter((it) => !known.has(keyOf(it)));
+  if (added.length > 0) roster.deletions = [...(roster.deletions ?? []), ...added];
+
+  const gone = new Set(roster.deletedSpaces?.map(({ id }) => id));
+  roster.spaces &&= roster.spaces.filter(({ id }) => !gone.has(id));
+  roster.moves &&= roster.moves.filter(({ from, to }) => !gone.has(from) && !gone.has(to));
+  roster.deletions &&= roster.deletions.filter(({ space }) => !gone.has(space));
+  const keys = new Set(roster.deletions?.map(keyOf));
+  for (const share of roster.shares ?? []) if (gone.has(share.space) || keys.has(keyOf(share))) share.isEnded = true;
+}
+
+/** @type {(roster: Roster, person: string) => { deletions: Deletion[], deletedSpaces: DeletedSpace[] }} The part that this person may know. */
+export function deletedFor(roster, person) {
+  const { deletions = [], deletedSpaces = [] } = roster;
+  const latest = deletions.filter(({ space }) => roleIn(roster, space, person)).slice(-MAX_IN_RECEIPT);
+  return {
+    deletions: latest.map(({ doneIn, ...deletion }) => deletion),
+    deletedSpaces: deletedSpaces.filter(({ people }) => people.includes(person)),
+  };
+}
