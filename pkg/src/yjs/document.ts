@@ -176,7 +176,7 @@ export class Document {
 
   /** Continues without the updates above the limits. A writer decides that for all members. Their bytes are still kept. */
   acceptLeftOut(): void {
-    const marks = this.replica.leftOut.missingMarks(() => this.replica.doc);
+    const marks = this.replica.leftOut.unmarkedClients(() => this.replica.doc).map(markOf);
     if (marks.length === 0) return;
     if (this.link?.stream.canAppend) this.adopt(merge(marks));
     else this.addVerified(marks.map(updateEntry));

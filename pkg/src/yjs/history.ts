@@ -8,13 +8,13 @@ import type { Contents } from "../documents/bundle.js";
 import { entriesOf, unpack } from "../documents/content.js";
 import { markAfter } from "../documents/coverage.js";
 import { deletedError, documentError } from "../documents/error.js";
+import { GAP_ACCEPTED } from "../documents/fold.js";
 import type { Entry } from "../documents/message.js";
 import { readMarks } from "../documents/proof-mark.js";
 import type { Document } from "./document.js";
 import { LogOrder } from "./log-order.js";
 import type { Publisher } from "./publisher.js";
 import { authorProblem, readableEntries } from "./records.js";
-import { GAP_ACCEPTED } from "./replica.js";
 import type { Stream } from "./stream.js";
 import { applyAll, hasOrphans } from "./updates.js";
 

@@ -4,36 +4,23 @@ import { RemudaError } from "../common/error.js";
 import { isDatedId } from "../common/message-id.js";
 import { later } from "../common/place.js";
 import { isTable, TABLE, tableEntry } from "../documents/author-table.js";
-import { isLeftOut, pack, unpack, updatesOf } from "../documents/content.js";
-import { costOf, costOfContent } from "../documents/cost.js";
+import { pack, unpack } from "../documents/content.js";
 import { Coverage } from "../documents/coverage.js";
-import { overLimitsError } from "../documents/error.js";
-import { type Entry, encode, Joiner, UPDATE } from "../documents/message.js";
-import { Meter } from "../documents/meter.js";
+import { Fold, GAP_ACCEPTED, type Signed } from "../documents/fold.js";
+import type { HeapBudget } from "../documents/heap-budget.js";
+import type { LeftOut } from "../documents/left-out.js";
+import { type Entry, encode, type Joiner, UPDATE } from "../documents/message.js";
+import type { Meter } from "../documents/meter.js";
 import { markEntries } from "../documents/proof-mark.js";
 import { type Row, rowId, type Signers } from "../documents/row-store.js";
-import { screen } from "../documents/update-rules.js";
 import { Attribution } from "./attribution.js";
-import { findConflict } from "./conflicts.js";
 import { mergeSigners, type Range, SignerLog } from "./footprint.js";
-import { HeapBudget } from "./heap-budget.js";
 import { hasDeletedContent } from "./history-mark.js";
-import { LeftOut } from "./left-out.js";
 import * as YJS from "./library.js";
-import { applyAll, encodeState, isUpdate } from "./updates.js";
+import { encodeState, isUpdate } from "./updates.js";
 
 /** About what a row takes beside its entries. */
 const ROW_BYTES = 500;
-/** This entry records that a member accepted the loss of some history. No record has the time zero. */
-export const GAP_ACCEPTED: Entry = [Uint8Array.of(255), 0];
-
-/** Who signed the records of an update. */
-interface Signed {
-  /** The user who signed them all. */
-  author: string | null;
-  /** The last one. A reader that got the others from a snapshot knows only this. */
-  last: Entry[2];
-}
 
 /** The verified content of a document (CIP-39 §15), and the rows that store it. */
 export class Replica {
@@ -45,16 +32,14 @@ export class Replica {
   ahead: PlaceKey = "";
   /** The place through which an imported subscription had the document; null if none was imported. */
   imported: PlaceKey | null = null;
-  hasAcceptedGap = false;
   /** How often it was cleared. Places from before that mean nothing. */
   rollbacks = 0;
-  readonly joiner = new Joiner();
-  readonly leftOut = new LeftOut();
+  readonly joiner: Joiner;
+  readonly leftOut: LeftOut;
   readonly heap: HeapBudget;
   attribution = new Attribution();
   #doc: Y.Doc;
-  /** Applied on first use, so that opening a document builds it only once. */
-  readonly #deferred: Uint8Array[] = [];
+  readonly #fold: Fold;
   #isExposed = false;
 
   /**
@@ -68,12 +53,18 @@ export class Replica {
     // Some package managers only warn of a peer that is too old.
     if (!Y.getItemCleanStart) throw RemudaError.client("client/invalid-argument", "install yjs 13.6.23 or later");
     this.#doc = new Y.Doc({ gc: gc ?? true });
-    this.heap = new HeapBudget(YJS, () => this.doc, copies);
+    this.#fold = new Fold(YJS, () => this.#doc, copies);
+    this.joiner = this.#fold.joiner;
+    this.leftOut = this.#fold.leftOut;
+    this.heap = this.#fold.heap;
   }
 
   get doc(): Y.Doc {
-    applyAll(this.#doc, this.#deferred.splice(0));
-    return this.#doc;
+    return this.#fold.doc;
+  }
+
+  get hasAcceptedGap(): boolean {
+    return this.#fold.hasAcceptedGap;
   }
 
   /** The document for a caller that may retain it. Nothing is deferred from now on. */
@@ -97,7 +88,7 @@ export class Replica {
 
   /** Whether it has left out an update for its size, and no member has accepted that. */
   get lacksContent(): boolean {
-    return this.leftOut.missingMarks(() => this.doc).length > 0;
+    return this.leftOut.unmarkedClients(() => this.doc).length > 0;
   }
 
   get storedBytes(): number {
@@ -121,15 +112,14 @@ export class Replica {
 
   /** Returns an error if this process lacks the memory for these records. They must then be neither taken nor skipped. */
   admit(entries: Entry[]): RemudaError | null {
-    if (entries.length === 0) return null;
-    const updates = (): Uint8Array[] => updatesOf([...this.joiner.unfinished(), ...entries]);
-    return this.heap.admit((clockOf) => updates().map((update) => costOf(update, clockOf)));
+    return this.#fold.admit(entries);
   }
 
   /** Takes stored rows and returns their updates. */
   restore(rows: Row[]): Uint8Array[] {
-    const updates = this.#join(rows.flatMap(({ bytes }) => unpack(bytes)));
-    for (const update of updates) this.#deferred.push(update);
+    const entries = rows.flatMap(({ bytes }) => unpack(bytes));
+    this.#readTables(entries);
+    const updates = this.#fold.restore(entries);
     if (this.#isExposed) this.expose();
     for (const row of rows) {
       this.rows.push(row);
@@ -141,9 +131,7 @@ export class Replica {
 
   /** Takes the content of a verified snapshot and returns its updates. The replica is then at most as proven as the snapshot. */
   hydrate(content: Uint8Array, end: Checkpoint | null, meter?: Meter): Uint8Array[] {
-    const cost = costOfContent(content, meter);
-    if (cost.verdict !== "within-limits") throw unusableSnapshot(cost.verdict === "excessive");
-    const refusal = this.heap.admit((clockOf) => [clockOf ? costOfContent(content, new Meter(clockOf)) : cost]);
+    const refusal = this.#fold.admitSnapshot(content, meter);
     if (refusal) throw refusal;
     if (end) this.coverage.addSnapshot(unpack(content), end);
     const updates = this.restore([{ ...this.#row(content), end }]);
@@ -155,17 +143,8 @@ export class Replica {
   /** Takes verified entries. If they complete a batch, advance `coverage` first, so that their row has the new end. */
   add(entries: Entry[]): { updates: Uint8Array[]; malformed: number; excessive: number } {
     const added = new Attribution();
-    const authors = new Map<Uint8Array, Signed>();
     const log = new SignerLog(this.#doc);
-    const joined = this.#join(entries, authors);
-    const conflicting = new Set<Uint8Array>();
-    const claim = (update: Uint8Array): void => {
-      const { author = null, last } = authors.get(update) ?? {};
-      // Yjs would attach the rest of such an update to the other content. Its writer sends it again under a new id.
-      if (last?.author && findConflict(this.#doc, update)) {
-        conflicting.add(update);
-        return;
-      }
+    const claim = (update: Uint8Array, { author, last }: Signed): void => {
       // Writers of earlier releases did not leave an id that another user had.
       const table = this.attribution.claim(this.#doc, update, author, isDatedId(last?.messageId ?? ""));
       added.merge(table);
@@ -173,21 +152,15 @@ export class Replica {
       if (last?.signer) log.apply(last.signer, update, inserted);
       else Y.applyUpdate(this.#doc, update);
     };
-    const { wellFormed, tooLarge } = screen(YJS, joined);
-    const excessive = tooLarge.filter((update) => this.leftOut.add(update)).length;
-    // The batches after a snapshot wait with it, unless their authors must be matched with the content.
-    const waits = this.#deferred.length > 0 && authors.size === 0;
-    if (waits) for (const update of wellFormed) this.#deferred.push(update);
-    const failed = waits ? [] : applyAll(this.doc, wellFormed, null, authors.size > 0 ? claim : undefined);
-    const updates = wellFormed.filter((update) => !conflicting.has(update));
-    const malformed = joined.length - tooLarge.length - updates.length + failed.length;
+    this.#readTables(entries);
+    const { updates, malformed, excessive, hasUnapplied } = this.#fold.add(entries, claim);
     for (const [payload, , signed] of entries)
       if (payload[0] === TABLE && signed?.authorship === "owner") added.read(payload);
     this.attribution.merge(added.table());
     this.rows.push({ ...this.#row(pack([...entries, ...tableOf(added)])), signers: log.signers });
     const largest = this.rows.reduce((most, { bytes }) => Math.max(most, bytes.length), 0);
     // The row has the skipped updates too, so it must not be read again.
-    if (malformed + tooLarge.length > 0 || this.storedBytes > 1.5 * largest + 32_000) this.compact();
+    if (hasUnapplied || this.storedBytes > 1.5 * largest + 32_000) this.compact();
     return { updates, malformed, excessive };
   }
 
@@ -235,28 +208,9 @@ export class Replica {
     return { id: rowId(), kind: "state", bytes, last, imported, ...this.coverage.store(replacesAll) };
   }
 
-  /** `authors` receives the signer of each update that came from checked records. */
-  #join(entries: Entry[], authors?: Map<Uint8Array, Signed>): Uint8Array[] {
-    this.hasAcceptedGap ||= entries.some(([payload, atMs]) => atMs === 0 && payload[0] === GAP_ACCEPTED[0][0]);
-    return entries.flatMap((entry) => {
-      if (isLeftOut(entry)) {
-        this.leftOut.add(entry[0].slice(1));
-        return [];
-      }
-      if (isTable(entry)) this.attribution.read(entry[0]);
-      const update = this.joiner.take(...entry);
-      if (update && entry[2]?.authorship) authors?.set(update, { author: this.joiner.author, last: entry[2] });
-      return update ?? [];
-    });
+  #readTables(entries: Entry[]): void {
+    for (const entry of entries) if (isTable(entry)) this.attribution.read(entry[0]);
   }
-}
-
-/** Readers use the kept records instead. If those have a gap, the `cause` says that the content is not lost. */
-function unusableSnapshot(mayBeHonest: boolean): RemudaError {
-  const meaning =
-    "A snapshot is malformed, or exceeds the limits of a document. A writer who has all records replaces it.";
-  const cause = mayBeHonest ? overLimitsError("its snapshot; the owner can call `restoreDocument`") : undefined;
-  return new RemudaError({ code: "decode/length-over-bound", remedy: "surface", meaning }, { cause });
 }
 
 function tableOf(attribution: Attribution): Entry[] {

@@ -7,6 +7,7 @@ import * as rules from "../documents/update-rules.js";
 import { hasDeletedContent, MARK_CLIENT } from "./history-mark.js";
 import * as YJS from "./library.js";
 
+export { isEqual } from "../common/equal-bytes.js";
 export { hasOrphans } from "../documents/update-rules.js";
 export const applyAll = rules.applyAll.bind(null, YJS);
 export const encodeState = rules.encodeState.bind(null, YJS);
@@ -55,10 +56,6 @@ export function contains({ store }: Y.Doc, update: Uint8Array): boolean {
     }
   }
   return true;
-}
-
-export function isEqual(one: Uint8Array, other: Uint8Array): boolean {
-  return one.length === other.length && one.every((byte, index) => byte === other[index]);
 }
 
 /** `Y.mergeUpdates` takes quadratic time, so long lists are merged by halves. */

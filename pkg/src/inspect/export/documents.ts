@@ -6,19 +6,24 @@ import { costOf } from "../../documents/cost.js";
 import { decode, Joiner, PART, UPDATE } from "../../documents/message.js";
 import { hasOrphans, isWellFormed } from "../../documents/update-rules.js";
 import { invalid } from "../../verify/bytes.js";
-import { BuiltDocument, type Edit, type Snapshot } from "./built-document.js";
 import type { RecordEvent, Verdict } from "./events.js";
 import { type Header, labelOf } from "./format.js";
 import type { LaneNames } from "./lane-names.js";
 import { quoted, quotedName } from "./names.js";
+import { type Batch, replay, type Snapshot } from "./replay.js";
 import { readable, StoredText } from "./stored-text.js";
 import type { ExportAuditOptions, ExportedDocument } from "./types.js";
 import { count, isoDate, present, time } from "./words.js";
 
-interface Lane {
+/** Consecutive batches of a lane. The joiner finds the entry that completes each edit. */
+interface Run {
+  batches: Batch[];
   joiner: Joiner;
-  archived: Edit[];
-  retained: Edit[];
+}
+
+interface Lane {
+  archived: Run;
+  retained: Run;
   snapshot?: Snapshot;
   /** Other binary content can start like an edit. */
   hasEdit: boolean;
@@ -48,9 +53,16 @@ export class Documents {
     if ((kind !== UPDATE && kind !== PART) || !mayApply(editor.authorship, this.isStrict)) return null;
     const lane = this.#lane(id);
     const payload = content.slice();
-    (type === "archived" ? lane.archived : lane.retained).push({ place, entry: [payload, committedAtMs, editor] });
+    const { batches, joiner } = type === "archived" ? lane.archived : lane.retained;
+    let batch = batches.at(-1);
+    if (batch?.place !== place) {
+      if (batch) joiner.expire(batch.committedAtMs);
+      batch = { place, committedAtMs, entries: [] };
+      batches.push(batch);
+    }
+    batch.entries.push([payload, committedAtMs, editor]);
     lane.hasUnsignedEdit ||= editor.authorship === "unsigned";
-    const update = lane.joiner.take(payload);
+    const update = joiner.take(payload, committedAtMs);
     const inserted = update && this.#inserted(update);
     lane.hasEdit ||= inserted !== null;
     return inserted;
@@ -64,7 +76,7 @@ export class Documents {
   list(header: Header, names: LaneNames, verdict: Verdict): ExportedDocument[] {
     const lanes = [...this.#lanes].filter(([id, it]) => it.hasEdit || it.snapshot || names.get(id)?.isDocument);
     return lanes.map(([id, lane]) => {
-      const built = new BuiltDocument(this.#Y, lane.snapshot, [...lane.archived, ...lane.retained]);
+      const built = replay(this.#Y, lane.snapshot, [...lane.archived.batches, ...lane.retained.batches]);
       const { doc, snapshot, leftOut, skipped } = built;
       const name = names.get(id)?.name ?? id;
       const title = labelOf(header, id);
@@ -107,9 +119,8 @@ export class Documents {
   #lane(id: string): Lane {
     if (!this.#lanes.has(id))
       this.#lanes.set(id, {
-        joiner: new Joiner(),
-        archived: [],
-        retained: [],
+        archived: { batches: [], joiner: new Joiner() },
+        retained: { batches: [], joiner: new Joiner() },
         hasEdit: false,
         hasUnsignedEdit: false,
         erased: 0,

@@ -1,11 +1,11 @@
 /** Keeps a document within the heap of a Node process, which would otherwise crash. */
 import type * as Y from "yjs";
 import type { RemudaError } from "../common/error.js";
-import { fitsHeap, hasHeapLimit } from "../documents/capacity.js";
-import { costOf } from "../documents/cost.js";
-import { tooLargeError } from "../documents/error.js";
-import type { ClockOf, Cost } from "../documents/meter.js";
-import { encodeState, type Yjs } from "../documents/update-rules.js";
+import { fitsHeap, hasHeapLimit } from "./capacity.js";
+import { costOf } from "./cost.js";
+import { tooLargeError } from "./error.js";
+import type { ClockOf, Cost } from "./meter.js";
+import { encodeState, type Yjs } from "./update-rules.js";
 
 /** The budgets of the documents that a server has open at once. */
 const shared = new Set<HeapBudget>();

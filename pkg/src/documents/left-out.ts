@@ -3,10 +3,9 @@
  * Its rows and snapshots therefore carry their bytes, so that the content outlives its records.
  */
 import type * as Y from "yjs";
-import { leftOutEntry } from "../documents/content.js";
-import type { Entry } from "../documents/message.js";
-import { markOf } from "./history-mark.js";
-import { isEqual } from "./updates.js";
+import { isEqual } from "../common/equal-bytes.js";
+import { leftOutEntry } from "./content.js";
+import type { Entry } from "./message.js";
 
 export class LeftOut {
   /** By the hash of their bytes. */
@@ -14,6 +13,10 @@ export class LeftOut {
 
   get entries(): Entry[] {
     return [...this.#updates.values()].flat().map(leftOutEntry);
+  }
+
+  get size(): number {
+    return [...this.#updates.values()].flat().length;
   }
 
   /** Returns whether the update is new. */
@@ -26,11 +29,12 @@ export class LeftOut {
   }
 
   /**
-   * One mark for each update whose absence no member has accepted. A mark is an edit, so it reaches every reader.
+   * The client of the mark for each update whose absence no member has accepted.
+   * A mark is an edit, so it reaches every reader.
    * `doc` is a function because a replica builds its document on first use.
    */
-  missingMarks(doc: () => Y.Doc): Uint8Array[] {
-    return [...this.#updates.keys()].filter((client) => !doc().store.clients.has(client)).map(markOf);
+  unmarkedClients(doc: () => Y.Doc): number[] {
+    return [...this.#updates.keys()].filter((client) => !doc().store.clients.has(client));
   }
 }
 
