@@ -79,7 +79,7 @@ async function lastExport(inputs) {
   if (index < 0) return undefined;
   for (const { name, blob } of inputs.slice(index + 1))
     if (!(await isRecording(blob, "")))
-      throw new TypeError(`${name} is not an export or a recording. Name the new export last, and uncompressed`);
+      throw new TypeError(`${name} is not an export or a recording. Name the new export last`);
   return inputs[index];
 }
 

@@ -4,6 +4,7 @@ import { createHash } from "node:crypto";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { gzipSync } from "node:zlib";
 import { describe, expect, onTestFinished, test } from "vitest";
 import {
   type Audited,
@@ -166,6 +167,28 @@ test.each(VECTORS.filter(({ earlier }) => earlier))(
     expect(kinds.join(" ")).toBe("erased json erased json note note note note");
   },
 );
+
+test("a gzipped export gives the same result, also as an earlier file, in single bytes and in the command", async () => {
+  const { file, trust, entries } = SIGNED;
+  const packed = gzipSync(file);
+  expect(await inspect.isExport(new Blob([packed]))).toBe(true);
+  expect(await inspect.isExport(new Blob([gzipSync("other text")]))).toBe(false);
+  expect(await audit(packed, trust)).toMatchObject({ result: "verified", list: entries });
+  const bytewise = new ReadableStream({
+    start(output) {
+      for (const byte of packed) output.enqueue(Uint8Array.of(byte));
+      output.close();
+    },
+  });
+  expect(await inspect.auditExport(bytewise, { trust, earlier: packed })).toMatchObject({
+    result: "verified",
+    comparisons: [{ result: "continues" }],
+  });
+  const keys = ["--provider-key", trust.providerKey, "--authority", trust.authority];
+  expect(remuda(["audit", "-", ...keys], packed).status).toBe(0);
+  expect((await audit(packed.subarray(0, -100), trust)).problems).toEqual([expect.stringContaining("cut off")]);
+  await expect(audit(gzipSync("<html></html>"), trust)).rejects.toThrow("HTML");
+});
 
 test("an export of another stream is not compared", async () => {
   const earlier = VECTORS.find(({ name }) => name === "standard-authors").file;

@@ -15,7 +15,8 @@ export const USAGE = `remuda export STREAM|URL --out FILE [--lanes LANE,...] [--
   STREAM                your own stream, by name or id
   URL                   an access endpoint, to export as a member
   --token TOKEN         for the access endpoint; default REMUDA_TOKEN
-  --all                 every lane of the stream
+  --documents NAME,...  without --lanes and --all, the documents are whole, also with --from or --after
+  --all                 every lane of the stream; --lanes and --documents then give their names
   --from, --to DATE     a whole day in UTC, such as 2027-03-31, or a time such as 2027-03-31T12:00+02:00
   --after FILE          starts where this earlier export or recording ends
   --files               includes the attached files
@@ -50,8 +51,8 @@ export async function run(args: string[]): Promise<number> {
   const { values, positionals } = parseArgs({ args, allowPositionals: true, options });
   const [[source], { out, files, token = process.env.REMUDA_TOKEN }] = [positionals, values];
   if (!source || positionals.length > 1 || !out) throw new TypeError(`usage: ${USAGE}`);
-  if (!values.all === !(values.lanes ?? values.documents))
-    throw new TypeError("choose the entries either with --lanes and --documents, or with --all");
+  if (!values.all && !values.lanes && !values.documents)
+    throw new TypeError("choose the entries with --lanes, --documents or --all");
   const [lanes, documents] = [values.lanes, values.documents].map((given) =>
     given?.flatMap((names) => names.split(",")).map((name) => name.trim()),
   );
@@ -61,7 +62,8 @@ export async function run(args: string[]): Promise<number> {
   if (values.after && resolve(values.after) === resolve(out))
     throw new TypeError("--out would replace the file of --after, whose entries the new export does not have");
   const after = values.after ? await openAsBlob(values.after) : undefined;
-  const yjs = files ? await optionalYjs() : undefined;
+  // The report then says whether the period has cut a document.
+  const yjs = files || after || period.from ? await optionalYjs() : undefined;
   const remuda = /^https?:\/\//i.test(source)
     ? await connect(source, token ? { token } : {})
     : await (await openStream(await ownerOptions(await withOwnerFiles(values), source))).connect();
@@ -71,7 +73,7 @@ export async function run(args: string[]): Promise<number> {
   try {
     const file = await open(partial, "wx", 0o600);
     const report = await exportEntries(remuda, {
-      lanes: values.all ? "all" : lanes,
+      ...(values.all ? { lanes: "all", names: lanes } : { lanes }),
       documents,
       ...period,
       after,

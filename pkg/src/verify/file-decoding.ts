@@ -73,7 +73,7 @@ export class DecodedFile {
   }
 }
 
-async function* prepend(head: Uint8Array, rest: Chunks): Chunks {
+export async function* prepend(head: Uint8Array, rest: Chunks): Chunks {
   yield head;
   yield* rest;
 }

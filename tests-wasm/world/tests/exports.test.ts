@@ -186,9 +186,11 @@ test("a document shows its text and its editors, and says when it lacks earlier 
     checked: expect.arrayContaining([["Lanes", 'document "page"']]),
     documents: [{ lane: "page", text: "Check the pump daily", editors: ["alice", "bob"], isWhole: true }],
   });
-  expect((await exported(imports, alice, { ...options, from })).documents).toMatchObject([
-    { editors: ["bob"], isWhole: false },
-  ]);
+  expect(await exported(imports, alice, { ...options, lanes: ["chat"], from })).toMatchObject({
+    headline: expect.stringContaining("1 document only in part"),
+    notices: expect.arrayContaining([expect.stringContaining("an export of only documents")]),
+    documents: [{ editors: ["bob"], isWhole: false }],
+  });
 });
 
 test("an export refuses a selection that it cannot read", async (world) => {

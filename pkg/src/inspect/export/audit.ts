@@ -2,7 +2,7 @@
 import { decompress } from "../../cbqs/store/compression.js";
 import { bytesToHex } from "../../common/hex.js";
 import type { FileReference } from "../../files/format.js";
-import { type AuditSource, breather, chunks } from "../../verify/audit-core.js";
+import { type AuditSource, breather } from "../../verify/audit-core.js";
 import { invalid } from "../../verify/bytes.js";
 import { appearsToBe } from "../../verify/file-kind.js";
 import type { InspectModule, WasmExportReader } from "../inspect-glue.js";
@@ -22,6 +22,7 @@ import {
 import type { Tally } from "./findings.js";
 import { areLabels, type Header, labelOf } from "./format.js";
 import { type LaneNames, namesOf } from "./lane-names.js";
+import { plainChunks } from "./magic.js";
 import { reportOf } from "./report.js";
 import { type Pins, toPins } from "./trust.js";
 import type { ExportAuditOptions, ExportComparison, ExportedDocument, ExportedFile, ExportReport } from "./types.js";
@@ -34,7 +35,7 @@ export async function auditExport(
 ): Promise<ExportReport> {
   const [audit, breathe] = [new ExportAudit(wasm, options), breather()];
   try {
-    for await (const chunk of chunks(source, options.signal)) {
+    for await (const chunk of plainChunks(source, options.signal)) {
       await audit.push(chunk);
       if (audit.fault === "format") throw invalid(`the file is not an export; it appears to be ${appearsToBe(chunk)}`);
       if (audit.fault) break;

@@ -9,7 +9,7 @@ import { contentsOf } from "./content.js";
 import { type Conclusion, eventsOf, type Obstacle, type Verdict } from "./events.js";
 import type { Header } from "./format.js";
 import { namesOf } from "./lane-names.js";
-import { isExport } from "./magic.js";
+import { isExport, plainChunks } from "./magic.js";
 import type { ExportComparison, ExportEntry } from "./types.js";
 import { isoDate, time } from "./words.js";
 
@@ -26,7 +26,7 @@ async function toBlob(source: AuditSource, signal: AbortSignal | undefined): Pro
   return new Blob(parts);
 }
 
-/** A recording may be gzip, hex or base64. */
+/** An export may be gzip. A recording may also be hex or base64. */
 async function open(source: AuditSource, signal: AbortSignal | undefined): Promise<EarlierFile> {
   const blob = await toBlob(source, signal);
   const isExported = await isExport(blob);
@@ -35,7 +35,7 @@ async function open(source: AuditSource, signal: AbortSignal | undefined): Promi
     isExport: isExported,
     async read(take) {
       const breathe = breather();
-      const plain = isExported ? chunks(blob, signal) : new DecodedFile(blob, signal ? { signal } : {}).read();
+      const plain = isExported ? plainChunks(blob, signal) : new DecodedFile(blob, signal ? { signal } : {}).read();
       for await (const chunk of plain) {
         await take(chunk);
         await breathe();
@@ -116,4 +116,15 @@ export async function resume(
   } finally {
     resumption.free();
   }
+}
+
+/** Refuses the same files as `resume`, for an export that does not start where the earlier file ends. */
+export async function checkEarlier(
+  wasm: InspectModule,
+  header: Header,
+  source: AuditSource,
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  const unused = new wasm.ExportWriter(JSON.stringify(header));
+  await resume(wasm, unused, header, source, signal).finally(() => unused.free());
 }

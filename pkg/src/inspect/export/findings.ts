@@ -50,6 +50,10 @@ function unchangedText({ isPartial, sinceMs, throughMs }: Confirmation): string 
   return `${isPartial ? "the compared part " : ""}unchanged since ${time(sinceMs)}${reach}`;
 }
 
+/** Counts the documents that may have edits before the period. */
+const countPartial = ({ header, coverage, documents }: Findings): number =>
+  header?.fromMs && !coverage?.isFromGenesis ? documents.filter(({ isWhole }) => !isWhole).length : 0;
+
 export function headline(findings: Findings): string {
   const { result, fault, shortfalls, entries, header, coverage } = findings;
   if (result === "violations")
@@ -62,9 +66,11 @@ export function headline(findings: Findings): string {
   const confirmed = confirmation(findings);
   const copy = header && copyOf(header)?.isRestored ? " in a restored copy" : " in a copy";
   const unused = coverage?.unusedLanes.length ?? 0;
+  const partial = countPartial(findings);
   const parts = present(
     (entries > 0 ? count(entries) : "no entries") + (isCopy(findings) ? copy : ""),
     ...erasureCounts(findings),
+    partial > 0 && `${count(partial, "document", "documents")} only in part`,
     unused > 0 && `${count(unused, "lane", "lanes")} never used${isCopy(findings) ? " in that copy" : ""}`,
     confirmed ? unchangedText(confirmed) : "not compared with an earlier file",
   );
@@ -113,6 +119,8 @@ export function notices(findings: Findings): string[] {
     confirmed && !differs && `${confirmed.text} Keep this file too, for your next audit.`,
     isNoNewer && "This export reaches no further than the earlier file. Check that it is the new one.",
     ...(confirmed ? compared(findings, "incomparable") : []),
+    countPartial(findings) > 0 &&
+      "The documents lack their edits from before the period. For their text, ask for an export of only documents.",
     ...copyNotices(header, findings),
     ...emptyLaneNotices(coverage, findings),
     !header.terms &&

@@ -4,6 +4,13 @@ import { concatenate } from "../../common/concatenate.js";
 
 export const TAGS = { header: 1, manifest: 8, chunk: 9, certificate: 10, seal: 11 } as const;
 export const MAX_LANES = 512;
+export const MAX_HEADER_BYTES = 16 << 20;
+/** A document's name costs a hash for each predecessor. This is the work of 512 names and the most predecessors. */
+const MAX_NAME_HASHES = MAX_LANES * 4_096;
+
+/** The number of names that an export of all lanes can have. */
+export const maxNames = (predecessors: readonly unknown[]): number =>
+  Math.floor(MAX_NAME_HASHES / Math.max(1, predecessors.length));
 
 export interface Header {
   context: string;
@@ -20,6 +27,8 @@ export interface Header {
   names: Record<string, string>;
   /** The documents whose ids derive through the stream's predecessors. Release 0.6.0 would refuse them in `names`. */
   copiedNames?: Record<string, string> | undefined;
+  /** The names after the first 512, in an export of all lanes. Release 0.7.0 would refuse them in the other fields. */
+  moreNames?: Record<string, string> | undefined;
   /** `Terms` as JSON. */
   terms?: string;
   challenge?: string;

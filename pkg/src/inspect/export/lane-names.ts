@@ -6,7 +6,7 @@ import { isName } from "../../common/arguments.js";
 import { bytesToHex } from "../../common/hex.js";
 import { keccak256 } from "../../common/keccak.js";
 import { laneNonce } from "../../yjs/lanes.js";
-import { areLabels, copyOf, type Header, MAX_LANES, utf8 } from "./format.js";
+import { areLabels, copyOf, type Header, MAX_LANES, maxNames, utf8 } from "./format.js";
 import { quotedName } from "./names.js";
 
 export interface LaneName {
@@ -35,11 +35,14 @@ export const idIn = (header: Header, named: LaneName): Promise<string> =>
 /** The names by lane id, or the code of a fault. */
 export async function namesOf(header: Header): Promise<LaneNames | "malformed" | "lane-name"> {
   const { names, copiedNames, authority, termsSignature } = header;
-  if (!names || !areLabels(names) || !areLabels(copiedNames)) return "malformed";
+  const moreNames = header.lanes === "all" ? (header.moreNames ?? {}) : {};
+  if (!names || ![names, copiedNames, moreNames].every((it) => areLabels(it))) return "malformed";
   // With predecessors of the exporter's choice, a name would lead to another lane.
-  const given = Object.entries(authority && !termsSignature ? names : { ...names, ...copiedNames });
-  if (given.length > MAX_LANES) return "malformed";
-  const predecessors = authority && !termsSignature ? [] : (copyOf(header)?.predecessors ?? []);
+  const isUnsigned = Boolean(authority) && !termsSignature;
+  const predecessors = isUnsigned ? [] : (copyOf(header)?.predecessors ?? []);
+  const first = isUnsigned ? names : { ...names, ...copiedNames };
+  const given = Object.entries(isUnsigned ? first : { ...first, ...moreNames });
+  if (Object.keys(first).length > MAX_LANES || given.length > maxNames(predecessors)) return "malformed";
   const found: LaneNames = new Map();
   for (const [lane, name] of given) {
     const gives = async (isDocument: boolean): Promise<boolean> =>

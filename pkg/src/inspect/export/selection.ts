@@ -1,15 +1,15 @@
 /** Checks the options of an export, and turns them into its header. */
 
 import { termsOf } from "../../access/terms.js";
-import type { Redirection } from "../../access/types.js";
+import type { Predecessor, Redirection } from "../../access/types.js";
 import type { Remuda } from "../../cbqs/remuda.js";
 import { invalid, isName, toId, toOptions } from "../../common/arguments.js";
 import { RemudaError } from "../../common/error.js";
 import { describeRead, readNode } from "../../verify/chain-node.js";
 import { withVerifier } from "../../verify/load.js";
 import { lanesOf } from "../../yjs/lanes.js";
-import { areLabels, type Header, MAX_LANES } from "./format.js";
-import { idOfName, type LaneName } from "./lane-names.js";
+import { areLabels, type Header, MAX_HEADER_BYTES, MAX_LANES, maxNames, utf8 } from "./format.js";
+import { idOfName, type LaneName, type LaneNames } from "./lane-names.js";
 import type { ExportOptions } from "./types.js";
 
 function toMs(date: Date | undefined, name: string): number | undefined {
@@ -35,6 +35,7 @@ export async function headerOf(remuda: Remuda, options: ExportOptions): Promise<
   const {
     lanes = [],
     documents = [],
+    names = [],
     from,
     after,
     to,
@@ -47,35 +48,32 @@ export async function headerOf(remuda: Remuda, options: ExportOptions): Promise<
   } = toOptions(options);
   // A misspelt date would disclose more than was meant.
   for (const name of Object.keys(others))
-    throw invalid("each option", "lanes, documents, from, after, to, files, labels, yjs, write or signal", name);
+    throw invalid("each option", "lanes, documents, names, from, after, to, files, labels, yjs, write or signal", name);
   if (typeof write !== "function") throw invalid("write", "a function that takes the file's bytes", write);
   if (typeof files !== "boolean") throw invalid("files", "true or false", files);
   if (lanes !== "all" && !isList(lanes)) throw invalid("lanes", 'a list of names or ids, or "all"', lanes);
   if (!isList(documents)) throw invalid("documents", "a list of names", documents);
+  if (!isList(names) || !names.every(isName)) throw invalid("names", "a list of lane names", names);
+  if (names.length > 0 && lanes !== "all") throw invalid("names", 'left out unless `lanes` is "all"', names);
   if (!areLabels(labels)) throw invalid("labels", "an object of strings", labels);
   if (after !== undefined && from !== undefined) throw invalid("from", "left out with `after`", from);
-  const listed = lanes === "all" ? [] : lanes;
+  const listed = lanes === "all" ? names : lanes;
   const count = listed.length + documents.length;
-  if (count > MAX_LANES || (count === 0 && lanes !== "all"))
+  if (lanes !== "all" && (count === 0 || count > MAX_LANES))
     throw invalid("lanes", `1 to ${MAX_LANES} lanes and documents, or "all"`, count);
   const [fromMs, endMs] = [toMs(from, "from"), toMs(to, "to")];
   if (endMs !== undefined && endMs <= (fromMs ?? 0)) throw invalid("to", "after `from`", to?.toISOString());
 
   const { context, streamId, isEncrypted, authors } = remuda.session;
   const redirection = remuda.session.redirection as Redirection | undefined;
+  const predecessors = redirection?.predecessors ?? [];
+  if (count > maxNames(predecessors)) throw invalid("names and documents", `at most ${maxNames(predecessors)}`, count);
   const chosen = new Map<string, LaneName>();
   for (const name of listed)
     chosen.set(isName(name) ? await remuda.lane(name) : toId(name, "lanes"), { name, isDocument: false });
   for (const name of documents) chosen.set((await lanesOf(remuda, name)).document, { name, isDocument: true });
-  const names: Header["names"] = {};
-  const copiedNames: Header["names"] = {};
-  for (const [lane, named] of chosen) {
-    if (lane === (await idOfName(streamId, [], named))) names[lane] = named.name;
-    else if (lane === (await idOfName(streamId, redirection?.predecessors ?? [], named)))
-      copiedNames[lane] = named.name;
-  }
   const { authority, isStrict } = (await authors?.source.current()) ?? {};
-  return {
+  const header: Header = {
     context,
     streamId,
     ...(await signerOf(remuda, signal)),
@@ -84,15 +82,42 @@ export async function headerOf(remuda: Remuda, options: ExportOptions): Promise<
     isEncrypted,
     isStrict,
     lanes: lanes === "all" ? lanes : [...chosen.keys()],
-    names,
-    copiedNames: redirection && copiedNames,
+    ...(await nameFields(streamId, predecessors, chosen)),
     terms: termsOf(isStrict === true, redirection),
     // A title that was cut inside an emoji is not valid Unicode, which the header must be.
     labels:
       labels &&
       Object.fromEntries(Object.entries(labels).map(([id, text]) => [id, text.replace(/\p{Cs}/gu, "\ufffd")])),
-    fromMs,
+    fromMs: isWholeHistory(options) ? undefined : fromMs,
     toMs: endMs,
     hasFiles: files,
   };
+  const { length } = utf8(JSON.stringify(header));
+  if (length > MAX_HEADER_BYTES) throw invalid("the names and labels", `at most ${MAX_HEADER_BYTES} bytes`, length);
+  return header;
+}
+
+/**
+ * A document's text needs every edit, so an export of only documents starts with the stream.
+ * A file has one start for all its lanes. Beside other lanes, that would disclose their earlier entries.
+ */
+export const isWholeHistory = ({ lanes = [] }: ExportOptions): boolean => lanes !== "all" && lanes.length === 0;
+
+/** Leaves out a name that an auditor could not derive, such as a lane's id. */
+async function nameFields(
+  streamId: string,
+  predecessors: Predecessor[],
+  chosen: LaneNames,
+): Promise<Pick<Header, "names" | "copiedNames" | "moreNames">> {
+  const names: Header["names"] = {};
+  const copiedNames: Header["names"] = {};
+  const moreNames: Header["names"] = {};
+  for (const [index, [lane, named]] of [...chosen].entries()) {
+    const isOriginal = lane === (await idOfName(streamId, [], named));
+    if (!isOriginal && lane !== (await idOfName(streamId, predecessors, named))) continue;
+    if (index >= MAX_LANES) moreNames[lane] = named.name;
+    else if (isOriginal) names[lane] = named.name;
+    else copiedNames[lane] = named.name;
+  }
+  return { names, ...(predecessors.length > 0 && { copiedNames }), ...(chosen.size > MAX_LANES && { moreNames }) };
 }

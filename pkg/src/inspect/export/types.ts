@@ -5,10 +5,15 @@ import type { Encoded } from "../../verify/bytes.js";
 
 /** Chooses the entries of an export, and takes its bytes. */
 export interface ExportOptions {
-  /** Lanes by name or id, or `"all"`. With `documents`, at most 512 can be listed. */
+  /** Lanes by name or id, or `"all"`. A list and `documents` can have 512 together. */
   lanes?: readonly string[] | "all" | undefined;
-  /** Yjs documents by name. */
+  /**
+   * Yjs documents by name. Without `lanes` they are exported whole, also with `from` or `after`.
+   * With `"all"`, any number of documents can be named.
+   */
   documents?: readonly string[] | undefined;
+  /** With `lanes: "all"`: names of lanes, which the auditor then sees in place of their ids. */
+  names?: readonly string[] | undefined;
   /** The start of the period, by the provider's clock. Defaults to the start of the stream. */
   from?: Date | undefined;
   /**

@@ -6,9 +6,9 @@ import { explain } from "../explain.js";
 import type { InspectModule } from "../inspect-glue.js";
 import { writeArchives } from "./archives.js";
 import { ExportAudit } from "./audit.js";
-import { resume } from "./earlier.js";
+import { checkEarlier, resume } from "./earlier.js";
 import { Output } from "./output.js";
-import { headerOf } from "./selection.js";
+import { headerOf, isWholeHistory } from "./selection.js";
 import type { ExportOptions, ExportReport } from "./types.js";
 
 export async function exportEntries(
@@ -25,12 +25,14 @@ export async function exportEntries(
   try {
     const output = new Output(remuda, options, audit, writer);
     await output.claims();
-    if (options.after !== undefined) header.fromMs = await resume(wasm, writer, header, options.after, options.signal);
+    const { after, signal } = options;
+    if (after !== undefined && isWholeHistory(options)) await checkEarlier(wasm, header, after, signal);
+    else if (after !== undefined) header.fromMs = await resume(wasm, writer, header, after, signal);
     await output.header(header);
     await output.records();
     const { coverage } = audit.verdict();
     if (typeof coverage?.toMs !== "number") throw historyWithheld();
-    if (coverage.retained) await writeArchives(remuda, output, header, coverage.retained, options.signal);
+    if (coverage.retained) await writeArchives(remuda, output, header, coverage.retained, signal);
     await output.files();
     await output.seal();
     return audit.report();
