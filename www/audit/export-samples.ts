@@ -1,5 +1,5 @@
 /** Two years of one log, continued honestly and rewritten. `tests-wasm/world/tests/export-years.test.ts` makes the files. */
-import type { ExportReport } from "remuda/inspect";
+import type { TrustRoot } from "remuda/verify";
 import { element } from "../shared/dom.js";
 import type { Opened } from "./audit-view.js";
 import { reportFailure } from "./notice.js";
@@ -28,8 +28,8 @@ async function download(name: string): Promise<Response> {
 async function load(later: string): Promise<Opened> {
   const files = ["first-year.export", later].map(async (name) => ({ name, blob: await (await download(name)).blob() }));
   const opened = { files: await Promise.all(files), isOrdered: true };
-  const keys: ExportReport["subject"] = await (await download("keys.json")).json();
-  return { ...opened, exportTrust: { ...keys, source: "The sample" } };
+  const keys: TrustRoot = await (await download("keys.json")).json();
+  return { ...opened, sampleKeys: keys };
 }
 
 export function exportSamplesView(open: (opened: Opened) => Promise<void>): HTMLElement {

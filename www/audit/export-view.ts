@@ -28,8 +28,9 @@ export class ExportView {
 
   async run(root: TrustRoot, again: HTMLElement): Promise<void> {
     const { job } = this;
-    const { files, isRecorded = false, isOrdered, exportTrust } = this.opened;
-    const trust = exportTrust ?? { ...root, erasureKey: field("trust-erasure"), source: field("trust-source") };
+    const { files, isRecorded = false, isOrdered, sampleKeys } = this.opened;
+    const own = { erasureKey: field("trust-erasure"), source: field("trust-source") };
+    const trust = { ...root, ...(sampleKeys ? { source: "The sample" } : own) };
     byTestId("progress").hidden = false;
     say(byTestId("progress-title"), `Auditing: ${this.name}`);
     const latest = isOrdered ? files.length - 1 : await job.ask("latest", { files: files.map(({ blob }) => blob) });

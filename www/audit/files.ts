@@ -1,6 +1,9 @@
 /** Takes files and folders that are dropped or chosen. */
+import { isExport } from "remuda/inspect";
 import { isRecording } from "remuda/verify";
 import { byTestId } from "../shared/dom.js";
+import { MAX_FIELD_BYTES, textOf } from "./forms.js";
+import { hasKeyLine } from "./key-line.js";
 import { reportFailure } from "./notice.js";
 
 export interface NamedFile {
@@ -24,16 +27,42 @@ async function walk(entry: FileSystemEntry): Promise<NamedFile[]> {
 
 const named = (blob: File): NamedFile => ({ name: blob.webkitRelativePath || blob.name, blob });
 
-/** `skipped` names a folder's files that are not recordings. */
-export function onFiles(open: (files: NamedFile[], skipped: string[]) => void): void {
-  const take = async (given: (NamedFile[] | Promise<NamedFile[]>)[]): Promise<void> => {
-    const [files, skipped]: [NamedFile[], string[]] = [[], []];
-    for (const file of (await Promise.all(given)).flat().sort((a, b) => a.name.localeCompare(b.name))) {
-      if (!file.name.includes("/") || (await isRecording(file.blob, file.name))) files.push(file);
-      else skipped.push(file.name);
+export interface Chosen {
+  files: NamedFile[];
+  /** The names of a folder's files that are neither recordings nor exports. */
+  skipped: string[];
+  /** The files that hold a line of keys. */
+  keys: { name: string; text: string }[];
+}
+
+/** A file that is named like an export counts as one, so that its damage is reported. */
+const EXPORT_NAME = /(^|\/)[^./][^/]*\.export(\.gz)?$/i;
+
+async function isAuditable({ name, blob }: NamedFile): Promise<boolean> {
+  return EXPORT_NAME.test(name) || (await isExport(blob)) || isRecording(blob, name);
+}
+
+async function sorted(given: NamedFile[]): Promise<Chosen> {
+  const chosen: Chosen = { files: [], skipped: [], keys: [] };
+  for (const file of given.sort((a, b) => a.name.localeCompare(b.name))) {
+    const { name, blob } = file;
+    if (await isAuditable(file)) {
+      chosen.files.push(file);
+      continue;
     }
-    if (files.length === 0) throw new Error("the folder has no audit files.");
-    open(files, skipped);
+    const text = blob.size <= MAX_FIELD_BYTES ? await textOf(blob) : "";
+    if (hasKeyLine(text)) chosen.keys.push({ name, text });
+    else if (name.includes("/")) chosen.skipped.push(name);
+    else chosen.files.push(file);
+  }
+  return chosen;
+}
+
+export function onFiles(open: (chosen: Chosen) => void): void {
+  const take = async (given: (NamedFile[] | Promise<NamedFile[]>)[]): Promise<void> => {
+    const chosen = await sorted((await Promise.all(given)).flat());
+    if (chosen.files.length + chosen.keys.length === 0) throw new Error("the folder has no audit files or exports.");
+    open(chosen);
   };
   const failed = reportFailure("Nothing was opened");
   const veil = byTestId("veil");

@@ -2,9 +2,10 @@
 import type { TrustRoot } from "remuda/verify";
 import { hex } from "../lanes/setup.js";
 import { byTestId, element } from "../shared/dom.js";
+import { hasKeyLine } from "./key-line.js";
 import { reportFailure } from "./notice.js";
 
-const MAX_FIELD_BYTES = 1 << 20;
+export const MAX_FIELD_BYTES = 1 << 20;
 
 export const field = (id: string): string | undefined => byTestId<HTMLInputElement>(id).value.trim() || undefined;
 
@@ -34,26 +35,33 @@ export function button(id: string, label: string, click: () => unknown): HTMLBut
 }
 
 /** Text stays text, and a binary file such as a DER key becomes hex. */
-async function fill(id: string, file: File): Promise<void> {
+export async function textOf(file: Blob): Promise<string> {
   if (file.size > MAX_FIELD_BYTES) throw new Error("it is too large for a key, a grant or a signed object");
   const bytes = new Uint8Array(await file.arrayBuffer());
   const text = new TextDecoder(bytes[0] === 0xff && bytes[1] === 0xfe ? "utf-16le" : "utf-8").decode(bytes);
-  byTestId<HTMLInputElement>(id).value = /[^\s -~]/.test(text) ? hex(bytes) : text;
+  return /[^\s -~]/.test(text) && !hasKeyLine(text) ? hex(bytes) : text;
+}
+
+async function fill(id: string, file: File): Promise<void> {
+  byTestId<HTMLInputElement>(id).value = await textOf(file);
+}
+
+export function showForm(id: "record" | "paste", isShown: boolean): void {
+  const form = byTestId(id);
+  form.hidden = !isShown;
+  byTestId(`${id}-toggle`).setAttribute("aria-expanded", String(isShown));
+  if (isShown) form.querySelector<HTMLElement>("input, textarea")?.focus();
 }
 
 export function setUpForms(): void {
-  for (const id of ["record", "paste"]) {
-    const [form, toggle] = [byTestId(id), byTestId(`${id}-toggle`)];
-    toggle.addEventListener("click", () => {
-      form.hidden = !form.hidden;
-      toggle.setAttribute("aria-expanded", String(!form.hidden));
-      if (!form.hidden) form.querySelector<HTMLElement>("input, textarea")?.focus();
-    });
-  }
+  for (const id of ["record", "paste"] as const)
+    byTestId(`${id}-toggle`).addEventListener("click", () => showForm(id, Boolean(byTestId(id).hidden)));
   for (const input of document.querySelectorAll<HTMLInputElement>("[data-fills]")) {
     input.addEventListener("change", () => {
       const [file] = input.files ?? [];
       if (file) fill(input.dataset.fills ?? "", file).catch(reportFailure(`${file.name} was not loaded`));
+      // The same file can be chosen again after Apply has emptied the line.
+      if (input.dataset.fills === "trust-line") input.value = "";
     });
   }
 }

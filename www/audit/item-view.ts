@@ -2,6 +2,7 @@
 import type { Child } from "../shared/dom.js";
 import { element } from "../shared/dom.js";
 import { fieldLines } from "remuda/inspect";
+import { copyButtons } from "./copy-item.js";
 import type { ShownItem } from "./protocol.js";
 import { KINDS, size } from "./words.js";
 
@@ -27,7 +28,7 @@ function scrolled(label: string, text: string): HTMLElement {
   return element("pre", { class: "bytes", tabindex: "0", role: "region", "aria-label": label }, text);
 }
 
-export function itemView({ row, bytes, described }: ShownItem): HTMLElement {
+export function itemView({ row, bytes, described, signed }: ShownItem): HTMLElement {
   const short = hexRows(bytes, row.offset, FIRST_ROWS);
   const dump = scrolled(`Bytes of item ${row.item}`, short);
   const rows = Math.ceil(bytes.length / BYTES_PER_ROW);
@@ -52,9 +53,10 @@ export function itemView({ row, bytes, described }: ShownItem): HTMLElement {
     element(
       "div",
       { class: "beside" },
-      element("div", {}, element("h4", {}, "What it says"), scrolled(`Fields of item ${row.item}`, described ? fieldLines(described.text) : "It cannot be read.")),
-      element("div", {}, element("h4", {}, `Its bytes${cut}`), dump, more),
+      element("div", {}, element("h3", {}, "What it says"), scrolled(`Fields of item ${row.item}`, described ? fieldLines(described.text) : "It cannot be read.")),
+      element("div", {}, element("h3", {}, `Its bytes${cut}`), dump, more),
     ),
+    signed && copyButtons(signed),
   );
 }
 

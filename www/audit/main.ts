@@ -6,6 +6,7 @@ import { chip } from "../shared/source-view.js";
 import { exportSamplesView } from "./export-samples.js";
 import { reportFailure } from "./notice.js";
 import { open } from "./page.js";
+import { keysOfSample } from "./sample-keys.js";
 import { loadSamples, openSample, type Sample, samplesView } from "./samples.js";
 import { setUpWatching } from "./watching.js";
 import { exportWiki } from "./wiki-export.js";
@@ -13,7 +14,7 @@ import { auditWikiHistory } from "./wiki-history.js";
 
 function tryOut(sample: Sample): void {
   openSample(sample).then(
-    (blob) => open({ files: [{ name: sample.title, blob }] }),
+    (blob) => open({ files: [{ name: sample.title, blob }], ...keysOfSample(sample.file) }),
     reportFailure("The sample did not load"),
   );
 }

@@ -1,13 +1,15 @@
 /** The auditor's page: takes files and pasted objects, and shows one result at a time. */
 import { isExport } from "remuda/inspect";
 import { decodeFile, HEADLINES, verifyReceipt } from "remuda/verify";
-import { byTestId, say } from "../shared/dom.js";
+import { byTestId } from "../shared/dom.js";
 import { AuditView, type Opened } from "./audit-view.js";
+import { sampleKeysOf, setSampleKeys } from "./copy-item.js";
 import { ExportView } from "./export-view.js";
 import { onFiles } from "./files.js";
 import { button, field, onSubmit, setUpForms, trustRoot } from "./forms.js";
 import { notice, reason } from "./notice.js";
 import { drawPasted } from "./pasted.js";
+import { offerKeys, onTrustRoot } from "./trust-form.js";
 import { drawStory, drawVerdict } from "./verdict.js";
 import { counted } from "./words.js";
 
@@ -39,6 +41,7 @@ export async function open(opened: Opened): Promise<void> {
   if (opened.files.length === 0) return showEmpty(opened);
   const opening = { cancel: () => undefined, repeat: () => open(opened) };
   begin(opening);
+  setSampleKeys(opened.sampleKeys);
   // An unreadable file goes to the audit of recordings, which reports the failure.
   const kinds = await Promise.allSettled(opened.files.map(({ blob }) => isExport(blob)));
   if (current !== opening) return;
@@ -48,7 +51,7 @@ export async function open(opened: Opened): Promise<void> {
   current = task;
   byTestId("open").hidden = true;
   try {
-    await view.run(trustRoot(), again());
+    await view.run(opened.sampleKeys ?? trustRoot(), again());
   } catch (thrown) {
     if (current !== task) return;
     showStart();
@@ -82,8 +85,9 @@ async function checkPasted(): Promise<void> {
   const end = new AbortController();
   begin({ cancel: () => end.abort(), repeat: checkPasted });
   try {
-    const trust = { ...trustRoot(), applicationKey: field("trust-application") };
-    drawPasted(await verifyReceipt(text, trust, { signal: end.signal }), again());
+    const sampleKeys = sampleKeysOf(text);
+    const trust = { ...(sampleKeys ?? trustRoot()), applicationKey: field("trust-application") };
+    drawPasted(await verifyReceipt(text, trust, { signal: end.signal }), again(), sampleKeys !== undefined);
   } catch (thrown) {
     if (!end.signal.aborted) notice(`Could not check the text: ${reason(thrown)}`);
   }
@@ -91,15 +95,12 @@ async function checkPasted(): Promise<void> {
 
 setUpForms();
 onSubmit("paste", checkPasted);
-onSubmit("trust-form", () => {
-  const set = ["key", "authority", "erasure", "node", "stream", "chain"].filter((name) => field(`trust-${name}`));
-  say(byTestId("trust-state"), set.join(", ") || "not set");
-  byTestId<HTMLDetailsElement>("trust").open = false;
-  void current?.repeat();
-});
-onFiles((files, skipped) => {
-  void open({ files });
+onTrustRoot(() => void current?.repeat());
+onFiles(({ files, skipped, keys }) => {
+  if (files.length > 0) void open({ files });
+  const remarks = keys.length > 0 ? [offerKeys(keys)] : [];
   if (skipped.length > 0)
-    notice(`Skipped ${counted(skipped.length, "file")} of another kind: ${skipped.slice(0, 10).join(", ")}`);
+    remarks.push(`Skipped ${counted(skipped.length, "file")} of another kind: ${skipped.slice(0, 10).join(", ")}`);
+  if (remarks.length > 0) notice(remarks.join(" "));
 });
 byTestId("cancel").addEventListener("click", () => current?.cancel());

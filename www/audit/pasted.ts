@@ -1,6 +1,7 @@
 /** Shows the result for one pasted receipt, lane proof or snapshot anchor. */
 import { HEADLINES, type ObjectReport } from "remuda/verify";
 import { type Child, digest, facts } from "../shared/dom.js";
+import { ofSample } from "./sample-keys.js";
 import { listPanel, panel, subjectPanel } from "./side.js";
 import { drawStory, drawVerdict, saveReport } from "./verdict.js";
 import { counted, findingWords, TONES } from "./words.js";
@@ -15,14 +16,13 @@ function lead({ result, findings, trust, not_checked: [missing], lanes, snapshot
     : "Your provider signed exactly this object.";
 }
 
-export function drawPasted(report: ObjectReport, again: HTMLElement): void {
+export function drawPasted(report: ObjectReport, again: HTMLElement, isSample: boolean): void {
   const { result, receipt, lanes, snapshot } = report;
   const name = `Pasted ${snapshot ? "snapshot anchor" : lanes.length > 0 ? "lane proof" : receipt.kind.replaceAll("-", " ")}`;
+  const words = { tone: TONES[result], title: HEADLINES[result], lead: lead(report) };
   drawVerdict({
+    ...(isSample ? ofSample(words) : words),
     name,
-    tone: TONES[result],
-    title: HEADLINES[result],
-    lead: lead(report),
     data: { result },
     actions: [again, saveReport(name, report)],
   });

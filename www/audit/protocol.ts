@@ -19,6 +19,8 @@ export interface ShownItem {
   row: ItemRow;
   bytes: Uint8Array;
   described: Description | null;
+  /** All its bytes, if it is a receipt or a proof that can be checked by itself. */
+  signed: Uint8Array | null;
 }
 
 export interface Progress {

@@ -23,7 +23,7 @@ export function drawVerdict({ name, tone, title, lead, data, actions, figures = 
   Object.assign(where.dataset, { verdict: "", family: "", ...data, tone });
   const confirm = button("confirm-signer", "Set a trust root", () => {
     byTestId<HTMLDetailsElement>("trust").open = true;
-    byTestId("trust-key").focus();
+    byTestId("trust-line").focus();
   });
   where.replaceChildren(
     element("span", { class: "seal", "aria-hidden": "true" }),

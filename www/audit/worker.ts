@@ -1,6 +1,6 @@
 /** Judges and decodes beside the page, which stays free. It ends when it is cancelled: nothing here needs tidying. */
 import { describe, exportFork, items, outline } from "remuda/inspect";
-import type { Outline } from "remuda/inspect";
+import type { Description, ItemRow, Outline } from "remuda/inspect";
 import { auditTogether, decodeFile, type SplitView, summarize } from "remuda/verify";
 import { judgeEvidence } from "./evidence.js";
 import { ExportStore, latestExport } from "./export-store.js";
@@ -39,11 +39,15 @@ async function rowOf(item: number) {
   return (await items(file, seen, item, 1))[0];
 }
 
+/** Whether `verifyReceipt` takes the item. A page of records has many signed objects. */
+const isSigned = (row: ItemRow, described: Description | null) => row.kind !== "page" && Boolean(described?.objects.length);
+
 async function shown(item: number): Promise<ShownItem | null> {
   const row = await rowOf(item);
   if (!row) return null;
   const bytes = await bytesOf(row.offset, row.length);
-  return { row, bytes: bytes.slice(0, SHOWN_BYTES), described: await describe(bytes) };
+  const described = await describe(bytes);
+  return { row, bytes: bytes.slice(0, SHOWN_BYTES), described, signed: isSigned(row, described) ? bytes : null };
 }
 
 async function evidence(fork: SplitView): Promise<Blob> {

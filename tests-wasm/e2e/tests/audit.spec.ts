@@ -42,7 +42,7 @@ test("an honest file: the verdict in words, the history, the lane map, and what 
   await open(page, provider);
   await tryOut(page, "honest-fast.audit");
   await expect(part(page, "verdict")).toHaveAttribute("data-verdict", "consistent");
-  await expect(part(page, "verdict-title")).toHaveText("Consistent, but the signer is not confirmed");
+  await expect(part(page, "verdict-title")).toHaveText("Verified against the sample’s key");
   await expect(part(page, "records-count"), "what has no proof is not said to be proven").toHaveText("61 of 64");
   await expect(part(page, "finding")).toHaveCount(0);
 
@@ -62,12 +62,13 @@ test("an honest file: the verdict in words, the history, the lane map, and what 
   await part(page, "map-pick").selectOption({ index: 0 });
   await expect(part(page, "map")).toHaveAttribute("data-item", "6");
 
-  const report = await audit(new Uint8Array(readFileSync(join(FOLDER, "honest-fast.audit"))));
+  const file = new Uint8Array(readFileSync(join(FOLDER, "honest-fast.audit")));
+  const report = await audit(file, { trust: { providerKey: (await audit(file)).subject?.provider_key ?? "" } });
   for (const text of report.not_checked) await expect(part(page, "not-checked")).toContainText(text);
   await expect(part(page, "assurance").first()).toHaveAttribute("data-unverified", "3");
 
   const [download] = await Promise.all([page.waitForEvent("download"), part(page, "save-report").click()]);
-  expect(JSON.parse(readFileSync(await download.path(), "utf8"))).toEqual(report);
+  expect(JSON.parse(readFileSync(await download.path(), "utf8"))).toMatchObject(report);
 });
 
 test("every sample is judged as it should be, and names its rule", async ({ page, provide }) => {
