@@ -10,20 +10,36 @@ const LABELS = {
   connecting: "Connecting",
   connected: "Up to date",
   reconnecting: "Offline",
-  failed: "Stopped",
-  closed: "Closed",
+  failed: "Stopped. Reload the page",
+  closed: "Closed. Reload the page",
 };
+
+let hasStopped = false;
+
+function showChip(tone: "good" | "wait" | "bad", text: string): void {
+  const chip = byTestId("state");
+  chip.hidden = false;
+  chip.setAttribute("data-tone", tone);
+  say(chip, text);
+}
+
+/** The page no longer reads messages, whatever the state of the connection. */
+export function showStopped(): void {
+  hasStopped = true;
+  byTestId("progress").hidden = true;
+  showChip("bad", LABELS.failed);
+}
 
 export async function showStatus(topics: Topics): Promise<void> {
   const share = topics.status.isCaughtUp ? 1 : await caughtUpShare(topics);
+  if (hasStopped) return;
   const state = navigator.onLine ? topics.status.state : "reconnecting";
   const isCatchingUp = state === "connected" && !topics.status.isCaughtUp;
   if (topics.status.isCaughtUp) starts.clear();
   Object.assign(byTestId("progress"), { hidden: !isCatchingUp, value: share });
-  const chip = byTestId("state");
-  chip.hidden = false;
-  chip.setAttribute("data-tone", state === "connected" && !isCatchingUp ? "good" : "wait");
-  say(chip, isCatchingUp ? `Catching up: ${Math.floor(share * 100)}%` : LABELS[state]);
+  if (isCatchingUp) showChip("wait", `Catching up: ${Math.floor(share * 100)}%`);
+  else if (state === "failed" || state === "closed") showChip("bad", LABELS[state]);
+  else showChip(state === "connected" ? "good" : "wait", LABELS[state]);
 }
 
 /** An estimate, because sequence ids have gaps. */

@@ -1,5 +1,5 @@
 /** Draws groups, members and messages. */
-import type { GroupInfo, Member, MlsMessage } from "remuda/streaming/mls";
+import type { GroupInfo, Member, MlsMessage, MlsUnsentEntry } from "remuda/streaming/mls";
 import { byTestId, digest, element, say } from "../shared/dom.js";
 
 const PAGE_SIZE = 200;
@@ -8,16 +8,25 @@ const TIME = new Intl.DateTimeFormat(undefined, { dateStyle: "short", timeStyle:
 const decode = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
 const names = (members: Member[]): string => members.map(({ identity }) => decode(identity)).join(", ");
 
+export type UnsentMessage = Extract<MlsUnsentEntry, { kind: "message" }>;
+
+/** Each action reports its own failure, and resolves when it has ended. */
+interface Actions {
+  remove(group: string, installation: string): Promise<void>;
+  discard(group: string, message: UnsentMessage): Promise<void>;
+}
+
 export class ChatView {
   readonly #me: string;
-  readonly #remove: (group: string, installation: string) => void;
+  readonly #actions: Actions;
   #shown: MlsMessage[] = [];
   #first = 0;
   #drawnGroups = "";
+  #drawnUnsent = "";
 
-  constructor(me: Member, remove: (group: string, installation: string) => void) {
+  constructor(me: Member, actions: Actions) {
     this.#me = me.installation;
-    this.#remove = remove;
+    this.#actions = actions;
     say(byTestId("me"), names([me]));
     byTestId<HTMLInputElement>("address").value = me.installation;
     byTestId("chat").hidden = false;
@@ -29,30 +38,33 @@ export class ChatView {
     });
   }
 
-  groups(groups: GroupInfo[], selected: GroupInfo): void {
+  /** `selected` is the group to show, or the reason why there is none. */
+  groups(groups: GroupInfo[], selected: GroupInfo | string): void {
+    const shown = typeof selected === "string" ? undefined : selected;
+    const title = typeof selected === "string" ? selected : this.#title(selected);
     // Redrawing unchanged controls would take the focus from them.
-    const version = [selected.group, ...groups.map(({ epoch, state }) => [epoch, state])].join();
+    const version = [shown?.group, title, ...groups.map(({ epoch, state }) => [epoch, state])].join();
     if (version === this.#drawnGroups) return;
     this.#drawnGroups = version;
     const link = (info: GroupInfo): HTMLElement =>
-      element(
-        "a",
-        { href: `#${info.group}`, "aria-current": info === selected ? "true" : undefined },
-        this.#title(info),
-      );
-    byTestId("groups").replaceChildren(...groups.map(link));
-    say(byTestId("title"), this.#title(selected));
-    byTestId("members").replaceChildren(...selected.members.map((member) => this.#member(selected.group, member)));
-    byTestId("removed").hidden = selected.isMember;
-    byTestId("out-of-step").hidden = selected.state !== "out-of-step";
-    for (const id of ["compose", "membership"]) byTestId(id).hidden = !selected.isMember;
+      element("a", { href: `#${info.group}`, "aria-current": info === shown ? "true" : undefined }, this.#title(info));
+    replaceKeepingFocus(byTestId("groups"), groups.map(link));
+    say(byTestId("title"), title);
+    replaceKeepingFocus(byTestId("members"), shown?.members.map((member) => this.#member(shown.group, member)) ?? []);
+    byTestId("removed").hidden = !shown || shown.isMember;
+    byTestId("out-of-step").hidden = shown?.state !== "out-of-step";
+    for (const id of ["compose", "membership"]) byTestId(id).hidden = !shown?.isMember;
   }
 
   /** `messages` only grows, so only its new entries are drawn. */
-  conversation(messages: MlsMessage[], queued: { content: Uint8Array }[]): void {
+  conversation(messages: MlsMessage[]): void {
     const [log, list] = [byTestId("log"), byTestId("messages")];
     const isOtherGroup = messages !== this.#shown;
-    const follows = isOtherGroup || log.scrollHeight - log.scrollTop - log.clientHeight < 80;
+    const follows = isOtherGroup || isAtEnd(log);
+    if (isOtherGroup) {
+      this.#drawnUnsent = "";
+      byTestId("queued").replaceChildren();
+    }
     if (isOtherGroup || (follows && messages.length - this.#first > 2 * PAGE_SIZE)) {
       this.#shown = messages;
       this.#first = Math.max(0, messages.length - PAGE_SIZE);
@@ -60,8 +72,30 @@ export class ChatView {
     }
     list.append(...messages.slice(this.#first + list.childElementCount).map((message) => this.#line(message)));
     byTestId("earlier").hidden = this.#first === 0;
-    byTestId("queued").replaceChildren(...queued.map(({ content }) => bubble("waiting", "Waiting to send", content)));
     if (follows) log.scrollTop = log.scrollHeight;
+  }
+
+  unsent(group: GroupInfo, messages: UnsentMessage[]): void {
+    const version = [group.isMember, ...messages.map(({ number, state }) => [number, state])].join();
+    if (version === this.#drawnUnsent) return;
+    this.#drawnUnsent = version;
+    const log = byTestId("log");
+    const follows = isAtEnd(log);
+    const lines = messages.map((message) => this.#unsentLine(group, message));
+    replaceKeepingFocus(byTestId("queued"), lines);
+    if (follows) log.scrollTop = log.scrollHeight;
+  }
+
+  #unsentLine({ group, isMember }: GroupInfo, message: UnsentMessage): HTMLElement {
+    const { state, failure, content } = message;
+    if (isMember && !failure) return bubble("waiting", "Waiting to send", content);
+    if (state === "sending") return bubble("failed", "Not confirmed: you are no longer in this group.", content);
+    const cause = failure?.meaning ?? "you are no longer in this group. Discard it, or a new invitation sends it.";
+    const line = bubble("failed", `Not sent: ${cause}`, content);
+    const button = element("button", { type: "button", class: "plain" }, "Discard");
+    button.addEventListener("click", () => this.#actions.discard(group, message));
+    line.append(button);
+    return line;
   }
 
   #title({ members, isMember, state }: GroupInfo): string {
@@ -72,10 +106,12 @@ export class ChatView {
   #member(group: string, member: Member): HTMLElement {
     const name = names([member]);
     const button = element("button", { type: "button", class: "plain", "aria-label": `Remove ${name}` }, "Remove");
-    button.addEventListener("click", () => {
-      button.disabled = true;
-      button.textContent = "Removing…";
-      this.#remove(group, member.installation);
+    button.addEventListener("click", async () => {
+      // A disabled button would lose the focus.
+      if (button.ariaDisabled === "true") return;
+      Object.assign(button, { ariaDisabled: "true", textContent: "Removing…" });
+      await this.#actions.remove(group, member.installation);
+      Object.assign(button, { ariaDisabled: "false", textContent: "Remove" });
     });
     const label = element("div", {}, name, element("p", { class: "fine mono" }, digest(member.installation)));
     return element("li", { class: "row" }, label, member.installation !== this.#me && button);
@@ -98,6 +134,18 @@ export class ChatView {
       `${names([sender])} ${isCreation ? "created the group" : changes.filter(Boolean).join(" and ")}`,
     );
   }
+}
+
+const isAtEnd = (log: HTMLElement): boolean => log.scrollHeight - log.scrollTop - log.clientHeight < 80;
+
+/** The focus stays on the same link. A button's place may now be another member's, so its focus goes to the log. */
+function replaceKeepingFocus(list: HTMLElement, children: HTMLElement[]): void {
+  const focused = list.contains(document.activeElement) ? document.activeElement : null;
+  list.replaceChildren(...children);
+  if (!focused) return;
+  const href = focused.getAttribute("href");
+  const sameLink = href && children.find((child) => child.getAttribute("href") === href);
+  (sameLink || byTestId("log")).focus();
 }
 
 function bubble(style: string, label: string, content: Uint8Array): HTMLElement {
