@@ -3,8 +3,9 @@ import type { Failure } from "remuda";
 import type { Publisher, Subscriber, SubscriberStatus, Update } from "remuda/bps";
 import { RemudaError, openPublisher, openSubscriber, ownerOf } from "remuda/bps";
 import { byTestId, digest, element, facts, grouped, say } from "../shared/dom.js";
+import { onPublish } from "../shared/publish-form.js";
 import type { Tone } from "../shared/source-view.js";
-import { Newest, badge, chip, drawFailure, drawNotice, drawRole, drawStorage, json, readable, row } from "../shared/source-view.js";
+import { Newest, badge, chip, drawFailedStart, drawFailure, drawNotice, drawRole, drawStorage, json, readable, row } from "../shared/source-view.js";
 
 /** Rows that are drawn; the rest stays in the database. */
 const SHOWN = 16;
@@ -51,14 +52,8 @@ class Page {
     subscriber.addEventListener("status", () => this.draw());
     subscriber.addEventListener("role", () => this.draw());
     publisher?.addEventListener("status", () => this.draw());
-    const form = byTestId("publish");
-    form.hidden = publisher === null;
-    form.addEventListener("submit", (event) => {
-      event.preventDefault();
-      const text = byTestId<HTMLInputElement>("publish-text");
-      void this.#publish(text.value);
-      text.value = "";
-    });
+    byTestId("publish").hidden = publisher === null;
+    onPublish((text) => this.#publish(text));
     say(byTestId("where"), `node ${node} · broker ${sides.broker} · database ${database}`);
   }
 
@@ -87,12 +82,8 @@ class Page {
   }
 
   async #publish(text: string): Promise<void> {
-    try {
-      this.#sent = await this.#sides.publisher!.publish(new TextEncoder().encode(text));
-      this.draw();
-    } catch (thrown) {
-      drawNotice(RemudaError.from(thrown).message);
-    }
+    this.#sent = await this.#sides.publisher!.publish(new TextEncoder().encode(text));
+    this.draw();
   }
 
   // --- drawing
@@ -109,11 +100,15 @@ class Page {
     const { status, role } = subscriber;
     const standing = await subscriber.standing().catch(() => null);
     if (standing) this.#index = standing.index;
-    chip("state", status.state, ...STATES[status.state]);
+    const sender = publisher?.status;
+    // A subscriber whose broker broke a rule is over, and so is a publisher that was offered what it does not derive.
+    const failure = this.#failure ?? (sender?.state === "failed" ? sender.failure : null);
+    const state = failure ? "failed" : status.state;
+    chip("state", state, ...STATES[state]);
     drawStorage(status.storage);
-    drawRole(role);
-    say(byTestId("verified"), grouped(status.verified));
-    say(byTestId("stored"), grouped(standing?.lastItem ?? this.#stored));
+    drawRole(role, this.#failure !== null);
+    // Each stored item is one verified update. `status.verified` starts again with each visit.
+    for (const id of ["verified", "stored"]) say(byTestId(id), grouped(standing?.lastItem ?? this.#stored));
     say(byTestId("missing"), grouped(this.#missing));
     const dropped = byTestId("dropped");
     dropped.dataset["replayed"] = String(status.replayedIndex);
@@ -128,7 +123,6 @@ class Page {
     );
     const where = byTestId("standing");
     where.dataset["index"] = String(this.#index ?? "");
-    const sender = publisher?.status;
     where.replaceChildren(
       facts([
         ["Last index", this.#index === null ? "–" : grouped(this.#index)],
@@ -139,11 +133,10 @@ class Page {
     );
     where.dataset["sender"] = sender?.state ?? "";
     const held = this.#index === null ? "nothing stored" : `stays at index ${this.#index}`;
-    // A subscriber whose broker broke a rule is over, and so is a publisher that was offered what it does not derive.
-    const failure = this.#failure ?? (sender?.state === "failed" ? sender.failure : null);
     drawFailure(failure, held, () => location.reload());
     const ended = status.state === "waiting" ? status.lastEnd : null;
-    drawNotice(ended && `${ended.code}: ${ended.meaning}. The page connects again by itself.`);
+    const unsent = sender?.queued ? ` Keep it open: ${grouped(sender.queued)} of your updates still wait to be sent.` : "";
+    drawNotice(ended && `${ended.code}: ${ended.meaning}. The page connects again by itself.${unsent}`);
   }
 }
 
@@ -182,4 +175,4 @@ async function main(): Promise<void> {
   }
 }
 
-main().catch((thrown: unknown) => drawFailure(RemudaError.from(thrown).toFailure(), "–", () => location.reload()));
+main().catch((thrown: unknown) => drawFailedStart(RemudaError.from(thrown).toFailure()));

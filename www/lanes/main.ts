@@ -1,13 +1,14 @@
 /** The lanes page: connects, draws what is stored, then what comes. */
-import type { Boundary, FailureEvent, HolderKey, Item, Remuda, Subscription, SubscriptionStatus } from "remuda";
+import type { Boundary, Failure, FailureEvent, HolderKey, Item, Remuda, Subscription, SubscriptionStatus } from "remuda";
 import { RemudaError, connect, holderKey } from "remuda";
 import { byTestId, element, grouped, say } from "../shared/dom.js";
+import { button, drawNotice } from "../shared/source-view.js";
 import type { OwnRecord } from "./model.js";
 import { Model, textOf } from "./model.js";
 import { line, recount, stored } from "./recount.js";
 import type { Setup } from "./setup.js";
 import { chosenLanes, endpoints, fetched, hex, parameters, remembered, subscription, unhex } from "./setup.js";
-import type { Refusal } from "./view.js";
+import type { Action, Refusal } from "./view.js";
 import * as view from "./view.js";
 
 /** Items before the last one that are drawn at the start; the ones before are counted behind it. */
@@ -17,6 +18,8 @@ const RETRY_MS = 2_000;
 const TOLD_MS = 8_000;
 /** Planes of the peer's faults: they are shown in red, whatever the remedy. */
 const FAULTS = ["verify", "decode", "protocol", "evidence"];
+const STOPPED = "This page has stopped, and receives no new records.";
+const RELOAD: Action = { id: "reload", text: "Reload the page", act: () => location.reload() };
 
 const asked = parameters(new URL(location.href));
 /** Only who has every lane can say that no sequence is missing: the gaps of some lanes are the records of others (CIP-39 §12.2.1). */
@@ -33,9 +36,12 @@ class Page {
   #boundary: Boundary | null = null;
   #isReading = false;
   #refusal: Refusal | null = null;
+  /** A dismissed refusal shrinks to a notice while the page is stopped. */
+  #isDismissed = false;
   /** A word about the connection, for a while. */
   #told: { text: string; atMs: number } | null = null;
   #hasEnded = false;
+  #hasStarted = false;
   #isCounted = false;
   #timer: ReturnType<typeof setTimeout> | null = null;
   #lastDrawMs = 0;
@@ -103,9 +109,14 @@ class Page {
   /** Draws what is stored, then follows. */
   async run(): Promise<void> {
     this.draw();
-    this.#key = await this.#subscription.key();
-    this.#boundary = await this.#subscription.boundary();
-    await this.#showOutbox();
+    try {
+      this.#key = await this.#subscription.key();
+      this.#boundary = await this.#subscription.boundary();
+      await this.#showOutbox();
+    } catch (thrown) {
+      return this.#stop(thrown);
+    }
+    this.#hasStarted = true;
     const last = this.#boundary?.lastItem ?? 0n;
     const first = last > WINDOW ? last - WINDOW : 0n;
     void this.#countEarlier(first);
@@ -122,11 +133,16 @@ class Page {
         this.draw();
       }
     } catch (thrown) {
-      if (signal.aborted) return;
-      this.#hasEnded = true;
-      await this.#refused({ type: "failure", key: this.#key, failure: RemudaError.from(thrown).toFailure() });
+      await this.#stop(thrown);
     }
     this.draw();
+  }
+
+  /** Nothing more is received. The cause is shown whatever its remedy, because the page does not try again by itself. */
+  async #stop(thrown: unknown): Promise<void> {
+    if (this.#end.signal.aborted) return;
+    this.#hasEnded = true;
+    await this.#show(RemudaError.from(thrown).toFailure());
   }
 
   async #countEarlier(through: bigint): Promise<void> {
@@ -144,6 +160,10 @@ class Page {
 
   get #status(): SubscriptionStatus | undefined {
     return this.#remuda.status.subscriptions.find(({ key }) => key === this.#key);
+  }
+
+  get #hasStopped(): boolean {
+    return this.#hasEnded || this.#remuda.status.connection === "closed" || this.#status?.state === "failed";
   }
 
   async #readPosition(): Promise<void> {
@@ -171,7 +191,12 @@ class Page {
       this.draw();
       return;
     }
+    await this.#show(failure);
+  }
+
+  async #show(failure: Failure): Promise<void> {
     const known = this.#refusal;
+    if (known?.failure.atMs !== failure.atMs) this.#isDismissed = false;
     if (known?.failure.code === failure.code && known.failure.meaning === failure.meaning) {
       if (known.failure.atMs !== failure.atMs) known.times += 1;
       known.failure = failure;
@@ -182,7 +207,7 @@ class Page {
   }
 
   #tell(): void {
-    const { connection } = this.#remuda.status;
+    const connection = this.#hasStopped ? "stopped" : this.#remuda.status.connection;
     say(byTestId("live"), `${grouped(this.#model.records)} records verified, connection ${connection}`);
   }
 
@@ -203,30 +228,41 @@ class Page {
     const model = this.#model;
     const now = Date.now();
     void this.#readPosition();
-    view.drawConnection(status, navigator.onLine, now);
+    if (this.#hasStopped) view.drawStopped();
+    else view.drawConnection(status, navigator.onLine, now, this.#status?.state);
     if (this.#told && now - this.#told.atMs > TOLD_MS) this.#told = null;
-    view.drawNotice(this.#told?.text ?? null);
+    if (this.#hasStopped && this.#isDismissed) drawNotice(STOPPED, button("Show why", () => this.#setDismissed(false), "show-why"));
+    else drawNotice(this.#told?.text ?? null);
     view.drawStorage(status.storage);
-    view.drawRole(role);
+    view.drawRole(role, this.#hasStopped);
     view.drawFigures(model, this.#status?.waiting ?? 0, this.#isCounted);
     view.drawChain(model.links);
     view.drawLanes(model, now);
     view.drawEvidence(model, this.#setup.info, this.#boundary);
     view.drawPosition(this.#boundary);
     view.drawEpochs(model, this.#boundary);
-    view.drawOwn(model, (own) => void this.#appendAgain(own).catch(failed));
-    const again = this.#hasEnded ? () => this.#tryAgain() : null;
-    const isBehind = this.#hasEnded && this.#refusal?.failure.code === "provider/cursor-too-old";
-    const acceptGap = isBehind ? () => void this.#acceptGap() : null;
-    view.drawRefusal(this.#refusal, this.#boundary, { again, acceptGap, dismiss: () => this.#dismiss() });
+    view.drawOwn(model, (own) => void this.#appendAgain(own).catch((thrown) => this.#show(RemudaError.from(thrown).toFailure())));
+    view.drawRefusal(this.#isDismissed ? null : this.#refusal, this.#boundary, this.#actions());
     // Before the first batch a record could be durable ahead of where the subscription begins, and would never be shown so.
     byTestId<HTMLButtonElement>("append-send").disabled = this.#boundary === null && this.#status?.state !== "live";
     document.body.dataset["subscription"] = this.#hasEnded ? "failed" : (this.#status?.state ?? "");
   }
 
-  #dismiss(): void {
-    this.#refusal = null;
-    this.draw();
+  #actions(): Action[] {
+    const dismiss = { id: "dismiss", text: "Dismiss", act: () => this.#setDismissed(true) };
+    if (!this.#hasStopped) return [dismiss];
+    if (!this.#hasStarted || !this.#hasEnded || this.#remuda.status.connection === "closed") return [RELOAD, dismiss];
+    const again = { id: "again", text: "Try again from the position", act: () => this.#tryAgain() };
+    if (this.#refusal?.failure.code !== "provider/cursor-too-old") return [again, dismiss];
+    return [{ id: "accept-gap", text: "Go on behind the gap", act: () => void this.#acceptGap() }, again, dismiss];
+  }
+
+  /** The pressed button disappears, so the focus moves to the one that undoes it. */
+  #setDismissed(isDismissed: boolean): void {
+    this.#isDismissed = isDismissed;
+    if (!this.#hasStopped) this.#refusal = null;
+    this.#drawNow();
+    if (this.#hasStopped) byTestId(isDismissed ? "show-why" : "dismiss").focus();
   }
 
   /** A reader behind the signed floor goes on from there: what is missing becomes an item of its own. */
@@ -240,6 +276,8 @@ class Page {
   }
 
   #tryAgain(): void {
+    // A second press comes before the button has gone.
+    if (!this.#hasEnded) return;
     this.#refusal = null;
     void this.#follow(this.#model.lastItem);
     this.draw();
@@ -358,7 +396,7 @@ async function main(): Promise<void> {
   const start = async (setup: Setup) => {
     await page?.close();
     page = await open(setup, holder);
-    void page.run().catch(failed);
+    void page.run();
   };
 
   const kept = remembered(asked);
@@ -370,13 +408,13 @@ async function main(): Promise<void> {
       if (!current || current.info.streamId !== setup.info.streamId || current.info.context !== setup.info.context) {
         await start(setup);
       }
-      view.drawNotice(null);
+      drawNotice(null);
       return;
     } catch (thrown) {
       if (thrown instanceof RemudaError) throw thrown;
       if (!page) {
         view.drawConnection(null, false, 0);
-        view.drawNotice(`${asked.node} does not answer (${String(thrown)}). Nothing is stored for it yet; trying again.`);
+        drawNotice(`${asked.node} does not answer (${String(thrown)}). Nothing is stored for it yet; trying again.`);
       }
       await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
     }
@@ -385,7 +423,8 @@ async function main(): Promise<void> {
 
 function failed(thrown: unknown): void {
   const failure = RemudaError.from(thrown).toFailure();
-  view.drawRefusal({ failure, held: null, batchesSince: 0, times: 1 }, null, { again: null, acceptGap: null, dismiss: () => location.reload() });
+  view.drawStopped();
+  view.drawRefusal({ failure, held: null, batchesSince: 0, times: 1 }, null, [RELOAD]);
 }
 
 main().catch(failed);

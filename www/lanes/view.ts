@@ -1,30 +1,27 @@
 /** Drawing the model. Everything that tests read is in `data-` attributes. */
-import type { Boundary, Failure, Place, Role, Status } from "remuda";
+import type { Boundary, Failure, Place, Role, Status, SubscriptionStatus } from "remuda";
 import { byTestId, digest, element, facts, graphic, grouped, say } from "../shared/dom.js";
+import { button, chip, type Tone } from "../shared/source-view.js";
 import type { LaneModel, Link, Model, OwnRecord } from "./model.js";
 import { BARS, textOf } from "./model.js";
 import type { Info } from "./setup.js";
 
-type Tone = "good" | "wait" | "bad" | "quiet";
-
-function chip(id: string, state: string, tone: Tone, text: string): void {
-  const where = byTestId(id);
-  where.dataset["state"] = state;
-  where.dataset["tone"] = tone;
-  say(where.firstElementChild!, text);
+export function drawStopped(): void {
+  chip("connection", "stopped", "bad", "stopped");
 }
 
-export function drawConnection(status: Status | null, isOnline: boolean, nowMs: number): void {
+export function drawConnection(status: Status | null, isOnline: boolean, nowMs: number, state?: SubscriptionStatus["state"]): void {
   if (!status) return chip("connection", isOnline ? "connecting" : "offline", "wait", isOnline ? "connecting" : "offline");
   const { connection, retryAtMs, transport } = status;
   if (connection === "open") {
+    if (state === "stalled") return chip("connection", state, "wait", "checkpoint overdue");
+    if (state === "re-entering") return chip("connection", state, "wait", "asking again");
     return chip("connection", "open", "good", transport === "web-socket" ? "live, WebSocket" : "live, long-poll");
   }
   if (!isOnline || connection === "waiting") {
     const seconds = retryAtMs === null ? 0 : Math.ceil((retryAtMs - nowMs) / 1000);
     return chip("connection", "offline", "wait", seconds > 0 ? `offline, again in ${seconds} s` : "offline");
   }
-  if (connection === "closed") return chip("connection", "closed", "quiet", "closed");
   chip("connection", connection, "wait", "connecting");
 }
 
@@ -41,14 +38,9 @@ export function drawStorage(storage: Status["storage"]): void {
   chip("storage", storage, ...STORAGE[storage]);
 }
 
-export function drawRole(role: Role): void {
+export function drawRole(role: Role, hasStopped: boolean): void {
+  if (hasStopped) return chip("role", role, "quiet", "nothing is received");
   chip("role", role, role === "owner" ? "good" : "quiet", role === "owner" ? "this tab connects" : "another tab connects");
-}
-
-export function drawNotice(text: string | null): void {
-  const where = byTestId("notice");
-  where.hidden = text === null;
-  say(where, text ?? "");
 }
 
 export function drawFigures(model: Model, waiting: number, isCounted: boolean): void {
@@ -344,18 +336,18 @@ export interface Refusal {
   times: number;
 }
 
-interface Actions {
-  again: (() => void) | null;
-  /** Where a signed floor says what is gone. */
-  acceptGap: (() => void) | null;
-  dismiss: () => void;
+/** A button of a refusal. */
+export interface Action {
+  id: string;
+  text: string;
+  act: () => void;
 }
 
-export function drawRefusal(refusal: Refusal | null, boundary: Boundary | null, actions: Actions): void {
+export function drawRefusal(refusal: Refusal | null, boundary: Boundary | null, actions: Action[]): void {
   const where = byTestId("failure");
+  drawActions(actions);
   if (!refusal) {
     where.hidden = true;
-    where.replaceChildren();
     return;
   }
   const { failure, held, batchesSince, times } = refusal;
@@ -370,20 +362,14 @@ export function drawRefusal(refusal: Refusal | null, boundary: Boundary | null, 
     heldRevision: String(held?.revision ?? ""),
     times: String(times),
   };
-  const key = JSON.stringify([data, batchesSince, actions.again !== null, boundary?.revision.toString()]);
+  const key = JSON.stringify([data, batchesSince, boundary?.revision.toString()]);
   if (where.dataset["key"] === key && !where.hidden) return;
   where.dataset["key"] = key;
   Object.assign(where.dataset, data);
   where.hidden = false;
   const plane = PLANES[failure.code.split("/")[0] ?? ""] ?? "Refused";
   const row = (term: string, ...value: (Node | string)[]) => element("div", {}, element("dt", {}, term), element("dd", {}, ...value));
-  const dismiss = element("button", { type: "button", class: "plain" }, "Dismiss");
-  dismiss.addEventListener("click", actions.dismiss);
-  const again = actions.again && element("button", { type: "button", class: "plain", "data-testid": "again" }, "Try again from the position");
-  if (again) again.addEventListener("click", actions.again!);
-  const accept = actions.acceptGap && element("button", { type: "button", class: "plain", "data-testid": "accept-gap" }, "Go on behind the gap");
-  if (accept) accept.addEventListener("click", actions.acceptGap!);
-  where.replaceChildren(
+  byTestId("failure-report").replaceChildren(
     element("h2", { id: "failure-title" }, `${plane}: `, element("code", {}, failure.code)),
     element("p", { class: "meaning" }, sentence(failure.meaning)),
     element(
@@ -396,8 +382,17 @@ export function drawRefusal(refusal: Refusal | null, boundary: Boundary | null, 
         hasMoved ? `was ${name(held)}; ${grouped(batchesSince)} batches verified since` : `did not move: ${name(held)}`,
       ),
     ),
-    element("p", { class: "actions" }, accept, again, dismiss),
   );
+}
+
+let drawnActions: Action[] = [];
+
+/** The report changes with each batch. Its buttons stay, and so does the keyboard's focus. */
+function drawActions(actions: Action[]): void {
+  const isSame = actions.length === drawnActions.length && actions.every(({ id }, index) => id === drawnActions[index]!.id);
+  drawnActions = actions;
+  if (isSame) return;
+  byTestId("failure-actions").replaceChildren(...actions.map(({ id, text }, index) => button(text, () => drawnActions[index]!.act(), id)));
 }
 
 function sentence(text: string): string {

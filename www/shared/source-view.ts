@@ -26,7 +26,8 @@ export function drawStorage(storage: "ready" | "evicted" | "memory"): void {
   else chip("storage", storage, storage === "memory" ? "wait" : "bad", storage === "memory" ? "memory only" : "storage evicted");
 }
 
-export function drawRole(role: Role): void {
+export function drawRole(role: Role, hasStopped: boolean): void {
+  if (hasStopped) return chip("role", role, "quiet", "nothing is received");
   chip("role", role, role === "owner" ? "good" : "quiet", role === "owner" ? "this tab follows" : "another tab follows");
 }
 
@@ -54,6 +55,12 @@ export function drawFailure(failure: Failure | null, held: string, again: (() =>
     element("dl", {}, row("Rule", failure.rule || "–"), row("What to do", REMEDIES[failure.remedy] ?? failure.remedy), row("Durable position", held)),
     element("p", { class: "actions" }, again && button("Try again from the position", again, "again")),
   );
+}
+
+/** Shows why the page could not start. */
+export function drawFailedStart(failure: Failure): void {
+  chip("state", "failed", "bad", "stopped");
+  drawFailure(failure, "–", () => location.reload());
 }
 
 /** A name of the wire keeps its first letter. */

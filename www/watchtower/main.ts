@@ -3,8 +3,9 @@ import type { Failure } from "remuda";
 import type { Feed, FeedItem, FeedStatus, KeyEntry } from "remuda/watchtower";
 import { RemudaError, openFeed } from "remuda/watchtower";
 import { byTestId, digest, element, facts, grouped, say } from "../shared/dom.js";
+import { attempt, onPublish } from "../shared/publish-form.js";
 import type { Tone } from "../shared/source-view.js";
-import { Newest, badge, button, chip, drawFailure, drawNotice, drawRole, drawStorage, json, readable, row } from "../shared/source-view.js";
+import { Newest, badge, button, chip, drawFailedStart, drawFailure, drawNotice, drawRole, drawStorage, json, readable, row } from "../shared/source-view.js";
 import type { Purchase } from "./purchase.js";
 
 /** Rows that are drawn; the rest stays in the database. */
@@ -47,6 +48,7 @@ class Page {
   readonly #rows = new Newest("items", SHOWN);
   #stored = 0n;
   #gaps = 0n;
+  #verified = 0n;
   #last: Extract<FeedItem, { kind: "message" }> | null = null;
   #lastSequence: bigint | null = null;
   #equivocation: Uint8Array | null = null;
@@ -58,13 +60,8 @@ class Page {
     this.#feed = feed;
     this.#info = info;
     this.#listen();
-    byTestId("publish").addEventListener("submit", (event) => {
-      event.preventDefault();
-      const text = byTestId<HTMLInputElement>("publish-text");
-      void this.#attempt(() => json(`${node}/demo/watchtower/${stream === null ? "publish" : "paid"}`, { text: text.value }));
-      text.value = "";
-    });
-    byTestId("rotate").addEventListener("click", () => void this.#attempt(() => json(`${node}/demo/watchtower/rotate`, {})));
+    onPublish((text) => json(`${node}/demo/watchtower/${stream === null ? "publish" : "paid"}`, { text }));
+    byTestId("rotate").addEventListener("click", () => void attempt("Changing the key failed.", () => json(`${node}/demo/watchtower/rotate`, {})));
     byTestId("publish").hidden = stream !== null && stream !== DEMO_PAID;
     byTestId("rotate").hidden = stream !== null;
     say(byTestId("where"), `node ${node} · stream ${info.streamId} · database ${database}`);
@@ -80,7 +77,8 @@ class Page {
 
   /** A pinned feed stops at a new key. It is opened again if the publisher confirms that key. */
   async #takeNewKeys(): Promise<boolean> {
-    const { info } = await find();
+    let info = this.#info;
+    await attempt("Asking the publisher for its keys failed.", async () => ({ info } = await find()));
     if (info.schedule.length <= this.#info.schedule.length) return false;
     await this.#feed.close();
     [this.#feed, this.#info] = [await open(info), info];
@@ -97,7 +95,8 @@ class Page {
         return;
       } catch (thrown) {
         const { failure } = this.#feed.status;
-        if (isPinned && failure?.code === "watchtower/key-schedule" && (await this.#takeNewKeys())) continue;
+        const hasUnknownKey = isPinned && failure?.code === "watchtower/key-schedule";
+        if (hasUnknownKey && (await this.#takeNewKeys())) continue;
         this.#failure = failure ?? RemudaError.from(thrown).toFailure();
         this.draw();
         await this.#wentOn();
@@ -127,6 +126,7 @@ class Page {
       this.#rows.add(row("item", data, `${item.first}–${item.last}`, text, badge("waiting", "gap")));
     } else {
       this.#last = item;
+      this.#countThrough(item.sequence);
       const data = { kind: "message", sequence: String(item.sequence), signingKey: String(item.signingKeyId) };
       const sealed = item.keyEpoch === null ? "" : `, opened with the key of epoch ${item.keyEpoch}`;
       const isSkipped = item.unopened === "watchtower/access-required";
@@ -138,12 +138,10 @@ class Page {
     this.draw();
   }
 
-  async #attempt(act: () => Promise<unknown>): Promise<void> {
-    try {
-      await act();
-    } catch (thrown) {
-      drawNotice(String(thrown));
-    }
+  /** Every sequence up to a stored position was verified or reported lost. `status.verified` starts again with each visit. */
+  #countThrough(sequence: bigint): void {
+    const verified = sequence - this.#gaps;
+    if (verified > this.#verified) this.#verified = verified;
   }
 
   // --- drawing
@@ -159,11 +157,16 @@ class Page {
     const { status, role } = this.#feed;
     const standing = await this.#feed.standing().catch(() => null);
     if (standing) this.#lastSequence = standing.lastSequence;
-    const [tone, text]: [Tone, string] = status.unreachable === null ? STATES[status.state] : ["wait", "no answer, asking again"];
-    chip("state", status.state, tone, text);
+    // The position also covers messages that the filter did not store. Its gaps are known once every item is drawn.
+    if (standing && standing.lastItem <= this.#stored) this.#countThrough(standing.lastSequence ?? 0n);
+    const state = this.#failure ? "failed" : status.state;
+    const [tone, text]: [Tone, string] = status.unreachable === null || state === "failed" ? STATES[state] : ["wait", "no answer, asking again"];
+    chip("state", state, tone, text);
     drawStorage(status.storage);
-    drawRole(role);
-    say(byTestId("verified"), grouped(status.verified));
+    drawRole(role, state === "failed");
+    const verified = byTestId("verified");
+    verified.dataset["thisVisit"] = String(status.verified);
+    say(verified, grouped(this.#verified));
     const stored = byTestId("stored");
     stored.dataset["item"] = String(standing?.lastItem ?? this.#stored);
     say(stored, grouped(standing?.lastItem ?? this.#stored));
@@ -188,7 +191,7 @@ class Page {
       const epoch = missingEpochs[0]!;
       drawNotice(
         `${status.pending} messages are sealed under epoch ${epoch} and wait, in order, for its key.`,
-        button("Get the key from the demo", () => void this.#attempt(() => this.#giveKey(epoch)), "give-key"),
+        button("Get the key from the demo", () => void attempt("Getting the key failed.", () => this.#giveKey(epoch)), "give-key"),
       );
     } else {
       drawNotice(null);
@@ -283,4 +286,4 @@ async function main(): Promise<void> {
   }
 }
 
-main().catch((thrown: unknown) => drawFailure(RemudaError.from(thrown).toFailure(), "–", () => location.reload()));
+main().catch((thrown: unknown) => drawFailedStart(RemudaError.from(thrown).toFailure()));

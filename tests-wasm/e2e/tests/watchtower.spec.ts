@@ -35,7 +35,7 @@ test("a feed is followed, across a new key and a reload", { tag: "@quick" }, asy
   await page.reload();
   await expect(first).toContainText("after a rotation");
   await expect(page.getByTestId("state")).toHaveAttribute("data-state", "following");
-  await expect(page.getByTestId("verified"), "what is stored is not verified twice").toHaveText("0");
+  await expect(page.getByTestId("verified"), "what is stored is not verified twice").toHaveAttribute("data-this-visit", "0");
   await expect(page.getByTestId("failure")).toBeHidden();
 });
 
