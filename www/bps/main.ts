@@ -136,7 +136,7 @@ class Page {
     drawFailure(failure, held, () => location.reload());
     const ended = status.state === "waiting" ? status.lastEnd : null;
     const unsent = sender?.queued ? ` Keep it open: ${grouped(sender.queued)} of your updates still wait to be sent.` : "";
-    drawNotice(ended && `${ended.code}: ${ended.meaning}. The page connects again by itself.${unsent}`);
+    drawNotice(ended && `${ended.code}: ${ended.meaning.replace(/\.$/, "")}. The page connects again by itself.${unsent}`);
   }
 }
 

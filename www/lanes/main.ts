@@ -1,8 +1,10 @@
 /** The lanes page: connects, draws what is stored, then what comes. */
 import type { Boundary, Failure, FailureEvent, HolderKey, Item, Remuda, Subscription, SubscriptionStatus } from "remuda";
 import { RemudaError, connect, holderKey } from "remuda";
+import { save } from "../audit/save.js";
 import { byTestId, element, grouped, say } from "../shared/dom.js";
 import { button, drawNotice } from "../shared/source-view.js";
+import { LieControl } from "./lies.js";
 import type { OwnRecord } from "./model.js";
 import { Model, textOf } from "./model.js";
 import { line, recount, stored } from "./recount.js";
@@ -30,6 +32,7 @@ class Page {
   readonly #remuda: Remuda;
   readonly #subscription: Subscription;
   readonly #model: Model;
+  readonly #lies: LieControl;
   readonly #end = new AbortController();
   #key = "";
   /** The position as the database has it. */
@@ -42,6 +45,7 @@ class Page {
   #told: { text: string; atMs: number } | null = null;
   #hasEnded = false;
   #hasStarted = false;
+  #wasOpen = false;
   #isCounted = false;
   #timer: ReturnType<typeof setTimeout> | null = null;
   #lastDrawMs = 0;
@@ -52,6 +56,7 @@ class Page {
     this.#model = new Model(chosenLanes(asked, setup.info));
     this.#subscription = remuda.subscribe(subscription(asked, setup.info));
     const { signal } = this.#end;
+    this.#lies = new LieControl(asked.node, { onChange: () => this.draw(), onEnd: () => this.#continue(), signal });
     remuda.addEventListener("status", () => this.draw(), { signal });
     remuda.addEventListener("role", () => this.draw(), { signal });
     remuda.addEventListener(
@@ -195,6 +200,7 @@ class Page {
   }
 
   async #show(failure: Failure): Promise<void> {
+    if (failure.evidence) void this.#lies.refresh();
     const known = this.#refusal;
     if (known?.failure.atMs !== failure.atMs) this.#isDismissed = false;
     if (known?.failure.code === failure.code && known.failure.meaning === failure.meaning) {
@@ -228,6 +234,9 @@ class Page {
     const model = this.#model;
     const now = Date.now();
     void this.#readPosition();
+    // A provider that has restarted tells no lie.
+    if (status.connection === "open" && !this.#wasOpen) void this.#lies.refresh();
+    this.#wasOpen = status.connection === "open";
     if (this.#hasStopped) view.drawStopped();
     else view.drawConnection(status, navigator.onLine, now, this.#status?.state);
     if (this.#told && now - this.#told.atMs > TOLD_MS) this.#told = null;
@@ -243,6 +252,8 @@ class Page {
     view.drawEpochs(model, this.#boundary);
     view.drawOwn(model, (own) => void this.#appendAgain(own).catch((thrown) => this.#show(RemudaError.from(thrown).toFailure())));
     view.drawRefusal(this.#isDismissed ? null : this.#refusal, this.#boundary, this.#actions());
+    // On a phone the refusal is out of sight of the button that asked for it.
+    if (this.#refusal && !this.#isDismissed && this.#lies.takeRequest()) byTestId("failure").focus();
     // Before the first batch a record could be durable ahead of where the subscription begins, and would never be shown so.
     byTestId<HTMLButtonElement>("append-send").disabled = this.#boundary === null && this.#status?.state !== "live";
     document.body.dataset["subscription"] = this.#hasEnded ? "failed" : (this.#status?.state ?? "");
@@ -250,11 +261,33 @@ class Page {
 
   #actions(): Action[] {
     const dismiss = { id: "dismiss", text: "Dismiss", act: () => this.#setDismissed(true) };
-    if (!this.#hasStopped) return [dismiss];
-    if (!this.#hasStarted || !this.#hasEnded || this.#remuda.status.connection === "closed") return [RELOAD, dismiss];
+    return [...this.#evidenceActions(), ...this.#waysOut(), dismiss];
+  }
+
+  #evidenceActions(): Action[] {
+    const evidence = this.#refusal?.failure.evidence;
+    if (!evidence) return [];
+    return [{ id: "save-evidence", text: "Save the evidence for the auditor", act: () => save("evidence.audit", new Blob([evidence])) }];
+  }
+
+  #waysOut(): Action[] {
+    if (this.#lies.isLying) return [{ id: "end-lie", text: "End the lie and continue", act: () => void this.#lies.end() }];
+    if (!this.#hasStopped) return [];
+    if (this.#needsReload) return [RELOAD];
     const again = { id: "again", text: "Try again from the position", act: () => this.#tryAgain() };
-    if (this.#refusal?.failure.code !== "provider/cursor-too-old") return [again, dismiss];
-    return [{ id: "accept-gap", text: "Go on behind the gap", act: () => void this.#acceptGap() }, again, dismiss];
+    if (this.#refusal?.failure.code !== "provider/cursor-too-old") return [again];
+    return [{ id: "accept-gap", text: "Go on behind the gap", act: () => void this.#acceptGap() }, again];
+  }
+
+  get #needsReload(): boolean {
+    return !this.#hasStarted || this.#remuda.status.connection === "closed";
+  }
+
+  /** Follows the stream again after a lie has ended. */
+  #continue(): void {
+    if (this.#needsReload) return location.reload();
+    this.#tryAgain();
+    byTestId("lie-toggle").focus();
   }
 
   /** The pressed button disappears, so the focus moves to the one that undoes it. */

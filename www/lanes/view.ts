@@ -1,5 +1,6 @@
 /** Drawing the model. Everything that tests read is in `data-` attributes. */
 import type { Boundary, Failure, Place, Role, Status, SubscriptionStatus } from "remuda";
+import { explain } from "remuda/inspect";
 import { byTestId, digest, element, facts, graphic, grouped, say } from "../shared/dom.js";
 import { button, chip, type Tone } from "../shared/source-view.js";
 import type { LaneModel, Link, Model, OwnRecord } from "./model.js";
@@ -371,11 +372,11 @@ export function drawRefusal(refusal: Refusal | null, boundary: Boundary | null, 
   const row = (term: string, ...value: (Node | string)[]) => element("div", {}, element("dt", {}, term), element("dd", {}, ...value));
   byTestId("failure-report").replaceChildren(
     element("h2", { id: "failure-title" }, `${plane}: `, element("code", {}, failure.code)),
-    element("p", { class: "meaning" }, sentence(failure.meaning)),
+    element("p", { class: "meaning" }, failure.evidence ? caught(failure) : sentence(failure.meaning)),
     element(
       "dl",
       {},
-      row("Rule", failure.rule || "–"),
+      row("Rule", failure.rule || "–", ...(failure.evidence ? [element("p", { class: "fine" }, sentence(failure.meaning))] : [])),
       row("What to do", REMEDIES[failure.remedy] ?? failure.remedy),
       row(
         "Durable position",
@@ -383,6 +384,10 @@ export function drawRefusal(refusal: Refusal | null, boundary: Boundary | null, 
       ),
     ),
   );
+}
+
+function caught({ code, meaning }: Failure): string {
+  return `${explain(code, meaning)} This browser caught it, refused that answer and kept the evidence.`;
 }
 
 let drawnActions: Action[] = [];

@@ -66,7 +66,7 @@ export function drawFailedStart(failure: Failure): void {
 /** A name of the wire keeps its first letter. */
 function sentence(meaning: string): string {
   const isName = /^\w*_/.test(meaning);
-  return `${isName ? meaning.charAt(0) : meaning.charAt(0).toUpperCase()}${meaning.slice(1)}.`;
+  return `${isName ? meaning.charAt(0) : meaning.charAt(0).toUpperCase()}${meaning.slice(1).replace(/\.$/, "")}.`;
 }
 
 export function button(text: string, act: () => void, testId?: string): HTMLButtonElement {

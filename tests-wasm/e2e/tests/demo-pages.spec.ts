@@ -29,9 +29,11 @@ test("the first page says that it has stopped, also after Dismiss, and can conti
   provide,
 }) => {
   const provider = await provide({ control: true, writer: 10 });
-  const lanes = await Lanes.open(page, provider);
+  // With pages from elsewhere, the page cannot end the lie itself.
+  const pages = await provide({ writer: 0 });
+  const lanes = await Lanes.open(page, pages, { node: provider.url });
   await lanes.pass(3);
-  const second = await Lanes.open(await context.newPage(), provider);
+  const second = await Lanes.open(await context.newPage(), pages, { node: provider.url });
   await second.pass(3);
   await provider.control("lies", { lies: ["wrong-key"], after: 0 });
   for (const tab of [second, lanes]) {

@@ -1,0 +1,86 @@
+/** On the first page, a visitor makes the provider lie and takes the evidence to the auditor. */
+import { join } from "node:path";
+import { expectUsable } from "../support/demo-pages.js";
+import { expect, expectWhole, Lanes, SCREENS, test } from "../support/test.js";
+
+const LIES = [
+  ["Sign a broken history", "A checkpoint does not follow the one before it", "signed a broken history"],
+  ["Withhold a record", "some were withheld", "violation found"],
+  ["Sign with another key", "A signature was not made by the key", "violation found"],
+] as const;
+
+test("each lie is caught in plain words, and the auditor finds it in the evidence", async ({
+  page,
+  context,
+  provide,
+}) => {
+  const provider = await provide({ control: true, writer: 20 });
+  const lanes = await Lanes.open(page, provider);
+  for (const [label, words, verdict] of LIES) {
+    await lanes.pass(await lanes.item());
+    await lanes.part("lie-kind").selectOption({ label });
+    await page.getByRole("button", { name: "Make the provider lie" }).press("Enter");
+    await expect(lanes.part("failure")).toContainText(words);
+    await expect(lanes.part("failure")).toBeFocused();
+    await expect(lanes.part("connection")).toHaveText("stopped");
+
+    const [download] = await Promise.all([page.waitForEvent("download"), lanes.part("save-evidence").press("Enter")]);
+    const auditor = await context.newPage();
+    await auditor.goto(`${provider.url}/audit.html`);
+    await auditor.getByTestId("file").setInputFiles(await download.path());
+    await expect(auditor.getByTestId("verdict")).toHaveAttribute("data-result", "violations");
+    await expect(auditor.getByTestId("verdict-title")).toContainText(verdict);
+    await auditor.close();
+
+    await lanes.part("end-lie").press("Enter");
+    await expect(lanes.part("failure")).toBeHidden();
+    await expect(lanes.part("connection")).toHaveAttribute("data-tone", "good");
+  }
+  await lanes.pass(await lanes.item());
+  expectWhole((await lanes.export()).items);
+});
+
+test("a picture of a caught lie, which outlives a reload and can then be ended", async ({ page, provide }) => {
+  await page.setViewportSize({ width: 360, height: 640 });
+  const lanes = await Lanes.open(page, await provide({ control: true, writer: 20 }));
+  await lanes.pass(80);
+  await lanes.part("lie-toggle").click();
+  await expect(lanes.part("failure").getByRole("heading")).toBeInViewport();
+  await expect(lanes.part("end-lie")).toBeVisible();
+  await page.setViewportSize({ width: 1120, height: 700 });
+  await page.getByRole("heading", { level: 1 }).click();
+  await page.screenshot({ path: join(SCREENS, "caught-lie.png") });
+  await expectUsable(page, "lie");
+
+  await page.reload();
+  await expect(lanes.part("end-lie")).toBeVisible();
+  const held = Number((await lanes.position()).item);
+  await page.getByRole("button", { name: "End the lie", exact: true }).click();
+  await lanes.pass(held);
+  await expect(lanes.part("failure")).toBeHidden();
+});
+
+test("only the page's own provider, with control and without other streams, is offered for a lie", async ({
+  page,
+  provide,
+}) => {
+  const [controlled, other] = [await provide({ control: true }), await provide({ control: true })];
+  const expectNoControl = async (lanes: Lanes): Promise<void> => {
+    await lanes.pass(10);
+    await lanes.pass((await lanes.item()) + 10);
+    await expect(lanes.part("lie")).toBeHidden();
+  };
+  await expectNoControl(await Lanes.open(page, controlled, { node: other.url }));
+  await expectNoControl(await Lanes.open(page, await provide()));
+
+  // An application creates its stream while the page is open.
+  const lanes = await Lanes.open(page, controlled);
+  await expect(lanes.part("lie")).toBeVisible();
+  await page.route("**/demo/info", async (route) => {
+    const info = await (await route.fetch()).json();
+    await route.fulfill({ json: { ...info, streams: [{ streamId: "ab".repeat(32), hasEnded: false }] } });
+  });
+  await lanes.part("lie-toggle").click();
+  await expectNoControl(lanes);
+  expect(await (await fetch(`${controlled.url}/demo/info`)).json()).toMatchObject({ lies: [] });
+});
