@@ -1,6 +1,7 @@
 /** The auditor on a web server. It also records providers, has samples, and takes the wiki's requests. */
-import { takeAuditRequest } from "../shared/audit-request.js";
+import { type AuditRequest, takeAuditRequest } from "../shared/audit-request.js";
 import { byTestId, element } from "../shared/dom.js";
+import { onEvidence } from "../shared/evidence-request.js";
 import { keepOffline } from "../shared/offline/keep.js";
 import { chip } from "../shared/source-view.js";
 import { exportSamplesView } from "./export-samples.js";
@@ -19,10 +20,7 @@ function tryOut(sample: Sample): void {
   );
 }
 
-/** The team wiki opens this page with its access endpoint and its trust root. */
-function startRequestedAudit(): void {
-  const request = takeAuditRequest();
-  if (!request) return;
+function setTrustRoot(request: Pick<AuditRequest, "providerKey" | "authority" | "streamId" | "context">): void {
   const values = {
     "trust-key": request.providerKey,
     "trust-authority": request.authority,
@@ -31,11 +29,22 @@ function startRequestedAudit(): void {
   };
   for (const [id, value] of Object.entries(values)) byTestId<HTMLInputElement>(id).value = value;
   byTestId<HTMLFormElement>("trust-form").requestSubmit();
+}
+
+/** The team wiki opens this page with its access endpoint and its trust root. */
+function startRequestedAudit(): void {
+  const request = takeAuditRequest();
+  if (!request) return;
+  setTrustRoot(request);
   void (request.exported ? exportWiki : auditWikiHistory)(request, open);
 }
 
 setUpWatching(open);
 startRequestedAudit();
+onEvidence((request) => {
+  setTrustRoot(request);
+  void open({ files: [{ name: "evidence.audit", blob: new Blob([request.evidence]) }] });
+});
 loadSamples().then(
   (samples) => byTestId("samples").replaceChildren(samplesView(samples, tryOut, exportSamplesView(open))),
   () =>

@@ -3,6 +3,7 @@ import type { Boundary, Failure, FailureEvent, HolderKey, Item, Remuda, Subscrip
 import { RemudaError, connect, holderKey } from "remuda";
 import { save } from "../audit/save.js";
 import { byTestId, element, grouped, say } from "../shared/dom.js";
+import { openEvidence } from "../shared/evidence-request.js";
 import { button, drawNotice } from "../shared/source-view.js";
 import { LieControl } from "./lies.js";
 import type { OwnRecord } from "./model.js";
@@ -267,7 +268,16 @@ class Page {
   #evidenceActions(): Action[] {
     const evidence = this.#refusal?.failure.evidence;
     if (!evidence) return [];
-    return [{ id: "save-evidence", text: "Save the evidence for the auditor", act: () => save("evidence.audit", new Blob([evidence])) }];
+    const { providerKey, authority, streamId, context } = this.#setup.info;
+    const open = () => {
+      if (openEvidence({ evidence, providerKey, authority, streamId, context })) return;
+      this.#told = { text: "The browser blocked the auditor’s tab. Allow pop-ups, or save the evidence and open it there.", atMs: Date.now() };
+      this.draw();
+    };
+    return [
+      { id: "open-evidence", text: "Open the evidence in the auditor", act: open },
+      { id: "save-evidence", text: "Save the evidence", act: () => save("evidence.audit", new Blob([evidence])) },
+    ];
   }
 
   #waysOut(): Action[] {

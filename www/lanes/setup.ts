@@ -6,6 +6,7 @@ export interface Info {
   context: string;
   streamId: string;
   providerKey: string;
+  authority: string;
   /** Where the provider is dialled without TLS: for long-poll, and for a WebSocket. */
   endpoint: string;
   webSocket: string;

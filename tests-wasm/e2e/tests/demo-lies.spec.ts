@@ -1,10 +1,10 @@
 /** On the first page, a visitor makes the provider lie and takes the evidence to the auditor. */
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { expectUsable } from "../support/demo-pages.js";
 import { expect, expectWhole, Lanes, SCREENS, test } from "../support/test.js";
 
 const LIES = [
-  ["Sign a broken history", "A checkpoint does not follow the one before it", "signed a broken history"],
+  ["Sign a broken history", "A checkpoint does not follow the one before it", "The provider signed a broken history"],
   ["Withhold a record", "some were withheld", "violation found"],
   ["Sign with another key", "A signature was not made by the key", "violation found"],
 ] as const;
@@ -24,11 +24,14 @@ test("each lie is caught in plain words, and the auditor finds it in the evidenc
     await expect(lanes.part("failure")).toBeFocused();
     await expect(lanes.part("connection")).toHaveText("stopped");
 
-    const [download] = await Promise.all([page.waitForEvent("download"), lanes.part("save-evidence").press("Enter")]);
-    const auditor = await context.newPage();
-    await auditor.goto(`${provider.url}/audit.html`);
-    await auditor.getByTestId("file").setInputFiles(await download.path());
+    const [auditor] = await Promise.all([context.waitForEvent("page"), lanes.part("open-evidence").press("Enter")]);
     await expect(auditor.getByTestId("verdict")).toHaveAttribute("data-result", "violations");
+    await expect(auditor.getByTestId("verdict-title")).toContainText(verdict);
+
+    const [download] = await Promise.all([page.waitForEvent("download"), lanes.part("save-evidence").press("Enter")]);
+    await auditor.getByTestId("again").click();
+    await auditor.getByTestId("file").setInputFiles(await download.path());
+    await expect(auditor.getByTestId("verdict")).toContainText(basename(await download.path()));
     await expect(auditor.getByTestId("verdict-title")).toContainText(verdict);
     await auditor.close();
 
