@@ -32,7 +32,8 @@ export async function* readItems(
   const done = new AbortController();
   const items = itemsOf(subscription, done.signal);
   const unseal = keyWait(remuda, subscription);
-  const check = waitsForAuthors && remuda.session.authors?.source.fetch ? authorWait(subscription, signal) : null;
+  const canWait = waitsForAuthors && remuda.session.authors?.source.fetch;
+  const check = canWait ? authorWait(remuda, subscription, AbortSignal.any([signal, done.signal])) : null;
   const leave = (): void => void items.return();
   signal.addEventListener("abort", leave);
   try {
@@ -75,13 +76,22 @@ function keyWait(remuda: Remuda, subscription: Subscription): (item: Item) => Pr
 export const isUnchecked = (item: Item): boolean =>
   "record" in item && item.authorship === "unchecked" && Boolean(item.payload);
 
-/** Reads an unchecked record again once the client is connected, because a connected read waits for certificates. */
-function authorWait(subscription: Subscription, signal: AbortSignal): (item: Item) => Promise<Item> {
+/**
+ * Reads an unchecked record again once the client is connected, because a connected read waits for certificates.
+ * An iteration that starts offline does not wait. One stored record of an unknown key would hide all later ones.
+ */
+function authorWait(remuda: Remuda, subscription: Subscription, signal: AbortSignal): (item: Item) => Promise<Item> {
+  let wasConnected = false;
+  const noteStatus = (): void => {
+    wasConnected ||= remuda.status.connection === "open";
+  };
+  remuda.addEventListener("status", noteStatus, { signal });
+  noteStatus();
   /** The next records usually lack the same certificate, so one read serves a page of them. */
   let page = new Map<bigint, Item>();
   return async (first) => {
     let item = page.get(first.item) ?? first;
-    while (isUnchecked(item)) {
+    while (wasConnected && isUnchecked(item)) {
       await subscription.whenConnected(signal);
       const items = await subscription.read(first.item - 1n, PAGE_BYTES, { signal });
       page = new Map(items.map((it) => [it.item, it]));
