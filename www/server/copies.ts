@@ -16,6 +16,8 @@ const LOW_CLIENT_IDS = 1 << 16;
 export interface Spaces {
   /** In the order in which they are searched. */
   ids: string[];
+  /** The spaces that an owner has deleted for good. */
+  deletedIds: string[];
   /** Resolves once the space's tree is read. */
   open(id: string): Promise<SpaceClient>;
 }
@@ -25,6 +27,10 @@ export interface Copy {
   client: SpaceClient;
   page: Page;
 }
+
+/** The copy went with its space. */
+export const IN_DELETED_SPACE = "in-deleted-space";
+type Found = Copy | typeof IN_DELETED_SPACE | null;
 
 interface Forwarding {
   space: string;
@@ -39,10 +45,10 @@ export class Copies {
   }
 
   /** Follows the page through its later moves. Null if no space has it. */
-  async find(spaces: Spaces, source: SpaceClient, original: Page): Promise<Copy | null> {
+  async find(spaces: Spaces, source: SpaceClient, original: Page): Promise<Found> {
     const passed = new Set([original.lane]);
     let copy = await this.#next(spaces, source, original);
-    while (copy?.page.hasLeft && !copy.page.isDeleted) {
+    while (copy !== IN_DELETED_SPACE && copy?.page.hasLeft && !copy.page.isDeleted) {
       if (passed.has(copy.page.lane)) return null;
       passed.add(copy.page.lane);
       copy = await this.#next(spaces, copy.client, copy.page);
@@ -59,11 +65,13 @@ export class Copies {
     return Buffer.from(sealed).toString("base64");
   }
 
-  async #next(spaces: Spaces, source: SpaceClient, { lane }: Page): Promise<Copy | null> {
+  async #next(spaces: Spaces, source: SpaceClient, { lane }: Page): Promise<Found> {
     const sealed = source.catalog.copied(lane)?.forwarding;
     if (!sealed) return search(spaces, lane);
     const text = Buffer.from(this.#cipher(lane).decrypt(Buffer.from(sealed, "base64"))).toString();
     const { space, entry }: Forwarding = JSON.parse(text);
+    // The page may have moved on before that space was deleted.
+    if (spaces.deletedIds.includes(space)) return (await search(spaces, entry.lane)) ?? IN_DELETED_SPACE;
     if (!spaces.ids.includes(space)) return null;
     const client = await spaces.open(space);
     if (!client.catalog.page(entry.lane)) await restoreEntry(client, entry);

@@ -1,9 +1,9 @@
 /** Opens spaces as their owner, for moves, erasures and guest links. The tasks of one space share its client and its tree. */
 import type { StreamAdmin } from "remuda/admin";
+import { whenCurrent } from "../wiki/heads.js";
 import { type Move, movePages } from "../wiki/sharing/move-pages.js";
 import { openTree, SpaceClient } from "../wiki/sharing/space-client.js";
-import { Copies } from "./copies.js";
-import { whenCurrent } from "./current.js";
+import { Copies, type Spaces } from "./copies.js";
 import { deleteItems, type Item, type Plan, planFile, planPage } from "./delete-content.js";
 import { erase } from "./erase.js";
 import { Mirror } from "./mirror.js";
@@ -25,8 +25,7 @@ interface Lease {
 }
 
 /** The spaces that may have the copy of a moved page. */
-export interface SpaceStreams {
-  ids: string[];
+export interface SpaceStreams extends Omit<Spaces, "open"> {
   streamOf(id: string): Promise<StreamAdmin>;
 }
 
@@ -57,7 +56,11 @@ export class Documents {
         if (verified.pages.length + verified.files.length === 0) return verified;
         // A backup that starts from now on has the copies.
         await afterBackups();
-        await erase({ stream, client }, this.trees, { ...verified, remove: (stored) => stream.eraseMoved(stored) });
+        await erase({ stream, client }, this.trees, {
+          ...verified,
+          isMove: true,
+          remove: (stored) => stream.eraseMoved(stored),
+        });
         return verified;
       });
       if (pages.length + departures.length === 0) return obstacles;
@@ -106,7 +109,7 @@ export class Documents {
   }
 
   /** Opens each other space when it is first needed. */
-  async #verifyCopies(source: SpaceClient, { ids, streamOf }: SpaceStreams): Promise<Verified> {
+  async #verifyCopies(source: SpaceClient, { streamOf, ...listed }: SpaceStreams): Promise<Verified> {
     const leases = new Map<string, Promise<Lease>>();
     const open = async (id: string): Promise<SpaceClient> => {
       const lease = leases.get(id) ?? streamOf(id).then((stream) => this.#lease(stream));
@@ -117,7 +120,7 @@ export class Documents {
     };
     let hasFailed = true;
     try {
-      const verified = await verifyCopies(source, this.#copies, { ids, open });
+      const verified = await verifyCopies(source, this.#copies, { ...listed, open });
       hasFailed = verified.obstacles.length > 0;
       return verified;
     } finally {

@@ -14,17 +14,19 @@ export interface Erasure {
   pages: Page[];
   /** Ids in the space's index of files. */
   files: string[];
+  /** Whether the files leave with moved pages. Nobody has then asked to delete them. */
+  isMove?: boolean;
   /** Has the provider erase these document names and file hashes. */
   remove(stored: { documents: string[]; files: string[] }): Promise<unknown>;
 }
 
 /** Each page keeps an entry without a title. If there are pages, the tree is replaced, so open the space again afterwards. */
 export async function erase({ stream, client }: OpenSpace, trees: TreeStore, erasure: Erasure): Promise<void> {
-  const { pages, files, remove } = erasure;
+  const { pages, files, isMove = false, remove } = erasure;
   // A browser uploads its copy of a listed file that the provider lacks, so the index changes first.
   client.tree.doc.transact(() => {
     for (const { lane } of pages) client.catalog.erase(lane);
-    for (const id of files) client.files.withdraw(id);
+    for (const id of files) client.files.withdraw(id, isMove);
   });
   await client.saveTree();
   await remove({

@@ -5,10 +5,10 @@
 import { setTimeout as pause } from "node:timers/promises";
 import type { StreamAdmin } from "remuda/admin";
 import type { RemudaProvider } from "remuda/yjs";
+import { whenCurrent } from "../wiki/heads.js";
 import { textForGuests } from "../wiki/sharing/guest-text.js";
 import { type SpaceClient, unlessStuck } from "../wiki/sharing/space-client.js";
 import { contentOf } from "../wiki/text.js";
-import { whenCurrent } from "./current.js";
 import { GuestStream } from "./guest-stream.js";
 
 /** The edits within this time reach guests together. */

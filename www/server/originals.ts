@@ -4,7 +4,7 @@ import type { Copied, Page } from "../wiki/catalog.js";
 import type { Departure } from "../wiki/files/file-index.js";
 import { copyAgain } from "../wiki/sharing/move-pages.js";
 import { inWaves, type SpaceClient } from "../wiki/sharing/space-client.js";
-import type { Copies, Copy, Spaces } from "./copies.js";
+import { type Copies, type Copy, IN_DELETED_SPACE, type Spaces } from "./copies.js";
 import { filesUnusedBy } from "./erase.js";
 
 /** An original that stays for now. */
@@ -37,9 +37,18 @@ export async function verifyCopies(source: SpaceClient, copies: Copies, spaces: 
   const verified: Verified = { pages: [], files: [], departures: [], obstacles: [] };
   const noteObstacle = (lane: string, error: unknown): unknown =>
     verified.obstacles.push({ move: catalog.copied(lane)?.move, error });
+  /** A restore has brought back the original of a copy that no longer exists. */
+  const giveUp = (page: Page): void => {
+    if (!isErased(page)) {
+      catalog.noteCopied(page.lane, { ...catalog.copied(page.lane), tree, state: [], isErased: false });
+      verified.pages.push(page);
+    }
+    verified.departures.push(...departuresOf(page));
+  };
   const verify = async (page: Page): Promise<void> => {
     const copy = await copies.find(spaces, source, page);
     if (!copy) throw new Error("No space has the copy of a moved page, so its original stays stored.");
+    if (copy === IN_DELETED_SPACE) return giveUp(page);
     const isDeleted = copy.client.catalog.isErased(copy.page.lane);
     if (!isErased(page)) {
       const copied = isDeleted ? { tree, state: [] } : await verifyText(source, page, copy, tree);

@@ -2,6 +2,8 @@
 import { type DocumentHead, documentHeads, lanesOf, type RemudaProvider } from "remuda/yjs";
 import type { Workspace } from "./workspace.js";
 
+const CHECK_MS = 100;
+
 export class Heads {
   readonly #heads = new Map<string, DocumentHead>();
   /** A page is named by its first lane. In a stream that was recovered or moved, another lane can hold it. */
@@ -54,4 +56,13 @@ export function hasReached({ durable }: RemudaProvider, { last }: DocumentHead):
   return durable.brokerEpoch === last.brokerEpoch
     ? (durable.sequence ?? -1n) >= last.sequence
     : durable.brokerEpoch > last.brokerEpoch;
+}
+
+/** Waits until a synced document has the edits that are saved by now. Throws the document's error. */
+export async function whenCurrent(provider: RemudaProvider): Promise<void> {
+  const [head] = provider.remuda ? await documentHeads(provider.remuda, [provider.roomname]) : [];
+  while (head && !hasReached(provider, head)) {
+    if (provider.error) throw provider.error;
+    await new Promise((resolve) => setTimeout(resolve, CHECK_MS));
+  }
 }

@@ -187,7 +187,7 @@ class Wiki {
     if (lane === null) return;
     this.#recent = [lane, ...this.#recent.filter((known) => known !== lane)].slice(0, RECENT);
     this.#view?.open(lane);
-    if (this.#view?.editor) copyPastedFiles(this.#view.editor, found.workspace, this.#spaces);
+    if (this.#view?.editor) copyPastedFiles(this.#view.editor, found.workspace, lane, this.#spaces);
   }
 
   /** Null stands for the first page of the space on screen. */

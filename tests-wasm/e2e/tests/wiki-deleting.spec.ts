@@ -16,6 +16,7 @@ import {
   createSpace,
   fillPage,
   MOVE,
+  moveTo,
   section,
   seesImage,
 } from "../support/wiki-spaces.js";
@@ -125,9 +126,13 @@ test("a deleted space and page stay deleted after a restore to an earlier backup
   const space = await createSpace(ada, "Board", { Ben: "editor" });
   await addPageIn(ada, "Board", "Minutes", "We agreed.");
   await ben.open("Minutes");
+  await ada.page.goto(home);
+  await ada.addPage("Emu", "We open one in Lima.");
   await ada.verified();
   await run("--backup");
 
+  // The backup has this page in the common space. It goes with the space to which it moves.
+  await moveTo(ada, "Board");
   expect((await call(ben, "DELETE", `spaces/${space}`)).status).toBe(403);
   await section(ada, "Board").getByTestId("space-settings").click();
   await look(ada.page, "space-settings");
@@ -149,7 +154,7 @@ test("a deleted space and page stay deleted after a restore to an earlier backup
   await server.start();
   await ada.page.goto(home);
   await ada.sees("Soup on Monday.");
-  await expect.poll(async () => (await readAll()).text, MOVE).not.toMatch(/Quokka|Oslo/);
+  await expect.poll(async () => (await readAll()).text, MOVE).not.toMatch(/Quokka|Oslo|Emu|Lima/);
   await ada.connected();
   await expect(ada.part("space")).toHaveCount(0);
   expect((await call(ada, "POST", `spaces/${space}/access`, {})).status).toBe(403);

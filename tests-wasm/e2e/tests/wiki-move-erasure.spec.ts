@@ -97,6 +97,34 @@ test("a later reader gets no text, title or file of a moved page, and a teammate
   await expect(cy.part("blank")).toContainText("This page has moved");
 });
 
+test("a picture that is copied offline to a page that stays survives the move of its first page", async ({ team }) => {
+  const ada = await team.join("Ada", team.ownerLink);
+  const ben = await team.join("Ben", await ada.invite());
+  await createSpace(ada, "Board", {});
+  await ada.addPage("Menu", "Soup on Monday");
+  await ada.addPage("Plans", "We close the Oslo office");
+  await addImage(ada, 21);
+  await ada.verified();
+  await ben.open("Menu");
+  await ben.sees("Soup on Monday");
+  await ben.open("Plans");
+  await seesImage(ben, 21);
+
+  await ben.context.setOffline(true);
+  await ben.editor.click();
+  for (const key of ["ControlOrMeta+a", "ControlOrMeta+c"]) await ben.page.keyboard.press(key);
+  await ben.open("Menu");
+  await ben.write("Copied: ");
+  await ben.page.keyboard.press("ControlOrMeta+v");
+  await seesImage(ben, 21);
+  await moveTo(ada, "Board");
+  await ben.context.setOffline(false);
+
+  const cy = await team.join("Cy", await ada.invite());
+  await cy.sees("Copied:");
+  await seesImage(cy, 21);
+});
+
 test("restores to backups from after and from before a move keep the page, without its writer's browser", async ({
   programs,
   visit,

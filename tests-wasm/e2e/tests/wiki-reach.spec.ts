@@ -111,7 +111,7 @@ test("one command starts a wiki and its provider, and a member audits it from th
 
   await ada.part("badge").click();
   const [auditor] = await Promise.all([ada.context.waitForEvent("page"), ada.part("audit").click()]);
-  await expect(auditor.getByTestId("trust-state")).toHaveText("key, stream, chain");
+  await expect(auditor.getByTestId("trust-state")).toHaveText("key, authority, stream, chain");
   await expect(auditor.getByTestId("verdict")).toHaveAttribute("data-result", "verified", { timeout: 60_000 });
   await expect(auditor.getByTestId("verdict-title")).toHaveText("The retained history of 1 of 1 page is verified");
   await expect(auditor.getByTestId("verdict")).toContainText(/same history that your wiki.*came from the wiki server/);

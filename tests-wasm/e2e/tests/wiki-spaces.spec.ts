@@ -213,8 +213,9 @@ test("an interrupted move finishes, and its pages move back after a recovery", a
   await team.stop();
   await expect(ada.part("share-dialog")).toContainText("It finishes the move when it is back");
   await expect(guest.part("badge-text")).toHaveText("Offline");
-  await ada.closeDialogs();
   await team.start();
+  await expect(ada.part("share-dialog")).toContainText("The page has moved", MOVE);
+  await ada.closeDialogs();
   await expect(ada.part("crumbs")).toHaveText("Plan", MOVE);
   await expect(ada.part("note")).not.toContainText("moving", MOVE);
   await ada.write("In the open.");

@@ -27,7 +27,7 @@ export interface Departure {
 export class FileIndex {
   readonly references: Y.Map<FileReference>;
   /** The files that are erased. A restore can bring such a file back without its copy, and the server then needs its key. */
-  readonly withdrawn: Y.Map<FileReference>;
+  readonly withdrawn: Y.Map<FileReference & { hasMoved?: boolean }>;
   /** Has `ID LANE` for each file of a moved page, until the server has verified its copy and erased it here. */
   readonly #departures: Y.Map<boolean>;
 
@@ -55,10 +55,10 @@ export class FileIndex {
   }
 
   /** Takes a file out of the index, before it is erased. */
-  withdraw(id: string): void {
+  withdraw(id: string, hasMoved: boolean): void {
     const reference = this.references.get(id);
     if (!reference) return;
-    this.withdrawn.set(id, reference);
+    this.withdrawn.set(id, { ...reference, hasMoved });
     this.references.delete(id);
   }
 

@@ -36,6 +36,7 @@ export class FileStore extends EventTarget {
   readonly lost = new Set<string>();
   readonly #index: FileIndex;
   readonly #unstored = new Map<string, Unstored>();
+  readonly #adding = new Map<string, Promise<void>>();
   readonly #timer: ReturnType<typeof setInterval>;
   #queue: FileQueue | null = null;
   #isListed = false;
@@ -77,6 +78,11 @@ export class FileStore extends EventTarget {
 
   has(id: string): boolean {
     return this.#index.references.has(id) || this.uploads.some((upload) => upload.id === id);
+  }
+
+  /** Whether this file has left the space with a moved page. */
+  hasMoved(id: string): boolean {
+    return !this.has(id) && this.#index.withdrawn.get(id)?.hasMoved === true;
   }
 
   /** Adds a file of another space, unless this one has it. */
@@ -169,9 +175,10 @@ export class FileStore extends EventTarget {
     }
   }
 
-  /** Uploads a file that the index has, but the provider lacks. */
+  /** Uploads again a file that the provider has lost or erased. */
   async replace(id: string, content: Blob): Promise<void> {
-    const extension = imageExtension(this.#index.references.get(id)?.type ?? "") ?? "bin";
+    const reference = this.#index.references.get(id) ?? this.#index.withdrawn.get(id);
+    const extension = imageExtension(reference?.type ?? "") ?? "bin";
     this.lost.delete(id);
     await this.#add({ id, name: `Restored file.${extension}` }, content, true);
   }
@@ -208,10 +215,15 @@ export class FileStore extends EventTarget {
   }
 
   async #add(file: FileName, content: Blob, isLost = false): Promise<void> {
+    // A second upload of the same file would stay behind when the listed one is erased.
+    const earlier = this.#adding.get(file.id);
     const unstored = { ...file, content, isLost, error: null };
     this.#unstored.set(file.id, unstored);
     this.#changed();
-    await this.#store(unstored);
+    const adding = earlier ? earlier.then(() => this.#store(unstored)) : this.#store(unstored);
+    this.#adding.set(file.id, adding);
+    await adding;
+    if (this.#adding.get(file.id) === adding) this.#adding.delete(file.id);
   }
 
   /** A file that the device cannot store is uploaded from memory at a later attempt. */

@@ -3,6 +3,7 @@ import { element } from "../../shared/dom.js";
 import type { Page } from "../catalog.js";
 import { Membership } from "../membership.js";
 import { addressOf, linkTo, roomOf } from "../route.js";
+import { hasStatus } from "../service.js";
 import type { OpenSpaces } from "../spaces/open-spaces.js";
 import { askNewSpace } from "../spaces/space-dialog.js";
 import { Workspace } from "../workspace.js";
@@ -10,12 +11,16 @@ import type { GuestLinks } from "./guest-links.js";
 import { SpaceClient } from "./space-client.js";
 
 const POLL_MS = 500;
+/** No answer, or that of a proxy whose server is down. */
+const UNANSWERED = [0, 502, 503, 504];
 
 export interface Steps {
   /** Throws if the dialog is out of date. */
   check(): void;
   /** The move has begun. */
   onBegun(): void;
+  /** Whether the server has answered the latest question about the move. */
+  onAnswer(isAnswered: boolean): void;
 }
 
 export interface Destination {
@@ -50,24 +55,26 @@ export function otherSpace(
   field.addEventListener("change", drawHint);
   drawHint();
 
-  const move: Destination["move"] = async ({ check, onBegun }) => {
+  const move: Destination["move"] = async ({ check, onBegun, onAnswer }) => {
     const to = field.value || (await askNewSpace(membership));
     if (!to) throw new Error("Nothing was moved, because no space was created.");
     check();
     const shares = links.shares?.map((share) => share.id);
     const id = await membership.change((service) => service.move(space.id, page.lane, to, shares));
     onBegun();
-    await whenMoved(membership, id);
+    await whenMoved(membership, id, onAnswer);
     return addressOf(page);
   };
   return { heading: "Move it to another space", field, hint, move };
 }
 
-async function whenMoved(membership: Membership, id: string): Promise<void> {
+async function whenMoved(membership: Membership, id: string, onAnswer: (isAnswered: boolean) => void): Promise<void> {
   for (; ; await new Promise((resolve) => setTimeout(resolve, POLL_MS))) {
-    const { state, error } = await membership.service.moveState(id).catch((cause: unknown) => {
-      throw new Error("The wiki’s server does not answer. It finishes the move when it is back.", { cause });
-    });
+    const [asked] = await Promise.allSettled([membership.service.moveState(id)]);
+    if (asked.status === "rejected" && !hasStatus(asked.reason, ...UNANSWERED)) throw asked.reason;
+    onAnswer(asked.status === "fulfilled");
+    if (asked.status === "rejected") continue;
+    const { state, error } = asked.value;
     await membership.refresh();
     if (error) throw new Error(`The move has not finished. The wiki keeps trying. ${error}`);
     if (state === "ended")

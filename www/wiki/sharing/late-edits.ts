@@ -143,7 +143,8 @@ export class LateEdits {
 
   #titleNote(lane: string, title: string): HTMLElement {
     const dismiss = action("Dismiss", { class: "plain" }, async () => this.#note("renamed", lane, false));
-    const text = `A page moved before your new title for it was sent: “${title}”.`;
+    const page = this.workspace.catalog.page(lane);
+    const text = `A page ${page ? fateOf(page) : "moved"} before your new title for it was sent: “${title}”.`;
     return element("span", {}, text, element("span", { class: "buttons" }, dismiss));
   }
 

@@ -25,6 +25,12 @@ export class MoveProgress {
     this.#bar.scrollIntoView({ block: "nearest" });
   }
 
+  /** Takes the outcome of each request to the server. */
+  noteAnswer(isAnswered: boolean): void {
+    if (isAnswered) this.#draw();
+    else this.say("The wiki’s server does not answer. It finishes the move when it is back.");
+  }
+
   end(): void {
     this.workspace.tree.doc.off("update", this.#draw);
     this.#bar.hidden = true;

@@ -51,7 +51,8 @@ function moveSection(
     try {
       await whenSent(workspace, page);
       check();
-      showMoved(section, await destination.move({ check, onBegun: () => progress.begin() }));
+      const onAnswer = (isAnswered: boolean): void => progress.noteAnswer(isAnswered);
+      showMoved(section, await destination.move({ check, onBegun: () => progress.begin(), onAnswer }));
     } finally {
       progress.end();
     }
