@@ -25,7 +25,8 @@ it("an import reads each title once, and draws each page of the tree once", () =
   vi.useFakeTimers();
   document.body.innerHTML = '<ul data-testid="tree"></ul>';
   const catalog = new Catalog(new Y.Doc());
-  const tree = new Tree(document.querySelector("ul") as HTMLUListElement, catalog, () => true);
+  const unread = Object.assign(new EventTarget(), { count: () => 0 });
+  const tree = new Tree(document.querySelector("ul") as HTMLUListElement, catalog, () => true, unread);
   const [read, drawn] = [vi.spyOn(catalog, "titleOf"), new Set<Element>()];
   const titles = (): string[] => {
     vi.advanceTimersToNextFrame();

@@ -25,7 +25,7 @@ export class Tree {
     root: HTMLUListElement,
     private readonly catalog: Catalog,
     private readonly mayMove: () => boolean,
-    private readonly unread: UnreadThreads,
+    private readonly unread: EventTarget & Pick<UnreadThreads, "count">,
   ) {
     this.#root = root;
     this.#root.addEventListener("click", (event) => this.#click(event));
