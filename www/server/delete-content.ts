@@ -9,8 +9,8 @@ import type { TreeStore } from "./trees.js";
 /** A page by its lane, or a file by its id in the index. `hash` names one upload, so that a later one of the same file stays. */
 export type Item = { page: string } | { file: string; hash: string };
 
-/** The items that go, or the reason for a refusal. */
-export type Plan = { items: Item[] } | { refusal: string };
+/** The items that go, and the lanes that its pages had before their moves. Or the reason for a refusal. */
+export type Plan = { items: Item[]; formerLanes?: string[] } | { refusal: string };
 
 /** An archived page goes with the pages below it, and with the files that no other page uses. */
 export async function planPage(client: SpaceClient, lane: string): Promise<Plan> {
@@ -32,7 +32,18 @@ export async function planPage(client: SpaceClient, lane: string): Promise<Plan>
   const lanes = new Set(pages.map((it) => it.lane));
   const others = catalog.all.filter((it) => !lanes.has(it.lane));
   const files = await filesUnusedBy(client, others, [...used]);
-  return { items: [...pages.map((it) => ({ page: it.lane })), ...files.flatMap((id) => uploadOf(client, id))] };
+  const items = [...pages.map((it) => ({ page: it.lane })), ...files.flatMap((id) => uploadOf(client, id))];
+  return { items, formerLanes: pages.flatMap((it) => it.formerLanes) };
+}
+
+/** The originals that moves of these pages and files have left in a space. A restore can bring them back. */
+export function originalsIn({ catalog, files }: SpaceClient, formerLanes: string[], items: Item[]): Item[] {
+  const pages = formerLanes.filter((lane) => catalog.page(lane)).map((page) => ({ page }));
+  const uploads = items.flatMap((item) => {
+    const original = "file" in item ? files.withdrawn.get(item.file) : undefined;
+    return "file" in item && original?.hasMoved ? { file: item.file, hash: original.hash } : [];
+  });
+  return pages.length > 0 ? [...pages, ...uploads] : [];
 }
 
 export function planFile(client: SpaceClient, id: string): Plan {

@@ -38,13 +38,14 @@ export class Deleter {
   async add(space, person, wanted) {
     requireOwner(this.#team.roster, space, person);
     const documents = await this.#documents();
-    await documents.planDeletion(await this.#streams.ofSpace(space), wanted, (plan) => {
+    const spaces = this.#streams.listSpaces();
+    await documents.planDeletion(await this.#streams.ofSpace(space), wanted, spaces, (plan, originals) => {
       if ("refusal" in plan) throw refusal(409, plan.refusal);
       this.#team.update((roster) => {
         requireOwner(roster, space, person);
         if (roster.moves?.some(({ from, to }) => from === space || to === space))
           throw refusal(409, "A page is moving into or out of this space. Try again after the move.");
-        addDeleted(roster, { deletions: plan.items.map((item) => ({ space, ...item })) });
+        addDeleted(roster, { deletions: [...plan.items.map((item) => ({ space, ...item })), ...originals] });
       });
     });
   }

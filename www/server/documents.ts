@@ -4,13 +4,15 @@ import { whenCurrent } from "../wiki/heads.js";
 import { type Move, movePages } from "../wiki/sharing/move-pages.js";
 import { openTree, SpaceClient } from "../wiki/sharing/space-client.js";
 import { Copies, type Spaces } from "./copies.js";
-import { deleteItems, type Item, type Plan, planFile, planPage } from "./delete-content.js";
+import { deleteItems, type Item, originalsIn, type Plan, planFile, planPage } from "./delete-content.js";
 import { erase } from "./erase.js";
 import { Mirror } from "./mirror.js";
 import { type Obstacle, type Verified, verifyCopies } from "./originals.js";
 import { eraseRetiredTrees, findTree, type TreeStore } from "./trees.js";
 
 type Task<T> = (client: SpaceClient) => Promise<T>;
+
+type Original = Item & { space: string; doneIn: string };
 
 interface Shared {
   client: Promise<SpaceClient>;
@@ -78,14 +80,34 @@ export class Documents {
   async planDeletion(
     stream: StreamAdmin,
     wanted: { page: string } | { file: string },
-    decide: (plan: Plan) => void,
+    spaces: SpaceStreams,
+    decide: (plan: Plan, originals: Original[]) => void,
   ): Promise<void> {
     const plan = async (client: SpaceClient): Promise<Plan> => {
       await client.whenRead();
       await whenCurrent(client.tree);
       return "page" in wanted ? planPage(client, wanted.page) : planFile(client, wanted.file);
     };
-    await this.#inTurn(async () => decide(await this.#use(stream, plan)));
+    await this.#inTurn(async () => {
+      const planned = await this.#use(stream, plan);
+      decide(planned, await this.#findOriginals(planned, spaces));
+    });
+  }
+
+  async #findOriginals(plan: Plan, { ids, streamOf }: SpaceStreams): Promise<Original[]> {
+    if ("refusal" in plan || !plan.formerLanes?.length) return [];
+    const { formerLanes, items } = plan;
+    const originals: Original[] = [];
+    for (const space of ids) {
+      const stream = await streamOf(space);
+      await this.#use(stream, async (client) => {
+        await client.whenRead();
+        // The move has erased them from the present stream.
+        const doneIn = stream.streamId;
+        originals.push(...originalsIn(client, formerLanes, items).map((item) => ({ ...item, space, doneIn })));
+      });
+    }
+    return originals;
   }
 
   delete(stream: StreamAdmin, items: Item[]): Promise<void> {

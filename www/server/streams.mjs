@@ -43,6 +43,16 @@ export class Streams {
     this.#spaces.set(HOME, Promise.resolve(home));
   }
 
+  /** @type {(first?: string) => import("./documents.js").SpaceStreams} */
+  listSpaces(first = HOME) {
+    const { spaces = [], deletedSpaces = [] } = this.#team.roster;
+    return {
+      ids: [...new Set([first, HOME, ...spaces.map(({ id }) => id)])],
+      deletedIds: deletedSpaces.map(({ id }) => id),
+      streamOf: (id) => this.ofSpace(id),
+    };
+  }
+
   /** @type {(id: string) => Promise<StreamAdmin>} Resolves once the provider enforces the space's members. */
   async ofSpace(id) {
     const { stream, enforcer } = await openOnce(this.#spaces, id, () => this.#openSpace(id));

@@ -90,14 +90,11 @@ export class Sweeper {
 
   /** @type {(space: string, likely: string) => Promise<Obstacle[]>} The search for a copy starts in the `likely` space. */
   async #sweep(space, likely) {
-    const ids = [...new Set([likely, ...spacesOf(this.#team.roster)])];
-    const deletedIds = this.#team.roster.deletedSpaces?.map(({ id }) => id) ?? [];
-    /** @type {Streams["ofSpace"]} */
-    const streamOf = (id) => this.#streams.ofSpace(id);
+    const spaces = this.#streams.listSpaces(likely);
     const afterBackups = async () => {
       while (isBackingUp(this.#data)) await pause(BACKUP_POLL_MS);
     };
     const documents = await this.#documents();
-    return documents.eraseOriginals(await streamOf(space), { ids, deletedIds, streamOf }, afterBackups);
+    return documents.eraseOriginals(await spaces.streamOf(space), spaces, afterBackups);
   }
 }

@@ -217,7 +217,7 @@ export class Assurance {
       shown: [provider, tree],
       connection,
       isRemoved: membership.isRemoved || space.hasLeft,
-      refusal: space.hasLeft ? "You are no longer a member of this space." : membership.refusal,
+      refusal: space.hasLeft ? lossOf(membership.deletedSpaces.includes(space.id)) : membership.refusal,
       isReader: space.isReader,
       isMissing: this.#shown?.isMissing ?? false,
       halted: status?.halted?.meaning ?? null,
@@ -299,4 +299,8 @@ export class Assurance {
     const some = `${confirmed} of ${all} paragraphs are confirmed. The others have a dashed line.`;
     say(byTestId("confirmed"), confirmed === all ? "Every paragraph is confirmed." : some);
   }
+}
+
+function lossOf(isDeleted: boolean): string {
+  return isDeleted ? "An owner has deleted this space." : "You are no longer a member of this space.";
 }

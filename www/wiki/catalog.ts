@@ -74,7 +74,7 @@ export class Catalog {
   /** Those titles after the erasure. They are only in this tab's memory. */
   readonly #erasedTitles = new Y.Doc().getMap<Fields>();
   /** Called when this tab changes a title. */
-  onRename?: (lane: string) => void;
+  onRename?: (lane: string, before: string) => void;
 
   /** `member` names the person who adds and places pages through this catalog. */
   constructor(
@@ -235,8 +235,9 @@ export class Catalog {
 
   /** `Title.change` explains the arguments. */
   rename(lane: string, title: string, caret?: number, shown?: Title): void {
+    const before = this.titleOf(lane)?.text ?? "";
     this.doc.transact(() => this.titleOf(lane)?.change(title, caret, shown));
-    this.onRename?.(lane);
+    this.onRename?.(lane, before);
   }
 
   /**

@@ -84,6 +84,7 @@ test("an owner deletes an archived branch and a file, and nobody can read them a
     await accept(ada, "delete-file");
     await expect(ada.part("page-files")).toHaveText("None.");
     await ada.closeDialogs();
+    await expect(ada.editor.getByAltText("11")).toHaveAttribute("title", "It was deleted.");
     await ben.page.reload();
     await ben.open("Menu");
     await expect(ben.editor.getByAltText("11")).toHaveAttribute("title", "It was deleted.");
@@ -158,4 +159,61 @@ test("a deleted space and page stay deleted after a restore to an earlier backup
   await ada.connected();
   await expect(ada.part("space")).toHaveCount(0);
   expect((await call(ada, "POST", `spaces/${space}/access`, {})).status).toBe(403);
+});
+
+test("a page that moved and was then deleted stays deleted after a restore, without any browser", async ({
+  programs,
+  visit,
+}) => {
+  const ports = ["--port", `${await freePort()}`, "--provider-port", `${await freePort()}`];
+  const main = [process.execPath, join(ROOT, "www/server/main.mjs"), "--data", "wiki"];
+  const command = [...main, ...ports, "--provider-program", PRODUCTION];
+  const server = await programs.start(command, /The wiki is at/);
+  const ada = await visit(/\S+#invite=\S+/.exec(server.output)[0]);
+  await ada.part("my-name").fill("Ada");
+  await ada.page.keyboard.press("Enter");
+  await ada.connected();
+  const readAll = await joinAsReader(ada);
+  await createSpace(ada, "Board");
+  await ada.addPage("Menu", "Soup on Monday.");
+  await ada.addPage("Gecko", "We close the Oslo office.");
+  await addImage(ada, 11);
+  await seesImage(ada, 11);
+  await expect.poll(async () => (await readAll()).files, MOVE).toBe(1);
+  await ada.verified();
+  expect(await programs.run([...command, "--backup"])).toMatchObject({ code: 0 });
+
+  await moveTo(ada, "Board");
+  await ada.sees("Oslo");
+  const address = ada.page.url();
+  await ada.menu("archive-page");
+  await ada.page.goto(address);
+  await ada.menu("delete-page");
+  await accept(ada, "delete-page");
+  await ada.page.goto("about:blank");
+  await server.end("SIGTERM");
+  const backups = join(programs.folder, "wiki", "backups");
+  const restore = [...command, "--restore", join(backups, readdirSync(backups).at(-1)), "--yes"];
+  expect(await programs.run(restore)).toMatchObject({ code: 0 });
+  await server.start();
+  const remains = { text: expect.not.stringMatching(/Gecko|Oslo/), files: 0 };
+  await expect.poll(readAll, MOVE).toEqual(remains);
+  expect((await readAll()).text).toContain("Soup on Monday");
+});
+
+test("a member with unsent edits in a deleted space is told so on every page", async ({ team }) => {
+  const ada = await team.join("Ada", team.ownerLink);
+  const ben = await team.join("Ben", await ada.invite());
+  await ada.addPage("Menu", "Soup on Monday.");
+  const space = await createSpace(ada, "Board", { Ben: "editor" });
+  await addPageIn(ada, "Board", "Minutes", "We agreed.");
+  await ben.open("Minutes");
+  await ben.sees("We agreed.");
+  await ben.context.setOffline(true);
+  await ben.write("Not quite.");
+  await expect(ben.part("badge-text")).toHaveText("Offline, saved here");
+  await ben.open("Menu");
+  expect((await call(ada, "DELETE", `spaces/${space}`)).ok).toBe(true);
+  await ben.context.setOffline(false);
+  await expect(ben.part("lost-space")).toContainText(/deleted the space “Board”.*last edits in it were not sent/, MOVE);
 });

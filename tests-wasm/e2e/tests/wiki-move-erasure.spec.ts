@@ -125,6 +125,22 @@ test("a picture that is copied offline to a page that stays survives the move of
   await seesImage(cy, 21);
 });
 
+test("a late title does not replace a teammate's title of a page that has moved", async ({ team }) => {
+  const ada = await team.join("Ada", team.ownerLink);
+  const ben = await team.join("Ben", await ada.invite());
+  await createSpace(ada, "Board", { Ben: "editor" });
+  await ada.addPage("Costs", "100 euros");
+  await ben.open("Costs");
+  await ben.sees("100 euros");
+  await ben.context.setOffline(true);
+  await ben.part("title").fill("Budget");
+  await ada.part("title").fill("Roadmap");
+  await moveTo(ada, "Board");
+  await ben.context.setOffline(false);
+  await expect(ben.part("note")).toContainText("before your new title for it was sent: “Budget”", MOVE);
+  for (const member of [ada, ben]) await expect(member.part("title")).toHaveValue("Roadmap");
+});
+
 test("restores to backups from after and from before a move keep the page, without its writer's browser", async ({
   programs,
   visit,

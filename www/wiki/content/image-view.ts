@@ -67,6 +67,7 @@ export function loadImages(root: Element, store: FileSource, signal: AbortSignal
       try {
         Object.assign(image, { src: await toDataUrl(await store.read(file.id), file.name), title });
         image.dataset.state = "shown";
+        store.addEventListener(`erased ${file.id}`, () => void load(), { signal, once: true });
       } catch (error) {
         const absence = error instanceof MissingFile && error.isErased ? "Image deleted" : "Image not uploaded yet";
         const text = error instanceof MissingFile ? absence : "Image not available";

@@ -13,7 +13,7 @@ export class MissingFile extends Error {
   }
 }
 
-/** Emits `available` when a read that failed may now succeed. */
+/** Emits `available` when a read that failed may now succeed, and `erased ID` when an owner has deleted a file. */
 export interface FileSource extends EventTarget {
   read(id: string): Promise<Blob>;
 }

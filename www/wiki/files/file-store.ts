@@ -54,6 +54,9 @@ export class FileStore extends EventTarget {
       for (const id of keysChanged) this.lost.delete(id);
       this.#emit("available");
     });
+    this.#index.withdrawn.observe(({ keysChanged }) => {
+      for (const id of keysChanged) if (!this.hasMoved(id)) this.dispatchEvent(new Event(`erased ${id}`));
+    });
     this.#timer = setInterval(() => void this.#retryUnstored(), ROUND_MS);
     void this.#start();
   }

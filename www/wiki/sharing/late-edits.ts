@@ -35,7 +35,7 @@ export class LateEdits {
     this.#files = new FileIndex(tree.doc);
     this.#reopened = new ReopenedPages(workspace);
     this.#erasures = new ErasureRequests(workspace);
-    catalog.onRename = (lane) => this.#note("renamed", lane, true);
+    catalog.onRename = (lane, before) => this.#note("renamed", lane, true, before);
     // The list of spaces reports a tree that does not load.
     void Promise.allSettled([tree.whenLoaded.then(() => this.#reviewTitles())]);
     void this.#run();
@@ -107,11 +107,11 @@ export class LateEdits {
     this.#note("late", lane, false);
   }
 
-  #note(list: "renamed" | "late", lane: string, isListed: boolean): void {
+  #note(list: "renamed" | "late", lane: string, isListed: boolean, formerTitle?: string): void {
     const { remembered } = this.workspace.space;
     const lanes = remembered.get(list) ?? [];
     try {
-      if (list === "renamed") keepTitle(this.workspace, lane, isListed);
+      if (list === "renamed") keepTitle(this.workspace, lane, isListed, formerTitle);
       if (lanes.includes(lane) === isListed) return;
       remembered.set(list, isListed ? [...lanes, lane] : lanes.filter((it) => it !== lane));
     } catch (error) {

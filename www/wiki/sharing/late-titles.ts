@@ -11,10 +11,12 @@ export function isStillMoving(spaces: OpenSpaces, { catalog }: Workspace, lane: 
 const draftKey = (lane: string): string => `title ${lane}`;
 
 /** A move erases the original's title, with any late rename. An unsent title is therefore stored as an encrypted draft too. */
-export function keepTitle({ catalog, membership }: Workspace, lane: string, isUnsent: boolean): void {
+export function keepTitle({ catalog, membership }: Workspace, lane: string, isUnsent: boolean, before = ""): void {
   const title = catalog.titleOf(lane);
+  // The draft's quote is the title before the first unsent change.
+  const quote = membership.drafts.get(draftKey(lane))?.quote ?? before;
   if (!isUnsent) membership.drafts.set(draftKey(lane), null);
-  else if (title) membership.drafts.set(draftKey(lane), { text: title.text, quote: "" });
+  else if (title) membership.drafts.set(draftKey(lane), { text: title.text, quote });
 }
 
 /** The title of a moved page, if it was changed here after the copy. */
@@ -29,6 +31,10 @@ export function carryTitle(spaces: OpenSpaces, workspace: Workspace, lane: strin
   const title = lateTitle(workspace, lane);
   const copy = spaces.findEditable(lane);
   if (title === null || !copy || !renamed.includes(lane)) return false;
+  const present = copy.workspace.catalog.titleOf(copy.page.lane)?.text ?? "";
+  const before = workspace.membership.drafts.get(draftKey(lane))?.quote ?? present;
+  // A teammate's title stays. A note then quotes this one.
+  if (present !== before && !title.includes(present)) return false;
   const others = renamed.filter((it) => it !== lane);
   space.remembered.set("renamed", others);
   copy.workspace.catalog.rename(copy.page.lane, title);

@@ -7,6 +7,7 @@ import { showNote } from "../note.js";
 interface Loss {
   name: string;
   isDeleted: boolean;
+  hasUnsent: boolean;
 }
 
 export class LostSpaces {
@@ -43,14 +44,15 @@ export class LostSpaces {
   }
 
   #note(id: string): HTMLElement {
-    const { name, isDeleted }: Loss = JSON.parse(localStorage.getItem(this.#prefix + id) ?? "{}");
+    const { name, isDeleted, hasUnsent }: Loss = JSON.parse(localStorage.getItem(this.#prefix + id) ?? "{}");
     const dismiss = action("Dismiss", { class: "plain" }, async () => this.dismiss(id));
     return element(
       "span",
       { "data-testid": "lost-space" },
       isDeleted ? "An owner has deleted the space “" : "You are no longer a member of the space “",
       element("bdi", {}, name),
-      isDeleted ? "”, with all its pages." : "”, so you cannot open its pages. One of its owners can add you again.",
+      isDeleted ? "”, with all its pages." : "”. One of its owners can add you again.",
+      hasUnsent && " Your last edits in it were not sent. Open it from the list of pages to copy or export them.",
       element("span", { class: "buttons" }, dismiss),
     );
   }

@@ -152,8 +152,11 @@ export class OpenSpaces extends EventTarget {
       if (open?.wasRefused && !space.hasLeft) this.#restart().catch(showError);
       if (open) open.wasRefused = space.hasLeft;
       if (!space.hasLeft) lostSpaces.delete(space.id);
-      if (!space.hasLeft || space.remembered.get("hasUnsent")) continue;
-      lostSpaces.add(space.id, { name: space.name, isDeleted: this.membership.deletedSpaces.includes(space.id) });
+      if (!space.hasLeft) continue;
+      const hasUnsent = space.remembered.get("hasUnsent") === true;
+      const isDeleted = this.membership.deletedSpaces.includes(space.id);
+      lostSpaces.add(space.id, { name: space.name, isDeleted, hasUnsent });
+      if (hasUnsent) continue;
       this.membership.forgetSpace(space.id);
       this.#close(space)
         .then(() => space.forget())
