@@ -1,11 +1,12 @@
 // @ts-check
 /** `remuda audit` for a file of `remuda export`. */
 import { once } from "node:events";
-import { appendFile, mkdir, open, writeFile } from "node:fs/promises";
+import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 
-import { auditExport, csvLine, quotedName } from "remuda/inspect";
+import { auditExport, quotedName } from "remuda/inspect";
 
+import { openSheet } from "./audit-csv.mjs";
 import { fileOrValue } from "./audit-input.mjs";
 import { printable } from "./audit-summary.mjs";
 
@@ -21,7 +22,7 @@ export const EXPORT_OPTIONS = /** @type {const} */ ({
 });
 
 export const EXPORT_USAGE = `  For a file of \`remuda export\`, it prints the entries and a report.
-  It audits the last export, and compares it with the other files: remuda audit 2026.export 2027.export
+  Several exports form a chain. Name the newest last, or give their folder: remuda audit 2026.export 2027.export
   --erasure-key KEY   in place of --authority, for a stream without authors
   --key-source TEXT   where you got the keys, for the report
   --csv FILE          save the entries for a spreadsheet, and do not print them
@@ -32,30 +33,32 @@ const EXIT_CODES = { verified: 0, violations: 1, incomplete: 4, unconfirmed: 4 }
 /** @type {(text: string) => Promise<unknown>} */
 const print = async (text) => process.stdout.write(text) || once(process.stdout, "drain");
 
-/** @type {(blob: Blob, earlier: Input[], root: ExportTrust, flags: Flags) => Promise<number>} */
-export async function runExportAudit(blob, earlier, root, flags) {
+/** The report takes a file's name from its blob. @type {(input: Input) => Blob} */
+const named = ({ blob, name }) => Object.assign(blob, { name });
+
+/** @type {(audited: Input, earlier: Input[], root: ExportTrust, flags: Flags) => Promise<number>} */
+export async function runExportAudit(audited, earlier, root, flags) {
   const { "erasure-key": erasureKey, "key-source": source, csv, files, json } = flags;
   const { optionalYjs } = await import("../dist/cli/export.js");
   const trust = { ...root, erasureKey: erasureKey && (await fileOrValue(erasureKey)), source };
-  const [yjs, sheet] = [await optionalYjs(), csv ? await open(csv, "w", 0o600) : null];
+  const [yjs, sheet] = [await optionalYjs(), csv ? await openSheet(csv) : null];
   const wiki = yjs && (await import(new URL("../dist/wiki-reader.js", import.meta.url).href));
   // The entries come before the verdict, so JSON has one line for each, and then one for the report.
   const line = (/** @type {ExportEntry} */ entry) => `${json ? JSON.stringify(entry) : entryText(entry)}\n`;
   let hasBinary = false;
-  await sheet?.appendFile(csvLine());
-  const report = await auditExport(blob, {
+  const report = await auditExport(named(audited), {
     trust,
     yjs,
-    earlier: earlier.map((input) => input.blob),
+    earlier: earlier.map(named),
     readDocument: wiki?.wikiText,
     onEntry(entry) {
       hasBinary ||= entry.kind === "binary";
-      return sheet ? sheet.appendFile(csvLine(entry)) : print(line(entry));
+      return sheet ? sheet.add(entry) : print(line(entry));
     },
     onFile: files ? (file, content) => saveFile(files, file, content) : undefined,
-  }).finally(() => sheet?.close());
-  if (csv) await appendFile(csv, report.erasures.map((text) => csvLine(text)).join(""));
-  await print(`${json ? JSON.stringify(report) : reportLines(report, earlier).map(printable).join("\n")}\n`);
+  });
+  await sheet?.save(report);
+  await print(`${json ? JSON.stringify(report) : reportLines(report).map(printable).join("\n")}\n`);
   if (hasBinary && !yjs) console.error("remuda: Some entries are binary. To read documents, run `npm install yjs`.");
   return EXIT_CODES[report.result];
 }
@@ -99,12 +102,12 @@ function fileState({ isVerified, erasedAt }) {
   return erasedAt ? `erased by the owner ${erasedAt}` : "missing";
 }
 
-/** @type {(report: ExportReport, earlier: Input[]) => string[]} */
-function reportLines(report, earlier) {
+/** @type {(report: ExportReport) => string[]} */
+function reportLines(report) {
   const { documents, files, checked, proven, notProven, problems, notices, comparisons, erasures, headline } = report;
   return [
-    ...comparisons.flatMap(({ erased }, index) =>
-      erased.flatMap((entry) => `Earlier file ${index + 1}, ${entryText(entry)}`.split("\n")),
+    ...comparisons.flatMap(({ erased, file }) =>
+      erased.flatMap((entry) => `Earlier file ${JSON.stringify(file)}, ${entryText(entry)}`.split("\n")),
     ),
     ...notices.map(noteLine),
     ...documents.flatMap(({ lane, title, editors, text, data, isWhole, notices = [] }) => [
@@ -114,7 +117,6 @@ function reportLines(report, earlier) {
     ]),
     ...files.map((file) => `File ${quotedName(file.name)}: ${file.size} bytes, ${fileState(file)}`),
     ...checked.map(([label, value]) => `${label}: ${value}`),
-    ...earlier.map(({ name }, index) => `Earlier file ${index + 1}: ${name}`),
     ...erasures.map((text) => `Erased: ${text}`),
     ...proven.map((text) => `Proven: ${text}`),
     ...notProven.map((text) => `Not proven: ${text}`),

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { pipeline } from "node:stream/promises";
 
-import { isExport } from "remuda/inspect";
+import { isExport, latestExport } from "remuda/inspect";
 import { isRecording } from "remuda/verify";
 
 import { MAX_OBJECT_BYTES } from "../dist/verify/bytes.js";
@@ -59,33 +59,40 @@ export function positive(name, text) {
   return text === undefined ? undefined : Number(text);
 }
 
+/** A path in a private folder, which is removed when the process ends. @type {() => string} */
+export function temporaryPath() {
+  const folder = mkdtempSync(join(tmpdir(), "remuda-"));
+  process.once("exit", () => rmSync(folder, { recursive: true, force: true }));
+  process.once("SIGINT", () => process.exit(130));
+  return join(folder, "file");
+}
+
 /** A pipe is copied to a temporary file, because evidence is taken out in a second pass. @type {(path: string) => Promise<Input>} */
 export async function openFile(path) {
   const entry = path === "-" ? null : await stat(path);
   if (entry?.isFile()) return { name: path, blob: await openAsBlob(path) };
   if (entry && !entry.isFIFO() && !entry.isSocket())
     throw new TypeError(`${path} is a ${entry.isDirectory() ? "folder" : "device"}, not a file`);
-  const folder = mkdtempSync(join(tmpdir(), "remuda-"));
-  process.once("exit", () => rmSync(folder, { recursive: true, force: true }));
-  process.once("SIGINT", () => process.exit(130));
-  const copy = join(folder, "input");
+  const copy = temporaryPath();
   await pipeline(entry ? createReadStream(path) : process.stdin, createWriteStream(copy));
   return { name: entry ? path : "standard input", blob: await openAsBlob(copy) };
 }
 
-/** The last export. Only recordings may follow it, or last year's file would be audited in place of a damaged new one. @type {(inputs: Input[]) => Promise<Input | undefined>} */
-async function lastExport(inputs) {
-  const index = (await Promise.all(inputs.map(({ blob }) => isExport(blob)))).lastIndexOf(true);
-  if (index < 0) return undefined;
-  for (const { name, blob } of inputs.slice(index + 1))
-    if (!(await isRecording(blob, "")))
-      throw new TypeError(`${name} is not an export or a recording. Name the new export last`);
-  return inputs[index];
+/** A folder's file that is named like an export counts as one, so that its damage is reported. */
+const EXPORT_NAME = /(^|[/\\])[^./\\][^/\\]*\.export(\.gz)?$/i;
+
+/** The last export that is named by itself, or else the latest of the folders. @type {(named: Input[], all: Input[]) => Promise<Input | undefined>} */
+async function auditedExport(named, all) {
+  const areExports = await Promise.all(named.map(({ blob }) => isExport(blob)));
+  if (areExports.includes(true)) return named[areExports.lastIndexOf(true)];
+  const exports = [];
+  for (const { blob } of all) if (await isExport(blob)) exports.push(blob);
+  const latest = exports.length > 0 && (await latestExport(exports));
+  return all.find(({ blob }) => blob === latest);
 }
 
 /**
- * Opens files and folders. A folder's other files are skipped, unless they are named like recordings.
- * Beside a named export, which is the `audited` one, a folder's exports count too.
+ * Opens files and folders. A folder's other files are skipped, unless they are named like recordings or exports.
  * @type {(paths: string[]) => Promise<{ inputs: Input[], skipped: string[], audited: Input | undefined }>}
  */
 export async function openAll(paths) {
@@ -93,7 +100,6 @@ export async function openAll(paths) {
   const files = /** @type {Map<string, Input>} */ (new Map());
   for (const path of new Set(paths))
     if (path === "-" || !(await stat(path)).isDirectory()) files.set(path, await openFile(path));
-  const audited = await lastExport(paths.flatMap((path) => files.get(path) ?? []));
   for (const path of new Set(paths)) {
     const file = files.get(path);
     if (file) {
@@ -106,10 +112,12 @@ export async function openAll(paths) {
       // A killed `remuda watch` can leave a partial file. Its records are recorded again.
       if (/^\.\d+\.partial$/.test(entry) || !(await stat(name)).isFile()) continue;
       const input = await openFile(name);
-      if ((audited && (await isExport(input.blob))) || (await isRecording(input.blob, entry))) inputs.push(input);
+      const isExported = EXPORT_NAME.test(entry) || (await isExport(input.blob));
+      if (isExported || (await isRecording(input.blob, entry))) inputs.push(input);
       else skipped.push(name);
     }
-    if (inputs.length === before) throw new TypeError(`the folder ${path} has no audit files`);
+    if (inputs.length === before) throw new TypeError(`the folder ${path} has no audit files or exports`);
   }
-  return { inputs, skipped, audited: audited ?? (await lastExport(inputs)) };
+  const named = paths.flatMap((path) => files.get(path) ?? []);
+  return { inputs, skipped, audited: await auditedExport(named, inputs) };
 }

@@ -54,7 +54,7 @@ export async function run(args) {
       throw new TypeError(`${audited.name} is an export. Audit it without --evidence or --authors`);
     for (const name of skipped) console.error(`remuda: skipped ${printable(name)}, which is no export or recording`);
     const earlier = inputs.filter(({ name }) => resolve(name) !== resolve(audited.name));
-    return runExportAudit(audited.blob, earlier, trust, values);
+    return runExportAudit(audited, earlier, trust, values);
   }
   const misplaced = Object.keys(EXPORT_OPTIONS).find((name) => name in values);
   if (misplaced) throw new TypeError(`--${misplaced} needs a file of \`remuda export\`, and ${names[0]} is not one`);
@@ -67,7 +67,7 @@ export async function run(args) {
     Object.assign(report, await judgeEvidence(blobs[index]));
   }
   if (values.authors) await addAuthors(values.authors, joint.files, blobs);
-  Object.assign(joint, summarize(joint));
+  Object.assign(joint, await summarize(joint));
   // The shape of the output follows the arguments, not the number of files that a folder happens to hold.
   const isSingle = positionals.length === 1 && (positionals[0] === "-" || positionals[0] === names[0]);
   const files = joint.files.map((report, index) => ({ name: names[index], ...report }));

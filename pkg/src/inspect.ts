@@ -10,4 +10,4 @@ export type * from "./inspect/export/types.js";
 export type * from "./inspect/inspect-types.js";
 export { CommonError as RemudaError } from "./common/common-error.js";
 
-export { auditAuthors, auditExport, describe, exportEntries, exportFork, items, outline, portableEvidence } from "./inspect/load.js";
+export { auditAuthors, auditExport, describe, exportEntries, exportFork, items, latestExport, outline, portableEvidence } from "./inspect/load.js";

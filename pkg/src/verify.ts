@@ -4,4 +4,4 @@ import { withVerifier } from "./verify/load.js";
 
 export * from "./verify/exports.js";
 
-export const { audit, auditTogether, checkEvidence, verifyLaneProof, verifyReceipt, verifySignature, verifySnapshotAnchor } = verifyApi(withVerifier);
+export const { audit, auditTogether, checkEvidence, summarize, verifyLaneProof, verifyReceipt, verifySignature, verifySnapshotAnchor } = verifyApi(withVerifier);

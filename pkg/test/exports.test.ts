@@ -9,6 +9,7 @@ import { describe, expect, onTestFinished, test } from "vitest";
 import {
   type Audited,
   audited,
+  CERTIFICATE,
   type Frame,
   framesOf,
   RECORD,
@@ -142,11 +143,67 @@ test("the command compares the last export with the files before it", () => {
   expect(beside("rewritten.export")).toMatchObject({ status: 1, stdout: expect.stringContaining("cracked valve") });
   const besideFolder = remuda(["audit", folder, join(folder, "rewritten.export"), ...keys]);
   expect(besideFolder).toMatchObject({ status: 1, stdout: expect.stringContaining("cracked valve") });
-  expect(besideFolder.stdout).not.toMatch(/Earlier file \d: .*rewritten\.export/);
+  expect(besideFolder.stdout.match(/^Export \d of 3: .*rewritten\.export": /gm)).toHaveLength(1);
   const years = ["first-year.export", "second-year.export", "keys.json"].map((name) => join(folder, name));
   expect(remuda(["audit", ...years, ...keys])).toMatchObject({
-    status: 3,
-    stderr: expect.stringContaining("keys.json is not an export"),
+    status: 4,
+    stdout: expect.stringContaining('keys.json" is damaged, or is no export'),
+  });
+});
+
+test("the command audits a folder's latest export, and marks the CSV beside a damaged year", () => {
+  const samples = join(import.meta.dirname, "../../www/public/export-samples");
+  const { providerKey, authority } = JSON.parse(readFileSync(join(samples, "keys.json"), "utf8"));
+  const folder = mkdtempSync(join(tmpdir(), "remuda-"));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const csv = join(folder, "entries.csv");
+  const args = ["audit", folder, "--provider-key", providerKey, "--authority", authority, "--csv", csv];
+  const first = readFileSync(join(samples, "first-year.export"));
+  writeFileSync(join(folder, "9.export"), first);
+  writeFileSync(join(folder, "10.export"), readFileSync(join(samples, "second-year.export")));
+  expect(remuda(args)).toMatchObject({
+    status: 0,
+    stdout: expect.stringMatching(/10\.export" continues .*9\.export"/),
+  });
+  expect(readFileSync(csv, "utf8").match(/"verified"/g)).toHaveLength(3);
+
+  first[first.length >> 1] ^= 1;
+  writeFileSync(join(folder, "9.export"), first);
+  const { status, stdout } = remuda(args);
+  expect(status).toBe(1);
+  expect(stdout).toMatch(/10\.export" itself is verified.*\nFailed: ".*9\.export" is damaged\n$/s);
+  const [, warning, ...rows] = readFileSync(csv, "utf8").split("\r\n");
+  expect(warning).toMatch(/"note","Failed: /);
+  expect(rows.filter((row) => row.includes('"signed (export failed)"'))).toHaveLength(3);
+  expect(rows.join()).not.toMatch(/verified/i);
+});
+
+test.each(VECTORS.filter(({ entries }) => entries))(
+  "one changed bit of $name is named as damage, with no other cause",
+  { timeout: 900_000 },
+  async ({ file, trust }) => {
+    for (let byte = 8 + (random("bit") % STRIDE); byte < file.length; byte += STRIDE) {
+      const changed = Buffer.from(file);
+      changed[byte] ^= 1 << (random(byte) % 8);
+      const { headline, problems, notices, blamed } = await audit(changed, trust);
+      expect({ headline, problems, notices, blamed }, `byte ${byte}`).toEqual({
+        headline: expect.stringMatching(/^(Failed|Incomplete): this export is damaged$/),
+        problems: [expect.stringMatching(/^This export is damaged\. (The file was changed|It is cut off)/)],
+        notices: [],
+        blamed: ["this export"],
+      });
+    }
+  },
+);
+
+test("a certificate after its first use is a violation", async () => {
+  const { file, trust } = VECTORS.find(({ name }) => name === "standard-authors");
+  const frames = framesOf(file);
+  const at = frames.findIndex(([tag]) => tag === CERTIFICATE);
+  const late = frames.toSpliced(at, 1).toSpliced(-1, 0, frames[at]);
+  expect(await audit(resealed(late), trust)).toMatchObject({
+    result: "violations",
+    problems: [expect.stringContaining("out of place")],
   });
 });
 

@@ -1,26 +1,13 @@
 /** The worker's copy of an audited export. The page asks for one screen of entries at a time. */
-import { auditExport, csvLine, type ExportEntry, isExport } from "remuda/inspect";
+import { auditExport, csvLine, type ExportEntry, type ExportReport } from "remuda/inspect";
 import * as yjs from "yjs";
 import type { Calls, Progress } from "./protocol.js";
 import { readWikiPage, type WikiPage } from "./wiki-page.js";
 import { pageText } from "./wiki-text.js";
 
-/** Dropped files have no order. An export without a signed end counts as the latest, so that its report is shown. */
-export async function latestExport(files: Blob[]): Promise<number> {
-  const areExports = await Promise.all(files.map((file) => isExport(file)));
-  const exports = files.filter((_, index) => areExports[index]);
-  let latest = { index: areExports.indexOf(true), endMs: 0 };
-  for (const file of exports.length > 1 ? exports : []) {
-    const { to } = (await auditExport(file)).period;
-    const endMs = to === null ? Infinity : Date.parse(to);
-    if (endMs >= latest.endMs) latest = { index: files.indexOf(file), endMs };
-  }
-  return latest.index;
-}
-
 export class ExportStore {
   readonly #entries: ExportEntry[] = [];
-  #erasures: string[] = [];
+  #report: ExportReport | undefined;
 
   async audit(
     { file, earlier, trust }: Calls["export"]["in"],
@@ -36,7 +23,8 @@ export class ExportStore {
         output.enqueue(chunk);
       },
     });
-    const report = await auditExport(file.stream().pipeThrough(counter), {
+    const source = Object.assign(file.stream().pipeThrough(counter), { name: file.name });
+    const report = await auditExport(source, {
       trust,
       earlier,
       yjs,
@@ -48,7 +36,7 @@ export class ExportStore {
       onEntry: (entry) => this.#entries.push(entry),
       onFile: ({ hash }, content) => contents.set(hash, content),
     });
-    this.#erasures = report.erasures;
+    this.#report = report;
     const names = new Set(report.documents.flatMap(({ lane, editors }) => [lane, ...editors]));
     for (const { lane, author } of [...this.#entries, ...report.comparisons.flatMap(({ erased }) => erased)])
       names.add(lane).add(author ?? lane);
@@ -71,9 +59,9 @@ export class ExportStore {
   }
 
   csv(): Blob {
-    return new Blob([csvLine(), ...[...this.#entries, ...this.#erasures].map((row) => csvLine(row))], {
-      type: "text/csv",
-    });
+    const rows = [undefined, ...this.#entries, ...(this.#report?.erasures ?? [])];
+    const lines = rows.map((row) => csvLine(row, this.#report));
+    return new Blob(lines, { type: "text/csv" });
   }
 }
 

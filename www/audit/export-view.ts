@@ -37,28 +37,34 @@ export class ExportView {
     const audited = files[latest] as NamedFile;
     const earlier = files.filter((other) => other !== audited);
     const { name, blob: file } = audited;
-    const answer = await job.ask("export", { file, earlier: earlier.map(({ blob }) => blob), trust }, drawProgress);
+    const answer = await job.ask(
+      "export",
+      { file: toFile(audited), earlier: earlier.map(toFile), trust },
+      drawProgress,
+    );
     const { report, contents, pages } = answer;
     const names = new Names(answer.names);
     const { result, documents } = report;
     const entries = await entriesView(job, names, `${stem(name)}-${result}.csv`);
     const scope = report.checked.slice(0, 2).map(([label, value]) => `${label}: ${value}.`);
     drawVerdict({
-      name: earlier.length > 0 ? `${name}, compared with the earlier ${earlier.map((it) => it.name).join(", ")}` : name,
+      name: earlier.length > 0 ? `${name}, with ${counted(earlier.length, "other file")}` : name,
       tone: TONES[result],
       title: report.headline,
       lead: [...(result === "verified" ? scope : report.problems), ...report.notices].join(" "),
       data: { result, family: "export" },
       actions: [
         again,
-        ...earlierButton((chosen) => this.open({ ...this.opened, files: [...chosen, audited], isOrdered: true })),
+        ...earlierButton((chosen) =>
+          this.open({ ...this.opened, files: [...earlier, ...chosen, audited], isOrdered: true }),
+        ),
         button("print-report", "Print the report", () => print()),
         saveReport(name, report),
         isRecorded && button("save-export", "Save the export", () => save(name, file)),
       ],
     });
     const warning = (): Child =>
-      result !== "verified" && element("p", { class: "unverified" }, "This export is not verified.");
+      result !== "verified" && element("p", { class: "unverified" }, "This audit has not passed.");
     const list = (rows: HTMLElement[]): HTMLElement => element("ol", { class: "entries" }, ...rows);
     const attached = report.files.map((it) => fileRow(it, contents.get(it.hash), names));
     const labels = new Map(Object.entries(report.labels));
@@ -67,7 +73,11 @@ export class ExportView {
       .sort((a, b) => Number(!a.text) - Number(!b.text))
       .map((it) => documentRow(it, pages.get(it.lane), names, labels));
     const erased = report.comparisons.flatMap((it) => it.erased).map((entry) => entryRow(entry, names));
-    const origin = element("p", { class: "fine" }, "These entries have the numbers and the texts of the earlier file.");
+    const origin = element(
+      "p",
+      { class: "fine" },
+      "These entries have the numbers and the texts of their earlier files.",
+    );
     const parts = [
       erased.length > 0 && section("erased-since", "Erased since the earlier file", warning(), origin, list(erased)),
       texts.length > 0 && section("documents", "Documents", warning(), list(texts)),
@@ -81,6 +91,8 @@ export class ExportView {
     );
   }
 }
+
+const toFile = ({ name, blob }: NamedFile): File => new File([blob], name);
 
 function drawProgress({ bytes, totalBytes, items }: Progress): void {
   byTestId<HTMLProgressElement>("progress-bar").value = bytes / totalBytes;

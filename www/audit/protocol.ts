@@ -41,7 +41,7 @@ export interface Calls {
   latest: { in: { files: Blob[] }; out: number };
   /** `contents` has the attached files by their digests, and `names` all users and lanes. */
   export: {
-    in: { file: Blob; earlier: Blob[]; trust: ExportTrust };
+    in: { file: File; earlier: File[]; trust: ExportTrust };
     out: { report: ExportReport; contents: Map<string, Blob>; pages: Map<string, WikiPage>; names: Set<string> };
   };
   entries: { in: { query: string; first: number; count: number }; out: { total: number; entries: ExportEntry[] } };

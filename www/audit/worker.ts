@@ -1,9 +1,9 @@
 /** Judges and decodes beside the page, which stays free. It ends when it is cancelled: nothing here needs tidying. */
-import { describe, exportFork, items, outline } from "remuda/inspect";
+import { describe, exportFork, items, latestExport, outline } from "remuda/inspect";
 import type { Description, ItemRow, Outline } from "remuda/inspect";
 import { auditTogether, decodeFile, type SplitView, summarize } from "remuda/verify";
 import { judgeEvidence } from "./evidence.js";
-import { ExportStore, latestExport } from "./export-store.js";
+import { ExportStore } from "./export-store.js";
 import { reason } from "./notice.js";
 import type { Answer, Calls, Judged, Name, Progress, Request, ShownItem } from "./protocol.js";
 
@@ -31,7 +31,7 @@ async function judge(given: Calls["judge"]["in"], onProgress: (progress: Progres
     const other = report.file.format.endsWith("-evidence") ? await judgeEvidence(files[index]!) : null;
     judged.push({ family: "audit", about: [], ...other, report: Object.assign(report, other?.report) });
   }
-  return { joint: { ...joint, ...summarize(joint) }, judged, elapsedMs: performance.now() - begun };
+  return { joint: { ...joint, ...(await summarize(joint)) }, judged, elapsedMs: performance.now() - begun };
 }
 
 async function rowOf(item: number) {
@@ -73,7 +73,7 @@ async function answer(request: Request, onProgress: (progress: Progress) => void
     case "evidence":
       return evidence(request.given.fork);
     case "latest":
-      return latestExport(request.given.files);
+      return request.given.files.indexOf((await latestExport(request.given.files))!);
     case "export":
       return exported.audit(request.given, onProgress);
     case "entries":

@@ -15,7 +15,7 @@ export const USAGE = `remuda export STREAM|URL --out FILE [--lanes LANE,...] [--
   STREAM                your own stream, by name or id
   URL                   an access endpoint, to export as a member
   --token TOKEN         for the access endpoint; default REMUDA_TOKEN
-  --documents NAME,...  without --lanes and --all, the documents are whole, also with --from or --after
+  --documents NAME,...  Yjs documents, whose text is whole also with --from or --after
   --all                 every lane of the stream; --lanes and --documents then give their names
   --from, --to DATE     a whole day in UTC, such as 2027-03-31, or a time such as 2027-03-31T12:00+02:00
   --after FILE          starts where this earlier export or recording ends

@@ -5,6 +5,7 @@ import { type AuditSource, consume } from "../verify/audit-core.js";
 import type { DecodeOptions } from "../verify/file-decoding.js";
 import { type AuthorReport, auditAuthors } from "./audit-authors.js";
 import { auditExport } from "./export/audit.js";
+import { latestExport } from "./export/order.js";
 import type { ExportAuditOptions, ExportOptions, ExportReport } from "./export/types.js";
 import { exportEntries } from "./export/write.js";
 import { exportFork, type ForkPlace } from "./export-fork.js";
@@ -79,6 +80,14 @@ export interface InspectApi {
    * @throws `client/invalid-argument` for a malformed trust root, or a file that is no export; the signal's reason.
    */
   auditExport(file: AuditSource, options?: ExportAuditOptions): Promise<ExportReport>;
+
+  /**
+   * The last export of a chain whose files have no order, such as those of a folder. Audit it with the others as `earlier`.
+   * It is undefined if no file is an export.
+   *
+   * @throws `client/trap`, `client/unexpected`; the signal's reason.
+   */
+  latestExport<T extends Blob>(files: readonly T[], options?: Abortable): Promise<T | undefined>;
 }
 
 /** Every `u64` comes as digits with an `n`. What is in a text of the file is none. */
@@ -130,6 +139,7 @@ export function inspectApi(load: () => Promise<InspectModule>): InspectApi {
     auditAuthors: (file, remuda, options = {}) => use((module) => auditAuthors(module, file, remuda, options), options),
     exportEntries: (remuda, options) => use((module) => exportEntries(module, remuda, options), options as Abortable),
     auditExport: (file, options = {}) => use((module) => auditExport(module, file, options), options as Abortable),
+    latestExport: (files, options = {}) => use((module) => latestExport(module, files, options), options),
   };
   return api;
 }

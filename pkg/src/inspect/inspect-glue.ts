@@ -23,10 +23,19 @@ export interface WasmExportReader {
   refuse(code: "malformed" | "lane-name" | "attachment"): void;
   judgeSnapshot(lane: string, payload: Uint8Array): string;
   beginEarlier(isExport: boolean): void;
-  pushEarlier(chunk: Uint8Array): string;
-  endEarlier(lanes: string): string;
+  pushEarlier(chunk: Uint8Array | undefined): string;
+  copies(): string;
+  mapLanes(earlier: number, later: number, lanes: string): void;
+  compare(): string;
   fileErasedAt(hash: string): bigint | undefined;
   verdict(lacksFiles: boolean): string;
+  free(): void;
+}
+
+export interface WasmExportOrder {
+  push(chunk: Uint8Array): boolean;
+  endFile(): void;
+  sorted(): Uint32Array;
   free(): void;
 }
 
@@ -43,6 +52,7 @@ export interface WasmExportWriter {
   challenge(): string;
   resume(earlier: WasmResumption): bigint | undefined;
   page(bytes: Uint8Array): void;
+  prelude(lanes: string): WasmExportWriter | undefined;
   snapshot(lane: string, file: Uint8Array): Uint8Array | undefined;
   archive(lane: string, page: Uint8Array, floor: string): string | undefined;
   fileOrders(page: Uint8Array, hashes: string): Uint8Array | undefined;
@@ -55,6 +65,7 @@ export interface WasmExportWriter {
 
 export interface InspectModule {
   ExportReader: new (pins: string, compares: boolean) => WasmExportReader;
+  ExportOrder: new () => WasmExportOrder;
   Resumption: new (header: string, isExport: boolean) => WasmResumption;
   ExportWriter: new (header: string) => WasmExportWriter;
   FileOutline: new () => WasmOutline;

@@ -1,8 +1,8 @@
-/** Turns the verifier's findings and a trust root into a result. */
+/** Joins the verifier's findings and the trust root's answer into a report. Rust chooses the result. */
 import { VERSION } from "../common/version.js";
-import type { AuditAssessment, AuditResult, CoveredRange, JointReport, MissingRange } from "./assessment-types.js";
-import type { FileDetails } from "./audit-glue.js";
-import type { AuditFinding, AuditReport } from "./audit-types.js";
+import type { AuditAssessment, AuditResult, CoveredRange, JointReport } from "./assessment-types.js";
+import type { FileDetails, Verifier } from "./audit-glue.js";
+import type { AuditReport } from "./audit-types.js";
 import { chainIdOf, type Trust, type TrustReport } from "./trust.js";
 
 export const TOOL: AuditAssessment["tool"] = { name: "remuda", version: VERSION };
@@ -22,15 +22,18 @@ export const SCOPED_LIMITS: readonly string[] = [
   "whether a batch's lane counts add up and its sequences are contiguous; a full-stream recording checks this",
 ];
 
+/** The verdict and the result of one file or several. */
+export type Conclusion = Pick<JointReport, "verdict" | "result">;
+
+/** Call it before `audit` takes the next file. */
 export async function assess(
+  audit: InstanceType<Verifier["Audit"]>,
   details: FileDetails,
   index: number,
   file: AuditAssessment["file"],
   root: Trust,
 ): Promise<AuditReport & AuditAssessment> {
-  const lacksAuthority = (details.readable ?? details.report).findings.some(isUnchecked);
-  let report = withoutUnchecked(details.report);
-  let readable = details.readable ? withoutUnchecked(details.readable) : null;
+  let { report, readable = null } = details;
   if (file.problem && report.verdict !== "undecodable") {
     const findings = [{ item: null, code: "decode/trailing-bytes", rule: "file encoding", detail: file.problem }];
     readable = report;
@@ -53,7 +56,7 @@ export async function assess(
     trust.notes.push(
       "some objects name blocks that the file has no chain read for. They were checked with the stream's key",
     );
-  if (lacksAuthority)
+  if (details.lacksAuthority)
     trust.notes.push(
       "a record is erased, so the audit has stopped there. To check the owner's order, add the authority key to the trust root",
     );
@@ -70,15 +73,16 @@ export async function assess(
     signed: findings.filter(({ item }) => signed.has(item)),
     unattributed: findings.filter(({ item }) => !signed.has(item)),
   };
-  // Without a trust root, the verdict stays that of the conformance vectors.
-  if ((trust.mismatches.length > 0 || (details.lateStart && root.canConfirm)) && report.verdict !== "undecodable") {
-    report = { ...report, verdict: "violations", findings: [...trust.mismatches, ...findings] };
+  const isConfirmed = trust.confirmed_by.length > 0;
+  const conclusion: Conclusion = JSON.parse(audit.conclude(isConfirmed, trust.mismatches.length > 0, !file.problem));
+  if (conclusion.verdict === "violations") {
+    const listed = root.canConfirm || trust.mismatches.length > 0 ? findings : report.findings;
+    report = { ...report, findings: [...trust.mismatches, ...listed] };
   }
-  const hasViolations = findings.length + blame.contradictions.length + trust.mismatches.length > 0;
   const { covered, missing } = details;
   return {
     ...report,
-    result: hasViolations ? "violations" : withHoles(resultWithoutViolations(report, trust, lacksAuthority), missing),
+    ...conclusion,
     subject: name && { chain_id: chainIdOf(name.context), ...name, provider_key: providerKey ?? null },
     trust,
     blame,
@@ -89,25 +93,6 @@ export async function assess(
     file,
     tool: TOOL,
   };
-}
-
-/** An auditor's lack of the owner's key is no fault of the provider or the file. */
-const isUnchecked = ({ code }: AuditFinding): boolean => code === "admission/erasure-authority";
-
-function withoutUnchecked(report: AuditReport): AuditReport {
-  if (!report.findings.some(isUnchecked)) return report;
-  const findings = report.findings.filter((finding) => !isUnchecked(finding));
-  return { ...report, findings, verdict: findings.length + report.evidence.length > 0 ? report.verdict : "consistent" };
-}
-
-function resultWithoutViolations(
-  { signatures, records, assurance }: AuditReport,
-  trust: TrustReport,
-  lacksAuthority: boolean,
-): AuditResult {
-  // One genuine signature must not vouch for a file of unproven records.
-  if (signatures === 0 || (records > 0 && assurance.every(({ verified }) => verified === 0))) return "nothing-verified";
-  return trust.confirmed_by.length > 0 && !lacksAuthority ? "verified" : "unconfirmed";
 }
 
 function limits(
@@ -127,29 +112,13 @@ function limits(
   ].filter((text) => text !== false);
 }
 
-/** The verdict and result of several files together. */
-export function summarize({
-  files,
-  forks,
-  missing = [],
-}: Pick<JointReport, "files" | "forks"> & Partial<Pick<JointReport, "missing">>): Pick<
-  JointReport,
-  "verdict" | "result"
-> {
-  if (forks.length > 0) return { verdict: "violations", result: "violations" };
-  // One file can fill the hole in another.
-  const results = files.map(({ result }) => (result === "incomplete" ? "verified" : result));
-  const result = (Object.keys(HEADLINES) as AuditResult[]).find((worst) => results.some((it) => it === worst));
-  return {
-    verdict:
-      (["violations", "undecodable"] as const).find((worst) => files.some(({ verdict }) => verdict === worst)) ??
-      "consistent",
-    result: withHoles(result ?? "nothing-verified", missing),
-  };
-}
+export type JointFindings = Pick<JointReport, "files" | "forks"> & Partial<Pick<JointReport, "missing">>;
 
-const withHoles = (result: AuditResult, missing: readonly MissingRange[]): AuditResult =>
-  result === "verified" && missing.length > 0 ? "incomplete" : result;
+export function summarize(verifier: Verifier, { files, forks, missing = [] }: JointFindings): Conclusion {
+  const verdicts = files.map(({ verdict }) => verdict).join();
+  const results = files.map(({ result }) => result).join();
+  return JSON.parse(verifier.summarize(verdicts, results, forks.length > 0, missing.length > 0));
+}
 
 export function comparisonNotes(files: JointReport["files"], forgot: boolean): string[] {
   const signers = new Set(files.flatMap(({ subject }) => (subject ? JSON.stringify(subject) : [])));

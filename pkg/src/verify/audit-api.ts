@@ -1,5 +1,6 @@
 /** The functions of `remuda/verify` over a way to load the verifier. */
 import type { Abortable } from "../common/abort.js";
+import { type JointFindings, summarize } from "./assessment.js";
 import type { AuditAssessment, JointReport } from "./assessment-types.js";
 import type { AuditSource } from "./audit-core.js";
 import { auditFiles } from "./audit-files.js";
@@ -27,6 +28,13 @@ export interface VerifyApi {
    * stream.
    */
   auditTogether(sources: readonly AuditSource[], options?: AuditOptions): Promise<JointReport>;
+
+  /**
+   * The verdict and the result of several files together. Call it after you have replaced a report of `auditTogether`.
+   *
+   * @throws `client/trap`, `client/unexpected`; the signal's reason.
+   */
+  summarize(joint: JointFindings, options?: Abortable): Promise<Pick<JointReport, "verdict" | "result">>;
 
   /**
    * Verifies any object that a provider signs: bare, tagged, in a server frame or as an item of an audit file. Lane proofs or a manifest that
@@ -72,6 +80,7 @@ export function verifyApi(use: Use<Verifier>): VerifyApi {
   return {
     audit: (source, options = {}) => use(async (verifier) => (await auditFiles(verifier, [source], options)).report, options),
     auditTogether: (sources, options = {}) => use(async (verifier) => (await auditFiles(verifier, sources, options)).joint, options),
+    summarize: (joint, options) => use((verifier) => summarize(verifier, joint), options),
     verifyReceipt: (receipt, trust, options) => use((verifier) => verifyObject(verifier, receipt, trust, options), options),
     verifyLaneProof: (proof, trust, options) => use((verifier) => verifyObject(verifier, proof, trust, options, "lane proof"), options),
     verifySnapshotAnchor: (snapshot, trust, options) => use((verifier) => verifyObject(verifier, snapshot, trust, options, "snapshot manifest"), options),

@@ -49,7 +49,7 @@ export async function auditFiles(
       }
       details = JSON.parse(audit.endFile(trust.nodes.length > 0, index === sources.length - 1)) as FileDetails;
       const sha256 = isWhole && !file.description.problem ? details.sha256 : null;
-      found.files.push(await assess(details, index, { ...file.description, sha256 }, trust));
+      found.files.push(await assess(audit, details, index, { ...file.description, sha256 }, trust));
       for (const { code, file, items } of details.forks) {
         if (file !== index) found.forks.push({ code, files: [file, index], items });
       }
@@ -64,5 +64,5 @@ export async function auditFiles(
   if (!report || !details) throw invalid("give at least one file");
   const notes = found.forks.length > 0 ? [] : comparisonNotes(found.files, details.forgot);
   const all = { ...found, missing: details.missingInAll };
-  return { joint: { ...summarize(all), ...all, notes }, report, recent: details.recent };
+  return { joint: { ...summarize(verifier, all), ...all, notes }, report, recent: details.recent };
 }

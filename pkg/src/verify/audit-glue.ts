@@ -11,6 +11,8 @@ export type Verifier = Omit<typeof glue, "default" | "initSync" | "useKernels" |
 export interface FileDetails {
   report: AuditReport;
   readable?: AuditReport;
+  /** The audit has stopped at an erased record, because it lacks the owner's key. */
+  lacksAuthority: boolean;
   lateStart?: AuditFinding;
   sha256: string;
   context?: string;

@@ -1,6 +1,6 @@
 /** The exports of `remuda/verify` that are the same in browsers and Node.js. */
 export { CommonError as RemudaError } from "../common/common-error.js";
-export { HEADLINES, summarize } from "./assessment.js";
+export { HEADLINES } from "./assessment.js";
 export type * from "./assessment-types.js";
 export type { AuditSource } from "./audit-core.js";
 export type * from "./audit-types.js";

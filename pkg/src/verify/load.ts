@@ -9,6 +9,8 @@ import {
   describeGrant,
   draftEmptySnapshot,
   initSync,
+  objectResult,
+  summarize,
   useKernels,
   verifySignature,
 } from "../../generated/verifier/remuda_verifier.js";
@@ -44,6 +46,8 @@ export const withVerifier: Use<Verifier> = lazily(async () => {
     describeChainRead,
     describeGrant,
     draftEmptySnapshot,
+    objectResult,
+    summarize,
     verifySignature,
     threads,
   };

@@ -116,10 +116,9 @@ export async function verifyObject(
     });
   }
   const lacksSigner = snapshot !== undefined && signer === EMPTY;
-  let result: AuditResult = trust.confirmed_by.length > 0 && !lacksSigner ? "verified" : "unconfirmed";
-  if (!key) result = "nothing-verified";
+  const isConfirmed = trust.confirmed_by.length > 0 && !lacksSigner;
   return {
-    result: findings.length > 0 ? "violations" : result,
+    result: verifier.objectResult(findings.length > 0, Boolean(key), isConfirmed) as AuditResult,
     findings,
     subject: { chain_id: chainIdOf(name.context), ...name, provider_key: key ?? null },
     trust,

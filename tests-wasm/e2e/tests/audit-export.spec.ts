@@ -73,7 +73,7 @@ test("erasures are in the headline, the entries, the CSV and the printed report"
   const [download] = await Promise.all([page.waitForEvent("download"), part("save-csv").click()]);
   expect(readFileSync(await download.path(), "utf8")).toMatch(/"erased","Erased by the owner.*"note","Entry 3 /s);
   await page.emulateMedia({ media: "print" });
-  await expect(part("report").getByText(/Entry 3 of the earlier file.*hunter2/)).toBeVisible();
+  await expect(part("report").getByText(/Entry 3 of "last-year.export".*hunter2/)).toBeVisible();
 });
 
 test("a rewritten log fails beside last year's export, as a sample and as chosen files", async ({ page, provide }) => {
@@ -96,5 +96,37 @@ test("a rewritten log fails beside last year's export, as a sample and as chosen
   await expect(part("verdict")).toHaveAttribute("data-result", "violations");
   await part("again").click();
   await part("file").setInputFiles([path("rewritten"), path("second-year")]);
-  await expect(part("verdict")).toContainText("rewritten.export, compared with the earlier second-year.export");
+  await expect(part("verdict-title")).toHaveText('Failed: "rewritten.export" differs from "second-year.export"');
+});
+
+test("a damaged year is named, the next keeps its verdict, and the CSV says that the audit failed", async ({
+  page,
+}) => {
+  const part = page.getByTestId.bind(page);
+  const sample = (name: string): Buffer => readFileSync(join(ROOT, "www/public/export-samples", name));
+  const { providerKey, authority } = JSON.parse(String(sample("keys.json")));
+  const keys = Buffer.from(`--provider-key ${providerKey} --authority ${authority}`);
+  const first = sample("first-year.export");
+  const changed = Buffer.from(first);
+  changed[changed.length >> 1] ^= 1;
+  for (const [buffer, title] of [
+    [first.subarray(0, -300), 'Incomplete: "old.export" is damaged'],
+    [changed, 'Failed: "old.export" is damaged'],
+  ] as const) {
+    await page.goto(pathToFileURL(join(ROOT, "pkg/dist/auditor.html")).href);
+    await part("file").setInputFiles([
+      { name: "keys.txt", mimeType: "", buffer: keys },
+      { name: "new.export", mimeType: "", buffer: sample("second-year.export") },
+      { name: "old.export", mimeType: "", buffer },
+    ]);
+    await part("trust-apply").click();
+    await expect(part("verdict-title")).toHaveText(title);
+    await expect(part("verdict")).toContainText('"new.export" itself is verified, with 3 entries.');
+    await expect(part("verdict")).not.toContainText(/wrong order|gap|restart/);
+  }
+  await look(page, "export-damaged-year");
+  const [download] = await Promise.all([page.waitForEvent("download"), part("save-csv").click()]);
+  const csv = readFileSync(await download.path(), "utf8");
+  expect(csv).toMatch(/"note","Failed: .*"signed \(export failed\)"/s);
+  expect(csv).not.toMatch(/verified/i);
 });

@@ -10,6 +10,7 @@ export const [HEADER, CLAIM, START, RECORD, CHECKPOINT, TRANSITION, END, MANIFES
 ];
 export const SNAPSHOT = 12;
 export const ORDER = 14;
+export const PRELUDE = 15;
 
 export type Audited = ExportReport & { list: ExportEntry[]; texts: string[] };
 

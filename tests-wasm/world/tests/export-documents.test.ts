@@ -1,5 +1,5 @@
 /** An export shows a document as its readers saw it, and names the lanes of a whole stream. */
-import { audited, exported, framesOf, resealed, withHeader } from "../support/exports.js";
+import { audited, CHECKPOINT, exported, framesOf, PRELUDE, RECORD, resealed, withHeader } from "../support/exports.js";
 import { PLAIN, put, refusal, startTeam } from "../support/team.js";
 import { expect, test } from "../support/test.js";
 
@@ -27,7 +27,7 @@ for (const kind of [{ encrypted: true, authors: true }, PLAIN])
       { lane: "page", text: "Check the pump daily", isWhole: true },
       { lane: "quiet", text: "Not edited since", isWhole: true },
     ];
-    const whole = { result: "verified", period: { from: null }, documents };
+    const whole = { result: "verified", texts: [" daily"], documents };
     expect(await exported(imports, alice, { ...options, from, to })).toMatchObject(whole);
     const { file, subject: trust } = await exported(imports, alice, { ...options, after: first.file, to });
     const compared = await audited(imports, file, { trust, yjs: imports.Y, earlier: first.file });
@@ -38,8 +38,22 @@ for (const kind of [{ encrypted: true, authors: true }, PLAIN])
     for (const lanes of [["chat"], "all"] as const) {
       const beside = await exported(imports, alice, { ...options, lanes, from });
       expect(beside.texts).not.toContain("before the period");
-      expect(beside.headline).toMatch("only in part");
+      expect(beside.result).toBe("verified");
+      expect(beside.documents).toMatchObject([{ text: "Check the pump daily and later", isWhole: true }, documents[1]]);
+      expect(beside.file.includes("before the period")).toBe(false);
     }
+    const unnamed = await exported(imports, alice, { lanes: "all", from, yjs: imports.Y });
+    expect(unnamed.headline).toMatch("only in part");
+
+    const frames = framesOf(file);
+    const prelude = frames.findIndex(([tag]) => tag === PRELUDE);
+    const edits = [...frames.keys()].filter((at) => at > prelude && [RECORD, CHECKPOINT].includes(frames[at][0]));
+    expect(edits.length).toBeGreaterThan(3);
+    for (const from of edits)
+      for (const through of edits.filter((at) => at >= from)) {
+        const lacking = resealed(frames.filter((_, at) => at < from || at > through || !edits.includes(at)));
+        expect((await audited(imports, lacking, { trust })).result, `without ${from} to ${through}`).toBe("violations");
+      }
   });
 
 test("with `from`, a document whose early edits have expired starts from its snapshot", async (world) => {
@@ -58,15 +72,17 @@ test("with `from`, a document whose early edits have expired starts from its sna
   await world.sleep(5_000);
   const from = new Date(world.now);
   await page.type(" New.").whenDurable();
-  const { documents } = await exported(imports, bob, { documents: ["page"], from, yjs: imports.Y });
+  const { headline, documents } = await exported(imports, bob, { documents: ["page"], from, yjs: imports.Y });
+  expect(headline).toBe("Verified: 1 entry, not compared with an earlier file");
   expect(documents).toMatchObject([{ text: "Old. Early. New.", snapshot: { authorship: "unsigned" } }]);
 });
 
-for (const [pauseMinutes, text] of [
-  [9, "Typed. Parts."],
-  [11, "Typed."],
+for (const [pauseMinutes, between, text] of [
+  [9, "an edit", "Typed. Parts."],
+  [11, "an edit", "Typed."],
+  [11, "a message", "Typed"],
 ] as const)
-  test(`the parts of an edit that are ${pauseMinutes} minutes apart count as for a reader`, async (world) => {
+  test(`the parts of an edit that are ${pauseMinutes} minutes and ${between} apart count as for a reader`, async (world) => {
     const team = await startTeam(world);
     const [{ imports }, bob] = [team.node, await team.join("bob")];
     const { Y } = imports;
@@ -84,7 +100,7 @@ for (const [pauseMinutes, text] of [
     };
     await sendPart(0, update.subarray(0, 5));
     await world.sleep(pauseMinutes * MINUTE_MS);
-    await page.type(".").whenDurable();
+    await (between === "an edit" ? page.type(".").whenDurable() : put(bob, "elsewhere"));
     await world.sleep(5_000);
     await sendPart(1, update.subarray(5));
     await world.sleep(5_000);

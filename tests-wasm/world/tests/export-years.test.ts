@@ -1,48 +1,11 @@
 /** An auditor keeps one year's export, and audits the next beside it. */
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { ExportOptions } from "remuda/inspect";
-import { audited, exported } from "../support/exports.js";
-import { put, refusal, startTeam } from "../support/team.js";
+import { type Made, startPlant } from "../support/plant.js";
+import { refusal } from "../support/team.js";
 import { expect, test } from "../support/test.js";
-import type { World } from "../support/world.js";
 
 const HOUR_MS = 3_600_000;
-const RECOMMENDED = { encrypted: true, authors: true, config: { retentionMs: Infinity } };
-
-type Made = Awaited<ReturnType<typeof exported>>;
-
-/** Each step has a client of its own, because an open one would notice a rewritten log by itself. */
-async function startPlant(world: World, kind: object) {
-  const team = await startTeam(world, { ...RECOMMENDED, ...kind });
-  const { imports } = team.node;
-  return {
-    team,
-    async write(texts: string[], lane = "inspections"): Promise<void> {
-      const alice = await team.join("alice");
-      for (const text of texts) await put(alice, text, lane);
-      await alice.close();
-      await world.sleep(1_000);
-    },
-    async save(options: Omit<ExportOptions, "write"> = {}): Promise<Made> {
-      const client = await team.join("clerk");
-      return exported(imports, client, { lanes: ["inspections"], ...options }).finally(() => client.close());
-    },
-    async record(during: () => Promise<void>): Promise<{ file: Uint8Array }[]> {
-      const files = [];
-      const end = new AbortController();
-      const onEvent = (event): unknown => event.type === "recording" && files.push(event);
-      const watch = imports.monitor.watch(team.url, { token: "auditor", signal: end.signal, onEvent });
-      await world.sleep(1_000);
-      await during();
-      end.abort();
-      await watch;
-      return files;
-    },
-    compare: (later: Made, ...earlier: { file: Uint8Array }[]) =>
-      audited(imports, later.file, { trust: later.subject, earlier: earlier.map(({ file }) => file) }),
-  };
-}
 
 const incomparable = (reason: string): object => ({
   result: "incomplete",
@@ -110,9 +73,7 @@ for (const kind of ["fast", "standard"] as const) {
         entries: 0,
       });
       expect(await compare(await save({ lanes, from: newYear }), first)).toMatchObject(CONTINUES);
-      expect(await compare(await save({ lanes, from: later }), first)).toMatchObject(
-        incomparable("between them in turn"),
-      );
+      expect(await compare(await save({ lanes, from: later }), first)).toMatchObject(incomparable("There is a gap"));
     }
     const resumed = await save({ after: recording.file });
     expect(await compare(resumed, recording)).toMatchObject({ ...CONTINUES, entries: 2 });

@@ -186,9 +186,9 @@ test("a document shows its text and its editors, and says when it lacks earlier 
     checked: expect.arrayContaining([["Lanes", 'document "page"']]),
     documents: [{ lane: "page", text: "Check the pump daily", editors: ["alice", "bob"], isWhole: true }],
   });
-  expect(await exported(imports, alice, { ...options, lanes: ["chat"], from })).toMatchObject({
+  expect(await exported(imports, alice, { lanes: "all", from, yjs: imports.Y })).toMatchObject({
     headline: expect.stringContaining("1 document only in part"),
-    notices: expect.arrayContaining([expect.stringContaining("an export of only documents")]),
+    notices: expect.arrayContaining([expect.stringContaining("names them in --documents")]),
     documents: [{ editors: ["bob"], isWhole: false }],
   });
 });

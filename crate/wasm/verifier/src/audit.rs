@@ -12,6 +12,7 @@ use sha2::{Digest, Sha256};
 use wasm_bindgen::prelude::wasm_bindgen;
 
 use crate::describe::{write_epoch, write_range};
+use crate::result::{drop_unchecked, Facts, Trust};
 
 /// An audit in progress (`RESOLUTIONS.md` §8).
 #[wasm_bindgen]
@@ -22,6 +23,10 @@ pub struct Audit {
     confirms_key: bool,
     provider_key: Option<SigningPublicKey>,
     authority: Option<Bytes32>,
+    /// The number of files that have ended.
+    files: usize,
+    /// Of the last file that has ended.
+    facts: Facts,
 }
 
 #[wasm_bindgen]
@@ -33,7 +38,7 @@ impl Audit {
         let provider_key = Bytes32::from_bytes(provider_key).ok().map(SigningPublicKey);
         let comparison = if spans_files { Comparison::across_files() } else { Comparison::default() };
         let auditor = Auditor::with_options(AuditOptions { confirms_key, provider_key, authority, comparison });
-        Self { auditor, hash: Sha256::new(), confirms_key, provider_key, authority }
+        Self { auditor, hash: Sha256::new(), confirms_key, provider_key, authority, files: 0, facts: Facts::default() }
     }
 
     /// Takes the next bytes of the file, however they are cut. Returns false once the file is undecodable.
@@ -65,12 +70,17 @@ impl Audit {
     /// Ends a file and returns its report and details as JSON. The last file's also have the holes that no file covers.
     #[wasm_bindgen(js_name = endFile)]
     pub fn end_file(&mut self, lists_reads: bool, is_last: bool) -> String {
-        let (report, details, comparison) = take(&mut self.auditor).finish_with_details();
+        let (mut report, mut details, comparison) = take(&mut self.auditor).finish_with_details();
+        self.facts = Facts::of(&report, &details, self.files);
+        self.files += 1;
+        drop_unchecked(&mut report);
+        details.readable.iter_mut().for_each(drop_unchecked);
         let mut json = Json::default();
         json.raw("{\"report\":");
         json.raw(&report.to_json());
         json.hex_field("sha256", &take(&mut self.hash).finalize());
         json.flag("forgot", comparison.forgot());
+        json.flag("lacksAuthority", self.facts.lacks_authority);
         json.next("reads");
         json.list(details.chain_reads.iter().filter(|_| lists_reads), |json, read| json.hexadecimal(read));
         write_details(&mut json, &details);
@@ -79,6 +89,12 @@ impl Audit {
         let Self { confirms_key, provider_key, authority, .. } = *self;
         self.auditor = Auditor::with_options(AuditOptions { confirms_key, provider_key, authority, comparison });
         json.finish()
+    }
+
+    /// The verdict and the result of the last file that has ended, as JSON. The trust root gives the first two flags.
+    /// `is_decoded` is false if the file's gzip, hex or base64 is damaged.
+    pub fn conclude(&self, is_confirmed: bool, has_mismatch: bool, is_decoded: bool) -> String {
+        self.facts.conclude(Trust { can_confirm: self.confirms_key, is_confirmed, has_mismatch }, is_decoded)
     }
 }
 

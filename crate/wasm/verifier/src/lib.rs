@@ -12,6 +12,7 @@ extern crate alloc;
 pub mod audit;
 pub mod describe;
 pub mod object;
+pub mod result;
 
 use alloc::borrow::ToOwned;
 use alloc::string::String;

@@ -1,4 +1,4 @@
-/** Exports the snapshots and the archived edits that stand for the expired records of documents. */
+/** Exports the early edits of documents: those from before the period, and the snapshots and archives of expired ones. */
 import type { Remuda } from "../../cbqs/remuda.js";
 import { storeClient } from "../../cbqs/store/client.js";
 import type { LaneHead } from "../../cbqs/store/types.js";
@@ -22,11 +22,22 @@ export async function writeArchives(
   const names = (await namesOf(header)) as LaneNames;
   const lanes = header.lanes === "all" ? [] : header.lanes.filter((id) => names.get(id)?.isDocument ?? true);
   if (header.lanes === "all") for await (const { lane } of remuda.lanes(signal && { signal })) lanes.push(lane);
-  const archives = new Archives(remuda, output, retained, signal);
-  while (lanes.length > 0) {
-    const query = { lanes: lanes.splice(0, MAX_LANES) };
-    const heads = await storeClient(remuda).heads(query, undefined, signal).catch(nullIfRefused);
-    for (const head of heads?.lanes ?? []) if (!head.deleted) await archives.write(head);
+  await new Archives(remuda, output, retained, signal).writeAll(lanes);
+}
+
+/** A document's text needs every edit, also those from before the period. */
+export async function writePreludes(
+  remuda: Remuda,
+  output: Output,
+  header: Header,
+  signal?: AbortSignal,
+): Promise<void> {
+  const names = (await namesOf(header)) as LaneNames;
+  const documents = [...names].filter(([, { isDocument }]) => isDocument).map(([id]) => id);
+  while (documents.length > 0) {
+    const lanes = documents.splice(0, MAX_LANES);
+    const retained = await output.prelude(lanes);
+    if (retained) await new Archives(remuda, output, retained, signal).writeAll(lanes);
   }
 }
 
@@ -38,7 +49,15 @@ class Archives {
     private readonly signal: AbortSignal | undefined,
   ) {}
 
-  async write({ lane, snapshot, expired, last }: LaneHead): Promise<void> {
+  async writeAll(lanes: string[]): Promise<void> {
+    for (let first = 0; first < lanes.length; first += MAX_LANES) {
+      const query = { lanes: lanes.slice(first, first + MAX_LANES) };
+      const heads = await storeClient(this.remuda).heads(query, undefined, this.signal).catch(nullIfRefused);
+      for (const head of heads?.lanes ?? []) if (!head.deleted) await this.#write(head);
+    }
+  }
+
+  async #write({ lane, snapshot, expired, last }: LaneHead): Promise<void> {
     const floor = this.retained.after;
     let after: PlaceKey | undefined = snapshot && (await this.#snapshot(lane));
     // Edits after a hole build on nothing. A lane that is no document has such a hole.
@@ -72,7 +91,7 @@ class Archives {
   }
 }
 
-/** The index needs the verb `CONSUME`. Without it, an export has only the retained records, and is incomplete anyway. */
+/** The index needs the verb `CONSUME`. Without it, an export has only the retained records, and its report says so. */
 function nullIfRefused(thrown: unknown): null {
   if (RemudaError.from(thrown).code === "client/snapshot-refused") return null;
   throw thrown;

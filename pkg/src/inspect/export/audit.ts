@@ -8,9 +8,9 @@ import { appearsToBe } from "../../verify/file-kind.js";
 import type { InspectModule, WasmExportReader } from "../inspect-glue.js";
 import { Attachments, isAbsent } from "./attachments.js";
 import { Catalog } from "./catalog.js";
+import { type ChainFile, type ChainLink, compareChain, type ReadEntries } from "./chain.js";
 import { type Content, contentsOf } from "./content.js";
 import { Documents } from "./documents.js";
-import { compare, type ReadEntries } from "./earlier.js";
 import {
   eventsOf,
   type ReaderEvent,
@@ -19,13 +19,14 @@ import {
   type SnapshotEvent,
   type Verdict,
 } from "./events.js";
+import { fileName } from "./file-names.js";
 import type { Tally } from "./findings.js";
 import { areLabels, type Header, labelOf } from "./format.js";
 import { type LaneNames, namesOf } from "./lane-names.js";
 import { plainChunks } from "./magic.js";
 import { reportOf } from "./report.js";
 import { type Pins, toPins } from "./trust.js";
-import type { ExportAuditOptions, ExportComparison, ExportedDocument, ExportedFile, ExportReport } from "./types.js";
+import type { ExportAuditOptions, ExportedDocument, ExportedFile, ExportReport } from "./types.js";
 import { isoDate } from "./words.js";
 
 export async function auditExport(
@@ -33,12 +34,11 @@ export async function auditExport(
   source: AuditSource,
   options: ExportAuditOptions,
 ): Promise<ExportReport> {
-  const [audit, breathe] = [new ExportAudit(wasm, options), breather()];
+  const [audit, breathe] = [new ExportAudit(wasm, options, source), breather()];
   try {
     for await (const chunk of plainChunks(source, options.signal)) {
       await audit.push(chunk);
       if (audit.fault === "format") throw invalid(`the file is not an export; it appears to be ${appearsToBe(chunk)}`);
-      if (audit.fault) break;
       await breathe();
       options.signal?.throwIfAborted();
     }
@@ -49,9 +49,10 @@ export async function auditExport(
 }
 
 export class ExportAudit {
-  /** The code of the check that has ended the audit. */
+  /** The code of the first check that has failed. Later bytes only show whether the file is as it was sealed. */
   fault: string | null = null;
   readonly #pins: Pins;
+  readonly #file: ChainFile;
   readonly #earlier: AuditSource[];
   readonly #documents: Documents | undefined;
   readonly #attachments: Attachments;
@@ -59,13 +60,14 @@ export class ExportAudit {
   readonly #tally: Tally = { entries: 0, authorships: {}, authors: new Set() };
   #names: LaneNames = new Map();
   #header: Header | null = null;
-  #catalog: Catalog | undefined;
   #references: FileReference[] | undefined;
 
   constructor(
     private readonly wasm: InspectModule,
     private readonly options: ExportAuditOptions,
+    source?: AuditSource,
   ) {
+    this.#file = { ...fileName(source, "this export"), isExport: true, catalog: undefined };
     this.#pins = toPins(options.trust);
     this.#earlier = [options.earlier ?? []].flat();
     this.#documents = options.yjs && new Documents(options.yjs, options.readDocument);
@@ -105,17 +107,14 @@ export class ExportAudit {
   }
 
   /** Call it once, after the last byte. */
-  async compare(): Promise<ExportComparison[]> {
-    const comparisons: ExportComparison[] = [];
-    if (!this.#catalog || this.fault) return comparisons;
+  async compare(): Promise<ChainLink[]> {
+    if (this.#earlier.length === 0) return [];
     const { yjs, signal } = this.options;
     const readEntries: ReadEntries = (file, onEntry) => auditExport(this.wasm, file, { yjs, signal, onEntry });
-    for (const file of this.#earlier)
-      comparisons.push(await compare(this.#reader, this.#catalog, file, readEntries, signal));
-    return comparisons;
+    return compareChain(this.wasm, this.#reader, this.#file, { sources: this.#earlier, readEntries, signal });
   }
 
-  report(comparisons: ExportComparison[] = []): ExportReport {
+  report(links: ChainLink[] = []): ExportReport {
     this.references();
     return reportOf({
       ...this.verdict(),
@@ -124,7 +123,8 @@ export class ExportAudit {
       names: this.#names,
       pins: this.#pins,
       sha256: bytesToHex(this.digest()),
-      comparisons,
+      file: this.#file,
+      links,
       documents: this.#listDocuments(),
       files: this.files(),
     });
@@ -172,7 +172,7 @@ export class ExportAudit {
     this.#header = header;
     this.#names = names;
     if (this.#documents) this.#documents.isStrict = isStrict;
-    if (this.#earlier.length > 0) this.#catalog = new Catalog(header, names);
+    if (this.#earlier.length > 0) this.#file.catalog = new Catalog(header, names);
   }
 
   async #snapshot(event: SnapshotEvent, compressed: Uint8Array): Promise<void> {
@@ -194,7 +194,7 @@ export class ExportAudit {
     const tally = this.#tally;
     const { author, authorship } = event.signer;
     const contents = this.#contents(event, payload);
-    this.#catalog?.add(event, contents);
+    this.#file.catalog?.add(event, contents);
     tally.authorships[authorship] = (tally.authorships[authorship] ?? 0) + contents.length;
     if (author !== null) tally.authors.add(author);
     const named = this.#names.get(event.lane);

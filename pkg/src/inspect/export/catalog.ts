@@ -32,6 +32,10 @@ export class Catalog {
     private readonly names: LaneNames,
   ) {}
 
+  get entries(): number {
+    return this.#entries;
+  }
+
   add({ lane, signer, committedAtMs }: RecordEvent, contents: Content[]): void {
     const excerpts = contents.map(({ kind, text }) => (kind === "binary" || !text ? "" : quoted(text)));
     const digests = contents.length > 1 ? contents.map(({ text }) => bytesToHex(keccak256(utf8(text)))) : undefined;

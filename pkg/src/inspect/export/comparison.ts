@@ -1,39 +1,43 @@
 /** Puts the outcome of a comparison into words. */
-import type { Catalog } from "./catalog.js";
-import type { Difference, Obstacle, Outcome } from "./events.js";
+import type { ChainFile } from "./chain.js";
+import { damageSentence } from "./damage.js";
+import type { Difference, Link, Obstacle } from "./events.js";
+import { type FileName, subject } from "./file-names.js";
 import { copyOf } from "./format.js";
 import type { ExportComparison } from "./types.js";
 import { count, isoDate, present, time } from "./words.js";
 
-export const OBSTACLES: Record<Obstacle, string> = {
-  damaged: "The earlier file is damaged, or is no export or recording. Audit it alone to see why.",
-  "other-stream": "The earlier file is of another stream, and this export does not name that stream as its original.",
-  "other-signer": "The earlier file has signatures that this export's provider key did not make.",
-  "recorded-original": "The log was copied after the recording. Only an export can be compared with a copy.",
-  "nothing-shared": "The files have no records of the same lanes. Ask for an export of the earlier file's lanes.",
-  "no-originals":
-    "The log was copied since, and the earlier file has no entry to find in the copy. Add an older export.",
-  gap: "This export starts after the earlier file ends. Audit the exports between them in turn, or ask for one that is made with --after that file.",
-  "expired-gap": "The records that follow the earlier file have expired, or were left out.",
-  "ends-earlier":
-    "This export ends before the earlier file does. Either the files are in the wrong order, or the log has lost its end.",
-  "partial-copy":
-    "The log was copied since, and this export lacks a part of the copy. Ask for one without --from and --to.",
-  "expired-original": "Entries of the earlier file had expired before the log was copied.",
-  unreadable: "One of the files lacks the key or the certificate of a copied entry.",
-  split: "The copy has a large edit of a document in other parts. Compare the texts of the documents.",
-};
+export function obstacleText(obstacle: Obstacle, earlier: FileName, later: FileName): string {
+  const [old, now] = [earlier.shown, later.shown];
+  return {
+    damaged: `${subject(earlier)} is damaged, or is no export or recording. Audit it alone to see why.`,
+    "other-stream": `${subject(earlier)} is of another stream, and ${now} does not name that stream as its original.`,
+    "other-signer": `${subject(earlier)} has signatures that the provider key of ${now} did not make.`,
+    "recorded-original": `The log was copied after ${old} was recorded. Only an export can be compared with a copy.`,
+    "nothing-shared": `${subject(earlier)} and ${now} have no records of the same lanes. Ask for an export of those lanes.`,
+    "no-originals": `The log was copied since, and ${old} has no entry to find in the copy. Add an older export.`,
+    gap: `There is a gap between ${old} and ${now}. Add the missing exports, or ask for one that is made with --after ${old}.`,
+    "expired-gap": `There is a gap between ${old} and ${now}. Those records have expired, or were left out.`,
+    "ends-earlier": `${subject(later)} ends before ${old} does. Either the files are in the wrong order, or the log has lost its end.`,
+    "partial-copy": `The log was copied after ${old}, and ${now} lacks a part of the copy. Ask for an export without --from and --to.`,
+    "expired-original": `Entries of ${old} had expired before the log was copied for ${now}.`,
+    unreadable: `${subject(earlier)} or ${now} lacks the key or the certificate of a copied entry.`,
+    split: `${subject(later)} has a large edit of ${old} in other parts. Compare the texts of the documents.`,
+  }[obstacle];
+}
 
 type Wording = Omit<ExportComparison, "erased">;
 
-/** `earlier` is undefined for a recording. `erased` counts its entries that were erased since. */
-export function comparisonOf(outcome: Outcome, earlier: Catalog | undefined, later: Catalog, erased: number): Wording {
-  if (outcome.result === "differs") return differenceOf(outcome, earlier, later);
+/** `erased` counts the entries of the earlier file that were erased since. */
+export function comparisonOf(link: Link, earlier: ChainFile, later: ChainFile, erased: number): Wording {
+  const { outcome } = link;
+  const named = { result: outcome.result, file: earlier.name, comparedWith: later.name };
+  if (outcome.result === "differs") return { ...named, ...differenceOf(outcome, earlier, later) };
   if (outcome.result === "incomparable")
-    return { result: outcome.result, text: `The files cannot be compared. ${OBSTACLES[outcome.obstacle]}` };
-  const { result, sinceMs, madeMs, isPartial, late } = outcome;
+    return { ...named, text: obstructionOf(outcome.obstacle, link, earlier, later) };
+  const { sinceMs, madeMs, isPartial, late } = outcome;
   const sentences = present(
-    `This export continues the earlier ${earlier ? "export" : "recording"}, which confirms the log up to ${time(sinceMs)}.`,
+    `${subject(later)} continues ${earlier.shown}, which confirms the log up to ${time(sinceMs)}.`,
     madeMs !== null && `That file was made only at ${time(madeMs)}, so it cannot show a change before then.`,
     erased > 0 && `The owner has erased ${count(erased)} of that file since.`,
     isCopy(earlier, later) &&
@@ -42,21 +46,40 @@ export function comparisonOf(outcome: Outcome, earlier: Catalog | undefined, lat
       `That file lacks ${count(late)} with a signed date in its period. Authors can send entries late, and the owner can add them to a copy.`,
     isPartial && "The files cover different lanes or periods, and only their common part is confirmed.",
   );
-  return { result, text: sentences.join(" "), through: isoDate(sinceMs), since: isoDate(madeMs ?? sinceMs), isPartial };
+  return {
+    ...named,
+    text: sentences.join(" "),
+    through: isoDate(sinceMs),
+    since: isoDate(madeMs ?? sinceMs),
+    isPartial,
+  };
 }
 
-const isCopy = (earlier: Catalog | undefined, later: Catalog): boolean =>
-  earlier !== undefined && earlier.header.streamId !== later.header.streamId;
+function obstructionOf(obstacle: Obstacle, { damage }: Link, earlier: ChainFile, later: ChainFile): string {
+  if (damage) return damageSentence(earlier, damage, earlier.catalog?.entries ?? 0);
+  if (obstacle === "damaged") return `${subject(earlier)} is intact. Its comparison needs a file that is damaged.`;
+  return obstacleText(obstacle, earlier, later);
+}
 
-function differenceOf(found: Difference, earlier: Catalog | undefined, later: Catalog): Wording {
-  const old = found.earlier === null ? undefined : earlier?.describe(found.earlier, later, found.later);
-  const now = found.later === null ? undefined : later.describe(found.later, earlier, found.earlier);
+const isCopy = ({ catalog: old }: ChainFile, { catalog: now }: ChainFile): boolean =>
+  old !== undefined && now !== undefined && old.header.streamId !== now.header.streamId;
+
+function differenceOf(
+  found: Difference,
+  earlier: ChainFile,
+  later: ChainFile,
+): Pick<Wording, "text" | "entry" | "earlierEntry"> {
+  const old = found.earlier === null ? undefined : earlier.catalog?.describe(found.earlier, later.catalog, found.later);
+  const now = found.later === null ? undefined : later.catalog?.describe(found.later, earlier.catalog, found.earlier);
   const isSigned = found.fork !== null || found.atMs !== null;
+  const isRestored = later.catalog && copyOf(later.catalog.header)?.isRestored;
   const first = "The first entry that differs is entry";
   const sentences = present(
-    old && `${first} ${old.number} of the earlier file (${old.text}).`,
-    old && (now ? `In its place, this export has entry ${now.number} (${now.text}).` : "This export lacks it."),
-    !old && now && `${first} ${now.number} (${now.text}). The earlier file's history does not have it.`,
+    `${subject(later)} differs from ${earlier.shown}.`,
+    old && `${first} ${old.number} of ${earlier.shown} (${old.text}).`,
+    old &&
+      (now ? `In its place, ${later.shown} has entry ${now.number} (${now.text}).` : `${subject(later)} lacks it.`),
+    !old && now && `${first} ${now.number} of ${later.shown} (${now.text}). The earlier history does not have it.`,
     !old && now && !isSigned && "It was added later under an earlier date, or the provider's clock was set back.",
     isSigned &&
       `The provider has signed two histories${found.fork ? ` (${found.fork})` : ""}. Keep both files as evidence.`,
@@ -64,12 +87,7 @@ function differenceOf(found: Difference, earlier: Catalog | undefined, later: Ca
     !old &&
       !now &&
       "No entry that both files show differs. An export of more lanes or of the whole period may name one.",
-    isCopy(earlier, later) && copyOf(later.header)?.isRestored !== false && "It may have been lost in a restore.",
+    isCopy(earlier, later) && isRestored !== false && "It may have been lost in a restore.",
   );
-  return {
-    result: "differs",
-    text: sentences.join(" "),
-    ...(now && { entry: now.number }),
-    ...(old && { earlierEntry: old.number }),
-  };
+  return { text: sentences.join(" "), ...(now && { entry: now.number }), ...(old && { earlierEntry: old.number }) };
 }

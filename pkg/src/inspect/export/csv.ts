@@ -1,7 +1,7 @@
 /** Entries as a spreadsheet. */
 import { erasedText } from "./erasures.js";
 import { visible } from "./names.js";
-import type { ExportEntry } from "./types.js";
+import type { ExportEntry, ExportReport } from "./types.js";
 
 const COLUMNS = [
   "number",
@@ -28,23 +28,40 @@ const cell = (value: unknown): string =>
     .replace(FORMULA, "$1'")
     .replaceAll('"', '""')}"`;
 
-function cellsOf(entry: ExportEntry): Cells {
+type Outcome = Pick<ExportReport, "result" | "headline" | "problems">;
+
+const MARKS = { violations: "export failed", incomplete: "export incomplete", unconfirmed: "keys not confirmed" };
+
+/** A row can be copied out of its file, so each says that its export is not verified. */
+function authorshipOf({ authorship }: ExportEntry, result: Outcome["result"]): string {
+  if (result === "verified") return authorship;
+  return `${authorship === "verified" ? "signed" : authorship} (${MARKS[result]})`;
+}
+
+function cellsOf(entry: ExportEntry, result: Outcome["result"]): Cells {
   const { lane, author, kind, text, erasedAt = "" } = entry;
   return {
     ...entry,
     lane: visible(lane),
     author: author && visible(author),
+    authorship: authorshipOf(entry, result),
     text: kind === "erased" ? erasedText(Date.parse(erasedAt)) : text,
   };
 }
 
+const row = (cells: Cells): string => `${COLUMNS.map((name) => cell(cells[name])).join(",")}\r\n`;
+
+const note = (text: string): string => row({ kind: "note", text });
+
 /**
  * One line of a CSV file. Without an entry it gives the first line, with a byte order mark and the names of the columns.
  * A sentence of the report's `erasures` gives a line of the kind `note`. Add those after the entries.
+ * Pass the `report`: unless it is `verified`, its problems then follow the first line, and each entry is marked.
  * Text that a spreadsheet could run as a formula gets an apostrophe before it.
  */
-export function csvLine(entry?: ExportEntry | string): string {
-  if (!entry) return `\ufeff${COLUMNS.join(",")}\r\n`;
-  const shown: Cells = typeof entry === "string" ? { kind: "note", text: entry } : cellsOf(entry);
-  return `${COLUMNS.map((name) => cell(shown[name])).join(",")}\r\n`;
+export function csvLine(entry?: ExportEntry | string, report?: Outcome): string {
+  if (typeof entry === "string") return note(entry);
+  if (entry) return row(cellsOf(entry, report?.result ?? "verified"));
+  const warnings = report?.result && report.result !== "verified" ? [report.headline, ...report.problems] : [];
+  return `\ufeff${COLUMNS.join(",")}\r\n${warnings.map(note).join("")}`;
 }

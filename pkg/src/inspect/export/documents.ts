@@ -47,7 +47,10 @@ export class Documents {
   }
 
   /** Returns the text that an edit inserts, or null if the payload is no edit. */
-  take({ type, lane: id, place, committedAtMs, editor, erasedAtMs }: RecordEvent, content: Uint8Array): string | null {
+  take(
+    { type, lane: id, place, committedAtMs, followsMs, editor, erasedAtMs }: RecordEvent,
+    content: Uint8Array,
+  ): string | null {
     if (erasedAtMs !== undefined) this.#lane(id).erased += 1;
     const kind = decode(content)?.kind;
     if ((kind !== UPDATE && kind !== PART) || !mayApply(editor.authorship, this.isStrict)) return null;
@@ -56,8 +59,8 @@ export class Documents {
     const { batches, joiner } = type === "archived" ? lane.archived : lane.retained;
     let batch = batches.at(-1);
     if (batch?.place !== place) {
-      if (batch) joiner.expire(batch.committedAtMs);
-      batch = { place, committedAtMs, entries: [] };
+      joiner.expire(Math.max(batch?.committedAtMs ?? 0, followsMs));
+      batch = { place, committedAtMs, followsMs, entries: [] };
       batches.push(batch);
     }
     batch.entries.push([payload, committedAtMs, editor]);
@@ -76,13 +79,16 @@ export class Documents {
   list(header: Header, names: LaneNames, verdict: Verdict): ExportedDocument[] {
     const lanes = [...this.#lanes].filter(([id, it]) => it.hasEdit || it.snapshot || names.get(id)?.isDocument);
     return lanes.map(([id, lane]) => {
-      const built = replay(this.#Y, lane.snapshot, [...lane.archived.batches, ...lane.retained.batches]);
+      const batches = [...lane.archived.batches, ...lane.retained.batches];
+      // The expired batches follow the retained ones in the file.
+      batches.sort((a, b) => (a.place < b.place ? -1 : 1));
+      const built = replay(this.#Y, lane.snapshot, batches);
       const { doc, snapshot, leftOut, skipped } = built;
       const name = names.get(id)?.name ?? id;
       const title = labelOf(header, id);
       const stored = new StoredText(this.#Y, doc);
       const text = this.readDocument?.(doc, name);
-      const hasAll = hasAllEdits(verdict, snapshot) && !built.hasGap && !hasOrphans(doc);
+      const hasAll = hasAllEdits(verdict, id, snapshot) && !built.hasGap && !hasOrphans(doc);
       const isDoubtful = lane.hasUnsignedEdit && Boolean(header.authority) && !verdict.hasSignedTerms;
       const notices = present(
         snapshot && snapshotNotice(snapshot, header),
@@ -140,9 +146,10 @@ export class Documents {
 }
 
 /** Nothing proves that the archived batches after an older snapshot are all there. */
-function hasAllEdits({ fault, coverage, shortfalls }: Verdict, snapshot: Snapshot | undefined): boolean {
+function hasAllEdits({ fault, coverage, shortfalls }: Verdict, lane: string, snapshot: Snapshot | undefined): boolean {
   if (fault || !coverage || shortfalls.some((it) => it !== "start" && it !== "files")) return false;
-  return snapshot && coverage.retained ? snapshot.place >= coverage.retained.after : coverage.isFromGenesis;
+  const { retained, isFromGenesis } = coverage.preludes.find(({ lanes }) => lanes.includes(lane)) ?? coverage;
+  return snapshot && retained ? snapshot.place >= retained.after : isFromGenesis;
 }
 
 function snapshotNotice({ author, authorship, key, committedAtMs }: Snapshot, header: Header): string {

@@ -14,10 +14,12 @@ interface Placed {
   committedAtMs: number;
 }
 
-/** An `archived` record has expired. It belongs to its document, and is no entry. */
+/** An `archived` record is from before the file's start. It belongs to its document, and is no entry. */
 export interface RecordEvent extends Placed {
   type: "entry" | "archived";
   messageId: string;
+  /** The date of the stream's batch before this one, or zero if the file lacks it. */
+  followsMs: number;
   isReadable: boolean;
   /** Present if the record is erased. */
   erasedAtMs?: number;
@@ -69,6 +71,13 @@ export interface Retained {
   through: PlaceKey;
 }
 
+/** Where the edits of some documents begin. */
+export interface Origin {
+  isFromGenesis: boolean;
+  /** The batches in the file, if earlier ones that it should have had have expired. */
+  retained: Retained | null;
+}
+
 /** The erasures of one lane under one date. */
 export interface Erasure {
   atMs: number;
@@ -82,6 +91,8 @@ export interface Erasure {
 
 export interface Verdict {
   result: ExportReport["result"];
+  /** The result without the earlier files. */
+  ownResult: ExportReport["result"];
   fault: string | null;
   shortfalls: Shortfall[];
   unconfirmed: (keyof typeof PIN_NAMES)[];
@@ -94,22 +105,23 @@ export interface Verdict {
   /** The owner has signed a record for a user. */
   hasCopies: boolean;
   seal: { user: string | null } | null;
-  coverage: {
-    isFromGenesis: boolean;
-    /** The date of a signed start that lies inside the period. */
-    lateStartMs: number | null;
-    /** Null without a signed end. */
-    toMs: number | null;
-    isEndClaimed: boolean;
-    isEndDated: boolean;
-    hasClockStep: boolean;
-    /** The listed lanes without an entry in the file: those that never had one, those that had, and the rest. */
-    unusedLanes: string[];
-    quietLanes: string[];
-    unknownLanes: string[];
-    /** The batches in the file, if earlier ones of the period have expired. */
-    retained: Retained | null;
-  } | null;
+  coverage: Coverage | null;
+}
+
+export interface Coverage extends Origin {
+  /** The date of a signed start that lies inside the period. */
+  lateStartMs: number | null;
+  /** Null without a signed end. */
+  toMs: number | null;
+  isEndClaimed: boolean;
+  isEndDated: boolean;
+  hasClockStep: boolean;
+  /** The listed lanes without an entry in the file: those that never had one, those that had, and the rest. */
+  unusedLanes: string[];
+  quietLanes: string[];
+  unknownLanes: string[];
+  /** The documents whose edits from before the period are in the file. */
+  preludes: (Origin & { lanes: string[] })[];
 }
 
 export type Obstacle =
@@ -136,8 +148,21 @@ export interface Difference {
   fork: string | null;
 }
 
-export interface Conclusion {
+/** Files are numbered from the audited export, which is zero. */
+export interface CopyPair {
+  earlier: number;
+  later: number;
+  erasures: Erasure[];
+}
+
+/** How an earlier file relates to the file with the number `later`. */
+export interface Link {
+  later: number;
   outcome: Outcome;
+  /** Of the earlier file: `cut`, `unreadable`, or the code of a failed check. */
+  damage: string | null;
+  /** The outcome is a problem of these two files. It does not follow from the problem of another. */
+  isBlamed: boolean;
   /** The records of the earlier file that were erased since. */
   erased: [index: number, atMs: number][];
 }

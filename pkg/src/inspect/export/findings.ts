@@ -1,14 +1,23 @@
 /** The findings about an export, and the first lines of its report: the headline, the problems and the notices. */
 import type { Authorship } from "../../cbqs/author-types.js";
-import { explain } from "../explain.js";
 import { isAbsent } from "./attachments.js";
+import type { ChainFile, ChainLink } from "./chain.js";
+import {
+  type Confirmation,
+  chainHeadline,
+  chainLength,
+  chainNotices,
+  chainProblems,
+  confirmation,
+  ownDamage,
+} from "./chain-findings.js";
 import { erasedSinceSentence, erasureCounts, erasureSentence } from "./erasures.js";
 import type { Shortfall, Verdict } from "./events.js";
 import { copyOf, type Header, labelOf } from "./format.js";
 import { type LaneNames, shownLane } from "./lane-names.js";
 import { quoted } from "./names.js";
 import { PIN_NAMES, type Pins } from "./trust.js";
-import type { ExportComparison, ExportReport } from "./types.js";
+import type { ExportReport } from "./types.js";
 import { count, listed, present, type Sentence, time } from "./words.js";
 
 const ID_DIGITS = 8;
@@ -19,7 +28,11 @@ export interface Tally {
   authors: Set<string>;
 }
 
-export interface Findings extends Verdict, Tally, Pick<ExportReport, "documents" | "files" | "comparisons"> {
+export interface Findings extends Verdict, Tally, Pick<ExportReport, "documents" | "files"> {
+  /** The audited export. */
+  file: ChainFile;
+  /** From the first earlier file to the last. */
+  links: ChainLink[];
   header: Header | null;
   names: LaneNames;
   pins: Pins;
@@ -35,92 +48,76 @@ export function laneText({ header, names }: Findings, id: string): string {
   return label ? `${id.slice(0, ID_DIGITS)}… (${quoted(label)})` : id;
 }
 
-type Confirmation = ExportComparison & { sinceMs: number; throughMs: number };
-
-/** The comparison that confirms most. */
-export function confirmation({ comparisons }: Findings): Confirmation | undefined {
-  const dated = comparisons.flatMap((it) =>
-    it.since && it.through ? { ...it, sinceMs: Date.parse(it.since), throughMs: Date.parse(it.through) } : [],
-  );
-  return dated.sort((a, b) => Number(a.isPartial) - Number(b.isPartial) || b.throughMs - a.throughMs)[0];
-}
-
 function unchangedText({ isPartial, sinceMs, throughMs }: Confirmation): string {
   const reach = throughMs < sinceMs ? ` for entries before ${time(throughMs)}` : "";
   return `${isPartial ? "the compared part " : ""}unchanged since ${time(sinceMs)}${reach}`;
 }
 
-/** Counts the documents that may have edits before the period. */
-const countPartial = ({ header, coverage, documents }: Findings): number =>
-  header?.fromMs && !coverage?.isFromGenesis ? documents.filter(({ isWhole }) => !isWhole).length : 0;
+/** Counts the documents that the period may have cut. */
+function countPartial({ header, coverage, documents, names }: Findings): number {
+  if (!header?.fromMs || !coverage || coverage.isFromGenesis) return 0;
+  const uncut = new Set(coverage.preludes.flatMap(({ lanes }) => lanes.map((id) => names.get(id)?.name ?? id)));
+  return documents.filter(({ lane, isWhole }) => !isWhole && !uncut.has(lane)).length;
+}
 
 export function headline(findings: Findings): string {
-  const { result, fault, shortfalls, entries, header, coverage } = findings;
-  if (result === "violations")
-    return fault ? "Failed: do not rely on this export" : "Failed: this export differs from the earlier file";
-  if (result === "incomplete")
-    return shortfalls.length > 0
-      ? "Incomplete: a part of this export is missing"
-      : "Incomplete: this export cannot be compared with the earlier file";
+  const { result, file, entries, header, coverage } = findings;
+  if (result === "violations") return `Failed: ${chainHeadline(findings) ?? `${file.shown} does not match your keys`}`;
+  if (result === "incomplete") return `Incomplete: ${chainHeadline(findings) ?? `a part of ${file.shown} is missing`}`;
   if (result === "unconfirmed") return "Consistent, but the keys are not confirmed";
   const confirmed = confirmation(findings);
   const copy = header && copyOf(header)?.isRestored ? " in a restored copy" : " in a copy";
   const unused = coverage?.unusedLanes.length ?? 0;
   const partial = countPartial(findings);
+  const chained = chainLength(findings);
   const parts = present(
     (entries > 0 ? count(entries) : "no entries") + (isCopy(findings) ? copy : ""),
     ...erasureCounts(findings),
     partial > 0 && `${count(partial, "document", "documents")} only in part`,
     unused > 0 && `${count(unused, "lane", "lanes")} never used${isCopy(findings) ? " in that copy" : ""}`,
     confirmed ? unchangedText(confirmed) : "not compared with an earlier file",
+    chained > 2 && `in a chain of ${chained} exports`,
   );
   return `Verified: ${parts.join(", ")}`;
 }
 
 export function erasures(findings: Findings): string[] {
-  const { comparisons, fault } = findings;
-  if (fault) return [];
-  const fileName = (index: number): string =>
-    comparisons.length > 1 ? `earlier file ${index + 1}` : "the earlier file";
-  const ordered = findings.erasures.flatMap((it) => erasureSentence(it, laneText(findings, it.lane)) || []);
-  const since = comparisons.flatMap(({ erased }, index) =>
-    erased.map((it) => erasedSinceSentence(it, fileName(index))),
+  const { links, fault } = findings;
+  const own = fault ? [] : findings.erasures;
+  const ordered = own.flatMap((it) => erasureSentence(it, laneText(findings, it.lane)) || []);
+  const since = links.flatMap(({ file, comparison }) =>
+    comparison.erased.map((it) => erasedSinceSentence(it, file.shown)),
   );
   return [...ordered, ...since];
 }
 
 export function problems(findings: Findings): string[] {
-  const { fault, entries, shortfalls, unconfirmed } = findings;
-  if (fault === "trust") return mismatches(findings);
-  if (fault)
-    return [
-      explain(fault),
-      `The audit stopped after ${count(entries)}. Anyone who held the file could have caused this.`,
-    ];
+  const { fault, shortfalls, unconfirmed } = findings;
+  if (ownDamage(findings)) return chainProblems(findings);
+  if (fault) return [...mismatches(findings), ...chainProblems(findings)];
   const keys = unconfirmed.map((name) => `the ${PIN_NAMES[name]}`).join(" and ");
   return present(
-    ...compared(findings, "differs"),
-    ...shortfalls.map((name) => shortfall(name, findings)),
-    ...(confirmation(findings) ? [] : compared(findings, "incomparable")),
+    ...chainProblems(findings),
+    ...shortfalls.map((name) => name !== "cut" && shortfall(name, findings)),
     keys && `Anyone can sign a file with keys of their own. Get ${keys} from the stream's owner.`,
   );
 }
 
 export function notices(findings: Findings): string[] {
-  const { header, coverage, fault, comparisons } = findings;
-  if (fault || !header || !coverage) return [];
+  const { header, coverage, fault, links } = findings;
+  if (fault || ownDamage(findings) || !header || !coverage) return [];
   const confirmed = confirmation(findings);
   const isNoNewer = confirmed && coverage.isEndClaimed && (coverage.toMs ?? Infinity) <= confirmed.throughMs;
-  const differs = comparisons.some(({ result }) => result === "differs");
+  const hasBreak = links.some(({ isBlamed, damage }) => isBlamed || damage);
   return present(
+    ...chainNotices(findings),
     !confirmed &&
-      !differs &&
+      !hasBreak &&
       "The provider's operator could have signed another history. Keep this file, so that your next audit can show that it has not changed.",
-    confirmed && !differs && `${confirmed.text} Keep this file too, for your next audit.`,
+    confirmed && !hasBreak && `${confirmed.text} Keep this file too, for your next audit.`,
     isNoNewer && "This export reaches no further than the earlier file. Check that it is the new one.",
-    ...(confirmed ? compared(findings, "incomparable") : []),
     countPartial(findings) > 0 &&
-      "The documents lack their edits from before the period. For their text, ask for an export of only documents.",
+      "The documents lack their edits from before the period. For their text, ask for an export that names them in --documents.",
     ...copyNotices(header, findings),
     ...emptyLaneNotices(coverage, findings),
     !header.terms &&
@@ -129,15 +126,6 @@ export function notices(findings: Findings): string[] {
     coverage.hasClockStep &&
       "The provider's clock has stepped. The entries are in their true order, but some dates are wrong or outside the period.",
   );
-}
-
-/** Files with the same outcome share a sentence, because a folder can have hundreds of recordings. */
-function compared({ comparisons }: Findings, result: ExportComparison["result"]): string[] {
-  const texts = new Set(comparisons.filter((it) => it.result === result).map(({ text }) => text));
-  return [...texts].map((text) => {
-    const numbers = comparisons.flatMap((it, index) => (it.text === text ? String(index + 1) : []));
-    return comparisons.length > 1 ? `Earlier file ${listed(numbers, String)}: ${text}` : text;
-  });
 }
 
 function emptyLaneNotices(coverage: NonNullable<Verdict["coverage"]>, findings: Findings): Sentence[] {
@@ -177,12 +165,14 @@ function mismatches({ header, pins, mismatches: names }: Findings): string[] {
   );
 }
 
-function shortfall(name: Shortfall, { header, coverage, entries, sealed, uncertified, files }: Findings): string {
+function shortfall(
+  name: Exclude<Shortfall, "cut">,
+  { header, coverage, sealed, uncertified, files }: Findings,
+): string {
   const early = coverage?.lateStartMs ? `Entries up to ${time(coverage.lateStartMs)}` : "Earlier entries";
   const copied = time((header && copyOf(header)?.atMs) ?? 0);
   const absent = files.filter(isAbsent).map((file) => file.name);
   return {
-    cut: `The file is cut off after ${count(entries)}. Ask for it again.`,
     start: `${early} are not covered. They have expired, or were left out.`,
     end: "The entries do not reach an end that the provider has signed.",
     "future-end":
@@ -191,7 +181,7 @@ function shortfall(name: Shortfall, { header, coverage, entries, sealed, uncerti
     "expired-before-copy": "Some entries had expired before the log was copied.",
     lost: "The provider's data was lost without a backup. The entries from before that recovery are missing.",
     "before-stream":
-      "The stream began after this period. If it is a copy, the period's entries have later dates. Ask for an export without --to.",
+      "Nothing shows that the stream existed in this period. If it is a copy, the period's entries have later dates. Ask for an export without --to.",
     sealed: `The file has no key for ${count(sealed)}.`,
     uncertified: `The file has no author's certificate for ${count(uncertified)}.`,
     "unsigned-terms":

@@ -16,6 +16,7 @@ import { dataKeyOf } from "../../presence/keys.js";
 import type { WasmExportWriter } from "../inspect-glue.js";
 import { isAbsent } from "./attachments.js";
 import type { ExportAudit } from "./audit.js";
+import type { Retained } from "./events.js";
 import { frame, type Header, utf8 } from "./format.js";
 import { MAGIC } from "./magic.js";
 import { type Page, readPage } from "./range.js";
@@ -69,11 +70,19 @@ export class Output {
     await this.#flush();
   }
 
-  async records(): Promise<void> {
-    for (let query = this.writer.query(); query; query = this.writer.query()) {
-      this.writer.page((await this.#range(query)).bytes);
-      await this.#flush();
+  async records(writer = this.writer): Promise<void> {
+    for (let query = writer.query(); query; query = writer.query()) {
+      writer.page((await this.#range(query)).bytes);
+      await this.#flush(writer);
     }
+  }
+
+  /** Writes the retained edits of some documents from before the period. Returns the range that they have if others have expired. */
+  async prelude(lanes: string[]): Promise<Retained | null> {
+    const writer = this.writer.prelude(JSON.stringify(lanes));
+    if (!writer) return null;
+    await this.records(writer).finally(() => writer.free());
+    return this.audit.verdict().coverage?.preludes.at(-1)?.retained ?? null;
   }
 
   /** Returns false for a snapshot that lacks its key, or that is dated after the period. */
@@ -139,16 +148,16 @@ export class Output {
     return readPage(this.remuda, "range?predecessors", query, this.options.signal);
   }
 
-  async #flush(): Promise<void> {
-    for (const generation of this.writer.missingKeys()) await this.#addKey(generation);
-    const frames = this.writer.frames();
-    await this.#certificates(JSON.parse(this.writer.signers()));
+  async #flush(writer = this.writer): Promise<void> {
+    for (const generation of writer.missingKeys()) await this.#addKey(generation, writer);
+    const frames = writer.frames();
+    await this.#certificates(JSON.parse(writer.signers()));
     await this.write(frames);
   }
 
-  async #addKey(generation: bigint): Promise<void> {
+  async #addKey(generation: bigint, writer = this.writer): Promise<void> {
     const key = await this.#dataKey(Number(generation));
-    if (key) this.writer.addKey(generation, key);
+    if (key) writer.addKey(generation, key);
   }
 
   /** The claims fix the end of the export, so one renewal after them brings every key that this member can get. */

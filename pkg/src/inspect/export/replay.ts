@@ -15,6 +15,8 @@ const COPIES = 2;
 export interface Batch {
   place: PlaceKey;
   committedAtMs: number;
+  /** The date of the stream's batch before this one, which may be of another lane. */
+  followsMs: number;
   entries: Entry[];
 }
 
@@ -49,12 +51,13 @@ export function replay(yjs: typeof Yjs, offered: Snapshot | undefined, batches: 
     if (last?.author) editors.add(last.author);
   };
   const refused: Entry[][] = [];
-  for (const { place, committedAtMs, entries } of batches) {
+  for (const { place, committedAtMs, followsMs, entries } of batches) {
     if (snapshot && place <= snapshot.place) {
       for (const [, , signed] of entries) if (signed?.author) editors.add(signed.author);
     } else if (refused.length > 0 || fold.admit(entries)) {
       refused.push(entries);
     } else {
+      fold.joiner.expire(followsMs);
       skipped += fold.add(entries, apply).malformed;
       fold.joiner.expire(committedAtMs);
     }

@@ -1,24 +1,15 @@
 /** Puts Rust's verdict about an export into the sentences that every view shows. */
 import { VERSION } from "../../common/version.js";
+import { blamedFiles, chainRows, confirmation } from "./chain-findings.js";
 import { total } from "./erasures.js";
-import {
-  confirmation,
-  erasures,
-  type Findings,
-  headline,
-  isCopy,
-  laneText,
-  notices,
-  problems,
-  type Tally,
-} from "./findings.js";
+import { erasures, type Findings, headline, isCopy, laneText, notices, problems, type Tally } from "./findings.js";
 import { copyOf, type Header, labelOf } from "./format.js";
 import { quoted, quotedName } from "./names.js";
 import type { ExportReport } from "./types.js";
 import { count, isoDate, listed, present, type Sentence, time } from "./words.js";
 
 export function reportOf(findings: Findings): ExportReport {
-  const { result, header, coverage, fault, entries, documents, files, comparisons } = findings;
+  const { result, header, coverage, fault, entries, documents, files, links } = findings;
   const [fromMs, toMs] = [coverage?.lateStartMs ?? header?.fromMs, fault ? null : coverage?.toMs];
   const period = { from: fromMs ? isoDate(fromMs) : null, to: typeof toMs === "number" ? isoDate(toMs) : null };
   const { streamId = "", providerKey = "", authority, erasureKey } = header ?? {};
@@ -26,11 +17,13 @@ export function reportOf(findings: Findings): ExportReport {
     result,
     headline: headline(findings),
     notices: notices(findings),
-    comparisons,
+    comparisons: [...links].sort((a, b) => a.index - b.index).map(({ comparison }) => comparison),
     erasures: erasures(findings),
     problems: problems(findings),
+    blamed: blamedFiles(findings),
     checked: [
       ...(header ? checked(header, period, findings) : []),
+      ...chainRows(findings),
       ["Checked", `${time(Date.now())}, with Remuda ${VERSION}`],
     ],
     proven: result === "verified" ? proven(findings) : [],

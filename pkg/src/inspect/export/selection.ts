@@ -88,7 +88,7 @@ export async function headerOf(remuda: Remuda, options: ExportOptions): Promise<
     labels:
       labels &&
       Object.fromEntries(Object.entries(labels).map(([id, text]) => [id, text.replace(/\p{Cs}/gu, "\ufffd")])),
-    fromMs: isWholeHistory(options) ? undefined : fromMs,
+    fromMs,
     toMs: endMs,
     hasFiles: files,
   };
@@ -96,12 +96,6 @@ export async function headerOf(remuda: Remuda, options: ExportOptions): Promise<
   if (length > MAX_HEADER_BYTES) throw invalid("the names and labels", `at most ${MAX_HEADER_BYTES} bytes`, length);
   return header;
 }
-
-/**
- * A document's text needs every edit, so an export of only documents starts with the stream.
- * A file has one start for all its lanes. Beside other lanes, that would disclose their earlier entries.
- */
-export const isWholeHistory = ({ lanes = [] }: ExportOptions): boolean => lanes !== "all" && lanes.length === 0;
 
 /** Leaves out a name that an auditor could not derive, such as a lane's id. */
 async function nameFields(

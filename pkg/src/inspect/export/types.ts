@@ -8,7 +8,7 @@ export interface ExportOptions {
   /** Lanes by name or id, or `"all"`. A list and `documents` can have 512 together. */
   lanes?: readonly string[] | "all" | undefined;
   /**
-   * Yjs documents by name. Without `lanes` they are exported whole, also with `from` or `after`.
+   * Yjs documents by name. Their text is whole, also with `from` or `after`. Only the period's edits are entries.
    * With `"all"`, any number of documents can be named.
    */
   documents?: readonly string[] | undefined;
@@ -54,8 +54,9 @@ export interface ExportAuditOptions {
   /** The module `yjs`. Without it, the edits of a document are binary entries. */
   yjs?: object | undefined;
   /**
-   * Exports or recordings that you have kept. The result is `violations` if the file differs from one of them, and
-   * `incomplete` if it can be compared with none.
+   * Exports or recordings that you have kept, in any order. The exports must form a chain up to this one.
+   * The result is `violations` if a file was changed or two differ, and `incomplete` for a cut file or a gap.
+   * The report names a `File` by its name.
    */
   earlier?: AuditSource | readonly AuditSource[] | undefined;
   /** Gives the text of a `Y.Doc` as your application shows it, or undefined for a document that it does not know. */
@@ -125,9 +126,13 @@ export interface ExportedDocument {
   notices?: string[];
 }
 
-/** How an export relates to one earlier file. */
+/** How an earlier file relates to the next export of the chain. */
 export interface ExportComparison {
   result: "continues" | "differs" | "incomparable";
+  /** The name of the earlier `File`, or else a phrase such as `earlier file 2`. */
+  file: string;
+  /** The same for the later file. It is the first that differs, or else one that continues the earlier file. */
+  comparedWith: string;
   /** The result in words. It names the first entry that differs, or the reason. */
   text: string;
   /** With `continues`: the date through which the earlier file confirms the log, in ISO 8601. */
@@ -136,7 +141,7 @@ export interface ExportComparison {
   since?: string;
   /** With `continues`: some lanes or entries are in only one of the files, and are not confirmed. */
   isPartial?: boolean;
-  /** With `differs`: the number of the first entry that differs, if this export has it. */
+  /** With `differs`: the number of the first entry that differs, if the later file has it. */
   entry?: number;
   /** The same in the earlier export. */
   earlierEntry?: number;
@@ -150,12 +155,14 @@ export interface ExportReport {
   headline: string;
   /** Show these sentences with the headline. They limit what it says. */
   notices: string[];
-  /** One for each `earlier` file, in their order. Empty if the export fails a check of its own. */
+  /** One for each `earlier` file, in their order. */
   comparisons: ExportComparison[];
   /** One sentence for each erasure, and for each entry of an earlier file that was erased since. Show them all. */
   erasures: string[];
   /** Why the result is not `verified`. */
   problems: string[];
+  /** The names of the files that are damaged or incomplete, and of those on both sides of a gap or a difference. */
+  blamed: string[];
   /** What was checked, when, and with which keys. */
   checked: [label: string, value: string][];
   /** Empty unless the result is `verified`. */

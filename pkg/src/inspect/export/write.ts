@@ -4,11 +4,11 @@ import { historyWithheld } from "../../cbqs/store/replay.js";
 import { RemudaError } from "../../common/error.js";
 import { explain } from "../explain.js";
 import type { InspectModule } from "../inspect-glue.js";
-import { writeArchives } from "./archives.js";
+import { writeArchives, writePreludes } from "./archives.js";
 import { ExportAudit } from "./audit.js";
-import { checkEarlier, resume } from "./earlier.js";
+import { resume } from "./earlier.js";
 import { Output } from "./output.js";
-import { headerOf, isWholeHistory } from "./selection.js";
+import { headerOf } from "./selection.js";
 import type { ExportOptions, ExportReport } from "./types.js";
 
 export async function exportEntries(
@@ -26,13 +26,13 @@ export async function exportEntries(
     const output = new Output(remuda, options, audit, writer);
     await output.claims();
     const { after, signal } = options;
-    if (after !== undefined && isWholeHistory(options)) await checkEarlier(wasm, header, after, signal);
-    else if (after !== undefined) header.fromMs = await resume(wasm, writer, header, after, signal);
+    if (after !== undefined) header.fromMs = await resume(wasm, writer, header, after, signal);
     await output.header(header);
     await output.records();
     const { coverage } = audit.verdict();
     if (typeof coverage?.toMs !== "number") throw historyWithheld();
     if (coverage.retained) await writeArchives(remuda, output, header, coverage.retained, signal);
+    else await writePreludes(remuda, output, header, signal);
     await output.files();
     await output.seal();
     return audit.report();

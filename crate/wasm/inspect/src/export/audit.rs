@@ -7,19 +7,20 @@ use remuda_verify::authors::Envelope;
 use serde_json::{json, Value};
 use wasm_bindgen::prelude::wasm_bindgen;
 
-use super::comparison::Comparison;
-use super::earlier::Earlier;
+use super::comparison::{Files, Links};
 use super::format::{lane_id, Fault};
-use super::reader::{signer_json, Output, Reader};
+use super::reader::{Output, Reader};
+use super::records::signer_json;
 use super::verdict::verdict;
 
-/// Takes the export, and then each earlier file. Its methods throw only if they are called out of that order.
+/// Takes the export, then the earlier exports from the latest to the first, and then the other earlier files.
+/// Files are numbered in that order, from zero. Its methods throw only if they are called out of order.
 #[wasm_bindgen]
 #[derive(Debug)]
 pub struct ExportReader {
     reader: Reader,
-    comparison: Option<Comparison>,
-    earlier: Option<Earlier>,
+    files: Option<Files>,
+    links: Links,
     contents: Vec<u8>,
 }
 
@@ -29,14 +30,14 @@ impl ExportReader {
     #[wasm_bindgen(constructor)]
     pub fn new(pins: &str, compares: bool) -> Result<Self, Fault> {
         let reader = Reader::trusting(serde_json::from_str(pins).map_err(|_| Fault::MALFORMED)?);
-        Ok(Self { reader, comparison: compares.then(Comparison::default), earlier: None, contents: Vec::new() })
+        Ok(Self { reader, files: compares.then(Files::default), links: Links::default(), contents: Vec::new() })
     }
 
     /// Takes the next bytes, however they are cut. Returns a JSON list of events, each with the `length` of its content.
     pub fn push(&mut self, chunk: &[u8]) -> String {
         let mut output = self.reader.push(chunk);
-        if let Some(comparison) = &mut self.comparison {
-            comparison.add_later(&mut output);
+        if let Some(files) = &mut self.files {
+            files.add_audited(&self.reader, &mut output);
         }
         self.events(output)
     }
@@ -46,7 +47,7 @@ impl ExportReader {
         take(&mut self.contents)
     }
 
-    /// The SHA-256 of the file through its last good frame.
+    /// The SHA-256 of the frames so far, unless there is a fault.
     pub fn digest(&self) -> Vec<u8> {
         self.reader.digest()
     }
@@ -66,37 +67,38 @@ impl ExportReader {
 
     /// Begins an earlier export or recording.
     #[wasm_bindgen(js_name = beginEarlier)]
-    pub fn begin_earlier(&mut self, is_export: bool) {
-        self.earlier = Some(Earlier::new(is_export, self.reader.erasures.clone()));
+    pub fn begin_earlier(&mut self, is_export: bool) -> Result<(), Fault> {
+        self.files.as_mut().ok_or(Fault::MALFORMED)?.begin(&self.reader, is_export);
+        Ok(())
     }
 
-    /// As [`Self::push`], for the earlier file.
+    /// As [`Self::push`], for the earlier file. No chunk ends that file.
     #[wasm_bindgen(js_name = pushEarlier)]
-    pub fn push_earlier(&mut self, chunk: &[u8]) -> Result<String, Fault> {
-        let (Some(history), Some(comparison), Some(earlier)) =
-            (&self.reader.history, &mut self.comparison, &mut self.earlier)
-        else {
-            return Err(Fault::MALFORMED);
-        };
-        let mut output = earlier.push(&history.header, Some(chunk));
-        comparison.add_earlier(&mut output);
+    pub fn push_earlier(&mut self, chunk: Option<Vec<u8>>) -> Result<String, Fault> {
+        let output = self.files.as_mut().ok_or(Fault::MALFORMED)?.push(&self.reader, chunk.as_deref())?;
         Ok(self.events(output))
     }
 
-    /// Ends the earlier file, and returns the outcome and the records that were erased since, as JSON.
-    /// `lanes` maps its lane ids to those of their copies.
-    #[wasm_bindgen(js_name = endEarlier)]
-    pub fn end_earlier(&mut self, lanes: &str) -> Result<String, Fault> {
-        let (Some(history), Some(comparison), Some(mut earlier)) =
-            (&self.reader.history, &mut self.comparison, self.earlier.take())
-        else {
-            return Err(Fault::MALFORMED);
-        };
+    /// Each export with each whole copy of its stream, as JSON. [`Self::map_lanes`] needs the lanes of these pairs.
+    pub fn copies(&self) -> Result<String, Fault> {
+        let pairs = self.files.as_ref().ok_or(Fault::MALFORMED)?.copies(&self.reader);
+        let of_pair = |(earlier, later, erasures): (usize, usize, Value)| json!({ "earlier": earlier, "later": later, "erasures": erasures });
+        Ok(pairs.into_iter().map(of_pair).collect::<Value>().to_string())
+    }
+
+    /// `lanes` is a JSON object that maps the lane ids of an export to those of their copies.
+    #[wasm_bindgen(js_name = mapLanes)]
+    pub fn map_lanes(&mut self, earlier: usize, later: usize, lanes: &str) -> Result<(), Fault> {
         let lanes: BTreeMap<String, String> = serde_json::from_str(lanes).map_err(|_| Fault::MALFORMED)?;
         let lanes = lanes.iter().map(|(old, new)| Ok((lane_id(old)?, lane_id(new)?))).collect::<Result<_, Fault>>()?;
-        comparison.add_earlier(&mut earlier.push(&history.header, None));
-        let (outcome, erased) = comparison.conclude(history, &self.reader.erasures, &earlier, &lanes);
-        Ok(json!({ "outcome": outcome.to_json(), "erased": erased }).to_string())
+        self.files.as_mut().ok_or(Fault::MALFORMED)?.copied_lanes.insert((earlier, later), lanes);
+        Ok(())
+    }
+
+    /// Compares the files, and returns the link of each earlier one as JSON.
+    pub fn compare(&mut self) -> Result<String, Fault> {
+        self.links = Links::of(self.files.as_ref().ok_or(Fault::MALFORMED)?, &self.reader);
+        Ok(self.links.to_json().to_string())
     }
 
     /// The date of the order that has erased an attached file, if the export has one.
@@ -107,8 +109,7 @@ impl ExportReader {
 
     /// The result so far and its reasons, as JSON.
     pub fn verdict(&self, lacks_files: bool) -> String {
-        let outcomes = self.comparison.as_ref().map_or(&[][..], |it| &it.outcomes);
-        verdict(&self.reader, outcomes, lacks_files).to_string()
+        verdict(&self.reader, &self.links, lacks_files).to_string()
     }
 }
 

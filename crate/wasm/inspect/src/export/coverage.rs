@@ -136,6 +136,22 @@ impl Coverage {
         self.spans.values().filter_map(|span| span.head).map(|head| head.as_of_ms).max()
     }
 
+    /// The end of the period by the first claims, and then the claimed end of the stream. `None` without a claim.
+    pub fn position(&self) -> Option<(u64, StreamPoint)> {
+        let (_, head) = self.claimed?;
+        let made_ms = self.made_ms().filter(|made_ms| *made_ms > 0);
+        Some((made_ms.unwrap_or(u64::MAX).min(self.to_ms), head))
+    }
+
+    /// Whether every signed date of the file is after its period. Nothing then shows that the stream existed in it.
+    pub fn begins_after_period(&self) -> bool {
+        if let Some(created_ms) = self.created_ms {
+            return created_ms >= self.to_ms;
+        }
+        let is_empty = self.spans.values().all(|span| span.start.is_none() && span.reached == StreamPoint::START);
+        is_empty && self.spans.values().any(|span| span.end.is_some())
+    }
+
     /// The date of a start that lies inside the period.
     pub fn late_start_ms(&self) -> Option<u64> {
         self.starts().map(|start| start.at_ms).max().filter(|at_ms| *at_ms >= self.from_ms)

@@ -11,6 +11,7 @@ use remuda_wire::Bytes32;
 use wasm_bindgen::prelude::wasm_bindgen;
 
 use super::comparison::Obstacle;
+use super::damage::Damage;
 use super::erasures::Erasures;
 use super::format::{Chain, Fault, Header};
 use super::history::History;
@@ -26,7 +27,7 @@ pub enum Earlier {
     Recording(Cutter, Recording),
 }
 
-/// Only the objects that the later file's provider has signed count, so a recording needs no audit of its own here.
+/// Only the objects that the audited file's provider has signed count, so a recording needs no audit of its own here.
 #[derive(Debug, Default)]
 pub struct Recording {
     stream_id: Option<Bytes32>,
@@ -36,7 +37,7 @@ pub struct Recording {
 }
 
 impl Recording {
-    fn read(&mut self, later: &Header, key: &OneKey, part: Part<'_>) {
+    fn read(&mut self, signer: Option<(&Header, &OneKey)>, part: Part<'_>) {
         let objects = match part {
             Part::Head { head, .. } => {
                 self.stream_id = Some(head.stream_id);
@@ -44,6 +45,7 @@ impl Recording {
             }
             Part::Item { content, .. } => provider_objects(&content),
         };
+        let Some((later, key)) = signer else { return };
         let authority = Authority { context: &later.context, stream_id: &later.stream_id, keys: key };
         for object in objects.into_iter().filter(|it| *it.signed().stream_id() == later.stream_id) {
             match authority.authenticate_held(object) {
@@ -55,7 +57,7 @@ impl Recording {
 }
 
 impl Earlier {
-    /// `later` has the orders of the audited file.
+    /// `later` has the orders of the later files.
     pub fn new(is_export: bool, later: Erasures) -> Self {
         if is_export {
             Self::Export(Reader::before(later))
@@ -64,19 +66,13 @@ impl Earlier {
         }
     }
 
-    /// Takes the next bytes, or `None` at the end. The output has only signed objects of the later file's signer.
-    pub fn push(&mut self, later: &Header, chunk: Option<&[u8]>) -> Output {
+    /// Takes the next bytes, or `None` at the end. A recording gives no objects without the `later` file's header.
+    pub fn push(&mut self, later: Option<&Header>, chunk: Option<&[u8]>) -> Output {
         match self {
-            Self::Export(reader) => {
-                let mut output = reader.push(chunk.unwrap_or_default());
-                if !reader.history.as_ref().is_some_and(|it| it.header.has_signer_of(later)) {
-                    output.signed.clear();
-                }
-                output
-            }
+            Self::Export(reader) => reader.push(chunk.unwrap_or_default()),
             Self::Recording(cutter, recording) => {
-                let key = OneKey(PublicKey::parse(&later.provider_key));
-                let mut read = |part: Part<'_>| recording.read(later, &key, part);
+                let key = later.map(|later| OneKey(PublicKey::parse(&later.provider_key)));
+                let mut read = |part: Part<'_>| recording.read(later.zip(key.as_ref()), part);
                 match chunk {
                     Some(chunk) => cutter.push(chunk, &mut read),
                     None => recording.is_damaged = cutter.finish(&mut read).is_some(),
@@ -94,10 +90,19 @@ impl Earlier {
         }
     }
 
-    /// Why a file with this header cannot continue this one, whatever its records are.
+    /// Call it after the last byte.
+    pub fn damage(&self) -> Option<Damage> {
+        match self {
+            Self::Export(reader) => reader.damage(),
+            Self::Recording(_, Recording { stream_id: Some(_), is_damaged: false, .. }) => None,
+            Self::Recording(..) => Some(Damage::Unreadable),
+        }
+    }
+
+    /// Why a file with this header cannot continue this one, whatever the records of both are.
     pub fn obstacle(&self, later: &Header) -> Option<Obstacle> {
         match self {
-            Self::Export(Reader { history: Some(History { header, .. }), seal: Some(_), fault: None, .. }) => {
+            Self::Export(Reader { history: Some(History { header, .. }), .. }) => {
                 if later.has_signer_of(header) || later.succeeds(header) {
                     None
                 } else if header.succeeds(later) {
@@ -108,7 +113,7 @@ impl Earlier {
                     Some(Obstacle::OtherStream)
                 }
             }
-            Self::Recording(_, Recording { stream_id: Some(id), is_damaged: false, has_other_signer, .. }) => {
+            Self::Recording(_, Recording { stream_id: Some(id), has_other_signer, .. }) => {
                 if *id == later.stream_id {
                     has_other_signer.then_some(Obstacle::OtherSigner)
                 } else if later.terms.predecessors().contains(id) {
@@ -150,7 +155,8 @@ impl Resumption {
     /// The start of each chain. A copy has none, because the auditor must compare all its entries.
     pub(super) fn finish(&mut self) -> Result<BTreeMap<Chain, HeldObject>, Fault> {
         self.read(None);
-        if let Some(obstacle) = self.earlier.obstacle(&self.header) {
+        let damaged = self.earlier.damage().map(|_| Obstacle::Damaged);
+        if let Some(obstacle) = damaged.or_else(|| self.earlier.obstacle(&self.header)) {
             return Err(Fault(obstacle.name()));
         }
         // No single start follows the last receipts of several lanes.
@@ -161,7 +167,11 @@ impl Resumption {
     }
 
     fn read(&mut self, chunk: Option<&[u8]>) {
-        for object in self.earlier.push(&self.header, chunk).signed {
+        let Output { signed, .. } = self.earlier.push(Some(&self.header), chunk);
+        if self.earlier.history().is_some_and(|it| !it.header.has_signer_of(&self.header)) {
+            return;
+        }
+        for object in signed {
             let Some((receipt, boundary)) = Receipt::of(&object).zip(self.header.boundary(&object)) else { continue };
             let known = self.last.get(&boundary.chain).and_then(Receipt::of);
             let is_end = self.earlier.history().is_some_and(|it| it.is_end(&receipt));

@@ -62,6 +62,11 @@ impl Erasures {
         }
     }
 
+    /// Adds the orders of another file, for [`Self::date_of_record`].
+    pub fn extend(&mut self, other: &Self) {
+        other.orders.iter().for_each(|order| self.add(order, StreamPoint::START));
+    }
+
     /// Counts an entry of the file that `order` has erased.
     pub fn count_entry(&mut self, order: &Order) {
         self.counts.entry((order.at_ms, order.lane_id)).or_default().entries += 1;

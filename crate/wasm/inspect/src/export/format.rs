@@ -24,6 +24,7 @@ tags! {
     pub enum Tag: u8 {
         Header = 1, Claim = 2, Start = 3, Record = 4, Checkpoint = 5, Transition = 6, End = 7,
         Manifest = 8, Chunk = 9, Certificate = 10, Seal = 11, Snapshot = 12, Archived = 13, Order = 14,
+        Prelude = 15,
     }
 }
 
@@ -37,7 +38,7 @@ impl Tag {
             Self::Start => Some(2),
             Self::Record | Self::Checkpoint | Self::Transition => Some(3),
             Self::End => Some(4),
-            Self::Snapshot | Self::Archived => Some(5),
+            Self::Snapshot | Self::Archived | Self::Prelude => Some(5),
             Self::Manifest | Self::Chunk | Self::Order => Some(6),
             Self::Seal => Some(7),
         }
@@ -50,6 +51,9 @@ impl Tag {
         }
     }
 }
+
+/// The documents of one prelude.
+pub type PreludeLanes = List<Bytes32, MAX_PROOF_LANES_PER_SUBSCRIPTION>;
 
 object! {
     /// A document's snapshot, and the key that opens only this snapshot.
@@ -94,10 +98,13 @@ object! {
 }
 
 /// The code of a failed check.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Fault(pub &'static str);
 
 impl Fault {
+    pub const FORMAT: Self = Self("format");
+    /// A start or an end does not join the records next to it.
+    pub const UNLINKED: Self = Self("boundary");
     pub const MALFORMED: Self = Self("malformed");
     pub const SEAL: Self = Self("seal");
     pub const TERMS: Self = Self("terms");
@@ -173,6 +180,13 @@ impl Header {
             to_ms: time(&json["toMs"], u64::MAX)?,
             terms: Terms::parse(json)?,
         })
+    }
+
+    /// The selection of a prelude: all records of some documents, from the start of the stream.
+    pub fn of_prelude(&self, lanes: &PreludeLanes) -> Result<Self, Fault> {
+        Fault::MALFORMED.unless(self.is_fast && lanes.iter().all(|it| self.scope.contains(it)))?;
+        let scope = scope_of(lanes.to_vec()).ok_or(Fault::MALFORMED)?;
+        Ok(Self { scope, from_ms: 0, to_ms: u64::MAX, ..self.clone() })
     }
 
     pub fn has_signer_of(&self, other: &Self) -> bool {

@@ -21,9 +21,6 @@ use super::coverage::{Coverage, Span};
 use super::format::{Boundary, Disclosed, Fault, Header};
 use super::ledger::Receipt;
 
-/// A start or an end does not join the records next to it.
-const UNLINKED: Fault = Fault("boundary");
-
 /// Verified records, and the receipt or checkpoint that dates them.
 pub type Proven = (Vec<Disclosed>, Boundary);
 
@@ -41,8 +38,10 @@ pub struct History {
     pub coverage: Coverage,
     /// The verified objects that the caller has not taken yet.
     pub signed: Vec<AuthenticatedObject>,
-    /// The digests that a snapshot can name. Only a file with a late start has snapshots.
+    /// The digests that a snapshot can name. Only a file with a start has snapshots.
     pub checkpoints: BTreeSet<Bytes32>,
+    /// The date of the last receipt or checkpoint.
+    pub last_ms: u64,
     /// Made after the last start.
     verifier: Option<Verifier>,
     starts: Vec<HeldObject>,
@@ -58,6 +57,7 @@ impl History {
             coverage,
             signed: Vec::new(),
             checkpoints: BTreeSet::new(),
+            last_ms: 0,
             verifier: None,
             starts: Vec::new(),
         }
@@ -72,7 +72,7 @@ impl History {
 
     pub fn start(&mut self, object: HeldObject) -> Result<(), Fault> {
         let authentic = self.authority().authenticate_held(object)?;
-        let boundary = self.header.boundary(&object).ok_or(UNLINKED)?;
+        let boundary = self.header.boundary(&object).ok_or(Fault::UNLINKED)?;
         let span = self.coverage.span(boundary.chain);
         Fault::MALFORMED.unless(span.start.replace(boundary).is_none())?;
         span.reached = boundary.after;
@@ -101,7 +101,7 @@ impl History {
     pub fn checkpoint(&mut self, frame: CheckpointFrame) -> Result<Proven, Fault> {
         let (Verifier::Fast(fast), key) = self.verifier() else { return Err(Fault::MALFORMED) };
         // A verifier without a state would accept any checkpoint as its first.
-        UNLINKED.unless(fast.state().tail.is_some())?;
+        Fault::UNLINKED.unless(fast.state().tail.is_some())?;
         let batch = fast.handle_checkpoint(frame, key)?;
         let boundary = self.pass(batch.receipt().held())?;
         Ok((batch.into_records(), boundary))
@@ -109,7 +109,7 @@ impl History {
 
     pub fn transition(&mut self, transition: BrokerEpochTransition) -> Result<(), Fault> {
         let (Verifier::Fast(fast), key) = self.verifier() else { return Err(Fault::MALFORMED) };
-        UNLINKED.unless(fast.state().tail.is_some() || transition.previous_lineage.is_none())?;
+        Fault::UNLINKED.unless(fast.state().tail.is_some() || transition.previous_lineage.is_none())?;
         fast.handle_transition(transition, key)?;
         self.signed.push(self.authority().authenticate_held(transition.into())?);
         if transition.previous_lineage.is_none() {
@@ -122,7 +122,7 @@ impl History {
 
     pub fn end(&mut self, object: HeldObject) -> Result<(), Fault> {
         let authentic = self.authority().authenticate_held(object)?;
-        let end = self.header.boundary(&object).ok_or(UNLINKED)?;
+        let end = self.header.boundary(&object).ok_or(Fault::UNLINKED)?;
         let follows = match (self.verifier().0, object) {
             (Verifier::Fast(fast), HeldObject::CheckpointReceipt(next)) => {
                 fast.state().tail == Some(next.previous_checkpoint)
@@ -133,15 +133,29 @@ impl History {
             },
             _ => false,
         };
-        UNLINKED.unless(follows && end.at_ms >= self.header.to_ms)?;
+        Fault::UNLINKED.unless(follows && end.at_ms >= self.header.to_ms)?;
         self.signed.push(authentic);
-        UNLINKED.unless(self.coverage.span(end.chain).end.replace(end).is_none())
+        Fault::UNLINKED.unless(self.coverage.span(end.chain).end.replace(end).is_none())
     }
 
     /// The end of the covered period, if the records reach a signed end.
     pub fn end_ms(&self) -> Option<u64> {
         let is_waiting = matches!(&self.verifier, Some(Verifier::Fast(fast)) if fast.waiting() > 0);
         self.coverage.end_ms().filter(|_| !is_waiting)
+    }
+
+    /// The digest of the checkpoint after which a fast stream's records begin.
+    pub fn start_digest(&self) -> Option<Bytes32> {
+        match self.starts.as_slice() {
+            [HeldObject::CheckpointReceipt(start)] => Some(start.digest()),
+            _ => None,
+        }
+    }
+
+    /// Whether a fast stream's records stop with this checkpoint.
+    pub fn stops_at(&mut self, checkpoint: Bytes32) -> bool {
+        let (Verifier::Fast(fast), _) = self.verifier() else { return false };
+        fast.waiting() == 0 && fast.state().last_checkpoint == Some(checkpoint)
     }
 
     /// Whether the file has every record that was copied into its lanes. Copies have the date of the copy.
@@ -178,9 +192,10 @@ impl History {
 
     /// Advances the chain of a verified receipt or checkpoint.
     fn pass(&mut self, object: AuthenticatedObject) -> Result<Boundary, Fault> {
-        let boundary = self.header.boundary(&object).ok_or(UNLINKED)?;
+        let boundary = self.header.boundary(&object).ok_or(Fault::UNLINKED)?;
         self.coverage.pass(boundary);
-        if self.header.is_fast && !self.coverage.has_start() {
+        self.last_ms = boundary.at_ms;
+        if self.header.is_fast && !self.starts.is_empty() {
             self.checkpoints.insert(object.digest());
         }
         self.signed.push(object);

@@ -28,7 +28,7 @@ pub struct Entry {
     pub is_part: bool,
     /// The date of its order, if this file has it as erased.
     pub erased_at_ms: Option<u64>,
-    /// In an earlier file that has the payload: the date of an order in the later file that covers the record.
+    /// In an earlier file that has the payload: the date of an order in a later file that covers the record.
     pub erased_later_ms: Option<u64>,
 }
 
@@ -76,6 +76,8 @@ pub struct Ledger {
     pub entries: Vec<Entry>,
     /// By digest.
     pub receipts: BTreeMap<Bytes32, Receipt>,
+    /// The digests of the other signed objects.
+    others: BTreeSet<Bytes32>,
     /// The point after each record that carries an order.
     pub orders: BTreeSet<StreamPoint>,
 }
@@ -84,7 +86,17 @@ impl Ledger {
     pub fn add(&mut self, output: &mut Output) {
         self.entries.append(&mut output.entries);
         self.orders.extend(&output.orders);
-        self.receipts.extend(output.signed.iter().filter_map(|it| Some((it.digest(), Receipt::of(it)?))));
+        for object in &output.signed {
+            if let Some(receipt) = Receipt::of(object) {
+                self.receipts.insert(object.digest(), receipt);
+            } else {
+                self.others.insert(object.digest());
+            }
+        }
+    }
+
+    pub fn has(&self, digest: &Bytes32) -> bool {
+        self.receipts.contains_key(digest) || self.others.contains(digest)
     }
 
     /// The entries that pass a test, in the order of each lane.

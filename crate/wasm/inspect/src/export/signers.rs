@@ -1,6 +1,6 @@
 //! The certificates of an export, the owner's signatures of their rights, and the seal.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use remuda_verify::authors::{AuthorVerifier, Certificate, CertificateId, OWNER_ID};
 use remuda_verify::signature::verify_signature;
@@ -20,13 +20,17 @@ pub struct Signers {
     pub challenge: Option<Challenge>,
     stream_id: Bytes32,
     authority: Bytes32,
-    certificates: BTreeMap<CertificateId, Certificate>,
+    /// Each with the number of those before it.
+    certificates: BTreeMap<CertificateId, (Certificate, usize)>,
+    /// The ids that were used while the file had no such certificate.
+    absent: BTreeSet<CertificateId>,
 }
 
 impl Signers {
     pub fn new(stream_id: Bytes32, authority: Bytes32, header: &Value) -> Result<Self, Fault> {
         let verifier = AuthorVerifier::new(stream_id, authority);
-        let mut signers = Self { verifier, challenge: None, stream_id, authority, certificates: BTreeMap::new() };
+        let (certificates, absent) = (BTreeMap::new(), BTreeSet::new());
+        let mut signers = Self { verifier, challenge: None, stream_id, authority, certificates, absent };
         if !header["termsSignature"].is_null() {
             signers.challenge = bytes(&header["challenge"]);
             signers.verify_terms(&OWNER_ID, header["terms"].as_str().ok_or(Fault::TERMS)?, header)?;
@@ -44,13 +48,28 @@ impl Signers {
         if is_signed {
             self.verify_terms(&id, &json!([given["until"], given["rights"]]).to_string(), given)?;
         }
-        Fault::MALFORMED.unless(self.certificates.insert(id, certificate).is_none())
+        Fault::MALFORMED.unless(!self.absent.contains(&id))?;
+        Fault::MALFORMED.unless(self.certificates.insert(id, (certificate, self.count())).is_none())
+    }
+
+    /// The number of certificates so far.
+    pub fn count(&self) -> usize {
+        self.certificates.len()
+    }
+
+    /// Notes a signature in a frame that `count` certificates precede. Its certificate must not follow that frame.
+    pub fn note_use(&mut self, id: CertificateId, count: usize) -> Result<(), Fault> {
+        let Some((_, before)) = self.certificates.get(&id) else {
+            self.absent.insert(id);
+            return Ok(());
+        };
+        Fault::MALFORMED.unless(*before < count)
     }
 
     /// Returns the user who has sealed the file, or `None` for the owner.
     pub fn sealer(&self, digest: &Bytes32, exporter: &Exporter) -> Result<Option<String>, Fault> {
         let id = exporter.certificate_id.to_be_bytes();
-        let certificate = self.certificates.get(&id);
+        let certificate = self.certificates.get(&id).map(|(certificate, _)| certificate);
         Fault::SEAL.unless(certificate.is_some() || id == OWNER_ID)?;
         let key = certificate.map_or(&self.authority, |it| &it.key);
         let message = [&b"remuda/export-seal/v1\n"[..], &digest.0].concat();
@@ -60,7 +79,7 @@ impl Signers {
 
     /// Whether the owner has signed a record for a user, which it does only in a copy.
     pub fn has_copies(&self) -> bool {
-        self.certificates.values().any(|it| it.tenure == u32::MAX)
+        self.certificates.values().any(|(it, _)| it.tenure == u32::MAX)
     }
 
     fn verify_terms(&self, id: &CertificateId, text: &str, carrier: &Value) -> Result<(), Fault> {

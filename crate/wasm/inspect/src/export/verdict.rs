@@ -3,7 +3,8 @@
 use remuda_wire::{Bytes32, Canonical};
 use serde_json::{json, Value};
 
-use super::comparison::Outcome;
+use super::comparison::Links;
+use super::damage::Damage;
 use super::format::{place, Header};
 use super::history::History;
 use super::reader::Reader;
@@ -23,8 +24,10 @@ pub fn mismatches(header: &Header, pins: &Value) -> Vec<&'static str> {
 }
 
 /// `lacks_files` says that an attached file is missing or unreadable, and has no order.
-pub fn verdict(reader: &Reader, outcomes: &[Outcome], lacks_files: bool) -> Value {
-    let Reader { history, pins, fault, tally, .. } = reader;
+pub fn verdict(reader: &Reader, links: &Links, lacks_files: bool) -> Value {
+    let Reader { history, pins, tally, .. } = reader;
+    let damage = reader.damage();
+    let fault = damage.and_then(Damage::fault);
     let shortfalls = match history.as_ref().filter(|_| reader.seal.is_some()) {
         Some(history) => shortfalls(reader, history, lacks_files),
         None => vec!["cut"],
@@ -35,18 +38,20 @@ pub fn verdict(reader: &Reader, outcomes: &[Outcome], lacks_files: bool) -> Valu
         ("authority", reader.signers.is_some() && pins["authority"].is_null()),
         ("erasureKey", reader.signers.is_none() && has_orders && pins["erasureKey"].is_null()),
     ]);
-    let is_uncompared = !outcomes.is_empty() && outcomes.iter().all(|it| matches!(it, Outcome::Incomparable(_)));
-    let result = if fault.is_some() || outcomes.iter().any(|it| matches!(it, Outcome::Differs(_))) {
-        "violations"
-    } else if !shortfalls.is_empty() || is_uncompared {
-        "incomplete"
-    } else if !unconfirmed.is_empty() {
-        "unconfirmed"
-    } else {
-        "verified"
+    let result_of = |has_violation: bool, is_broken: bool| {
+        if fault.is_some() || has_violation {
+            "violations"
+        } else if !shortfalls.is_empty() || is_broken {
+            "incomplete"
+        } else if !unconfirmed.is_empty() {
+            "unconfirmed"
+        } else {
+            "verified"
+        }
     };
     json!({
-        "result": result, "fault": fault.map(|it| it.0), "shortfalls": shortfalls, "unconfirmed": unconfirmed,
+        "result": result_of(links.has_violation(), links.is_broken()), "ownResult": result_of(false, false),
+        "fault": fault.map(|it| it.0), "shortfalls": shortfalls, "unconfirmed": unconfirmed,
         "mismatches": history.as_ref().map(|it| mismatches(&it.header, pins)).unwrap_or_default(),
         "sealed": tally.sealed, "uncertified": tally.uncertified, "erasures": reader.erasures.to_json(),
         "hasSignedTerms": reader.has_signed_terms(), "hasCopies": reader.signers.as_ref().is_some_and(Signers::has_copies),
@@ -58,16 +63,17 @@ pub fn verdict(reader: &Reader, outcomes: &[Outcome], lacks_files: bool) -> Valu
 fn shortfalls(reader: &Reader, history: &History, lacks_files: bool) -> Vec<&'static str> {
     let History { header, coverage, .. } = history;
     let copy = header.terms.copy.as_ref().filter(|copy| header.from_ms < copy.at_ms);
-    // Only the owner can say that no other stream had the log before.
-    let may_be_copy = header.terms.copy.is_none() && reader.signers.as_ref().is_none_or(|it| it.challenge.is_none());
+    let is_before_copy = copy.is_some() && coverage.has_start() && !history.has_all_copies();
+    // Only the owner can say whether another stream had the log before, and until when.
+    let may_be_copy = reader.signers.as_ref().is_none_or(|it| it.challenge.is_none());
     applying([
         ("start", !coverage.has_start()),
         ("end", history.end_ms().is_none()),
         ("future-end", coverage.has_future_end()),
-        ("before-copy", copy.is_some() && coverage.has_start() && !history.has_all_copies()),
+        ("before-copy", is_before_copy),
         ("expired-before-copy", copy.is_some_and(|copy| copy.has_expired)),
         ("lost", copy.is_some_and(|copy| copy.is_lost)),
-        ("before-stream", may_be_copy && coverage.created_ms.is_some_and(|at_ms| at_ms >= header.to_ms)),
+        ("before-stream", may_be_copy && !is_before_copy && coverage.begins_after_period()),
         ("sealed", reader.tally.sealed > 0),
         ("uncertified", reader.tally.uncertified > 0),
         ("unsigned-terms", reader.signers.is_some() && !reader.has_signed_terms()),
@@ -86,15 +92,26 @@ fn coverage(reader: &Reader, history: &History) -> Value {
     let (unused, others): (Vec<&Bytes32>, Vec<_>) = empty.partition(is_unused);
     let (quiet, unknown): (Vec<_>, Vec<_>) = others.into_iter().partition(|it| coverage.is_used(**it));
     let ids = |lanes: Vec<&Bytes32>| lanes.iter().map(ToString::to_string).collect::<Vec<_>>();
-    let expired = coverage.spans.get(&None).filter(|_| header.is_fast && !coverage.has_start());
+    let of_prelude = |prelude: &History| {
+        json!({
+            "lanes": ids(prelude.header.scope.lanes().unwrap_or_default().iter().collect()),
+            "isFromGenesis": prelude.coverage.is_from_genesis(), "retained": retained(prelude, history),
+        })
+    };
     json!({
         "lateStartMs": coverage.late_start_ms(), "isFromGenesis": is_from_genesis, "toMs": history.end_ms(),
         "isEndClaimed": coverage.spans.values().any(|span| span.claimed_end().is_some()),
         "isEndDated": coverage.spans.values().any(|span| span.end.is_some()),
         "hasClockStep": coverage.has_clock_step,
         "unusedLanes": ids(unused), "quietLanes": ids(quiet), "unknownLanes": ids(unknown),
-        "retained": expired.map(|span| json!({ "after": place(span.first()), "through": place(span.reached) })),
+        "retained": retained(history, history), "preludes": reader.preludes.all().into_iter().map(of_prelude).collect::<Value>(),
     })
+}
+
+/// The batches from the start of `first` to the end of `last`, if those before them have expired.
+fn retained(first: &History, last: &History) -> Option<Value> {
+    let after = first.span_of(None).filter(|_| first.header.is_fast && !first.coverage.has_start())?.first();
+    Some(json!({ "after": place(after), "through": place(last.span_of(None)?.reached) }))
 }
 
 fn applying<const N: usize>(conditions: [(&'static str, bool); N]) -> Vec<&'static str> {

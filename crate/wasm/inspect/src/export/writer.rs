@@ -30,6 +30,8 @@ use super::survey::{dated, Survey};
 const PAGE_BYTES: u32 = 512 << 10;
 /// The provider does not serve the history that it has claimed.
 const WITHHELD: Fault = Fault("client/history-withheld");
+/// Records have expired while they were exported.
+const EXPIRED: Fault = Fault("expired");
 
 /// An export in progress. Its methods throw the code of a fault.
 #[wasm_bindgen]
@@ -45,6 +47,8 @@ pub struct ExportWriter {
     next: Option<RangeStart>,
     /// The last object of each chain before the period. `None` once the period has begun.
     starts: Option<BTreeMap<Chain, HeldObject>>,
+    /// The point after a fast stream's start, once it is written.
+    start: Option<StreamPoint>,
     ends: Vec<HeldObject>,
     /// The end of each chain in an earlier file. With it, places choose the starts, and dates do not.
     resumed: Option<BTreeMap<Chain, StreamPoint>>,
@@ -69,26 +73,21 @@ impl ExportWriter {
     /// `header` is the JSON of the header frame, which the caller writes.
     #[wasm_bindgen(constructor)]
     pub fn new(header: &str) -> Result<Self, Fault> {
-        let header = Header::from_text(header)?;
-        Ok(Self {
-            unclaimed: header.chains(),
-            header,
-            keys: BTreeMap::new(),
-            open: BTreeMap::new(),
-            next: Some(RangeStart::First),
-            starts: Some(BTreeMap::new()),
-            ends: Vec::new(),
-            resumed: None,
-            claims: Sha256::new(),
-            latest_date_ms: u64::MAX,
-            survey: None,
-            paused: None,
-            archived: Vec::new(),
-            undated: Vec::new(),
-            selected: Vec::new(),
-            signers: BTreeSet::new(),
-            output: Vec::new(),
-        })
+        Ok(Self::selecting(Header::from_text(header)?))
+    }
+
+    /// Begins a prelude for `lanes`, a JSON list of documents. Call it after the last page of the period.
+    /// Returns the writer of its records, or nothing if the period starts with the stream.
+    pub fn prelude(&self, lanes: &str) -> Result<Option<Self>, Fault> {
+        let Some(start) = self.start else { return Ok(None) };
+        let lanes: Vec<String> = serde_json::from_str(lanes).map_err(|_| Fault::MALFORMED)?;
+        let lanes = lanes.iter().map(|it| lane_id(it)).collect::<Result<_, _>>()?;
+        let lanes = List::new(lanes).map_err(|_| Fault::MALFORMED)?;
+        let mut writer = Self::selecting(self.header.of_prelude(&lanes)?);
+        writer.unclaimed.clear();
+        writer.open.insert(None, start);
+        writer.write(Tag::Prelude, &lanes);
+        Ok(Some(writer))
     }
 
     /// Starts where an earlier file ends. Call it after the claims. Returns the header's `fromMs`.
@@ -277,6 +276,29 @@ impl ExportWriter {
 }
 
 impl ExportWriter {
+    fn selecting(header: Header) -> Self {
+        Self {
+            unclaimed: header.chains(),
+            header,
+            keys: BTreeMap::new(),
+            open: BTreeMap::new(),
+            next: Some(RangeStart::First),
+            starts: Some(BTreeMap::new()),
+            start: None,
+            ends: Vec::new(),
+            resumed: None,
+            claims: Sha256::new(),
+            latest_date_ms: u64::MAX,
+            survey: None,
+            paused: None,
+            archived: Vec::new(),
+            undated: Vec::new(),
+            selected: Vec::new(),
+            signers: BTreeSet::new(),
+            output: Vec::new(),
+        }
+    }
+
     fn continuation(&self, next: StreamPoint) -> Option<RangeStart> {
         self.open.values().any(|head| next < *head).then_some(RangeStart::Continue(next))
     }
@@ -314,7 +336,9 @@ impl ExportWriter {
             _ if self.open.is_empty() => return Ok(()),
             RangeEntry::Predecessor(object) => {
                 let start = self.header.boundary(object).filter(|it| !self.is_in_earlier_file(*it));
-                self.starts.as_mut().ok_or(Fault("expired"))?.extend(start.map(|it| (it.chain, *object)));
+                let is_after_head = start.zip(self.open.get(&None)).is_some_and(|(start, head)| start.after > *head);
+                EXPIRED.unless(!is_after_head)?;
+                self.starts.as_mut().ok_or(EXPIRED)?.extend(start.map(|it| (it.chain, *object)));
                 self.undated.clear();
                 return Ok(());
             }
@@ -351,7 +375,10 @@ impl ExportWriter {
 
     /// Begins the period if it has not begun, and selects the entries that wait.
     fn select(&mut self) {
-        self.starts.take().unwrap_or_default().values().for_each(|start| self.write(Tag::Start, start));
+        for start in self.starts.take().unwrap_or_default().into_values() {
+            self.start = self.header.boundary(&start).filter(|_| self.header.is_fast).map(|it| it.after);
+            self.write(Tag::Start, &start);
+        }
         self.selected.append(&mut self.undated);
     }
 

@@ -1,25 +1,23 @@
 //! Compares an export with the files that the auditor has kept.
 
 mod copy;
+mod files;
+mod forks;
+mod links;
 mod stream;
 
-use std::collections::BTreeMap;
-use std::mem::take;
-
-use remuda_verify::evidence::EvidencePool;
 use remuda_wire::verdict::Contradiction;
-use remuda_wire::Bytes32;
 use serde_json::{json, Value};
 
-use super::earlier::Earlier;
-use super::erasures::Erasures;
+pub use self::files::Files;
+pub use self::links::Links;
 use super::history::History;
 use super::ledger::Ledger;
-use super::reader::Output;
 
 /// Why two files cannot be compared.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Obstacle {
+    /// One of the files is damaged, or one that lies between them.
     Damaged,
     OtherStream,
     OtherSigner,
@@ -112,65 +110,5 @@ struct Export<'a> {
 impl Export<'_> {
     fn made_after_period_ms(self) -> Option<u64> {
         self.history.coverage.made_ms().filter(|made_ms| *made_ms > self.history.header.to_ms)
-    }
-}
-
-/// It takes the audited export first, and then one earlier file after another.
-#[derive(Debug, Default)]
-pub struct Comparison {
-    pub outcomes: Vec<Outcome>,
-    /// The objects of all files, so that two earlier files can contradict each other too.
-    pool: EvidencePool,
-    later: Ledger,
-    earlier: Ledger,
-    fork: Option<Contradiction>,
-}
-
-impl Comparison {
-    pub fn add_later(&mut self, output: &mut Output) {
-        self.later.add(output);
-        self.detect_forks(0, output);
-    }
-
-    pub fn add_earlier(&mut self, output: &mut Output) {
-        self.earlier.add(output);
-        self.detect_forks(self.outcomes.len() + 1, output);
-    }
-
-    /// Ends an earlier file. For a copy, `lanes` has the later id of each earlier lane whose id can be derived.
-    pub fn conclude(
-        &mut self,
-        history: &History,
-        erasures: &Erasures,
-        file: &Earlier,
-        lanes: &BTreeMap<Bytes32, Bytes32>,
-    ) -> (Outcome, ErasedSince) {
-        let ledger = &take(&mut self.earlier);
-        let covered = ledger.entries.iter().enumerate().filter_map(|(index, it)| Some((index, it.erased_later_ms?)));
-        let mut erased: ErasedSince = covered.collect();
-        let later = Export { history, ledger: &self.later };
-        let fork = self.fork.take();
-        let outcome = match (file.obstacle(&history.header), file.history()) {
-            // A fork needs only two signatures, so even a damaged file can show one.
-            (Some(obstacle), _) if fork.is_none() => {
-                erased.clear();
-                Outcome::Incomparable(obstacle)
-            }
-            (_, Some(original)) if history.header.succeeds(&original.header) => {
-                copy::compare(Export { history: original, ledger }, later, lanes, erasures, &mut erased)
-            }
-            (_, Some(history)) => stream::compare_exports(Export { history, ledger }, later, fork),
-            (_, None) => stream::compare_recording(ledger, later, fork),
-        };
-        self.outcomes.push(outcome);
-        erased.sort_unstable();
-        (outcome, erased)
-    }
-
-    fn detect_forks(&mut self, file: usize, output: &Output) {
-        for object in &output.signed {
-            let found = self.pool.insert(file, object).into_iter().find(|(_, other)| *other != file);
-            self.fork = self.fork.or(found.map(|(code, _)| code));
-        }
     }
 }

@@ -56,6 +56,11 @@ pub(super) fn compare_recording(recording: &Ledger, later: Export<'_>, fork: Opt
     }
 }
 
+/// Whether an export has a signed start after the end of an earlier one. The rest of that export may be damaged.
+pub(super) fn has_gap(earlier: Export<'_>, later: Export<'_>) -> bool {
+    earlier.history.header.has_signer_of(&later.history.header) && matches!(join(earlier, later), Err(Obstacle::Gap))
+}
+
 /// Joins each chain of two exports that do not contradict each other.
 fn join(earlier: Export<'_>, later: Export<'_>) -> Result<Outcome, Obstacle> {
     let (old, new) = (earlier.history, later.history);

@@ -1,0 +1,130 @@
+//! Joins each earlier file to the next one that continues it, and names the files at which the chain breaks.
+
+use std::collections::BTreeMap;
+
+use serde_json::{json, Value};
+
+use super::files::{File, Files};
+use super::stream::has_gap;
+use super::{ErasedSince, Obstacle, Outcome};
+use crate::export::damage::Damage;
+use crate::export::order::position;
+use crate::export::reader::Reader;
+
+/// How an earlier file relates to the later ones.
+#[derive(Debug)]
+struct Link {
+    /// The number of the file that `outcome` is about.
+    later: usize,
+    outcome: Outcome,
+    /// The damage of the earlier file.
+    damage: Option<Damage>,
+    /// The outcome is a problem of these two files. It does not follow from the problem of another.
+    is_blamed: bool,
+    erased: ErasedSince,
+}
+
+/// One link for each earlier file, in the order of their numbers.
+#[derive(Debug, Default)]
+pub struct Links(Vec<Link>);
+
+impl Links {
+    pub fn of(files: &Files, audited: &Reader) -> Self {
+        let all = files.all(audited);
+        let mut links: Vec<_> = all.iter().skip(1).map(|file| link(files, &all, *file)).collect();
+        let confirms = |link: &Link| link.later == 0 && matches!(link.outcome, Outcome::Continues { .. });
+        let decides = |link: &Link| confirms(link) || matches!(link.outcome, Outcome::Differs(_));
+        let lacks_reason = !links.iter().any(decides) && all.iter().all(|file| file.damage.is_none());
+        // The latest file that differs from each. All older files with the same history differ from it too.
+        let mut innermost = None;
+        for (link, file) in links.iter_mut().zip(&all[1..]) {
+            link.is_blamed = match link.outcome {
+                Outcome::Continues { .. } | Outcome::Incomparable(Obstacle::Damaged) => false,
+                Outcome::Differs(_) if file.reader.is_none() || all[link.later].is_copy_of(*file) => true,
+                Outcome::Differs(_) => {
+                    let is_explained = innermost >= Some(link.later);
+                    innermost = innermost.max(Some(link.later));
+                    !is_explained
+                }
+                // A recording may be older than every export, and an export may be of other lanes.
+                Outcome::Incomparable(obstacle) => {
+                    let is_aside = matches!(obstacle, Obstacle::NothingShared | Obstacle::NoOriginals);
+                    lacks_reason || (file.reader.is_some() && !is_aside)
+                }
+            };
+        }
+        Self(links)
+    }
+
+    pub fn has_violation(&self) -> bool {
+        let has_fault = |link: &Link| link.damage.and_then(Damage::fault).is_some();
+        self.0.iter().any(|link| has_fault(link) || matches!(link.outcome, Outcome::Differs(_)))
+    }
+
+    pub fn is_broken(&self) -> bool {
+        self.0.iter().any(|link| link.is_blamed || !is_sound(link))
+    }
+
+    pub fn to_json(&self) -> Value {
+        let of_link = |link: &Link| {
+            json!({
+                "later": link.later, "outcome": link.outcome.to_json(), "damage": link.damage.map(Damage::name),
+                "isBlamed": link.is_blamed, "erased": link.erased,
+            })
+        };
+        self.0.iter().map(of_link).collect()
+    }
+}
+
+const fn is_sound(link: &Link) -> bool {
+    link.damage.is_none() && !matches!(link.outcome, Outcome::Incomparable(Obstacle::Damaged))
+}
+
+/// Compares a file with every later one, because the next may have other lanes, and only a copy shows a changed copy.
+fn link(files: &Files, all: &[File<'_>], file: File<'_>) -> Link {
+    let covered = file.ledger.entries.iter().enumerate().filter_map(|(index, it)| Some((index, it.erased_later_ms?)));
+    let mut erased: ErasedSince = covered.filter(|_| file.damage.is_none()).collect();
+    let outcomes = all[..file.number].iter().rev().map(|later| (*later, files.compare(file, *later, &mut erased)));
+    let best = outcomes.min_by_key(|(later, outcome)| rank(file, *later, *outcome));
+    let (later, outcome) = match best {
+        Some((later, Outcome::Incomparable(obstacle))) if file.damage.is_none() => {
+            obstructed(all, file, later.number, obstacle)
+        }
+        Some((later, outcome)) => (later.number, outcome),
+        None => (0, Outcome::Incomparable(Obstacle::NothingShared)),
+    };
+    // The first order counts for an entry that several files show as erased.
+    let erased = erased.into_iter().rev().collect::<BTreeMap<_, _>>().into_iter().collect();
+    Link { later, outcome, damage: file.damage, is_blamed: false, erased }
+}
+
+/// The outcome with the lowest rank is reported. Among equal ones it is that of the nearest file.
+fn rank(file: File<'_>, later: File<'_>, outcome: Outcome) -> u8 {
+    match outcome {
+        Outcome::Differs(_) => 0,
+        Outcome::Continues { .. } if later.is_copy_of(file) => 1,
+        Outcome::Continues { .. } if file.reader.is_none() && later.number == 0 => 1,
+        Outcome::Continues { is_partial: false, .. } => 2,
+        Outcome::Continues { .. } => 3,
+        Outcome::Incomparable(_) if later.reader.is_none() => 7,
+        Outcome::Incomparable(Obstacle::Damaged) => 6,
+        Outcome::Incomparable(Obstacle::OtherStream | Obstacle::NothingShared) => 5,
+        Outcome::Incomparable(_) => 4,
+    }
+}
+
+/// The link of an intact file that no later one continues. A damaged file may be the one that would.
+fn obstructed(all: &[File<'_>], file: File<'_>, later: usize, obstacle: Obstacle) -> (usize, Outcome) {
+    let is_unplaced = |other: &File<'_>| other.damage.is_some() && other.reader.and_then(position).is_none();
+    let has_unplaced = all.iter().skip(1).any(is_unplaced);
+    if has_unplaced && matches!(obstacle, Obstacle::Gap | Obstacle::ExpiredGap) {
+        return (later, Outcome::Incomparable(Obstacle::Damaged));
+    }
+    let mut between = all[later..file.number].iter().rev().filter(|other| other.reader.is_some());
+    let Some(damaged) = between.find(|other| other.damage.is_some()) else {
+        return (later, Outcome::Incomparable(obstacle));
+    };
+    let starts_later = file.export().zip(damaged.export()).is_some_and(|(old, new)| has_gap(old, new));
+    let is_certain = starts_later && !has_unplaced;
+    (damaged.number, Outcome::Incomparable(if is_certain { Obstacle::Gap } else { Obstacle::Damaged }))
+}
