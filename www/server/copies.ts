@@ -17,7 +17,9 @@ export interface Spaces {
   /** In the order in which they are searched. */
   ids: string[];
   /** The spaces that an owner has deleted for good. */
-  deletedIds: string[];
+  deletedSpaces: { id: string; forwardings?: Forwardings }[];
+  /** The lanes of the pages that an owner has deleted for good, and of their originals. */
+  deletedPages: ReadonlySet<string>;
   /** Resolves once the space's tree is read. */
   open(id: string): Promise<SpaceClient>;
 }
@@ -28,9 +30,8 @@ export interface Copy {
   page: Page;
 }
 
-/** The copy went with its space. */
-export const IN_DELETED_SPACE = "in-deleted-space";
-type Found = Copy | typeof IN_DELETED_SPACE | null;
+/** The encrypted forwarding of each original, by its lane. */
+export type Forwardings = Record<string, string>;
 
 interface Forwarding {
   space: string;
@@ -45,13 +46,13 @@ export class Copies {
   }
 
   /** Follows the page through its later moves. Null if no space has it. */
-  async find(spaces: Spaces, source: SpaceClient, original: Page): Promise<Found> {
+  async find(spaces: Spaces, source: SpaceClient, original: Page): Promise<Copy | null> {
     const passed = new Set([original.lane]);
-    let copy = await this.#next(spaces, source, original);
-    while (copy !== IN_DELETED_SPACE && copy?.page.hasLeft && !copy.page.isDeleted) {
+    let copy = await this.#next(spaces, original.lane, forwardingOf(source, original));
+    while (copy?.page.hasLeft && !copy.page.isDeleted) {
       if (passed.has(copy.page.lane)) return null;
       passed.add(copy.page.lane);
-      copy = await this.#next(spaces, copy.client, copy.page);
+      copy = await this.#next(spaces, copy.page.lane, forwardingOf(copy.client, copy.page));
     }
     return copy;
   }
@@ -65,13 +66,12 @@ export class Copies {
     return Buffer.from(sealed).toString("base64");
   }
 
-  async #next(spaces: Spaces, source: SpaceClient, { lane }: Page): Promise<Found> {
-    const sealed = source.catalog.copied(lane)?.forwarding;
+  async #next(spaces: Spaces, lane: string, sealed: string | undefined): Promise<Copy | null> {
     if (!sealed) return search(spaces, lane);
     const text = Buffer.from(this.#cipher(lane).decrypt(Buffer.from(sealed, "base64"))).toString();
     const { space, entry }: Forwarding = JSON.parse(text);
-    // The page may have moved on before that space was deleted.
-    if (spaces.deletedIds.includes(space)) return (await search(spaces, entry.lane)) ?? IN_DELETED_SPACE;
+    const deleted = spaces.deletedSpaces.find(({ id }) => id === space);
+    if (deleted) return this.#next(spaces, entry.lane, deleted.forwardings?.[entry.lane]);
     if (!spaces.ids.includes(space)) return null;
     const client = await spaces.open(space);
     if (!client.catalog.page(entry.lane)) await restoreEntry(client, entry);
@@ -83,10 +83,24 @@ export class Copies {
   }
 }
 
+/** The forwardings of the pages that have passed through a space. They must outlast that space's deletion. */
+export function forwardingsThrough(client: SpaceClient): Forwardings {
+  const forwardings: Forwardings = {};
+  for (const page of client.catalog.departed) {
+    const sealed = forwardingOf(client, page);
+    if (sealed && page.formerLanes.length > 0) forwardings[page.lane] = sealed;
+  }
+  return forwardings;
+}
+
+function forwardingOf({ catalog }: SpaceClient, { lane }: Page): string | undefined {
+  return catalog.copied(lane)?.forwarding;
+}
+
 async function search(spaces: Spaces, lane: string): Promise<Copy | null> {
   for (const space of spaces.ids) {
     const client = await spaces.open(space);
-    const page = client.catalog.entries.find(({ formerLanes }) => formerLanes.at(-1) === lane);
+    const page = client.catalog.entries.find(({ formerLanes }) => formerLanes.includes(lane));
     if (page) return { space, client, page };
   }
   return null;

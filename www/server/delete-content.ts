@@ -36,6 +36,12 @@ export async function planPage(client: SpaceClient, lane: string): Promise<Plan>
   return { items, formerLanes: pages.flatMap((it) => it.formerLanes) };
 }
 
+/** The pages and files that go with a space. */
+export function planSpace(client: SpaceClient): Plan {
+  const items = [...client.files.references.keys()].flatMap((id) => uploadOf(client, id));
+  return { items, formerLanes: client.catalog.all.flatMap((page) => page.formerLanes) };
+}
+
 /** The originals that moves of these pages and files have left in a space. A restore can bring them back. */
 export function originalsIn({ catalog, files }: SpaceClient, formerLanes: string[], items: Item[]): Item[] {
   const pages = formerLanes.filter((lane) => catalog.page(lane)).map((page) => ({ page }));

@@ -1,11 +1,12 @@
 /** Carries out the roster's deletions. It repeats them after a failure, and in the new stream after a restore. */
-import { addDeleted, keyOf, requireOwner } from "./deletions.mjs";
+import { addDeleted, checkSpaceDeletion, deleteSpace, keyOf, requireOwner } from "./deletions.mjs";
 import { refusal } from "./refusal.mjs";
 import { HOME } from "./spaces.mjs";
 
 /**
  * @import { Documents } from "./bundle.js"
  * @import { Streams } from "./streams.mjs"
+ * @import { Sweeper } from "./sweeper.mjs"
  * @import { Team } from "./team.mjs"
  */
 
@@ -17,6 +18,7 @@ export class Deleter {
   #team;
   #streams;
   #documents;
+  #sweeper;
   /** @type {Set<string>} The spaces whose streams are known to be gone. */
   #erasedSpaces = new Set();
   /** @type {Promise<unknown>} */
@@ -27,11 +29,13 @@ export class Deleter {
    * @param {Team} team
    * @param {Streams} streams
    * @param {() => Promise<Documents>} documents
+   * @param {Pick<Sweeper, "request">} sweeper Marks the originals of deleted pages as deleted.
    */
-  constructor(team, streams, documents) {
+  constructor(team, streams, documents, sweeper) {
     this.#team = team;
     this.#streams = streams;
     this.#documents = documents;
+    this.#sweeper = sweeper;
   }
 
   /** @type {(space: string, person: string, wanted: { page: string } | { file: string }) => Promise<void>} Stores the decision. */
@@ -47,6 +51,18 @@ export class Deleter {
           throw refusal(409, "A page is moving into or out of this space. Try again after the move.");
         addDeleted(roster, { deletions: [...plan.items.map((item) => ({ space, ...item })), ...originals] });
       });
+      for (const original of originals) this.#sweeper.request(original.space);
+    });
+  }
+
+  /** @type {(id: string, person: string) => Promise<void>} Stores the decision to delete a space. */
+  async addSpace(id, person) {
+    if (!checkSpaceDeletion(this.#team.roster, id, person)) return;
+    const documents = await this.#documents();
+    const spaces = this.#streams.listSpaces();
+    await documents.planSpaceDeletion(await this.#streams.ofSpace(id), spaces, (originals, forwardings) => {
+      this.#team.update((roster) => deleteSpace(roster, id, person, { originals, forwardings }));
+      for (const original of originals) this.#sweeper.request(original.space);
     });
   }
 

@@ -1,6 +1,5 @@
 /** The routes below `/app` that delete a page, a file or a space for good. Each answers once the provider has erased it. */
 import { Hono } from "hono";
-import { deleteSpace } from "./deletions.mjs";
 import { logError, refusal } from "./refusal.mjs";
 import { isKey, tokenOf } from "./request.mjs";
 
@@ -38,8 +37,8 @@ export function deletionRoutes({ team, deleter, guests }) {
     await deleter.add(c.req.param("space"), callerOf(c), { file: idOf(c) });
     return erased(c);
   });
-  app.delete("/spaces/:space", (c) => {
-    team.update((roster) => deleteSpace(roster, c.req.param("space"), callerOf(c)));
+  app.delete("/spaces/:space", async (c) => {
+    await deleter.addSpace(c.req.param("space"), callerOf(c));
     return erased(c);
   });
   return app;

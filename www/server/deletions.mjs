@@ -3,14 +3,21 @@ import { refusal } from "./refusal.mjs";
 import { HOME, mayManage, membersOf, requireRole, roleIn, spaceOf } from "./spaces.mjs";
 
 /**
+ * @import { Forwardings } from "./copies.js"
  * @import { Roster } from "./roster.mjs"
  * @typedef {import("./delete-content.js").Item & { space: string, doneIn?: string }} Deletion `doneIn` is the stream that lacks the item.
- * @typedef {{ id: string, people: string[] }} DeletedSpace `people` have ever had a seat in it.
  * @typedef {Pick<Roster, "deletions" | "deletedSpaces">} Deleted
+ *
+ * @typedef {object} DeletedSpace
+ * @property {string} id
+ * @property {string[]} people Those who have ever had a seat in it.
+ * @property {Forwardings} [forwardings] They lead to the pages that have passed through it.
  */
 
 /** A browser sends its receipt with each request for access, so the receipt has only the latest deletions. */
 const MAX_IN_RECEIPT = 500;
+/** Each has about 800 bytes. */
+const MAX_FORWARDINGS_IN_RECEIPT = 50;
 
 /** @type {(deletion: Deletion) => string} */
 export const keyOf = (deletion) => `${deletion.space} ${"page" in deletion ? deletion.page : deletion.hash}`;
@@ -22,21 +29,30 @@ export function requireOwner(roster, space, person) {
   if (!isOwner) throw refusal(403, "Only an owner can delete for good.");
 }
 
-/** @type {(roster: Roster, id: string, person: string) => void} */
-export function deleteSpace(roster, id, person) {
+/** @type {(roster: Roster, id: string, person: string) => boolean} Throws a refusal. False if the space is deleted already. */
+export function checkSpaceDeletion(roster, id, person) {
   if (id === HOME) throw refusal(400, "The space of all members cannot be deleted.");
-  if (deletedFor(roster, person).deletedSpaces.some((it) => it.id === id)) return;
+  if (deletedFor(roster, person).deletedSpaces.some((it) => it.id === id)) return false;
   requireOwner(roster, id, person);
   if (roster.moves?.some(({ from, to }) => from === id || to === id))
     throw refusal(409, "A page is moving into or out of this space. Try again after the move.");
-  addDeleted(roster, { deletedSpaces: [{ id, people: Object.keys(spaceOf(roster, id).seats) }] });
+  return true;
+}
+
+/** @type {(roster: Roster, id: string, person: string, moved?: { originals: Deletion[], forwardings: Forwardings }) => void} */
+export function deleteSpace(roster, id, person, { originals, forwardings } = { originals: [], forwardings: {} }) {
+  if (!checkSpaceDeletion(roster, id, person)) return;
+  const people = Object.keys(spaceOf(roster, id).seats);
+  addDeleted(roster, { deletions: originals, deletedSpaces: [{ id, people, forwardings }] });
 }
 
 /** @type {(roster: Roster, deleted: Deleted) => void} Also drops what the roster has of deleted spaces, and ends guest links. */
 export function addDeleted(roster, { deletions = [], deletedSpaces = [] }) {
-  const knownSpaces = new Set(roster.deletedSpaces?.map(({ id }) => id));
-  const newSpaces = deletedSpaces.filter(({ id }) => !knownSpaces.has(id));
-  if (newSpaces.length > 0) roster.deletedSpaces = [...(roster.deletedSpaces ?? []), ...newSpaces];
+  for (const space of deletedSpaces) {
+    const knownSpace = roster.deletedSpaces?.find(({ id }) => id === space.id);
+    if (knownSpace) knownSpace.forwardings = { ...knownSpace.forwardings, ...space.forwardings };
+    else roster.deletedSpaces = [...(roster.deletedSpaces ?? []), space];
+  }
   const known = new Set(roster.deletions?.map(keyOf));
   const added = deletions.filter((it) => !known.has(keyOf(it)));
   if (added.length > 0) roster.deletions = [...(roster.deletions ?? []), ...added];
@@ -53,8 +69,14 @@ export function addDeleted(roster, { deletions = [], deletedSpaces = [] }) {
 export function deletedFor(roster, person) {
   const { deletions = [], deletedSpaces = [] } = roster;
   const latest = deletions.filter(({ space }) => roleIn(roster, space, person)).slice(-MAX_IN_RECEIPT);
+  const own = deletedSpaces.filter(({ people }) => people.includes(person));
+  const forwarded = own.flatMap(({ forwardings = {} }) => Object.keys(forwardings));
+  const listed = new Set(forwarded.slice(-MAX_FORWARDINGS_IN_RECEIPT));
   return {
     deletions: latest.map(({ doneIn, ...deletion }) => deletion),
-    deletedSpaces: deletedSpaces.filter(({ people }) => people.includes(person)),
+    deletedSpaces: own.map(({ forwardings = {}, ...space }) => ({
+      ...space,
+      forwardings: Object.fromEntries(Object.entries(forwardings).filter(([lane]) => listed.has(lane))),
+    })),
   };
 }

@@ -3,8 +3,8 @@ import type { StreamAdmin } from "remuda/admin";
 import { whenCurrent } from "../wiki/heads.js";
 import { type Move, movePages } from "../wiki/sharing/move-pages.js";
 import { openTree, SpaceClient } from "../wiki/sharing/space-client.js";
-import { Copies, type Spaces } from "./copies.js";
-import { deleteItems, type Item, originalsIn, type Plan, planFile, planPage } from "./delete-content.js";
+import { Copies, type Forwardings, forwardingsThrough, type Spaces } from "./copies.js";
+import { deleteItems, type Item, originalsIn, type Plan, planFile, planPage, planSpace } from "./delete-content.js";
 import { erase } from "./erase.js";
 import { Mirror } from "./mirror.js";
 import { type Obstacle, type Verified, verifyCopies } from "./originals.js";
@@ -51,7 +51,7 @@ export class Documents {
   /** Erases what a space still has of the pages that have left it. Resolves to the originals that must stay for now. */
   eraseOriginals(stream: StreamAdmin, spaces: SpaceStreams, afterBackups: () => Promise<void>): Promise<Obstacle[]> {
     return this.#inTurn(async () => {
-      const { pages, departures, obstacles } = await this.#use(stream, async (client) => {
+      const { pages, deleted, departures, obstacles } = await this.#use(stream, async (client) => {
         await eraseRetiredTrees(stream, client.remuda, this.trees);
         await client.whenRead();
         const verified = await this.#verifyCopies(client, spaces);
@@ -65,10 +65,11 @@ export class Documents {
         });
         return verified;
       });
-      if (pages.length + departures.length === 0) return obstacles;
+      if (pages.length + deleted.length + departures.length === 0) return obstacles;
       await this.#use(stream, async (client) => {
         await client.whenRead();
         for (const { lane } of pages) client.catalog.finishErasure(lane);
+        for (const { lane } of deleted) client.catalog.delete(lane);
         for (const departure of departures) client.files.forgetDeparture(departure);
         await client.saveTree();
       });
@@ -90,14 +91,31 @@ export class Documents {
     };
     await this.#inTurn(async () => {
       const planned = await this.#use(stream, plan);
-      decide(planned, await this.#findOriginals(planned, spaces));
+      decide(planned, await this.#findOriginals(stream, planned, spaces));
     });
   }
 
-  async #findOriginals(plan: Plan, { ids, streamOf }: SpaceStreams): Promise<Original[]> {
+  /** No move starts before `decide` has run. */
+  async planSpaceDeletion(
+    stream: StreamAdmin,
+    spaces: SpaceStreams,
+    decide: (originals: Original[], forwardings: Forwardings) => void,
+  ): Promise<void> {
+    await this.#inTurn(async () => {
+      const { plan, forwardings } = await this.#use(stream, async (client) => {
+        await client.whenRead();
+        await whenCurrent(client.tree);
+        return { plan: planSpace(client), forwardings: forwardingsThrough(client) };
+      });
+      decide(await this.#findOriginals(stream, plan, spaces), forwardings);
+    });
+  }
+
+  async #findOriginals(deletingIn: StreamAdmin, plan: Plan, { ids, streamOf }: SpaceStreams): Promise<Original[]> {
     if ("refusal" in plan || !plan.formerLanes?.length) return [];
     const { formerLanes, items } = plan;
     const originals: Original[] = [];
+    const filesElsewhere = new Set<string>();
     for (const space of ids) {
       const stream = await streamOf(space);
       await this.#use(stream, async (client) => {
@@ -105,9 +123,11 @@ export class Documents {
         // The move has erased them from the present stream.
         const doneIn = stream.streamId;
         originals.push(...originalsIn(client, formerLanes, items).map((item) => ({ ...item, space, doneIn })));
+        if (stream !== deletingIn) for (const id of client.files.references.keys()) filesElsewhere.add(id);
       });
     }
-    return originals;
+    // Another page may have taken the same file along. After a restore, that page needs the original.
+    return originals.filter((item) => !("file" in item && filesElsewhere.has(item.file)));
   }
 
   delete(stream: StreamAdmin, items: Item[]): Promise<void> {

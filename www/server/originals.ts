@@ -4,7 +4,7 @@ import type { Copied, Page } from "../wiki/catalog.js";
 import type { Departure } from "../wiki/files/file-index.js";
 import { copyAgain } from "../wiki/sharing/move-pages.js";
 import { inWaves, type SpaceClient } from "../wiki/sharing/space-client.js";
-import { type Copies, type Copy, IN_DELETED_SPACE, type Spaces } from "./copies.js";
+import type { Copies, Copy, Spaces } from "./copies.js";
 import { filesUnusedBy } from "./erase.js";
 
 /** An original that stays for now. */
@@ -16,6 +16,8 @@ export interface Obstacle {
 
 export interface Verified {
   pages: Page[];
+  /** The originals whose copy an owner has deleted for good. */
+  deleted: Page[];
   /** The files that no remaining page uses. */
   files: string[];
   /** The departures that need no more care once the pages and files are erased. */
@@ -32,13 +34,16 @@ export async function verifyCopies(source: SpaceClient, copies: Copies, spaces: 
   };
   const departuresOf = ({ lane }: Page): Departure[] => source.files.storedDepartures.filter((it) => it.lane === lane);
   const withFiles = new Set(source.files.storedDepartures.map(({ lane }) => lane));
-  const due = catalog.departed.filter((it) => !catalog.isMoving(it.lane) && (!isErased(it) || withFiles.has(it.lane)));
+  const isDue = (page: Page): boolean =>
+    !isErased(page) || withFiles.has(page.lane) || spaces.deletedPages.has(page.lane);
+  const due = catalog.departed.filter((page) => !catalog.isMoving(page.lane) && isDue(page));
 
-  const verified: Verified = { pages: [], files: [], departures: [], obstacles: [] };
+  const verified: Verified = { pages: [], deleted: [], files: [], departures: [], obstacles: [] };
   const noteObstacle = (lane: string, error: unknown): unknown =>
     verified.obstacles.push({ move: catalog.copied(lane)?.move, error });
-  /** A restore has brought back the original of a copy that no longer exists. */
+  /** Only a recorded deletion says that a copy is gone. Any other missing copy may be in an absent browser. */
   const giveUp = (page: Page): void => {
+    verified.deleted.push(page);
     if (!isErased(page)) {
       catalog.noteCopied(page.lane, { ...catalog.copied(page.lane), tree, state: [], isErased: false });
       verified.pages.push(page);
@@ -46,9 +51,9 @@ export async function verifyCopies(source: SpaceClient, copies: Copies, spaces: 
     verified.departures.push(...departuresOf(page));
   };
   const verify = async (page: Page): Promise<void> => {
+    if (spaces.deletedPages.has(page.lane)) return giveUp(page);
     const copy = await copies.find(spaces, source, page);
     if (!copy) throw new Error("No space has the copy of a moved page, so its original stays stored.");
-    if (copy === IN_DELETED_SPACE) return giveUp(page);
     const isDeleted = copy.client.catalog.isErased(copy.page.lane);
     if (!isErased(page)) {
       const copied = isDeleted ? { tree, state: [] } : await verifyText(source, page, copy, tree);

@@ -34,7 +34,7 @@ export function startSharing(team, streams, { root, data }) {
   };
   const sweeper = new Sweeper(team, streams, documents, data);
   const mover = new Mover(team, streams, documents, sweeper);
-  const deleter = new Deleter(team, streams, documents);
+  const deleter = new Deleter(team, streams, documents, sweeper);
   const guests = new Guests(team, streams, documents);
   // Opening a space gives it the wiki's retention and budget.
   streams.settle({ all: true }).catch(logError);

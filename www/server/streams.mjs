@@ -45,10 +45,11 @@ export class Streams {
 
   /** @type {(first?: string) => import("./documents.js").SpaceStreams} */
   listSpaces(first = HOME) {
-    const { spaces = [], deletedSpaces = [] } = this.#team.roster;
+    const { spaces = [], deletedSpaces = [], deletions = [] } = this.#team.roster;
     return {
       ids: [...new Set([first, HOME, ...spaces.map(({ id }) => id)])],
-      deletedIds: deletedSpaces.map(({ id }) => id),
+      deletedSpaces,
+      deletedPages: new Set(deletions.flatMap((item) => ("page" in item ? item.page : []))),
       streamOf: (id) => this.ofSpace(id),
     };
   }

@@ -123,6 +123,20 @@ it("a deleted space ends its guest links, and no receipt or restore brings it ba
   for (const { roster } of [team, restored]) expect(roster.spaces).toEqual([]);
 });
 
+it("a receipt has the latest forwardings of a deleted space, and takes none from the roster", () => {
+  const { state, team, space } = sample();
+  const restored = new Team(new Map(state));
+  const entries = Array.from({ length: 60 }, (_, index) => [`lane ${index}`, `sealed ${index}`]);
+  const forwardings = Object.fromEntries(entries);
+  team.update((roster) => deleteSpace(roster, space, "ben", { originals: [], forwardings }));
+  const receipt = receipts.issue(team.roster, "cy");
+  expect(team.update((roster) => receipts.apply(roster, receipt))).toBe(false);
+  restored.update((roster) => receipts.apply(roster, receipt));
+  expect(restored.roster.deletedSpaces[0].forwardings).toEqual(Object.fromEntries(entries.slice(10)));
+  restored.update((roster) => addDeleted(roster, team.roster));
+  expect(restored.roster.deletedSpaces[0].forwardings).toEqual(forwardings);
+});
+
 it("a restored server repeats a deletion that a member's receipt names", () => {
   const { state, team, space } = sample();
   const restored = new Team(new Map(state));

@@ -201,6 +201,65 @@ test("a page that moved and was then deleted stays deleted after a restore, with
   expect((await readAll()).text).toContain("Soup on Monday");
 });
 
+test("a page that has passed through a deleted space survives a restore, without the browser that has its copy", async ({
+  programs,
+  visit,
+}) => {
+  const ports = ["--port", `${await freePort()}`, "--provider-port", `${await freePort()}`];
+  const main = [process.execPath, join(ROOT, "www/server/main.mjs"), "--data", "wiki"];
+  const command = [...main, ...ports, "--provider-program", PRODUCTION];
+  const server = await programs.start(command, /The wiki is at/);
+  const enter = async (link: string, name: string): Promise<Member> => {
+    const member = await visit(link.replace("#", `?name=${name}#`));
+    await member.connected();
+    return member;
+  };
+  const ada = await enter(/\S+#invite=\S+/.exec(server.output)[0], "Ada");
+  const cy = await enter(await ada.invite(), "Cy");
+  const readAll = await joinAsReader(ada);
+  const drafts = await createSpace(ada, "Drafts");
+  await createSpace(ada, "Board");
+  await ada.addPage("Menu", "Soup on Monday.");
+  await ada.addPage("Emu", "We open an office in Lima.");
+  await addImage(ada, 11);
+  const lost = ada.page.url();
+  await ada.addPage("Gecko", "We close the Oslo office.");
+  await addImage(ada, 11);
+  const kept = ada.page.url();
+  await expect.poll(async () => (await readAll()).files, MOVE).toBe(1);
+  await ada.verified();
+  expect(await programs.run([...command, "--backup"])).toMatchObject({ code: 0 });
+
+  for (const space of ["Drafts", "Board"]) await moveTo(ada, space);
+  await ada.page.goto(lost);
+  await ada.sees("Lima");
+  await moveTo(ada, "Drafts");
+  await cy.page.goto(lost);
+  await expect(cy.part("blank")).toContainText("This page has moved");
+  expect((await call(ada, "DELETE", `spaces/${drafts}`)).ok).toBe(true);
+  for (const member of [ada, cy]) await expect(member.part("blank")).toContainText("This page was deleted", MOVE);
+  await cy.verified();
+  await cy.page.goto("about:blank");
+  await ada.context.close();
+
+  await server.end("SIGTERM");
+  const backups = join(programs.folder, "wiki", "backups");
+  const restore = [...command, "--restore", join(backups, readdirSync(backups).at(-1)), "--yes"];
+  expect(await programs.run(restore)).toMatchObject({ code: 0 });
+  const restarted = await programs.start([...command, "--sign-in", "Ada"], /The wiki is at/);
+  await expect.poll(async () => (await readAll()).text, MOVE).not.toMatch(/Emu|Lima/);
+  // Cy's browser knows only of the first move.
+  await cy.page.goto(kept);
+  await expect.poll(readAll, MOVE).toEqual({ text: expect.not.stringMatching(/Gecko|Oslo/), files: 0 });
+  const newDevice = await enter(/\S+#device=\S+/.exec(restarted.output)[0], "Ada");
+  await newDevice.page.goto(kept);
+  await expect(newDevice.part("crumbs")).toHaveText("BoardGecko");
+  await newDevice.sees("We close the Oslo office.");
+  await seesImage(newDevice, 11);
+  await cy.page.goto(lost);
+  await expect(cy.part("blank")).toContainText("This page was deleted");
+});
+
 test("a member with unsent edits in a deleted space is told so on every page", async ({ team }) => {
   const ada = await team.join("Ada", team.ownerLink);
   const ben = await team.join("Ben", await ada.invite());
