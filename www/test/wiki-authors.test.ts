@@ -1,11 +1,12 @@
 /** Which names count as verified. */
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import * as Y from "yjs";
 import { Authors, type Byline } from "../wiki/authors.js";
 import { bylineOf } from "../wiki/comments/comments.js";
 import { Directory } from "../wiki/directory.js";
 import { History } from "../wiki/history/versions.js";
 import { COMMENTS, TEXT } from "../wiki/names.js";
+import { VerifiedNames } from "../wiki/verified-names.js";
 
 const person = (name: string, ...users: string[]) => ({ name, holderKey: users[0], users });
 const MEMBERS = [person("Ada", "ada", "phone"), person("Ben", "ben"), person("ada\u200b", "twin")];
@@ -13,7 +14,8 @@ const MEMBERS = [person("Ada", "ada", "phone"), person("Ben", "ben"), person("ad
 const USERS = ["ada", "phone", "ben", "twin", null] as const;
 const text = ({ name, note }: Byline) => `${name}: ${note}`;
 
-function page(vouchedBy: string[] | null = null) {
+/** `storage` is the browser's, and `place` has the page's lanes. */
+function page(vouchedBy: string[] | null = null, storage = new Map(), place = { lane: "first", formerLanes: [] }) {
   const doc = new Y.Doc();
   const directory = new Directory({ members: async () => MEMBERS }, { get: () => MEMBERS, set: (_, value) => value });
   const authorOf = ({ client }: { client: number }) => USERS[client] && { user: USERS[client], vouchedBy };
@@ -21,7 +23,7 @@ function page(vouchedBy: string[] | null = null) {
     doc.clientID = USERS.indexOf(user);
     edit();
   };
-  return { doc, as, authors: new Authors({ authorOf }, directory) };
+  return { doc, as, authors: new Authors({ authorOf }, directory, new VerifiedNames(doc, place, storage)) };
 }
 
 describe("a comment", () => {
@@ -39,6 +41,25 @@ describe("a comment", () => {
     as(user, () => doc.getArray(COMMENTS).push([comment]));
     expect(text(bylineOf(comment, authors))).toBe(expected);
   });
+
+  it.each([
+    ["the same text", "Hm", ["first"], "Ada: verified"],
+    ["another text at the same ids", "Ha", ["first"], "Ada: according to Ben"],
+    ["the same text in another page", "Hm", [], "Ada: according to Ben"],
+  ])(
+    "that was verified before a move, in Ben's snapshot with %s, shows its standing",
+    async (_, words, formerLanes, expected) => {
+      const storage = new Map();
+      const show = ({ doc, as, authors }: ReturnType<typeof page>, words: string): string => {
+        const comment = new Y.Map<string>(Object.entries({ by: "ada", name: "Ada", text: words }));
+        as("ada", () => doc.getArray(COMMENTS).push([comment]));
+        return text(bylineOf(comment, authors));
+      };
+      expect(show(page(null, storage), "Hm")).toBe("Ada: verified");
+      await vi.waitFor(() => expect(storage.size).toBe(1));
+      expect(show(page(["ben"], storage, { lane: "copy", formerLanes }), words)).toBe(expected);
+    },
+  );
 
   it("stays verified when another member resolves it, but not when they change it", () => {
     const { doc, as, authors } = page();

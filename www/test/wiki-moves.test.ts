@@ -55,8 +55,8 @@ function sample() {
   const source = clients[HOME].catalog;
   source.add("pay", "Pay", null, "pay");
   source.add("bonus", "Bonus", "pay", "bonus");
-  const move = async (page: string, to = board, shares?: string[]): Promise<string> => {
-    const id = mover.add({ person: "ada", from: HOME, to, page, shares });
+  const move = async (page: string, to = board, shares?: string[], from = HOME): Promise<string> => {
+    const id = mover.add({ person: "ada", from, to, page, shares });
     await mover.run();
     return id;
   };
@@ -115,6 +115,18 @@ it("a late page below a moved one is reported to its author, and can rejoin its 
   expect(new Catalog(source.doc, "ben").leftBehind).toEqual([]);
   await move("late");
   expect(pathsIn(target)).toEqual(["Pay", "Pay / Bonus", "Pay / late"]);
+});
+
+it("a late page stays below a parent that has moved away and back, and moves on with it", async () => {
+  const { move, board, source, target } = sample();
+  await move("pay");
+  await move(target.first.lane, HOME, undefined, board);
+  source.add("late", "Late", "pay", "late");
+  const paths = ["Pay", "Pay / Bonus", "Pay / Late"];
+  expect(pathsIn(source).sort()).toEqual(paths);
+  expect(source.leftBehind).toEqual([]);
+  await move(source.first.lane);
+  expect([pathsIn(source), pathsIn(target).sort()]).toEqual([[], paths]);
 });
 
 it("a move has succeeded only after its originals are erased", async () => {

@@ -2,6 +2,7 @@
 import type { RemudaProvider } from "remuda/yjs";
 import { element } from "../shared/dom.js";
 import type { Directory } from "./directory.js";
+import type { VerifiedNames } from "./verified-names.js";
 
 export type Id = Parameters<RemudaProvider["authorOf"]>[0];
 
@@ -24,11 +25,12 @@ export class Authors {
   constructor(
     private readonly provider: Pick<RemudaProvider, "authorOf">,
     private readonly directory: Pick<Directory, "personOf" | "nameOf">,
+    private readonly verified: Pick<VerifiedNames, "has" | "add">,
   ) {}
 
   /** The name is verified only if one person signed all of `ids`, and `claim` names nobody else. */
   of(ids: readonly Id[], { name, by }: Claim): Byline {
-    const { provider, directory } = this;
+    const { provider, directory, verified } = this;
     const authors = ids.map((id) => provider.authorOf(id));
     const signers = authors.map((author) => author && directory.personOf(author.user));
     const [person] = signers;
@@ -42,7 +44,9 @@ export class Authors {
       .flatMap((author) => author?.vouchedBy ?? [])
       .filter((user) => !person.users?.includes(user));
     const known = { name: directory.nameOf(person), key: person.holderKey };
-    if (vouchers.length === 0) return { ...known, standing: "verified", note: "verified" };
+    if (vouchers.length === 0) verified.add(ids, person.holderKey);
+    if (vouchers.length === 0 || verified.has(ids, person.holderKey))
+      return { ...known, standing: "verified", note: "verified" };
     const names = vouchers
       .map((user) => directory.personOf(user))
       .map((it) => (it ? directory.nameOf(it) : "a former member"));

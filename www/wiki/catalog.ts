@@ -69,6 +69,8 @@ export class Catalog {
   #children: Map<string | null, Page[]> | null = null;
   #byLane = new Map<string, Page>();
   #departed = new Map<string, Page>();
+  /** The present lane of each page that has moved away and back, by each of its former lanes. */
+  #returned = new Map<string, string>();
   /** The last title of each page. A member may still be typing in it when the page is erased. */
   readonly #lastTitles = new Map<string, string>();
   /** Those titles after the erasure. They are only in this tab's memory. */
@@ -125,7 +127,7 @@ export class Catalog {
   /** A page whose parent has left shows at the top. */
   departedParent(lane: string): Page | null {
     const parent = this.page(String(this.#pages.get(lane)?.get("parent")));
-    return parent?.hasLeft ? parent : null;
+    return parent?.hasLeft && !this.#returned.has(parent.lane) ? parent : null;
   }
 
   get entries(): Page[] {
@@ -412,6 +414,7 @@ export class Catalog {
       };
       (made.hasLeft ? this.#departed : this.#byLane).set(lane, made);
     }
+    this.#followReturnedParents();
     for (const made of this.#byLane.values()) {
       if (this.#isCutOff(made)) made.parent = null;
       const siblings = children.get(made.parent);
@@ -424,6 +427,17 @@ export class Catalog {
       for (const below of children.get(lane) ?? []) if (!below.isArchived) archived.push(Object.assign(below, { isArchived: true }));
     }
     return (this.#children = children);
+  }
+
+  /** A member who is offline names a parent by the lane that it had before its moves. */
+  #followReturnedParents(): void {
+    this.#returned = new Map();
+    for (const { lane, formerLanes } of this.#byLane.values()) {
+      for (const former of formerLanes) if (this.#departed.has(former)) this.#returned.set(former, lane);
+    }
+    for (const page of this.#byLane.values()) {
+      if (page.parent !== null) page.parent = this.#returned.get(page.parent) ?? page.parent;
+    }
   }
 
   /** Whether a page must be shown at the top: its parent is unknown, or it has the lowest lane in a loop made by concurrent moves. */

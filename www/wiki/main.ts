@@ -36,7 +36,7 @@ import { leaveAfterSignOut } from "./signed-out.js";
 import { type Lookup, lookUp } from "./spaces/lookup.js";
 import type { OpenSpace } from "./spaces/open-space.js";
 import { type Located, OpenSpaces } from "./spaces/open-spaces.js";
-import { copyPastedFiles } from "./spaces/pasted-files.js";
+import { copyPastedFiles, settleSpares } from "./spaces/pasted-files.js";
 import { Sidebar } from "./spaces/sidebar.js";
 import { type StartingTexts, startingTexts } from "./start.js";
 import { drawTools } from "./tools.js";
@@ -110,6 +110,7 @@ class Wiki {
     this.#assurance.add(workspace);
     this.#sidebar.add(workspace);
     new LateEdits(this.#spaces, workspace);
+    void settleSpares(this.#spaces, workspace);
     new MergeNotices(workspace, (lane) => {
       if (view.page?.lane !== lane) this.#navigate(lane);
       return view.editor;

@@ -90,7 +90,7 @@ export class Membership extends EventTarget {
     { info, service, remembered, keys }: Applicant,
     readonly parameters: Parameters,
     public me: Member,
-    draftKey: Uint8Array | null,
+    readonly draftKey: Uint8Array | null,
   ) {
     super();
     [this.info, this.service, this.remembered, this.#keys] = [info, service, remembered, keys];
@@ -246,6 +246,6 @@ export class Membership extends EventTarget {
     this.drafts.clear();
     this.lostSpaces.clear();
     await deleteDraftKey(draftKeyName(this.parameters));
-    this.remembered.delete("joined", "token", "members", "receipt", "spaces", "conflict", "read");
+    this.remembered.delete("joined", "token", "members", "receipt", "spaces", "conflict", "read", "verified");
   }
 }

@@ -1,5 +1,6 @@
 /** What a browser needs to open a wiki offline, in local storage. All tabs share it. */
 import type { Room } from "remuda/yjs";
+import type { Spare } from "./files/spare-copies.js";
 import type { Info, Member, SpaceInfo } from "./service.js";
 import type { Start } from "./start.js";
 
@@ -35,6 +36,10 @@ interface Memory {
   move: { page: string; node: string };
   /** The ids of the comments that a member has read. */
   read: { member: string; ids: string[] };
+  /** The digests of the content whose author this browser has verified. */
+  verified: string[];
+  /** The pasted files of which this browser has a spare copy. */
+  spares: Spare[];
   start: Start;
   snapshotKeys: string[];
   /** Written by release c33c22d. Present until the records of that release have been imported. */

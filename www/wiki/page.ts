@@ -17,6 +17,7 @@ import { addressOf, addressOfSpace } from "./route.js";
 import type { Found } from "./search.js";
 import { TitleField } from "./title-field.js";
 import { drawPressed } from "./tools.js";
+import { VerifiedNames } from "./verified-names.js";
 import type { Workspace } from "./workspace.js";
 
 /** A page that loads within this time needs no note. */
@@ -125,7 +126,8 @@ export class PageView {
     editor.on("transaction", () => drawPressed(editor));
     drawPressed(editor);
     recordVersions(new History(doc), editor, () => membership.me.name);
-    const authors = new Authors(provider, membership.directory);
+    const verified = new VerifiedNames(doc, catalog.page(lane) ?? { lane, formerLanes: [] }, membership.remembered);
+    const authors = new Authors(provider, membership.directory, verified);
     if (space.mayWrite)
       for (const former of catalog.page(lane)?.formerLanes ?? []) membership.drafts.follow(former, lane);
     const comments = new Comments(provider, editor, authors, membership, lane);

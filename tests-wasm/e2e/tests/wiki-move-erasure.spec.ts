@@ -18,6 +18,7 @@ import {
   MOVE,
   moveTo,
   seesImage,
+  setRoles,
 } from "../support/wiki-spaces.js";
 import { test } from "../support/wiki-team.js";
 
@@ -36,6 +37,15 @@ function hasAttachment(member: Member, name: string, content: string): Promise<v
     const [download] = await Promise.all([saving, member.editor.getByText(name).click()]);
     expect(readFileSync(await download.path(), "utf8")).toBe(content);
   }).toPass(MOVE);
+}
+
+/** The stored bytes of each pasted file that the browser may have to upload again. */
+function spareCopies({ page }: Member): Promise<string[]> {
+  return page.evaluate(async () => {
+    const names = (await caches.keys()).filter((name) => name.endsWith("spare files"));
+    const responses = await Promise.all(names.map(async (name) => (await caches.open(name)).matchAll()));
+    return Promise.all(responses.flat().map((response) => response.text()));
+  });
 }
 
 test("a later reader gets no text, title or file of a moved page, and a teammate's late work survives", async ({
@@ -97,32 +107,96 @@ test("a later reader gets no text, title or file of a moved page, and a teammate
   await expect(cy.part("blank")).toContainText("This page has moved");
 });
 
-test("a picture that is copied offline to a page that stays survives the move of its first page", async ({ team }) => {
+for (const menuMoves of [false, true]) {
+  const fate = menuMoves ? "moves elsewhere" : "stays";
+  test(`a picture that is copied offline to a page that ${fate} survives its first page's move, and a closed tab`, async ({
+    team,
+  }) => {
+    const ada = await team.join("Ada", team.ownerLink);
+    const ben = await team.join("Ben", await ada.invite());
+    await createSpace(ada, "Board", {});
+    await createSpace(ada, "Kitchen", { Ben: "editor" });
+    await ada.addPage("Menu", "Soup on Monday");
+    const menu = ada.page.url();
+    await ada.addPage("Plans", "We close the Oslo office");
+    await addImage(ada, 21);
+    await ada.verified();
+    await ben.open("Menu");
+    await ben.sees("Soup on Monday");
+    await ben.open("Plans");
+    await seesImage(ben, 21);
+
+    await ben.context.setOffline(true);
+    await ben.editor.click();
+    for (const key of ["ControlOrMeta+a", "ControlOrMeta+c"]) await ben.page.keyboard.press(key);
+    await ben.open("Menu");
+    await ben.write("Copied: ");
+    await ben.page.keyboard.press("ControlOrMeta+v");
+    await seesImage(ben, 21);
+    await expect(ben.part("badge-text")).toHaveText("Offline, saved here");
+    await expect.poll(() => spareCopies(ben)).toEqual([expect.not.stringContaining("svg")]);
+    await ben.page.goto("about:blank");
+    await moveTo(ada, "Board");
+    await ada.page.goto(menu);
+    await ada.sees("Soup on Monday");
+    if (menuMoves) await moveTo(ada, "Kitchen");
+    await ben.context.setOffline(false);
+    await ben.page.goto(team.url);
+
+    const cy = await team.join("Cy", await ada.invite());
+    if (menuMoves) await setRoles(ada, "Kitchen", { Cy: "reader" });
+    await cy.page.goto(menu);
+    await cy.sees("Copied:");
+    await seesImage(cy, 21);
+    await expect.poll(() => spareCopies(ben)).toEqual([]);
+  });
+}
+
+test("a comment that a browser has verified stays verified after a move", async ({ team }) => {
   const ada = await team.join("Ada", team.ownerLink);
   const ben = await team.join("Ben", await ada.invite());
-  await createSpace(ada, "Board", {});
-  await ada.addPage("Menu", "Soup on Monday");
-  await ada.addPage("Plans", "We close the Oslo office");
-  await addImage(ada, 21);
-  await ada.verified();
-  await ben.open("Menu");
-  await ben.sees("Soup on Monday");
-  await ben.open("Plans");
-  await seesImage(ben, 21);
-
-  await ben.context.setOffline(true);
-  await ben.editor.click();
-  for (const key of ["ControlOrMeta+a", "ControlOrMeta+c"]) await ben.page.keyboard.press(key);
-  await ben.open("Menu");
-  await ben.write("Copied: ");
-  await ben.page.keyboard.press("ControlOrMeta+v");
-  await seesImage(ben, 21);
-  await moveTo(ada, "Board");
-  await ben.context.setOffline(false);
-
   const cy = await team.join("Cy", await ada.invite());
-  await cy.sees("Copied:");
-  await seesImage(cy, 21);
+  await createSpace(ada, "Board", { Ben: "editor", Cy: "editor" });
+  await ada.addPage("Pay", "For all.");
+  const address = ada.page.url();
+  for (const member of [ben, cy]) {
+    await member.page.goto(address);
+    await member.sees("For all.");
+  }
+  await ben.comment("An early comment.");
+  await expect(cy.page.locator(".byline")).toHaveText("Ben verified");
+  for (const member of [ben, cy]) await member.page.goto("about:blank");
+  // Ada's snapshot has the comment and a deletion, so the move copies it instead of the signed records.
+  await expect(ada.page.locator(".byline")).toHaveText("Ben verified");
+  await ada.write("A draft.");
+  const published = ada.page.waitForResponse(/\/snapshots\/.*\/put/, MOVE);
+  await ada.page.keyboard.press("Backspace");
+  await published;
+  await moveTo(ada, "Board");
+  await cy.page.goto(address);
+  await expect(cy.part("crumbs")).toContainText("Board");
+  for (const member of [ada, cy]) await expect(member.page.locator(".byline")).toHaveText("Ben verified");
+  const newDevice = await team.open(await cy.deviceLink());
+  await newDevice.page.goto(address);
+  await expect(newDevice.page.locator(".byline")).toContainText("Ben according to");
+});
+
+test("a page that is written offline stays below a parent that moves away and back", async ({ team }) => {
+  const ada = await team.join("Ada", team.ownerLink);
+  const ben = await team.join("Ben", await ada.invite());
+  await createSpace(ada, "Board");
+  await ada.addPage("Pay", "For all.");
+  await ben.open("For all");
+  await ben.sees("For all.");
+  await ben.context.setOffline(true);
+  await ben.menu("add-below");
+  await fillPage(ben, "Bonus", "Written offline.");
+  for (const space of ["Board", "Wiki"]) await moveTo(ada, space);
+  await ben.context.setOffline(false);
+  await ada.open("Written offline");
+  for (const member of [ada, ben]) await expect(member.part("crumbs")).toHaveText("PayBonus");
+  await ben.verified();
+  await expect(ben.part("left-behind")).toHaveCount(0);
 });
 
 test("a late title does not replace a teammate's title of a page that has moved", async ({ team }) => {

@@ -88,6 +88,11 @@ export class FileStore extends EventTarget {
     return !this.has(id) && this.#index.withdrawn.get(id)?.hasMoved === true;
   }
 
+  /** Whether a move has yet to decide if it erases this file. */
+  isLeaving(id: string): boolean {
+    return this.#index.references.has(id) && this.#index.storedDepartures.some((departure) => departure.id === id);
+  }
+
   /** Adds a file of another space, unless this one has it. */
   async copyFrom(source: FileStore, id: string): Promise<void> {
     if (this.has(id)) return;
@@ -178,9 +183,9 @@ export class FileStore extends EventTarget {
     }
   }
 
-  /** Uploads again a file that the provider has lost or erased. */
-  async replace(id: string, content: Blob): Promise<void> {
-    const reference = this.#index.references.get(id) ?? this.#index.withdrawn.get(id);
+  /** Uploads again a file that the provider has lost or erased. `source` is the space that had it. */
+  async replace(id: string, content: Blob, source: FileStore = this): Promise<void> {
+    const reference = source.#index.references.get(id) ?? source.#index.withdrawn.get(id);
     const extension = imageExtension(reference?.type ?? "") ?? "bin";
     this.lost.delete(id);
     await this.#add({ id, name: `Restored file.${extension}` }, content, true);

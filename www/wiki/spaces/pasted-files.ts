@@ -1,14 +1,18 @@
-/** Makes sure that a page's space has the pictures and attachments that are pasted into it. */
+/**
+ * Makes sure that a page's space has the pictures and attachments that are pasted into it.
+ * A move erases the files that no other page uses, and cannot know of an unsent paste. The browser therefore stores a spare copy.
+ */
 import type { Editor } from "@tiptap/core";
 import { isRedraw } from "../binding/redraw.js";
 import { filesIn } from "../files/address.js";
+import type { Spare } from "../files/spare-copies.js";
 import { whenCurrent } from "../heads.js";
 import { showError } from "../note.js";
-import { contentOf } from "../text.js";
+import { filesOfPage } from "../sharing/page-files.js";
 import type { Workspace } from "../workspace.js";
 import type { OpenSpaces } from "./open-spaces.js";
 
-const RETRY_MS = 1_000;
+const ROUND_MS = 1_000;
 
 export function copyPastedFiles(editor: Editor, workspace: Workspace, lane: string, spaces: OpenSpaces): void {
   const { files } = workspace;
@@ -17,7 +21,8 @@ export function copyPastedFiles(editor: Editor, workspace: Workspace, lane: stri
     if (isRedraw(transaction)) return;
     const inserted = filesIn({ content: transaction.steps.map((step) => step.toJSON().slice ?? {}) });
     for (const { id } of inserted) {
-      if (!files.isOnline && files.references.has(id)) keepThroughMove(workspace, lane, id).catch(showError);
+      const mayLeave = !files.isOnline || files.isLeaving(id);
+      if (mayLeave && files.references.has(id)) storeSpare(workspace, { id, lane }).catch(showError);
       // Each space has its own files.
       const source = spaces.all.find((it) => it.workspace.files.has(id));
       if (source) files.copyFrom(source.workspace.files, id).catch(showError);
@@ -25,21 +30,53 @@ export function copyPastedFiles(editor: Editor, workspace: Workspace, lane: stri
   });
 }
 
-/** A move erases the files that no other page uses, and cannot know of an offline paste. This tab then uploads its copy. */
-async function keepThroughMove(workspace: Workspace, lane: string, id: string): Promise<void> {
-  const { catalog, closed, files, tree } = workspace;
-  const [copy] = await Promise.allSettled([files.read(id)]);
+async function storeSpare({ files, space }: Workspace, spare: Spare): Promise<void> {
+  const [copy] = await Promise.allSettled([files.read(spare.id)]);
+  // The page already shows that this browser lacks the file.
   if (copy.status === "rejected") return;
-  // The request fails until the browser is online, and while a move replaces the tree.
-  for (let isCurrent = false; !isCurrent; ) {
-    await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
-    if (closed.aborted) return;
-    if (!files.isOnline || !tree.synced || workspace.index.unsent.has(lane)) continue;
-    const [check] = await Promise.allSettled([whenCurrent(tree)]);
-    isCurrent = check.status === "fulfilled";
+  try {
+    await space.spares.put(spare, copy.value);
+  } catch (cause) {
+    throw new Error("This browser could not store the pasted file. Check it when you are online again.", { cause });
   }
-  if (!files.hasMoved(id) || catalog.page(lane)?.hasLeft !== false) return;
-  const page = workspace.page(lane);
-  await page.whenLoaded;
-  if (filesIn(contentOf(page.doc)).some((file) => file.id === id)) await files.replace(id, copy.value);
+}
+
+/** Uploads each spare copy whose file a move has erased, and deletes the others once they are not needed. */
+export async function settleSpares(spaces: OpenSpaces, workspace: Workspace): Promise<void> {
+  const { closed, space } = workspace;
+  while (!closed.aborted) {
+    for (const spare of spaces.isListed ? space.spares.all : []) {
+      try {
+        await navigator.locks.request(`${space.storageName} spare files`, () => settle(spaces, workspace, spare));
+      } catch (error) {
+        // The request for the tree's head fails while a move replaces the tree.
+        console.warn("A pasted file is not checked yet.", error);
+      }
+    }
+    await new Promise((resolve) => setTimeout(resolve, ROUND_MS));
+  }
+}
+
+async function settle(spaces: OpenSpaces, workspace: Workspace, spare: Spare): Promise<void> {
+  const { catalog, files, space, tree } = workspace;
+  const { id, lane } = spare;
+  if (!files.isOnline || !tree.synced || workspace.hasUnsent(lane)) return;
+  // The page with the paste may have moved too.
+  const place = spaces.findEditable(lane);
+  if (!place) return catalog.page(lane)?.hasLeft && spaces.isSynced ? space.spares.delete(spare) : undefined;
+  const page = place.workspace.page(place.page.lane);
+  if (!page.synced || page.pendingDurable > 0 || !(await isSent(workspace, lane))) return;
+  await whenCurrent(tree);
+  if (files.isLeaving(id)) return;
+  const target = place.workspace.files;
+  const isLost = files.hasMoved(id) && !target.has(id) && filesOfPage(page.doc).some((file) => file.id === id);
+  const content = isLost ? await space.spares.get(spare) : null;
+  if (content) await target.replace(id, content, files);
+  if (target.stored) await space.spares.delete(spare);
+}
+
+/** A page's stored edits count only after it has loaded. */
+async function isSent(workspace: Workspace, lane: string): Promise<boolean> {
+  await workspace.page(lane).whenLoaded;
+  return !workspace.hasUnsent(lane);
 }

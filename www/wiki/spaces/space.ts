@@ -1,5 +1,6 @@
 /** This member's access to one space. Each space is a stream with its own key. */
 import { connect, type Remuda, RemudaError } from "remuda";
+import { SpareCopies } from "../files/spare-copies.js";
 import type { Membership } from "../membership.js";
 import { Remembered } from "../memory.js";
 import { deletePageIndex } from "../page-index.js";
@@ -11,6 +12,7 @@ export class Space {
   /** The start of the names under which the wiki stores its own data of the space. */
   readonly storageName: string;
   readonly accessUrl: string;
+  readonly spares: SpareCopies;
 
   constructor(
     private readonly membership: Membership,
@@ -21,6 +23,7 @@ export class Space {
     this.remembered = this.isPrivate ? new Remembered(`${remembered.slot} ${id}`) : remembered;
     this.storageName = this.isPrivate ? `${parameters.database}-${id}` : parameters.database;
     this.accessUrl = `${service.node}/app/${pathOfSpace(id)}access`;
+    this.spares = new SpareCopies(this.storageName, this.remembered, membership.draftKey);
   }
 
   /** Undefined for the space of all members. */
@@ -82,6 +85,7 @@ export class Space {
   /** Deletes the search index and the wiki's notes. The package keeps its encrypted copy until the sign-out. */
   async forget(): Promise<void> {
     await deletePageIndex(this.storageName);
+    await this.spares.clear();
     this.remembered.delete("images", "unsent", "renamed", "late", "settled", "addresses", "hasUnsent");
   }
 
