@@ -14,6 +14,7 @@ import type { signedActions } from "../pages/release/signed.js";
 import { freePort } from "../support/ports.js";
 import { test as base, expect, PROVIDER, type Program, type Programs, REMUDA } from "../support/programs.js";
 import { SECRET } from "../support/topics-host.js";
+import type { Remains } from "../support/wiki-remains.js";
 import { readManifest, restoreBrowser, saveManifest } from "./fixture.js";
 import { restoreFolder, saveFolder } from "./folder.js";
 import type { Actions } from "./operator.mjs";
@@ -220,6 +221,12 @@ export class Deployment {
   /** The actions of `bot.mjs`. */
   bot(): Signed & { converse(endpoint: string, words: string): Promise<string[]> } {
     return this.#inNode("bot.mjs", this.origin);
+  }
+
+  /** Reads a wiki's stream through one of the server's `access` routes. */
+  readRemains(path: string, token: string): Promise<Remains> {
+    const reader = this.#inNode<{ read(url: string, token: string): Promise<Remains> }>("remains.mjs");
+    return reader.read(`${this.origin}/app/${path}`, token);
   }
 
   /** Saves the manifest and these folders. Their programs must have ended. */

@@ -1,7 +1,6 @@
 /** What a person who joins a wiki as a reader can get from its stream, without the wiki's page. */
 import { randomBytes } from "node:crypto";
-import { connect } from "remuda";
-import { listFiles } from "remuda/files";
+import { readRemains } from "./read-remains.mjs";
 import type { Member } from "./wiki.js";
 
 export interface Remains {
@@ -24,21 +23,5 @@ export async function joinAsReader(owner: Member): Promise<() => Promise<Remains
   });
   if (!answer.ok) throw new Error(await answer.text());
 
-  return async () => {
-    const remuda = await connect(new URL("access", app), { token });
-    const remains = { text: "", files: 0 };
-    try {
-      const records = remuda.subscribe({ lanes: "all", from: "start", onGap: "accept" });
-      await records.caughtUp();
-      const { lastItem } = await records.boundary();
-      for await (const item of records) {
-        if (item.kind === "record" && item.payload) remains.text += Buffer.from(item.payload).toString("latin1");
-        if (item.item >= lastItem) break;
-      }
-      for await (const _ of listFiles(remuda)) remains.files++;
-    } finally {
-      await remuda.close();
-    }
-    return remains;
-  };
+  return () => readRemains(new URL("access", app).href, token);
 }

@@ -7,7 +7,7 @@ import { IMAGE_WIDTH, PAY, ROADMAP, visit, type WikiSpacesExpected } from "../re
 import { DEMO_PAGES } from "../support/pages.js";
 import { expect } from "../support/programs.js";
 import { Member } from "../support/wiki.js";
-import { moveTo, seesImage } from "../support/wiki-spaces.js";
+import { MOVE, moveTo, seesImage } from "../support/wiki-spaces.js";
 
 const spaces = (member: Member) => member.part("space").getByRole("heading");
 
@@ -80,6 +80,54 @@ for (const release of releasesWith("wiki-spaces")) {
       await moveTo(ada, "Wiki");
       await joan.open("Roadmap");
       await hasParagraphs(joan, [...ROADMAP, "New."]);
+    });
+  });
+
+  test(`${release}: an upgrade erases the originals of moved pages, and a guest link's old text`, async ({
+    deploy,
+  }) => {
+    const from = join(FIXTURES, release, "wiki-spaces");
+    const { expected } = readManifest<WikiSpacesExpected>(from);
+    const deployment = await deploy({ pages: DEMO_PAGES, from, hasHost: true });
+    await deployment.host();
+    await startWikiServer(deployment);
+    const joan = await joinWiki(await deployment.otherBrowser(), "Joan", expected.invite);
+    const token = await joan.token();
+    await joan.context.close();
+    const hasOnlyWelcome = () =>
+      expect(async () => {
+        const { text, files } = await deployment.readRemains("access", token);
+        expect(text).toMatch(/Welcome/);
+        expect(text).toMatch(/For everybody/);
+        expect(text.match(/Roadmap|next year|Pay|Before the|early comment|Bonus|Below it|Unsent/)).toBeNull();
+        expect(files).toBe(0);
+      }).toPass(MOVE);
+
+    await test.step("the server erases the originals without a browser of their members", hasOnlyWelcome);
+
+    const ada = new Member(deployment.page.context(), deployment.page);
+    await test.step("an old browser brings no original back, and its unsent edit survives", async () => {
+      await ada.page.goto(expected.addressBeforeMove);
+      await ada.connected();
+      await ada.open("Roadmap");
+      await hasParagraphs(ada, ROADMAP);
+      await ada.verified();
+      await hasOnlyWelcome();
+    });
+
+    await test.step("a guest gets no text or file that only the old release's copy has", async () => {
+      await ada.page.goto(expected.addressBeforeMove);
+      await hasParagraphs(ada, PAY);
+      await seesImage(ada, IMAGE_WIDTH);
+      await ada.editor.locator("p").last().click();
+      await ada.page.keyboard.press("ControlOrMeta+a");
+      await ada.page.keyboard.insertText("Rewritten.");
+      await hasParagraphs(ada, ["Rewritten."]);
+      await ada.verified();
+      const [, code] = expected.guestLink.split("#guest=");
+      const { text, files } = await deployment.readRemains("guest/access", code);
+      expect(text).toMatch(/Rewritten/);
+      expect([text.match(/the move|Unsent/), files]).toEqual([null, 0]);
     });
   });
 }
