@@ -73,7 +73,7 @@ test("a folder's exports are compared, and its keys count only once they are app
   await part("file").setInputFiles(join(folder, "keys.txt"));
   await part("trust-line-apply").click();
   await shows(page, "verified");
-  await expect(part("verdict")).toContainText("plant/new.export, compared with the earlier plant/old");
+  await expect(part("verdict")).toContainText('"plant/new.export" continues "plant/old');
   await expect(part("verdict-title")).toContainText("unchanged since");
 
   writeFileSync(join(folder, "new.export"), sample("rewritten.export"));

@@ -83,7 +83,11 @@ async function exportPart(stage: Stage, visit: Visit, whole: Audited & { file: B
   if (part.list.some(({ author, authorLabel }) => authorLabel !== options.labels?.[author]))
     model.report("results/export:labels", `${visit}`);
   // A copy has new dates, so a period that ends before them is incomplete.
-  const mayBeIncomplete = tenant.mayHaveGap || model.had("copy", tenant.name) || wasDisturbed(stage, visit, startMs);
+  const isCopy = model.had("copy", tenant.name);
+  // Only signed terms show that a standard stream existed before its first record (`spec/EXPORTS.md`, rule 8).
+  const hasNoTerms = stage.features.has("standard") && !stage.features.has("authors");
+  const mayBeCopy = hasNoTerms && options.to && whole.list.every((it) => dateOf(it) >= options.to);
+  const mayBeIncomplete = tenant.mayHaveGap || isCopy || mayBeCopy || wasDisturbed(stage, visit, startMs);
   if (part.result !== "verified" && !(part.result === "incomplete" && mayBeIncomplete))
     model.report(`results/export:part-${part.result}`, `${visit}: ${part.problems}`);
   const lacked = part.result === "verified" && whole.list.find((it) => isSelected(it) && !has(part, it));
@@ -101,7 +105,10 @@ const exportChat: Action = async (stage, visit) => {
   const mayBeIncomplete = tenant.mayHaveGap || wasDisturbed(stage, visit, startMs);
   const isExplained = model.had("litter", tenant.name) || (result === "incomplete" && mayBeIncomplete);
   if (result !== "verified" && !isExplained) model.report(`results/export:${result}`, `${visit}: ${problems}`);
-  if (!(await tab.imports.inspect.isExport(new Blob([file])))) model.report("results/isExport", `${visit}`);
+  const blob = new Blob([file]);
+  if (!(await tab.imports.inspect.isExport(blob))) model.report("results/isExport", `${visit}`);
+  const latest = await tab.imports.inspect.latestExport([blob, blob.slice(0, 20), new Blob(["notes"])]);
+  if (latest !== blob) model.report("results/latestExport", `${visit}`);
   const isRetained = (item: Item): boolean =>
     item.durableAtMs < startMs && isOwed(stage, item) && !item.mayExpire && !item.mayExpireEarly;
   for (const item of result === "verified" ? model.of(tenant, "message").filter(isRetained) : []) {
