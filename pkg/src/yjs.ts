@@ -6,6 +6,7 @@ export { documentHeads } from "./yjs/heads.js";
 export type { DocumentHead } from "./yjs/heads.js";
 export { lanesOf } from "./yjs/lanes.js";
 export type { Lanes } from "./yjs/lanes.js";
+export { unsentDocuments } from "./yjs/unsent-documents.js";
 export type { Completeness, DocumentAuthor, DurablePlace, ProviderOptions, PublishedSnapshot, Room } from "./yjs/types.js";
 export { httpSnapshotStore } from "./cbqs/store/store.js";
 export type { SnapshotStore } from "./cbqs/store/types.js";

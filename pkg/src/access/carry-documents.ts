@@ -3,8 +3,9 @@
 import { rightsOf } from "../cbqs/access.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import { unpack, updatesOf } from "../documents/content.js";
-import { rescued } from "../documents/rescued-edits.js";
+import { laneOfRescued, rescued } from "../documents/rescued-edits.js";
 import { type Row, RowStore, rowId } from "../documents/row-store.js";
+import { rescuedIds } from "../keys/document-rows.js";
 import { shareEdits } from "./held-rows.js";
 import { DERIVED, laneId } from "./lineage.js";
 import type { AccessAnswer } from "./types.js";
@@ -20,10 +21,13 @@ export class StoredDocuments {
   }
 
   async lanes(): Promise<string[]> {
-    const keys = await this.#old.table.keys([this.#old.owner]);
-    return [
-      ...new Set(keys.filter(([, kind]) => kind === "edit" || kind === "state").map(([, , lane]) => lane as string)),
-    ];
+    const [edited, stored] = await Promise.all([this.editedLanes(), this.#old.lanesWith("state")]);
+    return [...new Set([...edited, ...stored])];
+  }
+
+  async editedLanes(): Promise<string[]> {
+    const unloaded = rescuedIds(this.#old.owner).map(laneOfRescued);
+    return [...new Set([...(await this.#old.lanesWithEdits()), ...unloaded])];
   }
 
   /** The old rows are deleted only after the new ones are stored. Two tabs may both carry them, which does no harm. */

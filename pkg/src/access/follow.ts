@@ -25,6 +25,7 @@ export async function follow(remuda: Remuda, answer: AccessAnswer, settler: Sett
     ...lineageOf(answer.streamId, answer.redirection),
     formers: new Map(settler ? verified.map((old) => [old.streamId, () => settler.settling.openOffline(old)]) : []),
     predecessors: [...predecessors, ...verified].map(({ streamId }) => streamId),
+    carryEdits: async () => successor?.carryEdits(),
   });
   inheritLanes(remuda, predecessors, async (nonce, derived) => successor?.carryNamed(nonce, derived));
   await continueNumbers(remuda, settler?.settling, earlier);

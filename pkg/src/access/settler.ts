@@ -168,14 +168,20 @@ export class Settler {
       // Without the owner's signature, an earlier stream keeps its outbox.
       if (client !== remuda) await decideAppends(client, { actionOf });
     });
-    if (hasSettledRows) {
-      await succession?.carryRows();
-      remuda.dispatchEvent(new Event("settled"));
-    }
+    if (hasSettledRows) await this.#announceSettled();
     const held = await decideAppends(remuda, { actionOf, hasAllKeys, found: this.#found, moved: succession });
     this.#startSearches(held);
     await this.#deleteSettled(pages, held);
     await this.#adoptPages(held.filter(({ hold }) => hold.page && pages.every(({ page }) => page !== hold.page)));
+  }
+
+  /** The next attempt finds no held rows, so a failure in an earlier stream must not hold back those of this one. */
+  async #announceSettled(): Promise<void> {
+    try {
+      await this.succession?.carryRows();
+    } finally {
+      this.settling.remuda.dispatchEvent(new Event("settled"));
+    }
   }
 
   #startSearches(held: HeldEntry[]): void {

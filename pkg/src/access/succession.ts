@@ -57,6 +57,11 @@ export class Successor implements Succession {
     }
   }
 
+  /** Carries the edits that a tab on an earlier stream has stored since this client started. */
+  async carryEdits(): Promise<void> {
+    for (const old of this.#verified) await this.#carryDocuments(old, "editedLanes");
+  }
+
   /** Carries a document whose new lane only its name can give. */
   async carryNamed(nonce: string, derived: string): Promise<void> {
     const { remuda, report } = this.#settling;
@@ -89,10 +94,10 @@ export class Successor implements Succession {
     return undefined;
   }
 
-  async #carryDocuments(old: AccessAnswer): Promise<void> {
+  async #carryDocuments(old: AccessAnswer, which: "lanes" | "editedLanes" = "lanes"): Promise<void> {
     const { remuda, answer, report } = this.#settling;
     const documents = new StoredDocuments(remuda, old);
-    for (const lane of await documents.lanes()) {
+    for (const lane of await documents[which]()) {
       const nonce = await successorNonce(remuda, old, answer, lane);
       if (nonce) await documents.carry(lane, nonce).catch(report);
     }

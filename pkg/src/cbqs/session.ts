@@ -58,6 +58,8 @@ interface Extensions {
   canRenew?: () => Promise<boolean>;
   /** Opens the replaced streams that this device has data of, by their ids. */
   formers?: ReadonlyMap<string, () => Promise<Remuda>>;
+  /** On a successor stream: takes over the edits that a tab on an earlier stream has stored. */
+  carryEdits?: () => Promise<void>;
   /** Asks the owner to erase a stored file. */
   eraseFile?: (hash: string) => Promise<FileErasure>;
   /** The option of `connect(url)`. */
@@ -153,6 +155,10 @@ export class Session {
 
   get formers(): Extensions["formers"] {
     return this.#extensions.formers;
+  }
+
+  get carryEdits(): Extensions["carryEdits"] {
+    return this.#extensions.carryEdits;
   }
 
   get eraseFile(): Extensions["eraseFile"] {

@@ -25,7 +25,7 @@ export class Journal {
   /** Passes the stored rows to `take`, which must make them the owner's. Returns whether the document is marked as erased. */
   async load(take: (states: Row[], edits: Row[]) => void): Promise<boolean> {
     const [found, foundStates, isErased] = await this.store.readDocument(this.lane);
-    const own = new Set([...this.owner.rows(), ...this.#stored].map(({ id }) => id));
+    const own = this.#ownIds;
     const edits = found.filter(({ id }) => !own.has(id));
     const states = foundStates.filter(({ id }) => !own.has(id));
     take(states, edits);
@@ -35,10 +35,21 @@ export class Journal {
 
   /** Deletes the edits of other tabs that the owner's rows include. */
   async replaceEdits(isIncluded: (row: Row) => boolean): Promise<void> {
-    const found = await this.store.read(this.lane, "edit");
-    const own = new Set([...this.owner.rows(), ...this.#stored].map(({ id }) => id));
-    for (const row of found) if (!own.has(row.id) && isIncluded(row)) this.#stored.add(row);
+    for (const row of await this.readOthers()) if (isIncluded(row)) this.#stored.add(row);
     this.save();
+  }
+
+  /** The stored edits of other tabs. */
+  async readOthers(): Promise<Row[]> {
+    // The owner may add or delete rows during the read.
+    const before = this.#ownIds;
+    const found = await this.store.read(this.lane, "edit");
+    const after = this.#ownIds;
+    return found.filter(({ id }) => !before.has(id) && !after.has(id));
+  }
+
+  get #ownIds(): Set<string> {
+    return new Set([...this.owner.rows(), ...this.#stored].map(({ id }) => id));
   }
 
   has(row: Row): boolean {

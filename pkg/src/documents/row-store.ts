@@ -6,7 +6,7 @@ import type { Checkpoint, Claimed, PlaceKey } from "../cbqs/store/types.js";
 import { RemudaError } from "../common/error.js";
 import { deviceTransferKey } from "../keys/member-vault.js";
 import { unwrap, type Wrapped, wrap } from "../keys/wrapping.js";
-import { isSameUser } from "./database.js";
+import { isOwnEdit, isSameUser } from "./database.js";
 import type { ProofState } from "./proof-mark.js";
 import { type Change, documentTableOf, type RowKey, type Table } from "./table.js";
 
@@ -79,6 +79,9 @@ export function documentChannel({ identity, session }: Remuda, lane: string): Br
 }
 
 export class RowStore {
+  /** Whether each stored edit is one that the user has made, by its id. Rows never change. */
+  #isUnsent = new Map<string | undefined, boolean>();
+
   constructor(
     readonly table: Table,
     readonly owner: string,
@@ -192,6 +195,19 @@ export class RowStore {
 
   lanesWithEdits(): Promise<string[]> {
     return this.lanesWith("edit");
+  }
+
+  /** The lanes with edits that the user has made, and those with held ones. */
+  async unsentLanes(): Promise<{ own: string[]; held: string[] }> {
+    const keys = (await Promise.all(["edit", "disputed"].map((kind) => this.table.keys([this.owner, kind])))).flat();
+    const known = this.#isUnsent;
+    const unknown = keys.filter(([, , , id]) => !known.has(id));
+    for (const row of unknown.length > 0 ? await this.table.values<StoredRow>(...unknown) : [])
+      known.set(row.id, isOwnEdit(row) && !row.isUnaccepted);
+    this.#isUnsent = new Map(keys.flatMap(([, , , id]) => (known.has(id) ? [[id, known.get(id) as boolean]] : [])));
+    const lanesOf = (wanted: Row["kind"]): string[] =>
+      keys.filter(([, kind, , id]) => kind === wanted && known.get(id)).map(([, , lane]) => lane as string);
+    return { own: lanesOf("edit"), held: lanesOf("disputed") };
   }
 
   async lanesWith(kind: Row["kind"]): Promise<string[]> {

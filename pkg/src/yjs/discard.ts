@@ -2,7 +2,9 @@
 
 import type { Awareness } from "y-protocols/awareness";
 import type { Remuda } from "../cbqs/remuda.js";
+import { rescued } from "../documents/rescued-edits.js";
 import { type Row, RowStore } from "../documents/row-store.js";
+import { isInBrowser } from "../documents/table.js";
 import type { Link } from "./link.js";
 
 const DISCARD = "discard-edits";
@@ -39,6 +41,7 @@ export async function discardEdits({ document, journal, lane, stream: { remuda }
   const kept = new Set(document.rows().map(({ id }) => id));
   const own = stored.filter((row) => !kept.has(row.id) && !row.isPainted && !row.isCarried && !row.isLost);
   await store.write(lane, [], own);
+  for (const { remove } of isInBrowser(store.table) ? await rescued(store.owner + lane) : []) await remove();
   // A dismissal is stored after it has resolved, and the next page would take the edits from their copy.
   for (;;) {
     const changed = new Promise((resolve) => remuda.addEventListener("status", resolve, { once: true }));

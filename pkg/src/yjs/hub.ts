@@ -197,7 +197,9 @@ export class Hub extends Stream implements Links {
   /** Tries until the storage can be read, or the connection ends. */
   async #sendStoredEdits(signal: AbortSignal, failures = 0): Promise<void> {
     try {
-      await this.#completeAll(await this.store.lanesWithEdits(), this.store, this.#snapshots);
+      const lanes = new Set(await this.store.lanesWithEdits());
+      const reads = [...this.attached].filter(({ lane }) => lanes.has(lane)).map(({ tabRows }) => tabRows.read());
+      await Promise.all([...reads, this.#completeAll([...lanes], this.store, this.#snapshots)]);
     } catch (thrown) {
       if (failures === 0) this.report(thrown);
       const retry = new Alarm(signal, () => this.#sendStoredEdits(signal, failures + 1));

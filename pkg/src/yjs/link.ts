@@ -33,7 +33,7 @@ export class Link<Owner extends Links = Links> {
   readonly history: History;
   readonly sender: Sender;
   readonly outbox: OutboxCopy;
-  readonly #tabRows: TabRows;
+  readonly tabRows: TabRows;
 
   constructor(
     readonly document: Document,
@@ -53,7 +53,7 @@ export class Link<Owner extends Links = Links> {
     this.history = new History(document, stream, lane, this.publisher, () => stream.prover?.wake());
     this.sender = new Sender(document, stream, lane, this.history);
     this.outbox = new OutboxCopy(document, stream, lane);
-    this.#tabRows = new TabRows(document, this.journal);
+    this.tabRows = new TabRows(document, this.journal, lane);
   }
 
   /** The last edits of a provider that was just destroyed may not be stored yet, so they are taken from `others`. */
@@ -73,7 +73,7 @@ export class Link<Owner extends Links = Links> {
     this.journal.check();
     this.publisher.schedule();
     this.outbox.schedule();
-    this.#tabRows.schedule();
+    this.tabRows.schedule();
     if (this.document.hasEdited) this.stream.remuda.unsent.changed();
   }
 

@@ -1,11 +1,17 @@
-/** A tab can close or freeze before its edits are durable. The tab that sends them deletes their rows, which would count as unsent. */
+/**
+ * The stored edits of the user's other tabs. A tab can close or freeze before its edits are durable, and before it has
+ * announced them. The tab that sends them deletes their rows, which would count as unsent.
+ */
 
 import { Alarm } from "../common/scheduling.js";
+import { isOwnEdit } from "../documents/database.js";
 import type { Journal } from "../documents/journal.js";
+import { rescued } from "../documents/rescued-edits.js";
 import type { Row } from "../documents/row-store.js";
+import { isInBrowser } from "../documents/table.js";
 import { findConflict } from "./conflicts.js";
 import type { Document } from "./document.js";
-import { contains } from "./updates.js";
+import { contains, isWellFormed } from "./updates.js";
 
 /** Spares a read for each keystroke of a tab that is still open. */
 const PAUSE_MS = 1_000;
@@ -13,15 +19,33 @@ const PAUSE_MS = 1_000;
 export class TabRows {
   readonly #alarm: Alarm;
   #hadTabEdits = false;
+  /** The ids and names of the edits that the last `read` found. One that was discarded since must not return. */
+  #found = new Set<string>();
 
   constructor(
     private readonly document: Document,
-    journal: Journal,
+    private readonly journal: Journal,
+    private readonly lane: string,
   ) {
     const isDurable = ({ bytes, isLost }: Row): boolean =>
       !isLost && contains(document.replica.doc, bytes) && !findConflict(document.replica.doc, bytes);
     const sweep = (): Promise<void> => journal.replaceEdits(isDurable).catch((thrown) => document.report(thrown));
     this.#alarm = new Alarm(document.signal, () => document.isSynced && sweep());
+  }
+
+  /** Gives the document the edits that other tabs have stored since it loaded. */
+  async read(): Promise<void> {
+    const { table, owner } = this.journal.store;
+    const unloaded = isInBrowser(table) ? await rescued(owner + this.lane) : [];
+    const rows = await this.journal.readOthers();
+    const edits = [
+      ...rows.filter((row) => isOwnEdit(row) && !row.isUnaccepted && !row.isLost),
+      ...unloaded.filter(({ bytes }) => isWellFormed(bytes)).map(({ name, bytes }) => ({ id: name, bytes })),
+    ];
+    for (const { id, bytes } of edits) if (!this.#found.has(id)) this.document.adopt(bytes, "tab");
+    this.#found = new Set(edits.map(({ id }) => id));
+    // Some may be durable already.
+    if (rows.length > 0) this.#alarm.within(PAUSE_MS);
   }
 
   /** Called after each change of the document. */
