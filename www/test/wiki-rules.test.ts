@@ -17,6 +17,8 @@ describe("the badge", () => {
     ["offline edits are stored", "Offline, saved here", { all: [pending], connection: "offline" }],
     ["offline edits are not stored yet", "Saving", { all: [{ ...pending, stored: false }], connection: "offline" }],
     ["storage fails offline", "Not saved", { all: [{ ...pending, saveError: error }], connection: "offline" }],
+    ["a lost space has unsent edits", "Not all saved", { hasStranded: true }],
+    ["a reader has such edits", "Not all saved", { hasStranded: true, isReader: true }],
     ["no confirmation comes", "Not saved", { all: [pending], isStalled: true }],
     ["the client has halted", "Not saved", { all: [pending], halted: "signed out" }],
     ["history is missing", "Incomplete", { shown: [{ historyError: error, synced: false, assurance: "none" }] }],

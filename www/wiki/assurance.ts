@@ -11,12 +11,12 @@ import { auditWiki } from "./audit.js";
 import { exportActions } from "./audit-export.js";
 import { type Comparison, openCompare } from "./compare.js";
 import { mark, unmark } from "./confirmed.js";
-import { action } from "./dialog.js";
+import { action, confirmAction } from "./dialog.js";
 import { openUploads } from "./files/dialogs.js";
 import type { Membership } from "./membership.js";
 import { showNote } from "./note.js";
-import { countUnopened, OtherTabs } from "./other-tabs.js";
-import { isUnanswered, type SaveState, saveState } from "./save-state.js";
+import { countUnopened } from "./other-tabs.js";
+import { isUnanswered, type SaveState, STRANDED, saveState } from "./save-state.js";
 import { openSignIn } from "./sign-in.js";
 import type { Workspace } from "./workspace.js";
 
@@ -30,6 +30,7 @@ const STALL_MS = 15_000;
 const NEW_PAGE_STALL_MS = 60_000 + STALL_MS;
 /** The client gives up a dead connection within this time. One that stays open for longer is no outage. */
 const SILENT_STALL_MS = 120_000;
+const RESTORED = "the wiki was restored from a backup.";
 const CAUGHT: SaveState = {
   tone: "bad",
   label: "Check failed",
@@ -47,7 +48,6 @@ export class Assurance {
   /** The space on screen. Verification covers only this one, and saving covers all. */
   #workspace: Workspace | null = null;
   readonly #spaces = new Map<Workspace, { remuda: Remuda; buttons: HTMLElement[] } | null>();
-  readonly #otherTabs = new WeakMap<Workspace, OtherTabs>();
   #isCaught = false;
   #isMarking = false;
   #isDue = false;
@@ -83,7 +83,6 @@ export class Assurance {
   add(workspace: Workspace): void {
     this.#spaces.set(workspace, null);
     this.#workspace ??= workspace;
-    this.#otherTabs.set(workspace, new OtherTabs(workspace));
     for (const name of ["status", "page"]) workspace.library.addEventListener(name, this.#update);
     workspace.files.addEventListener("status", this.#update);
     workspace.closed.addEventListener("abort", () => {
@@ -190,19 +189,24 @@ export class Assurance {
     const { tree, membership, space } = workspace;
     const status = this.#spaces.get(workspace)?.remuda.status;
     const provider = this.#shown?.provider ?? tree;
-    // Edits to a moved page or a lost space get their own note, so that the badge can speak for the other pages.
+    // Edits to a moved page or a lost space get their own note and label, so that they hide no other page's state.
     const counted = this.#workspaces.filter((it) => it === workspace || !it.space.hasLeft);
-    const stranded = counted.flatMap((it) => it.lateEdits.map(({ lane }) => it.library.peek(lane)));
-    const all = counted
-      .flatMap((it) => it.library.providers)
-      .filter((it) => it === provider || !stranded.includes(it.doc));
+    const late = counted.flatMap((it) => it.lateEdits.map(({ lane }) => it.library.peek(lane)));
+    const stranded = counted.flatMap((it) => it.strandedEdits.map(({ lane }) => it.library.peek(lane)));
+    const providers = counted.flatMap((it) => [...it.library.providers, ...it.otherTabs.unlisted]);
+    const all = providers.filter((it) => it === provider || !late.includes(it.doc));
+    const following = providers.filter(
+      (it) => it.pendingDurable > 0 && !all.includes(it) && !stranded.includes(it.doc),
+    );
+    const hasLostEdits = membership.allSpaces.some((it) => it.hasLeft && it.remembered.get("hasUnsent"));
+    const hasStranded = hasLostEdits || stranded.length > 0;
     const files = counted.filter((it) => it === workspace || it.files.uploads.length > 0).map((it) => it.files);
     const connection = !navigator.onLine ? "offline" : status?.connection === "open" ? "open" : "connecting";
     const imported = counted.reduce((sum, { index }) => sum + index.unsent.size, 0);
-    const loading = counted.reduce((sum, it) => sum + (this.#otherTabs.get(it)?.loading ?? 0), 0);
+    const uncounted = counted.reduce((sum, it) => sum + (it.otherTabs.uncounted ?? 1), 0);
     const opened = this.#workspaces.filter((it) => this.#spaces.get(it)).map((it) => it.space.id);
-    const unread = loading + countUnopened(membership, opened);
-    const queue = { stored: true, pendingDurable: imported + unread, saveError: null };
+    const unread = uncounted + countUnopened(membership, opened);
+    const queue = { stored: true, pendingDurable: imported + unread + following.length, saveError: null };
     const pending = [...all, queue].reduce((sum, { pendingDurable }) => sum + pendingDurable, 0);
     const waiting = all.filter(({ pendingDurable }) => pendingDurable > 0);
     const confirmed = waiting.map(({ doc, durableDoc }) => Y.getState(durableDoc.store, doc.clientID)).join();
@@ -212,6 +216,7 @@ export class Assurance {
     const isWaiting = connection === "open" ? pending > 0 : all.some(({ stored }) => !stored);
     this.#waitingSinceMs = isWaiting ? (this.#waitingSinceMs ?? Date.now()) : null;
     const patienceMs = all.some(isUnanswered) ? SILENT_STALL_MS : areNew ? NEW_PAGE_STALL_MS : STALL_MS;
+    const isRestored = status?.halted?.code === "client/stream-changed";
     const state = saveState({
       all: [...all, ...files, queue],
       shown: [provider, tree],
@@ -220,7 +225,8 @@ export class Assurance {
       refusal: space.hasLeft ? lossOf(membership.deletedSpaces.includes(space.id)) : membership.refusal,
       isReader: space.isReader,
       isMissing: this.#shown?.isMissing ?? false,
-      halted: status?.halted?.meaning ?? null,
+      hasStranded,
+      halted: isRestored ? RESTORED : (status?.halted?.meaning ?? null),
       isStalled: this.#waitingSinceMs !== null && Date.now() - this.#waitingSinceMs > patienceMs,
     });
     const { tone, label, detail } = this.#isCaught ? CAUGHT : state;
@@ -228,7 +234,8 @@ export class Assurance {
       this.#verified = Math.max(this.#verified, Number(verifiedRecords));
     Object.assign(this.#badge.dataset, { tone, pending, verified: this.#verified, assurance: provider.assurance });
     say(byTestId("badge-text"), label);
-    const needsNote = state.tone === "bad" && !stranded.includes(provider.doc);
+    const hasOwnNote = state === STRANDED || isRestored || late.includes(provider.doc);
+    const needsNote = state.tone === "bad" && !hasOwnNote;
     showNote("sync", ...(needsNote ? [state.detail, " ", this.#remedy(workspace)] : []));
     if (this.#isMarking) this.#markTimer ??= setTimeout(() => this.#mark(), MARK_MS);
     if (this.#sheet.hidden) return;
@@ -236,7 +243,7 @@ export class Assurance {
     byTestId("assurance-facts").replaceChildren(
       element("p", {}, detail),
       facts([
-        ["Your edits", pending === 0 ? "all saved" : "not all sent yet"],
+        ["Your edits", pending === 0 && !hasStranded ? "all saved" : "not all sent yet"],
         ["Your files", uploads === 0 ? "all uploaded" : `${uploads} not uploaded yet`],
         ["Others’ edits", provider.assurance === "lane-set" && !this.#isCaught ? "verified" : "not all verified"],
         ["Connection", connection],
@@ -257,6 +264,8 @@ export class Assurance {
         : null;
     }
     if (space.hasLeft) return null;
+    const unlisted = this.#workspaces.flatMap((it) => it.otherTabs.unlisted).filter(({ saveError }) => saveError);
+    if (unlisted.length > 0 && refused().length === 0) return discardAction(unlisted);
     if (files && refused().length === 0) {
       const retry = action("Try again", { class: "plain" }, async () => files.retry());
       const show = action("Show the files", { class: "plain", "data-testid": "show-uploads" }, async () =>
@@ -299,6 +308,17 @@ export class Assurance {
     const some = `${confirmed} of ${all} paragraphs are confirmed. The others have a dashed line.`;
     say(byTestId("confirmed"), confirmed === all ? "Every paragraph is confirmed." : some);
   }
+}
+
+/** The wiki cannot show a document that its tree does not list. */
+function discardAction(unlisted: RemudaProvider[]): HTMLElement {
+  const discard = async (): Promise<void> => {
+    for (const provider of unlisted) await provider.discardEdits();
+  };
+  const consequence = "They belong to no page of this wiki, and no other device has them.";
+  return action("Discard these edits", { class: "plain" }, async () =>
+    confirmAction("Discard the refused edits?", consequence, "Discard", discard),
+  );
 }
 
 function lossOf(isDeleted: boolean): string {

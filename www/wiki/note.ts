@@ -6,6 +6,7 @@ type Topic =
   | "upgrade"
   | "storage"
   | "sync"
+  | "restart"
   | "moving"
   | "page"
   | "waiting"

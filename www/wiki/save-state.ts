@@ -19,6 +19,8 @@ export interface Facts {
   isStalled: boolean;
   /** Whether the text of the open page has not reached this device. */
   isMissing?: boolean;
+  /** Whether a lost space or a moved page has edits that cannot be sent. */
+  hasStranded?: boolean;
 }
 
 export interface SaveState {
@@ -26,6 +28,14 @@ export interface SaveState {
   label: string;
   detail: string;
 }
+
+/** Each such edit has a note with its way out. */
+export const STRANDED: SaveState = {
+  tone: "bad",
+  label: "Not all saved",
+  detail:
+    "Some earlier edits are only on this device, because you can no longer edit their page. The note above the page lets you open or discard them. Your other edits are saved.",
+};
 
 /** The package's own messages address programmers. */
 const CAUSES: Record<string, string> = {
@@ -89,6 +99,7 @@ export function saveState(facts: Facts): SaveState {
   if (shown.some(({ synced, assurance }) => !synced || assurance === "none")) {
     return state("wait", "Checking", "The latest edits are being verified.");
   }
+  if (facts.hasStranded) return STRANDED;
   if (isReader)
     return state("good", "Read only", "This browser checked the page’s edits against the provider’s signatures.");
   return state(

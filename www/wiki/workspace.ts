@@ -11,6 +11,7 @@ import { Library } from "./library.js";
 import type { Membership } from "./membership.js";
 import { MEMBER_DIGITS } from "./merges/displaced.js";
 import { TREE, treeName } from "./names.js";
+import { OtherTabs } from "./other-tabs.js";
 import { PageIndex } from "./page-index.js";
 import { Space } from "./spaces/space.js";
 import { reportSnapshot, type StartingTexts, startingTexts } from "./start.js";
@@ -25,7 +26,10 @@ export class Workspace {
   readonly tree: RemudaProvider;
   readonly catalog: Catalog;
   readonly files: FileStore;
+  /** The pages among `lateEdits` whose edits cannot follow them. */
+  strandedEdits: Page[] = [];
   #index: PageIndex | undefined;
+  #otherTabs: OtherTabs | undefined;
   readonly #legacyHead: LegacyHead | null;
   readonly #closing = new AbortController();
   readonly closed: AbortSignal = this.#closing.signal;
@@ -65,6 +69,12 @@ export class Workspace {
     const scope = async (): Promise<string> => `${device} ${(await lanesOf(await this.remuda, TREE)).document}`;
     this.#index ??= new PageIndex(this.space.storageName, scope());
     return this.#index;
+  }
+
+  /** It starts with its first use, so a wiki that is open only as the target of a move has none. */
+  get otherTabs(): OtherTabs {
+    this.#otherTabs ??= new OtherTabs(this);
+    return this.#otherTabs;
   }
 
   page(lane: string): RemudaProvider {

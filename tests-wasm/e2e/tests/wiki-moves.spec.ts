@@ -127,9 +127,9 @@ test("offline edits, an attachment and a guest link outlast a move and a restore
     await member.page.goto(address);
     await expect(() => member.connected()).toPass(MOVE);
   }
-  await cy.page.goto(address);
   await ben.sees("After the move.");
   await expect.soft(ada.editor).toContainText("Ben was offline.");
+  await cy.page.goto(address);
   await expect(cy.part("late-edits")).toBeVisible();
   await cy.sees("Cy was offline.");
   await cy.part("discard-late-edits").click();

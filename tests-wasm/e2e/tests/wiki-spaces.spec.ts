@@ -223,7 +223,10 @@ test("an interrupted move finishes, and its pages move back after a recovery", a
 
   await team.stopServer();
   expect(await team.recover("--yes")).toMatchObject({ code: 0 });
-  await Promise.all([ada.page.waitForEvent("load", MOVE), team.startServer()]);
+  await team.startServer();
+  // The reload waits until the caret has left the text.
+  await ada.part("restart").waitFor(MOVE);
+  await Promise.all([ada.page.waitForEvent("load", MOVE), ada.editor.blur()]);
   await ada.connected();
   await ada.sees("In the open.");
   await moveTo(ada, "Drafts");

@@ -156,8 +156,9 @@ test("after a restore from before a removal, the recovered wiki has the newest t
     code: 0,
     stdout: expect.stringMatching(/"Ada"\n {2}device .*\nremoved .*"Eve"\nreader .*"Ben"/),
   });
+  await ada.editor.blur();
   await team.startServer();
-  // The open tab reloads by itself.
+  // The open tab reloads by itself, because nobody is writing in it.
   await ada.page.waitForEvent("load", { timeout: 60_000 });
   await ada.connected();
   await ada.write("After the restore.");

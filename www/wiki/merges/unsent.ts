@@ -1,6 +1,7 @@
 /**
  * Opens the pages with unsent edits when the wiki starts. The package would otherwise merge and send those edits
- * without a document. The badge would not cover them, and the wiki could not see what that merge removes.
+ * without a document, and the wiki could not see what that merge removes.
+ * The list is read before the client opens. It is only a hint: `OtherTabs` finds every stored edit a moment later.
  */
 import { TEXT } from "../names.js";
 import type { Workspace } from "../workspace.js";
@@ -28,8 +29,9 @@ export function openUnsentPages(workspace: Workspace): void {
       // Only the editor gives its transactions an origin. The pages of an import are new, so nothing merges with them.
       const isImport =
         origin === null && (changedParentTypes as Map<unknown, unknown>).has(provider.doc.getXmlFragment(TEXT));
-      if (!local || isImport || changed.size === 0 || waiting.has(lane)) return;
+      if (!local || isImport || changed.size === 0) return;
       waiting.add(lane);
+      // Another tab may have taken the page off the list.
       change(lane, true);
     });
     provider.on("sync-status", ({ pending }) => {

@@ -12,10 +12,11 @@ import { addressOf } from "../route.js";
 import type { OpenSpaces } from "../spaces/open-spaces.js";
 import type { Workspace } from "../workspace.js";
 import { ErasureRequests } from "./erasure-requests.js";
-import { carryTitle, isStillMoving, keepTitle, lateTitle } from "./late-titles.js";
+import { carryTitle, draftKey, isStillMoving, keepTitle, lateTitle } from "./late-titles.js";
 import { leftBehindNotes } from "./left-behind.js";
 import { filesOfPage } from "./page-files.js";
 import { ReopenedPages } from "./reopened-pages.js";
+import { SentTitles } from "./sent-titles.js";
 
 const ROUND_MS = 500;
 const RETRY_MS = 10_000;
@@ -25,6 +26,7 @@ const fateOf = ({ isDeleted }: Page): string => (isDeleted ? "was deleted" : "mo
 export class LateEdits {
   readonly #files: FileIndex;
   readonly #reopened: ReopenedPages;
+  readonly #sentTitles: SentTitles;
   readonly #erasures: ErasureRequests;
 
   constructor(
@@ -34,6 +36,7 @@ export class LateEdits {
     const { catalog, tree } = workspace;
     this.#files = new FileIndex(tree.doc);
     this.#reopened = new ReopenedPages(workspace);
+    this.#sentTitles = new SentTitles(workspace);
     this.#erasures = new ErasureRequests(workspace);
     catalog.onRename = (lane, before) => this.#note("renamed", lane, true, before);
     // The list of spaces reports a tree that does not load.
@@ -46,7 +49,8 @@ export class LateEdits {
     const { catalog, space, tree } = this.workspace;
     for (const lane of space.remembered.get("renamed") ?? []) {
       const isSent = tree.pendingDurable === 0 && catalog.page(lane)?.hasLeft === false;
-      if (!catalog.isErased(lane)) this.#note("renamed", lane, !isSent);
+      if (isSent) this.#noteTitleSent(lane);
+      else if (!catalog.isErased(lane)) this.#note("renamed", lane, true);
     }
   }
 
@@ -62,14 +66,34 @@ export class LateEdits {
 
   async #round(): Promise<void> {
     for (const lane of await this.#reopened.find()) this.#note("late", lane, true);
-    const { lateEdits, space } = this.workspace;
+    const { lateEdits, library, membership, space } = this.workspace;
     for (const { lane } of lateEdits) this.#note("late", lane, true);
-    const stranded = lateEdits.filter((page) => this.spaces.isListed && !this.spaces.findEditable(page.lane));
+    await this.#sentTitles.review((lane, draft) => {
+      this.#note("renamed", lane, true);
+      membership.drafts.set(draftKey(lane), draft);
+    });
+    const stranded = await this.#findStranded(lateEdits);
+    const hasChanged = stranded.length !== this.workspace.strandedEdits.length;
+    this.workspace.strandedEdits = stranded;
+    if (hasChanged) library.dispatchEvent(new Event("status"));
     const notes = stranded.map((page) => this.#editsNote(page));
     notes.push(...leftBehindNotes(this.spaces, this.workspace));
     showNote(`moved ${space.id}`, ...notes, ...this.#carryTitles(), ...this.#draftNotes());
     for (const page of lateEdits) await this.#carryEdits(page);
     await this.#erasures.send();
+  }
+
+  /** Returns the pages whose edits are only on this device, and cannot follow. */
+  async #findStranded(lateEdits: Page[]): Promise<Page[]> {
+    const stranded: Page[] = [];
+    for (const page of lateEdits) {
+      if (!this.spaces.isListed || this.spaces.findEditable(page.lane)) continue;
+      await this.workspace.page(page.lane).whenLoaded;
+      const progress = this.#reopened.progressOf(page.lane);
+      if (progress === "copied") this.#note("late", page.lane, false);
+      if (progress === null) stranded.push(page);
+    }
+    return stranded;
   }
 
   /** The copy has the original's Yjs history, so it takes exactly the edits that it lacks. */
@@ -96,9 +120,19 @@ export class LateEdits {
       if (isStillMoving(this.spaces, this.workspace, lane) || carryTitle(this.spaces, this.workspace, lane)) return [];
       const title = lateTitle(this.workspace, lane);
       if (title !== null) return this.#titleNote(lane, title);
-      if (tree.pendingDurable === 0) this.#note("renamed", lane, false);
+      if (tree.pendingDurable === 0) this.#noteTitleSent(lane);
       return [];
     });
+  }
+
+  #noteTitleSent(lane: string): void {
+    const draft = this.workspace.membership.drafts.get(draftKey(lane));
+    try {
+      if (draft) this.#sentTitles.add(lane, draft);
+    } catch (error) {
+      console.warn("A sent title was not stored.", error);
+    }
+    this.#note("renamed", lane, false);
   }
 
   async #discard(lane: string): Promise<void> {

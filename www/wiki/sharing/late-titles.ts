@@ -8,7 +8,7 @@ export function isStillMoving(spaces: OpenSpaces, { catalog }: Workspace, lane: 
   return catalog.isMoving(lane) || Boolean(copy?.workspace.catalog.isMoving(copy.page.lane));
 }
 
-const draftKey = (lane: string): string => `title ${lane}`;
+export const draftKey = (lane: string): string => `title ${lane}`;
 
 /** A move erases the original's title, with any late rename. An unsent title is therefore stored as an encrypted draft too. */
 export function keepTitle({ catalog, membership }: Workspace, lane: string, isUnsent: boolean, before = ""): void {

@@ -21,6 +21,9 @@ export interface Move {
   isStopped?(): boolean;
 }
 
+/** The server changes `tree` when it copies a page again after a restore. `movedIn` stays that of the move itself. */
+export type Moved = Copied & { movedIn?: string };
+
 /** Resolves to false if the page has not moved, or if another move has taken it. */
 export async function movePages(source: SpaceClient, target: SpaceClient, move: Move): Promise<boolean> {
   for (const client of [source, target]) await client.whenRead();
@@ -79,7 +82,9 @@ async function movePage(source: SpaceClient, target: SpaceClient, move: Move, pa
   const title = currentTitle();
   target.catalog.finishArrival(copy.lane, title);
   await target.saveTree();
-  source.catalog.finishDeparture(page.lane, title, { tree: await source.firstTreeLane(), state, move: move.id });
+  const tree = await source.firstTreeLane();
+  const moved: Moved = { tree, movedIn: tree, state, move: move.id };
+  source.catalog.finishDeparture(page.lane, title, moved);
   await source.saveTree();
 }
 

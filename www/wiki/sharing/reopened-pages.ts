@@ -26,6 +26,19 @@ export class ReopenedPages {
     return lanes.filter((lane) => library.isOpen(lane) && this.#countUncopied(lane) > (settled[lane] ?? 0));
   }
 
+  /**
+   * The server copies a reopened page again, with the edits that its old lane has taken.
+   * Says how far that has come for this member's edits to a loaded page. Null if some of them are only on this device.
+   */
+  progressOf(lane: string): "saved" | "copied" | null {
+    const { catalog } = this.workspace;
+    const copied = catalog.copied(lane);
+    if (!copied || !catalog.departed.some((it) => it.lane === lane)) return null;
+    if (this.workspace.page(lane).pendingDurable > 0) return null;
+    if (copied.tree !== this.#tree) return "saved";
+    return this.#countBeyond(lane, copied.state) === 0 ? "copied" : null;
+  }
+
   /** Call it when the edits have followed the page or were discarded. The old lane keeps them. */
   settle(lane: string): void {
     const { remembered } = this.workspace.space;
@@ -41,7 +54,10 @@ export class ReopenedPages {
 
   #countUncopied(lane: string): number {
     const state = this.#copiedState(lane);
-    if (!state) return 0;
+    return state ? this.#countBeyond(lane, state) : 0;
+  }
+
+  #countBeyond(lane: string, state: [client: number, clock: number][]): number {
     const copied = new Map(state);
     const { doc } = this.workspace.page(lane);
     const { holderKey } = this.workspace.membership.me;

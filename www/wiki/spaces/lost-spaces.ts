@@ -1,8 +1,9 @@
-/** Tells a member of each space that they have lost. The note stays, in every tab, until it is dismissed. */
+/** Tells a member of each space that they have lost. The note stays, in every tab, until it is dismissed or its edits are discarded. */
 import { element } from "../../shared/dom.js";
 import { action } from "../dialog.js";
 import type { Remembered } from "../memory.js";
 import { showNote } from "../note.js";
+import { addressOfSpace } from "../route.js";
 
 interface Loss {
   name: string;
@@ -11,6 +12,8 @@ interface Loss {
 }
 
 export class LostSpaces {
+  /** Called when the member wants to discard the unsent edits of a space. */
+  onDiscard?: (id: string) => void;
   readonly #prefix: string;
 
   constructor({ slot }: Remembered) {
@@ -46,14 +49,19 @@ export class LostSpaces {
   #note(id: string): HTMLElement {
     const { name, isDeleted, hasUnsent }: Loss = JSON.parse(localStorage.getItem(this.#prefix + id) ?? "{}");
     const dismiss = action("Dismiss", { class: "plain" }, async () => this.dismiss(id));
+    const discard = action("Discard my edits", { class: "plain", "data-testid": "discard-lost-edits" }, async () =>
+      this.onDiscard?.(id),
+    );
     return element(
       "span",
       { "data-testid": "lost-space" },
       isDeleted ? "An owner has deleted the space “" : "You are no longer a member of the space “",
       element("bdi", {}, name),
       isDeleted ? "”, with all its pages." : "”. One of its owners can add you again.",
-      hasUnsent && " Your last edits in it were not sent. Open it from the list of pages to copy or export them.",
-      element("span", { class: "buttons" }, dismiss),
+      hasUnsent && " Your last edits in it were not sent. ",
+      hasUnsent && element("a", { href: addressOfSpace(id) }, "Open the space"),
+      hasUnsent && " to copy or export them.",
+      element("span", { class: "buttons" }, hasUnsent ? discard : dismiss),
     );
   }
 }

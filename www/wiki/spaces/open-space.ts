@@ -28,8 +28,10 @@ export class OpenSpace {
 
   /** Whether this device has edits or files that the provider lacks. */
   get hasUnsent(): boolean {
-    const { library, files, index } = this.workspace;
-    return library.providers.some((it) => it.pendingDurable > 0) || files.uploads.length + index.unsent.size > 0;
+    const { library, files, index, otherTabs } = this.workspace;
+    const { unlisted, uncounted } = otherTabs;
+    const isPending = [...library.providers, ...unlisted].some((it) => it.pendingDurable > 0);
+    return isPending || Boolean(uncounted) || files.uploads.length + index.unsent.size > 0;
   }
 
   async #connect(): Promise<void> {
@@ -65,7 +67,7 @@ export class OpenSpace {
 
   /** The next start uses these notes to choose the spaces that it opens, and their order. */
   #rememberState(): void {
-    const { catalog, library, files, space, tree, closed } = this.workspace;
+    const { catalog, library, files, space, tree, closed, otherTabs } = this.workspace;
     const remember = (write: () => void): void => {
       try {
         write();
@@ -78,11 +80,13 @@ export class OpenSpace {
       const lanes = catalog.all.flatMap(({ lane, formerLanes }) => [lane, ...formerLanes]);
       remember(() => space.remembered.set("addresses", lanes.map((lane) => addressOf({ lane })).join("")));
     });
-    let wasUnsent = space.remembered.get("hasUnsent") ?? false;
+    // Every tab writes this note, so each compares it with the stored edits again.
     const noteUnsent = (): void => {
-      if (wasUnsent === this.hasUnsent || (wasUnsent && !tree.synced) || closed.aborted) return;
-      wasUnsent = !wasUnsent;
-      remember(() => space.remembered.set("hasUnsent", wasUnsent));
+      const { hasUnsent } = this;
+      if (closed.aborted || hasUnsent === (space.remembered.get("hasUnsent") ?? false)) return;
+      const isKnown = otherTabs.uncounted !== null && files.pendingDurable === 0 && (tree.synced || space.hasLeft);
+      // In a lost space, another tab may have discarded the edits that this one still shows.
+      if (hasUnsent ? !space.hasLeft : isKnown) remember(() => space.remembered.set("hasUnsent", hasUnsent));
     };
     for (const source of [library, files]) source.addEventListener("status", noteUnsent);
   }

@@ -1,11 +1,14 @@
 /** Opens this member's spaces: first the one that the address names, and the others once its page shows. */
 import { hasPrefix, type Page } from "../catalog.js";
+import { confirmAction } from "../dialog.js";
 import type { Membership } from "../membership.js";
 import { messageOf, showError } from "../note.js";
+import { restart } from "../restart.js";
 import { parseAddress, spaceInAddress } from "../route.js";
 import { HOME } from "../service.js";
 import type { StartingTexts } from "../start.js";
 import { Workspace } from "../workspace.js";
+import { discardUnsent } from "./discard-unsent.js";
 import { OpenSpace } from "./open-space.js";
 import { Space } from "./space.js";
 
@@ -24,6 +27,7 @@ export class OpenSpaces extends EventTarget {
   readonly #open = new Map<string, OpenSpace>();
   #isOpening = true;
   #isChangeDue = false;
+  #restarting: Promise<void> | undefined;
 
   constructor(
     private readonly membership: Membership,
@@ -87,6 +91,8 @@ export class OpenSpaces extends EventTarget {
   openFirst(): OpenSpace {
     this.membership.addEventListener("change", () => this.#followMembership());
     addEventListener("storage", () => this.membership.lostSpaces.draw());
+    addEventListener("storage", this.#closeEmptied);
+    this.membership.lostSpaces.onDiscard = (id) => this.askToDiscard(new Space(this.membership, id));
     this.membership.lostSpaces.draw();
     return this.#add(this.listed.find(isInAddress) ?? new Space(this.membership));
   }
@@ -106,8 +112,15 @@ export class OpenSpaces extends EventTarget {
     await this.#openMissing();
   }
 
-  /** Hides a space that the member has left, although it has unsent edits. */
-  dismiss(space: Space): void {
+  /** The way out of a space that the member has lost while it had unsent edits. */
+  askToDiscard(space: Space): void {
+    const consequence = "No other device has them. Export the pages first if you need them.";
+    confirmAction(`Discard your last edits in ${space.name}?`, consequence, "Discard", () => this.#discard(space));
+  }
+
+  async #discard(space: Space): Promise<void> {
+    await this.#close(space);
+    await discardUnsent(space);
     space.remembered.delete("hasUnsent");
     this.#followMembership();
     this.membership.lostSpaces.dismiss(space.id);
@@ -133,6 +146,7 @@ export class OpenSpaces extends EventTarget {
     this.#open.set(space.id, open);
     workspace.catalog.watch(this.#changed);
     workspace.tree.on("sync", this.#changed);
+    workspace.library.addEventListener("status", () => space.hasLeft && this.#closeEmptied());
     const failed = (error: unknown): Promise<void> | undefined => {
       if (workspace.closed.aborted) return;
       this.failures.set(space.id, messageOf(error));
@@ -174,12 +188,18 @@ export class OpenSpaces extends EventTarget {
     await open?.workspace.close();
   }
 
-  /** Reloads once every edit is stored, so that the next start brings it along. */
-  async #restart(): Promise<void> {
-    const providers = this.all.flatMap(({ workspace }) => workspace.library.providers);
-    await Promise.all(providers.map((provider) => provider.whenStored()));
-    location.reload();
+  #restart(): Promise<void> {
+    this.#restarting ??= restart(() => this.all.flatMap(({ workspace }) => workspace.library.providers)).finally(() => {
+      this.#restarting = undefined;
+    });
+    return this.#restarting;
   }
+
+  /** A lost space stays only for its unsent edits, which any tab can discard. */
+  readonly #closeEmptied = (): void => {
+    const isEmptied = (space: Space): boolean => space.hasLeft && !space.remembered.get("hasUnsent");
+    if (this.membership.allSpaces.some(isEmptied)) this.#followMembership();
+  };
 
   readonly #changed = (): void => {
     if (this.#isChangeDue) return;

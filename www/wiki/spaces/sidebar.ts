@@ -1,7 +1,6 @@
 /** The list at the side: the pages of all members, and then each private space with its pages. */
 import { byTestId, element, graphic, say } from "../../shared/dom.js";
 import { UnreadThreads } from "../comments/unread-threads.js";
-import { confirmAction } from "../dialog.js";
 import type { Membership } from "../membership.js";
 import { addressOfSpace } from "../route.js";
 import { HOME } from "../service.js";
@@ -95,7 +94,7 @@ export class Sidebar {
       const failure = this.spaces.failures.has(space.id) ? "This space has not reached this device." : "";
       say(name, space.name);
       say(state, space.hasLeft ? "No access. It has unsent edits of yours." : failure);
-      members.ariaLabel = members.title = `${space.hasLeft ? "Hide" : "Members of"} ${space.name}`;
+      members.ariaLabel = members.title = `${space.hasLeft ? "Discard your edits in" : "Members of"} ${space.name}`;
       add.ariaLabel = `New page in ${space.name}`;
       add.disabled = !space.mayWrite || !this.spaces.get(space.id);
     };
@@ -106,8 +105,7 @@ export class Sidebar {
   }
 
   #openSettings(space: Space): void {
-    const consequence = "You are no longer in this space. Export your unsent edits first, if you need them.";
     if (space.info?.role) openSpaceSettings(this.membership, space.info);
-    else confirmAction(`Hide ${space.name}?`, consequence, "Hide", async () => this.spaces.dismiss(space));
+    else this.spaces.askToDiscard(space);
   }
 }
