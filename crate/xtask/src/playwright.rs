@@ -88,9 +88,17 @@ fn test_app(workspace: &Workspace, setup: &Setup, build: Build) -> Result<()> {
 
 /// Takes the README's screenshots from the end-to-end tests.
 pub fn pictures(workspace: &Workspace, setup: &Setup, tally: &mut Tally) -> Result<()> {
-    let filters = ["tests/stream.spec.ts", "tests/wiki.spec.ts", "-g", "a picture at desktop|two members and two tabs"];
+    let filters = [
+        "tests/stream.spec.ts",
+        "tests/wiki.spec.ts",
+        "tests/demo-lies.spec.ts",
+        "-g",
+        "a picture at desktop|two members and two tabs|a picture of a caught lie",
+    ];
     e2e(workspace, setup, &Selection { filters: filters.map(String::from).into(), ..Selection::default() }, tally)?;
-    for (seen, picture) in [("lanes-1280x800.png", "lanes.png"), ("wiki.png", "wiki.png")] {
+    for (seen, picture) in
+        [("lanes-1280x800.png", "lanes.png"), ("wiki.png", "wiki.png"), ("caught-lie.png", "lie.png")]
+    {
         let (from, to) = (workspace.root.join(SCREENS).join(seen), workspace.root.join("docs").join(picture));
         std::fs::copy(&from, &to).with_context(|| format!("{} was not taken", from.display()))?;
     }
