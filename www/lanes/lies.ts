@@ -2,12 +2,12 @@
 import { byTestId, say } from "../shared/dom.js";
 import { json } from "../shared/source-view.js";
 
-/** It exists only in a provider that was started with `--control`. */
-const ROUTE = "/demo/control/lies";
+/** It exists only in a provider with the demo's writer. */
+const ROUTE = "/demo/lie";
 const METHOD_NOT_ALLOWED = 405;
-const LOOPBACK = /^((.+\.)?localhost|127(\.\d+){3}|\[::1\])$/;
+const LOOPBACK = /^(localhost|127\.0\.0\.1|\[::1\])$/;
 
-/** The part of `GET /demo/info` that says which lies are told, and which streams applications have created. */
+/** The part of `GET /demo/info` that says which lies are told, and which streams of applications a lie would reach. */
 interface Info {
   lies: string[];
   streams: unknown[];
@@ -88,7 +88,7 @@ export class LieControl {
   async #tell(lies: string[]): Promise<boolean> {
     try {
       const headers = { "content-type": "application/json" };
-      const response = await fetch(ROUTE, { method: "POST", headers, body: JSON.stringify({ lies, after: 0 }) });
+      const response = await fetch(ROUTE, { method: "POST", headers, body: JSON.stringify({ lie: lies[0] ?? null }) });
       if (!response.ok) throw new Error(`HTTP ${response.status}`);
     } catch (thrown) {
       this.#report(thrown);

@@ -4,6 +4,7 @@
 //! /cbqs, /cbqs/broker-state, /snapshots/…     those of every stream, through the wrapper
 //! GET /demo/info, POST /demo/grant, /access   JSON
 //! POST /demo/control/…                        JSON, only with --control
+//! POST /demo/lie                              JSON, only with --writer
 //! /app/…                                      the demo wiki's backend
 //! ```
 
@@ -18,13 +19,15 @@ use remuda_provider::http::{cors, is_loopback_host, stream_routes};
 use remuda_provider::stream::Endpoint;
 use remuda_wire::bound::MAX_WIRE_FRAME_BYTES;
 
+use crate::settings::Settings;
 use crate::site::Site;
-use crate::{access, application, control, demo};
+use crate::{access, application, control, demo, visitor};
 
-/// All routes of a site, those of what is beside it, and, with `control`, those that set faults and lies.
-pub fn router(site: Arc<Site>, endpoint: Arc<dyn Endpoint>, beside: Router, control: bool) -> Router {
-    let router = if control { control::routes() } else { Router::new() };
+/// All routes of a site, those of what is beside it, and, with `--control`, those that set faults and lies.
+pub fn router(site: Arc<Site>, endpoint: Arc<dyn Endpoint>, beside: Router, settings: &Settings) -> Router {
+    let router = if settings.control { control::routes() } else { Router::new() };
     router
+        .merge(if settings.writer > 0 { visitor::routes() } else { Router::new() })
         .route("/access", post(access::answer))
         .route("/demo/info", get(info))
         .route("/demo/grant", post(grant))

@@ -36,6 +36,7 @@ pub mod served;
 pub mod server;
 pub mod settings;
 pub mod site;
+mod visitor;
 #[cfg(not(target_arch = "wasm32"))]
 pub mod watchtower;
 pub mod wrapper;

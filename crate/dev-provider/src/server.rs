@@ -124,7 +124,7 @@ impl Server {
             Arc::clone(&site),
             Arc::clone(&endpoint),
             websocket::loopback_routes(endpoint, "/cbqs").merge(feeds),
-            settings.control,
+            settings,
         );
         let routes = match settings.pages.as_deref() {
             Some(directory) => pages::serve(routes, directory),

@@ -14,7 +14,7 @@ test("each lie is caught in plain words, and the auditor finds it in the evidenc
   context,
   provide,
 }) => {
-  const provider = await provide({ control: true, writer: 20 });
+  const provider = await provide({ writer: 20 });
   const lanes = await Lanes.open(page, provider);
   for (const [label, words, verdict] of LIES) {
     await lanes.pass(await lanes.item());
@@ -45,7 +45,7 @@ test("each lie is caught in plain words, and the auditor finds it in the evidenc
 
 test("a picture of a caught lie, which outlives a reload and can then be ended", async ({ page, provide }) => {
   await page.setViewportSize({ width: 360, height: 640 });
-  const lanes = await Lanes.open(page, await provide({ control: true, writer: 20 }));
+  const lanes = await Lanes.open(page, await provide({ writer: 20 }));
   await lanes.pass(80);
   await lanes.part("lie-toggle").click();
   await expect(lanes.part("failure").getByRole("heading")).toBeInViewport();
@@ -63,7 +63,7 @@ test("a picture of a caught lie, which outlives a reload and can then be ended",
   await expect(lanes.part("failure")).toBeHidden();
 });
 
-test("only the page's own provider, with control and without other streams, is offered for a lie", async ({
+test("only the page's own provider, without other streams that could lie, is offered for a lie", async ({
   page,
   provide,
 }) => {
@@ -74,7 +74,6 @@ test("only the page's own provider, with control and without other streams, is o
     await expect(lanes.part("lie")).toBeHidden();
   };
   await expectNoControl(await Lanes.open(page, controlled, { node: other.url }));
-  await expectNoControl(await Lanes.open(page, await provide()));
 
   // An application creates its stream while the page is open.
   const lanes = await Lanes.open(page, controlled);
@@ -86,4 +85,22 @@ test("only the page's own provider, with control and without other streams, is o
   await lanes.part("lie-toggle").click();
   await expectNoControl(lanes);
   expect(await (await fetch(`${controlled.url}/demo/info`)).json()).toMatchObject({ lies: [] });
+});
+
+test("the provider limits a visitor to three lies, from its own page, and opens no other control", async ({
+  provide,
+}) => {
+  const [demo, quiet] = [await provide({ writer: 20 }), await provide({ writer: 0 })];
+  const ask = async (url: string, route: string, body: object, origin = url): Promise<number> => {
+    const headers = { "content-type": "application/json", origin };
+    return (await fetch(url + route, { method: "POST", headers, body: JSON.stringify(body) })).status;
+  };
+  const lie = { lie: "wrong-key" };
+  expect(await ask(demo.url, "/demo/lie", lie, quiet.url)).toBe(403);
+  expect(await ask(demo.url, "/demo/lie", { lie: "erase-without-order" })).toBe(400);
+  expect(await ask(demo.url, "/demo/control/lies", { lies: ["wrong-key"] })).toBeGreaterThanOrEqual(404);
+  expect(await ask(quiet.url, "/demo/lie", lie)).toBeGreaterThanOrEqual(404);
+  expect(await (await fetch(`${demo.url}/demo/info`)).json()).toMatchObject({ lies: [] });
+  expect(await ask(demo.url, "/demo/lie", lie)).toBe(204);
+  expect(await (await fetch(`${demo.url}/demo/info`)).json()).toMatchObject({ lies: ["wrong-key"] });
 });

@@ -175,10 +175,8 @@ impl Provider {
             let _ = running.await;
         });
         let endpoint: Arc<dyn Endpoint> = Arc::new(Wrapper::new(site.served()));
-        let routes = registry.routes(
-            Router::new(),
-            router(Arc::clone(&site), Arc::clone(&endpoint), Router::new(), self.settings.control),
-        );
+        let routes = registry
+            .routes(Router::new(), router(Arc::clone(&site), Arc::clone(&endpoint), Router::new(), &self.settings));
         let routes = gateway::before(routes, Arc::clone(&site), |_, _| Router::new(), self.settings.control);
         self.running = Some(Running { site, endpoint, registry, routes, stop, tasks, code: Rc::new(Cell::new(AWAY)) });
         Ok(())
