@@ -39,6 +39,9 @@ function startRequestedAudit(): void {
   void (request.exported ? exportWiki : auditWikiHistory)(request, open);
 }
 
+// The stand-alone file has no other page to link to.
+const home = element("nav", { class: "demos", "aria-label": "Site" }, element("a", { href: "./" }, "Start page"));
+document.querySelector(".brand")?.after(home);
 setUpWatching(open);
 startRequestedAudit();
 onEvidence((request) => {

@@ -76,6 +76,7 @@ class Wiki {
     const { dataset } = document.body;
     const { workspace, loader, whenConnected } = this.#spaces.openFirst();
     say(byTestId("wiki-name"), membership.info.title);
+    byTestId("all-demos").hidden = membership.info.kind !== "demo";
     this.#buttons();
     addEventListener("hashchange", () => this.#go());
     this.#spaces.addEventListener("change", () => this.#followPage());

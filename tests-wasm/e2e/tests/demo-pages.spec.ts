@@ -140,9 +140,15 @@ test("a feed's count includes filtered messages and no lost ones, also after a r
 
 test("every page links back to the first", async ({ page, provide }) => {
   const provider = await provide({ writer: 0 });
-  for (const path of ["chat.html?name=Ada", "watchtower.html", "watchtower.html?stream=demo-paid", "bps.html"]) {
+  for (const path of [
+    "chat.html?name=Ada",
+    "watchtower.html",
+    "watchtower.html?stream=demo-paid",
+    "bps.html",
+    "audit.html",
+  ]) {
     await page.goto(`${provider.url}/${path}`);
-    await page.getByRole("link", { name: "All demos" }).press("Enter");
+    await page.getByRole("link", { name: /All demos|Start page/ }).press("Enter");
     await expect(page).toHaveURL(`${provider.url}/`);
     await expect(page.getByTestId("connection")).toHaveAttribute("data-state", "open");
   }

@@ -87,6 +87,14 @@ test("a provider that lies turns the badge red, in words, and the auditor opens 
   await expect(auditor.getByTestId("finding").first()).toHaveAttribute("data-code", "verify/lane-count");
 });
 
+test("the demo's wiki links back to the first page", async ({ join, provide }) => {
+  const provider = await provide(WIKI);
+  const { page } = await join(provider, "Ines Okafor");
+  await page.screenshot({ path: `${SCREENS}/wiki-all-demos.png` });
+  await page.getByRole("link", { name: "All demos" }).press("Enter");
+  await expect(page).toHaveURL(`${provider.url}/`);
+});
+
 test("comparing with a teammate exposes a provider that shows each another history", async ({ join, provide }) => {
   test.skip(!FULL, "runs with --full");
   const provider = await provide(WIKI);
