@@ -117,6 +117,17 @@ for (const kind of ["fast", "standard"] as const) {
       blamed: [nameOf(3), nameOf(4)],
     });
 
+    const early = team.provider.folder.copy();
+    const years = [await save()];
+    for (const text of ["third", "fourth"]) {
+      await write([text]);
+      years.push(await save({ after: years.at(-1).file }));
+    }
+    team.provider.restart(early);
+    await write(["THIRD", "FOURTH"]);
+    const { headline } = await audit(await save(), years);
+    expect(headline, "the first year that was rewritten").toBe('Failed: "year4.export" differs from "year2.export"');
+
     const backup = team.provider.folder.copy();
     await write(["lost in the restore"]);
     const kept = await save();
@@ -130,6 +141,28 @@ for (const kind of ["fast", "standard"] as const) {
       headline: expect.stringMatching(/^Verified: 1 entry .*, in a chain of 4 exports$/),
       problems: [],
     });
+  });
+
+  test(`${kind}: a year of other lanes does not fill a lane's gap`, async (world) => {
+    const { write, save, compare } = await startPlant(world, { class: kind });
+    const lanes = ["inspections", "repairs"];
+    const writeBoth = async (): Promise<void> => {
+      for (const lane of lanes) await write(["entry"], lane);
+    };
+    await writeBoth();
+    const first = await save({ lanes });
+    await writeBoth();
+    const [inspections, repairs, both] = [
+      await save({ lanes: ["inspections"], after: first.file }),
+      await save({ lanes: ["repairs"], after: first.file }),
+      await save({ lanes, after: first.file }),
+    ];
+    await writeBoth();
+    const third = await save({ after: both.file });
+    expect(await compare(third, first, repairs)).toMatchObject({
+      headline: "Incomplete: there is a gap between earlier file 1 and this export",
+    });
+    expect((await compare(third, first, repairs, inspections)).result).toBe("verified");
   });
 
   test(`${kind}: without authors, false terms do not make a period before the copy verified`, async (world) => {

@@ -131,3 +131,23 @@ test("an export of all lanes shows any number of them by name", async (world) =>
   expect(await refusal(exported(imports, alice, { lanes: numbered("log") }))).toMatch("1 to 512");
   expect(await refusal(exported(imports, alice, { lanes: ["log0"], names: ["log1"] }))).toMatch('is "all"');
 });
+
+test("a document of a copy is whole in each year's export", async (world) => {
+  const team = await startTeam(world, { encrypted: true, authors: true });
+  const { imports } = team.node;
+  const options = { lanes: ["chat"], documents: ["page"], yjs: imports.Y };
+  const alice = await team.join("alice");
+  await team.open(alice, "page").type("Before.").whenDurable();
+  await alice.close();
+  await team.server.imports.admin.recoverStream({ ...team.owner, confirm: () => true });
+  const bob = await team.join("bob");
+  const page = team.open(bob, "page");
+  await page.whenSynced;
+  await world.sleep(5_000);
+  const first = await exported(imports, bob, options);
+  await page.type(" After.").whenDurable();
+  expect(await exported(imports, bob, { ...options, after: first.file })).toMatchObject({
+    texts: [" After."],
+    documents: [{ text: "Before. After.", isWhole: true }],
+  });
+});

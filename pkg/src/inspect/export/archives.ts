@@ -8,7 +8,6 @@ import { jsonObject } from "../../common/http.js";
 import type { PlaceKey } from "../../common/place.js";
 import type { Retained } from "./events.js";
 import { type Header, MAX_LANES, utf8 } from "./format.js";
-import { type LaneNames, namesOf } from "./lane-names.js";
 import type { Output } from "./output.js";
 import { readPage } from "./range.js";
 
@@ -19,20 +18,15 @@ export async function writeArchives(
   retained: Retained,
   signal?: AbortSignal,
 ): Promise<void> {
-  const names = (await namesOf(header)) as LaneNames;
+  const { names } = output;
   const lanes = header.lanes === "all" ? [] : header.lanes.filter((id) => names.get(id)?.isDocument ?? true);
   if (header.lanes === "all") for await (const { lane } of remuda.lanes(signal && { signal })) lanes.push(lane);
   await new Archives(remuda, output, retained, signal).writeAll(lanes);
 }
 
 /** A document's text needs every edit, also those from before the period. */
-export async function writePreludes(
-  remuda: Remuda,
-  output: Output,
-  header: Header,
-  signal?: AbortSignal,
-): Promise<void> {
-  const names = (await namesOf(header)) as LaneNames;
+export async function writePreludes(remuda: Remuda, output: Output, signal?: AbortSignal): Promise<void> {
+  const { names } = output;
   const documents = [...names].filter(([, { isDocument }]) => isDocument).map(([id]) => id);
   while (documents.length > 0) {
     const lanes = documents.splice(0, MAX_LANES);

@@ -83,6 +83,11 @@ export class ExportAudit {
       if (!this.fault) await this.#take(event, content);
   }
 
+  /** The names that the header proves. */
+  get names(): LaneNames {
+    return this.#names;
+  }
+
   digest(): Uint8Array {
     return this.#reader.digest();
   }

@@ -19,7 +19,7 @@ export function obstacleText(obstacle: Obstacle, earlier: FileName, later: FileN
     gap: `There is a gap between ${old} and ${now}. Add the missing exports, or ask for one that is made with --after ${old}.`,
     "expired-gap": `There is a gap between ${old} and ${now}. Those records have expired, or were left out.`,
     "ends-earlier": `${subject(later)} ends before ${old} does. Either the files are in the wrong order, or the log has lost its end.`,
-    "partial-copy": `The log was copied after ${old}, and ${now} lacks a part of the copy. Ask for an export without --from and --to.`,
+    "partial-copy": `The log was copied after ${old}, and ${now} lacks a part of the copy. Add the first export of the copy, or ask for one that is made with --after ${old}.`,
     "expired-original": `Entries of ${old} had expired before the log was copied for ${now}.`,
     unreadable: `${subject(earlier)} or ${now} lacks the key or the certificate of a copied entry.`,
     split: `${subject(later)} has a large edit of ${old} in other parts. Compare the texts of the documents.`,

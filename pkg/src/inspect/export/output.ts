@@ -18,6 +18,7 @@ import { isAbsent } from "./attachments.js";
 import type { ExportAudit } from "./audit.js";
 import type { Retained } from "./events.js";
 import { frame, type Header, utf8 } from "./format.js";
+import type { LaneNames } from "./lane-names.js";
 import { MAGIC } from "./magic.js";
 import { type Page, readPage } from "./range.js";
 import type { ExportOptions } from "./types.js";
@@ -42,6 +43,11 @@ export class Output {
     private readonly writer: WasmExportWriter,
   ) {
     this.#authors = remuda.session.authors as SigningLayer | undefined;
+  }
+
+  /** The names that an auditor can derive. Those of a copy need the signed terms, so call it after `header`. */
+  get names(): LaneNames {
+    return this.audit.names;
   }
 
   async write(bytes: Uint8Array): Promise<void> {

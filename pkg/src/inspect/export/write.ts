@@ -32,7 +32,7 @@ export async function exportEntries(
     const { coverage } = audit.verdict();
     if (typeof coverage?.toMs !== "number") throw historyWithheld();
     if (coverage.retained) await writeArchives(remuda, output, header, coverage.retained, signal);
-    else await writePreludes(remuda, output, header, signal);
+    else await writePreludes(remuda, output, signal);
     await output.files();
     await output.seal();
     return audit.report();

@@ -35,7 +35,7 @@ impl Links {
         let confirms = |link: &Link| link.later == 0 && matches!(link.outcome, Outcome::Continues { .. });
         let decides = |link: &Link| confirms(link) || matches!(link.outcome, Outcome::Differs(_));
         let lacks_reason = !links.iter().any(decides) && all.iter().all(|file| file.damage.is_none());
-        // The latest file that differs from each. All older files with the same history differ from it too.
+        // An export of the whole history shows every difference that an older file could show.
         let mut innermost = None;
         for (link, file) in links.iter_mut().zip(&all[1..]) {
             link.is_blamed = match link.outcome {
@@ -43,7 +43,8 @@ impl Links {
                 Outcome::Differs(_) if file.reader.is_none() || all[link.later].is_copy_of(*file) => true,
                 Outcome::Differs(_) => {
                     let is_explained = innermost >= Some(link.later);
-                    innermost = innermost.max(Some(link.later));
+                    let is_whole = file.export().is_some_and(|it| it.history.coverage.is_from_genesis());
+                    innermost = innermost.max(is_whole.then_some(link.later));
                     !is_explained
                 }
                 // A recording may be older than every export, and an export may be of other lanes.
@@ -84,8 +85,14 @@ const fn is_sound(link: &Link) -> bool {
 fn link(files: &Files, all: &[File<'_>], file: File<'_>) -> Link {
     let covered = file.ledger.entries.iter().enumerate().filter_map(|(index, it)| Some((index, it.erased_later_ms?)));
     let mut erased: ErasedSince = covered.filter(|_| file.damage.is_none()).collect();
-    let outcomes = all[..file.number].iter().rev().map(|later| (*later, files.compare(file, *later, &mut erased)));
-    let best = outcomes.min_by_key(|(later, outcome)| rank(file, *later, *outcome));
+    let compared = all[..file.number].iter().rev().map(|later| (*later, files.compare(file, *later, &mut erased)));
+    let mut outcomes: Vec<_> = compared.collect();
+    let continues = |(_, outcome): &(File<'_>, Outcome)| matches!(outcome, Outcome::Continues { .. });
+    let successors: Vec<_> = outcomes.iter().filter(|it| continues(it)).map(|(later, _)| *later).collect();
+    if lacks_lane(file, &successors, all[0]) {
+        outcomes.retain(|it| !continues(it));
+    }
+    let best = outcomes.into_iter().min_by_key(|(later, outcome)| rank(file, *later, *outcome));
     let (later, outcome) = match best {
         Some((later, Outcome::Incomparable(obstacle))) if file.damage.is_none() => {
             obstructed(all, file, later.number, obstacle)
@@ -96,6 +103,21 @@ fn link(files: &Files, all: &[File<'_>], file: File<'_>) -> Link {
     // The first order counts for an entry that several files show as erased.
     let erased = erased.into_iter().rev().collect::<BTreeMap<_, _>>().into_iter().collect();
     Link { later, outcome, damage: file.damage, is_blamed: false, erased }
+}
+
+/// Whether an export and the audited one have a lane that none of its successors has. That lane has a gap.
+fn lacks_lane(file: File<'_>, successors: &[File<'_>], audited: File<'_>) -> bool {
+    let Some((old, new)) = file.export().zip(audited.export()) else { return false };
+    let (old, new) = (&old.history.header, &new.history.header);
+    if !old.has_signer_of(new) {
+        return false;
+    }
+    let scopes: Vec<_> = successors.iter().filter_map(|it| it.export()).map(|it| &it.history.header.scope).collect();
+    let Some(lanes) = old.scope.lanes().or(new.scope.lanes()) else {
+        return scopes.iter().all(|scope| scope.lanes().is_some());
+    };
+    let mut common = lanes.iter().filter(|lane| old.scope.contains(lane) && new.scope.contains(lane));
+    common.any(|lane| !scopes.iter().any(|scope| scope.contains(lane)))
 }
 
 /// The outcome with the lowest rank is reported. Among equal ones it is that of the nearest file.

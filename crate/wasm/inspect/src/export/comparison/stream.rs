@@ -38,8 +38,14 @@ pub(super) fn compare_recording(recording: &Ledger, later: Export<'_>, fork: Opt
     let last = last_of_chains(shared, header.chained_lanes().is_some());
     let Some(since_ms) = last.values().map(|(_, receipt)| receipt.at_ms).max() else {
         let is_before = |it: &Receipt| later.history.span_of(it.lane_id).is_some_and(|span| it.after <= span.first());
-        let has_gap = recording.receipts.values().any(is_before);
-        return Outcome::Incomparable(if has_gap { gap_before(later.history) } else { Obstacle::NothingShared });
+        let is_after = |it: &Receipt| later.history.span_of(it.lane_id).is_some_and(|span| it.after > span.last());
+        return Outcome::Incomparable(if recording.receipts.values().any(is_before) {
+            gap_before(later.history)
+        } else if recording.receipts.values().any(is_after) {
+            Obstacle::EndsEarlier
+        } else {
+            Obstacle::NothingShared
+        });
     };
     // A recording may lack a lane, or may have stopped following it.
     let is_unconfirmed = |entry: &Entry| {
