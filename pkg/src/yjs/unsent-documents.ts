@@ -1,4 +1,5 @@
 import type { Remuda } from "../cbqs/remuda.js";
+import { type Abortable, abortable } from "../common/abort.js";
 import { laneOfRescued, rescued } from "../documents/rescued-edits.js";
 import type { RowStore } from "../documents/row-store.js";
 import { isInBrowser } from "../documents/table.js";
@@ -9,9 +10,13 @@ import { isAttached } from "./state.js";
  * The lanes of the documents in which this user has edits that are stored on this device and not durable, from any tab.
  * It needs no network. A connected provider first takes the stored edits that it lacks, and then counts and sends them.
  * Edits that wait until the endpoint confirms their user are listed too, although other tabs cannot show them yet.
- * Throws `client/document-store`.
+ * Throws `client/document-store`, or the signal's reason.
  */
-export async function unsentDocuments(remuda: Remuda): Promise<string[]> {
+export function unsentDocuments(remuda: Remuda, options: Abortable = {}): Promise<string[]> {
+  return abortable(options, () => unsentLanes(remuda));
+}
+
+async function unsentLanes(remuda: Remuda): Promise<string[]> {
   const hub = Hub.of(remuda);
   await remuda.session.carryEdits?.();
   const [rows, unloaded] = await Promise.all([hub.store.unsentLanes(), rescuedLanes(hub.store)]);
