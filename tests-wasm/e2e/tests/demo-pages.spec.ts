@@ -37,6 +37,8 @@ test("the first page says that it has stopped, also after Dismiss, and can conti
   await second.pass(3);
   await provider.control("lies", { lies: ["wrong-key"], after: 0 });
   for (const tab of [second, lanes]) {
+    // A tab that stops after Dismiss shows the cause again.
+    await expect(tab.part("connection")).toHaveText("stopped");
     await tab.part("dismiss").press("Enter");
     await expect(tab.part("failure")).toBeHidden();
     await expect(tab.part("connection")).toHaveText("stopped");
