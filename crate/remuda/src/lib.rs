@@ -66,7 +66,7 @@ fn random<const N: usize>() -> Result<[u8; N], Failure> {
 }
 
 fn too_large() -> Failure {
-    Failure::argument("The payload exceeds 1 MiB. Split it.")
+    Failure::argument("The payload, counted with any signature, exceeds 1 MiB. Split it.")
 }
 
 fn closed() -> Failure {

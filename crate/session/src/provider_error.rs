@@ -82,7 +82,7 @@ kinds! {
     RequestReplay = 3911, "provider/request-replay", FixRequest,
         "The provider saw this request twice. Check for a proxy that repeats requests.";
     MessageTooLarge = 3912, "provider/message-too-large", FixRequest,
-        "The payload exceeds the stream's or grant's limit. Split it.";
+        "The payload, counted with any signature and encryption, exceeds the stream's or grant's limit. Split it.";
     RateLimited = 3913, "provider/rate-limited", Retry,
         "A rate limit was reached. Slow down, or raise the limit.";
     Backpressure = 3914, "provider/backpressure", Retry,

@@ -176,8 +176,12 @@ impl Exchange {
             ));
         }
         let limit = stream.config.max_message_bytes.min(grant.max_message_bytes);
-        if u32::try_from(body.payload.len()).map_or(true, |length| length > limit) {
-            return Err(Refusal::new(Code::MessageTooLarge, format!("a payload has at most {limit} bytes")));
+        let length = body.payload.len();
+        if u32::try_from(length).map_or(true, |length| length > limit) {
+            return Err(Refusal::new(
+                Code::MessageTooLarge,
+                format!("it has {length} bytes, and the limit is {limit}"),
+            ));
         }
         Ok(stream.delivery_class)
     }
