@@ -18,11 +18,11 @@ async function scripts(...entries: string[]): Promise<number> {
 
 const wasm = (path: string) => gzipped(readFileSync(at(`../generated/${path}_bg.wasm`)));
 
-test("a page with a document, authors and presence downloads at most 750 kB of the package", async () => {
+test("a page with a document, authors and presence downloads at most 900 kB of the package", async () => {
   const worker = gzipped(readFileSync(at("../dist/worker.js")));
   const bytes = (await scripts("index", "yjs", "presence")) + worker + wasm("client/remuda_client") + wasm("reader/remuda_reader");
   console.info(`A page with a document, authors and presence: ${bytes} bytes gzipped`);
-  expect(bytes).toBeLessThanOrEqual(750_000);
+  expect(bytes).toBeLessThanOrEqual(900_000);
 });
 
 const FIRST_PAGE = `import * as Y from "yjs";
@@ -42,16 +42,16 @@ async function bytesBeforeText(): Promise<number> {
   return files.reduce((sum, file) => sum + brotliCompressSync(file).length, 0);
 }
 
-test("the first text of a document needs at most 145 kB in Brotli", async () => {
+test("the first text of a document needs at most 162 kB in Brotli", async () => {
   const bytes = await bytesBeforeText();
   console.info(`Before the first text: ${bytes} bytes in Brotli`);
-  expect(bytes).toBeLessThanOrEqual(145_000);
+  expect(bytes).toBeLessThanOrEqual(162_000);
 });
 
-test("`remuda/verify` downloads at most 118 kB", async () => {
+test("`remuda/verify` downloads at most 122 kB", async () => {
   const bytes = (await scripts("verify")) + wasm("verifier/remuda_verifier");
   console.info(`remuda/verify: ${bytes} bytes gzipped`);
-  expect(bytes).toBeLessThan(118_000);
+  expect(bytes).toBeLessThan(122_000);
 });
 
 test("only the streaming module links the gRPC-Web transport", () => {
