@@ -32,13 +32,13 @@ export async function planPage(client: SpaceClient, lane: string): Promise<Plan>
   const lanes = new Set(pages.map((it) => it.lane));
   const others = catalog.all.filter((it) => !lanes.has(it.lane));
   const files = await filesUnusedBy(client, others, [...used]);
-  const items = [...pages.map((it) => ({ page: it.lane })), ...files.flatMap((id) => uploadOf(client, id))];
+  const items = [...pages.map((it) => ({ page: it.lane })), ...files.flatMap((id) => uploadsOf(client, id))];
   return { items, formerLanes: pages.flatMap((it) => it.formerLanes) };
 }
 
 /** The pages and files that go with a space. */
 export function planSpace(client: SpaceClient): Plan {
-  const items = [...client.files.references.keys()].flatMap((id) => uploadOf(client, id));
+  const items = [...client.files.references.keys()].flatMap((id) => uploadsOf(client, id));
   return { items, formerLanes: client.catalog.all.flatMap((page) => page.formerLanes) };
 }
 
@@ -46,21 +46,21 @@ export function planSpace(client: SpaceClient): Plan {
 export function originalsIn({ catalog, files }: SpaceClient, formerLanes: string[], items: Item[]): Item[] {
   const pages = formerLanes.filter((lane) => catalog.page(lane)).map((page) => ({ page }));
   const uploads = items.flatMap((item) => {
-    const original = "file" in item ? files.withdrawn.get(item.file) : undefined;
-    return "file" in item && original?.hasMoved ? { file: item.file, hash: original.hash } : [];
+    if (!("file" in item) || !files.withdrawn.get(item.file)?.hasMoved) return [];
+    return files.withdrawnUploads(item.file).map((hash) => ({ file: item.file, hash }));
   });
   return pages.length > 0 ? [...pages, ...uploads] : [];
 }
 
 export function planFile(client: SpaceClient, id: string): Plan {
-  const items = uploadOf(client, id);
+  const items = uploadsOf(client, id);
   const isKnown = items.length > 0 || client.files.withdrawn.has(id);
   return isKnown ? { items } : { refusal: "This file has not been uploaded yet. Try again when it has arrived." };
 }
 
-function uploadOf({ files }: SpaceClient, file: string): Item[] {
-  const hash = files.references.get(file)?.hash;
-  return hash ? [{ file, hash }] : [];
+function uploadsOf({ files }: SpaceClient, file: string): Item[] {
+  const listed = files.references.get(file)?.hash;
+  return listed ? [listed, ...files.unlistedUploads(file)].map((hash) => ({ file, hash })) : [];
 }
 
 /** It can be repeated. An item that a restored space lacks is no error. */

@@ -31,7 +31,7 @@ export async function erase({ stream, client }: OpenSpace, trees: TreeStore, era
   await client.saveTree();
   await remove({
     documents: pages.flatMap(({ room }) => room ?? []),
-    files: files.flatMap((id) => client.files.withdrawn.get(id)?.hash ?? []),
+    files: files.flatMap((id) => client.files.withdrawnUploads(id)),
   });
   if (pages.length > 0) await renewTree(stream, client, trees);
 }

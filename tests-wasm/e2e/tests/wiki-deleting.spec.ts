@@ -275,4 +275,45 @@ test("a member with unsent edits in a deleted space is told so on every page", a
   expect((await call(ada, "DELETE", `spaces/${space}`)).ok).toBe(true);
   await ben.context.setOffline(false);
   await expect(ben.part("lost-space")).toContainText(/deleted the space “Board”.*last edits in it were not sent/, MOVE);
+  await ben.part("badge").click();
+  await expect(ben.part("assurance-facts")).toContainText("uploaded, except any in a lost space");
+  await look(ben.page, "lost-space-facts");
+});
+
+test("a picture that two members have uploaded leaves no copy when it moves or is deleted", async ({ team }) => {
+  const ada = await team.join("Ada", team.ownerLink);
+  const ben = await team.join("Ben", await ada.invite());
+  const readAll = await joinAsReader(ada);
+  const storedFiles = () => expect.poll(async () => (await readAll()).files, MOVE);
+  await createSpace(ada, "Board", {});
+  await ada.addPage("Menu", "Soup on Monday.");
+  await ada.addPage("Plans", "We close the Oslo office.");
+  await ada.verified();
+  for (const title of ["Menu", "Plans"]) {
+    await ben.open(title);
+    await ben.verified();
+  }
+  for (const member of [ada, ben]) {
+    await member.context.setOffline(true);
+    for (const [title, width] of [
+      ["Menu", 11],
+      ["Plans", 12],
+    ] as const) {
+      await member.open(title);
+      await addImage(member, width);
+      await seesImage(member, width);
+    }
+    await expect(member.part("badge-text")).toHaveText("Offline, saved here");
+  }
+  for (const member of [ada, ben]) await member.context.setOffline(false);
+  for (const member of [ada, ben]) await member.verified();
+  await storedFiles().toBe(4);
+
+  await moveTo(ada, "Board");
+  await storedFiles().toBe(2);
+  await ada.open("Menu");
+  await ada.menu("delete-files");
+  await ada.part("page-files").getByTestId("delete-file").click();
+  await accept(ada, "delete-file");
+  await storedFiles().toBe(0);
 });

@@ -30,11 +30,33 @@ export class FileIndex {
   readonly withdrawn: Y.Map<FileReference & { hasMoved?: boolean }>;
   /** Has `ID LANE` for each file of a moved page, until the server has verified its copy and erased it here. */
   readonly #departures: Y.Map<boolean>;
+  /** The file's id by the hash of each upload. Two browsers can upload one file, and `references` then has only one of them. */
+  readonly #uploads: Y.Map<string>;
 
   constructor(tree: Y.Doc) {
     this.references = tree.getMap("files");
     this.withdrawn = tree.getMap("erased-files");
     this.#departures = tree.getMap("moved-files");
+    this.#uploads = tree.getMap("uploads");
+  }
+
+  add(id: string, reference: FileReference): void {
+    this.references.doc?.transact(() => {
+      this.references.set(id, reference);
+      this.#uploads.set(reference.hash, id);
+    });
+  }
+
+  /** The hashes of a file's uploads other than the listed one. An erasure must include them. */
+  unlistedUploads(id: string): string[] {
+    const hashes = [...this.#uploads].flatMap(([hash, file]) => (file === id ? hash : []));
+    return hashes.filter((hash) => hash !== this.references.get(id)?.hash);
+  }
+
+  /** The hashes of all uploads of a file that was taken out of the index. */
+  withdrawnUploads(id: string): string[] {
+    const hash = this.withdrawn.get(id)?.hash;
+    return hash ? [...new Set([hash, ...this.unlistedUploads(id)])] : [];
   }
 
   /** Leaves out the files that are not uploaded yet. */

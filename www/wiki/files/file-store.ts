@@ -273,7 +273,7 @@ export class FileStore extends EventTarget {
   async #enter(uploaded: FileReference): Promise<void> {
     const { name: _name, queued: _queued, ...reference } = uploaded;
     await this.tree.whenLoaded;
-    this.#index.references.set(fileNameOf(uploaded).id, reference);
+    this.#index.add(fileNameOf(uploaded).id, reference);
     await this.tree.whenStored();
   }
 

@@ -106,7 +106,7 @@ export class SpaceClient {
     try {
       const content = await this.files.download(this.remuda, id, DOWNLOAD, reference);
       const options = { lane: FILES, type: reference?.type ?? "", cache: false };
-      index.references.set(id, await putFile(target, content, options));
+      index.add(id, await putFile(target, content, options));
       return true;
     } catch (error) {
       if (isAbsent(error)) return false;
