@@ -240,11 +240,12 @@ export class Assurance {
     if (this.#isMarking) this.#markTimer ??= setTimeout(() => this.#mark(), MARK_MS);
     if (this.#sheet.hidden) return;
     const uploads = files.reduce((sum, { pendingDurable }) => sum + pendingDurable, 0);
+    const uploaded = hasLostEdits ? "uploaded, except any in a lost space" : "all uploaded";
     byTestId("assurance-facts").replaceChildren(
       element("p", {}, detail),
       facts([
         ["Your edits", pending === 0 && !hasStranded ? "all saved" : "not all sent yet"],
-        ["Your files", uploads === 0 ? "all uploaded" : `${uploads} not uploaded yet`],
+        ["Your files", uploads === 0 ? uploaded : `${uploads} not uploaded yet`],
         ["Others’ edits", provider.assurance === "lane-set" && !this.#isCaught ? "verified" : "not all verified"],
         ["Connection", connection],
         ["Last proof", digest(provider.evidence)],
