@@ -111,7 +111,7 @@ const ROWS: Record<string, [numbers: number[], ...tests: [string, string][]]> = 
     ["BASE_OBJECTS", "BYTES_PER_OBJECT", "MAX_OBJECTS"].map(cost),
     [HOSTILE, "an update of %i bytes"],
   ],
-  Nesting: [[cost("MAX_DEPTH")], [HOSTILE, "nested values"]],
+  Nesting: [[named("pkg/src/common/nesting.ts", "MAX_DEPTH")], [HOSTILE, "nested values"]],
   "Concurrent insertions": [
     [Math.sqrt(2 * cost("RIVALS_PER_STEP") * cost("MAX_STEPS"))],
     [HOSTILE, "rival insertions"],

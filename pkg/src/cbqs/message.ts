@@ -1,5 +1,6 @@
 /** A message is a record whose payload is JSON in UTF-8. */
 import { RemudaError } from "../common/error.js";
+import { isTooDeep, TOO_DEEP } from "../common/nesting.js";
 import { placeKey } from "../common/place.js";
 import { epochOf } from "./placed.js";
 import { type Lineage, positionOf } from "./position.js";
@@ -131,6 +132,7 @@ export function encodeData<T>(data: T, parse: Parse<T> | undefined): string {
     parse?.(JSON.parse(text));
     return text;
   } catch (thrown) {
+    if (isTooDeep(data)) throw RemudaError.client("client/invalid-argument", `\`data\` is ${TOO_DEEP}`, thrown);
     const expected = parse ? "JSON that `parse` accepts" : "a JSON value";
     throw RemudaError.client("client/invalid-argument", `\`data\` must be ${expected} (${thrown})`, thrown);
   }

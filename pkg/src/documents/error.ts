@@ -1,5 +1,6 @@
 /** The errors that only documents have. A page without documents does not download their messages. */
 import { type DocumentCode, RemudaError } from "../common/error.js";
+import { TOO_DEEP } from "../common/nesting.js";
 
 const MEANINGS: Record<DocumentCode, string> = {
   "client/not-an-update":
@@ -51,6 +52,12 @@ export function tooLargeError(details: string): RemudaError {
     meaning: "A document or an edit has too many objects. Split it, or give Node more heap with --max-old-space-size.",
     details,
   });
+}
+
+export function tooDeepError(): RemudaError {
+  const meaning = `A value of this edit is ${TOO_DEEP}.`;
+  const details = "call `discardEdits()`, and make the edit again";
+  return new RemudaError({ code: "client/document-too-large", remedy: "fix-request", meaning, details });
 }
 
 /** `details` names the content and the way out. More heap does not help here. */

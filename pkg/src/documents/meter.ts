@@ -1,4 +1,5 @@
 /** Measures Yjs updates without decoding their content. `spec/SNAPSHOTS.md` has the limits. */
+import { MAX_DEPTH } from "../common/nesting.js";
 import { fitsHeap } from "./capacity.js";
 
 export interface Cost {
@@ -8,6 +9,8 @@ export interface Cost {
   heapBytes: number;
   /** The part of that which the document has already. Yjs decodes it, and drops it again. */
   repeatedBytes: number;
+  /** Present if a value nests deeper than the limit. */
+  isTooDeep?: true;
 }
 
 /** The next clock that a document expects of a client. */
@@ -29,8 +32,6 @@ export type OnRange = (
 const BASE_OBJECTS = 2_000_000;
 const BYTES_PER_OBJECT = 4;
 const MAX_OBJECTS = 16_000_000;
-/** Yjs and `JSON.stringify` recurse into values. */
-const MAX_DEPTH = 1_000;
 /** A writer's own stack overflows before this depth. */
 const IMPOSSIBLE_DEPTH = 10_000;
 /** For the loops of Yjs that are not linear. */
@@ -351,8 +352,10 @@ export class Meter {
   }
 
   #checkDepth(depth: number): void {
+    if (depth <= MAX_DEPTH) return;
+    this.#cost.isTooDeep = true;
     if (depth > IMPOSSIBLE_DEPTH) this.#refuse("malformed");
-    if (depth > MAX_DEPTH) this.#cost.verdict = "excessive";
+    this.#cost.verdict = "excessive";
   }
 
   #need(client: number, clock: number): void {

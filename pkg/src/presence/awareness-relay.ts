@@ -33,6 +33,11 @@ export class Relay {
     return this.#isTooLarge || (error !== null && error.code !== "client/presence-unreachable");
   }
 
+  /** Whether the own state exceeds the relay's limit. */
+  get isTooLarge(): boolean {
+    return this.#isTooLarge;
+  }
+
   /** Joins or leaves the relay, by whether the open connection carries presence now. */
   async join(lane: string): Promise<void> {
     const { remuda } = this;

@@ -1,8 +1,10 @@
 /** A state on the wire: base64 of its JSON, encrypted for its lane and peer if there is a key. */
 import { invalid } from "../common/arguments.js";
 import { concatenate } from "../common/concatenate.js";
+import { RemudaError } from "../common/error.js";
+import { isTooDeep, TOO_DEEP } from "../common/nesting.js";
 
-const MAX_STATE_BYTES = 2_048;
+export const MAX_STATE_BYTES = 2_048;
 const NONCE_BYTES = 12;
 /** On a stream with authors, the JSON follows "@" and the id of the peer's certificate. */
 const CERTIFIED = /^@([0-9a-f]{32})/;
@@ -13,6 +15,7 @@ export function toJson(state: unknown): string | null {
   try {
     text = JSON.stringify(state);
   } catch (thrown) {
+    if (isTooDeep(state)) throw RemudaError.client("client/invalid-argument", `\`state\` is ${TOO_DEEP}`, thrown);
     throw invalid("state", "a JSON value or null", String(thrown));
   }
   if (text === undefined) throw invalid("state", "a JSON value or null", state);

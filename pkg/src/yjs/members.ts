@@ -8,6 +8,7 @@ import { ANSWERED, AWARENESS, decode, encode, type Message, REQUEST, UPDATE } fr
 import { documentChannel } from "../documents/row-store.js";
 import { type Entry, entriesOf, OUTDATED_MS, SharedAwareness, toMessage } from "../presence/awareness.js";
 import { Relay } from "../presence/awareness-relay.js";
+import { MAX_STATE_BYTES } from "../presence/codec.js";
 import { noteDeparture, takeFarewells } from "../presence/departures.js";
 import { isRelayed } from "./edits.js";
 import type { Hub } from "./hub.js";
@@ -22,6 +23,7 @@ const GREETING = 1;
 const FEW_DOCUMENTS = 8;
 /** Presence is repeated every 15 seconds, and some grants or rooms have none. These failures lose nothing. */
 const EXPECTED = ["provider/*", "transport/*", "command/*", "encryption/*", "session/*", "client/closed"];
+const RECORD_TOO_LARGE = ["provider/message-too-large", "encryption/payload-too-large", "misuse/argument"];
 
 /** A confirmed tab ignores the edits of an unconfirmed one. It would send them as its own user's. */
 type TabMessage = Uint8Array | { unconfirmed: Uint8Array; page: string };
@@ -43,6 +45,8 @@ export class Members {
   /** Where this connection has announced the own state. */
   #greeted: "relay" | "lane" | null = null;
   #hasAsked = false;
+  /** A state is repeated every 15 seconds, so its size is reported only once until a state fits again. */
+  #hasReportedSize = false;
   /** Until this time, a member without the relay may be present. */
   #laneUntilMs = 0;
   /** The next record of the own state. Records are sent one at a time, and only the newest matters. */
@@ -197,7 +201,9 @@ export class Members {
 
   /** Starts or stops using the lane, by whether the relay carries the own state. */
   #greetLane(): void {
-    const { needsLane } = this.#relay;
+    const { needsLane, isTooLarge } = this.#relay;
+    if (!needsLane) this.#hasReportedSize = false;
+    else if (isTooLarge && !this.hub.canAppend) this.#reportSize(`${MAX_STATE_BYTES} bytes of JSON, a viewer's limit`);
     if (needsLane && this.#greeted === "relay") {
       this.#shared.advance();
       void this.#say(this.#greeting);
@@ -219,7 +225,21 @@ export class Members {
     if (!hub.isOpen || !hub.canAppend) return;
     const expiresAtMs = BigInt(Date.now() + OUTDATED_MS + hub.remuda.status.clockOffsetMs);
     const nonce = this.#isWorthLane ? this.link.awareness?.nonce : undefined;
-    await hub.send("presence", { lane, payload, expiresAtMs }, nonce).catch(this.#report);
+    const isState = payload[0] === AWARENESS;
+    try {
+      await hub.send("presence", { lane, payload, expiresAtMs }, nonce);
+      if (isState) this.#hasReportedSize = false;
+    } catch (thrown) {
+      if (isState && hasCode(RemudaError.from(thrown), RECORD_TOO_LARGE)) this.#reportSize("a record's limit", thrown);
+      else this.#report(thrown);
+    }
+  }
+
+  #reportSize(limit: string, cause?: unknown): void {
+    if (this.#hasReportedSize) return;
+    this.#hasReportedSize = true;
+    const details = `the awareness state exceeds ${limit}, so other members do not get it; make it smaller`;
+    this.#report(RemudaError.client("client/invalid-argument", details, cause));
   }
 
   get #isWorthLane(): boolean {

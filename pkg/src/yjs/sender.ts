@@ -5,7 +5,7 @@ import { hasCode } from "../common/failure.js";
 import { NEVER } from "../common/place.js";
 import { Alarm, type Failures, oneMore, serialized } from "../common/scheduling.js";
 import { costOf } from "../documents/cost.js";
-import { droppedChangesError, tooLargeError } from "../documents/error.js";
+import { droppedChangesError, tooDeepError, tooLargeError } from "../documents/error.js";
 import { ABANDONED_MS, PART_BYTES, split } from "../documents/message.js";
 import { withBases } from "./bases.js";
 import type { Document } from "./document.js";
@@ -138,9 +138,10 @@ export class Sender {
     for (const { dueMs } of unsent) if (dueMs > nowMs) this.#alarm.within(dueMs - nowMs);
     if (due.length === 0) return;
     const sent = edits.send(due);
-    if (costOf(sent.update).verdict !== "within-limits") {
+    const { verdict, isTooDeep } = costOf(sent.update);
+    if (verdict !== "within-limits") {
       this.#abandon();
-      throw tooLargeError("readers would skip this edit");
+      throw isTooDeep ? tooDeepError() : tooLargeError("readers would skip this edit");
     }
     this.#current = { sent, parts: split(sent.update, this.#partBytes), progressMs: Date.now(), relays };
   }

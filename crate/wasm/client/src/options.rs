@@ -114,8 +114,9 @@ pub fn append(record: &JsValue) -> Result<Append, JsValue> {
         },
         client_created_at_ms,
         expires_at_ms: optional(record, "expiresAtMs").map_or(Ok(0), |_| unsigned(record, "expiresAtMs"))?,
-        payload: Bytes::new(bytes(record, "payload")?)
-            .map_err(|error| bad_argument(&format!("`payload` is too long: {error} bytes. Split it.")))?,
+        payload: Bytes::new(bytes(record, "payload")?).map_err(|error| {
+            bad_argument(&format!("`payload` is too long with any signature: {error} bytes. Split it."))
+        })?,
     })
 }
 

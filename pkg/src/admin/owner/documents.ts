@@ -11,6 +11,7 @@ import { markDeleted, noncesOf } from "./deleted-documents.js";
 import { carryOut } from "./erasure-orders.js";
 import { settleErasures } from "./erasures.js";
 import { eraseInPredecessors } from "./inherited-erasures.js";
+import { hasNamedLane, isLaneOfMessages, laneOfMessages } from "./message-lanes.js";
 import type { Owner } from "./owner.js";
 import { storeDeletion } from "./stored-deletions.js";
 
@@ -49,9 +50,12 @@ export async function findDocument(owner: Owner, remuda: Remuda, document: Docum
   // After a migration, only the state says which lane a name has. Without it, the document may well exist.
   if (!first && typeof document === "string" && owner.state.isDurable && !state.redirection)
     requireCurrent(state, (await owner.read()).stream);
+  if (!first && typeof document === "string" && (await hasNamedLane(remuda, document))) throw laneOfMessages(document);
   if (!first) throw adminError("admin/no-document", JSON.stringify(document));
   if (typeof document === "string") return { lane: wanted[0], existing };
   if (existing.length > 1) throw invalid("lane", "the start of one lane only", wanted[0]);
+  const isDeleted = state.deletedLanes?.includes(first.lane);
+  if (!isDeleted && (await isLaneOfMessages(owner, remuda, first))) throw laneOfMessages(first.lane);
   return { lane: first.lane, existing };
 }
 

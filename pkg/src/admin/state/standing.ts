@@ -1,5 +1,5 @@
 /** What the owner's state says about a stream's place in its tenant: current, replaced, awaited or deleted. */
-import type { RemudaError } from "../../common/error.js";
+import { RemudaError } from "../../common/error.js";
 import { adminError } from "../base/error.js";
 import type { Directory } from "./directory.js";
 import { awaitedBy, nextStream, withoutClosing } from "./life-cycle.js";
@@ -48,8 +48,10 @@ export function isDeletion({ code, details }: RemudaError): boolean {
   return code === "admin/no-stream" && details === DELETED;
 }
 
-export function deletedStream(): RemudaError {
-  return adminError("admin/no-stream", DELETED);
+/** With other `details`, the error does not count as the owner's own deletion. */
+export function deletedStream(details: string = DELETED): RemudaError {
+  const meaning = "The stream is gone for good, and cannot be created again. Use another name.";
+  return new RemudaError({ code: "admin/no-stream", remedy: "fix-request", meaning, details });
 }
 
 export function requireNotDeleted({ life }: StreamState): void {

@@ -1,5 +1,6 @@
 /** Resolving a name to its stream, and opening that stream as its owner. */
 import { invalid, toId } from "../../common/arguments.js";
+import { RemudaError } from "../../common/error.js";
 import type { ConfigChanges } from "../base/config.js";
 import { adminError } from "../base/error.js";
 import type { OwnerKeys } from "../base/keys.js";
@@ -24,7 +25,7 @@ import { isClosed } from "../state/generation.js";
 import { recordCopy, replaceBy, successorOf } from "../state/life-cycle.js";
 import { markRemoved } from "../state/members.js";
 import { type NamedStream, requireSameName } from "../state/names.js";
-import { findCurrentOf, requireNotDeleted, type StoredStream, wasDeleted } from "../state/standing.js";
+import { deletedStream, findCurrentOf, requireNotDeleted, type StoredStream, wasDeleted } from "../state/standing.js";
 import { isBlank, type StateStore } from "../state/state.js";
 import { noteOpened } from "./opened.js";
 import { StreamAdmin } from "./stream.js";
@@ -141,11 +142,17 @@ export async function openStream(
   const owner = await findOwner(platform, options);
   const state = await owner.state.load();
   requireNotDeleted(state);
-  const { stream } = await owner.read();
+  const { stream } = await owner.read().catch((thrown: unknown) => explainAbsence(owner, thrown));
   const known = "streamId" in options ? undefined : await knownStream(owner, options);
   // The first answer for a stream is pinned, so it must fit what the name has stood for.
   if (known && !state.facts) requireKind(known, stream);
   return open(owner, stream, opening(options, upgrades), known?.streamId === owner.streamId);
+}
+
+/** The stream may have been deleted with another state. */
+async function explainAbsence(owner: Owner, thrown: unknown): Promise<never> {
+  const isDeleted = RemudaError.from(thrown).code === "admin/no-stream" && (await isDeletedAtProvider(owner));
+  throw isDeleted ? deletedStream("the provider says that it was deleted") : thrown;
 }
 
 export async function createStream(

@@ -91,7 +91,10 @@ export class StreamAdmin {
 
   /** The stream's configuration and status, and its provider. */
   read(options: Abortable = {}): Promise<BrokerState> {
-    return abortable(options, async () => (await this.selected()).owner.read());
+    return abortable(options, async () => {
+      const selected = await this.selected();
+      return selected.owner.read().catch((thrown: unknown) => selected.#explain(thrown));
+    });
   }
 
   /** Signs a grant, without regard to the member list. A device that `access` has stored also gets the active data key on the key stream. */
@@ -307,7 +310,10 @@ export class StreamAdmin {
 
   /** The bytes that the stream holds on Remuda's provider. It needs the operator token. */
   usage(options: Abortable = {}): Promise<StreamUsage> {
-    return abortable(options, async () => readUsage((await this.selected()).owner));
+    return abortable(options, async () => {
+      const selected = await this.selected();
+      return readUsage(selected.owner).catch((thrown: unknown) => selected.#explain(thrown));
+    });
   }
 
   /**
