@@ -89,6 +89,7 @@ async function plan(surviving: Entries, more: Partial<RestoreFacts> = {}) {
 const ELSEWHERE = { streamId: NEXT, context: "there" };
 const servedBy = (context: string) => ({ serving: new Map([[context, "https://live.example"]]) });
 const STATELESS = { backup: new Map() };
+const DELETE = set({ life: markTenantDeleted(ACTIVE) });
 const CONFIRMED = [join("alice"), set({ isListOnly: true, generation: 3 })];
 
 test.each<[string, Entries | Promise<Entries>, Partial<RestoreFacts>, string]>([
@@ -110,6 +111,30 @@ test.each<[string, Entries | Promise<Entries>, Partial<RestoreFacts>, string]>([
     stateOf([...EARLY, set({ life: markTenantDeleted(ACTIVE) })]),
     {},
     "diverged: backup, aside, delete alice carol",
+  ],
+  [
+    "deleted, and wanted",
+    stateOf([...SAVED, DELETE]),
+    { undelete: ["acme"] },
+    "newer: surviving, aside, copy alice carol",
+  ],
+  [
+    "deleted, and another is wanted",
+    stateOf([...SAVED, DELETE]),
+    { undelete: ["other"] },
+    "newer: surviving, delete alice carol",
+  ],
+  [
+    "older, deleted and wanted",
+    stateOf([...EARLY, DELETE]),
+    { undelete: ["acme"] },
+    "diverged: backup, aside, copy alice carol",
+  ],
+  [
+    "deleted and wanted, without its data",
+    stateOf([...SAVED, DELETE]),
+    { undelete: ["acme"], provider: { context: "here", node: NODE, open: [], closed: [] } },
+    "newer: surviving, delete alice carol",
   ],
   ["from the restore of an older backup", recovered(EARLY, []), {}, "diverged: backup, aside, copy alice carol"],
   ["that, with a lane deleted by id", recovered(EARLY, [set({ deletedLanes: [LANE] })]), {}, "unknown-lanes"],

@@ -24,6 +24,7 @@ const PROGRESS_MS = 5_000;
 
 interface Flags extends RecoverFlags, Partial<Record<"data" | "database" | "key-file", string | undefined>> {
   "prefer-backup"?: boolean | undefined;
+  undelete?: string[] | undefined;
 }
 
 /** Resolves to whether every tenant is usable. */
@@ -48,6 +49,7 @@ export async function restoreBackup(flags: Flags, folder: string): Promise<boole
       provider: { ...streams, node: baseUrl(flags.node) },
       serving,
       remove,
+      undelete: flags.undelete,
       prefersBackup: flags["prefer-backup"],
       acceptsOutdated: flags.force || flags["admit-new"],
     });

@@ -70,6 +70,7 @@ export const USAGE = `remuda stream ACTION ... [OPTIONS]
                         every tenant; exits 1 and names the next command if one is not usable
                         --dry-run: prints the steps, and changes nothing
                         --prefer-backup: takes the backup's state where the facts do not decide
+                        --undelete NAME: restores this deleted tenant too, if the backup has its data; may be repeated
                         --force: accepts little disk space, or an outdated state for a backup that has none
   accept-gap NAME [FLOOR] [--yes]
                         shows the records that the provider has removed; --yes accepts their loss for all readers
@@ -134,6 +135,7 @@ const OPTIONS = {
   "dry-run": { type: "boolean" },
   add: { type: "string", multiple: true },
   remove: { type: "string", multiple: true },
+  undelete: { type: "string", multiple: true },
 } as const;
 
 /** The exit code of an action that ran to its end, but could not cover everything. */
@@ -227,7 +229,18 @@ const ACTIONS: Record<string, Action> = {
   backup: { counts: [0], options: ["without-state"], run: async (values) => ((await backUp(values)) ? 0 : INCOMPLETE) },
   restore: {
     counts: [1],
-    options: ["yes", "dry-run", "prefer-backup", "force", "data", "database", "key-file", "remove", "admit-new"],
+    options: [
+      "yes",
+      "dry-run",
+      "prefer-backup",
+      "force",
+      "data",
+      "database",
+      "key-file",
+      "remove",
+      "undelete",
+      "admit-new",
+    ],
     warning: "This takes every tenant back to the time of the backup.",
     run: async (values, backup) =>
       (await (await import("./restore.js")).restoreBackup(values, backup)) ? 0 : INCOMPLETE,

@@ -88,6 +88,20 @@ test("a handle from before a recovery configures and deletes the tenant, with al
   expect(await site.ask("acme")).toMatch(/deleted/);
 });
 
+test("`undelete` recovers a deleted tenant only from a provider that has it again", async (world) => {
+  const site = startSite(world);
+  await site.write("acme", "a private note");
+  const backup = site.provider.folder.copy();
+  await site.admin.deleteStream({ ...site.owner, name: "acme" });
+  expect(await refusal(site.recover("acme", { undelete: true }))).toMatch(/^admin\/stream-lost/);
+  expect(await refusal(site.recover("acme", { undelete: true, lost: true }))).toMatch(/invalid-argument.*undelete/);
+  site.provider.restart(backup);
+  expect(await refusal(site.recover("acme", { undelete: true, confirm: () => false }))).toMatch(/not-confirmed/);
+  expect(await site.ask("acme")).toMatch(/deleted/);
+  await site.recover("acme", { undelete: true });
+  expect(await site.read("acme")).toEqual(["a private note"]);
+});
+
 test("a deletion ends a recovery that is copying", async (world) => {
   const site = startSite(world);
   await site.write("acme", "a private note");

@@ -1,5 +1,6 @@
 /** Decides a restore. The planner reads only its arguments and changes none of them. It is asynchronous only to hash. */
 import { Directory } from "../state/directory.js";
+import { withoutDeletion } from "../state/life-cycle.js";
 import type { NameState } from "../state/names.js";
 import { encodeState } from "../state/stored-format.js";
 import { ENDED_ACTIONS, type TenantRecovery } from "../tenants/recover-tenants.js";
@@ -21,6 +22,7 @@ export interface RestoreFacts {
   serving: ReadonlyMap<string, string>;
   /** The operator's decisions. */
   remove?: readonly string[] | undefined;
+  undelete?: readonly string[] | undefined;
   prefersBackup?: boolean | undefined;
   acceptsOutdated?: boolean | undefined;
 }
@@ -73,6 +75,7 @@ export async function planRestore(facts: RestoreFacts): Promise<RestorePlan> {
   const entries = await joinShared(surviving, backup, owner, new Set(users));
   const draft: Draft = { entries, steps: [], refusals: await checkSurviving(facts, own, saved) };
   for (const [key, record] of saved) await chooseRecord(facts, draft, key, record);
+  await undoDeletions(facts, entries);
 
   const tenants = await tenantsOf(new Directory(entries, owner));
   const recoveries = await planRecoveries(facts, draft, tenants);
@@ -189,6 +192,20 @@ function adopt(
   const copies = [...(own?.streams.keys() ?? [])].filter((id) => !saved.streams.has(id));
   if (copies.length > 0) entry.copies = [...(entry.copies ?? []), ...copies];
   entries.set(key, JSON.stringify(entry));
+}
+
+/** Changes `entries`. A tenant whose data the backup lacks stays deleted. */
+async function undoDeletions({ owner, provider, undelete = [] }: RestoreFacts, entries: Entries): Promise<void> {
+  const directory = new Directory(entries, owner);
+  const open = new Set(provider.open.map(({ streamId }) => streamId));
+  for (const name of undelete) {
+    const [tenant] = await tenantsOf(directory, { only: name });
+    if (tenant?.status !== "deleted") continue;
+    if (![tenant.streamId, ...tenant.otherStreamIds].some((id) => open.has(id))) continue;
+    await directory.stream(tenant.streamId).change((state) => {
+      state.life = withoutDeletion(state.life);
+    });
+  }
 }
 
 async function planRecoveries(facts: RestoreFacts, draft: Draft, tenants: Tenant[]): Promise<RecoverStep[]> {

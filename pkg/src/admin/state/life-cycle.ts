@@ -90,6 +90,11 @@ export function markTenantDeleted(life: Life): Life {
   return life.phase === "deleted" ? life : { phase: "deleted", before: life };
 }
 
+/** Only for an owner who asks for the tenant's data in a backup. */
+export function withoutDeletion(life: Life): Life {
+  return life.phase === "deleted" ? life.before : life;
+}
+
 export function awaitedBy(life: Life): string | undefined {
   const open = openPhase(life);
   return open.phase === "active" ? undefined : open.awaited;

@@ -11,7 +11,7 @@ import type { Platform } from "../provider/platform.js";
 import type { CopyOptions } from "../records/copy-progress.js";
 import type { Summary } from "../state/directory.js";
 import { isClosed, isStale } from "../state/generation.js";
-import { migrationOf, recordCopy, successorOf } from "../state/life-cycle.js";
+import { migrationOf, recordCopy, successorOf, withoutDeletion } from "../state/life-cycle.js";
 import { checkUsers, markRemoved, memberOf } from "../state/members.js";
 import type { StartedRecovery } from "../state/names.js";
 import { requireNotDeleted } from "../state/standing.js";
@@ -38,6 +38,8 @@ export interface RecoverOptions extends OwnerOptions, CopyOptions {
   remove?: readonly string[];
   /** Users to admit whom the state lacks or has as removed. */
   add?: readonly string[];
+  /** Also recovers a deleted tenant, whose stream the provider has again. Without that stream, it stays deleted. */
+  undelete?: boolean;
   /** Shows the member list to the owner. Nothing changes unless it returns true. */
   confirm(plan: RecoveryPlan): boolean | Promise<boolean>;
   /** See {@link DryRunOptions}. */
@@ -123,7 +125,7 @@ export async function prepare(platform: Platform, options: RecoverOptions | DryR
 export async function forecastRecovery(platform: Platform, options: DryRunOptions): Promise<RecoveryForecast> {
   checkOptions(options);
   const state = scratchStore(platform, options.state as NonNullable<DryRunOptions["state"]>);
-  await adoptMigration(platform, { ...options, state });
+  await correctState(platform, { ...options, state });
   const { owner, current, record, plan, outdated, earlier } = await prepare(platform, { ...options, state });
   // With this mark, the owner's client accepts a provider that is back at an earlier key.
   await owner.state.change((state) => {
@@ -145,12 +147,12 @@ export async function recoverStream(
 ): Promise<Recovery> {
   checkOptions(options);
   const trial = { ...options, state: scratchStore(platform, options.state as NonNullable<RecoverOptions["state"]>) };
-  const hasMoved = await adoptMigration(platform, trial);
-  let prepared = await prepare(platform, hasMoved ? trial : options, isOneOfAll);
+  const isCorrected = await correctState(platform, trial);
+  let prepared = await prepare(platform, isCorrected ? trial : options, isOneOfAll);
   if ((await options.confirm(prepared.plan)) !== true) throw adminError("admin/not-confirmed");
   options.signal?.throwIfAborted();
-  if (hasMoved) {
-    await adoptMigration(platform, options);
+  if (isCorrected) {
+    await correctState(platform, options);
     prepared = await prepare(platform, options, isOneOfAll);
   }
   const { outdated, owner, current, isLost } = prepared;
@@ -181,12 +183,28 @@ export async function recoverStream(
   });
 }
 
+/** Resolves to whether it has changed the state. */
+async function correctState(platform: Platform, options: RecoverOptions | DryRunOptions): Promise<boolean> {
+  const isUndeleted = options.undelete === true && (await undoDeletion(platform, options));
+  return (await adoptMigration(platform, options)) || isUndeleted;
+}
+
+async function undoDeletion(platform: Platform, options: RecoverOptions | DryRunOptions): Promise<boolean> {
+  const { state } = await findOwner(platform, options);
+  if ((await state.load()).life.phase !== "deleted") return false;
+  await state.change((stored) => {
+    stored.life = withoutDeletion(stored.life);
+  });
+  return true;
+}
+
 function checkOptions({
   name,
   state,
   lost = false,
   force = false,
   admitNew = false,
+  undelete = false,
   add = [],
   remove = [],
   dryRun = false,
@@ -194,8 +212,9 @@ function checkOptions({
 }: RecoverOptions | DryRunOptions) {
   if (typeof name !== "string" || !name) throw invalid("name", "the stream's name", name);
   if (state === undefined) throw invalid("state", "set, so that the recovery can resume", state);
-  for (const [option, value] of Object.entries({ lost, force, admitNew, dryRun }))
+  for (const [option, value] of Object.entries({ lost, force, admitNew, undelete, dryRun }))
     if (typeof value !== "boolean") throw invalid(option, "true or false", value);
+  if (undelete && lost) throw invalid("undelete", "unset for a lost stream", undelete);
   if (!dryRun && typeof confirm !== "function")
     throw invalid("confirm", "a function that approves the member list", confirm);
   const lists = { add: checkUsers(add, "add"), remove: checkUsers(remove, "remove") };
