@@ -17,9 +17,13 @@ export interface Spaces {
   /** In the order in which they are searched. */
   ids: string[];
   /** The spaces that an owner has deleted for good. */
-  deletedSpaces: { id: string; forwardings?: Forwardings }[];
+  deletedSpaces: { id: string; forwardings?: Forwardings | null }[];
   /** The lanes of the pages that an owner has deleted for good, and of their originals. */
   deletedPages: ReadonlySet<string>;
+  /** `SPACE ID` of each file that an owner has deleted for good. */
+  deletedFiles: ReadonlySet<string>;
+  /** Replaces a forwarding of a deleted space. */
+  storeForwarding(space: string, lane: string, sealed: string): void;
   /** Resolves once the space's tree is read. */
   open(id: string): Promise<SpaceClient>;
 }
@@ -30,7 +34,7 @@ export interface Copy {
   page: Page;
 }
 
-/** The encrypted forwarding of each original, by its lane. */
+/** The encrypted forwarding of each original, by its lane. It is empty if a receipt had room only for the lane. */
 export type Forwardings = Record<string, string>;
 
 interface Forwarding {
@@ -46,9 +50,14 @@ export class Copies {
   }
 
   /** Follows the page through its later moves. Null if no space has it. */
-  async find(spaces: Spaces, source: SpaceClient, original: Page): Promise<Copy | null> {
-    const passed = new Set([original.lane]);
-    let copy = await this.#next(spaces, original.lane, forwardingOf(source, original));
+  find(spaces: Spaces, source: SpaceClient, original: Page): Promise<Copy | null> {
+    return this.follow(spaces, original.lane, forwardingOf(source, original));
+  }
+
+  /** As `find`, for the original with this lane and forwarding. */
+  async follow(spaces: Spaces, lane: string, sealed: string | undefined): Promise<Copy | null> {
+    const passed = new Set([lane]);
+    let copy = await this.#next(spaces, lane, sealed);
     while (copy?.page.hasLeft && !copy.page.isDeleted) {
       if (passed.has(copy.page.lane)) return null;
       passed.add(copy.page.lane);
@@ -66,10 +75,42 @@ export class Copies {
     return Buffer.from(sealed).toString("base64");
   }
 
+  /** Whether the forwarding leads to a copy that an owner has deleted, alone or with its space. */
+  leadsToDeletion(spaces: Spaces, lane: string, sealed: string | undefined): boolean {
+    if (!sealed) return false;
+    const { space, entry } = this.#unseal(lane, sealed);
+    if (spaces.deletedPages.has(entry.lane)) return true;
+    const forwardings = spaces.deletedSpaces.find(({ id }) => id === space)?.forwardings;
+    if (!forwardings) return false;
+    return !(entry.lane in forwardings) || this.leadsToDeletion(spaces, entry.lane, forwardings[entry.lane]);
+  }
+
+  /** The forwardings that must outlast a space's deletion. Each leads to its page's present place. */
+  async forwardingsFrom(spaces: Spaces, source: SpaceClient): Promise<Forwardings> {
+    const forwardings: Forwardings = {};
+    for (const page of source.catalog.departed) {
+      const stored = forwardingOf(source, page);
+      if (spaces.deletedPages.has(page.lane) || this.leadsToDeletion(spaces, page.lane, stored)) continue;
+      const copy = await this.find(spaces, source, page);
+      // A page that has returned goes with the space.
+      if (copy?.client.remuda === source.remuda || copy?.page.isDeleted) continue;
+      const sealed = copy ? this.seal(page.lane, copy) : stored;
+      if (sealed) forwardings[page.lane] = sealed;
+    }
+    return forwardings;
+  }
+
+  /** Points the deleted spaces that a page has left at its new copy. */
+  updateForwardings(spaces: Spaces, original: Page, copy: Copy): void {
+    for (const { id, forwardings } of spaces.deletedSpaces) {
+      const lanes = original.formerLanes.filter((lane) => forwardings && lane in forwardings);
+      for (const lane of lanes) spaces.storeForwarding(id, lane, this.seal(lane, copy));
+    }
+  }
+
   async #next(spaces: Spaces, lane: string, sealed: string | undefined): Promise<Copy | null> {
     if (!sealed) return search(spaces, lane);
-    const text = Buffer.from(this.#cipher(lane).decrypt(Buffer.from(sealed, "base64"))).toString();
-    const { space, entry }: Forwarding = JSON.parse(text);
+    const { space, entry } = this.#unseal(lane, sealed);
     const deleted = spaces.deletedSpaces.find(({ id }) => id === space);
     if (deleted) return this.#next(spaces, entry.lane, deleted.forwardings?.[entry.lane]);
     if (!spaces.ids.includes(space)) return null;
@@ -78,19 +119,13 @@ export class Copies {
     return { space, client, page: client.catalog.page(entry.lane) as Page };
   }
 
+  #unseal(lane: string, sealed: string): Forwarding {
+    return JSON.parse(Buffer.from(this.#cipher(lane).decrypt(Buffer.from(sealed, "base64"))).toString());
+  }
+
   #cipher(lane: string) {
     return managedNonce(xchacha20poly1305)(this.#key, Buffer.from(lane));
   }
-}
-
-/** The forwardings of the pages that have passed through a space. They must outlast that space's deletion. */
-export function forwardingsThrough(client: SpaceClient): Forwardings {
-  const forwardings: Forwardings = {};
-  for (const page of client.catalog.departed) {
-    const sealed = forwardingOf(client, page);
-    if (sealed && page.formerLanes.length > 0) forwardings[page.lane] = sealed;
-  }
-  return forwardings;
 }
 
 function forwardingOf({ catalog }: SpaceClient, { lane }: Page): string | undefined {

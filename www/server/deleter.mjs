@@ -1,10 +1,11 @@
 /** Carries out the roster's deletions. It repeats them after a failure, and in the new stream after a restore. */
-import { addDeleted, checkSpaceDeletion, deleteSpace, keyOf, requireOwner } from "./deletions.mjs";
+import { addDeleted, checkSpaceDeletion, deleteSpace, keyOf, mayNeedRescue, requireOwner } from "./deletions.mjs";
 import { refusal } from "./refusal.mjs";
 import { HOME } from "./spaces.mjs";
 
 /**
  * @import { Documents } from "./bundle.js"
+ * @import { DeletedSpace } from "./deletions.mjs"
  * @import { Streams } from "./streams.mjs"
  * @import { Sweeper } from "./sweeper.mjs"
  * @import { Team } from "./team.mjs"
@@ -23,13 +24,14 @@ export class Deleter {
   #erasedSpaces = new Set();
   /** @type {Promise<unknown>} */
   #running = Promise.resolve();
-  #retry = { atMs: 0, pauseMs: 0 };
+  /** @type {Map<string, { atMs: number, pauseMs: number }>} By space. */
+  #retries = new Map();
 
   /**
    * @param {Team} team
    * @param {Streams} streams
    * @param {() => Promise<Documents>} documents
-   * @param {Pick<Sweeper, "request">} sweeper Marks the originals of deleted pages as deleted.
+   * @param {Pick<Sweeper, "request" | "afterBackups">} sweeper Marks the originals of deleted pages as deleted.
    */
   constructor(team, streams, documents, sweeper) {
     this.#team = team;
@@ -66,43 +68,61 @@ export class Deleter {
     });
   }
 
-  /** @returns {Promise<void>} Resolves when the provider has nothing of any deleted item or space. */
-  settle() {
-    const result = this.#running.then(() => this.#deleteAll());
+  /** @type {(space: string) => Promise<void>} Resolves when the provider has nothing of this space's deletions. */
+  settle(space) {
+    const result = this.#running.then(() => {
+      const deleted = this.#team.roster.deletedSpaces?.find(({ id }) => id === space);
+      return deleted ? this.#deleteSpace(deleted) : this.#deleteIn(space);
+    });
     this.#running = Promise.allSettled([result]);
     return result;
   }
 
-  /** @returns {Promise<void>} As `settle`, with a growing pause after each failure. */
+  /** @returns {Promise<void>} Settles each space. A failing space holds up no other. */
   async run() {
-    if (Date.now() < this.#retry.atMs) return;
+    const { spaces = [], deletedSpaces = [], deletions = [] } = this.#team.roster;
+    const live = [HOME, ...spaces.map(({ id }) => id)].filter((id) => deletions.some(({ space }) => space === id));
+    /** @type {unknown[]} */
+    const errors = [];
+    for (const id of [...deletedSpaces.map((space) => space.id), ...live])
+      await this.#attempt(id).catch((error) => errors.push(error));
+    if (errors.length > 0) throw errors[0];
+  }
+
+  /** @type {(space: string) => Promise<void>} As `settle`, with a growing pause after each failure. */
+  async #attempt(space) {
+    const { atMs = 0, pauseMs: lastMs = 0 } = this.#retries.get(space) ?? {};
+    if (Date.now() < atMs) return;
     try {
-      await this.settle();
-      this.#retry = { atMs: 0, pauseMs: 0 };
+      await this.settle(space);
+      this.#retries.delete(space);
     } catch (error) {
       const isOutage = /** @type {{ code?: string }} */ (error).code === "admin/unreachable";
-      const pauseMs = Math.min((isOutage ? 0 : 2 * this.#retry.pauseMs) || FIRST_RETRY_MS, LAST_RETRY_MS);
-      this.#retry = { atMs: Date.now() + pauseMs, pauseMs };
+      const pauseMs = Math.min((isOutage ? 0 : 2 * lastMs) || FIRST_RETRY_MS, LAST_RETRY_MS);
+      this.#retries.set(space, { atMs: Date.now() + pauseMs, pauseMs });
       throw error;
     }
   }
 
-  /** @returns {Promise<void>} A failing space holds up no other. */
-  async #deleteAll() {
-    const { spaces = [], deletedSpaces = [], deletions = [] } = this.#team.roster;
-    /** @type {unknown[]} */
-    const errors = [];
-    for (const { id } of deletedSpaces) await this.#deleteSpace(id).catch((error) => errors.push(error));
-    for (const id of [HOME, ...spaces.map((space) => space.id)])
-      if (deletions.some(({ space }) => space === id)) await this.#deleteIn(id).catch((error) => errors.push(error));
-    if (errors.length > 0) throw errors[0];
+  /** @type {(space: DeletedSpace) => Promise<void>} */
+  async #deleteSpace(space) {
+    if (this.#erasedSpaces.has(space.id)) return;
+    if (mayNeedRescue(space)) await this.#rescue(space);
+    await this.#streams.deleteSpace(space.id);
+    this.#erasedSpaces.add(space.id);
   }
 
-  /** @type {(id: string) => Promise<void>} */
-  async #deleteSpace(id) {
-    if (this.#erasedSpaces.has(id)) return;
-    await this.#streams.deleteSpace(id);
-    this.#erasedSpaces.add(id);
+  /** @type {(space: DeletedSpace) => Promise<void>} Resolves when no page that has left needs the space's stream. */
+  async #rescue({ id, forwardings }) {
+    const stream = await this.#streams.ofDeletedSpace(id);
+    if (!stream) return;
+    if (!forwardings)
+      throw new Error(
+        "A deleted space stays stored, because pages may have left it. Ask one of its members to open the wiki.",
+      );
+    await (await this.#documents()).rescue(stream, forwardings, () => this.#streams.listSpaces());
+    // A backup that starts from now on has the copies.
+    await this.#sweeper.afterBackups();
   }
 
   /** @type {(space: string) => Promise<void>} */

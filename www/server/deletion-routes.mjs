@@ -18,7 +18,7 @@ export function deletionRoutes({ team, deleter, guests }) {
   const callerOf = (c) => team.authenticate(tokenOf(c)).person.id;
   /** @type {(c: Context) => Promise<Response>} */
   const erased = async (c) => {
-    await Promise.all([deleter.settle(), guests.sweep()]).catch((error) => {
+    await Promise.all([deleter.settle(c.req.param("space") ?? ""), guests.sweep()]).catch((error) => {
       logError(error);
       throw refusal(
         503,

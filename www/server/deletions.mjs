@@ -11,16 +11,21 @@ import { HOME, mayManage, membersOf, requireRole, roleIn, spaceOf } from "./spac
  * @typedef {object} DeletedSpace
  * @property {string} id
  * @property {string[]} people Those who have ever had a seat in it.
- * @property {Forwardings} [forwardings] They lead to the pages that have passed through it.
+ * @property {Forwardings | null} [forwardings] They lead to the pages that have left it. Null if only browsers have them.
  */
 
 /** A browser sends its receipt with each request for access, so the receipt has only the latest deletions. */
 const MAX_IN_RECEIPT = 500;
 /** Each has about 800 bytes. */
 const MAX_FORWARDINGS_IN_RECEIPT = 50;
+/** Of earlier forwardings, a receipt has only the lane, in about 70 bytes. */
+const MAX_LANES_IN_RECEIPT = 2_000;
 
 /** @type {(deletion: Deletion) => string} */
 export const keyOf = (deletion) => `${deletion.space} ${"page" in deletion ? deletion.page : deletion.hash}`;
+
+/** @type {(space: DeletedSpace) => boolean} Whether a backup of it may have a page that was not deleted with it. */
+export const mayNeedRescue = ({ forwardings = {} }) => forwardings === null || Object.keys(forwardings).length > 0;
 
 /** @type {(roster: Roster, space: string, person: string) => void} */
 export function requireOwner(roster, space, person) {
@@ -50,7 +55,7 @@ export function deleteSpace(roster, id, person, { originals, forwardings } = { o
 export function addDeleted(roster, { deletions = [], deletedSpaces = [] }) {
   for (const space of deletedSpaces) {
     const knownSpace = roster.deletedSpaces?.find(({ id }) => id === space.id);
-    if (knownSpace) knownSpace.forwardings = { ...knownSpace.forwardings, ...space.forwardings };
+    if (knownSpace) knownSpace.forwardings = joinForwardings(knownSpace.forwardings, space.forwardings);
     else roster.deletedSpaces = [...(roster.deletedSpaces ?? []), space];
   }
   const known = new Set(roster.deletions?.map(keyOf));
@@ -65,18 +70,31 @@ export function addDeleted(roster, { deletions = [], deletedSpaces = [] }) {
   for (const share of roster.shares ?? []) if (gone.has(share.space) || keys.has(keyOf(share))) share.isEnded = true;
 }
 
+/** @type {(known?: Forwardings | null, other?: Forwardings | null) => Forwardings | null} A known one may lead to a later copy. */
+function joinForwardings(known = {}, other = {}) {
+  if (!known || !other) return known ?? other;
+  const lacking = Object.entries(other).filter(([lane]) => !known[lane]);
+  return { ...known, ...Object.fromEntries(lacking) };
+}
+
 /** @type {(roster: Roster, person: string) => { deletions: Deletion[], deletedSpaces: DeletedSpace[] }} The part that this person may know. */
 export function deletedFor(roster, person) {
   const { deletions = [], deletedSpaces = [] } = roster;
   const latest = deletions.filter(({ space }) => roleIn(roster, space, person)).slice(-MAX_IN_RECEIPT);
   const own = deletedSpaces.filter(({ people }) => people.includes(person));
-  const forwarded = own.flatMap(({ forwardings = {} }) => Object.keys(forwardings));
-  const listed = new Set(forwarded.slice(-MAX_FORWARDINGS_IN_RECEIPT));
+  const forwarded = own.flatMap(({ forwardings }) => Object.keys(forwardings ?? {}));
+  const listed = new Set(forwarded.slice(-MAX_LANES_IN_RECEIPT));
+  const whole = new Set(forwarded.slice(-MAX_FORWARDINGS_IN_RECEIPT));
+  /** @type {(forwardings: Forwardings) => Forwardings} */
+  const shorten = (forwardings) => {
+    const entries = Object.entries(forwardings).filter(([lane]) => listed.has(lane));
+    return Object.fromEntries(entries.map(([lane, sealed]) => [lane, whole.has(lane) ? sealed : ""]));
+  };
   return {
     deletions: latest.map(({ doneIn, ...deletion }) => deletion),
     deletedSpaces: own.map(({ forwardings = {}, ...space }) => ({
       ...space,
-      forwardings: Object.fromEntries(Object.entries(forwardings).filter(([lane]) => listed.has(lane))),
+      forwardings: forwardings && shorten(forwardings),
     })),
   };
 }

@@ -3,11 +3,12 @@ import type { StreamAdmin } from "remuda/admin";
 import { whenCurrent } from "../wiki/heads.js";
 import { type Move, movePages } from "../wiki/sharing/move-pages.js";
 import { openTree, SpaceClient } from "../wiki/sharing/space-client.js";
-import { Copies, type Forwardings, forwardingsThrough, type Spaces } from "./copies.js";
+import { Copies, type Forwardings, type Spaces } from "./copies.js";
 import { deleteItems, type Item, originalsIn, type Plan, planFile, planPage, planSpace } from "./delete-content.js";
 import { erase } from "./erase.js";
 import { Mirror } from "./mirror.js";
-import { type Obstacle, type Verified, verifyCopies } from "./originals.js";
+import { type Obstacle, verifyCopies } from "./originals.js";
+import { rescuePages } from "./rescue.js";
 import { eraseRetiredTrees, findTree, type TreeStore } from "./trees.js";
 
 type Task<T> = (client: SpaceClient) => Promise<T>;
@@ -54,7 +55,11 @@ export class Documents {
       const { pages, deleted, departures, obstacles } = await this.#use(stream, async (client) => {
         await eraseRetiredTrees(stream, client.remuda, this.trees);
         await client.whenRead();
-        const verified = await this.#verifyCopies(client, spaces);
+        const verified = await this.#useSpaces(
+          spaces,
+          (others) => verifyCopies(client, this.#copies, others),
+          ({ obstacles }) => obstacles.length > 0,
+        );
         if (verified.pages.length + verified.files.length === 0) return verified;
         // A backup that starts from now on has the copies.
         await afterBackups();
@@ -105,10 +110,20 @@ export class Documents {
       const { plan, forwardings } = await this.#use(stream, async (client) => {
         await client.whenRead();
         await whenCurrent(client.tree);
-        return { plan: planSpace(client), forwardings: forwardingsThrough(client) };
+        const forwardings = await this.#useSpaces(spaces, (others) => this.#copies.forwardingsFrom(others, client));
+        return { plan: planSpace(client), forwardings };
       });
       decide(await this.#findOriginals(stream, plan, spaces), forwardings);
     });
+  }
+
+  /** Copies the pages that have left a deleted space, if a restore has put them back. It lists the spaces in its turn. */
+  rescue(stream: StreamAdmin, forwardings: Forwardings, listSpaces: () => SpaceStreams): Promise<void> {
+    const task = async (client: SpaceClient): Promise<void> => {
+      await client.whenRead();
+      await this.#useSpaces(listSpaces(), (others) => rescuePages(client, forwardings, this.#copies, others));
+    };
+    return this.#inTurn(() => this.#use(stream, task));
   }
 
   async #findOriginals(deletingIn: StreamAdmin, plan: Plan, { ids, streamOf }: SpaceStreams): Promise<Original[]> {
@@ -151,7 +166,11 @@ export class Documents {
   }
 
   /** Opens each other space when it is first needed. */
-  async #verifyCopies(source: SpaceClient, { streamOf, ...listed }: SpaceStreams): Promise<Verified> {
+  async #useSpaces<T>(
+    { streamOf, ...listed }: SpaceStreams,
+    task: (spaces: Spaces) => Promise<T>,
+    isFailure: (result: T) => boolean = () => false,
+  ): Promise<T> {
     const leases = new Map<string, Promise<Lease>>();
     const open = async (id: string): Promise<SpaceClient> => {
       const lease = leases.get(id) ?? streamOf(id).then((stream) => this.#lease(stream));
@@ -162,9 +181,9 @@ export class Documents {
     };
     let hasFailed = true;
     try {
-      const verified = await verifyCopies(source, this.#copies, { ...listed, open });
-      hasFailed = verified.obstacles.length > 0;
-      return verified;
+      const result = await task({ ...listed, open });
+      hasFailed = isFailure(result);
+      return result;
     } finally {
       // `open` has reported a space that did not open.
       await Promise.allSettled([...leases.values()].map(async (lease) => (await lease).release(hasFailed)));

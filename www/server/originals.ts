@@ -2,7 +2,7 @@
 import * as Y from "yjs";
 import type { Copied, Page } from "../wiki/catalog.js";
 import type { Departure } from "../wiki/files/file-index.js";
-import { copyAgain } from "../wiki/sharing/move-pages.js";
+import { copyAgain, type FileFilter } from "../wiki/sharing/move-pages.js";
 import { inWaves, type SpaceClient } from "../wiki/sharing/space-client.js";
 import type { Copies, Copy, Spaces } from "./copies.js";
 import { filesUnusedBy } from "./erase.js";
@@ -58,6 +58,7 @@ export async function verifyCopies(source: SpaceClient, copies: Copies, spaces: 
     if (!isErased(page)) {
       const copied = isDeleted ? { tree, state: [] } : await verifyText(source, page, copy, tree);
       const forwarding = copies.seal(page.lane, copy);
+      copies.updateForwardings(spaces, page, copy);
       catalog.noteCopied(page.lane, { ...catalog.copied(page.lane), ...copied, forwarding, isErased: false });
       verified.pages.push(page);
     }
@@ -81,10 +82,16 @@ export async function verifyCopies(source: SpaceClient, copies: Copies, spaces: 
 }
 
 /** A restore can open the original again and can lose the copy, so an earlier stream's record of the copy is void. */
-async function verifyText(source: SpaceClient, page: Page, copy: Copy, tree: string): Promise<Copied> {
+export async function verifyText(
+  source: SpaceClient,
+  page: Page,
+  copy: Copy,
+  tree: string,
+  isWanted?: FileFilter,
+): Promise<Copied> {
   const copied = source.catalog.copied(page.lane);
   if (copied?.tree === tree && (await hasState(copy, copied.state))) return copied;
-  const state = await copyAgain(source, copy.client, page, copy.page);
+  const state = await copyAgain(source, copy.client, page, copy.page, isWanted);
   if (await hasState(copy, state)) return { tree, state };
   throw new Error("The copy of a moved page lacks some of its text, so its original stays stored.");
 }

@@ -1,9 +1,11 @@
 /** Moves the wiki to a new stream after a restore, or after the loss of its provider. */
 import { listTenants, RemudaError, recoverStream } from "remuda/admin";
 import { changeRights, revokeDevice } from "./admission.mjs";
+import { mayNeedRescue } from "./deletions.mjs";
 import { hasAccess, markPending } from "./roster.mjs";
 import { shareStreamName } from "./shares.mjs";
 import { admittedDevices, membersOf, ROLES, setSeat, streamNameOf } from "./spaces.mjs";
+import { nullIfGone } from "./streams.mjs";
 
 /**
  * @typedef {import("./roster.mjs").Roster} Roster
@@ -42,7 +44,7 @@ export async function recover(team, owner, flags) {
  * @type {(roster: Roster, owner: Owner, lost: boolean) => Promise<number>}
  */
 async function recoverOthers(roster, owner, lost) {
-  const { spaces = [], shares = [] } = roster;
+  const { spaces = [], shares = [], deletedSpaces = [] } = roster;
   const streams = [
     ...spaces.map(({ id }) => ({ name: streamNameOf(id), add: admittedDevices(roster, id) })),
     ...shares.map((share) => ({ name: shareStreamName(share), add: ["guest"] })),
@@ -59,6 +61,9 @@ async function recoverOthers(roster, owner, lost) {
     });
     copied += documents;
   }
+  // The server deletes these spaces again, after it has copied the pages that had left them.
+  for (const name of deletedSpaces.filter(mayNeedRescue).map(({ id }) => streamNameOf(id)))
+    await recoverStream({ ...owner, name, authors: true, undelete: true, confirm: () => true }).catch(nullIfGone);
   return copied;
 }
 

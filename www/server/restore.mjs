@@ -2,11 +2,12 @@
 import { spawnSync } from "node:child_process";
 import { existsSync, lchownSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { addDeleted } from "./deletions.mjs";
+import { addDeleted, mayNeedRescue } from "./deletions.mjs";
 import { REMUDA } from "./provider.mjs";
 import { correct, print, refusedDevices, storeRecovered } from "./recover.mjs";
 import { hasAccess, joinRosters, markPending, ROSTER_KEY, readRoster } from "./roster.mjs";
 import { markWhileRunning } from "./running-backups.mjs";
+import { streamNameOf } from "./spaces.mjs";
 
 /**
  * @typedef {object} Site
@@ -35,15 +36,22 @@ export function restore(site, team, backup, flags) {
   const backedUp = readRoster({ get: () => entry });
   const roster = joinRosters(team.roster, backedUp);
   for (const other of [team.roster, backedUp]) addDeleted(roster, other);
+  const forgotten = { deletedSpaces: findForgottenDeletions(site, roster) };
+  addDeleted(roster, forgotten);
   correct(roster, flags);
   print(roster);
   const isConfirmed = flags.yes && !flags["dry-run"];
+  // The restore takes those deletions out of the owner's state, and may be interrupted.
+  if (isConfirmed && forgotten.deletedSpaces.length > 0) team.update((stored) => addDeleted(stored, forgotten));
+  // The server deletes these spaces again, after it has copied the pages that had left them.
+  const kept = roster.deletedSpaces?.filter(mayNeedRescue) ?? [];
   const { code } = runCommand(site, [
     ...["restore", backup, isConfirmed ? "--yes" : "--dry-run"],
     ...(site.hasOwnProvider ? ["--data", join(site.data, "provider")] : []),
     ...(flags["prefer-backup"] ? ["--prefer-backup"] : []),
     ...(flags.force ? ["--force"] : []),
     ...refusedDevices(roster).flatMap((id) => ["--remove", id]),
+    ...kept.flatMap(({ id }) => ["--undelete", streamNameOf(id)]),
   ]);
   // With 1, the command has restored the state, and has named the steps that remain.
   if (code > 1 || flags["dry-run"]) return code;
@@ -55,6 +63,20 @@ export function restore(site, team, backup, flags) {
   storeRecovered(team, roster);
   if (code === 0) console.log("Restored. Start the wiki, and make a backup. Members need new recovery codes.");
   return code;
+}
+
+/**
+ * The deleted spaces that only the owner's state knows of, because the later roster is lost.
+ * @type {(site: Site, roster: import("./roster.mjs").Roster) => import("./deletions.mjs").DeletedSpace[]}
+ */
+function findForgottenDeletions(site, { spaces = [] }) {
+  if (spaces.length === 0) return [];
+  // The restore reports a state that cannot be listed.
+  /** @type {import("remuda/admin").Tenant[]} */
+  const tenants = JSON.parse(runCommand(site, ["list"], "pipe").output || "[]");
+  const names = tenants.filter(({ status }) => status === "deleted").map(({ name }) => name);
+  const deleted = spaces.filter(({ id }) => names.includes(streamNameOf(id)));
+  return deleted.map(({ id, seats }) => ({ id, people: Object.keys(seats), forwardings: null }));
 }
 
 /** @type {(data: string) => void} The server's user could not read the files that root has written in a restore. */

@@ -1,5 +1,5 @@
 /** The stream of each space and of each guest link. A stream is created when it is first needed. */
-import { createStream, deleteStream, RemudaError, recoverStream } from "remuda/admin";
+import { createStream, deleteStream, openStream, RemudaError, recoverStream } from "remuda/admin";
 import { Enforcer } from "./enforcer.mjs";
 import { shareStreamName } from "./shares.mjs";
 import { admittedDevices, HOME, spaceOf, streamNameOf } from "./spaces.mjs";
@@ -22,6 +22,12 @@ function openOnce(known, id, open) {
   const opening = known.get(id) ?? open().catch(forget);
   known.set(id, opening);
   return opening;
+}
+
+/** @type {(error: unknown) => null} Throws any other error than that of a stream which the provider lacks. */
+export function nullIfGone(error) {
+  if (["admin/no-stream", "admin/stream-lost"].includes(RemudaError.from(error).code)) return null;
+  throw error;
 }
 
 export class Streams {
@@ -50,6 +56,12 @@ export class Streams {
       ids: [...new Set([first, HOME, ...spaces.map(({ id }) => id)])],
       deletedSpaces,
       deletedPages: new Set(deletions.flatMap((item) => ("page" in item ? item.page : []))),
+      deletedFiles: new Set(deletions.flatMap((item) => ("file" in item ? `${item.space} ${item.file}` : []))),
+      storeForwarding: (id, lane, sealed) =>
+        this.#team.update((roster) => {
+          const forwardings = roster.deletedSpaces?.find((space) => space.id === id)?.forwardings;
+          if (forwardings) forwardings[lane] = sealed;
+        }),
       streamOf: (id) => this.ofSpace(id),
     };
   }
@@ -88,6 +100,11 @@ export class Streams {
     await this.#delete(shareStreamName(share));
     this.#shares.delete(share.id);
     this.#noteStream(share, false);
+  }
+
+  /** @type {(id: string) => Promise<StreamAdmin | null>} For the server alone. Null once the stream is gone. */
+  ofDeletedSpace(id) {
+    return openStream({ ...this.#owner, name: streamNameOf(id) }).catch(nullIfGone);
   }
 
   /** @type {(id: string) => Promise<void>} Call it after the space has left the roster. */

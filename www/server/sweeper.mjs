@@ -74,6 +74,11 @@ export class Sweeper {
     if (obstacle) throw obstacle.error;
   }
 
+  /** @returns {Promise<void>} Resolves when no backup is running. */
+  async afterBackups() {
+    while (isBackingUp(this.#data)) await pause(BACKUP_POLL_MS);
+  }
+
   /** @returns {Promise<void>} Calls must not overlap. */
   async run() {
     for (const space of spacesOf(this.#team.roster)) {
@@ -91,10 +96,7 @@ export class Sweeper {
   /** @type {(space: string, likely: string) => Promise<Obstacle[]>} The search for a copy starts in the `likely` space. */
   async #sweep(space, likely) {
     const spaces = this.#streams.listSpaces(likely);
-    const afterBackups = async () => {
-      while (isBackingUp(this.#data)) await pause(BACKUP_POLL_MS);
-    };
     const documents = await this.#documents();
-    return documents.eraseOriginals(await spaces.streamOf(space), spaces, afterBackups);
+    return documents.eraseOriginals(await spaces.streamOf(space), spaces, () => this.afterBackups());
   }
 }

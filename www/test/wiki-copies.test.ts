@@ -1,8 +1,9 @@
 /** The search for a moved page's copy, after a restore has emptied the spaces that it went to. */
 import { expect, it } from "vitest";
 import * as Y from "yjs";
-import { Copies, forwardingsThrough } from "../server/copies.js";
+import { Copies } from "../server/copies.js";
 import { verifyCopies } from "../server/originals.js";
+import { rescuePages } from "../server/rescue.js";
 import { Catalog } from "../wiki/catalog.js";
 import { FileIndex } from "../wiki/files/file-index.js";
 
@@ -29,9 +30,13 @@ function sample(deletedIds: string[]) {
     clients[former].catalog.depart(former, `#/${former}`, "move");
     clients[former].catalog.finishDeparture(former, "Pay", { tree: "first", state: [], forwarding });
   }
+  const forwardingsOf = (id: string) => {
+    const sealed = clients[id].catalog.copied(id)?.forwarding;
+    return sealed ? { [id]: sealed } : {};
+  };
   const spaces = {
     ids: ids.filter((id) => !deletedIds.includes(id)),
-    deletedSpaces: deletedIds.map((id) => ({ id, forwardings: forwardingsThrough(clients[id]) })),
+    deletedSpaces: deletedIds.map((id) => ({ id, forwardings: forwardingsOf(id) })),
     deletedPages: new Set<string>(),
     open: async (id: string) => clients[id],
   };
@@ -61,4 +66,17 @@ it("an original whose way ends in a deleted space stays stored, unless its own d
   spaces.deletedPages.add("a");
   const pages = [{ lane: "a" }];
   expect(await verifyCopies(clients.a, copies, spaces)).toMatchObject({ pages, deleted: pages, obstacles: [] });
+});
+
+it("a deleted space stays stored while a page's new space is unknown, unless the page is deleted there", async () => {
+  const { clients, spaces } = sample(["c"]);
+  const restored = emptySpace();
+  restored.catalog.addAll([{ lane: "c", room: "c", title: "Pay", parent: null }]);
+  const [{ forwardings }] = spaces.deletedSpaces;
+  clients.d = emptySpace();
+  await expect(rescuePages(restored, { c: "" }, copies, spaces)).rejects.toThrow("stays stored");
+  spaces.ids = ["a", "b"];
+  await expect(rescuePages(restored, forwardings, copies, spaces)).rejects.toThrow("stays stored");
+  spaces.deletedSpaces.push({ id: "d", forwardings: {} });
+  await expect(rescuePages(restored, forwardings, copies, spaces)).resolves.toBeUndefined();
 });

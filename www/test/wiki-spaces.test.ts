@@ -123,7 +123,7 @@ it("a deleted space ends its guest links, and no receipt or restore brings it ba
   for (const { roster } of [team, restored]) expect(roster.spaces).toEqual([]);
 });
 
-it("a receipt has the latest forwardings of a deleted space, and takes none from the roster", () => {
+it("a receipt has a deleted space's latest forwardings and earlier lanes, and takes none from the roster", () => {
   const { state, team, space } = sample();
   const restored = new Team(new Map(state));
   const entries = Array.from({ length: 60 }, (_, index) => [`lane ${index}`, `sealed ${index}`]);
@@ -132,7 +132,8 @@ it("a receipt has the latest forwardings of a deleted space, and takes none from
   const receipt = receipts.issue(team.roster, "cy");
   expect(team.update((roster) => receipts.apply(roster, receipt))).toBe(false);
   restored.update((roster) => receipts.apply(roster, receipt));
-  expect(restored.roster.deletedSpaces[0].forwardings).toEqual(Object.fromEntries(entries.slice(10)));
+  const shortened = entries.map(([lane, sealed], index) => [lane, index < 10 ? "" : sealed]);
+  expect(restored.roster.deletedSpaces[0].forwardings).toEqual(Object.fromEntries(shortened));
   restored.update((roster) => addDeleted(roster, team.roster));
   expect(restored.roster.deletedSpaces[0].forwardings).toEqual(forwardings);
 });

@@ -24,6 +24,9 @@ export interface Move {
 /** The server changes `tree` when it copies a page again after a restore. `movedIn` stays that of the move itself. */
 export type Moved = Copied & { movedIn?: string };
 
+/** Whether to copy the file with this id. */
+export type FileFilter = (id: string) => boolean;
+
 /** Resolves to false if the page has not moved, or if another move has taken it. */
 export async function movePages(source: SpaceClient, target: SpaceClient, move: Move): Promise<boolean> {
   for (const client of [source, target]) await client.whenRead();
@@ -94,11 +97,12 @@ export async function copyAgain(
   target: SpaceClient,
   page: Page,
   copy: Page,
+  isWanted?: FileFilter,
 ): Promise<Copied["state"]> {
-  const { include } = await copyFiles(source, target, page);
+  const { include } = await copyFiles(source, target, page, isWanted);
   const names = { document: roomOf(page), as: copy.room as string };
   await moveDocument({ from: source.remuda, to: target.remuda, ...names, ...(include && { include }) });
-  return (await copyFiles(source, target, page)).state;
+  return (await copyFiles(source, target, page, isWanted)).state;
 }
 
 /** Reads the page and copies its files. `include` is the content of an empty page or a sample, which no lane has. */
@@ -106,10 +110,12 @@ async function copyFiles(
   source: SpaceClient,
   target: SpaceClient,
   page: Page,
+  isWanted: FileFilter = () => true,
 ): Promise<{ include: Uint8Array | null; isWritten: boolean; state: Copied["state"] }> {
   const { doc } = await source.read(page);
   try {
     for (const { id } of filesOfPage(doc)) {
+      if (!isWanted(id)) continue;
       await source.copyFile(id, target.remuda, target.files);
       source.files.noteDeparture({ id, lane: page.lane });
     }
