@@ -5,6 +5,7 @@ import type { Abortable } from "../../common/abort.js";
 import { abortable } from "../../common/abort.js";
 import { invalid } from "../../common/arguments.js";
 import { inheritAdminKey } from "../members/admin-key.js";
+import { beginCopy } from "../members/copy-key.js";
 import { revoke, submitAccounted } from "../members/revocation.js";
 import { inheritAuthors } from "../owner/authors.js";
 import { recallDeletions } from "../owner/deleted-documents.js";
@@ -95,9 +96,7 @@ async function runSteps(options: MigrateOptions): Promise<MigrationResult> {
       state.life = recordCopy(state.life, Object.assign(progress, { step }));
     });
   if (!progress.result) {
-    await to.state.change((state) => {
-      state.incoming = from.streamId;
-    });
+    await beginCopy(to.owner, from.streamId);
     await inheritAuthors((await from.state.load()).authors, to.state);
     await eraseBeforeCopy(from.owner, from.owner);
     ({ result: progress.result, places: progress.places } = await copyData(options));

@@ -20,6 +20,7 @@ import { checkUser, memberOf } from "../state/members.js";
 import { requireNotDeleted, unknownStream } from "../state/standing.js";
 import { isBlank, type StateFile, type StreamState } from "../state/state.js";
 import { requireAdmission } from "./admission.js";
+import { isCopyKey, leaveCopyKey } from "./copy-key.js";
 import { admitDevice, admittedDevice } from "./devices.js";
 import { Envelopes } from "./envelopes.js";
 import { issueToken } from "./renewal-token.js";
@@ -107,14 +108,11 @@ export class Access {
 
   async answer(request: AccessRequest): Promise<AccessAnswer> {
     const { owner } = this;
-    const { holderKey, user, history = true, signal } = request;
+    const { holderKey, user, history = true } = request;
     checkUser(user);
     const authorIds = checkAuthorIds(request.authorIds);
-    const { current, keyStream, state } = await this.#view(signal);
+    const { current, keyStream, state } = await this.#viewFor(request);
     const { stream } = current;
-    signal?.throwIfAborted();
-    check(state, stream, user);
-    request.checkAge?.(state.revokedAtMs ?? 0);
     const facts = await owner.clientFacts(state);
     const answer: AccessAnswer = {
       version: 1,
@@ -150,13 +148,32 @@ export class Access {
     };
   }
 
+  /** A view that admits the user, and whose active key the device may have. */
+  async #viewFor(request: AccessRequest): Promise<View> {
+    const view = await this.#admittingView(request);
+    if (!needsNewKey(view.state, view.current.stream, request)) return view;
+    await leaveCopyKey(this.owner);
+    const rotated = await this.#admittingView(request);
+    refuseCopyKey(rotated.state, rotated.current.stream, request);
+    return rotated;
+  }
+
+  async #admittingView({ user, signal, checkAge }: AccessRequest): Promise<View> {
+    const view = await this.#view(signal);
+    signal?.throwIfAborted();
+    check(view.state, view.current.stream, user);
+    checkAge?.(view.state.revokedAtMs ?? 0);
+    return view;
+  }
+
   /** Stores a new user or device. The answer carries the data keys, so a new device needs no key batch. */
   async #register(
     seen: StreamState,
     stream: StreamRecord,
-    { user, history = true, envelopes, signal }: AccessRequest,
+    request: AccessRequest,
     memberKey: string | null,
   ): Promise<StreamState> {
+    const { user, history = true, envelopes, signal } = request;
     const known = seen.members.find((member) => member.user === user);
     if (known && (!memberKey || admittedDevice(known, memberKey, history))) return seen;
     if (memberKey) await this.owner.chain.platform.use((wasm) => wasm.checkMemberKey(memberKey));
@@ -164,6 +181,7 @@ export class Access {
     return this.file.change((state) => {
       signal?.throwIfAborted();
       check(state, stream, user);
+      refuseCopyKey(state, stream, request);
       account(state, stream);
       const member = memberOf(state, user);
       const needs = { history, envelopes: envelopes !== false };
@@ -217,4 +235,17 @@ function check(state: StreamState, stream: StreamRecord, user: string): void {
   requireAdmission(state, stream, user);
   // A record that is appended during a copy could miss it.
   if (migrationOf(state.life)) throw adminError("admin/migrating");
+}
+
+/** Whether the request is for a new device without history, while the active key opens copied records. */
+function needsNewKey(state: StreamState, stream: StreamRecord, request: AccessRequest): boolean {
+  const { user, memberKey, history = true } = request;
+  if (history || !memberKey || !isCopyKey(state, stream)) return false;
+  const member = state.members.find((it) => it.user === user);
+  return !admittedDevice(member, publicKeyHex(memberKey, "memberKey"), history);
+}
+
+/** A copy into the stream may have begun since the request's first view. */
+function refuseCopyKey(state: StreamState, stream: StreamRecord, request: AccessRequest): void {
+  if (needsNewKey(state, stream, request)) throw adminError("admin/migrating");
 }

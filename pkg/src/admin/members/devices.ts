@@ -49,6 +49,37 @@ export function admitDevice(
   });
 }
 
+/** Whether the endpoint has admitted a device with `history: false`. It also counts those that a stale state has dropped. */
+export function hasDevicesWithoutHistory({ members }: StreamState): boolean {
+  return members.some(({ devices = {} }) => Object.values(devices).some(({ firstKey }) => firstKey !== undefined));
+}
+
+/** Each of them then counts as a new device. An enrolled one still gets every key on the key stream. */
+export function forgetDevicesWithoutHistory({ members }: StreamState): void {
+  for (const member of members) {
+    for (const [memberKey, device] of Object.entries(member.devices ?? {})) {
+      if (device.firstKey === undefined) continue;
+      delete device.firstKey;
+      if (device.isEnrolled) continue;
+      delete member.devices?.[memberKey];
+      member.memberKeys = member.memberKeys.filter((key) => key !== memberKey);
+    }
+  }
+}
+
+/** Passes on the devices that may have the key of a copy. `source` is the same user in the stream that was copied. */
+export function inheritDevices(member: StoredMember, source: StoredMember): void {
+  if (member.isRemoved) return;
+  const formerKeys: string[] = [];
+  for (const memberKey of source.memberKeys) {
+    const { firstKey, isEnrolled } = source.devices?.[memberKey] ?? {};
+    if (firstKey !== undefined && firstKey > 0) continue;
+    if (firstKey === 0) addDevice(member, memberKey, { firstKey });
+    if (isEnrolled) formerKeys.push(memberKey);
+  }
+  if (formerKeys.length > 0) member.formerKeys = formerKeys;
+}
+
 /** Whether a rotation has left out this stored device. */
 export function lacksEnvelope({ members }: StreamState, memberKey: string, generation: number): boolean {
   return members.some(({ memberKeys, devices }) => {

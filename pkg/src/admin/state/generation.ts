@@ -56,7 +56,10 @@ export function account(state: StreamState, stream: StreamRecord): void {
     return;
   }
   // These devices may belong to removed members.
-  for (const member of state.members) member.memberKeys = [];
+  for (const member of state.members) {
+    member.memberKeys = [];
+    delete member.formerKeys;
+  }
   if (state.facts && state.generation !== undefined && !state.isStale) {
     state.isDoubted = true;
     return;

@@ -59,6 +59,7 @@ export function markRemoved(state: StreamState, user: string): void {
   const member = memberOf(state, user);
   member.memberKeys = [];
   delete member.devices;
+  delete member.formerKeys;
   member.isRemoved = true;
 }
 

@@ -53,6 +53,8 @@ export interface Device {
 export interface StoredMember extends Member {
   /** By member key, unless there is nothing to record. */
   devices?: Record<string, Device>;
+  /** The member keys that were enrolled in the stream that this one has copied, while they may still need the copy's key. */
+  formerKeys?: string[];
   /** How many removals the owner has undone. It orders the decisions of two states. Release 0.6.0 did not count. */
   readmissions?: number;
 }
@@ -89,6 +91,8 @@ export interface StreamState extends Erasures {
   copiedFrom?: string;
   /** The source of a migration into this stream, until the tenant has arrived. */
   incoming?: string;
+  /** The first key generation that opens no copied record. Absent during a copy, and after one of release 0.7.0 or earlier. */
+  firstKeyAfterCopy?: number;
   /** Held by the call that is migrating or recovering the stream. */
   copyLease?: { holder: string; renewals: number };
   /** Present if this stream has replaced another. */

@@ -143,7 +143,9 @@ export class StreamAdmin {
   /** Every user who was ever admitted or removed. */
   members(options: Abortable = {}): Promise<Member[]> {
     return abortable(options, async () =>
-      (await (await this.latest()).state.load()).members.map(({ devices, readmissions, ...member }) => member),
+      (await (await this.latest()).state.load()).members.map(
+        ({ devices, formerKeys, readmissions, ...member }) => member,
+      ),
     );
   }
 

@@ -4,6 +4,8 @@ import type { Redirection } from "../../access/types.js";
 import { invalid } from "../../common/arguments.js";
 import { keepsHistory } from "../base/config.js";
 import { inheritAdminKey } from "../members/admin-key.js";
+import { endCopy, leaveCopyKey } from "../members/copy-key.js";
+import { hasDevicesWithoutHistory } from "../members/devices.js";
 import { revoke } from "../members/revocation.js";
 import { inheritErasures } from "../owner/inherited-erasures.js";
 import type { Owner } from "../owner/owner.js";
@@ -49,6 +51,7 @@ export async function succeed(signer: Owner, old: StreamState, to: StreamAdmin, 
   else await copySettings(old, to.owner);
   if (isSourceOpen) await inheritAdminKey(signer, to.owner);
   const redirection = await signRedirection(signer, old, to, isCopiedById);
+  const { encrypted } = (await to.owner.read()).stream;
   const inherit = (state: StreamState): void => {
     for (const { user, isRemoved, readmissions } of old.members) {
       if (isRemoved) markRemoved(state, user);
@@ -61,9 +64,12 @@ export async function succeed(signer: Owner, old: StreamState, to: StreamAdmin, 
     const isRepeat = state.redirection?.predecessors.at(-1)?.streamId === signer.streamId;
     state.redirection = isRepeat ? { ...redirection, ranks: state.redirection?.ranks ?? {} } : redirection;
     delete state.hasStoredLinks;
+    if (encrypted && !isRepeat) endCopy(state, old);
   };
   // The new generation shows on the chain that the stream has state, so a loss of that state is noticed.
   await to.state.exclusive((change) => revoke(to.owner, change, inherit, { keepsKey: true }));
+  // Such a device must read every record after the handover, however late it returns.
+  if (encrypted && hasDevicesWithoutHistory(old)) await leaveCopyKey(to.owner);
   await storeRedirection(to.owner);
   await storeNote(to.owner);
   await inheritErasures(old, to.owner, isCopiedById);
