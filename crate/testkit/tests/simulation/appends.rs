@@ -86,19 +86,20 @@ impl World {
     /// Believes the place of an original, and verifies nothing. Two entries with one id always differ in their content here.
     pub fn judge_repeat(&mut self, client: usize, Repeat { number, request, original }: &Repeat) {
         let StreamPoint { broker_epoch, next_sequence: sequence } = original.at;
-        let record_id = if self.provider.is_fast() {
-            RecordId::Fast(FastRecordId { provider_epoch: ProviderEpoch, broker_epoch, sequence })
+        let (record_id, evidence) = if self.provider.is_fast() {
+            let id = FastRecordId { provider_epoch: ProviderEpoch, broker_epoch, sequence };
+            (RecordId::Fast(id), Some(Bytes32::ZERO))
         } else {
-            RecordId::Standard(StandardRecordId { provider_epoch: ProviderEpoch, sequence })
+            let id = StandardRecordId { provider_epoch: ProviderEpoch, sequence };
+            (RecordId::Standard(id), self.provider.receipt_of(sequence))
         };
         let mut others = self.appended.iter().filter(|(other, _)| *other != number);
         let verdict = if others.any(|(_, it)| it.client_message_id == request.client_message_id) {
             RepeatVerdict::Failed(Failure::new("provider/idempotency-conflict", Remedy::FixRequest, ""))
+        } else if let Some(evidence) = evidence {
+            RepeatVerdict::Stored { durable: DurableAppend { record_id, evidence }, has_same_bytes: true }
         } else {
-            RepeatVerdict::Stored {
-                durable: DurableAppend { record_id, evidence: Bytes32::ZERO },
-                has_same_bytes: true,
-            }
+            RepeatVerdict::Postponed(Failure::new("transport/offline", Remedy::Retry, ""))
         };
         self.later(client, Input::Repeated(*number, Box::new(verdict)));
     }

@@ -378,6 +378,13 @@ impl Provider {
         fast.chain(standard).collect()
     }
 
+    /// The digest of the receipt of a standard stream's record. `None` while the provider is down.
+    pub fn receipt_of(&self, sequence: u64) -> Option<Bytes32> {
+        let log = &self.running.as_ref()?.site.exchange.log;
+        let record = log.record(&*self.store, sequence).expect("a store").expect("the provider has named it");
+        Some(record.receipt.digest())
+    }
+
     /// Prunes what is older than the retention of the stream. Whether anything was.
     pub fn collect(&self) -> bool {
         self.site().exchange.collect(None).expect("a store")

@@ -74,7 +74,8 @@ async fn come_to_rest(world: &mut World, client: usize, specs: &[SubscriptionSpe
     let lane = world.provider.lanes()[0];
     // One more record that everybody who follows this lane must have is the end.
     let entry = world.append(client, lane);
-    assert!(world.run_until(60_000, |world| world.has_ended(entry)).await, "{:?}", world.failures(client));
+    // An open socket keeps its foul weather. If it goes silent, the client waits for its request timeout of 60 seconds.
+    assert!(world.run_until(120_000, |world| world.has_ended(entry)).await, "{:?}", world.failures(client));
     let (last, _) = accepted(world)[&world.appended[&entry].client_message_id];
     let there = |world: &mut World| {
         let subscriptions = world.clients[client].engine.subscriptions();
