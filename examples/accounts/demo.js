@@ -20,7 +20,9 @@ function signIn(user) {
   const authorization = crypto.randomUUID();
   sessions.set(authorization, user);
   const worker = () => new Worker(new URL("./worker.js", import.meta.url), { workerData: { serverKey } });
-  return openAccount(`http://127.0.0.1:${port}`, { authorization }, { endpoint, allowLoopback: true, worker });
+  const options = { endpoint, allowLoopback: true, worker };
+  // A real device keeps its keys and chats, with `storage: { path }`.
+  return openAccount(`http://127.0.0.1:${port}`, { authorization }, { ...options, storage: "memory" });
 }
 
 /** @typedef {Awaited<ReturnType<typeof signIn>>} Device */
