@@ -20,7 +20,7 @@ export interface Spaces {
   deletedSpaces: { id: string; forwardings?: Forwardings | null }[];
   /** The lanes of the pages that an owner has deleted for good, and of their originals. */
   deletedPages: ReadonlySet<string>;
-  /** `SPACE ID` of each file that an owner has deleted for good. */
+  /** `LANE ID` for each original of a page whose file an owner has deleted for good after its move. */
   deletedFiles: ReadonlySet<string>;
   /** Replaces a forwarding of a deleted space. */
   storeForwarding(space: string, lane: string, sealed: string): void;

@@ -7,7 +7,14 @@ import { erase, filesUnusedBy, type OpenSpace } from "./erase.js";
 import type { TreeStore } from "./trees.js";
 
 /** A page by its lane, or a file by its id in the index. `hash` names one upload, so that a later one of the same file stays. */
-export type Item = { page: string } | { file: string; hash: string };
+export type Item = { page: string } | DeletedFile;
+
+interface DeletedFile {
+  file: string;
+  hash: string;
+  /** The lanes that the pages with this file had before their moves. A restore must not copy the file from those again. */
+  formerLanes?: string[];
+}
 
 /** The items that go, and the lanes that its pages had before their moves. Or the reason for a refusal. */
 export type Plan = { items: Item[]; formerLanes?: string[] } | { refusal: string };
@@ -44,21 +51,34 @@ export function planSpace(client: SpaceClient): Plan {
 
 /** The originals that moves of these pages and files have left in a space. A restore can bring them back. */
 export function originalsIn({ catalog, files }: SpaceClient, formerLanes: string[], items: Item[]): Item[] {
-  const pages = formerLanes.filter((lane) => catalog.page(lane)).map((page) => ({ page }));
+  const isHere = (lane: string): boolean => Boolean(catalog.page(lane));
+  const pages = formerLanes.filter(isHere).map((page) => ({ page }));
   const uploads = items.flatMap((item) => {
     if (!("file" in item) || !files.withdrawn.get(item.file)?.hasMoved) return [];
     return files.withdrawnUploads(item.file).map((hash) => ({ file: item.file, hash }));
   });
-  return pages.length > 0 ? [...pages, ...uploads] : [];
+  return pages.length > 0 || formerLanesOfFiles(items).some(isHere) ? [...pages, ...uploads] : [];
 }
 
-export function planFile(client: SpaceClient, id: string): Plan {
-  const items = uploadsOf(client, id);
-  const isKnown = items.length > 0 || client.files.withdrawn.has(id);
-  return isKnown ? { items } : { refusal: "This file has not been uploaded yet. Try again when it has arrived." };
+export function formerLanesOfFiles(items: Item[]): string[] {
+  return items.flatMap((item) => ("file" in item && item.formerLanes) || []);
 }
 
-function uploadsOf({ files }: SpaceClient, file: string): Item[] {
+export async function planFile(client: SpaceClient, id: string): Promise<Plan> {
+  const [listed, ...others] = uploadsOf(client, id);
+  if (!listed && client.files.withdrawn.has(id)) return { items: [] };
+  if (!listed) return { refusal: "This file has not been uploaded yet. Try again when it has arrived." };
+  const arrived = client.catalog.all.filter((page) => page.formerLanes.length > 0);
+  const formerLanes: string[] = [];
+  await inWaves(arrived, async (page) => {
+    const { doc } = await client.read(page);
+    if (filesOfPage(doc).some((file) => file.id === id)) formerLanes.push(...page.formerLanes);
+    doc.destroy();
+  });
+  return { items: [{ ...listed, ...(formerLanes.length > 0 && { formerLanes }) }, ...others] };
+}
+
+function uploadsOf({ files }: SpaceClient, file: string): DeletedFile[] {
   const listed = files.references.get(file)?.hash;
   return listed ? [listed, ...files.unlistedUploads(file)].map((hash) => ({ file, hash })) : [];
 }

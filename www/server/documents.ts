@@ -4,7 +4,16 @@ import { whenCurrent } from "../wiki/heads.js";
 import { type Move, movePages } from "../wiki/sharing/move-pages.js";
 import { openTree, SpaceClient } from "../wiki/sharing/space-client.js";
 import { Copies, type Forwardings, type Spaces } from "./copies.js";
-import { deleteItems, type Item, originalsIn, type Plan, planFile, planPage, planSpace } from "./delete-content.js";
+import {
+  deleteItems,
+  formerLanesOfFiles,
+  type Item,
+  originalsIn,
+  type Plan,
+  planFile,
+  planPage,
+  planSpace,
+} from "./delete-content.js";
 import { erase } from "./erase.js";
 import { Mirror } from "./mirror.js";
 import { type Obstacle, verifyCopies } from "./originals.js";
@@ -127,8 +136,9 @@ export class Documents {
   }
 
   async #findOriginals(deletingIn: StreamAdmin, plan: Plan, { ids, streamOf }: SpaceStreams): Promise<Original[]> {
-    if ("refusal" in plan || !plan.formerLanes?.length) return [];
-    const { formerLanes, items } = plan;
+    if ("refusal" in plan) return [];
+    const { formerLanes = [], items } = plan;
+    if (formerLanes.length + formerLanesOfFiles(items).length === 0) return [];
     const originals: Original[] = [];
     const filesElsewhere = new Set<string>();
     for (const space of ids) {

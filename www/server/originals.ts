@@ -55,15 +55,16 @@ export async function verifyCopies(source: SpaceClient, copies: Copies, spaces: 
     const copy = await copies.find(spaces, source, page);
     if (!copy) throw new Error("No space has the copy of a moved page, so its original stays stored.");
     const isDeleted = copy.client.catalog.isErased(copy.page.lane);
+    const isWanted = undeletedFiles(spaces, page);
     if (!isErased(page)) {
-      const copied = isDeleted ? { tree, state: [] } : await verifyText(source, page, copy, tree);
+      const copied = isDeleted ? { tree, state: [] } : await verifyText(source, page, copy, tree, isWanted);
       const forwarding = copies.seal(page.lane, copy);
       copies.updateForwardings(spaces, page, copy);
       catalog.noteCopied(page.lane, { ...catalog.copied(page.lane), ...copied, forwarding, isErased: false });
       verified.pages.push(page);
     }
     const departures = departuresOf(page);
-    for (const { id } of isDeleted ? [] : departures) await source.verifyFile(id, copy.client);
+    for (const { id } of isDeleted ? [] : departures) if (isWanted(id)) await source.verifyFile(id, copy.client);
     await copy.client.saveTree();
     verified.departures.push(...departures);
   };
@@ -81,13 +82,18 @@ export async function verifyCopies(source: SpaceClient, copies: Copies, spaces: 
   return verified;
 }
 
+/** Leaves out the files that an owner has deleted from this original's copy. */
+export function undeletedFiles({ deletedFiles }: Spaces, { lane }: Page): FileFilter {
+  return (id) => !deletedFiles.has(`${lane} ${id}`);
+}
+
 /** A restore can open the original again and can lose the copy, so an earlier stream's record of the copy is void. */
 export async function verifyText(
   source: SpaceClient,
   page: Page,
   copy: Copy,
   tree: string,
-  isWanted?: FileFilter,
+  isWanted: FileFilter,
 ): Promise<Copied> {
   const copied = source.catalog.copied(page.lane);
   if (copied?.tree === tree && (await hasState(copy, copied.state))) return copied;

@@ -2,7 +2,7 @@
 import type { Page } from "../wiki/catalog.js";
 import { inWaves, type SpaceClient } from "../wiki/sharing/space-client.js";
 import type { Copies, Forwardings, Spaces } from "./copies.js";
-import { verifyText } from "./originals.js";
+import { undeletedFiles, verifyText } from "./originals.js";
 
 const NO_COPY =
   "A deleted space stays stored, because it has a moved page whose new space is unknown. Ask a member of that new space to open the wiki.";
@@ -31,7 +31,7 @@ export async function rescuePages(
     const { lane } = copy.page;
     const target = copy.client;
     if (copy.page.isDeleted || spaces.deletedPages.has(lane)) return;
-    const isWanted = (id: string): boolean => !spaces.deletedFiles.has(`${copy.space} ${id}`);
+    const isWanted = undeletedFiles(spaces, page);
     const copied = await verifyText(source, page, copy, tree, isWanted);
     for (const id of filesOf(page).filter(isWanted)) await source.verifyFile(id, target);
     // The backup may have caught the move halfway.

@@ -56,7 +56,9 @@ export class Streams {
       ids: [...new Set([first, HOME, ...spaces.map(({ id }) => id)])],
       deletedSpaces,
       deletedPages: new Set(deletions.flatMap((item) => ("page" in item ? item.page : []))),
-      deletedFiles: new Set(deletions.flatMap((item) => ("file" in item ? `${item.space} ${item.file}` : []))),
+      deletedFiles: new Set(
+        deletions.flatMap((item) => ("file" in item && item.formerLanes?.map((lane) => `${lane} ${item.file}`)) || []),
+      ),
       storeForwarding: (id, lane, sealed) =>
         this.#team.update((roster) => {
           const forwardings = roster.deletedSpaces?.find((space) => space.id === id)?.forwardings;

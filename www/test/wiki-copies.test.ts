@@ -38,6 +38,7 @@ function sample(deletedIds: string[]) {
     ids: ids.filter((id) => !deletedIds.includes(id)),
     deletedSpaces: deletedIds.map((id) => ({ id, forwardings: forwardingsOf(id) })),
     deletedPages: new Set<string>(),
+    deletedFiles: new Set<string>(),
     open: async (id: string) => clients[id],
   };
   return { clients, spaces, find: () => copies.find(spaces, clients.a, clients.a.catalog.page("a")) };

@@ -156,3 +156,26 @@ test("`--recover` on an earlier copy of the provider's folder keeps the pages to
   await site.start();
   await hasPages();
 });
+
+test("a file that was deleted after its page's move stays deleted, unless a later move has brought it", async ({
+  programs,
+}) => {
+  const site = await Site.start(programs);
+  const ada = await ScriptedOwner.join(site.link);
+  const [drafts, old, board] = [await ada.addSpace("Drafts"), await ada.addSpace("Old"), await ada.addSpace("Board")];
+  await ada.addPage(drafts, "Bare");
+  await ada.addPage(old, "Kept");
+  await ada.addPage(board, "Kept");
+  const backup = await site.backUp();
+  await ada.move("Bare", drafts, HOME);
+  await ada.deleteFile(HOME, "Bare");
+  await ada.deletePage(board, "Kept");
+  await ada.move("Kept", old, board);
+  await ada.call("DELETE", `spaces/${old}`);
+
+  await restore(site, backup);
+  await whenErased(site, old);
+  // No browser brings the move, so the page is where the backup has it.
+  await expect.poll(() => ada.read(drafts), MOVE).toEqual({ Bare: [] });
+  await expect.poll(() => ada.read(board), MOVE).toEqual({ Kept: ["Kept"] });
+});
