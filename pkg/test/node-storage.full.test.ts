@@ -185,7 +185,9 @@ test("two clients of one process share a folder, and signing out ends them and d
   await expect.poll(() => follower.status.halted?.code).toBe("client/signed-out");
   expect((await keys())[0].publicKey).not.toEqual(before[0].publicKey);
   await expect(connect(url, { storage, offline: true })).rejects.toThrow(/nothing is stored/);
-  expect(await put(await open(url, { token: "bot", storage }), "afresh", id(1))).not.toEqual(first);
+  // The folder has forgotten the id, and would have answered with `first`. Only the provider knows it now.
+  const afresh = await open(url, { token: "bot", storage });
+  await expect(put(afresh, "afresh", id(1))).rejects.toThrow(/^provider\/idempotency-conflict/);
 });
 
 test("each fault of the option or the folder is named", async () => {
