@@ -14,7 +14,7 @@ export class Relay {
   /** The latest attempt to join. Leaving voids it. */
   #joining: object | undefined;
   #own: Entry | null = null;
-  #isTooLarge = false;
+  #sizeError: RemudaError | null = null;
   /** The peer who speaks for each Yjs client. No other member can change that client's state. */
   readonly #speakers = new Map<number, Peer<Entry>>();
   /** The newest state that the lane had for such a client. It counts once the client has left the relay. */
@@ -30,12 +30,12 @@ export class Relay {
   get needsLane(): boolean {
     if (!this.#room) return this.#room === null;
     const { error } = this.#room;
-    return this.#isTooLarge || (error !== null && error.code !== "client/presence-unreachable");
+    return this.#sizeError !== null || (error !== null && error.code !== "client/presence-unreachable");
   }
 
-  /** Whether the own state exceeds the relay's limit. */
-  get isTooLarge(): boolean {
-    return this.#isTooLarge;
+  /** Present while the own state exceeds the relay's limit. */
+  get sizeError(): RemudaError | null {
+    return this.#sizeError;
   }
 
   /** Joins or leaves the relay, by whether the open connection carries presence now. */
@@ -59,10 +59,11 @@ export class Relay {
     this.#own = own;
     try {
       this.#room?.set(own);
-      this.#isTooLarge = false;
+      this.#sizeError = null;
     } catch (thrown) {
-      if (RemudaError.from(thrown).code !== "client/invalid-argument") throw thrown;
-      this.#isTooLarge = true;
+      const error = RemudaError.from(thrown);
+      if (error.code !== "client/invalid-argument") throw thrown;
+      this.#sizeError = error;
       this.#room?.set(null);
     }
   }

@@ -4,7 +4,7 @@ import { concatenate } from "../common/concatenate.js";
 import { RemudaError } from "../common/error.js";
 import { isTooDeep, TOO_DEEP } from "../common/nesting.js";
 
-export const MAX_STATE_BYTES = 2_048;
+const MAX_STATE_BYTES = 2_048;
 const NONCE_BYTES = 12;
 /** On a stream with authors, the JSON follows "@" and the id of the peer's certificate. */
 const CERTIFIED = /^@([0-9a-f]{32})/;

@@ -8,7 +8,6 @@ import { ANSWERED, AWARENESS, decode, encode, type Message, REQUEST, UPDATE } fr
 import { documentChannel } from "../documents/row-store.js";
 import { type Entry, entriesOf, OUTDATED_MS, SharedAwareness, toMessage } from "../presence/awareness.js";
 import { Relay } from "../presence/awareness-relay.js";
-import { MAX_STATE_BYTES } from "../presence/codec.js";
 import { noteDeparture, takeFarewells } from "../presence/departures.js";
 import { isRelayed } from "./edits.js";
 import type { Hub } from "./hub.js";
@@ -201,9 +200,9 @@ export class Members {
 
   /** Starts or stops using the lane, by whether the relay carries the own state. */
   #greetLane(): void {
-    const { needsLane, isTooLarge } = this.#relay;
+    const { needsLane, sizeError } = this.#relay;
     if (!needsLane) this.#hasReportedSize = false;
-    else if (isTooLarge && !this.hub.canAppend) this.#reportSize(`${MAX_STATE_BYTES} bytes of JSON, a viewer's limit`);
+    else if (sizeError && !this.hub.canAppend) this.#reportSize("a viewer's limit", sizeError);
     if (needsLane && this.#greeted === "relay") {
       this.#shared.advance();
       void this.#say(this.#greeting);
@@ -230,15 +229,16 @@ export class Members {
       await hub.send("presence", { lane, payload, expiresAtMs }, nonce);
       if (isState) this.#hasReportedSize = false;
     } catch (thrown) {
-      if (isState && hasCode(RemudaError.from(thrown), RECORD_TOO_LARGE)) this.#reportSize("a record's limit", thrown);
-      else this.#report(thrown);
+      const error = RemudaError.from(thrown);
+      if (isState && hasCode(error, RECORD_TOO_LARGE)) this.#reportSize("a record's limit", error);
+      else this.#report(error);
     }
   }
 
-  #reportSize(limit: string, cause?: unknown): void {
+  #reportSize(limit: string, cause: RemudaError): void {
     if (this.#hasReportedSize) return;
     this.#hasReportedSize = true;
-    const details = `the awareness state exceeds ${limit}, so other members do not get it; make it smaller`;
+    const details = `the awareness state exceeds ${limit}, so other members do not get it: ${cause.details ?? cause.meaning}`;
     this.#report(RemudaError.client("client/invalid-argument", details, cause));
   }
 

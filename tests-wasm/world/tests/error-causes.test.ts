@@ -110,7 +110,7 @@ test("a call for documents refuses a lane of messages, and erases nothing", asyn
 
 for (const [role, sizes, limit] of [
   ["editor", [300_000, 2_000_000], "a record's limit"],
-  ["viewer", [3_000], "2048 bytes"],
+  ["viewer", [3_000], "a viewer's limit.*2048 bytes"],
 ] as const)
   test(`the awareness state of a member with the role ${role} is reported once above its limit`, async (world) => {
     const team = await startTeam(world, DEFAULTS);
