@@ -66,6 +66,8 @@ test("a later reader gets no text, title or file of a moved page, and a teammate
   await ben.page.goto(address);
   await seesImage(ben, 12);
   await ben.context.setOffline(true);
+  // A page that unloads is no longer kept offline, so a retry of its upload could arrive. A held request has no retry.
+  await ben.context.route(/\/files\//, () => undefined);
   await ben.write("And Bergen");
   await addImage(ben, 13);
   await seesImage(ben, 13);
@@ -73,6 +75,7 @@ test("a later reader gets no text, title or file of a moved page, and a teammate
   await ben.addPage("Rota", "Written offline");
   await expect(ben.part("badge-text")).toHaveText("Offline, saved here");
   await ben.page.goto("about:blank");
+  await ben.context.unrouteAll({ behavior: "ignoreErrors" });
   await ben.context.setOffline(false);
 
   const secrets = /Zanzibar|Timbuktu|Oslo|Quietly|Bergen/;
