@@ -175,7 +175,10 @@ test("a file that was deleted after its page's move stays deleted, unless a late
 
   await restore(site, backup);
   await whenErased(site, old);
-  // No browser brings the move, so the page is where the backup has it.
-  await expect.poll(() => ada.read(drafts), MOVE).toEqual({ Bare: [] });
-  await expect.poll(() => ada.read(board), MOVE).toEqual({ Kept: ["Kept"] });
+  // A read fails while the server repeats the deletion of a page.
+  await expect(async () => {
+    // No browser brings the move, so the page is where the backup has it.
+    expect(await ada.read(drafts)).toEqual({ Bare: [] });
+    expect(await ada.read(board)).toEqual({ Kept: ["Kept"] });
+  }).toPass(MOVE);
 });
