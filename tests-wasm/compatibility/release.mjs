@@ -52,6 +52,7 @@ export async function layOut(commit, todaysTarball) {
   for (const path of TODAYS_CRATES) fs.cpSync(join(ROOT, path), join(FOLDER, path), { recursive: true });
   linkModules();
   addRustGuide();
+  useTodaysSizeGuard();
   const lists = "export { NODE_GUIDES as nodeQueue, PAGE_GUIDES as pageDrivers };\n";
   fs.appendFileSync(join(FOLDER, "tests-wasm/pack/guides.mjs"), lists);
 }
@@ -83,6 +84,16 @@ function linkModules() {
     const target = name === "remuda" ? join(FOLDER, "pkg") : join(ROOT, "node_modules", name);
     fs.symlinkSync(target, join(FOLDER, "node_modules", name));
   }
+}
+
+/** The starter's test also limits the size of the package, which is today's. @type {() => void} */
+function useTodaysSizeGuard() {
+  const driver = "tests-wasm/pack/init.mjs";
+  const guard = /^const MAX_WASM_BYTES = .*$/m;
+  const [todays] = guard.exec(fs.readFileSync(join(ROOT, driver), "utf8")) ?? [];
+  if (!todays) throw new Error(`${driver} has no MAX_WASM_BYTES.`);
+  const released = fs.readFileSync(join(FOLDER, driver), "utf8");
+  fs.writeFileSync(join(FOLDER, driver), released.replace(guard, todays));
 }
 
 /** The Rust guide's first function is in no example, so it compiles beside `rust-page`. @type {() => void} */
