@@ -52,7 +52,7 @@ export async function layOut(commit, todaysTarball) {
   for (const path of TODAYS_CRATES) fs.cpSync(join(ROOT, path), join(FOLDER, path), { recursive: true });
   linkModules();
   addRustGuide();
-  useTodaysSizeGuard();
+  copyTodaysSizeGuard();
   const lists = "export { NODE_GUIDES as nodeQueue, PAGE_GUIDES as pageDrivers };\n";
   fs.appendFileSync(join(FOLDER, "tests-wasm/pack/guides.mjs"), lists);
 }
@@ -87,7 +87,7 @@ function linkModules() {
 }
 
 /** The starter's test also limits the size of the package, which is today's. @type {() => void} */
-function useTodaysSizeGuard() {
+function copyTodaysSizeGuard() {
   const driver = "tests-wasm/pack/init.mjs";
   const guard = /^const MAX_WASM_BYTES = .*$/m;
   const [todays] = guard.exec(fs.readFileSync(join(ROOT, driver), "utf8")) ?? [];
