@@ -539,11 +539,15 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
 
   /** What is stored of a subscription. */
   #items<T extends Numbered = Item>(spec: AnySpec): ItemSource<T> {
+    // A deleted stream's items leave the device, which would otherwise look like a cleared database.
+    const explain = (thrown: unknown): never => {
+      throw this.#haltedBy?.code === "client/stream-deleted" ? this.#haltedBy : thrown;
+    };
     return {
       acquire: () => this.#holdings.acquire(spec),
       release: (key) => this.#holdings.release(key),
       // The worker reads whatever was subscribed to.
-      read: (...args) => this.worker.call("read", args).then((page) => this.#noteOrders(unpack(page))) as Promise<Numbered[]> as Promise<T[]>,
+      read: (...args) => this.worker.call("read", args).then((page) => this.#noteOrders(unpack(page)), explain) as Promise<Numbered[]> as Promise<T[]>,
       watch: (key, changed) => this.#holdings.watch(key, changed),
       failure: (key) => {
         const status = this.statuses.get(key);

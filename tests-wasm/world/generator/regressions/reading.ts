@@ -232,4 +232,11 @@ export const READING_REGRESSIONS: Regression[] = [
       "pasteAndCrash b1 tab +3",
     ],
   },
+  {
+    title: "a reader of a deleted tenant blames a cleared database",
+    symptom: "convergence/deleted-tenant-goes-on:client/items-gone",
+    seed: 60093293,
+    setup: "standard",
+    steps: ["send a2 +1278", "send a1 +1269", "deleteTenant acme server1 +200"],
+  },
 ];
