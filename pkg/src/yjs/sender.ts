@@ -48,6 +48,7 @@ export class Sender {
   ) {
     this.#alarm = new Alarm(document.signal, () => this.retry(this.#failures));
     this.#relays = new RelayCheck(document, stream, lane);
+    stream.remuda.addEventListener("confirmed", () => this.wake(), { signal: document.signal });
   }
 
   /** Why edits are not being sent. Sending is retried. */
@@ -75,6 +76,8 @@ export class Sender {
 
   readonly wake = serialized(async () => {
     const isHeldUp = this.#pace === "paused" || this.#inFlight >= WINDOW || this.document.isErased;
+    // The grant can outlast the sign-in. Anybody may then write in the page, so its edits wait for a confirmation.
+    if (this.stream.remuda.session.hold?.isActive) return;
     if (!this.stream.isOpen || !this.history.isCurrent || isHeldUp || this.document.edits.all.length === 0) return;
     try {
       if (!(await this.#sendPart())) return;

@@ -1,5 +1,6 @@
 /** A page without options asks before it sends changes that may be from another sign-in. */
 import { BrowserUser, type Visit } from "../support/browser-user.js";
+import { refusal } from "../support/team.js";
 import { expect, test } from "../support/test.js";
 import type { World } from "../support/world.js";
 
@@ -150,6 +151,24 @@ for (const tab of [0, 1] as const)
         await world.sleep(60_000);
         expect([questions.length > 0, await user.read()]).toEqual([true, answer ? SENT : KEPT]);
       });
+
+for (const answer of [true, false])
+  test(`edits after the sign-in has ended wait for the answer ${answer}, although the grant still works`, async (world) => {
+    const user = await BrowserUser.start(world, { encrypted: true, authors: true });
+    user.device.confirm = () => answer;
+    const { page, remuda } = await user.open();
+    await world.sleep(5_000);
+    user.device.cookie = "";
+    const renewal = refusal(remuda.renew());
+    await world.sleep(2_000);
+    await page.type(" Offline.").whenStored();
+    await remuda.append({ lane: "chat", payload: "offline" });
+    await world.sleep(10_000);
+    expect([remuda.status.connection, await user.read()]).toEqual(["open", KEPT]);
+    user.device.cookie = user.team.signIn("alice");
+    await Promise.all([renewal, world.sleep(60_000)]);
+    expect(await user.read()).toEqual(answer ? SENT : KEPT);
+  });
 
 test("a page asks nothing if its own session works again, twice", async (world) => {
   const user = await BrowserUser.start(world, { encrypted: true, authors: true, config: { retentionMs: Infinity } });

@@ -227,4 +227,11 @@ export const SIGN_IN_REGRESSIONS: Regression[] = [
       "open a1 acme start +1000",
     ],
   },
+  {
+    title: "a page whose sign-in has ended sends its held edit, and another tab calls it saved",
+    symptom: "assurances/saved-without-other-tab",
+    seed: 60093408,
+    setup: "fast kept",
+    steps: ["pageBack b2 +340", "pageBack b1 +188", "expire b1 401 12000 +678", "heads b1 +497"],
+  },
 ];
