@@ -23,7 +23,7 @@ import type {
   WorkerMessage,
 } from "./service.js";
 import { EVICTED } from "./service.js";
-import { mapSubscriptions, StatusDelta } from "./status-delta.js";
+import { StatusDelta } from "./status-delta.js";
 import type { Obstacle } from "./takeover.js";
 
 /** How long the network gets to close. */
@@ -57,7 +57,7 @@ export class Host implements ServiceContext {
     this.#open = open;
     this.#origin = origin;
     const delta = new StatusDelta();
-    const pack = (message: WorkerMessage): WorkerMessage => mapSubscriptions(message, (all) => delta.pack(all));
+    const pack = (message: WorkerMessage): WorkerMessage => delta.packMessage(message);
     // A status that waits for the end of its turn can still be replaced, so it is packed only when it is posted.
     const send = (sent: FromWorker): unknown =>
       this.#isBroken || post(Array.isArray(sent) ? sent.map(pack) : pack(sent));

@@ -28,10 +28,19 @@ export class StatusDelta<T extends Keyed = Keyed> {
     this.#last = packed.map((it) => (typeof it === "number" ? (last[it] as T) : it));
     return [...this.#last];
   }
+
+  // These are methods because webpack's minifier inlines a callback wrongly, if it uses a caller's variable.
+  packMessage<Message extends object>(message: Message): Message {
+    return mapSubscriptions(message, (subscriptions) => this.pack(subscriptions as T[]));
+  }
+
+  unpackMessage<Message extends object>(message: Message): Message {
+    return mapSubscriptions(message, (packed) => this.unpack(packed as T[]));
+  }
 }
 
 /** Converts the subscriptions of a worker's status event. Any other message is returned as it is. */
-export function mapSubscriptions<Message extends object>(
+function mapSubscriptions<Message extends object>(
   message: Message,
   convert: (subscriptions: readonly Keyed[]) => Packed<Keyed>,
 ): Message {

@@ -15,7 +15,7 @@ import type { Call, Methods } from "./rpc.js";
 import { Caller, invoke, respond } from "./rpc.js";
 import type { FromWorker, Role, ServiceOptions, ToWorker, WorkerMessage } from "./service.js";
 import type { UserSession } from "./sign-out/sessions.js";
-import { mapSubscriptions, StatusDelta } from "./status-delta.js";
+import { StatusDelta } from "./status-delta.js";
 import { type Alternative, FailedTurns } from "./takeover.js";
 
 /** The part of `Worker` that is used. */
@@ -272,7 +272,7 @@ export class Supervisor<Table extends Methods = Methods> {
     const delta = new StatusDelta();
     worker.onmessage = ({ data }) => {
       clearTimeout(deadline);
-      const messages = [data].flat().map((message) => mapSubscriptions(message, (packed) => delta.unpack(packed)));
+      const messages = [data].flat().map((message) => delta.unpackMessage(message));
       for (const message of messages) if (this.#worker === worker) this.#receive(worker, message);
     };
     worker.onerror = (event) => {
