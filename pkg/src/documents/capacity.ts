@@ -46,6 +46,8 @@ function oldGenerationLimit(): number {
 
 /** V8 reports only the sum of its generations, so this asks a thread whose young generation is the smallest possible. */
 function probeOldGeneration(): number | undefined {
+  // Parcel installs a substitute for a bare `process`.
+  const { process } = globalThis;
   // Node's permission model can forbid threads.
   if (process.permission?.has("worker") === false) return undefined;
   const { Worker, resourceLimits } = process.getBuiltinModule("node:worker_threads");
@@ -65,6 +67,7 @@ function probeOldGeneration(): number | undefined {
 
 /** The last value of one of V8's flags, or zero. */
 function flag(name: string): number {
+  const { process } = globalThis;
   const flags = [process.env.NODE_OPTIONS, ...process.execArgv].join(" ").replaceAll("_", "-");
   return Number([...flags.matchAll(new RegExp(`--${name}=(\\d+)`, "g"))].at(-1)?.[1] ?? 0);
 }
