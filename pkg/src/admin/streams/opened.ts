@@ -10,37 +10,23 @@ import type { StreamAdmin } from "./stream.js";
 export type Finder = (token: RenewalToken) => Promise<Owner | undefined>;
 
 const MAX_STREAMS = 100_000;
-/** Without `WeakRef`, nothing else frees the sets of an application that makes one for each request. */
-const MAX_STRONG_FINDERS = 100;
 
-interface Reference<T> {
-  deref(): T | undefined;
-}
-
-const streams = new Map<string, Reference<StreamAdmin>>();
-const finders = new Set<Reference<Finder>>();
+const streams = new Map<string, WeakRef<StreamAdmin>>();
+const finders = new Set<WeakRef<Finder>>();
 const keptAlive = new WeakMap<object, Finder>();
-
-/** Cloudflare Workers have `WeakRef` only from the compatibility date 2025-05-05. */
-const hasWeakRef = typeof WeakRef === "function";
-
-function refer<T extends object>(target: T): Reference<T> {
-  return hasWeakRef ? new WeakRef(target) : { deref: () => target };
-}
 
 export function noteOpened(stream: StreamAdmin, streamId: string = stream.streamId): void {
   if (streams.size >= MAX_STREAMS) streams.clear();
-  streams.set(streamId, refer(stream));
+  streams.set(streamId, new WeakRef(stream));
 }
 
 /** The finder lasts as long as `set`. */
 export function addFinder(set: object, finder: Finder): void {
+  // Only an edge runtime lacks it. The set's first call then names that cause.
+  if (typeof WeakRef !== "function") return;
   keptAlive.set(set, finder);
-  for (const earlier of finders) {
-    const isSurplus = !hasWeakRef && finders.size >= MAX_STRONG_FINDERS;
-    if (isSurplus || !earlier.deref()) finders.delete(earlier);
-  }
-  finders.add(refer(finder));
+  for (const earlier of finders) if (!earlier.deref()) finders.delete(earlier);
+  finders.add(new WeakRef(finder));
 }
 
 export function findOpened(streamId: string): StreamAdmin | undefined {

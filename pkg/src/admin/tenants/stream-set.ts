@@ -1,6 +1,8 @@
 /** Any number of streams of one owner, created on demand. */
+
 import { type Abortable, abortable } from "../../common/abort.js";
 import { invalid, toOptions } from "../../common/arguments.js";
+import { refuseEdgeRuntime } from "../../common/edge-runtime.js";
 import { each, mapParallel } from "../base/each.js";
 import { adminError, nullFor, nullIfLost } from "../base/error.js";
 import { checkOwnerKeys } from "../base/keys.js";
@@ -100,6 +102,7 @@ export function streamSet(platform: Platform, given: StreamSetOptions): StreamSe
   }
 
   async function migrateTenants(): Promise<void> {
+    refuseEdgeRuntime();
     if (!(await hasOldTenants(state.directory))) return;
     // A server that cannot use its provider must not stop those of an earlier release.
     await new Chain(platform, options).context();
