@@ -92,9 +92,10 @@ test("a frozen old tab halts when it wakes, and its unsent work arrives once", a
   const file = await workInOutage(team, old);
   const devtools = await context.newCDPSession(old);
   await devtools.send("Page.setWebLifecycleState", { state: "frozen" });
-  await endOutage(team, programs);
   const today = await load(context, team, "today");
   expect(await open(today)).toBe("open");
+  // The old tab's worker may go on running. With a provider it could send the work, and would then be merely idle.
+  await endOutage(team, programs);
   await whenSent(today);
   await devtools.send("Page.setWebLifecycleState", { state: "active" });
   await expectHalted(old);
