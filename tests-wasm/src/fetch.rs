@@ -58,10 +58,10 @@ pub async fn a_real_server_answers() {
     assert_eq!(get(&here("/there-is-no-such-file"), generous).await, Err(HttpFault::Http { status: 404 }));
 }
 
-/// Every request says what it must: no credentials, no redirect, no cache, octets.
+/// A POST says what it must: no credentials, no redirect, octets. Its cache mode lets a browser reuse the preflight.
 pub async fn requests_say_what_they_must() {
     let spy = answer(
-        "if (init.redirect !== 'error' || init.credentials !== 'omit' || init.cache !== 'no-store' || init.method !== 'POST' \
+        "if (init.redirect !== 'error' || init.credentials !== 'omit' || init.cache !== 'default' || init.method !== 'POST' \
          || init.headers.get('content-type') !== 'application/octet-stream' || init.referrerPolicy !== 'no-referrer' \
          || init.url !== 'https://a.example/' || await init.text() !== 'request' || !init.signal) \
          throw new Error('a request that says something else'); \

@@ -521,7 +521,7 @@ pub async fn foreign_values_are_corrupt() {
     // A database of our name and version, but not our object stores.
     drop(store);
     let foreign = Fresh(format!("{}-foreign", fresh.0));
-    raw_open(&foreign.0, 3).await;
+    raw_open(&foreign.0, 4).await;
     let store = Database::open(&foreign).await;
     assert_eq!(store.load(KEY).await, Err(StoreError::Corrupt));
     assert_eq!(store.take_fence().await, Err(StoreError::Corrupt));
