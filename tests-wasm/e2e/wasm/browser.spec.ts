@@ -73,6 +73,7 @@ for (const engine of ENGINES) {
 
 test("every vector file runs in the browser", () => {
   const source = readFileSync(join(ROOT, "tests-wasm/tests/browser.rs"), "utf8");
-  const files = readdirSync(join(ROOT, "vectors")).filter((name) => name.endsWith(".json"));
+  // `access.json` has another format, and runners of its own.
+  const files = readdirSync(join(ROOT, "vectors")).filter((name) => name.endsWith(".json") && name !== "access.json");
   expect(files.filter((name) => !source.includes(` = "${name.replace(".json", "")}",`))).toEqual([]);
 });
