@@ -3,7 +3,7 @@
  * Its headless mode would need chromedriver and always disables Chromium's sandbox.
  */
 import { spawn } from "node:child_process";
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { ENGINES, FULL } from "../../support/machine.mjs";
@@ -11,6 +11,7 @@ import { expect, test } from "../support/programs.js";
 import { Provider } from "../support/provider.js";
 import { ROOT } from "../support/root.js";
 import { bearer, hostTopics } from "../support/topics-host.js";
+import { VECTOR_FILES } from "../support/vector-files.js";
 import { DrivenBrowser } from "../support/webdriver.js";
 
 const { REMUDA_WASM_RUNNER: runner, REMUDA_WASM_TESTS: binary, REMUDA_WASM_FILTER: filter } = process.env;
@@ -73,7 +74,5 @@ for (const engine of ENGINES) {
 
 test("every vector file runs in the browser", () => {
   const source = readFileSync(join(ROOT, "tests-wasm/tests/browser.rs"), "utf8");
-  // `access.json` has another format, and runners of its own.
-  const files = readdirSync(join(ROOT, "vectors")).filter((name) => name.endsWith(".json") && name !== "access.json");
-  expect(files.filter((name) => !source.includes(` = "${name.replace(".json", "")}",`))).toEqual([]);
+  expect(VECTOR_FILES.filter((name) => !source.includes(` = "${name.replace(".json", "")}",`))).toEqual([]);
 });

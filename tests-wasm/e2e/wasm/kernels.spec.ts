@@ -1,14 +1,14 @@
 /** The shipped SIMD kernels in each engine. `browser.spec.ts` runs the same vectors without them. */
-import { readdirSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "@playwright/test";
 import { ENGINES } from "../../support/machine.mjs";
 import { servePackage } from "../support/package.js";
 import { ROOT } from "../support/root.js";
+import { VECTOR_FILES } from "../support/vector-files.js";
 import { DrivenBrowser } from "../support/webdriver.js";
 
 const GLUE = process.env.REMUDA_VECTORS_GLUE ?? "";
-const FILES = readdirSync(join(ROOT, "vectors")).filter((name) => name.endsWith(".json"));
 const vectorFile = (name) => readFileSync(join(ROOT, "vectors", name), "utf8");
 
 async function run(files) {
@@ -34,13 +34,13 @@ for (const engine of ENGINES) {
       if (path === "/glue.js") return { type: "text/javascript", text: readFileSync(GLUE) };
       if (path === "/glue.wasm")
         return { type: "application/wasm", text: readFileSync(GLUE.replace(/\.js$/, "_bg.wasm")) };
-      return FILES.includes(path.slice(1)) ? { type: "application/json", text: vectorFile(path) } : null;
+      return VECTOR_FILES.includes(path.slice(1)) ? { type: "application/json", text: vectorFile(path) } : null;
     });
     const driven = engine === "chromium" ? null : await DrivenBrowser.start(engine, outputDir);
     try {
       const tab = driven ? await driven.open(site.url) : await page.goto(site.url).then(() => page);
-      const passed = FILES.reduce((sum, name) => sum + JSON.parse(vectorFile(name)).vectors.length, 0);
-      expect(await tab.evaluate(run, FILES)).toEqual({ wrong: [], passed, kernels: 4 });
+      const passed = VECTOR_FILES.reduce((sum, name) => sum + JSON.parse(vectorFile(name)).vectors.length, 0);
+      expect(await tab.evaluate(run, VECTOR_FILES)).toEqual({ wrong: [], passed, kernels: 4 });
     } finally {
       await driven?.end();
       await site.close();
