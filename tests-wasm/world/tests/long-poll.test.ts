@@ -62,6 +62,29 @@ for (const kind of CLASSES) {
       await expectLog(["first", ...texts]);
     });
 
+  for (const stored of [0, 20])
+    test(`unanswered appends are encrypted again together, after ${stored} stored ones (${kind})`, async (world) => {
+      const { site, client, trips, proxy, putAll, expectLog } = await start(world, kind);
+      await put(client, "first");
+      const [early, late] = [numbered(stored, "early"), numbered(60, "late")];
+      let isPassing = true;
+      const calm = proxy(async (_, pass) => {
+        if (isPassing) await pass();
+        throw new Refusal();
+      });
+      const arriving = putAll(early);
+      await world.sleep(3 * TRIP_MS);
+      isPassing = false;
+      const waiting = late.map((text) => put(client, text));
+      await world.sleep(5_000);
+      await site.stream.revokeGrants({ onOpenPlace() {} });
+      calm();
+      // The back-off decides when the first one arrives.
+      await Promise.all([arriving, waiting[0]]);
+      expect(await trips(() => Promise.all(waiting))).toBeLessThanOrEqual(8);
+      await expectLog(["first", ...early, ...late]);
+    });
+
   for (let seed = 0; seed < SEEDS; seed++)
     test(`lost, repeated and late requests store each append once, in order (${kind}, ${seed})`, async (world) => {
       const { client, proxy, expectLog } = await start(world, kind);

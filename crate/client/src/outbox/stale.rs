@@ -3,11 +3,11 @@
 
 use alloc::vec::Vec;
 
-use remuda_position::outbox::OutboxState;
+use remuda_position::outbox::{AppendOrder, OutboxState};
 use remuda_wire::request::AppendRequest;
 
 use super::entry::{expired, Entry};
-use super::index::Among;
+use super::index::{Among, InLane};
 use super::Outbox;
 use crate::append_check::{CLOCK_WINDOW, GENERATION_STALE};
 use crate::failure::Failure;
@@ -70,7 +70,35 @@ impl Outbox {
         let Some(mut entry) = self.rejected(number) else { return false };
         // A provider that recognises retries has just said that the append is new. With another, a repeat is better than a loss.
         entry.waits_since_ms.take_if(|_| is_new);
-        entry.hold_stale()
+        let is_held = entry.hold_stale();
+        drop(entry);
+        if is_new {
+            self.requeue_successors(number);
+        }
+        is_held
+    }
+
+    /// Queues the ordered appends behind one that the provider has not stored. None of them is stored either, because the
+    /// provider accepts an append only after its predecessor. Each would otherwise need a refusal of its own.
+    fn requeue_successors(&mut self, number: u64) {
+        let Some(refused) = self.entries.get(number).filter(|it| it.order == AppendOrder::Ordered) else { return };
+        let Some(lane) = self.entries.lane(&refused.request.lane_id) else { return };
+        // An append that has overtaken a held one was sent without it.
+        let after = number.max(self.cursor.overtaken_through);
+        let open = lane.set(InLane::Waiting).iter().chain(lane.set(InLane::Flying));
+        let successors: Vec<u64> = open.copied().filter(|later| *later > after).collect();
+        for later in successors {
+            let Some(mut entry) = self.entries.edit(later) else { continue };
+            if entry.order == AppendOrder::Unordered || entry.state != OutboxState::Sent {
+                continue;
+            }
+            entry.waits_since_ms = None;
+            // One in flight is queued when its own refusal arrives.
+            if !entry.is_in_flight {
+                entry.state = OutboxState::Queued;
+                entry.is_checked = false;
+            }
+        }
     }
 
     /// Fails the queued entries that have expired or that `check` refuses, or holds them for another seal.

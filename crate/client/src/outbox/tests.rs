@@ -299,6 +299,29 @@ fn a_refusal_queues_the_rest_of_its_pipeline_again_and_halves_the_window() {
     assert_eq!(send(&mut outbox, NEVER, 0), (2..=48).collect::<Vec<_>>());
 }
 
+/// The entries that may be sealed anew.
+fn queued(outbox: &Outbox) -> Vec<u64> {
+    outbox.entries.iter().filter(|(_, it)| it.state == OutboxState::Queued).map(|(number, _)| *number).collect()
+}
+
+#[test]
+fn an_append_that_is_refused_as_new_rules_out_the_unanswered_ones_behind_it() {
+    for (overtaken_through, is_new, expected) in
+        [(0, true, (2..=100).collect()), (40, true, [2].into_iter().chain(41..=100).collect()), (0, false, vec![])]
+    {
+        let mut entries: Vec<_> = (1..=100).map(|number| entry(number, 0, OutboxState::Sent)).collect();
+        entries.push(OutboxEntry { order: AppendOrder::Unordered, ..entry(101, 0, OutboxState::Sent) });
+        entries.push(entry(102, 1, OutboxState::Sent));
+        let mut outbox = outbox(entries);
+        (outbox.sharing, outbox.cursor.overtaken_through) = (Sharing::All, overtaken_through);
+        assert_eq!(send(&mut outbox, NEVER, 0), (1..=96).chain([102]).collect::<Vec<_>>());
+        outbox.accepted(1, durable(1), 0);
+        assert_eq!(outbox.refused_stale(2, is_new), is_new);
+        (3..=96).for_each(|number| outbox.not_taken(number));
+        assert_eq!(queued(&outbox), expected, "{overtaken_through} {is_new}");
+    }
+}
+
 #[test]
 fn a_pipeline_without_answers_takes_no_more_entries() {
     let mut outbox = pipelined(1);
