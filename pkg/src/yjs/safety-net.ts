@@ -9,9 +9,10 @@ import { type Row, RowStore, rowId } from "../documents/row-store.js";
 import { documentTable, documentTableOf, isInBrowser } from "../documents/table.js";
 import { UNCLAIMED } from "../keys/document-rows.js";
 import { hold, untilAborted } from "../runtime/locks.js";
+import { findConflict } from "./conflicts.js";
 import type { Document, DocumentLink } from "./document.js";
 import type { Room } from "./types.js";
-import { isWellFormed, merge } from "./updates.js";
+import { contains, isWellFormed, merge } from "./updates.js";
 
 const RETRY_MS = 2_000;
 /** Starts the ids of this page's rows. */
@@ -90,8 +91,9 @@ export class SafetyNet {
     for (const { bytes } of found) if (isWellFormed(bytes)) document.adopt(bytes);
     const clear = async (): Promise<void> => {
       await Promise.allSettled([...this.#writes, document.until(() => document.isStored || document.isErased)]);
-      // Held edits may never be sent, so the originals stay.
-      if (!isHeld) await Promise.all(found.map(({ remove }) => remove()));
+      // Held edits may never be sent, so their originals stay until a verified record has them.
+      const obsolete = isHeld ? found.filter((it) => this.#isVerified(it)) : found;
+      await Promise.all(obsolete.map(({ remove }) => remove()));
       if (this.#name && this.#rows.length > 0) await unclaimed.write(this.#name, [], this.#rows.splice(0));
       this.release();
     };
@@ -130,7 +132,9 @@ export class SafetyNet {
       if ((await table.keys([])).some(isRival)) continue;
       const rows = await new RowStore(table, UNCLAIMED, true, link.stream.remuda).read(name, "edit");
       const { held = [] } = await navigator.locks.query();
-      for (const row of rows.filter(({ id }) => !held.some((lock) => id.startsWith(`${lock.name} `)))) {
+      const isInUse = ({ id }: Row): boolean => held.some((lock) => id.startsWith(`${lock.name} `));
+      // A frozen tab keeps its lock, also after its edit has arrived by another way.
+      for (const row of rows.filter((it) => !isInUse(it) || this.#isVerified(it))) {
         const { id, bytes } = row;
         early.push({
           id,
@@ -151,7 +155,9 @@ export class SafetyNet {
     // A page that has shown its first text knows its user, and stores each edit under that user too.
     const ownRows = store.holder ? [] : this.document.edits.rows.filter((row) => !row.isPainted && !row.isUnaccepted);
     const own = new IdSet(ownRows.map(({ bytes }) => bytes));
-    const unknown = all.filter((it) => !it.id?.startsWith(PAGE) && !isOfSignIn(it) && !own.covers(it.bytes));
+    const isKnown = (it: Found): boolean =>
+      Boolean(it.id?.startsWith(PAGE)) || isOfSignIn(it) || own.covers(it.bytes) || this.#isVerified(it);
+    const unknown = all.filter((it) => !isKnown(it));
     // Another user may have signed in since the endpoint named this one, so later edits wait for the next start.
     const isLater = ({ atMs }: Found): boolean => atMs > answeredAtMs && atMs <= Date.now();
     if (!askUser || unknown.length === 0) return all.filter((it) => !unknown.includes(it) || !isLater(it));
@@ -163,6 +169,11 @@ export class SafetyNet {
       this.document.report(disputedError());
     }
     return isOwn === true ? all : all.filter((it) => !unknown.includes(it));
+  }
+
+  #isVerified({ bytes }: Pick<Row, "bytes">): boolean {
+    const { doc } = this.document.replica;
+    return isWellFormed(bytes) && contains(doc, bytes) && !findConflict(doc, bytes);
   }
 
   /** A failed write is repeated until the journal takes over. */

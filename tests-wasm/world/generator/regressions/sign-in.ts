@@ -234,4 +234,16 @@ export const SIGN_IN_REGRESSIONS: Regression[] = [
     setup: "fast kept",
     steps: ["pageBack b2 +340", "pageBack b1 +188", "expire b1 401 12000 +678", "heads b1 +497"],
   },
+  {
+    title: "an offline page counts a frozen tab's early edit as unsent, although a verified record has it",
+    symptom: "unsent/documents",
+    seed: 70,
+    setup: "fast",
+    steps: [
+      "type b2 5 +7024",
+      "visitOffline b freeze atOnce plain +4374",
+      "expire b2 redirect 45000 +1959",
+      "visitOffline b freeze loaded retract +1435",
+    ],
+  },
 ];
