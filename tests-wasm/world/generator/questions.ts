@@ -46,8 +46,8 @@ async function goOffline(stage: Stage, device: string, tenants: Tenant[]): Promi
   const visits = stage.allVisits.filter((it) => it.device === device && it.user === user && it.hasConnected);
   const last = visits.findLast((it) => tenants.includes(it.tenant));
   if (!last) return;
-  // A page paints an edit before its proof arrives, and stores it only with that proof.
-  const loggedAtMs = Math.max(0, ...model.of(last.tenant, "edit").map(({ durableAtMs = 0 }) => durableAtMs));
+  // The provider logs an item before its proof reaches a device. Only then can the device store the edit, or the outcome.
+  const loggedAtMs = Math.max(0, ...Array.from(model.items.values(), ({ durableAtMs = 0 }) => durableAtMs));
   if (world.now < loggedAtMs + IN_FLIGHT_MS) await world.sleep(loggedAtMs + IN_FLIGHT_MS - world.now);
   const bounds = unsentOn(stage, device, user);
   const watching = visits.filter((it) => it.isOpen && !it.error);
