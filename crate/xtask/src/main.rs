@@ -16,6 +16,7 @@ mod demo_test;
 mod error_codes;
 mod fuzz;
 mod glue;
+mod inputs;
 mod lints;
 mod mutants;
 mod native;
@@ -69,7 +70,7 @@ enum Command {
         #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
         arguments: Vec<String>,
     },
-    /// Run the tests: the default tier, all of them with `--full`, one suite, or one file.
+    /// Run the tests: the default tier, all of them with `--full`, those with changed inputs, one suite, or one file.
     Test(suites::Request),
     /// Formatting, layers, lints, generated files and TypeScript's types.
     Check,

@@ -12,7 +12,9 @@ use crate::setup::{Engine, Setup};
 use crate::step::join;
 use crate::tally::{Runner, Tally};
 use crate::workspace::Workspace;
-use crate::{check, compatibility, demo_test, fuzz, native, pack, pages, playwright, process, simulate, vectors};
+use crate::{
+    check, compatibility, demo_test, fuzz, inputs, native, pack, pages, playwright, process, simulate, vectors,
+};
 
 /// Arguments of `cargo xtask test`.
 #[derive(clap::Args)]
@@ -22,6 +24,9 @@ pub struct Request {
     /// Run one part of `--full`.
     #[arg(long, conflicts_with = "suite")]
     part: Option<Part>,
+    /// Run only those suites of the default tier whose inputs have changed since they last passed.
+    #[arg(long, conflicts_with_all = ["suite", "part", "full", "engine", "filters"])]
+    changed: bool,
     #[command(flatten)]
     selection: Selection,
 }
@@ -82,7 +87,7 @@ pub enum Suite {
     Fuzz,
     /// Formatting, lints, layers, generated files and types.
     Check,
-    /// Unit tests of the npm package and the pages, and the API report. `--full` adds the size budgets.
+    /// Unit tests of the npm package and the pages. `--full` adds the size budgets.
     Npm,
     /// The package and a provider in one thread, on a virtual clock.
     World,
@@ -103,6 +108,16 @@ pub enum Suite {
 impl Suite {
     const FULL_ONLY: [Self; 6] =
         [Self::Fuzz, Self::Pack, Self::Browser, Self::Simulate, Self::Planted, Self::Compatibility];
+
+    /// The suites that run without `--full`.
+    pub fn default_tier() -> impl Iterator<Item = Self> {
+        Self::value_variants().iter().copied().filter(|suite| !Self::FULL_ONLY.contains(suite))
+    }
+
+    /// The suite's name on the command line.
+    pub fn name(self) -> String {
+        format!("{self:?}").to_lowercase()
+    }
 
     fn run(self, workspace: &Workspace, setup: &Setup, selection: &Selection, tally: &mut Tally) -> Result<()> {
         let filters = &selection.filters;
@@ -129,8 +144,7 @@ impl Suite {
             Self::Check => check::run(workspace, setup, selection, tally),
             Self::Npm => {
                 // A filter usually matches in only one of the two workspaces.
-                let flags = (!filters.is_empty()).then_some("--passWithNoTests").into_iter();
-                let flags = flags.chain(selection.is_default_tier().then_some("--exclude=**/*.full.test.*"));
+                let flags = (!filters.is_empty()).then_some("--passWithNoTests");
                 // The size budgets are for the modules that ship.
                 let names_sizes = filters.iter().any(|filter| filter.contains("size"));
                 let modules = if names_sizes { Modules::Release } else { selection.modules() };
@@ -152,8 +166,11 @@ impl Suite {
 
     /// Runs the suite. A suite that ran no test has failed.
     fn report(self, workspace: &Workspace, setup: &Setup, selection: &Selection) -> Result<Report> {
-        let name = format!("{self:?}").to_lowercase();
+        let name = self.name();
         println!("\n=== {name}");
+        // The stamp is taken first, so that an edit during the run counts as a change.
+        let is_whole_suite = selection.is_default_tier() && selection.engine.is_none();
+        let stamp = is_whole_suite.then(|| inputs::stamp(workspace, self)).transpose()?;
         let mut tally = Tally::default();
         let (outcome, cost) = Cost::of(|| {
             self.run(workspace, setup, selection, &mut tally)?;
@@ -164,6 +181,11 @@ impl Suite {
         if let Err(error) = outcome {
             cause = format!("\nerror: {error:#}");
             tally.failed = tally.failed.max(1);
+        }
+        match stamp {
+            Some(stamp) if tally.failed == 0 => stamp.write()?,
+            Some(stamp) => stamp.clear()?,
+            None => {}
         }
         let verdict = if tally.failed > 0 { "FAILED" } else { "passed" };
         let summary = format!("{verdict}  {name}: {tally}{cause}");
@@ -207,19 +229,23 @@ fn vitest(
     setup.sqlite()?;
     let mut npm = pages::build_package(workspace, setup, modules)?.npm();
     npm.arg("test").args(folders.iter().flat_map(|folder| ["-w", folder])).arg("--").args(&selection.filters);
+    npm.args(selection.is_default_tier().then_some("--exclude=**/*.full.test.*"));
     selection.export(&mut npm);
     Ok(npm)
 }
 
 /// Runs the requested suites. It continues after a failure, so one run shows every failure.
-pub fn run(workspace: &Workspace, setup: &Setup, Request { suite, part, selection }: &Request) -> Result<()> {
+pub fn run(workspace: &Workspace, setup: &Setup, request: &Request) -> Result<()> {
+    let Request { suite, part, changed, selection } = request;
     let (reports, whole) = Cost::of(|| match (suite, part) {
         (Some(suite), _) => Ok(vec![suite.report(workspace, setup, selection)?]),
         (None, Some(part)) => {
             let selection = Selection { full: true, engine: selection.engine, filters: part.filters() };
             part.suites().iter().map(|suite| suite.report(workspace, setup, &selection)).collect()
         }
-        (None, None) => run_all(workspace, setup, selection),
+        (None, None) if *changed => run_all(workspace, setup, selection, &changed_suites(workspace)?),
+        (None, None) if selection.full => run_all(workspace, setup, selection, Suite::value_variants()),
+        (None, None) => run_all(workspace, setup, selection, &Vec::from_iter(Suite::default_tier())),
     })?;
     let mut total = Tally::default();
     println!("\n{}", Cost::HEADING);
@@ -232,9 +258,22 @@ pub fn run(workspace: &Workspace, setup: &Setup, Request { suite, part, selectio
     Ok(())
 }
 
-fn run_all(workspace: &Workspace, setup: &Setup, selection: &Selection) -> Result<Vec<Report>> {
+/// The suites of the default tier that have not passed with their present inputs. It prints the others.
+fn changed_suites(workspace: &Workspace) -> Result<Vec<Suite>> {
+    let mut changed = Vec::new();
+    for suite in Suite::default_tier() {
+        if inputs::stamp(workspace, suite)?.is_current() {
+            println!("=== unchanged since it passed: {}", suite.name());
+        } else {
+            changed.push(suite);
+        }
+    }
+    Ok(changed)
+}
+
+fn run_all(workspace: &Workspace, setup: &Setup, selection: &Selection, wanted: &[Suite]) -> Result<Vec<Report>> {
     let report = |suites: &[Suite]| {
-        let selected = suites.iter().filter(|suite| selection.full || !Suite::FULL_ONLY.contains(suite));
+        let selected = suites.iter().filter(|suite| wanted.contains(suite));
         selected.map(|suite| suite.report(workspace, setup, selection)).collect::<Result<Vec<_>>>()
     };
     // The demo runs alone and first, so that no other build can hide a step that it lacks.
