@@ -174,7 +174,8 @@ export function generate(seed: number): History {
   if (enabled.includes("pasteAndCrash")) steps.push(stepOf("pasteAndCrash", 3_000));
   const erasing = new Random(`erasures ${seed}`);
   for (let left = habits.includes("erasing") ? erasing.between(1, 4) : 0; left > 0; left--) {
-    const step = ["erase", ...STEPS.erase.args.map((domain) => erasing.pick(domain)), "+0"].join(" ");
+    const args = STEPS.eraseMessage.args.map((domain) => erasing.pick(domain));
+    const step = ["eraseMessage", ...args, "+0"].join(" ");
     steps.splice(erasing.between(warmUp, steps.length), 0, step);
   }
   return { seed, setup: [streamClass, ...features, ...habits].join(" "), steps: [...steps, `${CALM} +0`, ...probes] };

@@ -3,6 +3,9 @@ import { storedText } from "../../support/stored-text.js";
 import { describe, type Item, type Tenant } from "../model.js";
 import type { Stage } from "../stage.js";
 
+/** An open page learns of an erasure in a replaced stream from its endpoint, which it asks about once a minute. */
+const ORDER_ARRIVES_MS = 75_000;
+
 /** Why a copy of the message may be left. */
 function excuseOf({ model }: Stage, { tenant, deletion, records, isRepeated }: Item): string | undefined {
   if (model.had("lie", "owner", deletion.startedAtMs)) return "decision-hidden";
@@ -33,9 +36,15 @@ export async function checkErased(stage: Stage, tenant: Tenant): Promise<void> {
   const hasReturned = ({ device, error, hasConnected, isAway }): boolean =>
     hasConnected && !error && !isAway && !model.had("sign-in", device) && !model.had("lie", device);
   for (const visit of erased.length > 0 ? stage.visits.filter((it) => it.tenant === tenant && hasReturned(it)) : []) {
-    const stored = await storedText(visit.tab);
-    const decode = (mark: Buffer): string => new TextDecoder("latin1").decode(mark);
-    const kept = erased.find((item) => marksOf(item).some((mark) => stored.includes(decode(mark))));
+    const isStored = (stored: string, item: Item): boolean =>
+      marksOf(item).some((mark) => stored.includes(new TextDecoder("latin1").decode(mark)));
+    const findKept = async (): Promise<Item | undefined> => {
+      const stored = await storedText(visit.tab);
+      return erased.find((item) => isStored(stored, item));
+    };
+    if (!(await findKept())) continue;
+    await stage.world.sleep(ORDER_ARRIVES_MS);
+    const kept = await findKept();
     if (kept) report("on-device", visit, kept);
   }
 }

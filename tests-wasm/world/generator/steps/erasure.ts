@@ -4,7 +4,7 @@ import type { Stage } from "../stage.js";
 import { decide } from "./owner.js";
 import { CHOICES, chosen, type StepKind, VIA } from "./step.js";
 
-function erase(stage: Stage, via: string, choice: string): false | Promise<boolean> {
+function eraseMessage(stage: Stage, via: string, choice: string): false | Promise<boolean> {
   const { model, allVisits } = stage;
   const shown = allVisits.filter((it) => !model.had("lie", it.device)).flatMap(({ messages }) => messages);
   const { data, position } = chosen(shown, choice) ?? {};
@@ -25,5 +25,5 @@ function erase(stage: Stage, via: string, choice: string): false | Promise<boole
 }
 
 export const ERASURE_STEPS: Record<string, StepKind> = {
-  erase: { args: [VIA, CHOICES], isHabit: true, run: erase },
+  eraseMessage: { args: [VIA, CHOICES], isHabit: true, run: eraseMessage },
 };

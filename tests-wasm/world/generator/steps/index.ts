@@ -15,7 +15,7 @@ import { OWNER_STEPS } from "./owner.js";
 import { PROVIDER_STEPS } from "./provider.js";
 import { QUEUE_STEPS } from "./queue.js";
 import { SERVER_STEPS } from "./server.js";
-import type { StepKind } from "./step.js";
+import { joinSteps, type StepKind } from "./step.js";
 import { TIME_STEPS } from "./time.js";
 import { UNCONFIRMED_STEPS } from "./unconfirmed.js";
 import { USER_STEPS } from "./user.js";
@@ -27,13 +27,12 @@ export const ACTORS: Record<string, StepKind>[] = [
     steps,
     steps,
   ]),
-  ...[EDITOR_STEPS, FEATURE_STEPS, { ...FILE_STEPS, ...QUEUE_STEPS }, SERVER_STEPS, DEVICE_STEPS, TIME_STEPS],
+  ...[EDITOR_STEPS, FEATURE_STEPS, joinSteps(FILE_STEPS, QUEUE_STEPS), SERVER_STEPS, DEVICE_STEPS, TIME_STEPS],
   ...[UNCONFIRMED_STEPS, LIMIT_STEPS, VIEW_STEPS],
 ];
 
-export const STEPS: Record<string, StepKind> = Object.assign(
-  {},
-  ...ACTORS,
+export const STEPS: Record<string, StepKind> = joinSteps(
+  ...new Set(ACTORS),
   ADMISSION_STEPS,
   ERASURE_STEPS,
   HOUSEKEEPING_STEPS,

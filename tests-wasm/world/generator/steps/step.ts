@@ -29,6 +29,16 @@ export interface StepKind {
   run(stage: Stage, ...args: string[]): false | Promise<unknown>;
 }
 
+/** Joins tables of steps. It refuses a duplicate name, which would change the meaning of saved histories. */
+export function joinSteps(...tables: Record<string, StepKind>[]): Record<string, StepKind> {
+  const joined: Record<string, StepKind> = {};
+  for (const [name, kind] of tables.flatMap(Object.entries)) {
+    if (name in joined) throw new Error(`Two kinds of step are named "${name}". Rename the new one.`);
+    joined[name] = kind;
+  }
+  return joined;
+}
+
 export const TABS = ["a1", "a2", "b1", "b2"];
 export const DEVICES = ["a", "b"];
 export const TENANTS = ["acme", "acme", "acme", "globex"];
