@@ -205,3 +205,29 @@ test("an open page takes no change once another user has connected in the browse
   await world.sleep(30_000);
   expect(await user.read()).toEqual(KEPT);
 });
+
+test("the release of one closed page's edits does not send another page's disputed edits", async (world) => {
+  const user = await BrowserUser.start(world, { encrypted: true, authors: true });
+  const { team, device } = user;
+  device.confirm = () => false;
+  const writeAndClose = async (words: string): Promise<void> => {
+    team.portal = 503;
+    const { page, tab } = await user.open();
+    await page.type(words).whenStored();
+    await tab.close();
+    await world.sleep(1_000);
+    team.portal = 0;
+  };
+  const visit = async (): Promise<void> => {
+    const { tab } = await user.open();
+    await world.sleep(30_000);
+    await tab.close();
+  };
+  await writeAndClose(" Disputed.");
+  device.cookie = team.signIn("alice");
+  await visit();
+  expect(await user.read()).toEqual(KEPT);
+  await writeAndClose(" Own.");
+  await visit();
+  expect(await user.read()).toEqual(["Online. Own."]);
+});
