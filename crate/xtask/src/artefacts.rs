@@ -77,12 +77,25 @@ fn dev_groups(workspace: &Workspace, setup: &Setup) -> Result<[Vec<&'static str>
 
 /// The cargo commands of the development builds.
 pub fn dev_commands(workspace: &Workspace, setup: &Setup) -> Result<Vec<Command>> {
-    let command = |modules: &Vec<&str>| wasm::command(workspace, setup, Build::Dev, &packages(modules), &[]);
+    let command =
+        |modules: &Vec<&str>| wasm::command(workspace, setup, Build::Dev, &packages(Build::Dev, modules), &[]);
     dev_groups(workspace, setup)?.iter().map(command).collect()
 }
 
-fn packages(modules: &[&str]) -> Vec<String> {
-    modules.iter().map(|module| format!("remuda-wasm-{module}")).collect()
+/// The crates that one build of these modules selects. The modules' own crates come first.
+/// The Rust pages of the end-to-end tests have nearly the dependencies of `streaming`, so they share its development build.
+fn packages(build: Build, modules: &[&str]) -> Vec<String> {
+    let test_app = (build == Build::Dev && modules.contains(&"streaming")).then(|| wasm::TEST_APP.to_owned());
+    modules.iter().map(|module| format!("remuda-wasm-{module}")).chain(test_app).collect()
+}
+
+/// The crates to select for a build of the Rust pages of the end-to-end tests.
+pub fn test_app_packages(workspace: &Workspace, setup: &Setup, build: Build) -> Result<Vec<String>> {
+    if build != Build::Dev {
+        return Ok(vec![wasm::TEST_APP.to_owned()]);
+    }
+    let [_, later] = dev_groups(workspace, setup)?;
+    Ok(packages(build, &later))
 }
 
 /// Names the sources of the release builds in `pkg/generated`.
@@ -98,7 +111,7 @@ fn build_groups(workspace: &Workspace, setup: &Setup, groups: &[(Build, &[&str])
     std::thread::scope(|scope| {
         let mut steps = vec![scope.spawn(|| setup.node().map(drop)), scope.spawn(|| setup.bindgen().map(drop))];
         for &(build, modules) in groups {
-            let packages = packages(modules);
+            let packages = packages(build, modules);
             let compiled = wasm::compile(workspace, setup, build, &packages, &[])?;
             for (module, package) in modules.iter().zip(&packages) {
                 let built = compiled.module(package)?.clone();

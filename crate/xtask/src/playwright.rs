@@ -4,7 +4,7 @@ use std::process::Command;
 
 use anyhow::{Context, Result};
 
-use crate::artefacts::Modules;
+use crate::artefacts::{self, Modules};
 use crate::glue::{Glue, Host};
 use crate::native::Providers;
 use crate::setup::{Engine, Setup};
@@ -52,7 +52,7 @@ pub fn e2e(workspace: &Workspace, setup: &Setup, selection: &Selection, tally: &
     let mut command = script(workspace, setup, selection, "test")?;
     let is_named = |name: &str| selection.filters.iter().any(|filter| filter.contains(name));
     let names_rust = ["example", "release", "rust"].into_iter().any(is_named);
-    if selection.full || names_rust {
+    if selection.full || names_rust || selection.is_default_tier() {
         test_app(workspace, setup, Build::Dev)?;
         set_wasm_tools(&mut command, workspace, setup)?;
     }
@@ -81,7 +81,8 @@ pub fn e2e(workspace: &Workspace, setup: &Setup, selection: &Selection, tally: &
 
 /// Builds `tests-wasm/rust-app` into its `dist` folder.
 fn test_app(workspace: &Workspace, setup: &Setup, build: Build) -> Result<()> {
-    let compiled = wasm::compile(workspace, setup, build, &[wasm::TEST_APP], &[])?;
+    let packages = artefacts::test_app_packages(workspace, setup, build)?;
+    let compiled = wasm::compile(workspace, setup, build, &packages, &[])?;
     let glue = Glue { name: "app", build, host: Host::Web };
     glue.install(workspace, setup, compiled.module(wasm::TEST_APP)?, "tests-wasm/rust-app/dist")
 }

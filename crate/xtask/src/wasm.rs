@@ -94,10 +94,10 @@ pub const TEST_APP: &str = "remuda-tests-wasm-app";
 /// The crate of the benchmarks.
 pub const BENCH: &str = "remuda-tests-wasm-bench";
 
-/// The command that compiles the wasm crates that do not ship.
+/// The command that compiles the wasm crates that only `--full` and the benchmarks use.
 pub fn tests_command(workspace: &Workspace, setup: &Setup) -> Result<Command> {
     let targets = ["--test=browser", "--features=remuda-tests-wasm/xtask"];
-    command(workspace, setup, Build::Dev, &[BROWSER_TESTS, VECTORS, TEST_APP, BENCH], &targets)
+    command(workspace, setup, Build::Dev, &[BROWSER_TESTS, VECTORS, BENCH], &targets)
 }
 
 /// Runs [`tests_command`].

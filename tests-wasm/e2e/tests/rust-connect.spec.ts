@@ -102,7 +102,10 @@ test("`subscribe` leaves out unsigned, forged, repeated and revoked records", as
   expect(await history(team, lane)).toEqual(all);
 });
 
-test("a browser is one device until a sign-out, which leaves nothing in any tab", async ({ context, programs }) => {
+test("a browser is one device until a sign-out, which leaves nothing in any tab", { tag: "@quick" }, async ({
+  context,
+  programs,
+}) => {
   const team = await startHosted(programs, PRIVATE);
   const keys = devices(context);
   const tabs = [await visit(context, team), await visit(context, team)];
