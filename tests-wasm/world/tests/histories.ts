@@ -1,6 +1,6 @@
 /**
- * Generated histories against every check. The default tier plays fixed seeds.
- * `--full` plays new ones for `REMUDA_MINUTES`, by default 20, and then until every kind of step and lie has happened.
+ * Generated histories against every check. A run by name plays fixed seeds.
+ * `--full` then plays new ones for `REMUDA_MINUTES`, by default 20, and then until every kind of step and lie has happened.
  * `REMUDA_SEED` sets the first seed.
  */
 import { execFileSync } from "node:child_process";
@@ -60,9 +60,13 @@ function nextSeed(last: number, { missing }: Coverage): number {
 
 /** Defines the tests of the even or the odd seeds. Vitest runs a file on one core, so each half has its own file. */
 export function testSeeds(half: "even" | "odd"): void {
-  const start = Number(process.env.REMUDA_SEED ?? (MINUTES > 0 ? seedOfCommit() : 1));
-  const [first, coverage] = [start + ((start + Number(half === "odd")) % 2), new Coverage()];
+  const [chosen, coverage] = [process.env.REMUDA_SEED, new Coverage()];
+  const firstFrom = (start: number): number => start + ((start + Number(half === "odd")) % 2);
+  const fixed = Number(chosen ?? 1);
+  for (let seed = firstFrom(fixed); seed < fixed + FIXED_SEEDS && !(chosen && MINUTES > 0); seed += 2)
+    test(`seed ${seed}.`, async () => expect((await failuresOf(seed, coverage)).join("\n")).toBe(""));
   if (MINUTES > 0) {
+    const first = firstFrom(Number(chosen ?? seedOfCommit()));
     test(`${half} seeds from ${first}, for ${MINUTES} minutes`, async () => {
       process.stdout.write(`The ${half} seeds start at ${first}.\n`);
       const [endMs, failures] = [Date.now() + MINUTES * 60_000, []];
@@ -73,9 +77,6 @@ export function testSeeds(half: "even" | "odd"): void {
       expect(coverage.missing, "Every kind of step and lie must happen.").toEqual([]);
       for (const share of coverage.excusedShares) expect(share, "excused at the end").toBeLessThan(MAX_EXCUSED_SHARE);
     });
-  } else {
-    for (let seed = first; seed < start + FIXED_SEEDS; seed += 2)
-      test(`seed ${seed}.`, async () => expect((await failuresOf(seed, coverage)).join("\n")).toBe(""));
   }
   afterAll(() => void process.stdout.write(`${coverage}\n`));
 }

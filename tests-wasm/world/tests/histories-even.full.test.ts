@@ -1,0 +1,3 @@
+import { testSeeds } from "./histories.js";
+
+testSeeds("even");
