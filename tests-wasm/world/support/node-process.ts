@@ -1,4 +1,5 @@
 /** A Node process that runs the Node build of the package: a server, a bot or a command. */
+import { AsyncLocalStorage } from "node:async_hooks";
 import * as crypto from "node:crypto";
 import { EventEmitter } from "node:events";
 import * as fs from "node:fs";
@@ -26,6 +27,7 @@ export class NodeProcess {
   /** The package, as this process has imported it. */
   readonly imports: Imports;
   readonly #channels = new Channels();
+  readonly #storages: AsyncLocalStorage<unknown>[] = [];
 
   constructor(
     readonly clock: Clock,
@@ -47,6 +49,11 @@ export class NodeProcess {
     this.realm.end();
   }
 
+  /** A task that never ends leaves its `AsyncLocalStorage` enabled, and that slows every promise of later worlds. */
+  disableStorages(): void {
+    for (const storage of this.#storages) storage.disable();
+  }
+
   #absolute(path: fs.PathLike): fs.PathLike {
     return typeof path === "string" ? resolve(this.cwd, path) : path;
   }
@@ -54,9 +61,22 @@ export class NodeProcess {
   #equip(realm: Realm, thread: { parentPort?: Port; workerData?: unknown }): Realm {
     const { scope } = realm;
     const equip = this.#equip.bind(this);
+    const storages = this.#storages;
+    const hooks = {
+      AsyncLocalStorage: class extends AsyncLocalStorage<unknown> {
+        constructor() {
+          super();
+          storages.push(this);
+        }
+      },
+    };
     Object.assign(scope, webGlobals(realm, this.link), {
       packageUrl: `${pathToFileURL(PACKAGE)}/`,
-      process: Object.create(process, { env: { value: {} }, exit: { value: () => realm.end() } }),
+      process: Object.create(process, {
+        env: { value: {} },
+        exit: { value: () => realm.end() },
+        getBuiltinModule: { value: (name: string) => (name === "node:async_hooks" ? hooks : realRequire(name)) },
+      }),
       setImmediate: (callback: () => void) => realm.at(this.clock.now, callback),
       BroadcastChannel: this.#channels.classFor(realm),
       require: (name: string) => modules[name] ?? realRequire(name),

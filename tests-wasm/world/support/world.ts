@@ -23,6 +23,7 @@ export class World {
   #deadlineMs = this.clock.now + STUCK_MS;
   #providers = 0;
   #folder: string | undefined;
+  readonly #processes: NodeProcess[] = [];
   readonly #names = new Map<string, number>();
 
   constructor(seed: string | number) {
@@ -48,7 +49,9 @@ export class World {
 
   process(name = "process"): NodeProcess {
     const link = this.#link(name);
-    return new NodeProcess(this.clock, this.random.fork(link.name), link);
+    const started = new NodeProcess(this.clock, this.random.fork(link.name), link);
+    this.#processes.push(started);
+    return started;
   }
 
   device(name = "device", origin = APP): Device {
@@ -96,6 +99,7 @@ export class World {
       await this.clock.run(() => outcome !== undefined || this.now > this.#deadlineMs);
     } finally {
       process.off("unhandledRejection", fail).off("uncaughtException", fail);
+      for (const started of this.#processes) started.disableStorages();
       if (this.#folder) rmSync(this.#folder, { recursive: true });
     }
     if (!outcome) throw new Error("The story waits for something that does not happen.");

@@ -5,6 +5,8 @@ import { type Made, startPlant } from "../support/plant.js";
 import { expect, test } from "../support/test.js";
 
 const YEARS = 4;
+/** Each further file makes five times as many chains. */
+const LONGEST = process.env.REMUDA_FULL ? YEARS : 3;
 const STATES = ["intact", "cut", "changed", "missing", "forked"] as const;
 type State = (typeof STATES)[number];
 
@@ -54,7 +56,7 @@ function bytesOf(state: State, { file }: Made, forked: Made): Uint8Array {
 }
 
 for (const kind of ["fast", "standard"] as const) {
-  test(`${kind}: each chain of one to four files has the right result, blame and causes`, async (world) => {
+  test(`${kind}: each chain of up to ${LONGEST} files has the right result, blame and causes`, async (world) => {
     const { team, write, save } = await startPlant(world, { class: kind });
     const { inspect } = team.node.imports;
     const years: Made[] = [];
@@ -72,7 +74,7 @@ for (const kind of ["fast", "standard"] as const) {
     }
 
     let audits = 0;
-    for (let length = 1; length <= YEARS; length++)
+    for (let length = 1; length <= LONGEST; length++)
       for (const states of chains(length)) {
         if (states.at(-1) === "missing") continue;
         const files = states.flatMap((state, index) =>
@@ -91,7 +93,7 @@ for (const kind of ["fast", "standard"] as const) {
         expect([report.headline, ...report.problems, ...report.notices].join(), states.join()).not.toMatch(otherCauses);
         expect(await inspect.latestExport([...files].reverse()), states.join()).toBe(files.at(-1));
       }
-    expect(audits).toBe(624);
+    expect(audits).toBe(5 ** LONGEST - 1);
   });
 
   test(`${kind}: whole exports blame only the two years around a fork, and a copy is compared with every year`, async (world) => {
