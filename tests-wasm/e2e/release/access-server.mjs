@@ -1,6 +1,7 @@
 /**
  * An application server: static pages, `/access/STREAM`, and `/access/tenants/STREAM` for the streams of a set.
  * The bearer token names the user, or else the cookie. `reader…` and `NAME:reader` cannot write.
+ * `newcomer…` gets no history.
  */
 import { readFileSync } from "node:fs";
 import { createServer } from "node:http";
@@ -25,7 +26,9 @@ const handler = accessHandler({
   authorize({ headers }) {
     const [, name] = /(?:Bearer |user=)([^;]*)/.exec(headers.get("authorization") ?? headers.get("cookie"));
     const [user, role = user] = name.split(":");
-    return { user, verbs: role.startsWith("reader") ? READER : WRITER, closeLanes: true, ttlMs: DAY_MS };
+    const verbs = role.startsWith("reader") ? READER : WRITER;
+    const history = role.startsWith("newcomer") ? { history: false } : {};
+    return { user, verbs, ...history, closeLanes: true, ttlMs: DAY_MS };
   },
 });
 const [access, files] = [getRequestListener(handler, { overrideGlobalObjects: false }), sirv(pages)];

@@ -11,6 +11,7 @@ import { captureChanges } from "./changes.js";
 import { captureCluster } from "./cluster.js";
 import { test } from "./deployment.js";
 import { captureDev } from "./dev.js";
+import { captureErasures } from "./erasures.js";
 import { captureExports } from "./exports.js";
 import { FIXTURES, restoreFixture, SCENARIOS, type ScenarioName, saveFixture, UPGRADES, WIKI_TEXT } from "./fixture.js";
 import { captureHeldAppends } from "./held-appends.js";
@@ -19,12 +20,16 @@ import { captureLargeDocuments } from "./large-documents.js";
 import { useTestKeys } from "./profile.js";
 import { captureQueuedFiles } from "./queued-files.js";
 import { captureRust } from "./rust.js";
+import { captureRustChat } from "./rust-chat.js";
+import { captureSignOuts } from "./sign-outs.js";
+import { captureSuccessor } from "./successor.js";
 import { captureTeamWiki } from "./team-wiki.js";
 import { captureTenants } from "./tenants.js";
 import { captureUptime } from "./uptime.js";
 import { captureWikiBlocks } from "./wiki-blocks.js";
 import { captureWikiMerge } from "./wiki-merge.js";
 import { captureWikiSpaces } from "./wiki-spaces.js";
+import { captureWikiThreads } from "./wiki-threads.js";
 
 const release = process.env.REMUDA_RELEASE;
 if (!release) throw new Error("Set REMUDA_RELEASE to the name of the release to capture.");
@@ -106,6 +111,16 @@ test("queued files", ({ deploy }) => captureQueuedFiles(join(FIXTURES, release, 
 test("held appends", ({ deploy }) => captureHeldAppends(join(FIXTURES, release, "held-appends"), deploy));
 
 test("rust", ({ deploy }) => captureRust(join(FIXTURES, release, "rust"), deploy));
+
+test("rust chat", ({ deploy }) => captureRustChat(join(FIXTURES, release, "rust-chat"), deploy));
+
+test("erasures", ({ deploy }) => captureErasures(join(FIXTURES, release, "erasures"), deploy));
+
+test("sign outs", ({ deploy }) => captureSignOuts(join(FIXTURES, release, "sign-outs"), deploy));
+
+test("successor", ({ deploy }) => captureSuccessor(join(FIXTURES, release, "successor"), deploy));
+
+test("wiki threads", ({ deploy }) => captureWikiThreads(join(FIXTURES, release, "wiki-threads"), deploy));
 
 test("exports", ({ deploy }) => captureExports(join(FIXTURES, release, "exports"), deploy));
 

@@ -7,6 +7,7 @@ import type { access } from "../pages/release/access.js";
 import type { checked } from "../pages/release/checked.js";
 import type { kept } from "../pages/release/kept.js";
 import type { large } from "../pages/release/large.js";
+import type { lists } from "../pages/release/lists.js";
 import type {} from "../pages/release/main.js";
 import type { polling } from "../pages/release/polling.js";
 import type { queued } from "../pages/release/queued.js";
@@ -157,6 +158,11 @@ export class Deployment {
     return this.#run([...REMUDA, ...args]);
   }
 
+  /** Runs a Node program that must succeed. */
+  node(...args: string[]): Promise<string> {
+    return this.#run([process.execPath, ...args]);
+  }
+
   /** The report of an audit without a trust root, which can only find a recording consistent. */
   async audit(path: string) {
     return JSON.parse(await this.#run([...REMUDA, "audit", path, "--json"], 4));
@@ -164,7 +170,7 @@ export class Deployment {
 
   async #inPage<T extends object>(
     page: Page,
-    part: "access" | "signed" | "kept" | "checked" | "queued" | "large" | "polling",
+    part: "access" | "signed" | "kept" | "checked" | "queued" | "large" | "lists" | "polling",
   ): Promise<T> {
     await page.goto(`${this.origin}/release.html`);
     return remote((name, args) =>
@@ -200,6 +206,11 @@ export class Deployment {
   /** The same for `pages/release/large.ts`. */
   large(page = this.page): Promise<typeof large> {
     return this.#inPage(page, "large");
+  }
+
+  /** The same for `pages/release/lists.ts`. */
+  lists(page = this.page): Promise<typeof lists> {
+    return this.#inPage(page, "lists");
   }
 
   /** The same for `pages/release/polling.ts`. */

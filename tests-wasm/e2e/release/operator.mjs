@@ -1,7 +1,7 @@
 /** Runs one action of a stream owner or a feed user, and prints its result: node operator.mjs NODE STATE ACTION JSON_ARGUMENTS */
 import { createPrivateKey, createPublicKey, sign } from "node:crypto";
 import { readFileSync } from "node:fs";
-import { issueTopicsToken, listTenants, moveDocument, openStream } from "remuda/admin";
+import { issueTopicsToken, listStreams, listTenants, moveDocument, openStream } from "remuda/admin";
 import { feedPublisher, openFeed } from "remuda/watchtower";
 import { feedActor } from "remuda/watchtower/actor";
 import { readDocument } from "remuda/yjs/keeper";
@@ -63,6 +63,12 @@ const actions = {
     await remuda.close();
     return texts;
   },
+
+  /** The number of erasure orders of each stream at the provider. It repeats no erasure. */
+  countOrders: async () => (await listStreams(owner)).map(({ erasureOrders }) => erasureOrders).sort(),
+
+  /** @param {string} user */
+  topicsToken: (user) => issueTopicsToken({ secret: process.env.REMUDA_TOPICS_SECRET, user }),
 
   tenants: () => listTenants(owner),
 

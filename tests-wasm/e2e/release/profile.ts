@@ -22,6 +22,7 @@ const TEST_KEYS: TestKeys = {
   Ed25519: curveKey("2b6570"),
   X25519: curveKey("2b656e"),
   "AES-GCM": { kty: "oct", k: Buffer.alloc(32, 0x42).toString("base64url") },
+  HMAC: { kty: "oct", k: Buffer.alloc(64, 0x42).toString("base64url") },
 };
 
 /** Copies a folder of pages, and makes a function run at the start of each of its pages and workers. */
@@ -45,7 +46,7 @@ export function useTestKeys(page: Page, pages: string): Promise<string> {
       const name = typeof algorithm === "string" ? algorithm : algorithm.name;
       const key = keys[name] as JsonWebKey;
       const privateUsages = usages.filter((usage) => usage !== "verify");
-      const privateKey = await crypto.subtle.importKey("jwk", key, name, extractable, privateUsages);
+      const privateKey = await crypto.subtle.importKey("jwk", key, algorithm, extractable, privateUsages);
       const { d, ...publicPart } = key;
       if (!d) return privateKey;
       return { privateKey, publicKey: await crypto.subtle.importKey("jwk", publicPart, name, true, []) };
@@ -77,7 +78,10 @@ export function saveProfile(page: Page): Promise<Profile> {
     const encode = (value: unknown): unknown => {
       if (value instanceof Uint8Array) return { $bytes: base64(value) };
       if (value instanceof ArrayBuffer) return { $buffer: base64(new Uint8Array(value)) };
-      if (value instanceof CryptoKey) return { $key: value.algorithm.name, usages: value.usages };
+      if (value instanceof CryptoKey) {
+        const { name, hash } = value.algorithm as Partial<HmacKeyAlgorithm>;
+        return { $key: name, hash: hash?.name, usages: value.usages };
+      }
       if (typeof value === "bigint") return { $bigint: String(value) };
       if (Array.isArray(value)) return value.map(encode);
       if (typeof value !== "object" || value === null) return value;
@@ -118,8 +122,8 @@ export function restoreProfile(page: Page, profile: Profile): Promise<void> {
         if ("$bytes" in value) return bytes(value.$bytes);
         if ("$buffer" in value) return bytes(value.$buffer).buffer;
         if ("$key" in value) {
-          const { $key, usages } = value as { $key: string; usages: KeyUsage[] };
-          return crypto.subtle.importKey("jwk", keys[$key] as JsonWebKey, $key, false, usages);
+          const { $key, hash, usages } = value as { $key: string; hash?: string; usages: KeyUsage[] };
+          return crypto.subtle.importKey("jwk", keys[$key] as JsonWebKey, { name: $key, hash }, false, usages);
         }
         return Object.fromEntries((await decode(Object.entries(value))) as [string, unknown][]);
       };

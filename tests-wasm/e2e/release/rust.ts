@@ -17,10 +17,21 @@ interface App {
   put(lane: string, text: string): Promise<void>;
   queue(lane: string, text: string): Promise<void>;
   unsent(): Promise<number>;
+  chat(lane: string, last?: number): Promise<Chat>;
+}
+
+/** A list of that connection. */
+export interface Chat {
+  lines(): string[];
+  skipped(): string[];
+  earlier(count: number): Promise<number>;
+  say(text: string): Promise<void>;
 }
 
 declare const rust: { default(): Promise<unknown>; App: { connect(isPolling: boolean): Promise<App> } };
 declare function show(line: string): void;
+
+type Transport = "long-poll" | "default";
 
 export const STORED = ["before the removal", "after the removal", "sent"];
 
@@ -47,7 +58,20 @@ export class RustPage {
     private readonly user = "alice",
   ) {}
 
-  async connect(transport: "long-poll" | "default"): Promise<void> {
+  async connect(transport: Transport): Promise<void> {
+    await this.#open(transport);
+    await this.#app.evaluate((app) => {
+      app.follow("chat").catch((code: string) => show(`Stopped: ${code}`));
+    });
+  }
+
+  /** Connects, and opens the lane `chat` as a list of its latest messages. */
+  async list(transport: Transport, last: number): Promise<JSHandle<Chat>> {
+    await this.#open(transport);
+    return this.#app.evaluateHandle((app, last) => app.chat("chat", last), last);
+  }
+
+  async #open(transport: Transport): Promise<void> {
     const { page, origin } = this;
     await page.context().addCookies([{ name: "user", value: this.user, url: origin }]);
     await page.route("**/access", (route) => {
@@ -58,9 +82,7 @@ export class RustPage {
     await page.goto(`${origin}/rust/index.html`);
     this.#app = await page.evaluateHandle(async (isPolling) => {
       await rust.default();
-      const app = await rust.App.connect(isPolling);
-      app.follow("chat").catch((code: string) => show(`Stopped: ${code}`));
-      return app;
+      return rust.App.connect(isPolling);
     }, transport === "long-poll");
   }
 

@@ -31,6 +31,12 @@ export function startWikiServer(deployment: Deployment, ...more: string[]) {
   return deployment.start([process.execPath, join(www, "server/main.mjs"), ...flags, ...more], /The wiki is at/);
 }
 
+/** Runs the server's command with flags that make it exit, and returns its output. */
+export function runWikiCommand(deployment: Deployment, ...flags: string[]): Promise<string> {
+  const site = ["--provider", deployment.providerUrl, "--data", "wiki"];
+  return deployment.node(join(ROOT, "www/server/main.mjs"), ...site, ...flags);
+}
+
 export async function joinWiki(page: Page, name: string, link: string): Promise<Member> {
   const member = new Member(page.context(), page);
   await page.goto(link);

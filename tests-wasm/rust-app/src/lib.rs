@@ -6,6 +6,7 @@ pub mod access;
 pub mod audit;
 pub mod breadth;
 mod chat;
+mod group;
 pub mod manual;
 mod server;
 pub mod snapshot;

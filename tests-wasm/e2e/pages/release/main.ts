@@ -1,7 +1,9 @@
+import { signOut } from "remuda";
 import { access } from "./access.js";
 import { checked } from "./checked.js";
 import { kept } from "./kept.js";
 import { large } from "./large.js";
+import { lists } from "./lists.js";
 import { mls } from "./mls.js";
 import { owner } from "./owner.js";
 import { polling } from "./polling.js";
@@ -22,9 +24,11 @@ const release = {
   checked,
   kept,
   large,
+  lists,
   owner,
   polling,
   queued,
+  signOut,
   signed: signedActions(location.origin),
 };
 
