@@ -49,28 +49,17 @@ for (const kind of ["fast", "standard"] as const) {
     await writeAndErase(stream, async () => (await database.dump()).includes(Buffer.from(SECRET).toString("hex")));
   });
 
-  test(`a message of a ${kind} stream leaves the folder, and the last release stops at it`, async ({ programs }) => {
+  test(`a message of a ${kind} stream leaves the folder, and the last release reads past it`, async ({ programs }) => {
     const team = await startHosted(programs, { class: kind, authors: true, config: { retentionMs: Infinity } });
     await writeAndErase(team.admin, () => isOnDisk(join(programs.folder, "data"), SECRET));
     const { connect } = await importOld("node.js");
     const old = await programs.own<Remuda>(connect(team.url, { token: "bot" }));
-    const [codes, texts] = [new Set(), []];
-    old.addEventListener("failure", ({ detail }) => codes.add(detail.failure.code));
-    const follow = async () => {
-      for await (const { data } of await old.messages("chat")) texts.push(data);
-    };
-    const ended = follow().catch(({ message }) => message);
-    // The first read of a fast stream is a range read, which the last release repeats.
-    const expected = kind === "fast" ? "client/range-read" : "provider/unsupported-version";
-    await expect.poll(() => [...codes]).toEqual([expected]);
-    if (kind === "standard") expect(await ended).toMatch(/has erased the next record/);
-    expect([texts.includes("third"), await old.evidence()]).toEqual([false, []]);
+    expect((await read(old)).map(({ data }) => data)).toEqual(["first", "third"]);
+    expect(await old.evidence()).toEqual([]);
   });
 }
 
-test("a document that the last release has deleted leaves each stream of its tenant at the first start", async ({
-  programs,
-}) => {
+test("deleting a document erases it from each stream that the last release has written", async ({ programs }) => {
   const flags = ["dev", "--port", String(await freePort()), "--data", "data"];
   const oldHost = await programs.start([process.execPath, join(lastReleasePackage(), "bin/remuda.mjs"), ...flags]);
   const old: typeof today = await importOld("admin-node.js");
@@ -80,18 +69,18 @@ test("a document that the last release has deleted leaves each stream of its ten
     keys: old.generateOwnerKeys(),
     state: join(programs.folder, "state"),
   };
-  const options = { ...owner, name: "team", authors: true, config: { retentionMs: Infinity } };
+  const options = { ...owner, name: "team", encrypted: false };
   const before = await old.createStream(options);
   const keeper: { editDocument: typeof editDocument } = await importOld("yjs-keeper.js");
   await keeper.editDocument(before, "complaint", (doc) => doc.getText().insert(0, SECRET));
   await keeper.editDocument(before, "menu", (doc) => doc.getText().insert(0, "Soup"));
-  const { stream: recovered } = await old.recoverStream({ ...options, confirm: () => true });
-  await recovered.deleteDocument("complaint");
+  await old.recoverStream({ ...options, confirm: () => true });
   await oldHost.end("SIGTERM");
   expect(isOnDisk(join(programs.folder, "data"), SECRET)).toBe(true);
 
   await programs.start([...REMUDA, ...flags]);
   const stream = await today.createStream(options);
+  await stream.deleteDocument("complaint");
   expect(isOnDisk(join(programs.folder, "data"), SECRET)).toBe(false);
   await editDocument(stream, "menu", (doc) => expect(doc.getText().toString()).toBe("Soup"));
 });

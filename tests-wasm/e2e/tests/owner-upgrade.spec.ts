@@ -10,8 +10,6 @@ import { Postgres } from "../support/postgres.js";
 import { expect, type Programs, REMUDA, TOKEN, test } from "../support/programs.js";
 import { ROOT } from "../support/root.js";
 
-const NEWER = /^admin\/state: .*version 2 needs a newer release/s;
-
 function device() {
   const hex = ({ publicKey }) => publicKey.export({ format: "der", type: "spki" }).subarray(-32).toString("hex");
   return { holderKey: hex(generateKeyPairSync("ed25519")), memberKey: hex(generateKeyPairSync("x25519")) };
@@ -56,79 +54,53 @@ async function expectMembers(streams: today.StreamSet): Promise<void> {
 }
 
 for (const place of ["a folder", "PostgreSQL"])
-  test(`a new server stops the last release on a state in ${place}`, async ({ programs }) => {
+  test(`a new server and the last release share a state in ${place}`, async ({ programs }) => {
     const database = place === "PostgreSQL" ? await Postgres.start(programs) : undefined;
-    const { old, owner, options, oldSet, oldCommand, command, readState } = await startOldSite(programs, database);
-    const [idle, untouched] = [await oldSet.get("idle"), await readState()];
+    const { options, oldSet, oldCommand, command, readState } = await startOldSite(programs, database);
+    const untouched = await readState();
     for (const line of ["list", "backup", "recover --all --dry-run"])
       expect(await command(line), line).toMatchObject({ code: 0 });
     expect(await readState(), "a command that only reads changes nothing").toEqual(untouched);
 
-    const [streams, second] = [today.streamSet(options), today.streamSet(options)];
-    await Promise.all([streams.get("acme"), second.get("acme")]);
-    // Both sets upgrade the idle tenant in the background.
-    await expect.poll(async () => JSON.stringify(await readState())).not.toContain("hasTenantsToUpgrade");
-    const { stream } = await today.readStream({ ...owner, streamId: idle.streamId });
-    expect(stream.config.retentionMs).toBe(BigInt(Number.MAX_SAFE_INTEGER));
-    const [migrated, before] = [await readState(), await today.listStreams(owner)];
-    const calls = {
-      "admit to an idle tenant": () => idle.access({ user: "carol", ...device() }),
-      renew: () => idle.access({ user: "alice", ...device() }),
-      configure: () => idle.configure({ retentionMs: 60_000 }),
-      delete: () => idle.deleteStream(),
-      "create a tenant": () => oldSet.get("young"),
-      "create a stream": () => old.createStream({ ...owner, name: "single" }),
-      "open a tenant": () => old.streamSet(options).get("idle"),
-      remove: () => oldSet.removeMember("alice"),
-      readmit: () => oldSet.addMember({ user: "bob" }),
-      list: () => old.listTenants(owner),
-      recover: () => old.recoverStream({ ...owner, name: "idle", confirm: () => true }),
-    };
-    for (const [name, call] of Object.entries(calls)) expect(await refusal(call()), name).toMatch(NEWER);
-    for (const line of [
-      "remove-member idle alice",
-      "confirm-members idle bob --yes",
-      "recover --all --yes",
-      "backup",
-    ]) {
-      const { code, stderr } = await oldCommand(line);
-      expect([code === 0, stderr], line).toEqual([false, expect.stringContaining("needs a newer release")]);
-    }
-    expect(await readState()).toEqual(migrated);
-    expect(await today.listStreams(owner)).toHaveLength(before.length);
-
+    const streams = today.streamSet(options);
     await expectMembers(streams);
+    await expectMembers(oldSet);
+
+    const admit = async (set: today.StreamSet, user: string) =>
+      refusal((await set.get("idle")).access({ user, ...device() }));
     expect(await streams.removeMember("alice")).toEqual(["acme", "idle"]);
+    expect(await admit(oldSet, "alice")).toMatch(/^admin\/member-removed/);
+    expect(await admit(streams, "carol")).toBe("accepted");
+    expect(await oldCommand("remove-member idle carol")).toMatchObject({ code: 0 });
+    expect(await admit(streams, "carol")).toMatch(/^admin\/member-removed/);
   });
 
-for (const state of ["lost", "old", "migrated"])
+for (const state of ["lost", "old", "opened"])
   test(`a backup of the last release restores over a state that is ${state}`, async ({ programs }) => {
     const { host, owner, options, oldCommand, command } = await startOldSite(programs);
     const backup = resolve(programs.folder, JSON.parse((await oldCommand("backup")).stdout).folder);
-    if (state === "migrated") await today.streamSet(options).get("acme");
+    if (state === "opened") await today.streamSet(options).get("acme");
     await host.end("SIGTERM");
     if (state === "lost") rmSync(owner.state, { recursive: true });
     const restore = `restore ${backup} --data data --yes`;
     const outcome = state === "lost" ? "state is restored" : "state is kept";
     expect(await command(restore)).toMatchObject({ code: 0, stderr: expect.stringContaining(outcome) });
-    expect(await oldCommand(restore)).toMatchObject({ code: 3, stderr: expect.stringContaining("a newer release") });
     await host.start();
     await expectMembers(today.streamSet(options));
   });
 
-test("the last release does not restore a newer backup", async ({ programs }) => {
-  const { host, owner, options, oldCommand, command } = await startOldSite(programs);
+test("the last release restores a backup of this one", async ({ programs }) => {
+  const { old, host, owner, options, oldCommand, command } = await startOldSite(programs);
   await today.streamSet(options).get("acme");
   const backup = resolve(programs.folder, JSON.parse((await command("backup")).stdout).folder);
   await host.end("SIGTERM");
   rmSync(owner.state, { recursive: true });
-  expect(await oldCommand(`restore ${backup} --data data --yes`)).toMatchObject({
-    code: 3,
-    stderr: expect.stringContaining("needs a newer release"),
-  });
+  expect(await oldCommand(`restore ${backup} --data data --yes`)).toMatchObject({ code: 0 });
+  await host.start();
+  await expectMembers(old.streamSet(options));
 });
 
-test("a new tab stops the last release on a state in IndexedDB", async ({ programs, page, context }) => {
+test("a new tab and the last release share a state in IndexedDB", async ({ programs, page, context }) => {
   const { url } = await programs.dev();
   const folders = { old: lastReleasePackage(), today: join(ROOT, "pkg") };
   await context.route(`${url}/packages/**`, (route) => {
@@ -136,16 +108,15 @@ test("a new tab stops the last release on a state in IndexedDB", async ({ progra
     return route.fulfill(release ? { path: join(folders[release], ...path) } : { contentType: "text/html", body: "" });
   });
   await page.goto(`${url}/packages/`);
-  const [error, members] = await page.evaluate(async () => {
+  const members = await page.evaluate(async () => {
     const [old, today] = await Promise.all(["old", "today"].map((it) => import(`/packages/${it}/dist/admin.js`)));
     const owner = { node: location.origin, keys: old.generateOwnerKeys(), state: "owner" };
     const idle = await old.createStream({ ...owner, name: "idle" });
     await idle.addMember({ user: "alice" });
-    await old.createStream({ ...owner, name: "acme" });
-    await today.createStream({ ...owner, name: "acme" });
-    const error = await idle.addMember({ user: "bob" }).catch(({ message }) => message);
-    return [error, await (await today.openStream({ ...owner, name: "idle" })).members()];
+    const opened = await today.openStream({ ...owner, name: "idle" });
+    await opened.addMember({ user: "bob" });
+    await idle.addMember({ user: "carol" });
+    return opened.members();
   });
-  expect(error).toMatch(NEWER);
-  expect(members).toEqual([{ user: "alice", memberKeys: [], isRemoved: false }]);
+  expect(members.map(({ user }) => user)).toEqual(["alice", "bob", "carol"]);
 });

@@ -1,11 +1,13 @@
 /** The database of each release's Rust crate opens whole with today's crate. */
 import { join } from "node:path";
 import type { Page } from "@playwright/test";
+import { startProvider } from "../release/cluster.js";
 import { test } from "../release/deployment.js";
 import { FIXTURES, readManifest, releasesWith } from "../release/fixture.js";
 import { team } from "../release/host.js";
 import { interceptPolls } from "../release/network.js";
 import { type RustExpected, RustPage, STORED, startRustServer } from "../release/rust.js";
+import { hasLines, LAST, LINES, openGroup, REFUSED, TOPIC } from "../release/rust-chat.js";
 import { PAGES } from "../support/pages.js";
 import { expect } from "../support/programs.js";
 
@@ -59,6 +61,47 @@ for (const release of releasesWith("rust")) {
     ]);
     const records = await kept.records(team("reader"), "new", "last");
     expect(records.map((record) => record.at(-1))).toEqual(["in a new lane", "last"]);
+  });
+}
+
+for (const release of releasesWith("rust-chat")) {
+  const from = join(FIXTURES, release, "rust-chat");
+
+  test(`${release}: a Rust page keeps its lists, and finishes only an interrupted sign-out`, async ({ deploy }) => {
+    const deployment = await deploy({ pages: PAGES, from, hasHost: true });
+    const { page, origin } = deployment;
+    await deployment.host();
+    await startRustServer(deployment);
+    const alice = new RustPage(page, origin);
+    const dave = new RustPage(page, origin, "dave");
+
+    const network = await interceptPolls(page, "down");
+    const stored = await alice.list("long-poll", LAST);
+    await hasLines(stored, [...LINES.slice(-LAST), "alice: unsent (unsent)"]);
+    expect(await stored.evaluate((it) => it.earlier(2))).toBe(2);
+    await hasLines(stored, [...LINES.slice(1), "alice: unsent (unsent)"]);
+    expect(await stored.evaluate((it) => it.skipped())).toEqual(["Erased"]);
+    await hasLines(await new RustPage(page, origin, "reader").list("long-poll", 1), ["bob: 4", REFUSED]);
+    await dave.connect("long-poll");
+    expect(await dave.unsent()).toBe(0);
+    await network.end();
+
+    const chat = await alice.list("default", LAST);
+    await chat.evaluate((it) => it.earlier(10));
+    await chat.evaluate((it) => it.say("last"));
+    await hasLines(chat, [...LINES, "alice: unsent", "alice: last"]);
+  });
+
+  test(`${release}: a Rust page keeps its topics, and sends its queued message once`, async ({ deploy }) => {
+    const deployment = await deploy({ pages: PAGES, from, hasHost: true });
+    await startRustServer(deployment);
+    const group = await openGroup(deployment, readManifest(from).provider);
+    expect(await group.evaluate((it, count) => it.replay(count), TOPIC.length)).toEqual(TOPIC);
+    expect(await group.evaluate((it) => it.unsent())).toEqual(["unsent"]);
+
+    await startProvider(deployment, "--data", "provider");
+    await group.evaluate((it) => it.put("last"));
+    expect(await group.evaluate((it) => it.take(4))).toEqual([...TOPIC.slice(1), "unsent", "last"]);
   });
 }
 

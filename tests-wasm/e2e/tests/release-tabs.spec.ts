@@ -1,4 +1,4 @@
-/** A tab of the last release beside a tab of this one. The old tab halts, and the new one sends all that it has accepted. */
+/** A tab of the last release beside a tab of this one. They share one database, and all their work arrives once. */
 import { cpSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { BrowserContext, Page } from "@playwright/test";
@@ -7,6 +7,7 @@ import { readDocument } from "remuda/yjs/keeper";
 import { build } from "vite";
 import { lastReleasePackage } from "../../support/last-release.mjs";
 import type {} from "../pages/upgrade/main.js";
+import { FIXTURES, restoreBrowser } from "../release/fixture.js";
 import { follow, put, startHosted } from "../support/hosted.js";
 import { PAGES } from "../support/pages.js";
 import { expect, PRODUCTION, type Programs, test } from "../support/programs.js";
@@ -72,85 +73,90 @@ async function expectArrived(team: Team, file: FileReference, messages: string[]
   expect(await (await getFileBlob(ben, file)).text()).toBe("The file.");
 }
 
-const expectHalted = (old: Page) =>
-  expect.poll(() => old.evaluate(() => window.tab.halted())).toBe("store/newer-version");
+const halted = (page: Page) => page.evaluate(() => window.tab.halted());
 
-test("a running old tab halts, and its unsent work arrives once", async ({ context, programs }) => {
+test("an old tab leads a new one, and the work of both arrives once", async ({ context, programs }) => {
   const { team, old } = await start(context, programs);
   const file = await workInOutage(team, old);
   const today = await load(context, team, "today");
   expect(await open(today)).toBe("open");
-  expect(await today.evaluate(() => window.tab.role())).toBe("owner");
-  await endOutage(team, programs);
-  await whenSent(today);
-  await expectHalted(old);
-  await expectArrived(team, file, ["unsent"], "Sent. Unsent.");
-});
-
-test("a frozen old tab halts when it wakes, and its unsent work arrives once", async ({ context, programs }) => {
-  const { team, old } = await start(context, programs);
-  const file = await workInOutage(team, old);
-  const devtools = await context.newCDPSession(old);
-  await devtools.send("Page.setWebLifecycleState", { state: "frozen" });
-  const today = await load(context, team, "today");
-  expect(await open(today)).toBe("open");
-  // The old tab's worker may go on running. With a provider it could send the work, and would then be merely idle.
-  await endOutage(team, programs);
-  await whenSent(today);
-  await devtools.send("Page.setWebLifecycleState", { state: "active" });
-  await expectHalted(old);
-  await expectArrived(team, file, ["unsent"], "Sent. Unsent.");
-});
-
-test("an old tab that hangs blocks a new one by name, until it is closed", async ({ context, programs }) => {
-  const { team, old } = await start(context, programs);
-  const file = await workInOutage(team, old);
-  const [worker] = old.workers();
-  await worker.evaluate(() => void setTimeout(() => new Function("for (;;);")()));
-  await endOutage(team, programs);
-  const today = await load(context, team, "today");
-  for (let attempt = 0; attempt < 2; attempt++) expect(await open(today)).toMatch(/^store\/blocked.*Close that tab/);
-  await old.close();
-  await expect.poll(() => open(today)).toBe("open");
-  await whenSent(today);
-  await expectArrived(team, file, ["unsent"], "Sent. Unsent.");
-});
-
-test("an idle old leader refuses appends, and the edits and files that it accepts arrive", async ({
-  context,
-  programs,
-}) => {
-  const { team, old } = await start(context, programs);
-  const today = await load(context, team, "today");
-  expect(await open(today)).toBe("open");
-  expect(await today.evaluate(() => window.tab.role())).toBe("owner");
-  await whenSent(today);
-  const file = await old.evaluate(() => window.tab.attach("The file."));
-  await expect(old.evaluate(() => window.tab.say("refused"))).rejects.toThrow(/store\/(evicted|newer-version)/);
-  await expectHalted(old);
-  await old.evaluate(() => window.tab.type(" Late."));
+  expect(await today.evaluate(() => window.tab.role())).toBe("follower");
   await today.evaluate(() => window.tab.say("new"));
-  // The user reloads, as the error says.
-  await old.goto(`${team.url}/today/`);
+  await today.evaluate(() => window.tab.type(" New."));
+  await endOutage(team, programs);
+  for (const page of [old, today]) await whenSent(page);
+  await expectArrived(team, file, ["unsent", "new"], "Sent. Unsent. New.");
+  for (const page of [old, today]) expect(await halted(page)).toBeFalsy();
+});
+
+test("a new tab takes over from a closed old one, and sends its work once", async ({ context, programs }) => {
+  const { team, old } = await start(context, programs);
+  const file = await workInOutage(team, old);
+  const today = await load(context, team, "today");
+  expect(await open(today)).toBe("open");
+  await old.close();
+  await endOutage(team, programs);
+  await whenSent(today);
+  await expectArrived(team, file, ["unsent"], "Sent. Unsent.");
+});
+
+test("a new tab leads an old page that opens later, and sends its work once", async ({ context, programs }) => {
+  const team = await startHosted(programs, { encrypted: true, authors: true });
+  const today = await load(context, team, "today");
+  expect(await open(today)).toBe("open");
+  await whenSent(today);
+  const old = await load(context, team, "old");
   expect(await open(old)).toBe("open");
   await whenSent(old);
-  await expectArrived(team, file, ["new"], "Sent. Late.");
+  const file = await workInOutage(team, old);
+  await old.close();
+  await endOutage(team, programs);
+  await whenSent(today);
+  await expectArrived(team, file, ["unsent"], " Unsent.");
 });
 
-test("an old tab's sign-out fails, and the new tab does not claim that the data is gone", async ({
+for (const leaving of ["old", "today"] as const)
+  test(`a sign-out in the tab "${leaving}" ends the other one`, async ({ context, programs }) => {
+    const { team, old } = await start(context, programs);
+    const today = await load(context, team, "today");
+    expect(await open(today)).toBe("open");
+    await { old, today }[leaving].evaluate(() => window.tab.signOut());
+    await expect.poll(() => halted(leaving === "old" ? today : old)).toBe("client/signed-out");
+  });
+
+test("a tab halts when a later release converts its database, and is told to reload", async ({ context, programs }) => {
+  const team = await startHosted(programs);
+  const today = await load(context, team, "today");
+  expect(await open(today)).toBe("open");
+  await whenSent(today);
+  const later = await load(context, team, "today");
+  await later.evaluate(async () => {
+    const { version } = (await indexedDB.databases()).find(({ name }) => name === "remuda");
+    const request = indexedDB.open("remuda", version + 1);
+    await new Promise((resolve) => request.addEventListener("success", resolve));
+    request.result.close();
+  });
+  await expect(today.evaluate(() => window.tab.say("refused"))).rejects.toThrow(/store\/(evicted|newer-version)/);
+  await expect.poll(() => halted(today)).toBe("store/newer-version");
+  await expect(today.evaluate(() => window.tab.signOut())).rejects.toThrow("store/newer-version");
+  expect(await open(later)).toMatch(/^store\/newer-version.*Reload the page/);
+});
+
+test("a tab that holds an earlier database blocks a new one by name, until it is closed", async ({
   context,
   programs,
 }) => {
-  const { team, old } = await start(context, programs);
-  const today = await load(context, team, "today");
-  expect(await open(today)).toBe("open");
-  await expect(old.evaluate(() => window.tab.signOut())).rejects.toThrow("store/newer-version");
-  await today.evaluate(() => window.tab.say("late"));
-  expect(await today.evaluate(() => window.tab.halted())).toBeFalsy();
-});
-
-test("an old page that opens after a new one is told to reload", async ({ context, programs }) => {
   const team = await startHosted(programs);
-  expect(await open(await load(context, team, "today"))).toBe("open");
-  expect(await open(await load(context, team, "old"))).toMatch(/^store\/newer-version.*Reload the page/);
+  const hanging = await context.newPage();
+  await restoreBrowser(join(FIXTURES, "53d1fd2f/fast"), hanging, team.url);
+  // This connection ignores `versionchange`, as a worker that hangs does.
+  await hanging.evaluateHandle(async () => {
+    const request = indexedDB.open("remuda");
+    await new Promise((resolve) => request.addEventListener("success", resolve));
+    return request.result;
+  });
+  const today = await load(context, team, "today");
+  for (let attempt = 0; attempt < 2; attempt++) expect(await open(today)).toMatch(/^store\/blocked.*Close that tab/);
+  await hanging.close();
+  await expect.poll(() => open(today)).toBe("open");
 });
