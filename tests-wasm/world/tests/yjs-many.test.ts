@@ -9,7 +9,7 @@ import { openDocument, type Page, put, startTeam, type Team } from "../support/t
 import { expect, test } from "../support/test.js";
 import type { World } from "../support/world.js";
 
-const PAGES = Number(process.env.REMUDA_PAGES ?? (process.env.REMUDA_FULL ? 200 : 60));
+const PAGES = Number(process.env.REMUDA_PAGES ?? 200);
 /** An import writes this many pages a minute, which the default limit on new lanes allows. */
 const GROUP = 200;
 const TEXTS = manualTexts();
@@ -89,11 +89,11 @@ test("an imported wiki opens for four times its gzipped pages, and reloads for 1
 });
 
 test("the device that has written a wiki reloads it for 100 bytes a page", async (world) => {
-  const { team, tab, texts } = await startWiki(world, Math.min(PAGES, GROUP));
+  const { team, tab, texts } = await startWiki(world, GROUP);
   const written = texts();
   await world.sleep(5_000);
   const own = await visit(world, team, await tab.reload(), written);
-  expect(own.total() / written.length, JSON.stringify(own.routes)).toBeLessThan(100);
+  expect(own.total() / GROUP, JSON.stringify(own.routes)).toBeLessThan(100);
 });
 
 test("a wiki that was edited over time, across restarts of the provider, opens as cheaply", async (world) => {
