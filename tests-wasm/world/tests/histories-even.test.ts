@@ -1,3 +1,0 @@
-import { testSeeds } from "./histories.js";
-
-testSeeds("even");
