@@ -22,9 +22,18 @@ function feedKey(seed) {
 
 const FEED_KEYS = [feedKey(1), feedKey(2)];
 const stream = "prices";
+
+/** A stored feed belongs to its endpoint, so its users keep the provider's address of the capture. */
+function capturedAddress() {
+  const { port } = new URL(node);
+  const ports = Object.entries(JSON.parse(process.env.REMUDA_TEST_PORTS));
+  const captured = ports.find(([, today]) => today === port);
+  return captured ? `http://127.0.0.1:${captured[0]}` : node;
+}
+
 /** @param {string} user */
 const feedOf = (user) => ({
-  endpoint: node,
+  endpoint: capturedAddress(),
   stream,
   authorization: async () => `Bearer ${await issueTopicsToken({ secret: process.env.REMUDA_TOPICS_SECRET, user })}`,
 });
