@@ -1,5 +1,5 @@
 /** Creates streams, admits members and issues grants. */
-import { withOwnerDefaults } from "#platform/owner";
+import { recordState, requireState, withOwnerDefaults } from "#platform/owner";
 import { stateStore } from "#platform/state";
 import { compileWasm } from "#platform/wasm";
 import * as wasm from "../generated/admin/remuda_admin.js";
@@ -42,4 +42,4 @@ export const {
   basePrice,
   accruedRent,
   verifyPriceQuote,
-} = adminApi({ use, client, store: stateStore }, withOwnerDefaults);
+} = adminApi({ use, client, store: stateStore, requireState, recordState }, withOwnerDefaults);

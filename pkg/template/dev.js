@@ -6,7 +6,7 @@ import { runProvider, storedSecret } from "./provider.js";
 import { createApp } from "./server.js";
 
 const keys = JSON.parse(storedSecret(".remuda-private/.env.keys.json", () => JSON.stringify(generateOwnerKeys())));
-const app = createApp({ ...(await runProvider(["dev"])), keys, state: ".remuda-private/.git/state" });
+const app = createApp({ ...(await runProvider(["dev"])), keys, state: ".remuda-private/state" });
 const api = getRequestListener(app.fetch, { overrideGlobalObjects: false });
 const vite = await createServer({
   plugins: [

@@ -22,7 +22,9 @@ const { port } = /** @type {import("node:net").AddressInfo} */ (server.address()
 const { origin } = new URL(env.PUBLIC_URL || `http://127.0.0.1:${port}`);
 
 const token = env.REMUDA_OPERATOR_TOKEN || storedSecret(`${data}/operator-token`, () => crypto.randomUUID());
-const keys = env.REMUDA_KEYS || storedSecret(`${data}/keys.json`, () => JSON.stringify(generateOwnerKeys()));
+// Remuda records beside this file that the project has a state, and then refuses to start without it.
+env.REMUDA_KEYS_FILE ||= `${data}/keys.json`;
+const keys = env.REMUDA_KEYS || storedSecret(env.REMUDA_KEYS_FILE, () => JSON.stringify(generateOwnerKeys()));
 const flags = [
   "--data",
   `${data}/provider`,

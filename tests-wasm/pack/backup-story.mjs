@@ -47,7 +47,7 @@ export async function backupStory(root, cwd) {
     await shell.type("npx remuda keygen; node member.mjs saved");
     const [folder] = (await shell.type(backUp)).match(/(?<="folder": )".*"/g);
     await shell.type(`node member.mjs lost; kill $!; wait; BACKUP=${folder}`);
-    await shell.type(`mv "$BACKUP" saved; BACKUP=saved; rm -r .remuda-private/.git/state service\n${restore}`);
+    await shell.type(`mv "$BACKUP" saved; BACKUP=saved; rm -r .remuda-private/state service\n${restore}`);
     await shell.type(start);
     await shell.type(backUp);
     assert.equal(await shell.type("node member.mjs later"), "saved\nlater\n");

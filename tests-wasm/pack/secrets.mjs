@@ -6,11 +6,12 @@ import { dirname, join } from "node:path";
 import { freePort, Shell } from "./guide-runner.mjs";
 
 const KEYS = ".remuda-private/.env.keys.json";
-const FOLDERS = ["state", "dev", "host", "backups", "bot"].map((name) => `.remuda-private/.git/${name}`);
+const FOLDERS = ["state", "dev", "host", "backups", "bot"].map((name) => `.remuda-private/${name}`);
 
 /** Puts a marked file in each default place of `folder` and in its `others`, and removes it afterwards. @type {(url: string, folder: string, others?: string[]) => Promise<void>} */
 export async function expectNoSecrets(url, folder, others = []) {
-  const names = [KEYS, ...[...FOLDERS, ...others].map((name) => `${name}/${randomUUID()}.json`)];
+  const own = FOLDERS.map((name) => `${name}/.env.${randomUUID()}.json`);
+  const names = [KEYS, ...own, ...others.map((name) => `${name}/${randomUUID()}.json`)];
   const planted = [];
   try {
     for (const name of names) {

@@ -179,6 +179,31 @@ fn git_ignores_a_new_folder_but_no_folder_of_the_user() {
     assert_eq!([list("."), list("var"), list("var/data")], [None, None, Some("*\n".to_owned())]);
 }
 
+#[test]
+fn new_files_in_a_private_folder_have_names_that_vite_refuses_and_keep_them_elsewhere() {
+    let project = tempfile::tempdir().unwrap();
+    let (private, moved) = (project.path().join(".remuda-private/host"), project.path().join("moved"));
+    let names = |folder: &Path| {
+        let mut names: Vec<_> = fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().file_name()).collect();
+        names.sort();
+        names
+    };
+    folder(&private).create("a").unwrap().close().unwrap();
+    assert_eq!(names(&private.join("streams/a")), [".env.provider.redb", ".env.provider.wal"]);
+
+    fs::rename(&private, &moved).unwrap();
+    folder(&moved).open("a").unwrap().expect("the moved stream").close().unwrap();
+    assert_eq!(names(&moved.join("streams/a")), [".env.provider.redb", ".env.provider.wal"]);
+
+    fs::write(moved.join("streams/a/provider.redb"), "another copy").unwrap();
+    let refusal = folder(&moved).open("a").unwrap_err().to_string();
+    assert!(refusal.contains("Move the outdated one"), "{refusal}");
+
+    let earlier = project.path().join(".remuda-private/.git/host");
+    folder(&earlier).create("").unwrap().close().unwrap();
+    assert_eq!(names(&earlier), ["provider.redb", "provider.wal"]);
+}
+
 /// A volume that runs a task when the replacement of a database is opened.
 #[derive(Clone)]
 struct Interrupting(FaultyVolume, Arc<Mutex<Option<Task>>>);

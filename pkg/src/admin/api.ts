@@ -36,6 +36,7 @@ export interface AdminApi {
    *
    * Throws:
    * - `admin/stream-exists` if the existing stream differs in a given `class` or `encrypted`, or in the spelling of its name.
+   * - `admin/state-stale` if the project has had a state, and the folder `state` is missing or empty.
    * - `admin/stream-lost` if `state` knows the stream and the provider lacks it.
    * - `admin/wrong-key` if `keys` or `providerKey` do not match the stream.
    * - `admin/refused` if the provider refuses to create it.
@@ -57,6 +58,7 @@ export interface AdminApi {
   /**
    * Manages any number of streams by name, and creates each on demand. Pass `(request) => streams.get(name)` as the
    * `stream` of `accessHandler`. Throws `client/invalid-argument` if it finds no `keys` or `state`.
+   * Throws `admin/state-stale` if the project has had a state, and the folder `state` is missing or empty.
    */
   streamSet(options?: WithDefaults<StreamSetOptions>): StreamSet;
   /**

@@ -3,10 +3,11 @@
 import { createHash } from "node:crypto";
 import { createReadStream, existsSync } from "node:fs";
 import { mkdir, readdir, readFile, stat, writeFile } from "node:fs/promises";
-import { basename, dirname, join, relative, sep } from "node:path";
+import { basename, dirname, join, relative, resolve, sep } from "node:path";
 import { mapParallel, STATE_WRITES } from "../admin/base/each.js";
 import { invalid } from "../common/arguments.js";
-import { EARLIER, KEYS_FILE, PRIVATE_FOLDER, STATE_FOLDER } from "../node/defaults.js";
+import { EARLIER_KEYS_FILE, KEYS_FILE, STATE_FOLDER, STATE_OF_0_7, STATE_OF_0_8 } from "../node/defaults.js";
+import { newFile, PRIVATE_FOLDER, plainName, storedFile } from "../node/file-names.js";
 import { createPrivateFolder, GIT_IGNORE } from "../node/private-files.js";
 import { isDatabase, stateEntries } from "../platform/node/state.js";
 
@@ -31,22 +32,22 @@ export async function backUpOwner(
   const key = await readFile(keys).catch(({ code }: NodeJS.ErrnoException) => {
     throw invalid("--keys", "a readable file from `remuda keygen`", `${keys} (${code})`);
   });
-  // The copy has the layout of the project, so that copying it back restores both.
-  const places = basename(keys) === EARLIER.keys ? EARLIER : { keys: KEYS_FILE, state: STATE_FOLDER };
+  const places = placesOf(keys, state);
   const files = new Map<string, Buffer>([[places.keys, key]]);
   const entries = await stateEntries(state).catch((thrown: Error) => {
     if (!isDatabase(state)) throw thrown;
     console.error(`The state in PostgreSQL cannot be read, so only the keys are copied: ${thrown.message}`);
     return [];
   });
-  for (const [name, value] of entries) files.set(`${places.state}/${name}.json`, Buffer.from(value));
+  for (const [key, value] of entries)
+    files.set(newFile(places.state, `${key}.json`).replaceAll(sep, "/"), Buffer.from(value));
   const states = files.size - 1;
   if (states === 0 && !isDatabase(state))
     throw invalid("--state", "the folder that your servers use as `state`", state);
   const lines = [...files].map(([name, bytes]) => `${createHash("sha256").update(bytes).digest("hex")}  ${name}\n`);
   const folder = join(parent, `owner-${Date.now()}`);
   createPrivateFolder(folder);
-  if (places !== EARLIER) createPrivateFolder(join(folder, PRIVATE_FOLDER));
+  if (places.keys === KEYS_FILE) createPrivateFolder(join(folder, PRIVATE_FOLDER));
   const write = async ([name, bytes]: [string, Uint8Array]): Promise<void> => {
     await mkdir(dirname(join(folder, name)), { recursive: true, mode: 0o700 });
     await writeFile(join(folder, name), bytes, { flag: "wx", mode: 0o600, flush: true });
@@ -57,9 +58,15 @@ export async function backUpOwner(
   return { folder, states };
 }
 
+/** The copy has the layout of the project, so that copying it back restores both. */
+function placesOf(keys: string, state: string): { keys: string; state: string } {
+  if (basename(keys) === EARLIER_KEYS_FILE) return { keys: EARLIER_KEYS_FILE, state: STATE_OF_0_7 };
+  return { keys: KEYS_FILE, state: resolve(state).endsWith(join(STATE_OF_0_8)) ? STATE_OF_0_8 : STATE_FOLDER };
+}
+
 /** Compares a backup of the provider or of the owner with its list. It changes nothing. */
 export async function verifyBackup(folder: string): Promise<Verification> {
-  const list = await readFile(join(folder, CHECKSUMS), "utf8").catch(({ code }: NodeJS.ErrnoException) => {
+  const list = await readFile(storedFile(folder, CHECKSUMS), "utf8").catch(({ code }: NodeJS.ErrnoException) => {
     throw invalid(
       "FOLDER",
       `a finished backup of release 0.4.0 or later, which has ${CHECKSUMS}`,
@@ -73,7 +80,7 @@ export async function verifyBackup(folder: string): Promise<Verification> {
   for (const entry of await readdir(folder, { recursive: true, withFileTypes: true })) {
     const path = join(entry.parentPath, entry.name);
     const name = relative(folder, path).replaceAll(sep, "/");
-    if (!entry.isFile() || name === CHECKSUMS || (isStray(entry.name) && !listed.has(name))) continue;
+    if (!entry.isFile() || plainName(name) === CHECKSUMS || (isStray(entry.name) && !listed.has(name))) continue;
     result.files += 1;
     if (!listed.has(name)) result.unlisted.push(name);
     else if (listed.get(name) !== (await sha256(path))) result.damaged.push(name);
@@ -88,7 +95,7 @@ export function isStray(name: string): boolean {
 }
 
 export async function readProblems(backup: string): Promise<string[]> {
-  const file = join(backup, PROBLEMS_FILE);
+  const file = storedFile(backup, PROBLEMS_FILE);
   return existsSync(file) ? (await readFile(file, "utf8")).trim().split("\n") : [];
 }
 
@@ -100,8 +107,8 @@ export async function streamIdsIn(backup: string): Promise<string[]> {
 
 /** For a backup without a sealed state: whether it has streams, or is a copy of the owner's keys alone. */
 export async function needsState(backup: string): Promise<boolean> {
-  if (existsSync(join(backup, ROOT_FILE))) return (await streamIdsIn(backup)).length > 0;
-  return ![STATE_FOLDER, EARLIER.state].some((state) => existsSync(join(backup, state)));
+  if (existsSync(storedFile(backup, ROOT_FILE))) return (await streamIdsIn(backup)).length > 0;
+  return ![STATE_FOLDER, STATE_OF_0_8, STATE_OF_0_7].some((state) => existsSync(join(backup, state)));
 }
 
 export async function folderBytes(folder: string): Promise<number> {

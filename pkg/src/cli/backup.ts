@@ -1,10 +1,11 @@
 /// <reference types="node" />
 /** `remuda stream backup` and `verify-backup`. Both report a backup that `restore` could not use by itself. */
 import { existsSync } from "node:fs";
-import { join, resolve } from "node:path";
+import { resolve } from "node:path";
 import { checkOwnerKeys } from "../admin/base/keys.js";
 import { coverageOf, type OpenStream } from "../admin/restore/coverage.js";
 import { backUpProvider, listTenants } from "../admin.js";
+import { storedFile } from "../node/file-names.js";
 import { stateEntries } from "../platform/node/state.js";
 import { needsState, readProblems, verifyBackup } from "./backup-files.js";
 import { hasKeyFile, isDefaultPlace, type OwnerValues, providerOf, readOwner, report, tenantsById } from "./owner.js";
@@ -96,7 +97,7 @@ export async function verify(flags: Flags, folder: string): Promise<boolean> {
   const faults = (["damaged", "missing", "unlisted"] as const).flatMap((fault) =>
     result[fault].map((file) => `\n${JSON.stringify(file)} is ${fault}.`),
   );
-  const hasState = existsSync(join(folder, STATE_FILE));
+  const hasState = existsSync(storedFile(folder, STATE_FILE));
   const problems = (await readProblems(folder)).filter((line) => hasState || !line.startsWith(LACKS_STATE));
   if (!hasState && !flags["without-state"] && (await needsState(folder)))
     problems.push(`It has no owner's state. ${NOT_THE_OWNER}`);

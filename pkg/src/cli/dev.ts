@@ -4,7 +4,7 @@ import { parseArgs } from "node:util";
 import { FOREVER_MS } from "../admin/base/config.js";
 import { invalid } from "../common/arguments.js";
 import { isLoopback } from "../common/http.js";
-import { DEV_FOLDER, defaultDevFolder, EARLIER } from "../node/defaults.js";
+import { DEV_FOLDER, defaultDevFolder } from "../node/defaults.js";
 import { onLauncherExit } from "./launcher.js";
 
 export const USAGE = `remuda dev [OPTIONS]
@@ -12,7 +12,7 @@ export const USAGE = `remuda dev [OPTIONS]
 
   --port PORT           default 8339; 0 takes a free port
   --listen HOST:PORT    default 127.0.0.1:8339
-  --data FOLDER         default ${DEV_FOLDER}, or ${EARLIER.dev} if that exists
+  --data FOLDER         default ${DEV_FOLDER}, or the folder of an earlier release
   --pages FOLDER        static files; default the current folder, if it has an index.html
   --class fast|standard the class of a new data folder's stream; default fast
   --no-encrypted        lets the provider read a new data folder's stream, as --writer does

@@ -1,7 +1,7 @@
 /// <reference types="node" />
 /** The places in which `remuda host` keeps secrets. The provider's data and each backup have its private key. */
 import { parseArgs } from "node:util";
-import { BACKUPS_FOLDER, HOST_FOLDER, variable } from "../node/defaults.js";
+import { BACKUPS_FOLDER, defaultBackupsFolder, defaultHostFolder, HOST_FOLDER, variable } from "../node/defaults.js";
 import { createPrivateFolder, ignoreFile, warnOnFailure } from "../node/private-files.js";
 
 export const DEFAULTS_USAGE = `Without --data and --database, \`remuda host\` uses ${HOST_FOLDER}, and ${BACKUPS_FOLDER} for --backups.`;
@@ -17,12 +17,13 @@ export function preparePlaces(args: string[]): string[] {
     values[name] ?? variable(`REMUDA_PROVIDER_${name.toUpperCase().replace("-", "_")}`);
   const usesDefaults = given("data") === undefined && given("database") === undefined;
   const flags: string[] = [];
-  for (const [name, fallback] of [
-    ["data", HOST_FOLDER],
-    ["backups", BACKUPS_FOLDER],
+  for (const [name, defaultFolder] of [
+    ["data", defaultHostFolder],
+    ["backups", defaultBackupsFolder],
   ] as const) {
-    if (usesDefaults && given(name) === undefined) flags.push(`--${name}`, fallback);
-    const folder = given(name) ?? (usesDefaults && fallback);
+    const fallback = usesDefaults && given(name) === undefined && defaultFolder();
+    if (fallback) flags.push(`--${name}`, fallback);
+    const folder = given(name) ?? fallback;
     // The provider serves even while it cannot write a backup.
     if (isPath(folder)) warnOnFailure(folder, () => createPrivateFolder(folder));
   }

@@ -2,7 +2,8 @@
 import { writeFile } from "node:fs/promises";
 import { parseArgs } from "node:util";
 import { generateOwnerKeys } from "../admin/base/keys.js";
-import { KEYS_FILE, PRIVATE_FOLDER, projectKeyFile } from "../node/defaults.js";
+import { KEYS_FILE, projectKeyFile } from "../node/defaults.js";
+import { PRIVATE_FOLDER } from "../node/file-names.js";
 import { createPrivateFolder, ignoreFile } from "../node/private-files.js";
 
 export const USAGE = `remuda keygen [--out FILE]

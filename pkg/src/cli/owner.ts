@@ -10,7 +10,8 @@ import {
   defaultState,
   defaultToken,
   defaultUrl,
-  EARLIER,
+  EARLIER_KEYS_FILE,
+  isProjectState,
   KEYS_FILE,
   STATE_FOLDER,
 } from "../node/defaults.js";
@@ -21,7 +22,7 @@ export const OWNER_USAGE = `  --node URL            the provider; default REMUDA
   --keys FILE           default REMUDA_KEYS_FILE, then ${KEYS_FILE}
   --state FOLDER        the member list, in a folder or at a postgres:// URL; default REMUDA_STATE, then ${STATE_FOLDER}
 
-  A project that has ${EARLIER.keys} and ${EARLIER.state} uses those.
+  A project of an earlier release goes on using its own key file and state folder.
   A self-hosted provider needs its token in REMUDA_OPERATOR_TOKEN.`;
 
 export const OWNER_OPTIONS = {
@@ -44,7 +45,7 @@ export async function withOwnerFiles<T extends { keys?: string | undefined; stat
 
 /** Whether a command would find this key file or state without a flag or a variable. */
 export function isDefaultPlace(path: string): boolean {
-  return [KEYS_FILE, STATE_FOLDER, EARLIER.keys, EARLIER.state].includes(path);
+  return [KEYS_FILE, EARLIER_KEYS_FILE].includes(path) || isProjectState(path);
 }
 
 /** `stream` is a name or an id. */

@@ -5,7 +5,7 @@ import { chmod, cp, lchown, mkdir, readdir, readFile, realpath, rename, rm, stat
 import { basename, dirname, join, resolve, sep } from "node:path";
 import { sha256Hex } from "../admin/base/keys.js";
 import type { ChainOptions } from "../admin.js";
-import { UNSERVED_FOLDER } from "../node/defaults.js";
+import { newFile, PRIVATE_FOLDER, plainName, storedFile } from "../node/file-names.js";
 import { createPrivateFolder } from "../node/private-files.js";
 import { shownUrl } from "./address.js";
 import { CHECKSUMS, folderBytes, isStray, PROBLEMS_FILE, ROOT_FILE, streamIdsIn } from "./backup-files.js";
@@ -43,12 +43,12 @@ export async function folderTarget(
   const { backup, provider } = source;
   const data = await real(given);
   const names = existsSync(data) ? (await readdir(data)).filter((name) => !isStray(name)) : [];
-  if (names.length > 0 && !names.some((name) => [ROOT_FILE, "provider.wal", "streams"].includes(name)))
+  if (names.length > 0 && !names.some((name) => [ROOT_FILE, "provider.wal", "streams"].includes(plainName(name))))
     throw new Error(`${given} has other files than a provider's. Pass the provider's own --data.`);
   for (const path of [backup, ...others])
     if (`${await real(path)}${sep}`.startsWith(data + sep))
       throw new Error(`${path} is within --data, which the restore replaces. Move it out first.`);
-  if (await isLocked(join(data, ROOT_FILE))) throw new Error(`A provider is running on ${given}. Stop it first.`);
+  if (await isLocked(storedFile(data, ROOT_FILE))) throw new Error(`A provider is running on ${given}. Stop it first.`);
   const user = await stat(nearestExisting(data));
   const draft = `${data}.restoring`;
   let successorBytes = 0;
@@ -77,8 +77,8 @@ export async function folderTarget(
 
 /** The imported copy stays until every tenant is usable. With it, a repeated command recognises its own import. */
 export async function databaseTarget(source: Source, url: string, keyFile: string | undefined): Promise<Target> {
-  const digest = await sha256Hex(url + (await readFile(join(source.backup, CHECKSUMS))));
-  const copy = resolve(UNSERVED_FOLDER, `restore-${digest.slice(0, 16)}`);
+  const digest = await sha256Hex(url + (await readFile(storedFile(source.backup, CHECKSUMS))));
+  const copy = resolve(PRIVATE_FOLDER, `restore-${digest.slice(0, 16)}`);
   const draft = `${copy}.partial`;
   const variables = { REMUDA_PROVIDER_DATABASE: url, REMUDA_PROVIDER_KEY_FILE: keyFile };
   return {
@@ -167,13 +167,16 @@ function nearestExisting(path: string): string {
   return existsSync(path) || dirname(path) === path ? path : nearestExisting(dirname(path));
 }
 
-/** A backup may be read-only. Its copy is writable and private. */
+/** A backup may be read-only. Its copy is writable and private, and has the file names of its new place. */
 async function copyBackup(backup: string, to: string): Promise<void> {
-  const isData = (name: string): boolean => name !== STATE_FILE && name !== PROBLEMS_FILE && !isStray(name);
+  const isData = (name: string): boolean => ![STATE_FILE, PROBLEMS_FILE].includes(plainName(name)) && !isStray(name);
   createPrivateFolder(to);
   await cp(backup, to, { recursive: true, dereference: true, filter: (path) => isData(basename(path)) });
-  for (const entry of await readdir(to, { recursive: true, withFileTypes: true }))
-    await chmod(join(entry.parentPath, entry.name), entry.isDirectory() ? 0o700 : 0o600);
+  const entries = await readdir(to, { recursive: true, withFileTypes: true });
+  for (const entry of entries) await chmod(join(entry.parentPath, entry.name), entry.isDirectory() ? 0o700 : 0o600);
+  await chmod(to, 0o700);
+  for (const { parentPath, name } of entries.filter((entry) => entry.isFile() && !isStray(entry.name)))
+    await rename(join(parentPath, name), newFile(parentPath, name));
 }
 
 /** A service could not write the files that root has created. */

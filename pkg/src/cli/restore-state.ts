@@ -7,6 +7,7 @@ import type { Entries } from "../admin/restore/tenant-record.js";
 import { isOwnKey } from "../admin/state/directory.js";
 import { jsonObject } from "../common/http.js";
 import { STATE_FOLDER } from "../node/defaults.js";
+import { newFile } from "../node/file-names.js";
 import { ignoreFolder } from "../node/private-files.js";
 import { isDatabase, stateEntries, stateStore } from "../platform/node/state.js";
 
@@ -44,7 +45,7 @@ export async function keepAside({ location, stored }: SurvivingState): Promise<s
   await mkdir(folder, { recursive: true, mode: 0o700 });
   ignoreFolder(await realpath(folder));
   await mapParallel([...stored], STATE_WRITES, ([key, value]) =>
-    writeFile(join(folder, `${key}.json`), value, { mode: 0o600, flush: true }),
+    writeFile(newFile(folder, `${key}.json`), value, { mode: 0o600, flush: true }),
   );
   return folder;
 }

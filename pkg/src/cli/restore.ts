@@ -2,12 +2,12 @@
 /** `remuda stream restore`: gathers the facts, plans, and then carries the plan out. It can be repeated. */
 import { existsSync } from "node:fs";
 import { mkdir, stat } from "node:fs/promises";
-import { join } from "node:path";
 import { checkOwnerKeys, randomHex } from "../admin/base/keys.js";
 import { planRestore, type RestorePlan } from "../admin/restore/plan.js";
 import { checkUsers } from "../admin/state/members.js";
 import { migrateEntries } from "../admin/state/migration.js";
 import type { ChainOptions, StreamUsage } from "../admin.js";
+import { storedFile } from "../node/file-names.js";
 import { isDatabase } from "../platform/node/state.js";
 import { shownUrl } from "./address.js";
 import { ROOT_FILE, readProblems, verifyBackup } from "./backup-files.js";
@@ -68,7 +68,7 @@ async function requireUnchanged(backup: string): Promise<void> {
   const [changed] = [...damaged, ...missing];
   if (changed) throw new Error(`The backup's file ${JSON.stringify(changed)} has changed. Restore another backup.`);
   if (unlisted[0]) throw new Error(`The file ${JSON.stringify(unlisted[0])} is not part of the backup. Move it out.`);
-  if (!existsSync(join(backup, ROOT_FILE))) throw new Error(`${backup} is not from \`remuda stream backup\`.`);
+  if (!existsSync(storedFile(backup, ROOT_FILE))) throw new Error(`${backup} is not from \`remuda stream backup\`.`);
 }
 
 function requireReadable(flags: Flags, { damaged }: SurvivingState, backup: Map<string, string>): void {

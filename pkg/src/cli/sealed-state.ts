@@ -5,11 +5,11 @@
  */
 import { existsSync } from "node:fs";
 import { readFile } from "node:fs/promises";
-import { join } from "node:path";
 import { gunzipSync, gzipSync } from "node:zlib";
 import { checkOwnerKeys, deriveSecret, type OwnerKeys } from "../admin/base/keys.js";
 import { concatenate } from "../common/concatenate.js";
 import { hexToBytes } from "../common/hex.js";
+import { storedFile } from "../node/file-names.js";
 
 export const STATE_FILE = "owner-state";
 
@@ -25,7 +25,7 @@ export async function sealState(entries: Map<string, string>, keys: OwnerKeys): 
 
 /** The result is empty if the backup has no state. */
 export async function readBackupState(backup: string, keys: OwnerKeys): Promise<Map<string, string>> {
-  const path = join(backup, STATE_FILE);
+  const path = storedFile(backup, STATE_FILE);
   if (!existsSync(path)) return new Map();
   const file = await readFile(path);
   if (file[0] !== VERSION) throw new Error("The backup's state needs a newer release of Remuda.");

@@ -5,6 +5,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { join } from "node:path";
 import type { Admission } from "../admin.js";
 import { accessHandler, createStream, generateOwnerKeys, readStream } from "../admin.js";
+import { storedFile } from "../node/file-names.js";
 import { syncParent } from "../node/private-files.js";
 
 type Handler = (request: Request) => Promise<Response>;
@@ -16,11 +17,11 @@ const VISITOR: Admission = { user: "developer", role: "admin", sessionId: "dev" 
 
 /** A folder without an owner, such as one of release 0.7.0, serves the provider's built-in stream. */
 export function hasOwner(data: string): boolean {
-  return existsSync(join(data, KEYS_FILE));
+  return existsSync(storedFile(data, KEYS_FILE));
 }
 
 export function createOwner(data: string): void {
-  const path = join(data, KEYS_FILE);
+  const path = storedFile(data, KEYS_FILE);
   mkdirSync(join(data, OWNER_FOLDER), { recursive: true, mode: 0o700 });
   writeFileSync(`${path}.new`, JSON.stringify(generateOwnerKeys()), { mode: 0o600, flush: true });
   renameSync(`${path}.new`, path);
@@ -63,7 +64,7 @@ export class DevAccess {
     const stream = await createStream({
       ...provider,
       name: "dev",
-      keys: JSON.parse(readFileSync(join(this.data, KEYS_FILE), "utf8")),
+      keys: JSON.parse(readFileSync(storedFile(this.data, KEYS_FILE), "utf8")),
       state: join(this.data, OWNER_FOLDER, "state"),
       class: settings.deliveryClass,
       encrypted: settings.encrypted,

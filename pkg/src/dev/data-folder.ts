@@ -2,6 +2,7 @@
 /** The files of the WebAssembly provider. Its database calls these synchronously, and syncs before it acknowledges. */
 import * as fs from "node:fs";
 import { dirname, join } from "node:path";
+import { newFile, plainName, storedFile } from "../node/file-names.js";
 import { createPrivateFolder, syncParent } from "../node/private-files.js";
 
 class DataFile {
@@ -39,11 +40,11 @@ export class DataFolder {
   constructor(private readonly path: string) {
     createPrivateFolder(path);
     // Each process announces itself before it looks, so of two that start at once at least one sees the other.
-    const own = join(path, `${process.pid}.pid`);
+    const own = newFile(path, `${process.pid}.pid`);
     fs.writeFileSync(own, "");
     process.once("exit", () => fs.rmSync(own, { force: true }));
-    for (const name of fs.readdirSync(path).filter((name) => /^\d+\.pid$/.test(name))) {
-      const pid = Number.parseInt(name, 10);
+    for (const name of fs.readdirSync(path).filter((name) => /^\d+\.pid$/.test(plainName(name)))) {
+      const pid = Number.parseInt(plainName(name), 10);
       if (pid === process.pid) continue;
       if (isRunning(pid))
         throw new Error(
@@ -55,7 +56,7 @@ export class DataFolder {
 
   /** Opens a file, private to the user. A missing file and its folders are created durably. */
   open(name: string): DataFile {
-    const path = join(this.path, name);
+    const path = storedFile(this.path, name);
     const created = fs.mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
     const fd = fs.openSync(path, fs.constants.O_RDWR | fs.constants.O_CREAT, 0o600);
     if (fs.fstatSync(fd).mode & 0o007) fs.fchmodSync(fd, 0o600);
@@ -64,16 +65,16 @@ export class DataFolder {
   }
 
   size(name: string): bigint {
-    return fs.statSync(join(this.path, name), { bigint: true, throwIfNoEntry: false })?.size ?? 0n;
+    return fs.statSync(storedFile(this.path, name), { bigint: true, throwIfNoEntry: false })?.size ?? 0n;
   }
 
   rename(from: string, to: string): void {
-    fs.renameSync(join(this.path, from), join(this.path, to));
+    fs.renameSync(storedFile(this.path, from), storedFile(this.path, to));
     syncParent(join(this.path, to));
   }
 
   remove(name: string): void {
-    const path = join(this.path, name);
+    const path = storedFile(this.path, name);
     if (!fs.existsSync(path)) return;
     fs.rmSync(path, { recursive: true });
     syncParent(path);

@@ -6,6 +6,7 @@
 import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { newFile, plainName } from "../node/file-names.js";
 import { isRunning } from "./data-folder.js";
 
 const PATIENCE_MS = 15_000;
@@ -13,7 +14,7 @@ const POLL_MS = 20;
 
 /** Records that a child of this process uses the folder. Returns a function that removes the record. */
 export function markNativeUser(folder: string, pid: number): () => void {
-  const path = join(folder, `${pid}.native`);
+  const path = newFile(folder, `${pid}.native`);
   writeFileSync(path, String(process.pid));
   return () => rmSync(path, { force: true });
 }
@@ -22,8 +23,8 @@ export function markNativeUser(folder: string, pid: number): () => void {
 export async function awaitOrphans(folder: string): Promise<void> {
   if (!existsSync(folder) || !statSync(folder).isDirectory()) return;
   const deadline = performance.now() + PATIENCE_MS;
-  for (const name of readdirSync(folder).filter((name) => /^\d+\.native$/.test(name))) {
-    const [path, pid] = [join(folder, name), Number.parseInt(name, 10)];
+  for (const name of readdirSync(folder).filter((name) => /^\d+\.native$/.test(plainName(name)))) {
+    const [path, pid] = [join(folder, name), Number.parseInt(plainName(name), 10)];
     const owner = Number(readFileSync(path, "utf8"));
     // A restarted container reuses process ids, and has no orphans.
     if (owner !== process.pid && pid !== process.pid) {

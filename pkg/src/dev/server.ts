@@ -5,8 +5,8 @@ import { existsSync } from "node:fs";
 import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import { createServer } from "node:http";
 import { type AddressInfo, createServer as createListener } from "node:net";
-import { join } from "node:path";
 import { isLoopback, jsonObject } from "../common/http.js";
+import { storedFile } from "../node/file-names.js";
 import { findProgram } from "../node/platform-package.js";
 import { createOwner, DevAccess, hasOwner } from "./access.js";
 import type { Backend, BackendOptions } from "./backend.js";
@@ -53,7 +53,7 @@ export async function startDevServer(options: DevOptions): Promise<DevServer> {
   });
   const host = `${hostname}:${(server.address() as AddressInfo).port}`;
   // Requests that arrive during the start wait for it.
-  const isNew = !existsSync(join(data, "provider.redb"));
+  const isNew = !existsSync(storedFile(data, "provider.redb"));
   const starting = startBackend(program, { host, data, arguments: options.arguments }).then(async (backend) => {
     const info = jsonObject(await backend.info());
     // The backend has locked the folder by now.

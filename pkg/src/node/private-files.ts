@@ -12,6 +12,7 @@ import {
   writeFileSync,
 } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
+import { plainName } from "./file-names.js";
 
 export const GIT_IGNORE = ".gitignore";
 
@@ -43,7 +44,8 @@ export function ignoreFolder(path: string): void {
     const names = readdirSync(path);
     if (names.includes(GIT_IGNORE)) return;
     const hasOwnName = basename(resolve(path)).startsWith(".remuda");
-    if (hasOwnName || names.every((name) => OWN_FILE.test(name))) writeFileSync(join(path, GIT_IGNORE), "*\n");
+    if (hasOwnName || names.every((name) => OWN_FILE.test(plainName(name))))
+      writeFileSync(join(path, GIT_IGNORE), "*\n");
   });
 }
 

@@ -9,6 +9,7 @@ import { accessHandler, type CreateStreamOptions, createStream, generateOwnerKey
 import sirv from "sirv";
 import { PAGES } from "./pages.js";
 import { type Programs, TOKEN } from "./programs.js";
+import { ROOT } from "./root.js";
 
 /** The options of a stream without encryption and authors. A test switches on those that it is about. */
 export const PLAIN = { encrypted: false, authors: false };
@@ -69,9 +70,12 @@ export async function startHosted(programs: Programs, kind = {}, flags: string[]
     onError: (error) => team.errors.push(error),
   });
   const [access, pages] = [getRequestListener(handler, { overrideGlobalObjects: false }), sirv(PAGES)];
+  const rustApp = sirv(join(ROOT, "tests-wasm/rust-app"), { dev: true });
   server.on("request", async (request, response) => {
     if (request.url === "/" && team.page)
       return response.writeHead(200, { "content-type": "text/html" }).end(team.page);
+    if (request.url.startsWith("/rust/"))
+      return rustApp(Object.assign(request, { url: request.url.slice(5) }), response);
     if (request.url.split("?")[0] !== "/access") return pages(request, response);
     team.requests += 1;
     if (team.delay) await team.delay;

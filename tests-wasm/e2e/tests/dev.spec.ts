@@ -23,14 +23,14 @@ for (const [name, environment] of Object.entries(ENVIRONMENTS)) {
     const dev = await programs.start([...REMUDA, "dev", "--port", "0", "--class", "standard"], undefined, env);
     await put(await programs.own(connect(dev.url)), "kept");
     const refused = async (...flags: string[]) => (await programs.run([...REMUDA, "dev", ...flags], env)).stderr;
-    expect(await refused("--port", "0")).toContain(`Process ${dev.child.pid} is using .remuda-private/.git/dev`);
+    expect(await refused("--port", "0")).toContain(`Process ${dev.child.pid} is using .remuda-private/dev`);
     expect(await refused("--port", new URL(dev.url).port)).toContain("pass --port");
     const status = async (path: string, headers = {}) =>
       (await once(get(dev.url + path, { headers }), "response"))[0].resume().statusCode;
     const statuses = [
       status("/"),
-      status("/.remuda-private/.git/dev/provider.redb"),
-      status("/%2eremuda-private/%2egit/dev/provider.redb"),
+      status("/.remuda-private/dev/.env.provider.redb"),
+      status("/%2eremuda-private/dev/%2eenv.provider.redb"),
       status("/", { host: "other.example" }),
     ];
     expect(await Promise.all(statuses)).toEqual([200, 404, 404, 403]);
@@ -78,7 +78,7 @@ for (const [name, environment] of Object.entries(ENVIRONMENTS)) {
     await dev.end("SIGTERM");
     expect(dev.child.exitCode).toBe(0);
     expect(dev.output).toContain(
-      `remuda dev listening on ${dev.url}\nIt serves an encrypted fast stream from .remuda-private/.git/dev. Press Ctrl-C to stop.\n`,
+      `remuda dev listening on ${dev.url}\nIt serves an encrypted fast stream from .remuda-private/dev. Press Ctrl-C to stop.\n`,
     );
   });
 }

@@ -26,7 +26,7 @@ const isListening = (url: string): Promise<boolean> =>
 
 const nativePid = ({ folder }: Programs): number =>
   Number.parseInt(
-    readdirSync(join(folder, ".remuda-private/.git/dev")).find((name) => name.endsWith(".native")),
+    readdirSync(join(folder, ".remuda-private/dev")).find((name) => name.endsWith(".native")),
     10,
   );
 

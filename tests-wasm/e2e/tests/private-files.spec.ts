@@ -62,19 +62,19 @@ for (const kind of ["dev", "host"])
   test(`a project that runs remuda ${kind} exposes only its page`, async ({ programs }) => {
     const { remuda, run, start, files, staged, served, cwd } = await project(programs);
     await remuda("keygen");
-    await start(kind);
+    const { url } = await start(kind);
+    if (kind === "dev") await (await connect(url, { storage: { path: join(cwd, ".remuda-private/bot") } })).close();
     if (kind === "host") {
       await remuda("stream create team");
       await remuda("stream backup");
       const { folder } = JSON.parse(await remuda("stream backup-owner copies"));
       await remuda(`stream verify-backup ${folder}`);
-      for (const name of [".env.keys.json", ".git/state"])
-        rmSync(join(cwd, ".remuda-private", name), { recursive: true });
+      for (const name of [".env.keys.json", "state"]) rmSync(join(cwd, ".remuda-private", name), { recursive: true });
       await run("sh", "-c", `cp -Rp ${folder}/.remuda-* .`);
       expect(await remuda("stream list")).toContain("team");
-      expect(files().join()).toMatch(/backups\/backup-\d+\/provider\.redb/);
+      expect(files().join()).toMatch(/backups\/backup-\d+\/\.env\.provider\.redb/);
     }
-    expect(files()).toContain(`.remuda-private/.git/${kind}/provider.redb`);
+    expect(files()).toContain(`.remuda-private/${kind}/.env.provider.redb`);
     expect(await staged()).toEqual([PAGE]);
     // The list of a backup's checksums is no secret.
     expect((await served()).filter((path) => !/^copies\/owner-\d+\/SHA256SUMS$/.test(path))).toEqual([PAGE]);
@@ -126,20 +126,67 @@ test("a project of release 0.7.0 goes on with its files, and git ignores them", 
   expect(await remuda("stream list --state .remuda-state")).toContain("team");
 });
 
-test("after the manual's move, a project of release 0.7.0 has its streams and exposes only its page", async ({
+const EARLIER_PLACES = {
+  "0.7.0": { keys: ".remuda-keys.json", prefix: ".remuda-" },
+  "0.8.0": { keys: ".remuda-private/.env.keys.json", prefix: ".remuda-private/.git/" },
+};
+
+/** A project whose owner has created the stream `team`. Without a release, it has today's places. */
+async function hostedProject(programs: Programs, release?: string) {
+  const made = await project(programs);
+  const { remuda, start, cwd } = made;
+  const { keys, prefix } = EARLIER_PLACES[release] ?? {};
+  if (prefix) mkdirSync(join(cwd, `${prefix}state`), { recursive: true });
+  await remuda(keys ? `keygen --out ${keys}` : "keygen");
+  const provider = await start("host", ...(prefix ? ["--data", `${prefix}host`, "--backups", "backups"] : []));
+  await remuda("stream create team");
+  await remuda("stream remove-member team bob --force");
+  const { folder: backup } = JSON.parse(await remuda("stream backup"));
+  await provider.end();
+  return { ...made, backup };
+}
+
+/** Replaces the project's private folder by a copy that leaves out the files of version control. */
+const COPY =
+  "tar -cf - --exclude-vcs .remuda-private > copy.tar && rm -r .remuda-private && tar -xf copy.tar && rm copy.tar";
+
+for (const release of Object.keys(EARLIER_PLACES))
+  test(`after the manual's move, a project of release ${release} has its streams and exposes only its page`, async ({
+    programs,
+  }) => {
+    const { remuda, run, start, staged, served } = await hostedProject(programs, release);
+    const manual = readFileSync(join(ROOT, "pkg/docs/start/install.md"), "utf8");
+    await run("sh", "-ec", /### Files of earlier releases.*?```console\n(.*?)```/s.exec(manual)[1]);
+    await run("sh", "-ec", `rm -r backups; ${COPY}`);
+    await start("host");
+    expect(await remuda("stream show team")).toContain("streamId");
+    expect([await staged(), await served()]).toEqual([[PAGE], [PAGE]]);
+  });
+
+test("a copy of a new project without version control has its data and its backup", async ({ programs }) => {
+  const { remuda, run, start, staged, served, backup } = await hostedProject(programs);
+  await run("sh", "-ec", COPY);
+  await remuda(`stream verify-backup ${backup}`);
+  await start("host");
+  expect(await remuda("stream show team")).toContain("bob");
+  expect([await staged(), await served()]).toEqual([[PAGE], [PAGE]]);
+});
+
+test("such a copy of a project of release 0.8.0 refuses to start, until its backup is restored", async ({
   programs,
 }) => {
-  const { remuda, run, start, staged, served, cwd } = await project(programs);
-  const host = ["host", "--data", ".remuda-host", "--backups", ".remuda-backups"];
-  writeFileSync(join(cwd, ".remuda-keys.json"), JSON.stringify(generateOwnerKeys()));
-  const earlier = await start(...host);
-  await remuda("stream create team");
-  await remuda("stream backup");
-  await earlier.end();
+  const { remuda, run, start, served, backup } = await hostedProject(programs, "0.8.0");
+  await run("sh", "-ec", COPY);
+  const empty = await start("host");
+  await expect(remuda("stream create team")).rejects.toThrow(
+    /state is missing.*was in \.remuda-private\/\.git\/state/s,
+  );
+  await empty.end();
 
-  const manual = readFileSync(join(ROOT, "pkg/docs/start/install.md"), "utf8");
-  await run("sh", "-ec", /### Files of release 0\.7\.0.*?```console\n(.*?)```/s.exec(manual)[1]);
+  await remuda(`stream restore ${backup} --data .remuda-private/host --yes`);
+  await run("rm", "-r", "backups");
   await start("host");
-  expect(await remuda("stream show team")).toContain("streamId");
-  expect([await staged(), await served()]).toEqual([[PAGE], [PAGE]]);
+  await remuda("stream create team");
+  expect(await remuda("stream show team")).toContain("bob");
+  expect(await served()).toEqual([PAGE]);
 });

@@ -74,6 +74,7 @@ export class NodeProcess {
       packageUrl: `${pathToFileURL(PACKAGE)}/`,
       process: Object.create(process, {
         env: { value: {} },
+        cwd: { value: () => this.cwd },
         exit: { value: () => realm.end() },
         getBuiltinModule: { value: (name: string) => (name === "node:async_hooks" ? hooks : realRequire(name)) },
       }),

@@ -6,6 +6,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use anyhow::{Context, Result};
 use prost::Message;
 use redb::{Database, ReadableTable, TableDefinition};
+use remuda_store::embedded::stored_file;
 use remuda_store::Engine;
 use remuda_streaming::proto::ServerEnvelope;
 
@@ -24,7 +25,7 @@ pub(super) struct Journal {
 impl Journal {
     /// Opens the journal in `folder`, and returns its envelopes in order.
     pub fn open(folder: &Path) -> Result<(Self, Vec<ServerEnvelope>)> {
-        let mut journal = Self { path: folder.join(FILE), database: None };
+        let mut journal = Self { path: stored_file(&folder.join(FILE))?, database: None };
         let mut envelopes = Vec::new();
         if journal.path.exists() {
             let transaction = journal.database()?.begin_write()?;

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result};
 use redb::{Database, ReadableTable, TableDefinition};
 use remuda_provider::feeds::call::Account;
+use remuda_store::embedded::stored_file;
 
 const FILE: &str = "watchtower.redb";
 /// The fields of a [`Transaction`], in order.
@@ -32,7 +33,7 @@ pub(super) struct Journal {
 impl Journal {
     /// Opens the journal in `folder`, and passes its transactions to `replay` in order.
     pub fn open(folder: &Path, mut replay: impl FnMut(Transaction<'_>)) -> Result<Self> {
-        let mut journal = Self { path: folder.join(FILE), database: None };
+        let mut journal = Self { path: stored_file(&folder.join(FILE))?, database: None };
         if journal.path.exists() {
             let transaction = journal.database()?.begin_write()?;
             for row in transaction.open_table(TRANSACTIONS)?.iter()? {

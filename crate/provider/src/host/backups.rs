@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
 use remuda_broker::clock::Clock;
-use remuda_store::embedded::{DataFolder, Directory, Volume};
+use remuda_store::embedded::{stored_file, DataFolder, Directory, Volume};
 use remuda_store::Catalog;
 use sha2::{Digest, Sha256};
 
@@ -65,11 +65,13 @@ impl Backups for BackupFolder {
 
 /// Marks a data folder that is a backup which nothing has opened yet. Releases up to 0.5.0 did not mark their backups.
 pub(super) fn mark_if_backup(folder: &Path) -> Result<()> {
-    if !folder.join(CHECKSUMS).is_file() || !folder.join(ROOT).is_file() {
+    let (list, root) = (stored_file(&folder.join(CHECKSUMS))?, stored_file(&folder.join(ROOT))?);
+    if !list.is_file() || !root.is_file() {
         return Ok(());
     }
-    let line = checksum_line(&folder.join(ROOT), ROOT).context(ROOT)?;
-    if String::from_utf8_lossy(&fs::read(folder.join(CHECKSUMS)).context(CHECKSUMS)?).contains(&line) {
+    // A restore may have renamed the file, so only its checksum is compared.
+    let checksum = checksum(&root).context(ROOT)?;
+    if String::from_utf8_lossy(&fs::read(list).context(CHECKSUMS)?).contains(&checksum) {
         mark_backup(&DataFolder::new(Directory::new(folder))).context("cannot open the data folder")?;
     }
     Ok(())
@@ -82,7 +84,7 @@ fn write_checksums(folder: &Path) -> io::Result<()> {
 }
 
 fn write_file(path: &Path, bytes: &[u8]) -> io::Result<()> {
-    let mut file = File::create_new(path)?;
+    let mut file = File::create_new(stored_file(path)?)?;
     file.write_all(bytes)?;
     file.sync_all()
 }
@@ -95,17 +97,17 @@ fn list_checksums(folder: &Path, prefix: &str, lines: &mut Vec<String>) -> io::R
             list_checksums(&entry.path(), &format!("{name}/"), lines)?;
             continue;
         }
-        lines.push(checksum_line(&entry.path(), &name)?);
+        lines.push(format!("{}  {name}\n", checksum(&entry.path())?));
     }
     Ok(())
 }
 
-fn checksum_line(path: &Path, name: &str) -> io::Result<String> {
+fn checksum(path: &Path) -> io::Result<String> {
     let (mut reader, mut hash) = (BufReader::with_capacity(1 << 20, File::open(path)?), Sha256::new());
     while let chunk @ [_, ..] = reader.fill_buf()? {
         hash.update(chunk);
         let length = chunk.len();
         reader.consume(length);
     }
-    Ok(format!("{}  {name}\n", hex::encode(hash.finalize())))
+    Ok(hex::encode(hash.finalize()))
 }

@@ -11,7 +11,7 @@ use std::sync::Arc;
 use anyhow::{bail, ensure, Context, Result};
 use remuda_broker::signer::random32;
 use remuda_broker::table::Table;
-use remuda_store::embedded::{DataFolder, Directory};
+use remuda_store::embedded::{stored_file, DataFolder, Directory};
 use remuda_store::{Catalog, Engine, Store};
 use remuda_wire::Bytes32;
 use sha2::{Digest, Sha256};
@@ -31,7 +31,7 @@ const COPIED: Table<String, Bytes32> = Table::new("imported");
 /// Copies what an earlier attempt has not. It writes the folder's key to `key_file`, unless that exists.
 pub(super) fn run(path: &Path, key_file: Option<&Path>, database: &dyn Catalog) -> Result<()> {
     ensure!(
-        path.join("provider.redb").try_exists()?,
+        stored_file(&path.join("provider.redb"))?.try_exists()?,
         "{} is not a data folder: it has no provider.redb.",
         path.display()
     );

@@ -5,6 +5,7 @@ use std::io::{Error, ErrorKind, Result};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use super::file_names::stored_file;
 use super::volume::{File, Volume};
 
 /// The files below one folder.
@@ -34,23 +35,24 @@ impl Directory {
 
 impl Volume for Directory {
     fn open(&self, path: &str) -> Result<Arc<dyn File>> {
-        let path = self.0.join(path);
+        let path = stored_file(&self.0.join(path))?;
         let file = open_private(&path).map_err(|error| at(&path, &error))?;
         Ok(Arc::new(LocalFile(file)))
     }
 
     fn size(&self, path: &str) -> Result<u64> {
-        let path = self.0.join(path);
+        let path = stored_file(&self.0.join(path))?;
         or_missing(fs::metadata(&path).map(|metadata| metadata.len())).map_err(|error| at(&path, &error))
     }
 
     fn rename(&self, from: &str, to: &str) -> Result<()> {
-        let to = self.0.join(to);
-        fs::rename(self.0.join(from), &to).and_then(|()| sync_parent(&to)).map_err(|error| at(&to, &error))
+        let from = stored_file(&self.0.join(from))?;
+        let to = if from.is_dir() { self.0.join(to) } else { stored_file(&self.0.join(to))? };
+        fs::rename(from, &to).and_then(|()| sync_parent(&to)).map_err(|error| at(&to, &error))
     }
 
     fn remove(&self, path: &str) -> Result<()> {
-        let path = self.0.join(path);
+        let path = stored_file(&self.0.join(path))?;
         let removed = if path.is_dir() { fs::remove_dir_all(&path) } else { fs::remove_file(&path) };
         or_missing(removed.and_then(|()| sync_parent(&path))).map_err(|error| at(&path, &error))
     }

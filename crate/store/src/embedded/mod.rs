@@ -12,6 +12,8 @@ mod database;
 #[cfg(not(target_arch = "wasm32"))]
 mod directory;
 mod engine;
+#[cfg(not(target_arch = "wasm32"))]
+mod file_names;
 mod legacy;
 mod volume;
 mod wal;
@@ -20,6 +22,8 @@ use std::sync::Arc;
 
 #[cfg(not(target_arch = "wasm32"))]
 pub use directory::Directory;
+#[cfg(not(target_arch = "wasm32"))]
+pub use file_names::stored_file;
 pub use volume::{File, Volume};
 
 use self::engine::RedbEngine;

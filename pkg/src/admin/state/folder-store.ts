@@ -1,8 +1,10 @@
 /// <reference types="node" />
 /** Stream state in a folder, shared safely by servers and the command line. */
+import { existsSync, opendirSync } from "node:fs";
 import { mkdir, open, readdir, readFile, realpath, rename, rm, rmdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { lockFile } from "../../node/file-lock.js";
+import { plainName, storedFile, UNSERVED_PREFIX } from "../../node/file-names.js";
 import { ignoreFolder } from "../../node/private-files.js";
 import { adminError } from "../base/error.js";
 import type { StateStore } from "./state.js";
@@ -12,8 +14,8 @@ const LOCK_WAIT_MS = 80_000;
 const MAX_PASSES = 4;
 
 export function folderStore(folder: string): Required<Omit<StateStore, "set">> {
-  const file = (key: string): string => join(folder, `${key}.json`);
-  const get = (key: string): Promise<string | null> => readFile(file(key), "utf8").catch(ifMissing(null));
+  const file = (key: string): string => storedFile(folder, `${key}.json`);
+  const get = async (key: string): Promise<string | null> => readFile(file(key), "utf8").catch(ifMissing(null));
   let isIgnored = false;
   async function createFolder(): Promise<void> {
     const isNew = await mkdir(folder, { recursive: true });
@@ -28,7 +30,7 @@ export function folderStore(folder: string): Required<Omit<StateStore, "set">> {
      */
     async compareAndSet(key, expected, value) {
       // A folder of their own spares each write a listing of every key.
-      const [drafts, draft] = [`${file(key)}.drafts`, crypto.randomUUID()];
+      const [drafts, draft] = [join(folder, `${key}.json.drafts`), UNSERVED_PREFIX + crypto.randomUUID()];
       const remove = (name: string): Promise<void> => rm(join(drafts, name), { force: true });
       const write = async (): Promise<boolean> => {
         await mkdir(drafts, { recursive: true });
@@ -52,7 +54,7 @@ export function folderStore(folder: string): Required<Omit<StateStore, "set">> {
     },
     async lock(key, task) {
       const lock = await createFolder()
-        .then(() => lockFile(file(key), LOCK_WAIT_MS))
+        .then(() => lockFile(join(folder, `${key}.json`), LOCK_WAIT_MS))
         .catch((thrown: unknown) => Promise.reject(adminError("admin/state", String(thrown), thrown)));
       try {
         // No write depends on the lock, so a task that has lost it continues.
@@ -67,10 +69,24 @@ export function folderStore(folder: string): Required<Omit<StateStore, "set">> {
 /** The keys that a folder has values for. */
 export async function folderKeys(folder: string): Promise<string[]> {
   const names = await readdir(folder).catch(ifMissing([]));
-  // On some disks, macOS adds a file `._NAME` beside each file.
-  return names
-    .filter((name) => name.endsWith(".json") && !name.startsWith("._"))
-    .map((name) => name.slice(0, -".json".length));
+  return names.filter(isEntry).map((name) => plainName(name).slice(0, -".json".length));
+}
+
+/** Whether a folder has a value for any key. It stops at the first one, because a state can have very many. */
+export function hasEntries(folder: string): boolean {
+  if (!existsSync(folder)) return false;
+  const listing = opendirSync(folder);
+  try {
+    for (let file = listing.readSync(); file; file = listing.readSync()) if (isEntry(file.name)) return true;
+    return false;
+  } finally {
+    listing.closeSync();
+  }
+}
+
+/** On some disks, macOS adds a file `._NAME` beside each file. */
+function isEntry(name: string): boolean {
+  return name.endsWith(".json") && !name.startsWith("._");
 }
 
 /** Every key and its value. It reads again until two passes agree, so that entries which refer to each other fit. */
@@ -79,7 +95,7 @@ export async function folderEntries(folder: string): Promise<Map<string, string>
   for (let [pass, hasChanged] = [0, true]; hasChanged && pass < MAX_PASSES; pass++) {
     hasChanged = false;
     for (const key of await folderKeys(folder)) {
-      const value = await readFile(join(folder, `${key}.json`), "utf8");
+      const value = await readFile(storedFile(folder, `${key}.json`), "utf8");
       hasChanged ||= entries.get(key) !== value;
       entries.set(key, value);
     }

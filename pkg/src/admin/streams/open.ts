@@ -146,6 +146,7 @@ export async function openStream(
   const known = "streamId" in options ? undefined : await knownStream(owner, options);
   // The first answer for a stream is pinned, so it must fit what the name has stood for.
   if (known && !state.facts) requireKind(known, stream);
+  if (upgrades) platform.recordState({ ...options, keys: checkOwnerKeys(options.keys) });
   return open(owner, stream, opening(options, upgrades), known?.streamId === owner.streamId);
 }
 
@@ -162,6 +163,8 @@ export async function createStream(
 ): Promise<StreamAdmin> {
   const startedAtMs = set?.startedAtMs ?? Date.now();
   const how = opening(options, true, { config: options?.config, startedAtMs, set });
+  const project = { ...options, keys: checkOwnerKeys(options.keys) };
+  platform.requireState(project);
   let owner = await findOwner(platform, options);
   const latest = await findElsewhere(owner, options.name);
   if (latest?.state.life.phase === "deleted" || (await owner.state.load()).life.phase === "deleted")
@@ -180,7 +183,9 @@ export async function createStream(
     startedAtMs,
   });
   if (known && isKnown) requireKind(known, stream);
-  return open(owner, stream, { ...how, expectsEncryption: kind.encrypted !== false }, isKnown);
+  const admin = await open(owner, stream, { ...how, expectsEncryption: kind.encrypted !== false }, isKnown);
+  platform.recordState(project);
+  return admin;
 }
 
 /** A tenant's stream at another provider is the same tenant, so an omitted option stays as it is. */

@@ -86,6 +86,8 @@ export function streamSet(platform: Platform, given: StreamSetOptions): StreamSe
   const address = keys.owner;
   if (typeof store?.compareAndSet !== "function")
     throw invalid("state", "a string, or an object with `get` and `compareAndSet`", options.state);
+  platform.requireState({ ...options, keys });
+  platform.recordState({ ...options, keys });
   const [state, startedAtMs] = [new SetState(new Directory(store, address)), Date.now()];
   /** Least recently used first. */
   const streams = new Map<string, Promise<StreamAdmin>>();

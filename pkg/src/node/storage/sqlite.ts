@@ -2,10 +2,10 @@
 /** Finds the optional SQLite driver, and opens files with the settings that durability needs. */
 
 import { closeSync, openSync } from "node:fs";
-import { join } from "node:path";
 import type Sqlite from "better-sqlite3";
 import { RemudaError } from "../../common/error.js";
 import { hasCode } from "../../common/failure.js";
+import { storedFile } from "../file-names.js";
 import { requireBases, requireFrom } from "../require.js";
 
 const DRIVER = "better-sqlite3";
@@ -66,7 +66,7 @@ function major(version: string): number {
 
 /** Opens a file that only its owner may read. SQLite gives its side files the same mode. */
 export function openPrivate({ folder, driver }: Location, name: string, options: Sqlite.Options = {}): Sqlite.Database {
-  const path = join(folder, name);
+  const path = storedFile(folder, name);
   try {
     // An existing file must not be opened here: closing it would release this process's locks on it.
     closeSync(openSync(path, "wx", 0o600));

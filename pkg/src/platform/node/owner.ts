@@ -6,6 +6,8 @@ import { invalid } from "../../common/arguments.js";
 import { jsonObject } from "../../common/http.js";
 import { defaultKeyFile, defaultState, defaultToken, defaultUrl, readText } from "../../node/defaults.js";
 
+export { recordState, requireState } from "./state-record.js";
+
 export function withOwnerDefaults<T extends Partial<OwnerOptions>>(options: T): T & OwnerOptions {
   // The operator token is for Remuda's provider. The node of a real chain must not get it.
   const token = options.token ?? (options.submit ? undefined : defaultToken());
