@@ -88,3 +88,22 @@ test.each([
   await expect(end()).rejects.toThrow(SessionEnded);
   expect(await keys(database)).toEqual(["ended/first", "row"]);
 });
+
+test("an engine that commits past a failed request gets no early commit", async () => {
+  const profile = { indexedDB: new IDBFactory(), IDBKeyRange } as Profile;
+  const { commit } = IDBTransaction.prototype;
+  vi.spyOn(IDBTransaction.prototype, "commit").mockImplementation(function (this: IDBTransaction) {
+    // As in Firefox, a failure no longer aborts the transaction.
+    this.addEventListener("error", (event) => event.preventDefault(), { capture: true });
+    this.abort = () => undefined;
+    commit.call(this);
+  });
+  const database = new Database("firefox", "rows", profile);
+  const end = () => database.transact("readwrite", (store) => store.delete("row"), { ends: ["first"] });
+  await end();
+  await put(database, "row");
+  await expect(end()).rejects.toThrow(SessionEnded);
+  const late = database.transact("readwrite", (store) => store.put(1, "late"), { sessions: ["first"] });
+  await expect(late).rejects.toThrow(SessionEnded);
+  expect(await keys(database)).toEqual(["ended/first", "row"]);
+});

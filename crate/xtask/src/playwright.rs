@@ -51,7 +51,7 @@ pub fn e2e(workspace: &Workspace, setup: &Setup, selection: &Selection, tally: &
     pages::build_pages(workspace, setup, selection.modules())?;
     let mut command = script(workspace, setup, selection, "test")?;
     let is_named = |name: &str| selection.filters.iter().any(|filter| filter.contains(name));
-    let names_rust = ["example", "release", "rust"].into_iter().any(is_named);
+    let names_rust = ["example", "release", "rust", "sign-out"].into_iter().any(is_named);
     if selection.full || names_rust || selection.is_default_tier() {
         test_app(workspace, setup, Build::Dev)?;
         set_wasm_tools(&mut command, workspace, setup)?;

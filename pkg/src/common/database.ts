@@ -1,4 +1,5 @@
 /** An IndexedDB database with one main object store. It replaces a dead connection, and limits every wait. */
+import { mayCommitEarly, testEngine } from "./early-commit.js";
 import type { Profile } from "./profile.js";
 import { checkByAdding, checkByReading, type Guard, SessionEnded } from "./tombstone.js";
 
@@ -83,6 +84,8 @@ export class Database {
           if (isOver) return;
           const [main = "", ...others] = [this.store].flat();
           const existing = others.filter((name) => Array.from(connection.objectStoreNames).includes(name));
+          const { indexedDB } = this.profile;
+          testEngine(indexedDB, connection, main);
           transaction = connection.transaction([main, ...existing], mode, { durability: "strict" });
           // Firefox would report a refused request to the page as an uncaught error.
           transaction.onerror = (event) => event.stopPropagation();
@@ -103,7 +106,7 @@ export class Database {
           };
           transaction.oncomplete = complete;
           // Otherwise the commit needs another turn of this page. It may be unloading, or showing a dialog while other tabs wait.
-          if (!isFull) transaction.commit();
+          if (mode === "readonly" || (!isFull && mayCommitEarly(indexedDB))) transaction.commit();
         };
         opening.then(run).catch(fail);
       });

@@ -20,7 +20,7 @@ export function tombstone(id: string): string {
 
 /**
  * Adding a key fails if it exists, and that aborts the transaction. The check therefore needs no answer,
- * and the page can commit at once.
+ * and the page can commit at once where `early-commit.ts` allows that.
  */
 export function checkByAdding(store: IDBObjectStore, { sessions = [], ends = [] }: Guard, refuse: () => void): void {
   for (const id of [...sessions, ...ends]) {

@@ -192,6 +192,8 @@ test("a device does not bring a deleted document to a recovered stream", async (
   const team = await start(world);
   const ben = await visit(team.device("ben").open());
   await Promise.all([ben.open("plan").type(SECRET).whenDurable(), ben.open("menu").type("Soup").whenDurable()]);
+  // Until the device has stored that the edit is durable, it counts as unsent, and stays for the user to copy.
+  await world.sleep(1_000);
   await ben.tab.close();
   await team.admin.deleteDocument("plan");
   await recover(team);
