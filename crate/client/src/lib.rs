@@ -22,6 +22,7 @@ mod catch_up;
 mod chain_quorum;
 mod command;
 mod demand;
+mod denial;
 mod durable_receipts;
 mod earlier;
 mod engine;

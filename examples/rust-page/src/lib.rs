@@ -44,7 +44,8 @@ fn App() -> impl IntoView {
         Ok(())
     });
     let needs_sign_in = Memo::new(move |_| {
-        matches!(alert.0.get().map(|it| it.kind()), Some(ErrorKind::SignedOut | ErrorKind::AccessDenied))
+        let kind = alert.0.get().filter(|it| !it.is_forbidden()).map(|it| it.kind());
+        matches!(kind, Some(ErrorKind::SignedOut | ErrorKind::AccessDenied))
     });
     let problem = move || {
         alert.0.get().map(|failure| {

@@ -61,11 +61,11 @@ export class AccessCache {
   }
 
   /** Stores a removal or a deletion, so that it still holds at an offline start. A 401 only asks for a sign-in. */
-  async noteRefusal({ code, cause }: RemudaError): Promise<void> {
-    const isForbidden = code === "client/access-denied" && (cause as Response | undefined)?.status === 403;
-    if (!isForbidden && code !== "client/stream-deleted") return;
+  async noteRefusal({ code, reason }: RemudaError): Promise<void> {
+    if (reason !== "forbidden" && code !== "client/stream-deleted") return;
     const current = await this.get("current");
-    if (current) await this.put("current", { ...current, refusal: code });
+    const refusal = reason ? "client/access-denied" : "client/stream-deleted";
+    if (current) await this.put("current", { ...current, refusal });
   }
 
   /** Whether `migration/` has converted all that earlier releases stored for this user and endpoint. */

@@ -4,6 +4,7 @@ import { RemudaError } from "../common/error.js";
 import { isLoopback } from "../common/http.js";
 import { requestedPauseMs } from "../common/retry-after.js";
 import { credentialOf, hasToken } from "./credential.js";
+import { accessDenied } from "./denial.js";
 import { issuedAtMs } from "./own-grant.js";
 import { placeOf, post, type Reply, redirectRefusal } from "./post.js";
 import type { Rules } from "./rules.js";
@@ -128,7 +129,7 @@ function errorOf({ kind, wrongMember }: ReplyVerdict, url: URL, reply: Reply): R
       return redirectRefusal(url, reply.outcome);
     case "signed-out":
     case "forbidden":
-      return RemudaError.client("client/access-denied", details, refusal);
+      return accessDenied(kind, details, refusal);
     case "deleted":
       refusal.deletedStream = body?.deletedStream;
       return RemudaError.client("client/stream-deleted", placeOf(url), refusal);

@@ -5,6 +5,7 @@ import { RemudaError } from "../common/error.js";
 import { endsWithin } from "../common/scheduling.js";
 import type { AccessCache } from "./cache.js";
 import { credentialOf, hasToken } from "./credential.js";
+import { accessDenied } from "./denial.js";
 import { hasFailedOther, requestAccess, retryAfterMs, TIMEOUT_MS } from "./endpoint.js";
 import { admit } from "./first-rules.js";
 import { HIDDEN_TARGET } from "./post.js";
@@ -80,7 +81,9 @@ export async function firstAnswer(
     if (stored && stored.owner !== "foreign") await Promise.allSettled([cache?.noteRefusal(error)]);
     const plan = planStart(replyOf(error), stored, unconfirmed);
     if (cached?.refusal && plan === "stored-refusal")
-      throw RemudaError.client(cached.refusal, "at the last visit", error);
+      throw cached.refusal === "client/access-denied"
+        ? accessDenied("forbidden", "at the last visit", error)
+        : RemudaError.client(cached.refusal, "at the last visit", error);
     if (!cached || !usesCache(plan)) return withinRate(asked, ask, options);
     noteDate(cached, error);
     return { answer: cached, plan };

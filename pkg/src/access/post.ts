@@ -1,10 +1,12 @@
 /** One POST to a route of the application's server. */
+
 import type { AccessReply } from "../cbqs/access-rules.js";
 import { abortable } from "../common/abort.js";
 import { describe } from "../common/common-error.js";
 import { RemudaError } from "../common/error.js";
 import { bearer, isRedirect, jsonObject, readBounded } from "../common/http.js";
 import { pacedFetch } from "../common/retry-after.js";
+import { accessDenied } from "./denial.js";
 import type { AccessOptions } from "./types.js";
 
 /** The time limit of the request that tells a hidden redirect from a failed network. */
@@ -107,5 +109,5 @@ async function fetchDirectly(url: URL, init: RequestInit, maxBytes: number): Pro
 /** It has no `Response` as its cause, because a 403 of the target does not say that the user is forbidden. */
 export function redirectRefusal(url: URL, outcome: string, cause?: string): RemudaError {
   const details = `${placeOf(url)} redirects, probably to a sign-in page (${outcome}); a maintenance page needs the status 503`;
-  return RemudaError.client("client/access-denied", details, cause);
+  return accessDenied("signed-out", details, cause);
 }

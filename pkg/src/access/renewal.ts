@@ -38,18 +38,18 @@ export async function storeAnswer(cache: AccessCache, answer: AccessAnswer, rule
   if (!stored || (await rules.admit(stored, answer)) !== "rolled-back") await cache.put("current", answer);
 }
 
-function isFinal({ code, cause }: RemudaError): boolean {
-  return FINAL.includes(code) || (code === "client/access-denied" && (cause as Response | undefined)?.status === 403);
+function isFinal({ code, reason }: RemudaError): boolean {
+  return FINAL.includes(code) || reason === "forbidden";
 }
 
-function isSignedOut(error: RemudaError): boolean {
-  return error.code === "client/access-denied" && !isFinal(error);
+function isSignedOut({ reason }: RemudaError): boolean {
+  return reason === "signed-out";
 }
 
 /** Whether another token may do better. A token function that fails has the code of a failed network. */
 function isTokenFault(error: RemudaError): boolean {
   if (error.code === "client/access-unreachable") return !(error.cause instanceof Response);
-  return error.code === "client/access-denied" && !isFinal(error) && retryAfterMs(error) === 0;
+  return isSignedOut(error) && retryAfterMs(error) === 0;
 }
 
 /** While a leader's renewal fails, a tab whose token still works takes over. */

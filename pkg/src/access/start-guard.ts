@@ -7,7 +7,7 @@ import { untilAborted } from "../runtime/locks.js";
 import type { Sessions } from "../runtime/sign-out/sessions.js";
 import { setLastUser } from "./cache.js";
 import { credentialOf } from "./credential.js";
-import { type Refusal, refusedUser } from "./endpoint.js";
+import { refusedUser } from "./endpoint.js";
 import { storeOf, userOf } from "./opener.js";
 import { hasClient, pageUser, setPageUser } from "./page-user.js";
 import type { LastVisit } from "./start.js";
@@ -122,11 +122,10 @@ export class StartGuard {
     if (!last || last.user === this.keyName || this.#end.signal.aborted) return;
     if (hasClient(this.database) && !isUnconfirmed) return;
     const isDenied = error?.code === "client/access-denied";
-    const refusal = isDenied ? (error.cause as Refusal | undefined) : undefined;
     const subject = await this.#subject;
     const hasLastToken = subject && subject === last.answer?.credential?.[1];
     const named = refusedUser(error) ?? (hasLastToken ? last.user : undefined);
-    const isForbidden = refusal?.status === 403;
+    const isForbidden = error?.reason === "forbidden";
     const [, earlier = null] = pageUser(this.database) ?? [];
     if (named) this.setPageUser(named);
     // Somebody is signed in, who may not be the user of this tab's earlier page.

@@ -3,6 +3,7 @@ import { abortable } from "../common/abort.js";
 import { invalid } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
 import { secureUrl } from "../common/http.js";
+import { accessDenied } from "./denial.js";
 import { classifyRedirect } from "./first-rules.js";
 import { post, redirectRefusal } from "./post.js";
 import { checkMarks, MAX_BODY_BYTES, MAX_MARKS, type ReadMark, type UnreadState } from "./read-marks.js";
@@ -46,7 +47,8 @@ async function ask(url: URL, marks: ReadMark[], options: UnreadOptions): Promise
   if (redirected) throw RemudaError.client("client/access-unreachable", details, response);
   const { status, ok } = response;
   if (ok && Array.isArray(body?.states)) return body.states;
-  if (status === 401 || status === 403) throw RemudaError.client("client/access-denied", details, response);
+  if (status === 401) throw accessDenied("signed-out", details, response);
+  if (status === 403) throw accessDenied("forbidden", details, response);
   if (status >= 500 || status === 408 || status === 429)
     throw RemudaError.client("client/access-unreachable", details, response);
   throw RemudaError.client("client/access-invalid", `${details}; this URL must serve \`unreadHandler\``, response);

@@ -4,6 +4,7 @@ export type { AuthorCertificate, AuthorFields, AuthorsAnswer, Authorship } from 
 export type { MemberKey, WrappedMemberKey } from "../keys/agreement.js";
 export { DeadLetter } from "../cbqs/dead-letter.js";
 export { RemudaError } from "../common/error.js";
+export type { DenialReason } from "../common/failure.js";
 export type { ClientCode, ErrorCode, KnownError, RemedyOf } from "../common/error.js";
 export type { ConsumeOptions } from "../cbqs/consume.js";
 export type { ErasedItem, ErasureOrderItem } from "../cbqs/erasure-types.js";

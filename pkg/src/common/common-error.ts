@@ -1,5 +1,5 @@
 import type { FailureCode, Verdicts } from "./codes.js";
-import type { Failure, Remedy } from "./failure.js";
+import type { DenialReason, Failure, Remedy } from "./failure.js";
 
 const CRASHES = {
   "client/trap": ["retry", "The WebAssembly code crashed. Try again, and report it if it repeats."],
@@ -37,6 +37,9 @@ export type KnownError = {
   [Code in ErrorCode]: CommonError & { readonly code: Code; readonly remedy: RemedyOf<Code> };
 }[ErrorCode];
 
+/** The `rule` of `client/access-denied`. It carries the reason through Rust, whose `Failure` has no field for one. */
+export const DENIAL_RULES = { "signed-out": "RFC 9110 §15.5.2", forbidden: "RFC 9110 §15.5.4" } as const;
+
 /** An error as a structured clone. */
 export interface ErrorData {
   code: string;
@@ -62,6 +65,8 @@ export class BaseError extends Error {
   readonly details?: string;
   /** An audit file with the answer that failed verification. */
   declare readonly evidence?: Uint8Array<ArrayBuffer>;
+  /** Only with `client/access-denied`. A sign-in helps with `signed-out`, and not with `forbidden`. */
+  declare readonly reason?: DenialReason;
 
   constructor(data: ErrorData, options?: ErrorOptions) {
     super(`${data.code}: ${data.meaning}${data.details ? ` (${data.details})` : ""}`, options);
@@ -72,6 +77,7 @@ export class BaseError extends Error {
     if (data.rule !== undefined) this.rule = data.rule;
     if (data.details) this.details = data.details;
     if (data.evidence) this.evidence = data.evidence;
+    if (data.code === "client/access-denied") this.reason = data.rule === DENIAL_RULES.forbidden ? "forbidden" : "signed-out";
   }
 
   /** Whether something that was thrown is an error of this package: then its `code` tells which. */
@@ -101,6 +107,7 @@ export class BaseError extends Error {
       meaning: this.details ? `${this.meaning} (${this.details})` : this.meaning,
       atMs: Date.now(),
       ...(this.evidence && { evidence: this.evidence }),
+      ...(this.reason && { reason: this.reason }),
     };
   }
 }

@@ -1,6 +1,9 @@
 /** What a caller should do about an error (CIP-39 §17 separates codes by remedy). */
 export type Remedy = "halt" | "retry" | "re-enter-at-boundary" | "split-scope" | "fix-request" | "surface";
 
+/** Why an access endpoint has refused: nobody is signed in (HTTP 401, or a redirect), or the user has no access (HTTP 403). */
+export type DenialReason = "signed-out" | "forbidden";
+
 /** A refusal, as data. */
 export interface Failure {
   /** `plane/reason`, stable. */
@@ -12,6 +15,8 @@ export interface Failure {
   atMs: number;
   /** An audit file with the answer that failed verification. It is absent if those bytes alone show nothing. */
   evidence?: Uint8Array<ArrayBuffer>;
+  /** Only with `client/access-denied`. A sign-in helps with `signed-out`, and not with `forbidden`. */
+  reason?: DenialReason;
 }
 
 /** Whether an error has one of these codes. A final `*` stands for any rest, as in `verify/*`. */

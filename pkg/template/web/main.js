@@ -2,8 +2,6 @@ import { connect, countUnsent, RemudaError, signOut } from "remuda";
 import { showMessages } from "./messages.js";
 import { showNotes } from "./notes.js";
 
-const SIGNED_OUT = ["client/access-denied", "client/signed-out"];
-
 const $ = (/** @type {string} */ query) => /** @type {HTMLFormElement} */ (document.querySelector(query));
 const warn = (/** @type {string} */ text) => $("[role=alert]").replaceChildren(text);
 addEventListener("unhandledrejection", ({ reason }) => warn(reason.message));
@@ -28,7 +26,7 @@ async function api(method, path) {
 /** The client retries an outage by itself. Any other failure needs the user. @param {import("remuda").Remuda} remuda */
 function showFailures(remuda) {
   remuda.addEventListener("failure", ({ detail: { failure } }) => {
-    if (failure.code === "client/access-denied" && !remuda.status.halted) warn(`${failure.meaning} Reload to sign in.`);
+    if (failure.reason === "signed-out") warn("Your sign-in has ended. Reload to sign in.");
     else if (failure.remedy !== "retry" || failure.evidence) warn(`${failure.code}: ${failure.meaning}`);
   });
   const showStatus = () => {
@@ -98,8 +96,8 @@ onSubmit("#sign-in", async ({ user }) => {
 });
 
 showSpace().catch((error) => {
-  const isSignedOut = RemudaError.is(error) && SIGNED_OUT.includes(error.code);
-  if (!isSignedOut) throw error;
+  if (!RemudaError.is(error) || !(error.reason || error.code === "client/signed-out")) throw error;
   $("main").hidden = true;
+  if (error.reason === "forbidden") warn("You have no access to this team. Ask an admin, or sign in as another user.");
   $("#sign-in").hidden = false;
 });

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import type { Page } from "@playwright/test";
 import { connect, type Remuda } from "remuda";
 import { recoverStream } from "remuda/admin";
+import { uncheckedGrant } from "../../support/unchecked-grant.mjs";
 import { put, startHosted } from "../support/hosted.js";
 import { expect, type Programs, test } from "../support/programs.js";
 import {
@@ -23,7 +24,15 @@ import {
 /** A member whose client neither signs nor checks, so it can append any bytes. */
 async function tamperer(programs: Programs, team: Team): Promise<Remuda> {
   const { context, streamId, nodes, endpoints, grant, key, dataKeys } = (await team.join("mallory")).setup.options;
-  const options = { context, streamId, grant, dataKeys, node: nodes, endpoint: endpoints, signer: key };
+  const options = {
+    context,
+    streamId,
+    grant: uncheckedGrant(grant, team.owner.keys),
+    dataKeys,
+    node: nodes,
+    endpoint: endpoints,
+    signer: key,
+  };
   return programs.own(connect({ ...options, class: "standard", allowLoopback: true, laneNames: true }));
 }
 

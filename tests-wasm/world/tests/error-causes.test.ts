@@ -130,3 +130,25 @@ for (const [role, sizes, limit] of [
     }
     expect(errors).toEqual([]);
   });
+
+for (const [decision, reason] of [
+  [null, "signed-out"],
+  ["forbidden", "forbidden"],
+] as const)
+  test(`\`client/access-denied\` has the reason ${reason}, at a start and in an open page`, async (world) => {
+    const team = await startTeam(world, { encrypted: true, authors: true });
+    const open = await team.device("ada").open().imports.remuda.connect("/access");
+    const reasons = new Set();
+    open.addEventListener("failure", ({ detail: { failure } }) => {
+      if (failure.code === "client/access-denied") reasons.add(failure.reason);
+    });
+    team.decisions.ada = decision;
+    const start = team.device("ada").open().imports.remuda.connect("/access");
+    await expect(start).rejects.toMatchObject({ code: "client/access-denied", reason });
+    await team.admin.revokeGrants();
+    await world.eventually(() => expect([...reasons]).toEqual([reason]));
+    if (!decision) return;
+    await world.eventually(() => expect(open.status.halted).toMatchObject({ reason }));
+    const read = async () => (await open.messages("chat"))[Symbol.asyncIterator]().next();
+    await expect(read()).rejects.toMatchObject({ code: "client/access-denied", reason });
+  });

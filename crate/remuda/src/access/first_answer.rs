@@ -7,7 +7,7 @@ use remuda_web::Notes;
 
 use super::answer::Answer;
 use super::forget::forget_at_start;
-use super::refused::{denied, rolled_back, stream_deleted, Refused};
+use super::refused::{rolled_back, stream_deleted, Refused};
 use super::request::{within, Route, TIMEOUT_MS};
 use super::rules::{admit, Admission, Kind};
 use super::start_plan::{plan_start, Ownership, Plan, Silence, StoredAccess};
@@ -99,7 +99,7 @@ pub async fn first_answer(route: &Route, last: Option<&LastUser>) -> Result<(Ans
     }
     if plan == Plan::StoredRefusal {
         let is_deleted = visit.is_some_and(|visit| visit.refusal == Some(Kind::Deleted));
-        return Err(if is_deleted { stream_deleted("") } else { denied("at the last visit") });
+        return Err(if is_deleted { stream_deleted("") } else { Failure::forbidden("at the last visit") });
     }
     // A rate limit is waited out for as long as one request may take.
     let deadline_ms = now_ms() + TIMEOUT_MS;

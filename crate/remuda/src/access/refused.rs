@@ -37,7 +37,8 @@ impl Refused {
         let message = body["message"].as_str().map(|text| text.chars().take(MAX_MESSAGE_CHARS).collect::<String>());
         let details = format!("{place}: HTTP {status}{}", message.map(|it| format!(": {it}")).unwrap_or_default());
         let failure = match kind {
-            Kind::SignedOut | Kind::Forbidden => denied(&details),
+            Kind::SignedOut => Failure::not_signed_in(&details),
+            Kind::Forbidden => Failure::forbidden(&details),
             Kind::Redirected => redirected(&details),
             Kind::Deleted => stream_deleted(""),
             Kind::Outage => unreachable(&details),
@@ -73,13 +74,9 @@ impl Refused {
     }
 }
 
-pub fn denied(details: &str) -> Failure {
-    let meaning = format!("The access endpoint refused this user ({details}). Sign in, or ask for access.");
-    Failure::new("client/access-denied", Remedy::Surface, &meaning)
-}
-
 fn redirected(details: &str) -> Failure {
-    denied(&format!("{details}; it redirects, probably to a sign-in page; a maintenance page needs the status 503"))
+    let advice = "it redirects, probably to a sign-in page; a maintenance page needs the status 503";
+    Failure::not_signed_in(&format!("{details}; {advice}"))
 }
 
 pub fn unreachable(details: &str) -> Failure {
