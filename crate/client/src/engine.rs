@@ -243,8 +243,8 @@ pub struct Engine {
     last_failure: Option<Failure>,
     /// The nonces of the lanes that are created on first use, by lane id.
     lane_nonces: BTreeMap<Bytes32, Bytes32>,
-    /// The last refusal to create such a lane, if a rate limit was its cause.
-    lane_rate_refusal: Option<remuda_session::ProviderError>,
+    /// The last refusal to create such a lane, if the rate or the number of lanes was its cause.
+    lane_limit: Option<remuda_session::ProviderError>,
     /// The only provider key that chain reads may name.
     pinned_key: Option<Bytes32>,
     chosen_transport: Option<Transport>,
@@ -309,7 +309,7 @@ impl Engine {
             fenced: false,
             last_failure: None,
             lane_nonces: BTreeMap::new(),
-            lane_rate_refusal: None,
+            lane_limit: None,
             pinned_key: None,
             chosen_transport: None,
             peer_version: None,

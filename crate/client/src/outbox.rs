@@ -11,6 +11,7 @@ mod confirmation;
 mod entry;
 mod index;
 mod late;
+mod new_lanes;
 mod order;
 mod repeats;
 mod sending;
@@ -34,6 +35,7 @@ use crate::failure::Failure;
 pub(crate) use entry::Reconciliation;
 use entry::{displaced, Entry};
 use index::{Among, Entries, InLane};
+use new_lanes::NewLanes;
 use order::Placement;
 pub use repeats::{Repeat, RepeatVerdict};
 pub(crate) use stale::Rules;
@@ -144,6 +146,7 @@ pub(crate) struct Outbox {
     provider_ms: u64,
     /// Lanes whose appends wait for a subscription to open, sorted.
     pub(crate) held_lanes: Vec<Bytes32>,
+    pub(crate) new_lanes: NewLanes,
 }
 
 fn insert_sorted(numbers: &mut VecDeque<u64>, number: u64) {
@@ -180,6 +183,7 @@ impl Outbox {
             rules: None,
             provider_ms: 0,
             held_lanes: Vec::new(),
+            new_lanes: NewLanes::default(),
         }
     }
 
@@ -379,6 +383,7 @@ impl Outbox {
     pub(crate) fn session_opened(&mut self) {
         self.entries.next_session();
         self.session_epoch = None;
+        self.new_lanes = NewLanes::default();
         self.resume();
     }
 
@@ -408,6 +413,14 @@ impl Outbox {
     fn fail(&mut self, number: u64, failure: &Failure) {
         if let Some(mut entry) = self.entries.edit(number) {
             entry.fail(failure);
+        }
+    }
+
+    /// Fails the waiting entries of a lane that cannot be created.
+    pub(crate) fn fail_lane(&mut self, lane_id: &Bytes32, failure: &Failure) {
+        let waiting = self.entries.lane(lane_id).map(|lane| index::numbers(lane.set(InLane::Waiting)));
+        for number in waiting.into_iter().flatten() {
+            self.fail(number, failure);
         }
     }
 

@@ -274,7 +274,8 @@ impl Engine {
             Asker::Outbox(number) => self.append_answered(number, judged, now_ms),
             // The chain says what was done, whatever an answer says.
             Asker::Lease(..) => {}
-            Asker::Lane(_) => self.outbox.resume(),
+            Asker::Lane(lane) if judged.is_ok() => self.outbox.new_lanes.created(&lane),
+            Asker::Lane(lane) => self.lane_not_created(&lane, now_ms),
         }
     }
 

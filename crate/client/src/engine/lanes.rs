@@ -20,6 +20,9 @@ impl Engine {
         let Some(lane) = lane_of(refused) else { return false };
         let is_missing = error.kind() == ErrorKind::LaneNotFound && !refused.has_awaited_lane;
         let Some(&lane_nonce) = self.lane_nonces.get(&lane).filter(|_| is_missing) else { return false };
+        if matches!(refused.asker, Asker::Outbox(_)) {
+            self.outbox.new_lanes.insert(lane);
+        }
         // A request on a new WebSocket would overtake a creation that still waits on long-poll.
         let mut ahead = self.requests.iter().filter(|(handle, _)| handle.slot() == self.channel.command_slot());
         if ahead.any(|(_, request)| matches!(request.asker, Asker::Lane(asked) if asked == lane)) {
@@ -32,23 +35,42 @@ impl Engine {
         true
     }
 
-    /// After a lasting refusal, the appends that wait for the lane fail with `provider/lane-not-found`.
+    /// The lane's creation has had no effect, or its answer was lost. The next attempt to append asks again.
+    pub(super) fn lane_not_created(&mut self, lane: &Bytes32, now_ms: u64) {
+        self.outbox.new_lanes.release(lane);
+        self.pause_outbox(now_ms);
+    }
+
+    /// At `maxLanes`, the appends that wait for the lane fail with that cause. After any other lasting refusal, they
+    /// fail with `provider/lane-not-found`.
     pub(super) fn lane_refused(&mut self, lane: &Bytes32, error: &ProviderError, now_ms: u64) {
-        if self.refused_grant(error, now_ms) || error.kind().invalidates_session() {
-            return;
+        let kind = error.kind();
+        if self.refused_grant(error, now_ms) || kind.invalidates_session() {
+            return self.lane_not_created(lane, now_ms);
         }
-        if !error.kind().may_pass() {
+        let is_limit = matches!(kind, ErrorKind::RateLimited | ErrorKind::LaneLimitExceeded);
+        self.lane_limit = is_limit.then(|| error.clone());
+        if kind == ErrorKind::LaneLimitExceeded {
+            self.outbox.new_lanes.release(lane);
+            self.outbox.fail_lane(lane, &Failure::from(error));
+        } else if kind.may_pass() {
+            let is_reported = self.outbox.new_lanes.wake_at().is_some();
+            self.outbox.new_lanes.postpone(*lane, now_ms);
+            if is_reported {
+                return;
+            }
+        } else {
+            self.outbox.new_lanes.release(lane);
             self.lane_nonces.remove(lane);
         }
-        self.lane_rate_refusal = (error.kind() == ErrorKind::RateLimited).then(|| error.clone());
         self.fail(None, Failure::from(error));
     }
 
-    /// A request that lacks its lane because of the rate of new lanes can be repeated, so it fails with that cause.
+    /// A request that lacks its lane because of a limit on lanes fails with that cause.
     pub(super) fn refusal_of(&self, refused: &PendingRequest, error: &ProviderError) -> Failure {
         let awaits_lane = error.kind() == ErrorKind::LaneNotFound
             && lane_of(refused).is_some_and(|lane| self.lane_nonces.contains_key(&lane));
-        Failure::from(self.lane_rate_refusal.as_ref().filter(|_| awaits_lane).unwrap_or(error))
+        Failure::from(self.lane_limit.as_ref().filter(|_| awaits_lane).unwrap_or(error))
     }
 }
 

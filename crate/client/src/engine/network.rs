@@ -482,7 +482,7 @@ impl Engine {
                     self.work.push_back(Work::Answer(Box::new((request, body))));
                 }
                 (Err(error), asker) if self.create_missing_lane(&request, &error, now_ms) => match asker {
-                    Asker::Outbox(number) => self.append_not_taken(number, now_ms),
+                    Asker::Outbox(number) => self.outbox.not_taken(number),
                     _ => self.send_request(PendingRequest { has_awaited_lane: true, ..request }, now_ms),
                 },
                 (Err(error), Asker::Lane(lane)) => self.lane_refused(&lane, &error, now_ms),

@@ -315,7 +315,7 @@ impl Engine {
 
     // --- answers
 
-    fn pause_outbox(&mut self, now_ms: u64) {
+    pub(super) fn pause_outbox(&mut self, now_ms: u64) {
         let (backoff, jitter) = (self.backoff, self.jitter());
         self.outbox.pause(|attempt| backoff.delay_ms(attempt, jitter), now_ms);
     }

@@ -42,7 +42,8 @@ impl Outbox {
         sharing: Sharing,
         reconcile: Reconcile<'_>,
     ) -> impl Iterator<Item = Candidate<'a>> {
-        let (reconciliation, is_held) = (reconcile(&lane.id), self.held_lanes.binary_search(&lane.id).is_ok());
+        let reconciliation = reconcile(&lane.id);
+        let is_held = self.held_lanes.binary_search(&lane.id).is_ok() || self.new_lanes.contains(&lane.id);
         // An append that an earlier session acknowledged may turn out void. It then goes before those that follow it.
         let end = reconciliation.and(lane.first(InLane::LeftBehind)).unwrap_or(u64::MAX);
         let mut window = Window::new(&self.entries, lane, sharing, reconciliation.is_some());
@@ -100,6 +101,7 @@ impl Outbox {
 
     /// Marks the next entries as sent, and returns those that the database already has as sent. The oldest lane goes first.
     pub(crate) fn due(&mut self, reconcile: Reconcile<'_>, now_ms: u64) -> Vec<(u64, AppendRequest)> {
+        self.new_lanes.retry_if_due(now_ms);
         let mut heads = BTreeSet::new();
         let mut place = 0;
         while let Some(lane) = self.entries.lanes().get(place) {
@@ -216,6 +218,9 @@ impl Outbox {
         }
         for lane in self.entries.lanes().iter().filter(|_| can_send) {
             wake_ms = self.passed_over(lane, reconcile).map_or(wake_ms, |(_, at_ms)| at_ms.min(wake_ms));
+        }
+        if let Some(at_ms) = self.new_lanes.wake_at().filter(|_| can_send) {
+            wake_ms = wake_ms.min(at_ms);
         }
         if can_send && self.room() > 0 {
             self.visit_ready(reconcile, &mut |it| wake_ms = wake_ms.min(it.at_ms));
