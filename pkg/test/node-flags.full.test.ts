@@ -1,8 +1,13 @@
 /** The built package under the flags of the Node that runs the tests. */
-import { execFile } from "node:child_process";
+import { execFile, execFileSync } from "node:child_process";
 import { once } from "node:events";
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { createServer, request } from "node:http";
+import { createServer as createSecureServer } from "node:https";
 import { type AddressInfo, connect } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import tls from "node:tls";
 import { promisify } from "node:util";
 import { expect, onTestFinished, test } from "vitest";
 import { startProvider } from "../dist/testing/node.js";
@@ -59,4 +64,28 @@ test.runIf(HAS_PROXY).each([
     await remuda.close();`;
   const HTTP_PROXY = `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`;
   expect([await run(flags, source, { ...env, HTTP_PROXY }), upgrades]).toEqual(["web-socket", 1]);
+});
+
+test.runIf("setDefaultCACertificates" in tls)("a client's thread trusts the certificates of its caller", async () => {
+  const folder = mkdtempSync(join(tmpdir(), "remuda-tls-"));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const request = "req -x509 -newkey rsa:2048 -nodes -subj /CN=test -addext subjectAltName=IP:127.0.0.1";
+  execFileSync("openssl", `${request} -keyout key -out cert`.split(" "), { cwd: folder, stdio: "ignore" });
+  const [key, cert] = ["key", "cert"].map((name) => readFileSync(join(folder, name), "utf8"));
+  const node = createSecureServer({ key, cert }, (_, response) => response.destroy()).listen(0, "127.0.0.1");
+  onTestFinished(() => void node.close());
+  await once(node, "listening");
+  const requested = once(node, "request");
+  const provider = await startProvider();
+  onTestFinished(() => provider.close());
+  const source = `import tls from "node:tls";
+    import { connect } from ${built("node.js")};
+    const { context, streamId, grant, key } = (await connect("${provider.url}")).setup.options;
+    tls.setDefaultCACertificates([${JSON.stringify(cert)}]);
+    const node = "https://127.0.0.1:${(node.address() as AddressInfo).port}";
+    const remuda = await connect({ context, streamId, grant, signer: key, node, allowLoopback: true });
+    remuda.addEventListener("failure", () => process.exit());`;
+  const failed = run([], source).then(() => "no request has passed the handshake");
+  expect(await Promise.race([requested.then(() => "requested"), failed])).toBe("requested");
+  await failed;
 });

@@ -162,7 +162,7 @@ pub(crate) async fn get_timed(
 }
 
 /// Posts a signed request to the provider's store. Returns the response body, and the provider's claim if it sent one.
-/// The request has no header, so it needs no CORS preflight.
+/// Common firewall rules refuse a body without a type. `text/plain` needs no CORS preflight.
 ///
 /// # Errors
 /// [`HttpFault`].
@@ -171,7 +171,7 @@ pub async fn post_to_store(
     body: &[u8],
     limits: ExchangeLimits,
 ) -> Result<(Vec<u8>, Option<String>), HttpFault> {
-    let upload = Upload::from_parts(Headers::new().into_raw(), Uint8Array::from(body));
+    let upload = Upload::new("text/plain", [], body)?;
     let (answer, headers) = exchange(endpoint, Some(upload), &[], limits, &|| ()).await?;
     Ok((answer.body, headers.get(CLAIM_HEADER)))
 }

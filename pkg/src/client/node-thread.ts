@@ -13,7 +13,7 @@ import { StreamService, streamService } from "../cbqs/service.js";
 import { RemudaError } from "../common/error.js";
 import { feedsService } from "../feeds/service.js";
 import { keepRequestsAbortable } from "../node/fetch.js";
-import { hasPlainProxy, tunnellingAgent } from "../node/network-settings.js";
+import { hasPlainProxy, trustCertificates, tunnellingAgent } from "../node/network-settings.js";
 import { CAN_SIGN_INLINE, signInline } from "../node/sign.js";
 import type { ToThread } from "../node/spawn.js";
 import type { Location } from "../node/storage/sqlite.js";
@@ -103,7 +103,10 @@ function serve(port: MessagePort, feeds: WebAssembly.Module | undefined): void {
 }
 
 parentPort?.on("message", async (message: ToThread) => {
-  if (message !== "stop") return serve(message.port, message.feeds);
+  if (message !== "stop") {
+    trustCertificates(message.certificates);
+    return serve(message.port, message.feeds);
+  }
   await storage?.close();
   // In a worker this ends only the thread.
   process.exit();

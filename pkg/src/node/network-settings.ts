@@ -2,6 +2,7 @@
 /** Makes a client's thread reach the network as its process does. */
 import http from "node:http";
 import https from "node:https";
+import tls from "node:tls";
 import type { WorkerOptions } from "node:worker_threads";
 
 /** Node's network flags that apply to one thread. The others apply to the whole process. */
@@ -9,6 +10,12 @@ const FLAG =
   /^--(no-)?(use-env-proxy|dns-result-order|(enable-)?network-family-autoselection|tls-(min|max|keylog)|insecure-http-parser)/;
 const TAKES_VALUE = /-(order|timeout|keylog)$/;
 const PROXY_VARIABLES = ["HTTP_PROXY", "HTTPS_PROXY", "NO_PROXY"].flatMap((name) => [name, name.toLowerCase()]);
+
+/** Node has both calls from 22.19 and 24.5 on. */
+const TRUST = tls as {
+  getCACertificates?(type: "default"): string[];
+  setDefaultCACertificates?(certificates: string[]): void;
+};
 
 type Variables = Record<string, string | undefined>;
 
@@ -26,6 +33,17 @@ export function networkSettings(): Pick<WorkerOptions, "execArgv" | "env"> {
   for (const name of PROXY_VARIABLES) delete env[name];
   for (const name of PROXY_VARIABLES) if (proxy[name] !== undefined) env[name] = proxy[name];
   return { execArgv, env: { ...env, NODE_USE_ENV_PROXY: "1" } };
+}
+
+/** The certificates that this thread trusts. Undefined where `tls.setDefaultCACertificates` does not exist. */
+export function trustedCertificates(): string[] | undefined {
+  return TRUST.setDefaultCACertificates && TRUST.getCACertificates?.("default");
+}
+
+/** Node keeps that list for each thread. Setting it parses every certificate, so an equal list is not set. */
+export function trustCertificates(certificates: string[] | undefined): void {
+  if (certificates && certificates.join() !== trustedCertificates()?.join())
+    TRUST.setDefaultCACertificates?.(certificates);
 }
 
 /** The agent that takes a TLS connection through this thread's proxy, if it has one. Without it, `ws` connects directly. */

@@ -7,11 +7,12 @@ import type { MessagePort } from "node:worker_threads";
 import { MessageChannel, Worker } from "node:worker_threads";
 import type { WorkerLike } from "../runtime/supervisor.js";
 import { installedPath } from "./files.js";
-import { networkSettings } from "./network-settings.js";
+import { networkSettings, trustedCertificates } from "./network-settings.js";
 import type { Location } from "./storage/sqlite.js";
 
 /** A new client's port, or the request to end. A feed or broadcast brings its WebAssembly. */
-export type ToThread = { port: MessagePort; feeds: WebAssembly.Module | undefined } | "stop";
+export type ToThread =
+  { port: MessagePort; feeds: WebAssembly.Module | undefined; certificates: string[] | undefined } | "stop";
 
 export class ClientThread {
   #thread: Promise<Worker> | undefined;
@@ -35,9 +36,8 @@ export class ClientThread {
     this.#clients.add(client);
     this.#thread ??= this.#start();
     const thread = this.#thread;
-    thread
-      .then((started) => started.postMessage({ port: port2, feeds } satisfies ToThread, [port2]))
-      .catch((error: Error) => this.#fail(thread, error));
+    const message: ToThread = { port: port2, feeds, certificates: trustedCertificates() };
+    thread.then((started) => started.postMessage(message, [port2])).catch((error: Error) => this.#fail(thread, error));
     return client;
   };
 

@@ -139,3 +139,23 @@ test("a Node process that was frozen replaces its dead connection at once", asyn
   await put(client, "after");
   expect(world.now - startMs).toBeLessThan(15_000);
 });
+
+test("every request with a body has a type, as common firewall rules demand", async (world) => {
+  const team = await startTeam(world, { encrypted: true, authors: true });
+  const types = new Map<string, string | null>();
+  world.network.wrap(team.provider.url, (server) => ({
+    fetch(request, ...rest) {
+      const [, route] = /^\/snapshots\/\w+\/(\w+)/.exec(new URL(request.url).pathname) ?? [];
+      if (route) types.set(route, request.headers.get("content-type"));
+      return server.fetch(request, ...rest);
+    },
+  }));
+  const writer = await team.join("ada");
+  await put(writer, '"hello"');
+  await team.open(writer).type("text").whenDurable();
+  const reader = await team.join("bob");
+  await team.open(reader).whenSynced;
+  await (await reader.messages("chat", { from: { last: 1 } }))[Symbol.asyncIterator]().next();
+  expect([...types.keys()]).toContain("range");
+  expect(new Set(types.values())).toEqual(new Set(["text/plain"]));
+});

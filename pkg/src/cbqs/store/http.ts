@@ -150,6 +150,14 @@ async function askNodes(
   return failure;
 }
 
+/** Common firewall rules refuse a body without a type. `text/plain` needs no CORS preflight. */
+const STORE_REQUEST: RequestInit = {
+  method: "POST",
+  headers: { "content-type": "text/plain" },
+  credentials: "omit",
+  redirect: "manual",
+};
+
 async function exchange(
   url: string,
   body: Uint8Array<ArrayBuffer>,
@@ -157,7 +165,7 @@ async function exchange(
   limit: TimeLimit,
 ): Promise<Answer> {
   const { signal } = limit;
-  const response = await pacedFetch(url, { method: "POST", body, signal, credentials: "omit", redirect: "manual" });
+  const response = await pacedFetch(url, { ...STORE_REQUEST, body, signal });
   const { ok, status, headers } = response;
   limit.restart();
   const bytes = await readBounded(response, ok ? maxBytes : MAX_REFUSAL_BYTES, () => limit.restart());
