@@ -26,7 +26,8 @@ export async function exportWiki(
     const [{ connect }, yjs] = await Promise.all([import("remuda"), import("yjs")]);
     const remuda = await connect(url, { storage: "memory", token, signal });
     // The references of a page's files are in another document.
-    const options = { lanes, labels, files: lanes === "all", yjs, write, signal };
+    // Nobody has typed these ids, and a new page has no record yet.
+    const options = { lanes, labels, files: lanes === "all", allowUnused: true, yjs, write, signal };
     const { subject } = await exportEntries(remuda, options).finally(() => remuda.close());
     byTestId<HTMLInputElement>("trust-authority").value = subject?.authority ?? "";
     byTestId<HTMLInputElement>("trust-erasure").value = subject?.erasureKey ?? "";

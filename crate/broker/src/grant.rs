@@ -4,6 +4,7 @@ use remuda_verify::signature::PublicKey;
 use remuda_wire::chain::{StreamRecord, StreamStatus};
 use remuda_wire::context::SigningContext;
 use remuda_wire::grant::StreamGrant;
+use remuda_wire::grant_flags;
 use remuda_wire::{Bytes32, Signed};
 
 use crate::quota::Member;
@@ -29,35 +30,33 @@ pub struct AdmittedGrant {
     pub holder: PublicKey,
 }
 
-/// The start of a nonce that carries Remuda's caveats. A byte of flags and a 12-byte member tag follow.
-const CAVEATS: &[u8; 7] = b"remuda\x01";
-const NO_CLOSING: u8 = 1;
-const OWNER: u8 = 2;
-const SERVER: u8 = 4;
-
 impl AdmittedGrant {
     fn has_caveats(&self) -> bool {
-        self.grant.grant_nonce.0.starts_with(CAVEATS)
+        self.grant.grant_nonce.0.starts_with(grant_flags::PREFIX)
+    }
+
+    fn has_flag(&self, flags: u8) -> bool {
+        grant_flags::of(&self.grant.grant_nonce) & flags != 0
     }
 
     /// Whether `LANE_ADMIN` includes closing lanes.
     pub fn may_close_lanes(&self) -> bool {
-        !self.has_caveats() || self.grant.grant_nonce.0[CAVEATS.len()] & NO_CLOSING == 0
+        !self.has_flag(grant_flags::NO_CLOSING)
     }
 
     /// Whether the owner issued the grant to itself. It then has no member's share, and may move groups.
     pub fn is_owner(&self) -> bool {
-        self.has_caveats() && self.grant.grant_nonce.0[CAVEATS.len()] & OWNER != 0
+        self.has_flag(grant_flags::OWNER)
     }
 
     /// Whether a client on the owner's server holds the grant. Members leave no room for it.
     pub(crate) fn is_of_server(&self) -> bool {
-        self.has_caveats() && self.grant.grant_nonce.0[CAVEATS.len()] & (OWNER | SERVER) != 0
+        self.has_flag(grant_flags::OWNER | grant_flags::SERVER)
     }
 
     /// The member that the issuer named, or else the holder key.
     pub fn member(&self) -> Member {
-        let tagged = Member::at(&self.grant.grant_nonce, CAVEATS.len() + 1);
+        let tagged = Member::at(&self.grant.grant_nonce, grant_flags::PREFIX.len() + 1);
         if self.is_owner() {
             Member::NOBODY
         } else if self.has_caveats() && tagged != Member::NOBODY {

@@ -8,6 +8,8 @@
 //! group-cycle-ids  (group, cycle id)           -> queue sequence, and who pays for the cycle
 //! dead-letters     (group, index)              -> queue sequence: in the order in which they died
 //! group-creators   group                       -> the member whose share it counts in
+//! group-starts     group                       -> where a group that started at the head began
+//! group-progress   group                       -> how far a deleted group had got
 //! holders          holder key id               -> live leases of this holder, in all groups
 //! ```
 //! Every mutation is one transaction: rows, update, receipt, index and tail.
@@ -33,6 +35,7 @@ mod hints;
 mod index;
 mod lease;
 mod lessees;
+mod progress;
 mod retention;
 mod rows;
 mod settle;

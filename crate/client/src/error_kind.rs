@@ -8,7 +8,7 @@ use crate::Failure;
 pub enum ErrorKind {
     /// The user has signed out, or another user has signed in. Clear the page, and connect again.
     SignedOut,
-    /// The user may not do or read this. Let them sign in, or ask the owner for access.
+    /// The user may not do or read this. Let them sign in, or with [`Failure::is_forbidden`] ask the owner for access.
     AccessDenied,
     /// A server cannot be reached. Subscriptions and stored appends resume by themselves. Repeat any other call later.
     Offline,
@@ -45,11 +45,11 @@ const REASONS: &[(&str, &[&str], ErrorKind)] = {
         ("client", &["stream-deleted"], Gone),
         ("client", &["data-lost", "key-not-kept", "key-store"], Storage),
         ("client", &["access-invalid", "authors-off", "holder-mismatch", "invalid-argument"], InvalidArgument),
-        ("client", &["no-endpoint", "origin-refused"], InvalidArgument),
+        ("client", &["no-endpoint", "origin-refused", "unsigned-append"], InvalidArgument),
         ("client", &["author-rejected", "chain-disagreement", "history-withheld", "unexplained-gap"], Verification),
         ("client", &["position-rolled-back", "stream-rolled-back"], Verification),
         ("client", &["provider-key-mismatch", "registry-mismatch"], Verification),
-        ("client", &["outcome-forgotten", "owner-lost"], OutcomeUnknown),
+        ("client", &["already-sent", "outcome-forgotten", "owner-lost"], OutcomeUnknown),
         ("client", &["closed"], Closed),
         ("admission", &["authorization-generation", "grant-expired"], AccessDenied),
         ("admission", &["group-scope-denied", "lane-scope-denied", "verb-denied"], AccessDenied),

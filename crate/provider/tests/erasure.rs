@@ -62,7 +62,7 @@ async fn an_erased_record_leaves_the_reads_the_disk_and_the_budget() {
         assert_eq!(read(&world, id, LANE), ["first", "the password", "third"]);
         let order = order_for(&exchange, 1);
         for _ in 0..2 {
-            assert_eq!(exchange.erase(vec![order.clone()]).await.unwrap(), world.clock.now_ms());
+            assert_eq!(exchange.erase(vec![order.clone()]).await.unwrap(), Some(world.clock.now_ms()));
             assert_eq!(read(&world, id, LANE), ["first", "erased", "third", "order"]);
         }
         assert!(!world.volume.contains(b"the password") && world.volume.contains(b"third"));

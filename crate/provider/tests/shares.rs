@@ -205,7 +205,7 @@ async fn a_member_has_a_share_of_the_groups_and_a_deletion_returns_one() {
     let another = || GroupConfig { group_id: random32().unwrap(), ..config.clone() };
     let creation = || RequestBody::CreateGroup(CreateGroupRequest { stream_id, config: another() });
     let fill = |transaction: &remuda_store::Transaction<'_>| {
-        anyhow::Ok((1..).find(|_| groups.create(transaction, another(), member).unwrap().is_err()))
+        anyhow::Ok((1..).find(|_| groups.create(transaction, another(), false, member).unwrap().is_err()))
     };
     assert_eq!(exchange.env.write(fill).unwrap(), Some(SHARE));
     assert!(refusal(mallory.try_ask(creation()).await).contains("share of the stream's groups"));

@@ -7,6 +7,7 @@ mod answer;
 mod confirmation;
 mod connect;
 mod device_keys;
+mod dismiss;
 mod first_answer;
 mod forget;
 mod held;
@@ -26,6 +27,7 @@ mod visit;
 
 pub(crate) use self::answer::{decode, invalid, text};
 pub use self::connect::{connect, Access, DATABASE};
+pub(crate) use self::dismiss::already_sent;
 pub(crate) use self::member::Member;
 pub use self::sign_out::sign_out;
 pub(crate) use self::sign_out::SignOuts;

@@ -14,6 +14,7 @@ use remuda_position::outbox::writes::{Added, NewEntry};
 use remuda_position::outbox::{AppendOrder, OutboxKey};
 use remuda_position::{history, AdmissionBudget, Fence, PositionKey, StoreError, StoredItem};
 use remuda_session::{ApiMisuse, CreditTarget};
+use remuda_verify::authors::Envelope;
 use remuda_verify::secret::SecretBytes;
 use remuda_web::clock::now_ms;
 use remuda_web::driver::{channel, Addresses, Command, Commands, Driver, Inputs};
@@ -21,6 +22,7 @@ use remuda_web::store::AnyStore;
 use remuda_web::IdbStore;
 use remuda_wire::context::SigningContext;
 use remuda_wire::grant::StreamGrant;
+use remuda_wire::grant_flags;
 use remuda_wire::group::DeliveryResultState;
 use remuda_wire::key_batch::KeyBatchReceipt;
 use remuda_wire::range::RangePage;
@@ -265,7 +267,7 @@ impl Client {
     #[doc(hidden)]
     pub fn seal_for_outbox(&self, append: Append, is_held: bool) -> Result<AppendRequest, Failure> {
         match self.keyring().filter(|_| is_held || self.stale_appends == StalePolicy::Reseal) {
-            Some(keyring) => keyring.seal_to_store(append.into_request(self.stream_id), self.nonce()?),
+            Some(keyring) => keyring.seal_to_store(self.request_for(append)?, self.nonce()?),
             None => self.seal(append),
         }
     }
@@ -290,11 +292,20 @@ impl Client {
     /// The request for a record, encrypted if the stream is.
     ///
     /// # Errors
-    /// An `encryption/…`.
+    /// An `encryption/…`, or `client/unsigned-append`.
     pub fn seal(&self, append: Append) -> Result<AppendRequest, Failure> {
-        let request = append.into_request(self.stream_id);
+        let request = self.request_for(append)?;
         let Some(keyring) = self.keyring() else { return Ok(request) };
         keyring.seal(request, self.nonce()?)
+    }
+
+    /// The provider would store an unsigned record and confirm it, although no reader shows it.
+    fn request_for(&self, append: Append) -> Result<AppendRequest, Failure> {
+        let needs_signature = grant_flags::of(&self.credentials.grant.grant_nonce) & grant_flags::NEEDS_SIGNATURES != 0;
+        if needs_signature && Envelope::parse(&append.payload).is_none() {
+            return Err(unsigned_append());
+        }
+        Ok(append.into_request(self.stream_id))
     }
 
     /// The data keys of an encrypted stream. Drop the guard before awaiting anything.
@@ -466,4 +477,10 @@ impl Client {
             sealed => self.commands.send(Command::Resealed(number, Box::new(sealed))),
         }
     }
+}
+
+fn unsigned_append() -> Failure {
+    let meaning = "This stream's readers skip unsigned records, and a client with explicit options does not sign. \
+                   Connect with the URL of an access endpoint, or use a stream with `authors: false`.";
+    Failure::new("client/unsigned-append", remuda_wire::Remedy::FixRequest, meaning)
 }

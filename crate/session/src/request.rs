@@ -41,7 +41,7 @@ pub(crate) fn request_id(open: &Open, handle: RequestHandle, body: &RequestBody,
             Some(once.map_or(id, |once| once.mark(id)))
         }
         _ if after == 0 => Some(unique),
-        RequestBody::UpdateGroup(_) => Some(group_revision::request_id(after, unique)),
+        RequestBody::CreateGroup(_) | RequestBody::UpdateGroup(_) => Some(group_revision::request_id(after, unique)),
         _ => None,
     }
 }

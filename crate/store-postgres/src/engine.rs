@@ -154,6 +154,11 @@ impl Engine for PostgresEngine {
         Ok(())
     }
 
+    /// Only `VACUUM FULL` rewrites the table, and it blocks every stream. The write-ahead log has the values too.
+    fn keeps_remains(&self) -> bool {
+        true
+    }
+
     fn stored_bytes(&self) -> Result<u64> {
         let mut rows = self.pool.query(SIZE, &[&self.store], TIMEOUT)?;
         if rows.is_empty() {

@@ -27,6 +27,11 @@ pub trait Engine: Read + Debug + Send + Sync {
     /// Removes the remains of the values that were deleted or replaced before the call. Commits continue meanwhile.
     fn erase(&self) -> Result<()>;
 
+    /// Whether the storage's files keep such remains even after [`Self::erase`], for a time that nobody can state.
+    fn keeps_remains(&self) -> bool {
+        false
+    }
+
     /// The space that the engine occupies, in bytes.
     fn stored_bytes(&self) -> Result<u64>;
 

@@ -205,6 +205,14 @@ impl Store {
         self.engine()?.erase()
     }
 
+    /// Calls [`Engine::keeps_remains`].
+    ///
+    /// # Errors
+    /// When the store is closed.
+    pub fn keeps_remains(&self) -> Result<bool> {
+        Ok(self.engine()?.keeps_remains())
+    }
+
     /// Copies the rows of one instant into an empty engine, and closes that engine.
     ///
     /// # Errors

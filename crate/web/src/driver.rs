@@ -32,7 +32,7 @@ use remuda_wire::context::FinalizedView;
 use remuda_wire::grant::StreamGrant;
 use remuda_wire::pipelining::Position;
 use remuda_wire::range::{RangeQuery, StreamPoint};
-use remuda_wire::request::{AppendRequest, RequestBody, UpdateGroupRequest};
+use remuda_wire::request::{AppendRequest, RequestBody};
 use remuda_wire::scope::LaneScope;
 use remuda_wire::{bound, Bytes, Bytes32, Remedy, Signature};
 use vecmap::VecMap;
@@ -288,7 +288,7 @@ enum Input {
     FloorBounds { accepted: Option<StreamPoint>, retained_from: Option<StreamPoint> },
     SubscribeClaimed(ProofScope, Start),
     AppendInSeries(CommandId, Box<AppendRequest>, Position),
-    UpdateGroup(CommandId, Box<UpdateGroupRequest>, u64),
+    ChangeGroup(CommandId, Box<RequestBody>, u64),
     OutlineServer(OutlineServer),
     Outline(Box<OutlineRequest>),
     Command(Command),
@@ -314,9 +314,9 @@ impl Commands {
         self.input(Input::SubscribeClaimed(scope, start));
     }
 
-    /// Queues a call of [`Engine::update_group`].
-    pub fn update_group(&self, id: CommandId, update: UpdateGroupRequest, revision: u64) {
-        self.input(Input::UpdateGroup(id, Box::new(update), revision));
+    /// Queues a call of [`Engine::change_group`].
+    pub fn change_group(&self, id: CommandId, change: RequestBody, revision: u64) {
+        self.input(Input::ChangeGroup(id, Box::new(change), revision));
     }
 
     /// Queues a call of [`Engine::append_in_series`].
@@ -527,7 +527,7 @@ impl<S: Store + HistoryStore + 'static, H: Holder + 'static> Driver<S, H> {
             Input::Command(Command::SubscribeFrom(spec, start)) => {
                 engine.subscribe_from(spec, start);
             }
-            Input::UpdateGroup(id, update, revision) => engine.update_group(id, *update, revision, now),
+            Input::ChangeGroup(id, change, revision) => engine.change_group(id, *change, revision, now),
             Input::AppendInSeries(id, append, position) => engine.append_in_series(id, *append, position, now),
             Input::SubscribeClaimed(scope, start) => {
                 engine.subscribe_claimed(scope, start);

@@ -1,10 +1,13 @@
-//! Conditional updates of a group (`spec/ROUTES.md`). The condition lives in the request id, which CIP-39 leaves opaque.
+//! Conditional creations and updates of a group (`spec/ROUTES.md`). The condition lives in the request id, which CIP-39 leaves opaque.
 
 use crate::group::GroupConfig;
 use crate::preimage::keccak256;
 use crate::{Bytes32, Canonical};
 
 const MARK: [u8; 8] = *b"revision";
+
+/// In place of a revision: a creation applies only if no other group of the lane has finished a job.
+pub const NO_REPEATS: u64 = 1;
 
 /// Names a group's settings. It is never zero.
 pub fn of(config: &GroupConfig) -> u64 {

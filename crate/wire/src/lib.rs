@@ -46,6 +46,7 @@ pub mod error;
 pub mod error_frame;
 pub mod frame;
 pub mod grant;
+pub mod grant_flags;
 pub mod group;
 pub mod group_revision;
 pub mod key;

@@ -66,8 +66,9 @@ export function groupMethods(client: Client, names: Names, given: Omit<StoreAcce
     async createGroup(named: GroupName & Partial<NewGroup>): Promise<GroupMutation> {
       const given = names.resolve(named);
       const asked = { ...DEFAULT_GROUP, start: 0n, ...given };
+      const condition = given.start === undefined && { refusesRepeats: true };
       try {
-        return await retrying(() => client.createGroup(asked));
+        return await retrying(() => client.createGroup({ ...asked, ...condition }));
       } catch (thrown) {
         if (WorkerError.from(thrown).code !== CONFLICT) throw thrown;
         // The conflict stands if the group cannot be read.

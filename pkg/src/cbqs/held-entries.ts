@@ -1,11 +1,13 @@
 /** The worker's side of held entries. Any tab may decide about them, and tells the others. */
 import type { Client } from "../../generated/client/remuda_client.js";
 import type { ServiceContext } from "../runtime/service.js";
+import type { Dismissal } from "./dismiss.js";
 import type { Environment } from "./environment.js";
 import type { TabMessage } from "./events.js";
 import type { CopySearch, Decided, ListedEntry, SearchResult, Settlement } from "./held.js";
 import type { Names } from "./names.js";
 import type { OwnAppends } from "./own-appends.js";
+import type { AppendState } from "./types.js";
 
 /** The leader methods that change something at the provider. */
 const WRITES = [
@@ -20,6 +22,11 @@ const WRITES = [
   "putSnapshot",
   "uploadKeyBatch",
 ];
+
+/** Whether the provider may have an append in this state. */
+function isSent(state: AppendState): boolean {
+  return state === "sent" || state === "provisional" || state === "durable";
+}
 
 export class HeldEntries {
   #confirmation: Promise<void> | undefined;
@@ -44,14 +51,20 @@ export class HeldEntries {
     return this.client.findCopies(search, (thrown: unknown) => this.context.report(thrown));
   }
 
-  /** Only the leader may change an ordinary entry. Another tab may release a held one at any time. */
-  async dismiss(entry: bigint): Promise<void> {
+  /**
+   * Only the leader may change an ordinary entry. Another tab may release a held one at any time.
+   * With `keepsUncertain`, an entry that a replaced stream may have stored counts as sent.
+   */
+  async dismiss(entry: bigint, keepsUncertain: boolean): Promise<Dismissal> {
     const [found]: ListedEntry[] = entry > 0n ? await this.client.outbox(entry - 1n, 1) : [];
-    if (found?.entry === entry && found.hold) {
+    if (found?.entry !== entry) return (await this.client.hasSuccessor()) ? "moved" : "gone";
+    if (isSent(found.state) || (keepsUncertain && found.hold?.reason === "uncertain")) return "sent";
+    if (found.hold) {
       const { events } = await this.#decide({ verdicts: [{ entry, messageId: found.messageId, action: "discard" }] });
-      if (events.some((event) => event.entry === entry)) return;
+      if (events.some((event) => event.entry === entry)) return "gone";
     }
     await this.context.callLeader("dismissEntry", entry);
+    return "asked";
   }
 
   /** Another tab would make an unconfirmed page's change under its own session, so the call waits. */

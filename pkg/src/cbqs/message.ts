@@ -1,5 +1,6 @@
 /** A message is a record whose payload is JSON in UTF-8. */
 import { RemudaError } from "../common/error.js";
+import { toExactJson } from "../common/json.js";
 import { isTooDeep, TOO_DEEP } from "../common/nesting.js";
 import { placeKey } from "../common/place.js";
 import { epochOf } from "./placed.js";
@@ -127,8 +128,7 @@ export function decodeItem<T>(item: Item, parse: Parse<T> | undefined, lineage: 
 /** Refuses data that readers with the same `parse` would skip. */
 export function encodeData<T>(data: T, parse: Parse<T> | undefined): string {
   try {
-    const text: string | undefined = JSON.stringify(data);
-    if (text === undefined) throw new TypeError(`JSON has no ${typeof data}`);
+    const text = toExactJson(data);
     parse?.(JSON.parse(text));
     return text;
   } catch (thrown) {

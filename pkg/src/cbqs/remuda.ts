@@ -5,6 +5,7 @@ import { abortable } from "../common/abort.js";
 import { RemudaError } from "../common/error.js";
 import { authorTimeMs } from "../common/message-id.js";
 import { share } from "../common/scheduling.js";
+import { type Dismissal, dismiss } from "./dismiss.js";
 import { enqueue } from "./enqueue.js";
 import type { ClientEvent, SignedEvent } from "./events.js";
 import { EvidenceStore } from "./evidence.js";
@@ -224,7 +225,7 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
    * The failures of this user and stream that carry `evidence`, oldest first. They survive a reload, and signing out deletes them.
    * Throws `client/key-store`, or the reason of `signal`.
    */
-  evidence(options: { signal?: AbortSignal } = {}): Promise<Required<Failure>[]> {
+  evidence(options: { signal?: AbortSignal } = {}): Promise<(Failure & { evidence: Uint8Array<ArrayBuffer> })[]> {
     return abortable(options, () => this.#evidence.list());
   }
 
@@ -263,7 +264,7 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
       if (this.#onVoid)
         this.#void = new VoidAppends(this.#onVoid, {
           resend: (entry) => this.worker.call("resend", [entry]),
-          dismiss: (entry) => this.dismiss(entry),
+          dismiss: (entry) => this.tryDismiss(entry),
           failed: (thrown) => this.#fail(null, thrown),
         });
       await this.worker.open();
@@ -439,15 +440,23 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
   }
 
   /**
-   * Forgets a `failed` entry of the outbox that was seen, or takes back a `queued` one: it is not sent any more, unless it is on its way
-   * meanwhile. Throws `client/closed`, or the reason of `signal`.
+   * Deletes a `failed` entry of the outbox, or takes back a `queued` one. Once it has resolved, that entry is never sent.
+   * Throws `client/already-sent` if the provider may have the record, which then stays in the outbox until its outcome is known.
+   * Also throws the error that has ended the client, or the reason of `signal`.
    */
   async dismiss(entry: bigint, options: { signal?: AbortSignal } = {}): Promise<void> {
-    await this.worker.call("dismiss", [toU64(entry, "entry")], options.signal);
-    this.#appends.forget(BigInt(entry));
-    this.#settle(BigInt(entry), (ticket) => {
+    await dismiss(this, toU64(entry, "entry"), options.signal);
+  }
+
+  /** @internal One attempt of `dismiss`. It does not wait for the leader, and leaves an entry that is on its way. */
+  async tryDismiss(entry: bigint, options: { signal?: AbortSignal | undefined; keepsUncertain?: boolean } = {}): Promise<Dismissal> {
+    const outcome = await this.worker.call("dismiss", [entry, options.keepsUncertain ?? false], options.signal);
+    if (outcome === "sent" || outcome === "moved") return outcome;
+    this.#appends.forget(entry);
+    this.#settle(entry, (ticket) => {
       if (ticket.state === "void") ticket.reject(RemudaError.client("client/outcome-forgotten"));
     });
+    return outcome;
   }
 
   /** `true` reports a network change: the client retries now and reopens connections that stay silent. Pages get it from `connect` already. Throws nothing. */

@@ -73,6 +73,7 @@ export abstract class Requests<Events> extends TypedEventTarget<Events> {
   /**
    * Creates a group, unless it exists with these settings or was created with them. Call it at every start: it never undoes an update.
    * A new group starts at the lane's oldest job, and its jobs have no deadline.
+   * If another group has finished a job of the lane, Remuda's provider refuses a new one without `start`, with `provider/group-config-invalid`.
    * Throws `provider/idempotency-conflict` for other settings or the name of a deleted group, and `provider/verb-denied` without `GROUP_ADMIN`.
    */
   async createGroup(

@@ -20,6 +20,7 @@ export const USAGE = `remuda export STREAM|URL --out FILE [--lanes LANE,...] [--
   --from, --to DATE     a whole day in UTC, such as 2027-03-31, or a time such as 2027-03-31T12:00+02:00
   --after FILE          starts where this earlier export or recording ends
   --files               includes the attached files
+  --allow-unused        exports a lane or document that was never used as empty, instead of failing
   --json                prints the report, whose \`subject\` has the keys for the auditor
 ${OWNER_USAGE}
   Exit codes: 0 complete, 3 could not run, 4 saved but incomplete.`;
@@ -47,7 +48,7 @@ export function optionalYjs(): Promise<object | undefined> {
 export async function run(args: string[]): Promise<number> {
   const [text, list, flag] = [{ type: "string" }, { type: "string", multiple: true }, { type: "boolean" }] as const;
   const own = { out: text, token: text, from: text, after: text, to: text, lanes: list, documents: list };
-  const options = { ...OWNER_OPTIONS, ...own, all: flag, files: flag, json: flag };
+  const options = { ...OWNER_OPTIONS, ...own, all: flag, files: flag, "allow-unused": flag, json: flag };
   const { values, positionals } = parseArgs({ args, allowPositionals: true, options });
   const [[source], { out, files, token = process.env.REMUDA_TOKEN }] = [positionals, values];
   if (!source || positionals.length > 1 || !out) throw new TypeError(`usage: ${USAGE}`);
@@ -78,6 +79,7 @@ export async function run(args: string[]): Promise<number> {
       ...period,
       after,
       files,
+      allowUnused: values["allow-unused"],
       yjs,
       signal: end.signal,
       write: (chunk) => file.appendFile(chunk),
@@ -100,7 +102,7 @@ function summary({ headline, problems, notices, entries, subject }: ExportReport
     `Saved ${path}. ${headline}.`,
     ...problems,
     ...notices,
-    ...(entries === 0 ? ["If you expected entries, check the names and the dates."] : []),
+    ...(entries === 0 ? ["If you expected entries, check the dates."] : []),
     "Give the auditor these keys by another route than the file:",
     `  --stream ${streamId} --provider-key ${providerKey}${ownerKey}`,
   ].join("\n");

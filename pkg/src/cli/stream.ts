@@ -352,6 +352,8 @@ export async function run(args: string[]): Promise<number> {
 }
 
 function describeRemains({ goneAtMs }: { goneAtMs: number }): string {
+  if (goneAtMs === Infinity)
+    return "Nobody can read it any more, but PostgreSQL's files still have it. `VACUUM FULL remuda_rows` removes it from the table, and blocks every stream meanwhile.";
   return `The provider's data folder has no remains from ${new Date(goneAtMs).toJSON()} on.`;
 }
 

@@ -53,7 +53,7 @@ async function forgetDocuments(remuda: Remuda, lanes: Set<string>): Promise<void
 async function dismissAll(remuda: Remuda, lanes: Set<string>): Promise<void> {
   const backoff = new Backoff({}, remuda);
   for (let left = await unsentIn(remuda, lanes); left.length > 0; left = await unsentIn(remuda, lanes)) {
-    for (const { entry, state } of left) if (state === "queued" || state === "failed") await remuda.dismiss(entry);
+    for (const { entry, state } of left) if (state === "queued" || state === "failed") await remuda.tryDismiss(entry);
     await backoff.wait();
   }
 }

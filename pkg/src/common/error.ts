@@ -8,9 +8,10 @@ export type { ErrorCode, ErrorData, KnownError, RemedyOf } from "./common-error.
 
 /** What the client alone can fail with by itself. */
 const CLIENT_CODES = {
-  "client/access-denied": ["surface", "The access endpoint refused this user. Sign in, or ask for access."],
+  "client/access-denied": ["surface", "The access endpoint refused this user. Its `reason` says whether to sign in, or to ask for access."],
   "client/access-invalid": ["fix-request", "The URL did not answer as an access endpoint. Check its path."],
   "client/access-unreachable": ["retry", "The access endpoint did not answer. Check the network, and that it is running."],
+  "client/already-sent": ["surface", "The append has left this device, so it cannot be taken back. Wait for its outcome. The owner can erase a stored message."],
   "client/data-lost": ["surface", "The browser deleted the stored data, with any unsent changes. Records are fetched again."],
   "client/route-conflict": ["retry", "Another tab has other rights from another access URL. Close it, or connect again."],
   "client/reader-failed": ["retry", "The application's reader failed. It will be called again."],

@@ -68,7 +68,7 @@ export interface InspectApi {
    * `remuda` comes from `connect(url)` or `stream.connect()`. It resolves to the file's audit, which is `incomplete` if
    * entries have expired or a key or a file is unavailable. Discard the bytes if it throws.
    *
-   * @throws `client/invalid-argument`; `client/snapshot-refused` for a lane outside the grant; `client/snapshot-store` after
+   * @throws `client/invalid-argument`, also for a lane that was never used; `client/snapshot-refused` for a lane outside the grant; `client/snapshot-store` after
    * an outage; `client/history-withheld` or a `verify/…` code for a false answer; the signal's reason.
    */
   exportEntries(remuda: Remuda, options: ExportOptions): Promise<ExportReport>;

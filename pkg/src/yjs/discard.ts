@@ -47,7 +47,7 @@ export async function discardEdits({ document, journal, lane, stream: { remuda }
     const changed = new Promise((resolve) => remuda.addEventListener("status", resolve, { once: true }));
     const left = (await dismissible(remuda, lane)).filter((entry) => copies.includes(entry));
     if (left.length === 0) break;
-    await Promise.all(left.map((entry) => remuda.dismiss(entry)));
+    await Promise.all(left.map((entry) => remuda.tryDismiss(entry)));
     await changed;
   }
   // A deleted document may have stayed for these edits.

@@ -115,7 +115,7 @@ export class OutboxCopy {
         const payload = encode(UPDATE, [], merge(updates));
         this.#entries.push((await remuda.appendCopy({ lane: this.lane, payload, ordered: false })).entry);
       }
-      for (const entry of replaced) await remuda.dismiss(entry);
+      for (const entry of replaced) await remuda.tryDismiss(entry);
     } catch (thrown) {
       // The edits are stored, so a copy that is impossible now loses nothing.
       if (!remuda.ended && !hasCode(RemudaError.from(thrown), ["store/outbox-full", "encryption/no-key"]))

@@ -305,3 +305,12 @@ test.describe(() => {
     expect(members).toHaveLength(users.length);
   });
 });
+
+test("an erasure does not say that PostgreSQL's files have lost the text", async ({ programs }) => {
+  const { owner } = await startCluster(programs, 1);
+  const admin = await createStream({ ...owner, name: "team" });
+  const chat = await (await programs.own(admin.connect())).messages("chat");
+  await (await chat.append("a password")).durable;
+  const { value } = await chat[Symbol.asyncIterator]().next();
+  expect(await admin.erase(value.position)).toMatchObject({ messages: 1, goneAtMs: Infinity });
+});

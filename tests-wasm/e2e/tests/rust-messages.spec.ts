@@ -2,7 +2,7 @@
 import type { Page } from "@playwright/test";
 import { put, startHosted } from "../support/hosted.js";
 import { expect, test } from "../support/programs.js";
-import { load, PRIVATE, type Team, visit } from "../support/rust-app.js";
+import { interceptSockets, load, PRIVATE, type Team, visit } from "../support/rust-app.js";
 
 const numbers = (first: number, last: number) => Array.from({ length: last - first + 1 }, (_, at) => first + at);
 const byBob = (first: number, last: number) => numbers(first, last).map((number) => `bob: ${number}`);
@@ -89,6 +89,32 @@ test("a refused message stays until it is dismissed, and a sign-out empties the 
     })
     .catch(String);
   expect([ended, await page.evaluate(() => chat.lines())]).toEqual([expect.stringContaining("client/signed-out"), []]);
+});
+
+test("`dismiss` takes back an unsent message, and refuses one that has left", async ({ programs, context }) => {
+  const team = await startHosted(programs, PRIVATE);
+  const page = await context.newPage();
+  const network = await interceptSockets(page);
+  await (await visit(context, team)).close();
+  await load(page, team.url);
+  await open(page, 50);
+  await page.evaluate(() => chat.say("first"));
+  await lists(page, ["alice: first"]);
+  network.up = false;
+  await page.evaluate(() => chat.say("left"));
+  await expect.poll(() => network.dropped).toBeGreaterThan(0);
+  expect(await page.evaluate(() => chat.dismiss().catch(String))).toBe("client/already-sent");
+  network.up = true;
+  await team.host.end();
+  await team.host.start();
+  await lists(page, ["alice: first", "alice: left"]);
+
+  await team.host.end();
+  await expect.poll(() => page.evaluate(() => app.status())).not.toMatch(/^Open/);
+  await page.evaluate(() => chat.say("taken back").then(() => chat.dismiss()));
+  await team.host.start();
+  await page.evaluate(() => chat.say("last"));
+  await lists(page, ["alice: first", "alice: left", "alice: last"]);
 });
 
 test("a chat starts offline with its authors and its unsent messages", async ({ programs, context }) => {

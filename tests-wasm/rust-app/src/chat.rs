@@ -60,10 +60,10 @@ impl Chat {
         self.0.append(&text).await.map(drop).map_err(code)
     }
 
-    /// Dismisses every failed entry.
+    /// Dismisses every unsent or failed entry.
     pub async fn dismiss(&self) -> Result<(), String> {
-        for entry in self.0.list() {
-            self.0.dismiss(&entry).await.map_err(code)?;
+        for entry in self.0.list().iter().filter(|entry| entry.state != State::Confirmed) {
+            self.0.dismiss(entry).await.map_err(code)?;
         }
         Ok(())
     }

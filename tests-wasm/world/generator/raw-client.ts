@@ -1,4 +1,5 @@
 import type { Remuda } from "remuda";
+import { uncheckedGrant } from "../../support/unchecked-grant.mjs";
 import type { Stage } from "./stage.js";
 import type { Visit } from "./visit.js";
 
@@ -8,7 +9,8 @@ export async function rawClient({ site }: Stage, { tab, device }: Visit): Promis
   const { node, context, streamId, grant, endpoint, dataKeys, ...answer } = site.answers.get(`${device}/acme`);
   const bytes = (hex: string): Uint8Array => new Uint8Array(Buffer.from(hex, "hex"));
   return remuda.connect({
-    ...{ node, context, streamId, class: answer.class, grant: bytes(grant), storage: "memory", allowLoopback: true },
+    ...{ node, context, streamId, class: answer.class, storage: "memory", allowLoopback: true },
+    grant: uncheckedGrant(bytes(grant), site.keys),
     signer: (await remuda.holderKey()).privateKey,
     // The answer has no endpoint if the provider has hidden its long-poll address from the owner.
     ...(endpoint && { endpoint: endpoint.replace("http", "ws") }),

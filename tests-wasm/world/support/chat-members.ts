@@ -1,5 +1,7 @@
 /** Reads and writes the lane `chat` as an application does. */
+
 import type { Message, Remuda } from "remuda";
+import { uncheckedGrant } from "../../support/unchecked-grant.mjs";
 import { put, type Team } from "./team.js";
 
 /** Iterates the messages in the background. */
@@ -27,7 +29,15 @@ export async function say(team: Team, user: string, ...values: unknown[]): Promi
 export async function joinAsBot(team: Team, user = "bot"): Promise<Remuda> {
   await using member = await team.join(user);
   const { context, streamId, nodes, endpoints, grant, key, dataKeys, facts } = member.setup.options;
-  const options = { context, streamId, grant, node: nodes, endpoint: endpoints, signer: key, class: facts.class };
+  const options = {
+    context,
+    streamId,
+    grant: uncheckedGrant(grant, team.owner.keys),
+    node: nodes,
+    endpoint: endpoints,
+    signer: key,
+    class: facts.class,
+  };
   return await team.node.imports.remuda.connect({
     ...options,
     ...(dataKeys && { dataKeys }),

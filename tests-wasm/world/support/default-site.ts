@@ -1,6 +1,7 @@
 /** An application that passes no option which a safe stream would need. */
 import type { Remuda } from "remuda";
 import type { CreateStreamOptions, StreamAdmin } from "remuda/admin";
+import { uncheckedGrant } from "../../support/unchecked-grant.mjs";
 import { MemoryState } from "./team.js";
 import { APP, type World } from "./world.js";
 
@@ -62,7 +63,14 @@ export async function settingsOf(admin: StreamAdmin) {
 export async function unsignedClient(site: ReturnType<typeof startSite>): Promise<Remuda> {
   const { context, streamId, nodes, endpoints, grant, key, dataKeys } = (await site.join("mallory")).setup.options;
   return site.node.imports.remuda.connect({
-    ...{ context, streamId, grant, node: nodes, endpoint: endpoints, signer: key },
+    ...{
+      context,
+      streamId,
+      grant: uncheckedGrant(grant, site.owner.keys),
+      node: nodes,
+      endpoint: endpoints,
+      signer: key,
+    },
     ...(dataKeys && { dataKeys }),
     class: (await site.stream.read()).stream.deliveryClass,
     allowLoopback: true,

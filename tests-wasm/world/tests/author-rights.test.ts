@@ -4,6 +4,7 @@ import { cpSync, rmSync } from "node:fs";
 import type { Remuda } from "remuda";
 import { pack } from "../../../pkg/src/documents/content.js";
 import { encode, UPDATE } from "../../../pkg/src/documents/message.js";
+import { uncheckedGrant } from "../../support/unchecked-grant.mjs";
 import { forge } from "../support/forgery.js";
 import { type OwnedTeam, startOwned } from "../support/owner.js";
 import { follow, openDocument, put, refusal, startTeam } from "../support/team.js";
@@ -19,7 +20,15 @@ type Team = Awaited<ReturnType<typeof start>>;
 /** A client that neither signs nor checks, with the grant of a new device of `user`. */
 async function rawClient(team: Team, user = "accomplice"): Promise<Remuda> {
   const { context, streamId, nodes, endpoints, grant, key, dataKeys } = (await team.join(user)).setup.options;
-  const options = { context, streamId, grant, node: nodes, endpoint: endpoints, signer: key, class: team.class };
+  const options = {
+    context,
+    streamId,
+    grant: uncheckedGrant(grant, team.owner.keys),
+    node: nodes,
+    endpoint: endpoints,
+    signer: key,
+    class: team.class,
+  };
   const keys = dataKeys && { dataKeys };
   return team.node.imports.remuda.connect({ ...options, ...keys, allowLoopback: true, laneNames: true });
 }

@@ -3,6 +3,7 @@
 import { rmSync } from "node:fs";
 import type { Remuda } from "remuda";
 import { blocks } from "../../../pkg/test/blocks.js";
+import { uncheckedGrant } from "../../support/unchecked-grant.mjs";
 import { spoilNote } from "../support/default-site.js";
 import { type OwnedTeam, startOwned } from "../support/owner.js";
 import { follow, type Page, put, refusal } from "../support/team.js";
@@ -22,7 +23,15 @@ async function history(remuda: Remuda, options = {}): Promise<string[]> {
 /** A member whose client neither signs nor checks, so it can append any bytes. */
 async function tamperer(team, user = "mallory"): Promise<Remuda> {
   const { context, streamId, nodes, endpoints, grant, key, dataKeys } = (await team.join(user)).setup.options;
-  const options = { context, streamId, grant, node: nodes, endpoint: endpoints, signer: key, class: team.class };
+  const options = {
+    context,
+    streamId,
+    grant: uncheckedGrant(grant, team.owner.keys),
+    node: nodes,
+    endpoint: endpoints,
+    signer: key,
+    class: team.class,
+  };
   return team.node.imports.remuda.connect({
     ...options,
     ...(dataKeys && { dataKeys }),

@@ -154,10 +154,10 @@ for (const kind of ["fast", "standard"] as const)
     await Promise.all(["one", "[2]", "three"].map((text) => packer.append(text)));
     await world.sleep(2_000);
     const lanes = ["log", "lgo"];
-    const whole = await exported(imports, alice, { lanes });
+    const whole = await exported(imports, alice, { lanes, allowUnused: true });
     expect(whole.texts).toEqual(["one", "[2]", "three"]);
     expect(new Set(whole.list.map(({ messageId }) => messageId)).size).toBeLessThan(3);
     expect(whole.headline).toMatch("3 entries, 1 lane never used");
-    const { notices } = await exported(imports, alice, { lanes, from: new Date(world.now) });
+    const { notices } = await exported(imports, alice, { lanes, from: new Date(world.now), allowUnused: true });
     expect(notices.join(" ")).toMatch(/never had a record in "lgo"\..*--documents.* no entry in "log"\./);
   });

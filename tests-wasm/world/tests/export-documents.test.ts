@@ -117,7 +117,13 @@ test("an export of all lanes shows any number of them by name", async (world) =>
   const numbered = (prefix: string): string[] => Array.from({ length: 600 }, (_, index) => `${prefix}${index}`);
   for (const lane of ["log0", "log599"]) await put(alice, "checked", lane);
   for (const name of ["page0", "page599"]) await team.open(alice, name).type(name).whenDurable();
-  const options = { lanes: "all", names: numbered("log"), documents: numbered("page"), yjs: imports.Y } as const;
+  const options = {
+    lanes: "all",
+    names: numbered("log"),
+    documents: numbered("page"),
+    yjs: imports.Y,
+    allowUnused: true,
+  } as const;
   const { result, list, documents, file, subject: trust } = await exported(imports, alice, options);
   expect(result).toBe("verified");
   expect([...new Set(list.map(({ lane }) => lane))]).toEqual(["log0", "log599", "page0", "page599"]);
@@ -135,7 +141,7 @@ test("an export of all lanes shows any number of them by name", async (world) =>
 test("a document of a copy is whole in each year's export", async (world) => {
   const team = await startTeam(world, { encrypted: true, authors: true });
   const { imports } = team.node;
-  const options = { lanes: ["chat"], documents: ["page"], yjs: imports.Y };
+  const options = { lanes: ["chat"], documents: ["page"], yjs: imports.Y, allowUnused: true };
   const alice = await team.join("alice");
   await team.open(alice, "page").type("Before.").whenDurable();
   await alice.close();

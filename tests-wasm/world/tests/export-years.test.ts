@@ -65,15 +65,18 @@ for (const kind of ["fast", "standard"] as const) {
     const later = new Date(world.now);
     await write(["third"]);
     for (const lanes of [["inspections", "repairs", "unused"], "all"] as const) {
-      const first = await save({ lanes, to: newYear });
-      const second = await save({ lanes, after: first.file });
+      const chosen = { lanes, allowUnused: true };
+      const first = await save({ ...chosen, to: newYear });
+      const second = await save({ ...chosen, after: first.file });
       expect(await compare(second, first)).toMatchObject({ ...CONTINUES, texts: ["second", "third"] });
-      expect(await compare(await save({ lanes, after: second.file }), second)).toMatchObject({
+      expect(await compare(await save({ ...chosen, after: second.file }), second)).toMatchObject({
         ...CONTINUES,
         entries: 0,
       });
-      expect(await compare(await save({ lanes, from: newYear }), first)).toMatchObject(CONTINUES);
-      expect(await compare(await save({ lanes, from: later }), first)).toMatchObject(incomparable("There is a gap"));
+      expect(await compare(await save({ ...chosen, from: newYear }), first)).toMatchObject(CONTINUES);
+      expect(await compare(await save({ ...chosen, from: later }), first)).toMatchObject(
+        incomparable("There is a gap"),
+      );
     }
     const resumed = await save({ after: recording.file });
     expect(await compare(resumed, recording)).toMatchObject({ ...CONTINUES, entries: 2 });
@@ -86,7 +89,7 @@ for (const kind of ["fast", "standard"] as const) {
   test(`${kind}: a restored log is named as a copy, and its loss is found`, async (world) => {
     const { team, write, save, compare } = await startPlant(world, { class: kind });
     const from = new Date(world.now);
-    const empty = await save();
+    const empty = await save({ allowUnused: true });
     await write(["pass", "worn seal"]);
     const to = new Date(world.now);
     const kept = await save();
@@ -113,7 +116,7 @@ for (const kind of ["fast", "standard"] as const) {
       comparisons: [{ earlierEntry: 3, text: expect.stringMatching(/lost in a restore\.$/) }],
     });
     expect(await compare(copy, empty)).toMatchObject(incomparable("no entry to find"));
-    const lostLane = await save({ lanes: ["incidents"] });
+    const lostLane = await save({ lanes: ["incidents"], allowUnused: true });
     expect(lostLane.headline).toMatch("never used in that copy");
     expect(lostLane.notices.join()).toMatch("The original may have had records there");
     await write(["repaired"]);
@@ -137,7 +140,11 @@ for (const kind of ["fast", "standard"] as const) {
     await world.eventually(async () => expect((await team.admin.usage()).recordBytes).toBe(0));
     await write(["retained"]);
     expect(await compare(await save(), late)).toMatchObject(incomparable("have expired"));
-    const { notices } = await save({ lanes: ["inspections", "inspectoins"], from: new Date(world.now) });
+    const { notices } = await save({
+      lanes: ["inspections", "inspectoins"],
+      from: new Date(world.now),
+      allowUnused: true,
+    });
     expect(notices.join(" ")).toMatch(/in "inspectoins", and there may never have been one.* in "inspections"\./);
   });
 

@@ -16,7 +16,8 @@ for (const kind of ["fast", "standard"] as const) {
       team.join("bob"),
       tab.imports.remuda.connect("/access"),
     ]);
-    expect(await exported(tab.imports, carol, { lanes: ["log"] })).toMatchObject({ result: "verified", entries: 0 });
+    const unused = await exported(tab.imports, carol, { lanes: ["log"], allowUnused: true });
+    expect(unused).toMatchObject({ result: "verified", entries: 0 });
     await put(alice, '{"pump":1}', "log");
     await put(bob, "worn seal", "log");
     await put(bob, "salaries", "private");
@@ -25,7 +26,7 @@ for (const kind of ["fast", "standard"] as const) {
     await put(alice, "replaced", "log");
     team.provider.restart();
 
-    const ofPage = await exported(tab.imports, carol, { lanes: ["log", "empty"] });
+    const ofPage = await exported(tab.imports, carol, { lanes: ["log", "empty"], allowUnused: true });
     const ofOwner = await exported(team.server.imports, await team.admin.connect(), { lanes: ["log"] });
     expect([ofPage.result, ofOwner.result]).toEqual(["verified", "verified"]);
     expect(ofPage.list).toEqual(ofOwner.list);
@@ -61,7 +62,7 @@ for (const kind of ["fast", "standard"] as const) {
     for (const lanes of [many, "all"] as const)
       for (const [first, from] of times.entries())
         for (const [end, to] of [...times.entries()].slice(first + 1)) {
-          const made = await exported(team.node.imports, alice, { lanes, from, to });
+          const made = await exported(team.node.imports, alice, { lanes, from, to, allowUnused: true });
           expect(made).toMatchObject({ problems: [], texts: texts.slice(first, end) });
           expect(texts.filter((text) => made.file.includes(text))).toEqual(made.texts);
           expect(Date.parse(made.period.to)).toBeLessThanOrEqual(Math.min(world.now, to.getTime()));

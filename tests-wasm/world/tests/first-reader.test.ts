@@ -224,9 +224,9 @@ for (const signer of ["nobody", "a viewer", "a removed member", "a forger"])
     const [{ key }, messageId] = [(signer === "a forger" ? author : mallory).setup.options, "1".repeat(64)];
     const content = written("false");
     const payload = signer === "nobody" ? content : forge(answer, key, { lane, messageId, kind: 0, content });
-    const accomplice = await team.join("accomplice");
+    const accomplice = await team.admin.connect();
     await world.eventually(() => expect(accomplice.status.connection).toBe("open"));
-    // This call passes no layer, so the accomplice does not sign.
+    // This call passes no layer, so the accomplice does not sign. A member's client would refuse it.
     await accomplice.worker.send("send", [{ lane, messageId, payload }]);
     await world.sleep(500);
     const { page, load } = await visit();

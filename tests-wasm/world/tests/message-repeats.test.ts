@@ -125,9 +125,15 @@ test("`useMessages` keeps its limit, and pages back over the messages that it ha
 test("a reload trusts no stored check for other records, and refuses a forged one again", async (world) => {
   const team = await startTeam(world, { encrypted: true, authors: true, class: "standard" });
   const ben = await team.join("ben");
-  const append = (payload: string, more = {}) => ben.append({ lane: "chat", payload, ...more });
-  for (let number = 1; number <= 200; number++) await append(`${number}`, number === 100 && { unverified: "unsigned" });
-  await put(ben, "201");
+  const append = async (first: number, last: number) => {
+    for (let number = first; number < last; number++) await ben.append({ lane: "chat", payload: `${number}` });
+    await put(ben, `${last}`);
+  };
+  await append(1, 99);
+  // Only the owner's client stores an unsigned record, as it does in a copy.
+  const owner = await team.admin.connect();
+  await (await owner.append({ lane: "chat", payload: "100", unverified: "unsigned" })).durable;
+  await append(101, 201);
   let tab = team.device("ada").open();
   for (const _ of [1, 2]) {
     const remuda = await tab.imports.remuda.connect("/access");

@@ -32,11 +32,11 @@ impl Exchange {
     }
 
     /// Appends each order to its lane, and erases the part of the lane that it names. No read then gives that part.
-    /// Returns the time by which the storage has no remains of it.
+    /// Returns the time by which the storage has no remains of it. `None` if it may keep them for ever.
     ///
     /// # Errors
     /// When the store fails. The call can be repeated.
-    pub async fn erase(self: &Arc<Self>, orders: Vec<Order>) -> Result<u64> {
+    pub async fn erase(self: &Arc<Self>, orders: Vec<Order>) -> Result<Option<u64>> {
         let one_at_a_time = self.lane_changes.lock().await;
         for order in orders {
             self.append_order(&order).await?;

@@ -147,7 +147,8 @@ fn perform(
     };
     match body {
         RequestBody::CreateGroup(body) => {
-            Ok(groups.create(transaction, body.config, by)?.map(ResponseBody::CreateGroup))
+            let refuses_repeats = revision == Some(group_revision::NO_REPEATS);
+            Ok(groups.create(transaction, body.config, refuses_repeats, by)?.map(ResponseBody::CreateGroup))
         }
         RequestBody::UpdateGroup(body) => {
             let group = GroupId { lane_id: body.lane_id, group_id: body.group_id };

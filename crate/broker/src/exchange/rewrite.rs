@@ -19,16 +19,19 @@ const PAUSE_MS: u64 = 1_800_000;
 const WITHIN_MS: u64 = 2 * PAUSE_MS;
 
 impl Exchange {
-    /// Returns the time by which the storage has no remains.
-    pub(super) fn rewrite_if_small(&self) -> Result<u64> {
+    /// Returns the time by which the storage has no remains. `None` if it may keep them for ever.
+    pub(super) fn rewrite_if_small(&self) -> Result<Option<u64>> {
         let store = &*self.env.store;
+        if store.keeps_remains()? {
+            return Ok(None);
+        }
         if MUST_REWRITE.get(store)?.is_some() {
             if store.stored_bytes()? > SMALL_BYTES {
-                return Ok(self.env.now_ms() + WITHIN_MS);
+                return Ok(Some(self.env.now_ms() + WITHIN_MS));
             }
             self.rewrite()?;
         }
-        Ok(self.env.now_ms())
+        Ok(Some(self.env.now_ms()))
     }
 
     /// When maintenance must next rewrite the storage. `None` if it has no remains.

@@ -10,6 +10,7 @@ use remuda_wire::scope::LaneScope;
 use remuda_wire::{bound, group_revision};
 
 use super::index::Order;
+use super::progress::{HEAD_STARTS, LAST_PROGRESS};
 use super::rows::{GroupId, GroupRow, Phase};
 use super::{Groups, Said, CREATORS, GROUPS};
 use crate::log::cursor_too_old;
@@ -23,10 +24,17 @@ type Decided = anyhow::Result<Result<GroupStateUpdate, Refusal>>;
 
 impl Groups {
     /// Creates a group. The same request again is answered as before; a name is never used twice.
+    /// With `refuses_repeats`, no other group of the lane may have finished a job.
     ///
     /// # Errors
     /// The outer when the store fails; the inner: 3939, 3915, 3914, 3917.
-    pub fn create(&self, transaction: &Transaction<'_>, config: GroupConfig, by: Member) -> Decided {
+    pub fn create(
+        &self,
+        transaction: &Transaction<'_>,
+        config: GroupConfig,
+        refuses_repeats: bool,
+        by: Member,
+    ) -> Decided {
         let group = GroupId { lane_id: config.lane_id, group_id: config.group_id };
         if let Some(row) = GROUPS.get(transaction, group)? {
             // Only the first receipt can answer a creation (§13.2), and it names the first settings.
@@ -44,6 +52,11 @@ impl Groups {
         if let Err(refusal) = self.check_config(&mutable_part(&config)).and(self.admit_in(transaction, by)?) {
             return Ok(Err(refusal));
         }
+        if refuses_repeats {
+            if let Err(refusal) = self.check_no_repeat(transaction, group.lane_id)? {
+                return Ok(Err(refusal));
+            }
+        }
         let live = count_in(transaction)?;
         if let Some(exceeded) = Quota::GROUPS.check(transaction, (MAX_GROUPS, live), by, 0, 1)? {
             let message = match exceeded {
@@ -54,7 +67,10 @@ impl Groups {
         }
         let log = self.log.state(transaction)?;
         let next_record = match &config.start {
-            GroupStart::Head => log.next_sequence,
+            GroupStart::Head => {
+                HEAD_STARTS.put(transaction, group, &log.next_sequence);
+                log.next_sequence
+            }
             GroupStart::At(id) if id.sequence < log.first_retained => {
                 // The lane may have lost nothing of it, but it was to begin at what is gone.
                 let scope = LaneScope::Exact(group.lane_id);
@@ -137,6 +153,7 @@ impl Groups {
             };
             return Ok(Ok(update));
         }
+        LAST_PROGRESS.put(transaction, *group, &self.progress_in(transaction, *group, &row)?);
         for live in Order::LIVE.cycles(transaction, *group, 0..=u64::MAX) {
             if let Phase::Leased(lease) = &live?.1.phase {
                 self.release_lease_in(transaction, &mut row, lease)?;

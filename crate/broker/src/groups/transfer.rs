@@ -12,6 +12,7 @@ use remuda_wire::{Bytes32, Canonical};
 use serde::{Deserialize, Serialize};
 
 use super::index::Order;
+use super::progress::{HEAD_STARTS, LAST_PROGRESS};
 use super::rows::{CycleRow, GroupId, GroupRow, Phase};
 use super::{Groups, Settlement, GROUPS};
 use crate::documents::{parse_lane, Denied};
@@ -170,10 +171,10 @@ impl Groups {
             if !exported.is_deleted {
                 return Ok(Ok(()));
             }
-            Ok(self
-                .delete(transaction, &group, Member::NOBODY)?
-                .map(drop)
-                .map_err(|refusal| Denied::Forbidden(refusal.message)))
+            let deleted = self.delete(transaction, &group, Member::NOBODY)?;
+            // The copy lacks the jobs that were unfinished at the deletion.
+            LAST_PROGRESS.delete(transaction, group);
+            Ok(deleted.map(drop).map_err(|refusal| Denied::Forbidden(refusal.message)))
         };
         self.log.env.write(import)?
     }
@@ -193,10 +194,12 @@ impl Groups {
         if let Err(refusal) = self.check_config(&mutable_part(config)) {
             return Ok(Err(refusal));
         }
-        if let Err(refusal) = self.create(transaction, created, Member::NOBODY)? {
+        if let Err(refusal) = self.create(transaction, created, false, Member::NOBODY)? {
             return Ok(Err(refusal));
         }
         let mut row = GROUPS.get(transaction, *group)?.context("the group was just created")?;
+        // The original started earlier than its copy.
+        HEAD_STARTS.delete(transaction, *group);
         row.next_record = IMPORTING;
         GROUPS.put(transaction, *group, &row);
         if created == *config {

@@ -11,7 +11,7 @@ use remuda_wire::erasure::mark_reader;
 use remuda_wire::preimage::signing_key_id;
 use remuda_wire::range::RangeStart;
 use remuda_wire::request::SubscriptionSource;
-use remuda_wire::request::{CloseSubscriptionRequest, RequestBody, UpdateGroupRequest};
+use remuda_wire::request::{CloseSubscriptionRequest, RequestBody};
 use remuda_wire::Bytes32;
 
 use super::grant::grant_ran_out;
@@ -188,9 +188,10 @@ impl Engine {
         self.start_command(PendingRequest::new(Asker::Command(id), request), now_ms);
     }
 
-    /// As [`Engine::command`]. Remuda's provider refuses the update if the group no longer has this revision.
-    pub fn update_group(&mut self, id: CommandId, update: UpdateGroupRequest, revision: u64, now_ms: u64) {
-        let request = PendingRequest::new(Asker::Command(id), RequestBody::UpdateGroup(update));
+    /// As [`Engine::command`], with a condition of [`remuda_wire::group_revision`]. Remuda's provider refuses the
+    /// request unless that holds. Zero is no condition.
+    pub fn change_group(&mut self, id: CommandId, change: RequestBody, revision: u64, now_ms: u64) {
+        let request = PendingRequest::new(Asker::Command(id), change);
         self.start_command(PendingRequest { revision, ..request }, now_ms);
     }
 
@@ -248,8 +249,7 @@ impl Engine {
             Asker::Command(id) => self.tell(Event::Settled { id, outcome: CommandOutcome::Refused(failure) }),
             Asker::Outbox(number) => self.append_not_taken(number, now_ms),
             Asker::Lease(key, id) => self.decision_refused(key, id, failure, now_ms),
-            // The next attempt to append asks again.
-            Asker::Lane(_) => {}
+            Asker::Lane(lane) => self.lane_not_created(&lane, now_ms),
         }
     }
 
@@ -259,8 +259,7 @@ impl Engine {
             Asker::Command(id) => self.tell(Event::Settled { id, outcome: CommandOutcome::Unknown }),
             Asker::Outbox(number) => self.append_unanswered(number, now_ms),
             Asker::Lease(key, id) => self.send_decision_later(key, id, true, now_ms),
-            // The next attempt to append asks again.
-            Asker::Lane(_) => {}
+            Asker::Lane(lane) => self.lane_not_created(&lane, now_ms),
         }
     }
 

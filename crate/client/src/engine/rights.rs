@@ -6,6 +6,7 @@ use alloc::vec::Vec;
 
 use remuda_session::{ErrorKind, ProviderError, RequestHandle};
 use remuda_wire::grant::StreamGrant;
+use remuda_wire::grant_flags;
 
 use super::Engine;
 use crate::command::Asker;
@@ -82,9 +83,8 @@ impl Engine {
 
 /// Whether a session under one grant is allowed the same as under the other.
 pub(super) fn has_same_rights(one: &StreamGrant, other: &StreamGrant) -> bool {
-    // `remuda/admin` stores the right to close lanes in the byte after its prefix.
-    let flags =
-        |grant: &StreamGrant| grant.grant_nonce.0.strip_prefix(b"remuda\x01").and_then(|it| it.first().copied());
+    // This flag is no right, and an upgraded owner adds it.
+    let flags = |grant: &StreamGrant| grant_flags::of(&grant.grant_nonce) & !grant_flags::NEEDS_SIGNATURES;
     one.verbs == other.verbs
         && one.lane_scope == other.lane_scope
         && one.group_scope == other.group_scope

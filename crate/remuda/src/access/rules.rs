@@ -3,6 +3,7 @@
 //! The npm package calls them in its worker. Its first request comes before any WebAssembly, and has a copy of them.
 
 use remuda_wire::grant::{StreamGrant, Verb};
+use remuda_wire::grant_flags;
 use remuda_wire::scope::GroupScope;
 use remuda_wire::{Bytes32, Canonical};
 
@@ -11,8 +12,6 @@ const OWN_REFUSALS: [u16; 5] = [401, 403, 408, 410, 429];
 /// A page that a script draws has no password field yet. These words can only confirm a refusal.
 const SIGN_IN_WORDS: [&str; 11] =
     ["log?in", "log?on", "sign?in", "sign?on", "auth", "auth2", "oauth", "oauth2", "authorize", "sso", "saml"];
-/// Starts a grant's nonce whose next byte holds Remuda's flags. Bit 0 forbids closing lanes.
-const FLAGS_PREFIX: &[u8] = b"remuda\x01";
 
 /// A parsed JSON value. The crate parses with `serde_json`, and the package with the platform.
 pub trait Json: Sized {
@@ -233,8 +232,7 @@ fn allows_more(one: &StreamGrant, other: &StreamGrant) -> bool {
 }
 
 fn may_close_lanes(grant: &StreamGrant) -> bool {
-    let flags = grant.grant_nonce.0.strip_prefix(FLAGS_PREFIX).and_then(<[u8]>::first);
-    grant.verbs.contains(Verb::LaneAdmin) && flags.is_none_or(|flags| flags & 1 == 0)
+    grant.verbs.contains(Verb::LaneAdmin) && grant_flags::of(&grant.grant_nonce) & grant_flags::NO_CLOSING == 0
 }
 
 /// The generations of an answer's data keys. `None` if a key is malformed.

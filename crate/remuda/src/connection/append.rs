@@ -4,7 +4,7 @@ use std::future::Future;
 
 use futures_channel::oneshot;
 use remuda_client::Append;
-use remuda_position::outbox::{AppendOrder, OutboxEntry, OutboxState};
+use remuda_position::outbox::AppendOrder;
 use remuda_web::clock::now_ms;
 use remuda_wire::{Bytes, Bytes32};
 
@@ -71,26 +71,5 @@ impl Remuda {
     #[cfg_attr(not(feature = "access"), allow(dead_code, reason = "for message lists"))]
     pub(crate) fn outbox_changed(&self) -> impl Future<Output = ()> + Unpin + use<> {
         self.0.progress.borrow_mut().outbox_waiters.next()
-    }
-
-    /// Deletes the outbox's entry with this number if it has failed, and waits until it is gone.
-    #[cfg_attr(not(feature = "access"), allow(dead_code, reason = "for message lists"))]
-    pub(crate) async fn dismiss(&self, number: u64) -> Result<(), Failure> {
-        loop {
-            let changed = self.outbox_changed();
-            self.ended().map_or(Ok(()), Err)?;
-            let entry = self.outbox_entry(number).await?;
-            if !entry.is_some_and(|it| matches!(it.state, OutboxState::Failed(_))) {
-                return Ok(());
-            }
-            self.client().commands.send(Command::Dismiss(number));
-            changed.await;
-        }
-    }
-
-    async fn outbox_entry(&self, number: u64) -> Result<Option<OutboxEntry>, Failure> {
-        let client = self.client();
-        let listed = client.outbox()?.list(&client.store.outboxes(false)?, number.saturating_sub(1), 1).await?;
-        Ok(listed.into_iter().map(|(_, entry)| entry).find(|entry| entry.number == number))
     }
 }

@@ -160,11 +160,15 @@ impl<T: DeserializeOwned> Messages<T> {
         Ok(ticket)
     }
 
-    /// Deletes an entry that has failed. It leaves any other as it is.
+    /// Deletes an entry that has failed, or takes back an unsent one. After a success it is never sent.
     ///
     /// # Errors
-    /// A `store/…`, or the failure that has ended the connection.
+    /// `client/already-sent` if the provider may have the message, a `store/…`, or the failure that has ended the connection.
     pub async fn dismiss(&self, entry: &Entry<T>) -> Result<(), Failure> {
+        let is_confirmed = |it: &Entry<T>| it.key == entry.key && it.state == super::State::Confirmed;
+        if self.follower.list.borrow().entries().any(is_confirmed) {
+            return Err(crate::access::already_sent());
+        }
         let numbers = self.follower.list.borrow().numbers_of(&entry.key);
         for number in numbers {
             self.follower.remuda.dismiss(number).await?;

@@ -314,13 +314,17 @@ impl Client {
     }
 
     /// Creates a group. The same configuration again is the same group; a group that was deleted is never created again.
+    /// With `refusesRepeats`, no other group of the lane may have finished a job.
     ///
     /// # Errors
     /// Throws `misuse/argument`; a `provider/…`; `command/outcome-unknown`.
     #[wasm_bindgen(js_name = createGroup)]
     pub async fn create_group(&self, config: JsValue) -> Result<JsValue, JsValue> {
+        let revision =
+            options::optional(&config, "refusesRepeats").map_or(0, |_| remuda_wire::group_revision::NO_REPEATS);
         let config = group::config(&config, self.dead_letter_ttl_ms(&config).await?)?;
-        self.ask(RequestBody::CreateGroup(CreateGroupRequest { stream_id: self.0.stream_id, config })).await
+        let request = RequestBody::CreateGroup(CreateGroupRequest { stream_id: self.0.stream_id, config });
+        outcome(&self.0.call_with(|id| self.0.commands.change_group(id, request, revision)).await)
     }
 
     /// Replaces what can change of a group. With a `revision`, it does so only while the group has that one.
@@ -333,8 +337,9 @@ impl Client {
         let revision = options::optional(&config, "revision").map(|_| options::unsigned(&config, "revision"));
         let revision = revision.transpose()?.unwrap_or(0);
         let config = group::mutable_config(&config, self.dead_letter_ttl_ms(&config).await?)?;
-        let request = UpdateGroupRequest { stream_id: self.0.stream_id, lane_id, group_id, config };
-        outcome(&self.0.call_with(|id| self.0.commands.update_group(id, request, revision)).await)
+        let request =
+            RequestBody::UpdateGroup(UpdateGroupRequest { stream_id: self.0.stream_id, lane_id, group_id, config });
+        outcome(&self.0.call_with(|id| self.0.commands.change_group(id, request, revision)).await)
     }
 
     /// Deletes a group for good.

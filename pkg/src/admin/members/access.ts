@@ -13,6 +13,7 @@ import { BackgroundTask } from "../owner/background-task.js";
 import { settleErasures } from "../owner/erasures.js";
 import type { Owner } from "../owner/owner.js";
 import { lacksRemovalPlace, placeRemovals } from "../owner/removal-place.js";
+import { memberHolder } from "../provider/grant-nonce.js";
 import { DEFAULT_VERBS, type GrantRequest, type Permissions } from "../provider/grants.js";
 import { account, findRollback, isClosed, isStale, requireCurrent } from "../state/generation.js";
 import { awaitedBy, migrationOf } from "../state/life-cycle.js";
@@ -122,7 +123,7 @@ export class Access {
       providerKey: stream.providerSigningKey,
       ...(await owner.authorityOption()),
       ...owner.chain.publicAddress(current),
-      grant: bytesToHex(await owner.grant(stream, withRole(request))),
+      grant: bytesToHex(await owner.grant(stream, withRole(request), memberHolder(state.authors))),
       user,
       renewalToken: await issueToken(owner, stream, request),
       ...(facts && { facts }),

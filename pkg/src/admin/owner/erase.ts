@@ -22,7 +22,7 @@ export interface Erased {
   files: string[];
   /** The hashes of the files that the messages name but that stay, because another member has uploaded them. */
   keptFiles: string[];
-  /** The time, in milliseconds since 1970, by which the provider's data folder has no remains. */
+  /** The time, in milliseconds since 1970, by which the provider's data folder has no remains. It is `Infinity` on PostgreSQL, whose files keep them. */
   goneAtMs: number;
 }
 

@@ -97,17 +97,16 @@ export async function locate(
 }
 
 interface OrdersResult {
-  /** The time by which the data folder has no remains. */
+  /** The time by which the data folder has no remains. It is `Infinity` on PostgreSQL. */
   goneAtMs: number;
   /** The number of all orders of the stream. */
   erasureOrders: number;
 }
 
 export async function postOrders({ chain, streamId }: Target, orders: string[]): Promise<OrdersResult> {
-  return expectField<OrdersResult>(
-    await chain.operate("POST", `/streams/${streamId}/erase`, { orders }, SLOW_TIMEOUT_MS),
-    "goneAtMs",
-  );
+  const answer = await chain.operate("POST", `/streams/${streamId}/erase`, { orders }, SLOW_TIMEOUT_MS);
+  const result = expectField<OrdersResult>(answer, "goneAtMs");
+  return { ...result, goneAtMs: result.goneAtMs ?? Infinity };
 }
 
 export async function reopenLanes({ chain, streamId }: Target, lanes: string[]): Promise<void> {

@@ -38,6 +38,7 @@ import { acceptGap } from "../owner/expiry.js";
 import { publishKeys } from "../owner/key-batches.js";
 import type { Owner } from "../owner/owner.js";
 import { override, ownerToConfigure } from "../owner/settings.js";
+import { memberHolder } from "../provider/grant-nonce.js";
 import type { GrantRequest } from "../provider/grants.js";
 import type { StreamUsage } from "../provider/operator.js";
 import { isDeletedAtProvider, readUsage } from "../provider/operator.js";
@@ -107,7 +108,7 @@ export class StreamAdmin {
       if (migrationOf(state.life)) throw adminError("admin/migrating");
       const { stream } = await owner.read();
       await owner.heads.update(state);
-      const grant = await owner.grant(stream, request);
+      const grant = await owner.grant(stream, request, memberHolder(state.authors));
       if (request.memberKey)
         await latest.#access.envelopes.send(state, stream, publicKeyHex(request.memberKey, "memberKey"));
       return grant;
@@ -339,7 +340,7 @@ export class StreamAdmin {
   /**
    * Closes and erases the originals of documents and files that have verified copies elsewhere. It needs the operator token.
    * Unlike `deleteDocument`, a restore to an earlier backup brings them back, because that backup may lack the copies.
-   * An unknown name or hash is no error. `goneAtMs` is the time by which the provider's data folder has no remains.
+   * An unknown name or hash is no error. `goneAtMs` is the time by which the provider's data folder has no remains, or `Infinity` on PostgreSQL.
    */
   eraseMoved(originals: MovedOriginals, options: Abortable = {}): Promise<{ goneAtMs: number }> {
     return this.#changeStream(options, (owner) => eraseMoved(owner, originals));

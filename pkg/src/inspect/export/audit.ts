@@ -51,6 +51,8 @@ export async function auditExport(
 export class ExportAudit {
   /** The code of the first check that has failed. Later bytes only show whether the file is as it was sealed. */
   fault: string | null = null;
+  /** The lanes that have an entry. */
+  readonly usedLanes = new Set<string>();
   readonly #pins: Pins;
   readonly #file: ChainFile;
   readonly #earlier: AuditSource[];
@@ -156,6 +158,7 @@ export class ExportAudit {
       case "header":
         return this.#begin(event.header, event.isStrict);
       case "entry":
+        this.usedLanes.add(event.lane);
         return this.#record(event, content);
       case "archived":
         this.#documents?.take(event, content);

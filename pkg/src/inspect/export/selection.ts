@@ -30,7 +30,7 @@ async function signerOf({ session }: Remuda, signal?: AbortSignal): Promise<Pick
   throw new RemudaError({ code: "verify/key-unresolved", remedy: "retry", meaning });
 }
 
-export async function headerOf(remuda: Remuda, options: ExportOptions): Promise<Header> {
+export async function headerOf(remuda: Remuda, options: ExportOptions): Promise<{ header: Header; chosen: LaneNames }> {
   if (!remuda?.session) throw invalid("remuda", "the result of `await connect(…)`", remuda);
   const {
     lanes = [],
@@ -40,6 +40,7 @@ export async function headerOf(remuda: Remuda, options: ExportOptions): Promise<
     after,
     to,
     files = false,
+    allowUnused = false,
     labels,
     write,
     yjs,
@@ -48,9 +49,14 @@ export async function headerOf(remuda: Remuda, options: ExportOptions): Promise<
   } = toOptions(options);
   // A misspelt date would disclose more than was meant.
   for (const name of Object.keys(others))
-    throw invalid("each option", "lanes, documents, names, from, after, to, files, labels, yjs, write or signal", name);
+    throw invalid(
+      "each option",
+      "lanes, documents, names, from, after, to, files, allowUnused, labels, yjs, write or signal",
+      name,
+    );
   if (typeof write !== "function") throw invalid("write", "a function that takes the file's bytes", write);
   if (typeof files !== "boolean") throw invalid("files", "true or false", files);
+  if (typeof allowUnused !== "boolean") throw invalid("allowUnused", "true or false", allowUnused);
   if (lanes !== "all" && !isList(lanes)) throw invalid("lanes", 'a list of names or ids, or "all"', lanes);
   if (!isList(documents)) throw invalid("documents", "a list of names", documents);
   if (!isList(names) || !names.every(isName)) throw invalid("names", "a list of lane names", names);
@@ -94,7 +100,7 @@ export async function headerOf(remuda: Remuda, options: ExportOptions): Promise<
   };
   const { length } = utf8(JSON.stringify(header));
   if (length > MAX_HEADER_BYTES) throw invalid("the names and labels", `at most ${MAX_HEADER_BYTES} bytes`, length);
-  return header;
+  return { header, chosen };
 }
 
 /** Leaves out a name that an auditor could not derive, such as a lane's id. */

@@ -25,6 +25,8 @@ export interface ExportOptions {
   to?: Date | undefined;
   /** Includes the files whose references are in the entries. Defaults to false. */
   files?: boolean | undefined;
+  /** Exports a lane or document that was never used as an empty one. Defaults to false, because its name may be misspelt. */
+  allowUnused?: boolean | undefined;
   /** Display names by user id, and titles by the id of a document's lane. The auditor shows them as unproven. */
   labels?: Record<string, string> | undefined;
   /** The module `yjs`. With it, `files` also finds the references in the maps of documents. */

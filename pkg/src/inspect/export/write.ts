@@ -10,13 +10,14 @@ import { resume } from "./earlier.js";
 import { Output } from "./output.js";
 import { headerOf } from "./selection.js";
 import type { ExportOptions, ExportReport } from "./types.js";
+import { refuseUnused } from "./unused.js";
 
 export async function exportEntries(
   wasm: InspectModule,
   remuda: Remuda,
   options: ExportOptions,
 ): Promise<ExportReport> {
-  const header = await headerOf(remuda, options);
+  const { header, chosen } = await headerOf(remuda, options);
   const { providerKey, authority, erasureKey, streamId } = header;
   const source = remuda.session.facts ? "The stream's owner" : "The exporting client's chain node";
   const trust = { providerKey, authority, erasureKey, streamId, source };
@@ -33,6 +34,7 @@ export async function exportEntries(
     if (typeof coverage?.toMs !== "number") throw historyWithheld();
     if (coverage.retained) await writeArchives(remuda, output, header, coverage.retained, signal);
     else await writePreludes(remuda, output, signal);
+    if (!options.allowUnused) await refuseUnused(remuda, chosen, audit.usedLanes, signal);
     await output.files();
     await output.seal();
     return audit.report();

@@ -57,7 +57,9 @@ export async function retract(stage: Stage, visit: Visit): Promise<void> {
   const item = Object.assign(make(stage, visit, "message"), { isDismissed: true });
   const appending = visit.chat.append(item.text, appendOptions(stage, item));
   visit.expectedErrors.push(/^(outbox\/withdrawn|client\/outcome-forgotten)$/);
-  await visit.client.dismiss((await appending).entry);
+  await visit.client.dismiss((await appending).entry).catch((thrown) => {
+    if (thrown.code !== "client/already-sent") throw thrown;
+  });
   await track(stage, item, appending);
 }
 
