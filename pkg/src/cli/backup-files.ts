@@ -54,7 +54,7 @@ export async function backUpOwner(
   };
   await mapParallel([...files], STATE_WRITES, write);
   // The list is written last, so an interrupted backup does not verify.
-  await write([CHECKSUMS, Buffer.from(lines.join(""))]);
+  await write([basename(newFile(folder, CHECKSUMS)), Buffer.from(lines.join(""))]);
   return { folder, states };
 }
 

@@ -7,6 +7,7 @@ import { coverageOf, type OpenStream } from "../admin/restore/coverage.js";
 import { backUpProvider, listTenants } from "../admin.js";
 import { storedFile } from "../node/file-names.js";
 import { stateEntries } from "../platform/node/state.js";
+import { requireState } from "../platform/node/state-record.js";
 import { needsState, readProblems, verifyBackup } from "./backup-files.js";
 import { hasKeyFile, isDefaultPlace, type OwnerValues, providerOf, readOwner, report, tenantsById } from "./owner.js";
 import { readStreams } from "./provider-streams.js";
@@ -68,6 +69,7 @@ async function readOwnerPart(flags: Flags): Promise<OwnerPart> {
   if (!(await hasKeyFile(flags)))
     return { failure: `There is no key file ${flags.keys}. ${PASS_STATE} ${NOT_THE_OWNER}` };
   const keys = checkOwnerKeys((await readOwner(flags)).keys);
+  requireState({ keys, state: flags.state });
   // The state is read after the streams, so it has every creation and revocation that they show.
   const [streams] = await Promise.allSettled([readStreams({ ...providerOf(flags), generationsOf: keys.owner })]);
   const open = streams.status === "fulfilled" ? streams.value.open : undefined;

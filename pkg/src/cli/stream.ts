@@ -20,6 +20,7 @@ import {
 } from "../admin.js";
 import { invalid, isName, toU64 } from "../common/arguments.js";
 import { stateStore } from "../platform/node/state.js";
+import { requireState } from "../platform/node/state-record.js";
 import { backUp, verify } from "./backup.js";
 import { backUpOwner } from "./backup-files.js";
 import { copyState } from "./copy-state.js";
@@ -162,7 +163,9 @@ const ACTIONS: Record<string, Action> = {
   list: {
     counts: [0, 1],
     async run(values, streamId?: string) {
-      const tenants = await listTenants({ ...(await readOwner(values)), ...(streamId && { streamId }) });
+      const owner = await readOwner(values);
+      requireState({ keys: checkOwnerKeys(owner.keys), state: owner.state });
+      const tenants = await listTenants({ ...owner, ...(streamId && { streamId }) });
       if (streamId && tenants.length === 0) throw invalid("ID", "a stream that --state has a name for", streamId);
       const lines = tenants.map(({ name, status, streamId }) => `${streamId} ${status.padEnd(9)} ${quoted(name)}`);
       return report(values, tenants, lines.join("\n") || "The state has no tenant of these keys.");

@@ -83,7 +83,7 @@ export function readText(path: string): string {
 function existingOf(...paths: string[]): string | undefined {
   const [found, other] = paths.filter(exists);
   if (!other) return found;
-  const details = `both ${found} and ${other} exist; name the one that your server uses, or move the other away`;
+  const details = `both ${found} and ${other} exist; name the one that your server uses, or move the other away; after a failed start in a copy, the newer one is empty`;
   throw WorkerError.client("client/invalid-argument", details);
 }
 

@@ -91,10 +91,12 @@ test("the manual's drill leaves a live system alone", async ({ programs }) => {
   const before = readState();
   const address = `127.0.0.1:${await freePort()}`;
   const drill = DRILL.replace("127.0.0.1:8439", address);
-  expect(await type(drill.replace("--state drill/state", ""))).toMatchObject(refused("--state is in use"));
+  expect(await type(drill.replace("--state .remuda-private/drill/state", ""))).toMatchObject(
+    refused("--state is in use"),
+  );
   const { steps } = JSON.parse((await type(drill.replace("--yes", "--dry-run"))).stdout);
   expect(steps.map(({ step }) => step)).toEqual(["choose-state", "place-data", "write-state", "recover"]);
-  expect(readdirSync(programs.folder).filter((name) => /drill|restoring/.test(name))).toEqual([]);
+  expect(readdirSync(programs.folder).filter((name) => /remuda-private|restoring/.test(name))).toEqual([]);
   // This stands for the draft of a restore into the live folder.
   writeFileSync(path("data.restoring"), "live");
   for (const _ of [1, 2])
@@ -102,8 +104,8 @@ test("the manual's drill leaves a live system alone", async ({ programs }) => {
   expect(readState()).toEqual(before);
   expect(readFileSync(path("data.restoring"), "utf8")).toBe("live");
   expect(await visit("acme", "live")).toEqual(["saved", "live"]);
-  const spare = await programs.start([PRODUCTION, "--data", "drill/data", "--listen", address]);
-  Object.assign(owner, { node: spare.url, state: path("drill/state") });
+  const spare = await programs.start([PRODUCTION, "--data", ".remuda-private/drill/data", "--listen", address]);
+  Object.assign(owner, { node: spare.url, state: path(".remuda-private/drill/state") });
   expect(await visit("acme", "drill")).toEqual(["saved", "drill"]);
 });
 

@@ -191,8 +191,28 @@ test("a project that has had a state refuses to start without it", async (world)
   expect(await refusal(createStream({ ...empty, name: "team" }))).toMatch(missing);
   expect(() => streamSet(empty)).toThrow(missing);
   expect(existsSync(join(world.folder, ".remuda-state"))).toBe(false);
+  expect(await team.run("stream list")).toMatchObject({ stderr: expect.stringContaining("admin/state-stale") });
+  await team.run(`stream recover --all --yes --node ${empty.node}`);
+  expect(() => streamSet(empty), "after a recovery that has found no tenant").toThrow(missing);
   await createStream({ ...empty, name: "drill", state: join(world.folder, "drill") });
 
   expect(await team.run("stream confirm-members team alice --yes")).toMatchObject({ code: 0 });
   expect((await createStream({ node: team.provider.url, name: "team" })).streamId).toBe(team.admin.streamId);
+});
+
+test("a server whose keys are in no file records its state where `REMUDA_KEYS_FILE` says", async (world) => {
+  const server = Object.assign(world.process("server"), { cwd: world.folder });
+  server.realm.scope.process.env.REMUDA_KEYS_FILE = "keys.json";
+  const { createStream, generateOwnerKeys } = server.imports.admin;
+  const options = { name: "team", keys: generateOwnerKeys(), state: "state" };
+  await createStream({ ...options, node: world.provider().url });
+  await server.realm.scope.require("node:fs/promises").rename("state", "elsewhere");
+  expect(await refusal(createStream({ ...options, node: world.provider().url }))).toMatch(/^admin\/state-stale/);
+});
+
+test("an export fails for a lane that exists, but has never had a record", async (world) => {
+  const { team } = await startQueue(world);
+  const admin = await team.join("admin");
+  await admin.createGroup({ lane: "idle", group: "workers" });
+  expect(await refusal(exported(team.node.imports, admin, { lanes: ["idle"] }))).toMatch("allowUnused");
 });

@@ -28,6 +28,11 @@ export function isOwnKey(key: string): boolean {
   return /^[0-9a-f]{64}$/.test(key);
 }
 
+/** The text whose SHA-256 digest is the key of an owner's entry. */
+export function entryName(address: string, kind: string, id: string | number): string {
+  return `remuda/stream-set/v1\n${address}\n${kind}\n${id}`;
+}
+
 export class Directory {
   /** Every name that has had a stream. */
   readonly names: StateList;
@@ -98,6 +103,6 @@ export class Directory {
   }
 
   async file(kind: string, id: string | number): Promise<StateFile> {
-    return new StateFile(this.store, await sha256Hex(`remuda/stream-set/v1\n${this.address}\n${kind}\n${id}`));
+    return new StateFile(this.store, await sha256Hex(entryName(this.address, kind, id)));
   }
 }

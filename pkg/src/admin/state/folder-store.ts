@@ -72,12 +72,13 @@ export async function folderKeys(folder: string): Promise<string[]> {
   return names.filter(isEntry).map((name) => plainName(name).slice(0, -".json".length));
 }
 
-/** Whether a folder has a value for any key. It stops at the first one, because a state can have very many. */
-export function hasEntries(folder: string): boolean {
+/** Whether a folder has a value for any key but `ignored`. It stops at the first one, because a state can have very many. */
+export function hasEntries(folder: string, ignored: string): boolean {
   if (!existsSync(folder)) return false;
   const listing = opendirSync(folder);
   try {
-    for (let file = listing.readSync(); file; file = listing.readSync()) if (isEntry(file.name)) return true;
+    for (let file = listing.readSync(); file; file = listing.readSync())
+      if (isEntry(file.name) && plainName(file.name) !== `${ignored}.json`) return true;
     return false;
   } finally {
     listing.closeSync();

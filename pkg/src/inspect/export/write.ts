@@ -7,6 +7,7 @@ import type { InspectModule } from "../inspect-glue.js";
 import { writeArchives, writePreludes } from "./archives.js";
 import { ExportAudit } from "./audit.js";
 import { resume } from "./earlier.js";
+import { copyOf } from "./format.js";
 import { Output } from "./output.js";
 import { headerOf } from "./selection.js";
 import type { ExportOptions, ExportReport } from "./types.js";
@@ -34,7 +35,9 @@ export async function exportEntries(
     if (typeof coverage?.toMs !== "number") throw historyWithheld();
     if (coverage.retained) await writeArchives(remuda, output, header, coverage.retained, signal);
     else await writePreludes(remuda, output, signal);
-    if (!options.allowUnused) await refuseUnused(remuda, chosen, audit.usedLanes, signal);
+    // A copy lacks the records that were deleted from its original.
+    const neverUsed = copyOf(header) ? [] : coverage.unusedLanes;
+    if (!options.allowUnused) await refuseUnused(remuda, chosen, { exported: audit.usedLanes, neverUsed }, signal);
     await output.files();
     await output.seal();
     return audit.report();

@@ -6,9 +6,11 @@
  * streams and admit removed members. With this record it refuses to start.
  * Each line has an owner's address and one place of its state.
  */
+import { createHash } from "node:crypto";
 import { appendFileSync } from "node:fs";
 import { dirname, isAbsolute, relative, resolve, sep } from "node:path";
 import type { StateOfKeys } from "../../admin/provider/platform.js";
+import { entryName } from "../../admin/state/directory.js";
 import { hasEntries } from "../../admin/state/folder-store.js";
 import { RemudaError } from "../../common/error.js";
 import { EARLIER_KEYS_FILE, isProjectState, KEYS_FILE, readText, variable } from "../../node/defaults.js";
@@ -18,8 +20,8 @@ import { isDatabase } from "./state.js";
 const SUFFIX = ".has-state";
 /** The place of a state in a database. Its URL may have a password. */
 const DATABASE = "PostgreSQL";
-/** A key file may be a mounted secret, beside which nobody can write. */
-const READ_ONLY = ["EROFS", "EACCES", "EPERM"];
+/** A key file may be a mounted secret, beside which nobody can write. A named one may lack its folder. */
+const UNWRITABLE = ["EROFS", "EACCES", "EPERM", "ENOENT"];
 
 /** Throws `admin/state-stale` if `state` is an empty folder, although the project has had a state. */
 export function requireState({ keys, state }: StateOfKeys): void {
@@ -29,16 +31,16 @@ export function requireState({ keys, state }: StateOfKeys): void {
   const places = placesIn(record, keys.owner);
   // Another place that the caller has chosen is a second system, such as a drill or a test.
   const isExpected = places.includes(placeOf(state)) || (places.length > 0 && isUsualPlace(state, record));
-  if (!isExpected || hasEntries(absolute(state))) return;
+  if (!isExpected || hasTenants(state, keys.owner)) return;
   throw new RemudaError({
     code: "admin/state-stale",
     remedy: "surface",
     meaning:
       "This project's state is missing, so a start would lose its data and admit removed members. " +
       "Copy the state here, name it in REMUDA_STATE, or run `remuda stream restore` with a backup. " +
-      "If it is gone for good, run `remuda stream confirm-members` for each stream. " +
+      "If only the provider's data is left, run `remuda stream confirm-members` for each stream. " +
       `To start again without any data, delete ${record}.`,
-    details: `${state} has no entries, and the state was in ${places.join(" and ")}`,
+    details: `${state} has no tenant, and the state was in ${places.join(" and ")}`,
   });
 }
 
@@ -49,13 +51,19 @@ export function recordState({ keys, state }: StateOfKeys): void {
   if (!record || placesIn(record, keys.owner).includes(place)) return;
   const isForeign = isAbsolute(place) && state !== variable("REMUDA_STATE") && !isUsualPlace(state, record);
   if (isForeign) return;
-  if (place !== DATABASE && !hasEntries(absolute(state))) return;
+  if (place !== DATABASE && !hasTenants(state, keys.owner)) return;
   try {
     appendFileSync(absolute(record), `${keys.owner} ${place}\n`, { flush: true });
     ignoreFile(absolute(record));
   } catch (thrown) {
-    if (!READ_ONLY.includes((thrown as NodeJS.ErrnoException).code ?? "")) throw thrown;
+    if (!UNWRITABLE.includes((thrown as NodeJS.ErrnoException).code ?? "")) throw thrown;
   }
+}
+
+/** The owner's summary does not count, because a recovery that finds no tenant writes it too. */
+function hasTenants(state: string, owner: string): boolean {
+  const summary = createHash("sha256").update(entryName(owner, "summary", ""));
+  return hasEntries(absolute(state), summary.digest("hex"));
 }
 
 /** Whether the folder is a default, or is named `state` and lies beside the key file, as the starter's does. */
@@ -63,11 +71,16 @@ function isUsualPlace(state: string, record: string): boolean {
   return isProjectState(placeOf(state)) || absolute(state) === absolute(`${dirname(record)}/state`);
 }
 
-/** The path of the record, which may be missing. Keys that are in no key file of the project have none. */
+/**
+ * The path of the record, which may be missing. Keys that are in no key file of the project have none.
+ * A server that gets its keys from elsewhere can name the record's place with a `REMUDA_KEYS_FILE` that does not exist.
+ */
 function recordOf(owner: string): string | undefined {
-  const keyFiles = [variable("REMUDA_KEYS_FILE") ?? [], KEYS_FILE, EARLIER_KEYS_FILE].flat();
+  const named = variable("REMUDA_KEYS_FILE");
+  const keyFiles = [named ?? [], KEYS_FILE, EARLIER_KEYS_FILE].flat();
   const keyFile = keyFiles.find((path) => textOf(path).includes(`"${owner}"`));
-  return keyFile && keyFile + SUFFIX;
+  const place = keyFile ?? (named && textOf(named) === "" ? named : undefined);
+  return place && place + SUFFIX;
 }
 
 function placesIn(record: string, owner: string): string[] {
