@@ -111,7 +111,9 @@ test("`dismiss` takes back an unsent message, and refuses one that has left", as
 
   await team.host.end();
   await expect.poll(() => page.evaluate(() => app.status())).not.toMatch(/^Open/);
-  await page.evaluate(() => chat.say("taken back").then(() => chat.dismiss()));
+  await page.evaluate(() => chat.say("taken back"));
+  await lists(page, ["alice: first", "alice: left", "alice: taken back (unsent)"]);
+  await page.evaluate(() => chat.dismiss());
   await team.host.start();
   await page.evaluate(() => chat.say("last"));
   await lists(page, ["alice: first", "alice: left", "alice: last"]);

@@ -46,7 +46,7 @@ async function inPackage() {
   const { appends } = await second.app.remuda.countUnsent();
 
   second.Storage.prototype.getItem = () => null;
-  await first.app.remuda.signOut();
+  await (await openFrame("/app.html")).app.remuda.signOut();
   const table = next.session.table("lane");
   const late = [await second.app.outcome(table.put("late", {})), await second.app.outcome(table.put("later", {}))];
   return { appends, late, lanes: await table.names() };

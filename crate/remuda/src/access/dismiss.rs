@@ -9,7 +9,7 @@ use crate::succession::Verdict;
 use crate::{Command, Failure, Remuda};
 
 impl Remuda {
-    /// Deletes the outbox's entry with this number, and waits until it is gone.
+    /// Deletes the outbox's entry with this number, and waits until it can never be sent.
     /// It fails if the provider may have the record.
     pub(crate) async fn dismiss(&self, number: u64) -> Result<(), Failure> {
         let client = self.client();
@@ -24,6 +24,10 @@ impl Remuda {
             let Some((hold, entry)) = listed.into_iter().find(|(_, entry)| entry.number == number) else {
                 return Ok(());
             };
+            // The leader deletes a withdrawn entry later, and tells nobody.
+            if matches!(&entry.state, OutboxState::Failed(it) if *it.code == *Failure::withdrawn_append().code) {
+                return Ok(());
+            }
             let is_sent =
                 matches!(entry.state, OutboxState::Sent | OutboxState::Provisional(_) | OutboxState::Durable(_));
             if is_sent || hold == Some(Hold::Uncertain) {
