@@ -1,6 +1,6 @@
 // Run after tsc. Each worker becomes one module, so that whatever copies files need not follow its imports; and `remuda/inline`
 // gets what it carries: the client's worker and its WebAssembly.
-import { mkdirSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { basename, dirname } from "node:path";
 import { fileURLToPath } from "node:url";
 import { gzipSync } from "node:zlib";
@@ -16,8 +16,11 @@ async function bundle(path, postBanner = "") {
   await made.write({ ...options, dir: dirname(at(path)), entryFileNames: basename(path) });
 }
 
+/** Only release builds have this stamp. A development build is five times as large, and the best level takes seconds on it. */
+const level = existsSync(at("generated/.stamp")) ? 9 : 1;
+
 /** Returns a WebAssembly file as gzipped base64. A server's compression cannot find the repeats in plain base64. */
-const packed = (path) => gzipSync(readFileSync(at(`generated/${path}_bg.wasm`)), { level: 9, memLevel: 9 }).toString("base64");
+const packed = (path) => gzipSync(readFileSync(at(`generated/${path}_bg.wasm`)), { level, memLevel: 9 }).toString("base64");
 
 /** @type {(file: string, parts: Record<string, unknown>) => void} */
 function embed(file, parts) {
