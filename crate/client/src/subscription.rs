@@ -3,7 +3,7 @@
 use alloc::rc::Rc;
 use alloc::vec::Vec;
 
-use remuda_position::{Boundary, Passage, PositionKey, StreamPoint};
+use remuda_position::{Admission, Boundary, Passage, PositionKey, StreamPoint};
 use remuda_session::ErrorKind;
 use remuda_verify::retention::JustifiedRefusal;
 use remuda_wire::context::SigningContext;
@@ -392,11 +392,19 @@ impl Subscription {
         Ok(())
     }
 
-    /// Moves past batches that are written later. `passage` was planned from where it is.
-    pub(crate) fn pass(&mut self, passage: Passage, told: Option<(Told, u64)>, now_ms: u64) {
-        let (mut all, since_ms) = self.passed.take().map_or((Vec::new(), now_ms), |it| (it.told, it.since_ms));
+    /// The boundary after everything that it has verified, written or not.
+    pub(crate) fn planned(&self) -> &Boundary {
+        self.passed.as_ref().map_or(&self.boundary, |it| it.passage.planned())
+    }
+
+    /// Takes what it has passed, and joins it to an admission that was planned from there.
+    pub(crate) fn join_passed(&mut self, admission: Admission, told: Option<(Told, u64)>, now_ms: u64) -> Passed {
+        let (admission, mut all, since_ms) = match self.passed.take() {
+            Some(passed) => (passed.passage.join(admission), passed.told, passed.since_ms),
+            None => (admission, Vec::new(), now_ms),
+        };
         all.extend(told);
-        self.passed = Some(Passed { passage, told: all, since_ms });
+        Passed { passage: admission.defer(), told: all, since_ms }
     }
 
     /// Whether it stores its batches, and no held transition can come between two of them.

@@ -1,6 +1,5 @@
 //! Planning: from evidence to a complete write set, before any transaction opens.
 
-use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use remuda_wire::audit::HeldObject;
@@ -43,18 +42,6 @@ impl Admission {
         &self.boundary
     }
 
-    /// The same as what may wait for the next one. Gives back what has something to keep.
-    ///
-    /// # Errors
-    /// The admission itself, when it has rows or says something of our own appends.
-    pub fn into_passage(self) -> Result<Passage, Box<Self>> {
-        if self.write.rows.is_empty() && self.write.outbox.is_none() {
-            Ok(Passage(self))
-        } else {
-            Err(Box::new(self))
-        }
-    }
-
     /// Lets it wait for evidence that is at hand, so that one transaction writes both.
     pub const fn defer(self) -> Passage {
         Passage(self)
@@ -84,26 +71,30 @@ impl Admission {
 pub struct Passage(Admission);
 
 impl Passage {
-    /// Plans what follows it, so that one transaction moves the position past both.
-    ///
-    /// # Errors
-    /// As [`Boundary::plan`].
-    pub fn plan(
-        &self,
-        evidence: impl Evidence,
-        fence: Fence,
-        budget: &AdmissionBudget,
-    ) -> Result<Option<Admission>, Refusal> {
-        let Some(mut next) = self.0.boundary.plan(evidence, fence, budget)? else { return Ok(None) };
-        next.write.expected = self.0.write.expected;
-        next.write.rows.splice(..0, self.0.write.rows.iter().cloned());
-        next.write.orders.extend_from_slice(&self.0.write.orders);
-        Ok(Some(next))
+    /// Adds an admission that was planned from [`Self::planned`], so that one transaction moves the position past both.
+    /// Their items share a row where they fit.
+    pub fn join(self, mut next: Admission) -> Admission {
+        let WriteSet { expected, mut rows, orders, .. } = self.0.write;
+        for row in next.write.rows {
+            let is_absorbed = rows.last_mut().is_some_and(|last| last.absorb(&row));
+            if !is_absorbed {
+                rows.push(row);
+            }
+        }
+        next.write.expected = expected;
+        next.write.rows = rows;
+        next.write.orders.extend(orders);
+        next
     }
 
     /// The boundary that it leads to, once committed.
     pub const fn planned(&self) -> &Boundary {
         &self.0.boundary
+    }
+
+    /// The bytes of its rows.
+    pub fn row_bytes(&self) -> usize {
+        self.0.write.rows.iter().map(|row| row.bytes.len()).sum()
     }
 
     /// Whether it has items to store.

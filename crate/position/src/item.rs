@@ -1,6 +1,6 @@
 //! What is stored: rows of items, each as canonical bytes of our own versioned format.
 //!
-//! A row holds consecutive items of one evidence, at most [`ROW_BYTES`] where it can: measured, a value above 64 KiB costs
+//! A row holds consecutive items of one transaction, at most [`ROW_BYTES`] where it can: measured, a value above 64 KiB costs
 //! an external file, and a row per record costs ten times a row per batch.
 
 use alloc::vec::Vec;
@@ -203,6 +203,29 @@ pub struct RowBytes {
     pub bytes: Vec<u8>,
 }
 
+/// A row starts with its version and its first item's number. The count of its items follows, and then the items.
+const COUNT_AT: usize = 9;
+const ITEMS_AT: usize = 13;
+
+impl RowBytes {
+    /// Adds the items of the next row, if they fit. Both rows must be from [`pack`].
+    pub(crate) fn absorb(&mut self, next: &Self) -> bool {
+        let (Some((count, items)), Some((added, more))) = (self.items(), next.items()) else { return false };
+        if items.len() + more.len() > ROW_BYTES {
+            return false;
+        }
+        self.bytes.splice(COUNT_AT..ITEMS_AT, (count + added).to_be_bytes());
+        self.bytes.extend_from_slice(more);
+        true
+    }
+
+    /// The count of its items, and their bytes.
+    fn items(&self) -> Option<(u32, &[u8])> {
+        let (count, items) = self.bytes.get(COUNT_AT..)?.split_first_chunk()?;
+        Some((u32::from_be_bytes(*count), items))
+    }
+}
+
 /// Packs items into rows, in order, the first numbered `first_item`.
 pub(crate) fn pack(first_item: u64, items: impl IntoIterator<Item = StoredItem>) -> Vec<RowBytes> {
     let mut rows = Vec::new();
@@ -235,7 +258,7 @@ impl OpenRow {
 
     /// The canonical bytes of the [`StoredRow`] that these items make, without decoding them again.
     fn close(self) -> RowBytes {
-        let mut bytes = Vec::with_capacity(13 + self.items.len());
+        let mut bytes = Vec::with_capacity(ITEMS_AT + self.items.len());
         bytes.extend_from_slice(&VersionOne.to_bytes());
         bytes.extend_from_slice(&self.first_item.to_be_bytes());
         bytes.extend_from_slice(&self.count.to_be_bytes());

@@ -105,8 +105,8 @@ export type TabMessage =
   | StatusMessage
   /** A tab cannot read the leader's changes of the status. */
   | { type: "status-wanted" }
-  /** The batches of one commit that have no record for their subscriptions. */
-  | { type: "empty-batches"; batches: BatchEvent[] }
+  /** The batches of one commit. */
+  | { type: "batches"; batches: BatchEvent[] }
   | { type: "subscribe"; spec: AnySpec; wanted: Wanted }
   | { type: "demand"; key: string; wanted: Wanted }
   | { type: "unsubscribe"; key: string }

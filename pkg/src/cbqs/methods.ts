@@ -67,7 +67,7 @@ export function streamMethods(service: StreamService) {
       ...bind(keyWait, "keyChange"),
       ...bind(context, "halt"),
       setRenewalFailing: (isFailing: boolean): void => context.setObstacle("access", isFailing ? {} : null),
-      ...bind(service, "announce", "shareAccess", "wantEmptyBatches"),
+      ...bind(service, "announce", "shareAccess", "wantBatches"),
       key: (spec: AnySpec): string => client.key(names.resolve(spec)),
       ...bind(subscriptions, "unsubscribe", "want"),
       ...bind(appends, "watch", "wakeLeader"),

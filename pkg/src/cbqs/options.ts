@@ -31,7 +31,7 @@ export interface WorkerOptions extends ServiceOptions {
   /** Whether the client has had a worker before. It may then have missed a grant or a key. */
   isRestart?: boolean;
   /** Whether the page listens to `batch`. */
-  wantsEmptyBatches?: boolean;
+  wantsBatches?: boolean;
   /** Whether the page has started before the endpoint had confirmed its user. */
   isUnconfirmed?: boolean;
   hasAuthors?: boolean;

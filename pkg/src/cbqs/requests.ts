@@ -56,18 +56,18 @@ export abstract class Requests<Events> extends TypedEventTarget<Events> {
 
   constructor() {
     super();
-    observeListeners(this, (type) => type === "batch" && this.#wantEmptyBatches());
+    observeListeners(this, (type) => type === "batch" && this.#wantBatches());
   }
 
   /** @internal */
   abstract report(thrown: unknown): void;
 
-  /** Each batch is an event of every subscription. The worker posts those without records only to a page that listens. */
-  #wantEmptyBatches(): void {
+  /** Each batch is an event of every subscription. The worker posts those only to a page that listens. */
+  #wantBatches(): void {
     const { setup, worker } = this;
-    if (setup.options.wantsEmptyBatches) return;
-    setup.options.wantsEmptyBatches = true;
-    worker.call("wantEmptyBatches", []).catch((thrown) => worker.isClosed || worker.halted || this.report(thrown));
+    if (setup.options.wantsBatches) return;
+    setup.options.wantsBatches = true;
+    worker.call("wantBatches", []).catch((thrown) => worker.isClosed || worker.halted || this.report(thrown));
   }
 
   /**

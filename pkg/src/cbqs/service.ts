@@ -10,8 +10,9 @@ import type { MethodTable, OpenService, Service, ServiceContext } from "../runti
 import { awaitCallback, EVICTED, pageReader, pageSigner, tryPage, watchesCallbacks } from "../runtime/service.js";
 import type { Alternative } from "../runtime/takeover.js";
 import { AuthorChecks } from "./authors.js";
+import { CommitEvents } from "./commit-events.js";
 import type { Environment } from "./environment.js";
-import type { ClientEvent, TabMessage } from "./events.js";
+import type { ClientEvent, CommittedEvent, TabMessage } from "./events.js";
 import { HeldEntries } from "./held-entries.js";
 import { KeyWait } from "./key-wait.js";
 import { streamMethods } from "./methods.js";
@@ -101,9 +102,8 @@ export class StreamService implements Service {
   #status: Status;
   readonly #sharedStatus: SharedStatus;
   #isRepeatingStatus = false;
-  /** In the leader: the batches without records of the current commit. Its status follows them. */
-  readonly #emptyBatches: BatchEvent[] = [];
-  #wantsEmptyBatches: boolean | undefined;
+  readonly #commit = new CommitEvents((committed, batches) => this.#shareCommit(committed, batches));
+  #wantsBatches: boolean | undefined;
   /** The latest grant, once it has replaced the one that this worker opened with. */
   #grant: Uint8Array | undefined;
   #hasMissedAccess: boolean | undefined;
@@ -120,7 +120,7 @@ export class StreamService implements Service {
     this.#environment = environment;
     this.#hasKey = Boolean(options.key);
     this.#hasMissedAccess = options.isRestart;
-    this.#wantsEmptyBatches = options.wantsEmptyBatches;
+    this.#wantsBatches = options.wantsBatches;
     this.#sharedStatus = new SharedStatus(context);
     this.#status = { ...UNKNOWN, storage: isDurable(options) ? "ready" : "memory" };
     this.authors = new AuthorChecks(client, context, () => (this.#isClosed ? "closed" : this.#status.connection));
@@ -216,8 +216,8 @@ export class StreamService implements Service {
         if (status) return this.#show({ type: "status", status });
         return this.context.broadcast({ type: "status-wanted" } satisfies TabMessage, from);
       }
-      case "empty-batches":
-        return isLeader ? undefined : this.#showEmpty(message.batches);
+      case "batches":
+        return isLeader ? undefined : this.#showBatches(message.batches);
       default:
         if (!isLeader) this.#show(message);
     }
@@ -272,8 +272,8 @@ export class StreamService implements Service {
   /** Takes an event of this tab's own engine. */
   handleEvent(event: ClientEvent): void {
     if (!this.context.isLeader) return;
-    if (event.type === "batch" && event.records === 0) return void this.#emptyBatches.push(event);
-    this.#shareEmptyBatches();
+    if (event.type === "batch" || event.type === "committed") return void this.#commit.add(event);
+    this.#commit.flush();
     if (event.type === "failure" && this.context.recover(event.failure)) return;
     // The lane waits for the page's decision, so a blocked page must be noticed.
     if (event.type === "void") this.context.callPage("ping").catch((thrown: unknown) => this.context.report(thrown));
@@ -333,8 +333,8 @@ export class StreamService implements Service {
     });
   }
 
-  wantEmptyBatches(): void {
-    this.#wantsEmptyBatches = true;
+  wantBatches(): void {
+    this.#wantsBatches = true;
   }
 
   /** Dates a record by the provider's clock. */
@@ -366,15 +366,15 @@ export class StreamService implements Service {
     this.#show(event);
   }
 
-  #shareEmptyBatches(): void {
-    if (this.#emptyBatches.length === 0) return;
-    const batches = this.#emptyBatches.splice(0);
-    this.context.broadcast({ type: "empty-batches", batches } satisfies TabMessage);
-    this.#showEmpty(batches);
+  #shareCommit(committed: CommittedEvent[], batches: BatchEvent[]): void {
+    for (const event of committed) this.#share(event);
+    if (batches.length === 0) return;
+    this.context.broadcast({ type: "batches", batches } satisfies TabMessage);
+    this.#showBatches(batches);
   }
 
-  #showEmpty(batches: BatchEvent[]): void {
-    if (this.#wantsEmptyBatches) for (const batch of batches) this.#show(batch);
+  #showBatches(batches: BatchEvent[]): void {
+    if (this.#wantsBatches) for (const batch of batches) this.#show(batch);
   }
 
   #show(event: ClientEvent): void {

@@ -165,3 +165,20 @@ test("the certificates of a chat's authors share their transactions", async (wor
   }
   expect(costs[1].transactions).toBeLessThanOrEqual(costs[0].transactions + 4);
 });
+
+test("a history that was written one message at a time is stored and posted a page at a time", async (world) => {
+  const team = await startTeam(world, { encrypted: true, authors: true });
+  const ben = await (await team.join("ben")).messages("chat0");
+  const texts = Array.from({ length: 40 }, (_, at) => `message ${at}`);
+  for (const text of texts) await (await ben.append(text)).durable;
+  let tab = team.device("ada").open();
+  for (const device of ["new", "reloaded"]) {
+    const { open, measure, latest } = await visit(world, tab);
+    await world.sleep(1_000);
+    const costs = await measure(() => open(["chat0"]));
+    expect(latest.get("chat0").map(({ data }) => data)).toEqual(texts);
+    expect(costs.posts, device).toBeLessThan(texts.length);
+    expect(costs.rows, device).toBeLessThan(10);
+    tab = await tab.reload();
+  }
+});

@@ -328,22 +328,17 @@ impl Engine {
     ) -> Result<(), Refusal> {
         let Some(admission) = self.plan(key, batch)? else { return Ok(()) };
         let (told, last_item) = (Told::Batch(summary, receipt), admission.planned().last_item());
-        let joins_next = self.joins_next_batch(key, &admission);
-        if let Some(subscription) = self.subscriptions.get_mut(&key).filter(|_| joins_next) {
-            subscription.pass(admission.defer(), Some((told, last_item)), now_ms);
+        let Some(subscription) = self.subscriptions.get_mut(&key).filter(|it| !it.is_internal() && !it.is_transient)
+        else {
+            self.commit(key, admission, told);
             return Ok(());
-        }
-        let admission = match self.subscriptions.get_mut(&key).filter(|it| !it.is_internal() && !it.is_transient) {
-            None => admission,
-            Some(subscription) => match admission.into_passage() {
-                Err(admission) => *admission,
-                Ok(passage) => {
-                    subscription.pass(passage, Some((told, last_item)), now_ms);
-                    return Ok(());
-                }
-            },
         };
-        self.commit(key, admission, told);
+        let passed = subscription.join_passed(admission, Some((told, last_item)), now_ms);
+        if passed.passage.has_rows() && !self.joins_next_batch(key, &passed.passage) {
+            self.write(key, passed.passage.into_admission(), passed.told);
+        } else if let Some(subscription) = self.subscriptions.get_mut(&key) {
+            subscription.passed = Some(passed);
+        }
         Ok(())
     }
 
@@ -351,10 +346,7 @@ impl Engine {
     pub(super) fn plan(&self, key: PositionKey, evidence: impl Evidence) -> Result<Option<Admission>, Refusal> {
         let Some(subscription) = self.subscriptions.get(&key) else { return Ok(None) };
         let EngineConfig { fence, budget, .. } = &self.config;
-        match &subscription.passed {
-            Some(passed) => passed.passage.plan(evidence, *fence, budget),
-            None => subscription.boundary.plan(evidence, *fence, budget),
-        }
+        subscription.planned().plan(evidence, *fence, budget)
     }
 
     fn commit(&mut self, key: PositionKey, admission: Admission, told: Told) {
@@ -378,10 +370,10 @@ impl Engine {
             self.tell(Event::StatusChanged);
             return;
         }
-        let passed = self.subscriptions.get_mut(&key).and_then(|it| it.passed.take());
-        let mut all = passed.map_or_else(Vec::new, |passed| passed.told);
-        all.push((told, admission.planned().last_item()));
-        self.write(key, admission, all);
+        let Some(subscription) = self.subscriptions.get_mut(&key) else { return };
+        let last_item = admission.planned().last_item();
+        let passed = subscription.join_passed(admission, Some((told, last_item)), 0);
+        self.write(key, passed.passage.into_admission(), passed.told);
     }
 
     pub(super) fn write(&mut self, key: PositionKey, admission: Admission, told: Vec<(Told, u64)>) {

@@ -2,7 +2,7 @@
 
 use alloc::vec::Vec;
 
-use remuda_position::{Admission, PositionKey};
+use remuda_position::{Passage, PositionKey};
 use remuda_verify::authentic::KeySource;
 use remuda_verify::receipt_batch::ReceiptBatch;
 use remuda_wire::Signed;
@@ -13,22 +13,19 @@ use crate::work::Work;
 
 /// Above this size a larger transaction saves little.
 const GROUP_BYTES: usize = 512 * 1024;
-const GROUP_ROWS: usize = 64;
 /// Receipts whose signatures share one inversion.
 const SIGNATURES: usize = 32;
 
 impl Engine {
-    /// Whether the subscription's next batch can be verified at once, and so share a transaction with `admission`.
-    pub(super) fn joins_next_batch(&self, key: PositionKey, admission: &Admission) -> bool {
+    /// Whether the subscription's next batch can be verified at once, and so share a transaction with `passage`.
+    pub(super) fn joins_next_batch(&self, key: PositionKey, passage: &Passage) -> bool {
         let Some(subscription) = self.subscriptions.get(&key).filter(|it| it.groups_commits()) else { return false };
-        let rows = &admission.write_set().rows;
         let mut own = self.work.iter().take_while(|work| work.subscription_id() == subscription.subscription_id);
         let precedes_checkpoint = |work: &Work| match work {
             Work::Range(_, step) => matches!(**step, RangeStep::Skip(_)),
             _ => matches!(work, Work::Delivery(_)),
         };
-        (1..GROUP_ROWS).contains(&rows.len())
-            && rows.iter().map(|row| row.bytes.len()).sum::<usize>() < GROUP_BYTES
+        passage.row_bytes() < GROUP_BYTES
             && matches!(own.find(|work| !precedes_checkpoint(work)),
                 Some(Work::Checkpoint(frame)) if self.keys.knows(&frame.receipt.served_at))
     }

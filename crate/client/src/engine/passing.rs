@@ -40,7 +40,7 @@ impl Subscription {
 
     /// The end of the verified batches, written or not.
     fn reached(&self) -> Option<StreamPoint> {
-        self.passed.as_ref().map_or(&self.boundary, |it| it.passage.planned()).end()
+        self.planned().end()
     }
 
     /// Whether it has a position, and gets each new batch from the session.

@@ -13,7 +13,7 @@ use remuda_wire::response::ResponseBody;
 use remuda_wire::scope::{LaneScope, LaneSet};
 use remuda_wire::{Bytes32, VersionOne};
 
-use super::Engine;
+use super::{Engine, Output};
 use crate::event::Event;
 use crate::recorder::Recorder;
 use crate::subscription::{Load, SubscriptionState};
@@ -156,8 +156,14 @@ impl Engine {
 
     /// Emits verified objects, so that an application can compare them with another client's.
     pub(super) fn emit_signed(&mut self, objects: impl IntoIterator<Item = impl Into<HeldObject>>) {
-        if let Some(provider_key) = self.keys.stream().map(|stream| stream.provider_signing_key.0) {
-            self.tell(Event::Signed { provider_key, objects: objects.into_iter().map(Into::into).collect() });
+        let Some(provider_key) = self.keys.stream().map(|stream| stream.provider_signing_key.0) else { return };
+        let objects = objects.into_iter().map(Into::into);
+        match self.outputs.back_mut() {
+            // The batches of a page share one event.
+            Some(Output::Event(Event::Signed { provider_key: key, objects: earlier })) if *key == provider_key => {
+                earlier.extend(objects);
+            }
+            _ => self.tell(Event::Signed { provider_key, objects: objects.collect() }),
         }
     }
 

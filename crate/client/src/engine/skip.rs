@@ -173,7 +173,7 @@ impl Engine {
         subscription.trail = Trail::default();
         if let Some(admission) = admission {
             // No other subscription is about to pass this span, so it need not wait for them.
-            subscription.pass(admission.defer(), None, 0);
+            subscription.passed = Some(subscription.join_passed(admission, None, 0));
         }
         Ok(())
     }
