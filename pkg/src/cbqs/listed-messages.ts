@@ -25,7 +25,7 @@ export interface ListedMessages<T> extends AsyncIterableIterator<readonly Listed
 export function listMessages<T>(remuda: Remuda, plan: ListPlan<T>): ListedMessages<T> {
   let isChanged = false;
   let wake = (): void => undefined;
-  const list = new MessageList(remuda, plan, () => {
+  let list = new MessageList(remuda, plan, () => {
     isChanged = true;
     wake();
   });
@@ -33,7 +33,10 @@ export function listMessages<T>(remuda: Remuda, plan: ListPlan<T>): ListedMessag
   let isCaughtUp = false;
   async function* generate(): AsyncGenerator<readonly ListedMessage<T>[], undefined> {
     let outcome: PromiseSettledResult<void> | undefined;
-    const ended = Promise.allSettled([list.follow(true)]).then(([result]) => {
+    const followed = list.follow(true, (replacement) => {
+      list = replacement;
+    });
+    const ended = Promise.allSettled([followed]).then(([result]) => {
       outcome = result;
       wake();
     });

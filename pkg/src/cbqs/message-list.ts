@@ -1,13 +1,14 @@
 /** The entries of one lane as they change. `Messages.list` and `useMessages` both show this. */
 import type { Abortable } from "../common/abort.js";
-import type { RemudaError } from "../common/error.js";
+import { RemudaError } from "../common/error.js";
+import { hasCode } from "../common/failure.js";
 import { later, type PlaceKey } from "../common/place.js";
 import type { ErasureOrderItem } from "./erasure-types.js";
 import { isHidden, type Message, positionOfRecord, type Skipped } from "./message.js";
 import { isUnchecked } from "./message-items.js";
 import { OwnMessages, type OwnRow } from "./own-messages.js";
-import { afterOrder, isErasedBy, isPlaced, placeOf } from "./placed.js";
-import { recordPosition } from "./position.js";
+import { afterOrder, isErasedBy, isPlaced, type PlacedItem, placeOf } from "./placed.js";
+import { isThrough, recordPosition } from "./position.js";
 import type { Remuda } from "./remuda.js";
 import type { Item, OutboxEntry } from "./types.js";
 import type { ListedMessage, UnsentMessages } from "./unsent.js";
@@ -28,6 +29,8 @@ export interface ListSource<T> extends AsyncIterable<Message<T>> {
   loadEarlier(count?: number, options?: Abortable): Promise<Message<T>[]>;
   /** Reads a stored item again, and gives its message or none. */
   reread(item: bigint): Promise<Message<T>[]>;
+  /** Whether the database still has this record under its item number. */
+  isStored(record: PlacedItem): Promise<boolean>;
   /** Makes `loadEarlier` continue before this item. */
   rewind(before: bigint): void;
 }
@@ -35,17 +38,20 @@ export interface ListSource<T> extends AsyncIterable<Message<T>> {
 export interface ListPlan<T> {
   lane: string;
   open(listener: ListListener<T>): ListSource<T>;
-  unsent: UnsentMessages<T>;
+  openUnsent(): UnsentMessages<T>;
   /** The number of latest messages that the list starts with, or zero. */
   last: number;
   /** Earlier messages are added only after this item. */
   after: bigint;
+  /** Whether the application has passed an item number as `after`. */
+  startsAtItem: boolean;
+  /** Whether the start depends on the time at which the reader opens. */
+  startsLate: boolean;
 }
 
 export class MessageList<T> {
   /** Oldest first. */
   messages: Message<T>[] = [];
-  readonly skipped: Skipped[] = [];
   isCaughtUp = false;
   /** False once `loadEarlier` has found the start of the retained history. */
   hasEarlier = true;
@@ -54,12 +60,20 @@ export class MessageList<T> {
   /** Whether a record has taken a place among the latest ones without being a message. */
   #hasPassedOver = false;
   #hasUnchecked = false;
-  #isFilling = false;
+  /** Whether the reader has caught up. The list may still load messages before that reader's first. */
+  #hasReachedEnd = false;
   #loads = 0;
   /** The newest record that was read. */
   #passed: PlaceKey = "";
   /** The last of the hidden records that follow the newest message. */
   #hidden: Item | undefined;
+  #latest: { record: PlacedItem; streamId: string } | undefined;
+  /** The worker in which the item number of the latest record is known to be right. */
+  #generation: number;
+  /** The position of the oldest message in the list that this one replaces. */
+  #formerStart: string | undefined;
+  #isStopped = false;
+  readonly #unsent: UnsentMessages<T>;
   #fail: (thrown: unknown) => void = () => undefined;
   readonly #source: ListSource<T>;
   readonly #end = new AbortController();
@@ -68,7 +82,10 @@ export class MessageList<T> {
     private readonly remuda: Remuda,
     private readonly plan: ListPlan<T>,
     private readonly changed: () => void,
+    readonly skipped: Skipped[] = [],
   ) {
+    this.#generation = remuda.port.generation;
+    this.#unsent = plan.openUnsent();
     this.#source = plan.open({
       onCaughtUp: () => this.#fill(),
       // A list that has dropped its first messages would get a hole.
@@ -79,7 +96,7 @@ export class MessageList<T> {
   }
 
   get unreadable(): readonly OutboxEntry[] {
-    return this.plan.unsent.unreadable;
+    return this.#unsent.unreadable;
   }
 
   /** The messages, and then the user's others. It is empty once the user was signed out, or has turned out to be another. */
@@ -90,11 +107,36 @@ export class MessageList<T> {
       return [];
     }
     this.#markNewest();
-    return this.plan.unsent.after(this.messages, this.#passed);
+    return this.#unsent.after(this.messages, this.#passed);
   }
 
-  /** Reads until the range ends, the client closes or `stop` is called. Rejects with the failure that ends the subscription. */
-  async follow(withUnsent: boolean): Promise<void> {
+  /**
+   * Reads until the range ends, the client closes or `stop` is called. Rejects with the failure that ends the subscription.
+   * After an eviction the items have new numbers. A new list then takes over, and `onReplaced` gets it.
+   */
+  async follow(withUnsent: boolean, onReplaced: (list: MessageList<T>) => void): Promise<void> {
+    try {
+      await this.#follow(withUnsent);
+    } catch (thrown) {
+      const isEvicted = hasCode(thrown as RemudaError, ["client/items-gone"]) && this.#latest !== undefined;
+      if (!isEvicted || this.plan.startsAtItem) throw thrown;
+      if (this.#isStopped) return;
+      const list = this.#replacement();
+      onReplaced(list);
+      this.changed();
+      await list.follow(withUnsent, onReplaced);
+    }
+  }
+
+  #replacement(): MessageList<T> {
+    this.#setSkipped([]);
+    const list = new MessageList(this.remuda, this.plan, this.changed, this.skipped);
+    const oldest = this.plan.startsLate ? this.messages[0] : undefined;
+    list.#formerStart = this.#formerStart ?? (oldest && recordPosition(oldest.position));
+    return list;
+  }
+
+  async #follow(withUnsent: boolean): Promise<void> {
     const reader = this.#source[Symbol.asyncIterator]();
     const { signal } = this.#end;
     try {
@@ -102,17 +144,21 @@ export class MessageList<T> {
         this.#fail = (thrown) => (this.remuda.port.isClosed ? resolve() : reject(thrown));
         signal.addEventListener("abort", () => resolve());
         this.#read(reader).then(resolve, this.#fail);
-        const unwatch = this.remuda.statuses.watch(null, () => this.#recheck().catch(this.#fail));
+        const unwatch = this.remuda.statuses.watch(null, () => {
+          this.#checkNumbers().catch(this.#fail);
+          this.#recheck().catch(this.#fail);
+        });
         signal.addEventListener("abort", unwatch);
         if (withUnsent) this.#followOutbox().catch(this.#fail);
       });
     } finally {
-      this.stop();
+      this.#end.abort();
       await reader.return?.();
     }
   }
 
   stop(): void {
+    this.#isStopped = true;
     this.#end.abort();
   }
 
@@ -148,10 +194,10 @@ export class MessageList<T> {
   }
 
   async #followOutbox(): Promise<void> {
-    const { unsent, lane } = this.plan;
+    const { lane } = this.plan;
     let isFirst = true;
     const onRows = (rows: OwnRow[]): void => {
-      if (unsent.take(rows) || isFirst) this.changed();
+      if (this.#unsent.take(rows) || isFirst) this.changed();
       isFirst = false;
     };
     const listener = { lane: await this.remuda.lane(lane), onRows, onError: this.#fail };
@@ -171,7 +217,20 @@ export class MessageList<T> {
     }
   }
 
+  /** A new worker may have a new database. The reader notices that only if the database has fewer items than it has read. */
+  async #checkNumbers(): Promise<void> {
+    const { generation } = this.remuda.port;
+    if (generation === this.#generation || this.remuda.ended) return;
+    this.#generation = generation;
+    if (!this.#latest) return;
+    const { record, streamId } = this.#latest;
+    const isStored = await this.#source.isStored(record);
+    // After a recovery the reader keeps its numbers, although the earlier stream's items leave the device.
+    if (!isStored && streamId === this.remuda.session.streamId) throw RemudaError.client("client/items-gone");
+  }
+
   #pass(item: Item): void {
+    if (this.remuda.port.generation !== this.#generation) this.#checkNumbers().catch(this.#fail);
     this.#hasPassedOver ||= isHidden(item);
     if (isUnchecked(item)) {
       this.#hasUnchecked = true;
@@ -180,6 +239,7 @@ export class MessageList<T> {
     }
     if (!isPlaced(item) || placeOf(item) <= this.#passed) return;
     this.#passed = later(this.#passed, placeOf(item));
+    this.#latest = { record: item, streamId: this.remuda.session.streamId };
     this.#markNewest();
     this.#hidden = isHidden(item) ? item : undefined;
     if (this.#hidden) this.changed();
@@ -198,17 +258,32 @@ export class MessageList<T> {
     this.changed();
   }
 
-  /** Earlier messages make up for the latest records that are none. */
   #fill(): void {
-    if (this.#isFilling) return;
-    const missing = this.plan.last - this.messages.length;
-    this.#isFilling = this.#hasPassedOver && missing > 0 && !this.#isTrimmed;
-    if (!this.#isFilling) {
-      this.#markCaughtUp();
-      return;
+    if (this.#hasReachedEnd) return;
+    this.#hasReachedEnd = true;
+    const filled = this.#makeUp(this.#hasPassedOver && !this.#isTrimmed ? this.plan.last : 0);
+    const restored = filled.then(() => this.#restoreStart());
+    restored.catch(unlessOffline).then(() => this.#markCaughtUp(), this.#fail);
+  }
+
+  /** Up to `count` earlier messages make up for the latest records that are none. */
+  async #makeUp(count: number): Promise<void> {
+    const missing = Math.min(count, this.plan.last - this.messages.length);
+    if (missing > 0) await this.loadEarlier(missing, { signal: this.#end.signal });
+  }
+
+  /** Loads the messages that the replaced list had before this one's start. */
+  async #restoreStart(): Promise<void> {
+    const start = this.#formerStart;
+    if (start === undefined) return;
+    const isMissing = ([oldest]: Message<T>[]): boolean =>
+      !oldest || !isThrough(recordPosition(oldest.position), start);
+    while (isMissing(this.messages)) {
+      if ((await this.loadEarlier(undefined, { signal: this.#end.signal })) === 0) break;
     }
-    const loading = this.loadEarlier(missing, { signal: this.#end.signal });
-    loading.catch(unlessOffline).then(() => this.#markCaughtUp(), this.#fail);
+    const former = this.messages.filter(({ position }) => isThrough(start, recordPosition(position)));
+    this.trim(Math.max(former.length, this.plan.last));
+    this.#formerStart = undefined;
   }
 
   #markCaughtUp(): void {
@@ -236,6 +311,7 @@ export class MessageList<T> {
     this.messages = this.messages.filter(({ record }) => !isErasedBy(order, record));
     const added = erased.map(({ record }): Skipped => ({ reason: "erased", item: afterOrder(record, order) }));
     this.#setSkipped(this.skipped.map(erase).concat(added));
+    if (this.#hasReachedEnd) this.#makeUp(erased.length).catch(unlessOffline).catch(this.#fail);
   }
 
   /** The application may hold the array. */

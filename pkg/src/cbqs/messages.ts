@@ -12,6 +12,8 @@ import { prepareLatest } from "./message-latest.js";
 import type { ListListener, ListPlan, ListSource } from "./message-list.js";
 import { NEAR_END, type Reader, readRange, toRange } from "./message-range.js";
 import type { HistoryOptions } from "./pager.js";
+import { isPlaced } from "./placed.js";
+import { POSITION } from "./position.js";
 import { presentEnd, untilPassed } from "./range-end.js";
 import type { Remuda, SubscribeOptions } from "./remuda.js";
 import type { Subscription } from "./subscription.js";
@@ -78,9 +80,11 @@ export function listPlan<T>(remuda: Remuda, lane: string, options: MessagesOptio
   return {
     lane,
     open: (listener) => openReader(remuda, lane, options, listener),
-    unsent: new UnsentMessages(remuda, lane, parse),
+    openUnsent: () => new UnsentMessages(remuda, lane, parse),
     last: typeof from === "object" && !after && !through ? (from?.last ?? 0) : 0,
     after: typeof after === "bigint" ? after : 0n,
+    startsAtItem: Boolean(after) && !POSITION.test(String(after)),
+    startsLate: Boolean(from) && from !== "start",
   };
 }
 
@@ -137,6 +141,12 @@ function openReader<T>(
     async reread(number) {
       const items = await subscription.loadEarlier(1, { before: number + 1n });
       return items.filter(({ item }) => item === number).flatMap(toMessages);
+    },
+    async isStored(record) {
+      const [first] = await subscription.read(record.item - 1n, 1);
+      return (
+        first !== undefined && isPlaced(first) && first.item === record.item && first.messageId === record.messageId
+      );
     },
     ...(range.after && {
       loadEarlier: () =>

@@ -5,6 +5,7 @@ import type { Remuda } from "../cbqs/remuda.js";
 import type { Subscription } from "../cbqs/subscription.js";
 import type { Item, SubscriptionSpec } from "../cbqs/types.js";
 import { RemudaError } from "../common/error.js";
+import { drawSoon } from "./draw.js";
 
 /** The newest items of a subscription, and its state. */
 export interface Items {
@@ -86,25 +87,36 @@ class ItemList {
   }
 
   #show(change: Partial<Items>): void {
+    this.#update(change);
+    this.#open?.changed();
+  }
+
+  #update(change: Partial<Items>): void {
     const next = { ...this.#state, ...change };
     const length = this.#loads > 0 ? next.items.length : this.limit + this.#extra;
     const items = this.remuda?.hasLostUser ? [] : next.items.slice(-length);
     this.#state = { ...next, items, hasEarlier: next.hasEarlier || items.length < next.items.length };
-    this.#open?.changed();
   }
 
   async #follow(remuda: Remuda, signal: AbortSignal, changed: () => void): Promise<void> {
     let fresh: Item[] = [];
-    // Items that arrive together are drawn together.
-    const show = (change: Partial<Items> = {}): void => {
-      if (!signal.aborted) this.#show({ items: withOrders(this.#state.items, fresh), ...change });
+    const take = (change: Partial<Items> = {}): void => {
+      if (!signal.aborted) this.#update({ items: withOrders(this.#state.items, fresh), ...change });
       fresh = [];
+    };
+    const draw = (): void => {
+      take();
+      if (!signal.aborted) changed();
+    };
+    const show = (change: Partial<Items>): void => {
+      take(change);
+      drawSoon(draw);
     };
     const fail = (thrown: unknown): void => show({ error: RemudaError.from(thrown) });
     try {
       const subscription = remuda.subscribe({ ...(this.options as SubscriptionSpec), signal });
       this.#open = { subscription, signal, changed };
-      remuda.addEventListener("status", () => remuda.hasLostUser && show(), { signal });
+      remuda.addEventListener("status", () => remuda.hasLostUser && draw(), { signal });
       const onError = (thrown: unknown): unknown => remuda.status.connection === "closed" || fail(thrown);
       const prepend = (earlier: Item[]): void => {
         const items = withOrders(this.#state.items, fresh);
@@ -113,10 +125,13 @@ class ItemList {
         else show({ hasEarlier: true });
       };
       subscription.fillList(prepend, signal).then((caughtUp) => show({ caughtUp }), onError);
-      for await (const item of subscription) if (fresh.push(item) === 1) setTimeout(show);
+      for await (const item of subscription) if (fresh.push(item) === 1) drawSoon(draw);
     } catch (thrown) {
-      fail(thrown);
-      changed();
+      const isEvicted = RemudaError.from(thrown).code === "client/items-gone" && !this.options.after;
+      if (!isEvicted || this.#state.items.length === 0) return fail(thrown);
+      // The items of a new database have new numbers.
+      show({ items: [], caughtUp: false, hasEarlier: true });
+      return this.#follow(remuda, signal, changed);
     }
   }
 

@@ -7,6 +7,7 @@ import type { Remuda } from "../cbqs/remuda.js";
 import type { OutboxEntry } from "../cbqs/types.js";
 import type { ListedMessage } from "../cbqs/unsent.js";
 import { RemudaError } from "../common/error.js";
+import { drawSoon } from "./draw.js";
 import { DEFAULT_LIMIT, type Items, type ItemsOptions, MAX_COUNT } from "./items.js";
 
 /** The newest messages of a lane, and the state of their subscription. */
@@ -103,28 +104,24 @@ class View<T> {
   }
 
   async #follow(remuda: Remuda, signal: AbortSignal, changed: () => void): Promise<void> {
-    let isDue = false;
-    // Messages that arrive together are drawn together.
-    const showSoon = (): void => {
-      if (isDue) return;
-      isDue = true;
-      setTimeout(() => {
-        isDue = false;
-        if (!signal.aborted) this.#show();
-      });
+    const show = (): void => {
+      if (!signal.aborted) this.#show();
     };
-    try {
-      const entries = new Entries(remuda, listPlan(remuda, this.lane, this.options), showSoon);
+    const open = (entries: Entries<T>): void => {
       this.#open = { entries, signal, changed };
       signal.addEventListener("abort", () => entries.stop());
+    };
+    try {
+      const entries = new Entries(remuda, listPlan(remuda, this.lane, this.options), () => drawSoon(show));
+      open(entries);
       const unwatch = remuda.statuses.watch(null, () => remuda.hasLostUser && this.#show());
       signal.addEventListener("abort", unwatch);
-      await entries.follow(this.withUnsent);
+      await entries.follow(this.withUnsent, open);
     } catch (thrown) {
       if (signal.aborted) return;
       this.#state = { ...this.#state, error: RemudaError.from(thrown) };
-      this.#show();
-      changed();
+      drawSoon(show);
+      drawSoon(changed);
     }
   }
 

@@ -309,7 +309,9 @@ export class Follower {
     }
     // Retention, a restart or a narrower grant can overtake the answer that the cursor was chosen by.
     const isOutdated = hasCode(error, OUTDATED);
-    const mayPass = isOutdated || ["retry", "re-enter-at-boundary"].includes(error.remedy);
+    // The limit passes when other subscriptions close.
+    const isAtLimit = error.code === "provider/subscription-limit-exceeded";
+    const mayPass = isOutdated || isAtLimit || ["retry", "re-enter-at-boundary"].includes(error.remedy);
     this.#refusal = error.code;
     this.#restart();
     for (const link of followed) {

@@ -1,0 +1,111 @@
+/** An open list stays right by itself, and many of them render together. */
+import type { Remuda } from "remuda";
+import { say } from "../support/chat-members.js";
+import { collect, outcome } from "../support/demo-user.js";
+import type { Tab } from "../support/device.js";
+import { renderHook } from "../support/react.js";
+import { deleteDatabase } from "../support/storage-faults.js";
+import { startTeam } from "../support/team.js";
+import { expect, test } from "../support/test.js";
+import type { World } from "../support/world.js";
+
+const KIND = { encrypted: true, authors: true };
+
+async function follow(world: World, remuda: Remuda, options = {}) {
+  const chat = await remuda.messages("chat", options);
+  const lists = chat.list();
+  let latest = [];
+  const run = async (): Promise<void> => {
+    for await (const list of lists) latest = list.map(({ data }) => data);
+  };
+  const shows = (...values: unknown[]) =>
+    world.eventually(() => expect([latest, lists.caughtUp]).toEqual([values, true]));
+  return { chat, lists, shows, ended: outcome(run()) };
+}
+
+const connect = (tab: Tab): Promise<Remuda> => tab.imports.remuda.connect("/access");
+
+for (const kind of ["fast", "standard"] as const) {
+  test(`the open lists of a ${kind} stream show the same messages after an eviction, and go on`, async (world) => {
+    const team = await startTeam(world, { ...KIND, class: kind });
+    await say(team, "ben", 1, 2, 3, 4);
+    const tab = team.device("ada").open();
+    const remuda = await connect(tab);
+    const whole = await follow(world, remuda);
+    const latest = await follow(world, remuda, { from: { last: 1 } });
+    const hooks = renderHook(tab, ({ useItems, useMessages }) => ({
+      messages: useMessages(remuda, "chat").messages.map(({ data }) => data),
+      items: useItems(remuda, { lanes: ["chat"], from: "start" }).items.length,
+    }));
+    await Promise.all([whole.shows(1, 2, 3, 4), latest.shows(4)]);
+    const numbered = await follow(world, remuda, { after: 3 });
+    await latest.lists.loadEarlier(1);
+    await Promise.all([latest.shows(3, 4), numbered.shows(4)]);
+    await world.eventually(() => expect(hooks.latest().items).toBe(4));
+
+    tab.device.setOnline(false);
+    await deleteDatabase(tab, "remuda");
+    await say(team, "ben", 5, 6);
+    await world.sleep(5_000);
+    tab.device.setOnline(true);
+    await world.sleep(5_000);
+    await whole.chat.append(7);
+    await Promise.all([whole.shows(1, 2, 3, 4, 5, 6, 7), latest.shows(3, 4, 5, 6, 7)]);
+    await world.eventually(() => expect(hooks.latest()).toEqual({ messages: [1, 2, 3, 4, 5, 6, 7], items: 7 }));
+    expect(await numbered.ended).toBe("client/items-gone");
+  });
+
+  test(`a list of the latest messages of a ${kind} stream makes up for an erased one`, async (world) => {
+    const team = await startTeam(world, { ...KIND, class: kind });
+    await say(team, "ben", 1, 2, 3, 4);
+    const remuda = await connect(team.device("ada").open());
+    const page = await follow(world, remuda, { from: { last: 2 } });
+    await page.shows(3, 4);
+    const messages = await collect(await (await team.join("ben")).messages("chat", { through: "now" }));
+    await team.admin.erase([messages[3].position]);
+    await page.shows(2, 3);
+  });
+}
+
+test("a list that was frozen while the browser replaced its database misses no message", async (world) => {
+  const team = await startTeam(world, KIND);
+  await say(team, "ben", 1);
+  const tab = team.device("ada").open();
+  const page = await follow(world, await connect(tab), { from: { last: 1 } });
+  await page.shows(1);
+  await tab.leave();
+  await say(team, "ben", 2);
+  const other = tab.device.open();
+  await deleteDatabase(other, "remuda");
+  // The new database has another message under the same item number.
+  await (await follow(world, await connect(other), { from: { last: 1 } })).shows(2);
+  tab.back();
+  await page.shows(1, 2);
+});
+
+test("a document that opens at the limit of subscriptions is saved once others have closed", async (world) => {
+  const team = await startTeam(world, KIND);
+  const remuda = await team.join("ada");
+  const end = new AbortController();
+  for (let at = 0; at < 256; at++) void outcome(remuda.tail({ lanes: [`chat ${at}`], signal: end.signal }).next());
+  await world.sleep(5_000);
+  const page = team.open(remuda, "plan", { presence: false }).type("Hello");
+  await world.eventually(() => expect(page.error?.code).toBe("provider/subscription-limit-exceeded"));
+  end.abort();
+  await world.eventually(() => expect([page.synced, page.pendingDurable, page.error]).toEqual([true, 0, null]));
+});
+
+test("the lists of many hooks render together", async (world) => {
+  const team = await startTeam(world, KIND);
+  const tab = team.device("ada").open();
+  const remuda = await connect(tab);
+  const view = renderHook(tab, ({ useMessages }) =>
+    Array.from({ length: 6 }, () => useMessages(remuda, "chat", { unsent: true })),
+  );
+  await world.eventually(() => expect(view.latest().every(({ caughtUp }) => caughtUp)).toBe(true));
+  tab.device.setOnline(false);
+  await view.latest()[0].append("hello");
+  await world.sleep(1_000);
+  const lengths = view.results.map((hooks) => hooks.map(({ list }) => list.length).join(""));
+  expect([...new Set(lengths)]).toEqual(["000000", "111111"]);
+});
