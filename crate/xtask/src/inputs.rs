@@ -24,6 +24,7 @@ const MANUAL: Files = &["README.md", "pkg/*.md", "www/*.md", "docs", "spec"];
 const RUST_TESTS: Files = &["crate", "fuzz", "spec", "vectors", "www/public", "pkg/test/*.json"];
 /// Rust tests compare these files with their own lists.
 const MIRRORS: Files = &["pkg/src/common/codes.ts", "pkg/src/testing/lies.ts", "pkg/src/cbqs/message.ts"];
+const PACKAGE_SUPPORT: Files = &["pkg/test", ":!pkg/test/*.test.*"];
 const BROWSER_SUPPORT: Files = &["tests-wasm/support", "tests-wasm/e2e", ":!tests-wasm/e2e/tests"];
 
 fn files_of(suite: Suite) -> &'static [Files] {
@@ -31,9 +32,11 @@ fn files_of(suite: Suite) -> &'static [Files] {
         Suite::Demo => &[CRATES, PAGES, BROWSER_SUPPORT],
         Suite::Rust => &[CRATES, RUST_TESTS, MIRRORS],
         Suite::Vectors => &[CRATES, &["vectors"]],
-        Suite::Npm => &[CRATES, &[".", ":!crate", ":!tests-wasm/e2e/tests", ":!tests-wasm/world/tests"]],
-        Suite::World => &[CRATES, PAGES, MANUAL, &["tests-wasm/world", "pkg/test", ":!pkg/test/*.test.*"]],
-        Suite::E2e => &[CRATES, PAGES, MANUAL, &["examples", "vectors", "tests-wasm", ":!tests-wasm/world"]],
+        Suite::World => &[CRATES, PAGES, MANUAL, PACKAGE_SUPPORT, &["tests-wasm/support", "tests-wasm/world"]],
+        Suite::E2e => {
+            &[CRATES, PAGES, MANUAL, PACKAGE_SUPPORT, &["examples", "vectors", "tests-wasm", ":!tests-wasm/world"]]
+        }
+        // The manual's tests in `npm` read every source file, as `check` does.
         _ => &[EVERYTHING],
     }
 }
@@ -94,13 +97,15 @@ mod tests {
         let folder = repository();
         for (file, suites) in [
             ("crate/wire/src/lib.rs", "demo rust vectors check npm world e2e"),
-            ("crate/wire/tests/bounds.rs", "rust check"),
+            ("crate/wire/tests/bounds.rs", "rust check npm"),
             ("pkg/src/index.ts", "demo check npm world e2e"),
             ("pkg/src/common/codes.ts", "demo rust check npm world e2e"),
             ("pkg/docs/build/react.md", "check npm world e2e"),
             ("pkg/test/error.test.ts", "check npm"),
-            ("tests-wasm/world/tests/queue.test.ts", "check world"),
-            ("tests-wasm/e2e/tests/chat.spec.ts", "check e2e"),
+            ("tests-wasm/world/tests/queue.test.ts", "check npm world"),
+            ("tests-wasm/e2e/tests/chat.spec.ts", "check npm e2e"),
+            ("tests-wasm/support/unchecked-grant.mjs", "demo check npm world e2e"),
+            ("pkg/test/blocks.ts", "check npm world e2e"),
             ("pkg/dist/index.js", ""),
         ] {
             let write = || stamp::write(&folder.path().join(file), "new").unwrap();

@@ -258,13 +258,14 @@ pub fn run(workspace: &Workspace, setup: &Setup, request: &Request) -> Result<()
     Ok(())
 }
 
-/// The suites of the default tier that have not passed with their present inputs. It prints the others.
+/// The suites of the default tier that have not passed with their present inputs. It prints its choice.
 fn changed_suites(workspace: &Workspace) -> Result<Vec<Suite>> {
     let mut changed = Vec::new();
     for suite in Suite::default_tier() {
         if inputs::stamp(workspace, suite)?.is_current() {
             println!("=== unchanged since it passed: {}", suite.name());
         } else {
+            println!("=== to run: {}", suite.name());
             changed.push(suite);
         }
     }

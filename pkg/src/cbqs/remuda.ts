@@ -194,7 +194,6 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
         this.#groups.announce(true);
         if (this.#tickets.size > 0) await this.worker.call("watch", [[...this.#tickets.keys()]]);
         this.#holdings.wake();
-        this.statuses.wake();
       },
     });
     this.port = this.worker as Supervisor as ClientPort;

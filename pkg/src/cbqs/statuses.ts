@@ -10,7 +10,7 @@ export class Statuses {
     return this.#byKey.get(key);
   }
 
-  /** Calls back after each change of this subscription, of the connection, of `halted` or of the worker. Returns the function that undoes it. */
+  /** Calls back after each change of this subscription, of the connection or of `halted`. Returns the function that undoes it. */
   watch(key: string | null, changed: () => void): () => void {
     const watchers = this.#watchers.get(key) ?? new Set();
     this.#watchers.set(key, watchers.add(changed));
@@ -29,12 +29,8 @@ export class Statuses {
     for (const subscription of changed) this.#byKey.set(subscription.key, subscription);
     const keys = changed.map(({ key }) => key).concat(this.#dropEnded(status));
     const concernsAll = status.connection !== before?.connection || status.halted !== before.halted;
-    this.wake(concernsAll ? undefined : keys);
-  }
-
-  /** Calls the watchers of these keys, or all. */
-  wake(keys: (string | null)[] = [...this.#watchers.keys()]): void {
-    for (const key of keys) for (const watcher of [...(this.#watchers.get(key) ?? [])]) watcher();
+    for (const key of concernsAll ? [...this.#watchers.keys()] : keys)
+      for (const watcher of [...(this.#watchers.get(key) ?? [])]) watcher();
   }
 
   /** Returns the keys of the subscriptions that have ended. */
