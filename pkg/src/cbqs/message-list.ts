@@ -1,13 +1,13 @@
 /** The entries of one lane as they change. `Messages.list` and `useMessages` both show this. */
 import type { Abortable } from "../common/abort.js";
-import { RemudaError } from "../common/error.js";
+import type { RemudaError } from "../common/error.js";
 import { hasCode } from "../common/failure.js";
 import { later, type PlaceKey } from "../common/place.js";
 import type { ErasureOrderItem } from "./erasure-types.js";
 import { isHidden, type Message, positionOfRecord, type Skipped } from "./message.js";
 import { isUnchecked } from "./message-items.js";
 import { OwnMessages, type OwnRow } from "./own-messages.js";
-import { afterOrder, isErasedBy, isPlaced, type PlacedItem, placeOf } from "./placed.js";
+import { afterOrder, isErasedBy, isPlaced, placeOf } from "./placed.js";
 import { isThrough, recordPosition } from "./position.js";
 import type { Remuda } from "./remuda.js";
 import type { Item, OutboxEntry } from "./types.js";
@@ -29,8 +29,6 @@ export interface ListSource<T> extends AsyncIterable<Message<T>> {
   loadEarlier(count?: number, options?: Abortable): Promise<Message<T>[]>;
   /** Reads a stored item again, and gives its message or none. */
   reread(item: bigint): Promise<Message<T>[]>;
-  /** Whether the database still has this record under its item number. */
-  isStored(record: PlacedItem): Promise<boolean>;
   /** Makes `loadEarlier` continue before this item. */
   rewind(before: bigint): void;
 }
@@ -67,9 +65,6 @@ export class MessageList<T> {
   #passed: PlaceKey = "";
   /** The last of the hidden records that follow the newest message. */
   #hidden: Item | undefined;
-  #latest: { record: PlacedItem; streamId: string } | undefined;
-  /** The worker in which the item number of the latest record is known to be right. */
-  #generation: number;
   /** The position of the oldest message in the list that this one replaces. */
   #formerStart: string | undefined;
   #isStopped = false;
@@ -84,7 +79,6 @@ export class MessageList<T> {
     private readonly changed: () => void,
     readonly skipped: Skipped[] = [],
   ) {
-    this.#generation = remuda.port.generation;
     this.#unsent = plan.openUnsent();
     this.#source = plan.open({
       onCaughtUp: () => this.#fill(),
@@ -118,7 +112,7 @@ export class MessageList<T> {
     try {
       await this.#follow(withUnsent);
     } catch (thrown) {
-      const isEvicted = hasCode(thrown as RemudaError, ["client/items-gone"]) && this.#latest !== undefined;
+      const isEvicted = hasCode(thrown as RemudaError, ["client/items-gone"]) && this.#passed !== "";
       if (!isEvicted || this.plan.startsAtItem) throw thrown;
       if (this.#isStopped) return;
       const list = this.#replacement();
@@ -144,10 +138,7 @@ export class MessageList<T> {
         this.#fail = (thrown) => (this.remuda.port.isClosed ? resolve() : reject(thrown));
         signal.addEventListener("abort", () => resolve());
         this.#read(reader).then(resolve, this.#fail);
-        const unwatch = this.remuda.statuses.watch(null, () => {
-          this.#checkNumbers().catch(this.#fail);
-          this.#recheck().catch(this.#fail);
-        });
+        const unwatch = this.remuda.statuses.watch(null, () => this.#recheck().catch(this.#fail));
         signal.addEventListener("abort", unwatch);
         if (withUnsent) this.#followOutbox().catch(this.#fail);
       });
@@ -175,12 +166,18 @@ export class MessageList<T> {
 
   /** Drops all but the latest messages. While earlier ones load it drops none, so that the list has no hole. */
   trim(count: number): void {
-    const first = this.messages.at(-count)?.record.item;
-    if (this.#loads > 0 || this.messages.length <= count || first === undefined) return;
-    this.messages = this.messages.slice(-count);
-    this.#setSkipped(this.skipped.filter(({ item }) => item.item > first));
-    this.#source.rewind(first);
+    if (this.#loads > 0 || this.messages.length <= count) return;
+    this.#dropOldest(this.messages.length - count);
     this.#isTrimmed = true;
+  }
+
+  #dropOldest(count: number): void {
+    const last = this.messages[count - 1];
+    if (!last) return;
+    this.messages = this.messages.slice(count);
+    const first = this.messages[0]?.record.item ?? last.record.item + 1n;
+    this.#setSkipped(this.skipped.filter(({ item }) => item.item >= first));
+    this.#source.rewind(first);
     this.hasEarlier = true;
   }
 
@@ -217,20 +214,7 @@ export class MessageList<T> {
     }
   }
 
-  /** A new worker may have a new database. The reader notices that only if the database has fewer items than it has read. */
-  async #checkNumbers(): Promise<void> {
-    const { generation } = this.remuda.port;
-    if (generation === this.#generation || this.remuda.ended) return;
-    this.#generation = generation;
-    if (!this.#latest) return;
-    const { record, streamId } = this.#latest;
-    const isStored = await this.#source.isStored(record);
-    // After a recovery the reader keeps its numbers, although the earlier stream's items leave the device.
-    if (!isStored && streamId === this.remuda.session.streamId) throw RemudaError.client("client/items-gone");
-  }
-
   #pass(item: Item): void {
-    if (this.remuda.port.generation !== this.#generation) this.#checkNumbers().catch(this.#fail);
     this.#hasPassedOver ||= isHidden(item);
     if (isUnchecked(item)) {
       this.#hasUnchecked = true;
@@ -239,7 +223,6 @@ export class MessageList<T> {
     }
     if (!isPlaced(item) || placeOf(item) <= this.#passed) return;
     this.#passed = later(this.#passed, placeOf(item));
-    this.#latest = { record: item, streamId: this.remuda.session.streamId };
     this.#markNewest();
     this.#hidden = isHidden(item) ? item : undefined;
     if (this.#hidden) this.changed();
@@ -261,15 +244,19 @@ export class MessageList<T> {
   #fill(): void {
     if (this.#hasReachedEnd) return;
     this.#hasReachedEnd = true;
-    const filled = this.#makeUp(this.#hasPassedOver && !this.#isTrimmed ? this.plan.last : 0);
+    const filled = this.#makeUp(this.#hasPassedOver && !this.#isTrimmed ? this.#shortfall : 0);
     const restored = filled.then(() => this.#restoreStart());
     restored.catch(unlessOffline).then(() => this.#markCaughtUp(), this.#fail);
   }
 
-  /** Up to `count` earlier messages make up for the latest records that are none. */
+  /** How many of the latest messages that the list starts with are missing. */
+  get #shortfall(): number {
+    return this.plan.last - this.messages.length;
+  }
+
+  /** Earlier messages make up for the latest records that are none. */
   async #makeUp(count: number): Promise<void> {
-    const missing = Math.min(count, this.plan.last - this.messages.length);
-    if (missing > 0) await this.loadEarlier(missing, { signal: this.#end.signal });
+    if (count > 0) await this.loadEarlier(count, { signal: this.#end.signal });
   }
 
   /** Loads the messages that the replaced list had before this one's start. */
@@ -282,7 +269,7 @@ export class MessageList<T> {
       if ((await this.loadEarlier(undefined, { signal: this.#end.signal })) === 0) break;
     }
     const former = this.messages.filter(({ position }) => isThrough(start, recordPosition(position)));
-    this.trim(Math.max(former.length, this.plan.last));
+    this.#dropOldest(this.messages.length - Math.max(former.length, this.plan.last));
     this.#formerStart = undefined;
   }
 
@@ -311,7 +298,8 @@ export class MessageList<T> {
     this.messages = this.messages.filter(({ record }) => !isErasedBy(order, record));
     const added = erased.map(({ record }): Skipped => ({ reason: "erased", item: afterOrder(record, order) }));
     this.#setSkipped(this.skipped.map(erase).concat(added));
-    if (this.#hasReachedEnd) this.#makeUp(erased.length).catch(unlessOffline).catch(this.#fail);
+    const missing = this.#isTrimmed ? erased.length : Math.min(erased.length, this.#shortfall);
+    if (this.#hasReachedEnd) this.#makeUp(missing).catch(unlessOffline).catch(this.#fail);
   }
 
   /** The application may hold the array. */

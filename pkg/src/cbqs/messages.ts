@@ -12,7 +12,6 @@ import { prepareLatest } from "./message-latest.js";
 import type { ListListener, ListPlan, ListSource } from "./message-list.js";
 import { NEAR_END, type Reader, readRange, toRange } from "./message-range.js";
 import type { HistoryOptions } from "./pager.js";
-import { isPlaced } from "./placed.js";
 import { POSITION } from "./position.js";
 import { presentEnd, untilPassed } from "./range-end.js";
 import type { Remuda, SubscribeOptions } from "./remuda.js";
@@ -141,12 +140,6 @@ function openReader<T>(
     async reread(number) {
       const items = await subscription.loadEarlier(1, { before: number + 1n });
       return items.filter(({ item }) => item === number).flatMap(toMessages);
-    },
-    async isStored(record) {
-      const [first] = await subscription.read(record.item - 1n, 1);
-      return (
-        first !== undefined && isPlaced(first) && first.item === record.item && first.messageId === record.messageId
-      );
     },
     ...(range.after && {
       loadEarlier: () =>

@@ -5,6 +5,7 @@ import { retention } from "../runtime/retention.js";
 import type { Supervisor } from "../runtime/supervisor.js";
 import { type CatchUp, watchCatchUp } from "./catch-up.js";
 import { documentReceipt } from "./document-items.js";
+import { guardNumbers } from "./item-numbers.js";
 import type { StreamMethods } from "./methods.js";
 import { RemudaError } from "../common/error.js";
 import { allowProxy } from "../common/proxy.js";
@@ -55,13 +56,13 @@ export class Subscription implements AsyncIterable<Item> {
   }
 
   [Symbol.asyncIterator](): ItemIterator {
-    return new ItemIterator(this.#source, this.#after, this.#signal, BACKLOG_ITEMS);
+    return new ItemIterator(guardNumbers(this.#source, this.#worker), this.#after, this.#signal, BACKLOG_ITEMS);
   }
 
   /** @internal An iterator that reports when it has given the items up to a goal. */
   iterateTowards(catchUp: CatchUp): ItemIterator {
     const boundaryOf = (key: string): Promise<Boundary | null> => this.#worker.call("boundary", [key]);
-    const source = watchCatchUp(this.#source, boundaryOf, BACKLOG_ITEMS, catchUp);
+    const source = watchCatchUp(guardNumbers(this.#source, this.#worker), boundaryOf, BACKLOG_ITEMS, catchUp);
     return new ItemIterator(source, this.#after, this.#signal, BACKLOG_ITEMS);
   }
 

@@ -1,10 +1,11 @@
 import { useEffect, useMemo, useSyncExternalStore } from "react";
 import type { HistoryOptions } from "../cbqs/pager.js";
-import { afterOrder } from "../cbqs/placed.js";
+import { afterOrder, isPlaced, placeOf } from "../cbqs/placed.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import type { Subscription } from "../cbqs/subscription.js";
 import type { Item, SubscriptionSpec } from "../cbqs/types.js";
 import { RemudaError } from "../common/error.js";
+import type { PlaceKey } from "../common/place.js";
 import { drawSoon } from "./draw.js";
 
 /** The newest items of a subscription, and its state. */
@@ -98,7 +99,8 @@ class ItemList {
     this.#state = { ...next, items, hasEarlier: next.hasEarlier || items.length < next.items.length };
   }
 
-  async #follow(remuda: Remuda, signal: AbortSignal, changed: () => void): Promise<void> {
+  /** After an eviction, `start` is the place of the oldest record that the list had. */
+  async #follow(remuda: Remuda, signal: AbortSignal, changed: () => void, start?: PlaceKey): Promise<void> {
     let fresh: Item[] = [];
     const take = (change: Partial<Items> = {}): void => {
       if (!signal.aborted) this.#update({ items: withOrders(this.#state.items, fresh), ...change });
@@ -124,15 +126,35 @@ class ItemList {
         if (this.#state.items.length < this.limit) show({ items: [...earlier, ...items] });
         else show({ hasEarlier: true });
       };
-      subscription.fillList(prepend, signal).then((caughtUp) => show({ caughtUp }), onError);
+      const finish = async (caughtUp: boolean): Promise<void> => {
+        if (start !== undefined) await this.#loadBackTo(start);
+        show({ caughtUp });
+      };
+      subscription.fillList(prepend, signal).then(finish, onError);
       for await (const item of subscription) if (fresh.push(item) === 1) drawSoon(draw);
     } catch (thrown) {
       const isEvicted = RemudaError.from(thrown).code === "client/items-gone" && !this.options.after;
-      if (!isEvicted || this.#state.items.length === 0) return fail(thrown);
+      const oldest = this.#oldestPlace;
+      if (!isEvicted || oldest === undefined) return fail(thrown);
       // The items of a new database have new numbers.
       show({ items: [], caughtUp: false, hasEarlier: true });
-      return this.#follow(remuda, signal, changed);
+      return this.#follow(remuda, signal, changed, oldest);
     }
+  }
+
+  get #oldestPlace(): PlaceKey | undefined {
+    const oldest = this.#state.items.find(isPlaced);
+    return oldest && placeOf(oldest);
+  }
+
+  async #loadBackTo(start: PlaceKey): Promise<void> {
+    for (let before = this.#oldestPlace; before === undefined || before > start; before = this.#oldestPlace) {
+      await this.#loadEarlier(50, true);
+      if (this.#oldestPlace === before) break;
+    }
+    const { items } = this.#state;
+    const first = items.findIndex((item) => isPlaced(item) && placeOf(item) >= start);
+    if (first > 0) this.#update({ items: items.slice(first), hasEarlier: true });
   }
 
   #loadEarlier(count: number, isBeyondLimit: boolean): Promise<void> {

@@ -4,8 +4,8 @@ import { say } from "../support/chat-members.js";
 import { collect, outcome } from "../support/demo-user.js";
 import type { Tab } from "../support/device.js";
 import { renderHook } from "../support/react.js";
-import { deleteDatabase } from "../support/storage-faults.js";
-import { startTeam } from "../support/team.js";
+import { deleteDatabase, killConnections } from "../support/storage-faults.js";
+import { startTeam, type Team } from "../support/team.js";
 import { expect, test } from "../support/test.js";
 import type { World } from "../support/world.js";
 
@@ -25,6 +25,11 @@ async function follow(world: World, remuda: Remuda, options = {}) {
 
 const connect = (tab: Tab): Promise<Remuda> => tab.imports.remuda.connect("/access");
 
+async function eraseLatest(team: Team): Promise<void> {
+  const messages = await collect(await (await team.join("ben")).messages("chat", { through: "now" }));
+  await team.admin.erase([messages.at(-1).position]);
+}
+
 for (const kind of ["fast", "standard"] as const) {
   test(`the open lists of a ${kind} stream show the same messages after an eviction, and go on`, async (world) => {
     const team = await startTeam(world, { ...KIND, class: kind });
@@ -35,7 +40,7 @@ for (const kind of ["fast", "standard"] as const) {
     const latest = await follow(world, remuda, { from: { last: 1 } });
     const hooks = renderHook(tab, ({ useItems, useMessages }) => ({
       messages: useMessages(remuda, "chat").messages.map(({ data }) => data),
-      items: useItems(remuda, { lanes: ["chat"], from: "start" }).items.length,
+      items: useItems(remuda, { lanes: ["chat"], from: { last: 4 } }).items.length,
     }));
     await Promise.all([whole.shows(1, 2, 3, 4), latest.shows(4)]);
     const numbered = await follow(world, remuda, { after: 3 });
@@ -58,12 +63,16 @@ for (const kind of ["fast", "standard"] as const) {
   test(`a list of the latest messages of a ${kind} stream makes up for an erased one`, async (world) => {
     const team = await startTeam(world, { ...KIND, class: kind });
     await say(team, "ben", 1, 2, 3, 4);
-    const remuda = await connect(team.device("ada").open());
+    const tab = team.device("ada").open();
+    const remuda = await connect(tab);
     const page = await follow(world, remuda, { from: { last: 2 } });
+    const hook = renderHook(tab, ({ useMessages }) => useMessages(remuda, "chat", { limit: 2 }));
+    const shown = () => hook.latest().messages.map(({ data }) => data);
     await page.shows(3, 4);
-    const messages = await collect(await (await team.join("ben")).messages("chat", { through: "now" }));
-    await team.admin.erase([messages[3].position]);
+    await world.eventually(() => expect([shown(), hook.latest().caughtUp]).toEqual([[3, 4], true]));
+    await eraseLatest(team);
     await page.shows(2, 3);
+    await world.eventually(() => expect(shown()).toEqual([2, 3]));
   });
 }
 
@@ -73,6 +82,8 @@ test("a list that was frozen while the browser replaced its database misses no m
   const tab = team.device("ada").open();
   const page = await follow(world, await connect(tab), { from: { last: 1 } });
   await page.shows(1);
+  const iterator = page.chat[Symbol.asyncIterator]();
+  await iterator.next();
   await tab.leave();
   await say(team, "ben", 2);
   const other = tab.device.open();
@@ -81,6 +92,36 @@ test("a list that was frozen while the browser replaced its database misses no m
   await (await follow(world, await connect(other), { from: { last: 1 } })).shows(2);
   tab.back();
   await page.shows(1, 2);
+  expect(await outcome(iterator.next())).toBe("client/items-gone");
+});
+
+test("a list keeps its pruned messages when the database connects again", async (world) => {
+  const team = await startTeam(world, KIND);
+  await say(team, "ben", 1, 2);
+  const tab = team.device("ada").open();
+  const page = await follow(world, await connect(tab));
+  await page.shows(1, 2);
+  await page.chat.subscription.prune({ maxBytes: 0 });
+  killConnections(tab, "closes");
+  await say(team, "ben", 3);
+  await page.shows(1, 2, 3);
+});
+
+test("a list from now shows no earlier message after an eviction, also if its own were erased", async (world) => {
+  const team = await startTeam(world, KIND);
+  await say(team, "ben", 1);
+  const tab = team.device("ada").open();
+  const page = await follow(world, await connect(tab), { from: "now" });
+  await page.shows();
+  await say(team, "ben", 2);
+  await page.shows(2);
+  tab.device.setOnline(false);
+  await deleteDatabase(tab, "remuda");
+  await eraseLatest(team);
+  tab.device.setOnline(true);
+  await world.sleep(10_000);
+  await say(team, "ben", 3);
+  await page.shows(3);
 });
 
 test("a document that opens at the limit of subscriptions is saved once others have closed", async (world) => {
