@@ -1,9 +1,10 @@
 // @ts-check
 // Lays out the last release's programs and tests, from git, around today's package and crates.
-import { execFileSync } from "node:child_process";
+import { execFile, execFileSync } from "node:child_process";
 import * as fs from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
+import { promisify } from "node:util";
 import { lastReleasePackage } from "../support/last-release.mjs";
 
 export const ROOT = fileURLToPath(new URL("../..", import.meta.url));
@@ -15,7 +16,7 @@ export const TARBALL = join(FOLDER, "remuda-mixed.tgz");
 /** The files that a user reads or copies. */
 const PROGRAMS = ["README.md", "examples", "pkg/README.md", "pkg/deploy", "pkg/docs", "pkg/template"];
 const TESTS = ["pkg/test/blocks.ts", "pkg/tsconfig.json", "tests-wasm", "webdriver.json"];
-/** The test of the Rust example commits these, and depends on that commit. */
+/** The release's Rust example depends on these. */
 const TODAYS_CRATES = [".gitignore", "Cargo.lock", "Cargo.toml", "crate"];
 
 /** @type {(...args: string[]) => Buffer} */
@@ -104,6 +105,17 @@ function addRustGuide() {
   fs.mkdirSync(programs);
   fs.writeFileSync(
     join(programs, "guide.rs"),
-    `use remuda::{Failure, Item};\n${code}fn show(_: &str) {}\nfn main() {}\n`,
+    `use remuda::Failure;\nuse serde::{Deserialize, Serialize};\n${code}fn show(_: &str) {}\nfn main() {}\n`,
   );
+}
+
+/** Builds the release's Rust example against today's crates, as `cargo xtask rust-example` does. @type {() => Promise<void>} */
+export async function buildRustExample() {
+  const { REMUDA_WASM_TARGET_DIR: target, WASM_BINDGEN: bindgen } = process.env;
+  if (!target || !bindgen) throw new Error("Run `cargo xtask test compatibility`, which names the wasm tools.");
+  const run = promisify(execFile);
+  const options = { cwd: join(FOLDER, "examples/rust-page") };
+  await run("cargo", ["build", "--quiet", "--target", "wasm32-unknown-unknown", "--target-dir", target], options);
+  const built = join(target, "wasm32-unknown-unknown/debug/page.wasm");
+  await run(bindgen, ["--target", "web", "--out-dir", "dist", built], options);
 }

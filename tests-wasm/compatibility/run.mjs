@@ -6,7 +6,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { readdirSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { FOLDER, lastRelease, layOut, ROOT } from "./release.mjs";
+import { buildRustExample, FOLDER, lastRelease, layOut, ROOT } from "./release.mjs";
 import { findFaults, readBreaks } from "./verdict.mjs";
 
 /** @import { JSONReport } from "@playwright/test/reporter" */
@@ -46,6 +46,8 @@ async function runFile(project, file) {
 async function runExamples() {
   const files = readdirSync(join(FOLDER, "tests-wasm/e2e/tests")).filter((file) => EXAMPLE_FILES.test(file));
   const results = [];
+  // The example's tests fail without its build, so a break of the crate can be listed like any other.
+  if (names.length === 0 || names.some((name) => name.includes("rust"))) await buildRustExample().catch(console.error);
   for (const file of files) results.push(...(await runFile("examples", file)));
   return results;
 }
