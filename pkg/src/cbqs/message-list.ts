@@ -299,7 +299,7 @@ export class MessageList<T> {
     const added = erased.map(({ record }): Skipped => ({ reason: "erased", item: afterOrder(record, order) }));
     this.#setSkipped(this.skipped.map(erase).concat(added));
     const missing = this.#isTrimmed ? erased.length : Math.min(erased.length, this.#shortfall);
-    if (this.#hasReachedEnd) this.#makeUp(missing).catch(unlessOffline).catch(this.#fail);
+    if (this.#hasReachedEnd && !order.isWholeLane) this.#makeUp(missing).catch(unlessOffline).catch(this.#fail);
   }
 
   /** The application may hold the array. */

@@ -1,17 +1,19 @@
 /**
- * One timer serves the lists of all hooks, so that React renders their changes together.
+ * One timer serves all lists of a client, so that React renders their changes together.
  * With a timer for each list, an effect's update can stay pending through 50 renders. React takes that for an endless loop.
  */
-const due = new Set<() => void>();
+import type { Remuda } from "../cbqs/remuda.js";
+
+const due = new WeakMap<Remuda, Set<() => void>>();
 
 /** Calls `draw` in a later task, once for any number of calls until then. */
-export function drawSoon(draw: () => void): void {
-  if (due.size === 0) setTimeout(drawAll);
-  due.add(draw);
+export function drawSoon(remuda: Remuda, draw: () => void): void {
+  if (!due.has(remuda)) setTimeout(() => drawAll(remuda));
+  due.set(remuda, (due.get(remuda) ?? new Set<() => void>()).add(draw));
 }
 
-function drawAll(): void {
-  const draws = [...due];
-  due.clear();
+function drawAll(remuda: Remuda): void {
+  const draws = due.get(remuda) ?? [];
+  due.delete(remuda);
   for (const draw of draws) draw();
 }

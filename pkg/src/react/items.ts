@@ -112,7 +112,7 @@ class ItemList {
     };
     const show = (change: Partial<Items>): void => {
       take(change);
-      drawSoon(draw);
+      drawSoon(remuda, draw);
     };
     const fail = (thrown: unknown): void => show({ error: RemudaError.from(thrown) });
     try {
@@ -131,7 +131,7 @@ class ItemList {
         show({ caughtUp });
       };
       subscription.fillList(prepend, signal).then(finish, onError);
-      for await (const item of subscription) if (fresh.push(item) === 1) drawSoon(draw);
+      for await (const item of subscription) if (fresh.push(item) === 1) drawSoon(remuda, draw);
     } catch (thrown) {
       const isEvicted = RemudaError.from(thrown).code === "client/items-gone" && !this.options.after;
       const oldest = this.#oldestPlace;

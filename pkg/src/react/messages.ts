@@ -112,7 +112,7 @@ class View<T> {
       signal.addEventListener("abort", () => entries.stop());
     };
     try {
-      const entries = new Entries(remuda, listPlan(remuda, this.lane, this.options), () => drawSoon(show));
+      const entries = new Entries(remuda, listPlan(remuda, this.lane, this.options), () => drawSoon(remuda, show));
       open(entries);
       const unwatch = remuda.statuses.watch(null, () => remuda.hasLostUser && this.#show());
       signal.addEventListener("abort", unwatch);
@@ -120,8 +120,8 @@ class View<T> {
     } catch (thrown) {
       if (signal.aborted) return;
       this.#state = { ...this.#state, error: RemudaError.from(thrown) };
-      drawSoon(show);
-      drawSoon(changed);
+      drawSoon(remuda, show);
+      drawSoon(remuda, changed);
     }
   }
 
