@@ -77,6 +77,8 @@ pub(crate) struct CatchUp {
     pub early: Early,
     /// Whether its frames come from pages. The provider's session does not know it then.
     pub is_reading: bool,
+    /// Whether its last page has arrived.
+    pub is_ending: bool,
     /// Whether the next page must start with the genesis transition.
     pub expects_genesis: bool,
     /// Whether the page in flight may hold claims instead of batches.
@@ -106,6 +108,7 @@ impl CatchUp {
     /// The subscription left its session or its range.
     pub fn detach(&mut self) {
         (self.is_reading, self.lacks_cursor, self.target, self.probe_at_ms) = (false, false, Target::Pending, None);
+        self.is_ending = false;
         if self.early == Early::Reading {
             self.early = Early::Over;
         }

@@ -6,6 +6,7 @@ mod clock;
 mod commands;
 mod confirmation;
 mod dead_letters;
+mod feed;
 mod floor;
 mod follow;
 mod grant;
@@ -60,6 +61,7 @@ use crate::command::PendingRequest;
 use crate::durable_receipts::DurableReceipts;
 use crate::event::{Connection, Event};
 use crate::failure::Failure;
+use crate::feed::Feed;
 use crate::key_book::KeyBook;
 use crate::outbox::{Outbox, OutboxCounts, StalePolicy, VoidPolicy};
 use crate::range_read::{RangeAsker, RangeRequest};
@@ -204,6 +206,7 @@ pub struct Engine {
     chain_attempts: u32,
     chain_reread: Reread,
     subscriptions: BTreeMap<PositionKey, Subscription>,
+    feeds: Vec<Feed>,
     /// Open subscriptions of the session by their id there.
     routes: VecMap<Bytes32, PositionKey>,
     /// `OpenSubscription` requests that are not answered yet, each with the id that it opens.
@@ -282,6 +285,7 @@ impl Engine {
             chain_attempts: 0,
             chain_reread: Reread::No,
             subscriptions: BTreeMap::new(),
+            feeds: Vec::new(),
             routes: VecMap::new(),
             opening: VecMap::new(),
             work: VecDeque::new(),
@@ -344,7 +348,14 @@ impl Engine {
 
     /// The next thing to do or to tell, until there is none.
     pub fn poll_output(&mut self) -> Option<Output> {
-        self.outputs.pop_front()
+        let is_status = |output: &Output| matches!(output, Output::Event(Event::StatusChanged));
+        loop {
+            let output = self.outputs.pop_front()?;
+            // A status is read from the engine as it is now, so only the last one is news.
+            if !is_status(&output) || !self.outputs.iter().any(is_status) {
+                return Some(output);
+            }
+        }
     }
 
     /// When [`Engine::handle_time`] next has something to do. A subscription that waits for more than its time, for a session
@@ -362,7 +373,7 @@ impl Engine {
             self.subscriptions.values().filter(|_| self.in_session).filter_map(|it| it.consumer.resends_at());
         // What is applied first takes it along, or has it written.
         let is_free = matches!(self.waiting, Waiting::Nothing) && self.work.is_empty() && !self.fenced;
-        let passed = self.commits_passed_at().filter(|_| is_free);
+        let passed = [self.commits_passed_at(), self.tends_feeds_at()].into_iter().flatten().filter(|_| is_free);
         let reread = match self.chain_reread {
             Reread::At(at_ms) => Some(at_ms),
             Reread::No | Reread::Asked => None,

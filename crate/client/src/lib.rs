@@ -29,6 +29,7 @@ mod engine;
 mod error_kind;
 mod event;
 mod failure;
+mod feed;
 mod floor_rule;
 mod group;
 mod key_book;

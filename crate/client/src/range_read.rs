@@ -5,12 +5,14 @@ use alloc::vec::Vec;
 
 use remuda_session::TransportError;
 use remuda_wire::grant::StreamGrant;
-use remuda_wire::range::{RangeQuery, PREDECESSORS_QUERY, SKIP_QUERY};
+use remuda_wire::range::{JoinedQueries, JoinedQuery, RangeQuery, MAX_JOINED_QUERIES, PREDECESSORS_QUERY, SKIP_QUERY};
 use remuda_wire::{Bytes32, Canonical, Remedy, Signature, Writer};
 use sha2::{Digest, Sha256};
 
 use crate::{CommandId, Failure};
 
+/// The queries of one request. A provider takes twice as much.
+const MAX_JOINED_BYTES: usize = 256 << 10;
 const FAILED: &str = "client/range-read";
 pub(crate) const ROLLED_BACK: &str = "client/position-rolled-back";
 
@@ -58,6 +60,28 @@ impl RangeRequest {
             }
         }
         target
+    }
+
+    /// One request for the first of these pages, and how many it asks for. It has the grant and the time of the last.
+    pub fn join<'a>(requests: impl Iterator<Item = &'a Self>) -> Option<(StoreRequest<'a>, usize)> {
+        let (mut queries, mut bytes, mut last) = (Vec::new(), 0, None);
+        for request in requests.take(MAX_JOINED_QUERIES) {
+            let Self { query, may_skip, wants_predecessors, .. } = request;
+            bytes += query.to_bytes().len();
+            if bytes > MAX_JOINED_BYTES {
+                break;
+            }
+            queries.push(JoinedQuery {
+                query: query.clone(),
+                may_skip: *may_skip,
+                wants_predecessors: *wants_predecessors,
+            });
+            last = Some(request);
+        }
+        let (last, count) = (last?, queries.len());
+        let path = format!("/snapshots/{}/ranges", last.grant.stream_id);
+        let content = JoinedQueries::new(queries).ok()?.to_bytes();
+        Some((StoreRequest { path, content, grant: &last.grant, time_ms: last.time_ms }, count))
     }
 
     fn signed_part(&self) -> StoreRequest<'_> {

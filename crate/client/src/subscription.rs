@@ -10,7 +10,7 @@ use remuda_wire::context::SigningContext;
 use remuda_wire::request::{
     FastSource, OpenSubscriptionRequest, StandardReplaySource, SubscriptionSource, VerificationMode,
 };
-use remuda_wire::scope::LaneScope;
+use remuda_wire::scope::{LaneScope, LaneSet};
 use remuda_wire::transition::BrokerEpochTransition;
 use remuda_wire::verdict::{AdmissionRefused, ProtocolViolation};
 use remuda_wire::{bound, Bytes32, Signed};
@@ -18,6 +18,7 @@ use remuda_wire::{bound, Bytes32, Signed};
 use crate::catch_up::{CatchUp, Target};
 use crate::engine::Doubt;
 use crate::failure::{Failure, Finding};
+use crate::feed::Source;
 use crate::group::{Consumer, GroupId};
 use crate::seen::Seen;
 use crate::skips::Skips;
@@ -73,6 +74,15 @@ impl SubscriptionSpec {
     /// Those of [`ProofScope::new`].
     pub fn scoped(scope: LaneScope) -> Result<Self, AdmissionRefused> {
         ProofScope::new(scope).map(Self::ScopedProofs)
+    }
+
+    /// `ScopedProofs` of one to 512 lanes.
+    pub(crate) fn of_lanes(lanes: &[Bytes32]) -> Option<Self> {
+        let scope = match lanes {
+            [lane] => LaneScope::Exact(*lane),
+            _ => LaneScope::Set(LaneSet::new(lanes.to_vec()).ok()??),
+        };
+        Self::scoped(scope).ok()
     }
 
     /// Whether it follows a fast stream.
@@ -221,7 +231,12 @@ pub struct Subscription {
     pub(crate) is_stalled: bool,
     /// Whether its batches go to the application instead of the database.
     pub(crate) is_transient: bool,
-    /// Only for an internal subscription: when it closes, unless another append needs it.
+    /// Whether it is the subscription of a feed.
+    pub(crate) is_feed: bool,
+    pub(crate) source: Source,
+    /// The session in which a feed could not serve it.
+    pub(crate) alone_in: Option<u64>,
+    /// Only for a subscription that confirms appends: when it closes, unless another append needs it.
     pub(crate) expires_at_ms: Option<u64>,
     /// Where it starts without a position.
     pub(crate) start: Start,
@@ -269,6 +284,9 @@ impl Subscription {
             unproven_since_ms: None,
             is_stalled: false,
             is_transient: false,
+            is_feed: false,
+            source: Source::Own,
+            alone_in: None,
             expires_at_ms: None,
         }
     }
@@ -336,7 +354,12 @@ impl Subscription {
     pub(crate) fn detach(&mut self) -> Option<Bytes32> {
         self.catch_up.detach();
         self.skips.detach();
-        if self.state == SubscriptionState::Live && matches!(self.verifier, Some(Verifier::Fast(_))) {
+        let was_fed = !core::mem::take(&mut self.source).is_own();
+        if was_fed {
+            // The range that has reached the head may not be stored.
+            self.catch_up.joined = None;
+        }
+        if self.state == SubscriptionState::Live && (was_fed || matches!(self.verifier, Some(Verifier::Fast(_)))) {
             // Without a checkpoint there is no cursor, so the next session starts at the live head and may skip records.
             self.boundary.expect_from(Some(StreamPoint::START));
         }
@@ -395,6 +418,11 @@ impl Subscription {
     /// The boundary after everything that it has verified, written or not.
     pub(crate) fn planned(&self) -> &Boundary {
         self.passed.as_ref().map_or(&self.boundary, |it| it.passage.planned())
+    }
+
+    /// Whether it has verified items that are not written yet.
+    pub(crate) fn has_rows(&self) -> bool {
+        self.passed.as_ref().is_some_and(|it| it.passage.has_rows())
     }
 
     /// Takes what it has passed, and joins it to an admission that was planned from there.
@@ -462,9 +490,21 @@ impl Subscription {
         self.is_stalled
     }
 
-    /// Whether the engine opened it to confirm appends. It stores nothing.
+    /// Whether the engine opened it, as a feed or to confirm appends. It stores nothing.
     pub const fn is_internal(&self) -> bool {
+        self.is_feed || self.confirms_appends()
+    }
+
+    pub(crate) const fn confirms_appends(&self) -> bool {
         self.expires_at_ms.is_some()
+    }
+
+    /// The point of a fast stream through which it has verified its lanes. A feed's quiet member stores that only later.
+    pub(crate) fn verified_point(&self) -> Option<StreamPoint> {
+        match &self.source {
+            Source::Feed(_, share) => Some(share.reached()),
+            Source::Own | Source::Joining => self.boundary.point(),
+        }
     }
 
     /// Its durable boundary.

@@ -279,6 +279,8 @@ enum Input {
     Signed { slot: Slot, digest: Bytes32, signature: Option<Signature> },
     Grant(Option<StreamGrant>),
     Range { asker: RangeAsker, answer: Result<Vec<u8>, RangeFault>, claim: Option<Box<HeadClaim>> },
+    Ranges(ranges::Joined),
+    RangesDue,
     Chain { view: Option<FinalizedView>, answer: ChainAnswer, time: Option<TimeReading> },
     ClockStep { is_forward: bool },
     Loaded { key: PositionKey, answer: Result<(Opened, Vec<HeldObject>), StoreError> },
@@ -362,6 +364,7 @@ pub struct Driver<S, H> {
     sockets: VecMap<SocketId, Socket>,
     presence: Option<js_sys::Function>,
     outline: Option<OutlineServer>,
+    ranges: ranges::Waiting,
     poll_failovers: Failovers,
     socket_failovers: Failovers,
     is_catalogued: bool,
@@ -391,6 +394,7 @@ impl<S: Store + HistoryStore + 'static, H: Holder + 'static> Driver<S, H> {
             sockets: VecMap::new(),
             presence: None,
             outline: None,
+            ranges: ranges::Waiting::default(),
             poll_failovers: Failovers::default(),
             socket_failovers: Failovers::default(),
             is_catalogued: true,
@@ -545,6 +549,8 @@ impl<S: Store + HistoryStore + 'static, H: Holder + 'static> Driver<S, H> {
                 }
                 engine.handle_range(asker, answer.as_deref().map_err(|fault| *fault), now)
             }
+            Input::Ranges(joined) => self.take_joined(engine, joined, now),
+            Input::RangesDue => self.send_if_quiet(now),
             Input::Command(Command::Follow(key, spec, after)) => engine.follow(key, spec, after, now),
             Input::Command(Command::Replay(key, spec, after)) => engine.replay(key, spec, after, now),
             Input::Command(Command::Receipts(key, receipts)) => engine.note_receipts(key, &receipts),
@@ -631,7 +637,7 @@ impl<S: Store + HistoryStore + 'static, H: Holder + 'static> Driver<S, H> {
                         Input::Chain { view, answer, time }
                     });
                 }
-                Output::ReadRange { asker, request } => self.read_range(asker, request),
+                Output::ReadRange { asker, request } => self.read_range(engine, (asker, request)),
                 Output::Load { key } => {
                     let loading = remuda_client::load_position(Rc::clone(&self.store), engine, key, self.is_catalogued);
                     let store = Rc::clone(&self.store);

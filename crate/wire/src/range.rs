@@ -8,7 +8,7 @@ use crate::bound::MAX_PROOF_LANES_PER_SUBSCRIPTION;
 use crate::bytes::Bytes32;
 use crate::checkpoint::{CheckpointFrame, CheckpointReceipt};
 use crate::claim::HeadClaim;
-use crate::codec::{Canonical, List, VersionOne};
+use crate::codec::{Bytes, Canonical, List, VersionOne};
 use crate::delivery::RecordDelivery;
 use crate::error::DecodeError;
 use crate::reader::Reader;
@@ -26,6 +26,8 @@ pub const MAX_PAGE_BYTES: u32 = 4 << 20;
 pub const MAX_ENCODED_PAGE_BYTES: usize = 16 << 20;
 /// The most records that [`RangeStart::Last`] may ask for.
 pub const MAX_LAST_RECORDS: u32 = 10_000;
+/// The most queries in one request.
+pub const MAX_JOINED_QUERIES: usize = 256;
 /// The query string of a reader that accepts [`RangeEntry::Skip`]. A provider without this extension ignores it.
 pub const SKIP_QUERY: &str = "skip";
 /// The query string of a reader that asks for [`RangeEntry::Predecessor`].
@@ -101,6 +103,20 @@ object! {
         max_bytes: u32,
     }
 }
+
+object! {
+    /// One of several queries in a request, with the options that a query string gives a single one.
+    pub struct JoinedQuery {
+        query: RangeQuery,
+        may_skip: bool,
+        wants_predecessors: bool,
+    }
+}
+
+/// The body of a request for several pages.
+pub type JoinedQueries = List<JoinedQuery, MAX_JOINED_QUERIES>;
+/// The encoded pages of the first queries, in order. A refused query has no bytes.
+pub type JoinedPages = List<Bytes<MAX_ENCODED_PAGE_BYTES>, MAX_JOINED_QUERIES>;
 
 union! {
     /// One frame of a page.

@@ -62,7 +62,7 @@ export abstract class Requests<Events> extends TypedEventTarget<Events> {
   /** @internal */
   abstract report(thrown: unknown): void;
 
-  /** Each batch is an event of every subscription. The worker posts those only to a page that listens. */
+  /** The worker posts `batch` events only to a page that listens. */
   #wantBatches(): void {
     const { setup, worker } = this;
     if (setup.options.wantsBatches) return;

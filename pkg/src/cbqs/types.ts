@@ -359,7 +359,7 @@ export interface Watermarks {
   durable: bigint | null;
 }
 
-/** A batch was verified and is durable. */
+/** A batch was verified and is durable. With many subscriptions, each gets only the batches that have its records. */
 export interface BatchEvent {
   type: "batch";
   key: string;

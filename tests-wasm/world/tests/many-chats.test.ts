@@ -38,8 +38,8 @@ function meter(tab: Tab) {
   };
 }
 
-async function visit(world: World, tab: Tab) {
-  const remuda = await tab.imports.remuda.connect("/access");
+async function visit(world: World, tab: Tab, options = {}) {
+  const remuda = await tab.imports.remuda.connect("/access", options);
   const latest = new Map<string, readonly { data: unknown; message: unknown }[]>();
   const follow = async (lane: string, options = {}) => {
     const lists = (await remuda.messages(lane, options)).list();
@@ -53,7 +53,6 @@ async function visit(world: World, tab: Tab) {
     latest,
     measure: meter(tab),
     open: (lanes: string[], options = {}) => Promise.all(lanes.map((lane) => follow(lane, options))),
-    /** Also waits until the quiet chats have stored their positions. */
     async sees(text: string) {
       await world.eventually(() => expect(latest.get("chat0").at(-1)).toMatchObject({ data: text, outbox: null }));
       await world.sleep(2_500);
@@ -66,7 +65,7 @@ async function start(world: World, kind: "fast" | "standard" = "fast") {
   const ben = await team.join("ben");
   const say = async (text: string, lane = "chat0") => (await (await ben.messages(lane)).append(text)).durable;
   await Promise.all(LANES.map((lane) => say("hello", lane)));
-  return { say, tab: team.device("ada").open() };
+  return { team, say, tab: team.device("ada").open() };
 }
 
 for (const kind of ["fast", "standard"] as const) {
@@ -84,10 +83,12 @@ for (const kind of ["fast", "standard"] as const) {
     await open(LANES.slice(1));
     await world.sleep(2_500);
     const { theirs, own } = await exchange("among many");
-    expect(theirs.commits).toBeLessThanOrEqual(2);
+    expect(theirs.commits).toBe(1);
     expect(own.transactions).toBeLessThanOrEqual(20);
     expect(theirs.posts).toBeLessThanOrEqual(alone.theirs.posts + 2);
     expect(own.posts).toBeLessThanOrEqual(alone.own.posts + 6);
+    // The quiet chats store their positions later.
+    await world.sleep(30_000);
     if (kind === "fast") expect(new Set(remuda.status.subscriptions.map((it) => it.boundary.checkpoint)).size).toBe(1);
   });
 
@@ -96,7 +97,9 @@ for (const kind of ["fast", "standard"] as const) {
       let { tab } = await start(world, kind);
       for (const device of ["new", "reloaded"]) {
         const { open, measure, latest } = await visit(world, tab);
+        const requests = world.network.requests.length;
         const costs = await measure(() => open(LANES, options));
+        expect(world.network.requests.length - requests, device).toBeLessThanOrEqual(10);
         expect(LANES.map((lane) => latest.get(lane).map(({ data }) => data))).toEqual(LANES.map(() => ["hello"]));
         expect(costs.transactions / CHATS, device).toBeLessThanOrEqual(15);
         expect(costs.subscriptions / CHATS, device).toBeLessThanOrEqual(10);
@@ -119,11 +122,12 @@ test("an idle second tab reads nothing, and reads every position at once after a
   expect(lost.transactions).toBeLessThan(CHATS);
   tab.device.channels.loses = null;
   await say("heard").then(() => sees("heard"));
+  await world.sleep(30_000);
   const stored = await (await remuda.messages("chat1")).subscription.boundary();
   expect(remuda.status.subscriptions.map((it) => it.boundary.checkpoint)).toEqual(LANES.map(() => stored.checkpoint));
 });
 
-test("a page that listens to `batch` gets one for each subscription, in every tab", async (world) => {
+test("a page that listens to `batch` gets each one that has its records, in every tab", async (world) => {
   const { say, tab } = await start(world);
   const pages = [await visit(world, tab), await visit(world, tab.device.open())];
   await pages[0].open(LANES);
@@ -134,7 +138,7 @@ test("a page that listens to `batch` gets one for each subscription, in every ta
     while (keys.size < CHATS) keys.add((await next()).detail.key);
     return keys.size;
   });
-  await say("news");
+  await Promise.all(LANES.map((lane) => say("news", lane)));
   expect(await Promise.all(counts)).toEqual([CHATS, CHATS]);
 });
 
@@ -181,4 +185,51 @@ test("a history that was written one message at a time is stored and posted a pa
     expect(costs.rows, device).toBeLessThan(10);
     tab = await tab.reload();
   }
+});
+
+for (const grant of ["all lanes", "named lanes"])
+  for (const transport of ["web-socket", "long-poll"])
+    test(`open chats go on through a restart of the provider, with ${grant} over ${transport}`, async (world) => {
+      const { team, say, tab } = await start(world);
+      if (grant === "named lanes") team.rights.ada = { lanes: LANES };
+      const { remuda, open, latest } = await visit(world, tab, { transport });
+      const shows = (lane: string, ...texts: string[]) =>
+        world.eventually(() => expect(latest.get(lane).map(({ data }) => data)).toEqual(texts));
+      await open(LANES.slice(0, 12));
+      await say("one", "chat3").then(() => shows("chat3", "hello", "one"));
+      await open(LANES.slice(12), { from: { last: 1 } });
+      await team.provider.stop();
+      team.provider.start();
+      await say("two", "chat20").then(() => shows("chat20", "hello", "two"));
+      await (await (await remuda.messages("chat3")).append("three")).durable;
+      await shows("chat3", "hello", "one", "three");
+      expect(new Set(remuda.status.subscriptions.map(({ state }) => state))).toEqual(new Set(["live"]));
+    });
+
+test("a batch of another lane costs many open chats no more bytes than a few", async (world) => {
+  const { say, tab } = await start(world);
+  const { open } = await visit(world, tab);
+  const cost = async (): Promise<number> => {
+    await world.sleep(2_000);
+    const before = tab.device.link.bytes.down;
+    await say("news", "elsewhere").then(() => world.sleep(2_000));
+    return tab.device.link.bytes.down - before;
+  };
+  await open(LANES.slice(0, 1));
+  await cost();
+  const one = await cost();
+  await open(LANES.slice(1));
+  expect(await cost()).toBeLessThanOrEqual(3 * one);
+});
+
+test("many chats open with a provider that serves one page for each request", async (world) => {
+  const { team, tab } = await start(world);
+  world.network.wrap(team.provider.url, (server) => ({
+    fetch: async (request, from) =>
+      request.url.endsWith("/ranges") ? new Response("no route", { status: 404 }) : server.fetch(request, from),
+  }));
+  const { open, latest } = await visit(world, tab);
+  await open(LANES);
+  expect(LANES.map((lane) => latest.get(lane).length)).toEqual(LANES.map(() => 1));
+  expect(world.network.requests.filter(({ line }) => line.endsWith("/ranges"))).toHaveLength(1);
 });

@@ -25,7 +25,7 @@ use crate::event::{BatchSummary, Connection, Event, FollowedBatch, Hydrated, Seg
 use crate::failure::Failure;
 use crate::group::GroupNews;
 use crate::outbox::Writer;
-use crate::subscription::{Load, Place, SubscriptionSpec, SubscriptionState};
+use crate::subscription::{Load, Place, Subscription, SubscriptionSpec, SubscriptionState};
 use crate::trail::{Frame, Trail};
 use crate::verifier::Verifier;
 use crate::watermarks::Watermarks;
@@ -87,6 +87,15 @@ impl Engine {
                     let Err(failure) = self.apply(key, work, now_ms) else { continue };
                     let failure = if is_frame && failure.is_verdict() { self.prove(&key, failure) } else { failure };
                     // The good batches before a bad one are stored first.
+                    if self
+                        .members_of(key)
+                        .iter()
+                        .filter_map(|it| self.subscriptions.get(it))
+                        .any(Subscription::has_rows)
+                    {
+                        self.work.push_front(Work::Ended(id, failure));
+                        break;
+                    }
                     match self.subscriptions.get_mut(&key).and_then(|it| it.passed.take_if(|it| it.passage.has_rows()))
                     {
                         Some(passed) => {
@@ -101,6 +110,7 @@ impl Engine {
         }
         if matches!(self.waiting, Waiting::Nothing) && !self.fenced {
             self.commit_passed(now_ms);
+            self.tend_feeds(now_ms);
         }
         if self.work.is_empty() {
             self.work_bytes = 0;
@@ -167,14 +177,14 @@ impl Engine {
                 subscription.skips.is_linked = true;
                 subscription.trail.accept();
                 // A session without a cursor starts anywhere. Only range reads can fill the hole, and they were refused.
-                let (boundary, passed) = (&subscription.boundary, &subscription.passed);
+                let has_unproven = verifier.waiting() > 0;
+                let boundary = subscription.planned();
                 let skips = boundary.is_unanchored() && boundary.tail() != Some(batch.receipt().previous_checkpoint);
                 let may_read = self.keys.owner.is_some() && self.config.grant.verbs.contains(Verb::Replay);
-                if skips && may_read && passed.is_none() && subscription.expires_at_ms.is_none() {
+                if skips && may_read && !subscription.confirms_appends() {
                     return Err(Failure::unexplained_gap());
                 }
-                (subscription.unproven_since_ms, subscription.is_stalled) =
-                    ((verifier.waiting() > 0).then_some(now_ms), false);
+                (subscription.unproven_since_ms, subscription.is_stalled) = (has_unproven.then_some(now_ms), false);
                 let receipt = batch.receipt();
                 let followed = subscription.is_transient.then(|| FollowedBatch {
                     after: subscription.boundary.passed(),
@@ -208,6 +218,7 @@ impl Engine {
                     self.judge_dispute(key, &batch, &proof);
                 }
                 self.recognise_appends(key, &batch, now_ms);
+                self.share_batch(key, &batch, &summary, now_ms);
                 self.admit_batch(key, batch, summary, receipt, now_ms)?;
                 if let Some(batch) = followed {
                     self.tell(Event::Followed { key, batch: Rc::new(batch) });
@@ -247,6 +258,7 @@ impl Engine {
                 let from_epoch = transition.previous_lineage.map(|lineage| lineage.broker_epoch);
                 let returned = from_epoch.map_or(0, |epoch| self.return_void_appends(key, epoch));
                 let summary = TransitionSummary { kind, from_epoch, to_epoch, returned };
+                self.share_transition(key, &adopted, now_ms);
                 self.admit(key, adopted, Told::Transition(summary))?;
                 self.adopt_reached(key);
                 Ok(())
@@ -334,7 +346,7 @@ impl Engine {
             return Ok(());
         };
         let passed = subscription.join_passed(admission, Some((told, last_item)), now_ms);
-        if passed.passage.has_rows() && !self.joins_next_batch(key, &passed.passage) {
+        if passed.passage.has_rows() && !self.joins_next_batch(key, &passed.passage) && !self.shares_commit(key) {
             self.write(key, passed.passage.into_admission(), passed.told);
         } else if let Some(subscription) = self.subscriptions.get_mut(&key) {
             subscription.passed = Some(passed);
@@ -370,10 +382,15 @@ impl Engine {
             self.tell(Event::StatusChanged);
             return;
         }
+        let waits = self.shares_commit(key) && !matches!(told, Told::Begun(_));
         let Some(subscription) = self.subscriptions.get_mut(&key) else { return };
         let last_item = admission.planned().last_item();
         let passed = subscription.join_passed(admission, Some((told, last_item)), 0);
-        self.write(key, passed.passage.into_admission(), passed.told);
+        if waits {
+            subscription.passed = Some(passed);
+        } else {
+            self.write(key, passed.passage.into_admission(), passed.told);
+        }
     }
 
     pub(super) fn write(&mut self, key: PositionKey, admission: Admission, told: Vec<(Told, u64)>) {
@@ -480,6 +497,8 @@ impl Engine {
     pub fn handle_store_error(&mut self, error: &StoreError, now_ms: u64) {
         let Waiting::Commit(positions) = core::mem::replace(&mut self.waiting, Waiting::Nothing) else { return };
         self.outbox.not_written(Writer::Commit, |_| 0, now_ms);
+        // Failing one applies the frames that wait. The verifiers of the others are ahead of their positions too.
+        let others: Vec<_> = positions.iter().skip(1).map(|(key, _)| self.detach(*key)).collect();
         for (key, told) in positions {
             for (told, _) in told {
                 if let Told::Begun(Begun::Snapshots { id, .. }) = told {
@@ -495,6 +514,7 @@ impl Engine {
                 _ => self.subscription_failed(key, Failure::from(error), now_ms),
             }
         }
+        self.close_at_provider(others, now_ms);
         self.open_due(now_ms);
         self.handle_channel(now_ms);
     }
@@ -532,10 +552,16 @@ impl Engine {
 
     /// Takes a subscription out of the session by the remedy of what failed: for another try at its boundary, or for good.
     pub(super) fn subscription_failed(&mut self, key: PositionKey, failure: Failure, now_ms: u64) {
+        if self.subscriptions.get(&key).is_some_and(|it| it.is_feed) {
+            return self.feed_failed(key, &failure, now_ms);
+        }
         self.leave(key, now_ms);
         let jitter = self.jitter();
+        // The others leave the session as they join a feed.
+        let awaits_room = failure.code == ErrorKind::SubscriptionLimitExceeded.code() && self.wants_feed(&key);
         if let Some(subscription) = self.subscriptions.get_mut(&key) {
-            let passes = failure.may_pass() || failure.is_range_read() || subscription.waits_for_leases(&failure);
+            let passes =
+                awaits_room || failure.may_pass() || failure.is_range_read() || subscription.waits_for_leases(&failure);
             let again = passes || may_help(&failure) && subscription.attempts < MAX_RE_ENTRIES;
             subscription.state = if again {
                 let attempt = subscription.attempts.saturating_add(subscription.refusals);

@@ -179,6 +179,7 @@ impl Engine {
             self.unfollow(key, subscription.spec, now_ms);
         }
         self.confirm_appends(now_ms);
+        self.tend_feeds(now_ms);
         self.tell(Event::StatusChanged);
     }
 

@@ -9,7 +9,6 @@ use remuda_position::{Boundary, PositionKey};
 use remuda_session::Transport;
 use remuda_wire::chain::DeliveryClass;
 use remuda_wire::grant::Verb;
-use remuda_wire::scope::{LaneScope, LaneSet};
 use remuda_wire::{bound, Bytes32};
 
 use super::follow::boundary_after;
@@ -38,12 +37,12 @@ impl Engine {
                 resumes |= is_begun;
             }
         }
-        let is_full = self.subscriptions.values().filter(|it| it.is_internal()).count() >= MAX_INTERNAL;
+        let is_full = self.subscriptions.values().filter(|it| it.confirms_appends()).count() >= MAX_INTERNAL;
         // Long-poll grants credit to one subscription per poll, so an idle one would delay a new one.
         let makes_room = !unfollowed.is_empty()
             && (is_full || self.connection == Connection::Open { transport: Transport::LongPoll });
         let mut unused = Vec::new();
-        for (key, subscription) in self.subscriptions.iter_mut().filter(|(_, it)| it.is_internal()) {
+        for (key, subscription) in self.subscriptions.iter_mut().filter(|(_, it)| it.confirms_appends()) {
             // A failed one expires too, so that a later append tries again.
             if subscription.state != SubscriptionState::Failed && lanes.iter().any(|lane| follows(subscription, lane)) {
                 subscription.expires_at_ms = Some(now_ms.saturating_add(LINGER_MS));
@@ -80,7 +79,8 @@ impl Engine {
             it.state == SubscriptionState::Failed
                 && it.failure().is_some_and(|(failure, _)| failure.code.starts_with("provider/"))
         };
-        let Some(internal) = self.subscriptions.get_mut(&key).filter(|it| it.is_internal() && is_refused(it)) else {
+        let Some(internal) = self.subscriptions.get_mut(&key).filter(|it| it.confirms_appends() && is_refused(it))
+        else {
             return;
         };
         if let Some(cursor) = internal.boundary.cursor() {
@@ -96,7 +96,7 @@ impl Engine {
 
     /// An internal subscription without a cursor opens before the appends that it is to confirm, not at the live head.
     pub(super) fn rewind_internal(&mut self, key: PositionKey) {
-        let starts_at_head = |it: &Subscription| it.is_internal() && it.boundary.cursor().is_none();
+        let starts_at_head = |it: &Subscription| it.confirms_appends() && it.boundary.cursor().is_none();
         let Some(internal) = self.subscriptions.get_mut(&key).filter(|it| starts_at_head(it)) else { return };
         if let Some(checkpoint) = self.outbox.resume_point(|lane| follows(internal, lane)) {
             internal.boundary = boundary_after(key, checkpoint);
@@ -106,7 +106,8 @@ impl Engine {
     /// Whether nothing follows the lane although the grant allows it.
     fn needs_subscription(&self, lane: &Bytes32) -> bool {
         let grant = &self.config.grant;
-        let counts = |it: &Subscription| it.is_internal() || it.state != SubscriptionState::Failed && !lacks_start(it);
+        let counts =
+            |it: &Subscription| it.confirms_appends() || it.state != SubscriptionState::Failed && !lacks_start(it);
         grant.verbs.contains(Verb::Consume)
             && grant.lane_scope.contains(lane)
             && !self.subscriptions.values().any(|it| follows(it, lane) && counts(it))
@@ -124,11 +125,7 @@ impl Engine {
     /// With `resumes`, it starts at the stored position of its lanes, because some appends were already sent.
     fn subscribe_internally(&mut self, mut lanes: Vec<Bytes32>, resumes: bool, now_ms: u64) {
         lanes.truncate(bound::MAX_PROOF_LANES_PER_SUBSCRIPTION);
-        let scope = match lanes[..] {
-            [lane] => Some(LaneScope::Exact(lane)),
-            _ => LaneSet::new(lanes).ok().flatten().map(LaneScope::Set),
-        };
-        let Some(Ok(spec)) = scope.map(SubscriptionSpec::scoped) else { return };
+        let Some(spec) = SubscriptionSpec::of_lanes(&lanes) else { return };
         let key = PositionKey(self.fresh_id());
         let mut subscription = Subscription::new(spec, Boundary::empty(key));
         subscription.expires_at_ms = Some(now_ms.saturating_add(LINGER_MS));

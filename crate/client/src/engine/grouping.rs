@@ -30,6 +30,11 @@ impl Engine {
                 Some(Work::Checkpoint(frame)) if self.keys.knows(&frame.receipt.served_at))
     }
 
+    /// Whether a subscription's last page waits for the pages of others that have arrived with it.
+    pub(super) fn shares_commit(&self, key: PositionKey) -> bool {
+        self.subscriptions.get(&key).is_some_and(|it| it.catch_up.is_ending) && self.wants_feed(&key)
+    }
+
     /// Every subscription gets the same checkpoint, so its signature is checked once for all of them.
     fn verify_checkpoint_ahead(&mut self) {
         let Some(Work::Checkpoint(frame)) = self.work.front().filter(|_| self.subscriptions.len() > 1) else { return };

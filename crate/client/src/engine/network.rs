@@ -512,6 +512,7 @@ impl Engine {
                         subscription.state = SubscriptionState::Live;
                         subscription.live_since_ms = now_ms;
                         self.went_live(key, now_ms);
+                        self.feed_went_live(key, now_ms);
                         self.tell(Event::StatusChanged);
                     }
                 }
@@ -582,12 +583,15 @@ impl Engine {
         self.routes.clear();
         self.opening.clear();
         self.detach_tails(now_ms);
+        self.feeds.clear();
+        self.subscriptions.retain(|_, it| !it.is_feed);
         let mut may_skip = false;
         for subscription in self.subscriptions.values_mut() {
             may_skip |= subscription.state == SubscriptionState::Live && subscription.follows_from_head();
             // The head of an early read is too old for a later attempt to connect.
             subscription.catch_up.joined = None;
-            let had_begun = subscription.detach().is_some();
+            let was_fed = !subscription.source.is_own();
+            let had_begun = subscription.detach().is_some() || was_fed;
             if had_begun && subscription.state != SubscriptionState::Failed {
                 subscription.state = SubscriptionState::Due { attempt: subscription.attempts, at_ms: now_ms };
             }

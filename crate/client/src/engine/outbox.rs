@@ -458,9 +458,14 @@ impl Engine {
                     .iter()
                     .filter(|(other, it)| **other != key && it.state != SubscriptionState::Failed);
                 (id.broker_epoch, id.sequence) < (broker_epoch, sequence)
-                    && others.any(|(_, it)| follows(it, lane_id) && it.boundary.point() <= Some(at))
+                    && others.any(|(_, it)| follows(it, lane_id) && it.verified_point() <= Some(at))
             };
-            let is_verified = |lane_id: &Bytes32, id| follows(subscription, lane_id) && !is_awaited(lane_id, id);
+            let is_fed = |lane_id: &Bytes32| {
+                self.subscriptions.values().any(|it| it.source.feed() == Some(key) && follows(it, lane_id))
+            };
+            let is_followed =
+                |lane_id: &Bytes32| follows(subscription, lane_id) || subscription.is_feed && is_fed(lane_id);
+            let is_verified = |lane_id: &Bytes32, id| is_followed(lane_id) && !is_awaited(lane_id, id);
             self.outbox.passed(first, receipt.last_sequence, is_verified, now_ms);
         }
     }
@@ -497,32 +502,40 @@ fn reconciliation(
     if stream.delivery_class != DeliveryClass::Fast || !verifies(subscriptions, lane_id) {
         return None;
     }
-    let live = subscriptions.values().filter(|it| it.state == SubscriptionState::Live && follows(it, lane_id));
+    // A member gets its frames only while its feed does.
+    let source_of = |it| feed_of(subscriptions, it).unwrap_or(it);
+    let is_live = |it| [it, source_of(it)].iter().all(|it| it.state == SubscriptionState::Live);
+    let live = subscriptions.values().filter(|it| follows(it, lane_id) && is_live(*it));
     // What has come and is not judged yet may be it.
-    let live_since_ms = live.map(|it| it.live_since_ms).min().filter(|_| is_idle);
+    let live_since_ms = live.map(|it| it.live_since_ms.max(source_of(it).live_since_ms)).min().filter(|_| is_idle);
     let following = subscriptions.values().filter(|it| it.state != SubscriptionState::Failed && follows(it, lane_id));
     let verified_to = following.clone().filter_map(verifies_from).min();
     let unbroken_since_ms = following.clone().map(|it| it.unbroken_since_ms).min().unwrap_or(u64::MAX);
     let whole_since = following.clone().map(|it| it.unbroken_since_ms.max(it.begun_at_ms));
     let whole_since_ms = whole_since.min().unwrap_or(u64::MAX);
-    let seen_until_ms = following.map(|it| it.seen.until_ms()).max().unwrap_or(0);
+    let seen_until_ms = following.map(|it| it.seen.until_ms().max(source_of(it).seen.until_ms())).max().unwrap_or(0);
     let batch_ms = u64::from(stream.config.fast_batch_max_ms);
     Some(Reconciliation { batch_ms, live_since_ms, seen_until_ms, verified_to, unbroken_since_ms, whole_since_ms })
+}
+
+fn feed_of<'a>(subscriptions: &'a Subscriptions, member: &Subscription) -> Option<&'a Subscription> {
+    subscriptions.get(&member.source.feed()?)
 }
 
 /// The point from which a subscription has yet to verify every record, if that is known.
 fn verifies_from(subscription: &Subscription) -> Option<StreamPoint> {
     let Subscription { boundary, start, state, .. } = subscription;
-    if boundary.checkpoint().is_some() {
-        return boundary.point();
+    if boundary.checkpoint().is_some() || subscription.source.feed().is_some() {
+        return subscription.verified_point();
     }
     let awaits_first = *start == Start::First && *state != SubscriptionState::Live;
     awaits_first.then_some(StreamPoint { broker_epoch: 0, next_sequence: 0 })
 }
 
-/// Whether a subscription verifies every record of a lane of a fast stream.
+/// Whether a subscription verifies every record of a lane of a fast stream. A feed's members answer for it.
 pub(super) fn follows(subscription: &Subscription, lane_id: &Bytes32) -> bool {
     match &subscription.spec {
+        _ if subscription.is_feed => false,
         SubscriptionSpec::FullStream => true,
         SubscriptionSpec::ScopedProofs(scope) => scope.lanes().contains(lane_id),
         SubscriptionSpec::StandardReplay(_) | SubscriptionSpec::Group(_) | SubscriptionSpec::DeadLetters(_) => false,

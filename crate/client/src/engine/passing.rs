@@ -8,6 +8,7 @@ use remuda_wire::Bytes32;
 
 use super::Engine;
 use crate::event::BatchSummary;
+use crate::feed::Source;
 use crate::subscription::{Passed, Subscription, SubscriptionState};
 
 /// A position without new rows is written at most once in this time. It waits no longer than this for the others.
@@ -31,7 +32,7 @@ impl Passing {
 impl Subscription {
     /// The earliest time to write `passed`.
     const fn may_write_at(&self, passed: &Passed) -> u64 {
-        if passed.passage.has_rows() {
+        if passed.passage.has_rows() || matches!(self.source, Source::Joining) {
             0
         } else {
             self.moved_at_ms.saturating_add(MOVE_EVERY_MS)
@@ -45,7 +46,8 @@ impl Subscription {
 
     /// Whether it has a position, and gets each new batch from the session.
     fn keeps_up(&self) -> bool {
-        self.spec.is_fast() && self.boundary.revision().is_some() && self.state == SubscriptionState::Live
+        let is_live = self.state == SubscriptionState::Live && self.source.is_own();
+        self.spec.is_fast() && self.boundary.revision().is_some() && is_live
     }
 }
 

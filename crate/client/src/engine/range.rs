@@ -37,6 +37,8 @@ const FAR_BEHIND: u64 = 2_048;
 /// A browser cannot tell a missing route without CORS headers from a lost connection. This many failures decide it.
 const FAILURES_OF_MISSING_ROUTE: u32 = 4;
 
+const UNAUTHORIZED: RangeFault = RangeFault::Transport(TransportError::Http { status: 401 });
+
 /// What the engine knows of its provider's range reads.
 #[derive(Debug, Default)]
 pub(super) struct RangeSupport {
@@ -70,10 +72,22 @@ impl Engine {
 
     /// Takes the answer to an [`Output::ReadRange`].
     pub fn handle_range(&mut self, asker: RangeAsker, answer: Result<&[u8], RangeFault>, now_ms: u64) {
-        const UNAUTHORIZED: RangeFault = RangeFault::Transport(TransportError::Http { status: 401 });
+        self.handle_ranges(&[(asker, answer)], now_ms);
+    }
+
+    /// As [`Self::handle_range`], for answers that have arrived together. One transaction can then store them all.
+    pub fn handle_ranges(&mut self, answers: &[(RangeAsker, Result<&[u8], RangeFault>)], now_ms: u64) {
         // An honest provider serves nothing under a grant that has run out.
-        let answer = if self.is_granted(now_ms) { answer } else { Err(UNAUTHORIZED) };
+        let is_granted = self.is_granted(now_ms);
         self.handle_channel(now_ms);
+        for (asker, answer) in answers {
+            self.take_range(*asker, if is_granted { *answer } else { Err(UNAUTHORIZED) }, now_ms);
+        }
+        self.handle_channel(now_ms);
+        self.open_due(now_ms);
+    }
+
+    fn take_range(&mut self, asker: RangeAsker, answer: Result<&[u8], RangeFault>, now_ms: u64) {
         if answer == Err(UNAUTHORIZED) {
             // The request's time may be wrong, and a chain read brings the provider's time.
             self.read_chain();
@@ -96,8 +110,7 @@ impl Engine {
             }
         };
         let Some(&key) = self.routes.get(&id) else {
-            self.settle_rollback(PositionKey(id), answer.unwrap_or_default(), now_ms);
-            return self.handle_channel(now_ms);
+            return self.settle_rollback(PositionKey(id), answer.unwrap_or_default(), now_ms);
         };
         let Some(subscription) = self.subscriptions.get_mut(&key) else { return };
         // A recorded subscription keeps its id from one session to the next.
@@ -117,8 +130,6 @@ impl Engine {
             Ok(Err(failure)) => self.work.push_back(Work::Ended(id, failure)),
             Err(fault) => self.range_failed(key, id, fault, now_ms),
         }
-        self.handle_channel(now_ms);
-        self.open_due(now_ms);
     }
 
     pub(super) fn has_ranges(&self, scope: &LaneScope) -> bool {
@@ -200,7 +211,7 @@ impl Engine {
             _ if is_new && subscription.is_internal() => self.outbox.search_start(&spec.scope()),
             // A position at the head lets a reader resume even if it leaves before the next batch.
             _ if is_new && spec.is_fast() && !subscription.is_transient && !is_recorded => Some(RangeStart::Last(0)),
-            _ if !is_new && self.resumes_with_skips(&key, subscription, now_ms) => {
+            _ if !is_new && (self.wants_feed(&key) || self.resumes_with_skips(&key, subscription, now_ms)) => {
                 let start = resume(subscription);
                 // With this reason, the session takes over if the request fails.
                 self.subscriptions.entry(key).and_modify(|it| it.catch_up.reason = Reason::Speed);
@@ -254,6 +265,7 @@ impl Engine {
         let Some(subscription) = self.subscriptions.get_mut(&key) else { return Ok(()) };
         let (catch_up, is_fast) = (&mut subscription.catch_up, subscription.spec.is_fast());
         catch_up.arrived(now_ms);
+        catch_up.is_ending = matches!(page.end, RangeEnd::Done | RangeEnd::Head(_));
         let is_last = catch_up.asked_from.is_none() && !catch_up.expects_genesis;
         let is_skip = |entry: &RangeEntry| matches!(entry, RangeEntry::Skip(_));
         if is_last {
@@ -331,7 +343,7 @@ impl Engine {
         step: RangeStep,
         now_ms: u64,
     ) -> Result<(), Failure> {
-        let session = self.session_number();
+        let (session, wants_feed) = (self.session_number(), self.wants_feed(&key));
         let Some(subscription) = self.subscriptions.get_mut(&key) else { return Ok(()) };
         match step {
             RangeStep::Next(point) => self.request_page(key, id, RangeStart::Continue(point), now_ms),
@@ -368,7 +380,7 @@ impl Engine {
                 {
                     return Err(Refusal::from(ProtocolViolation::EpochWithoutTransition).into());
                 }
-                if let Some(passed) = subscription.passed.take() {
+                if let Some(passed) = subscription.passed.take_if(|_| !wants_feed) {
                     self.work.push_front(Work::Range(id, Box::new(RangeStep::Join(head))));
                     self.write(key, passed.passage.into_admission(), passed.told);
                     return Ok(());
@@ -382,7 +394,9 @@ impl Engine {
                     subscription.start = Start::First;
                 }
                 (subscription.catch_up.joined, subscription.catch_up.reason) = (Some((session, head)), Reason::None);
-                self.switch_source(key, now_ms);
+                if !self.await_feed(key, head) {
+                    self.switch_source(key, now_ms);
+                }
             }
         }
         Ok(())

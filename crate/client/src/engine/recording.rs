@@ -45,6 +45,11 @@ impl Engine {
         self.handle_channel(now_ms);
     }
 
+    /// Whether a recording is under way. It keeps the claim of each page, which only a request for one page has.
+    pub const fn is_recording(&self) -> bool {
+        self.recorder.is_some()
+    }
+
     /// Ends the recording: told by [`Event::Recorded`], with `None` when there is none.
     pub fn stop_recording(&mut self) {
         let recorder = self.recorder.take();

@@ -24,8 +24,7 @@ impl Engine {
         };
         let (scope, start) = (it.spec.scope(), resume(it));
         // The verified rows are stored first, and then this failure comes again.
-        let has_rows = it.passed.as_ref().is_some_and(|it| it.passage.has_rows());
-        if has_rows || !self.has_ranges(&scope) || !it.trail.has_receipt() {
+        if it.has_rows() || !self.has_ranges(&scope) || !it.trail.has_receipt() {
             return Err(failure);
         }
         self.leave(key, now_ms);

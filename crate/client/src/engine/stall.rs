@@ -23,9 +23,11 @@ impl Engine {
     pub(super) fn report_stalls(&mut self, now_ms: u64) {
         let due: Vec<_> = self.stall_deadlines().filter(|(_, at_ms)| *at_ms <= now_ms).collect();
         for (key, _) in due {
-            if let Some(subscription) = self.subscriptions.get_mut(&key) {
-                subscription.is_stalled = true;
-                subscription.failure = Some((Failure::stalled(), now_ms));
+            for key in self.members_of(key).into_iter().chain([key]) {
+                if let Some(subscription) = self.subscriptions.get_mut(&key) {
+                    subscription.is_stalled = true;
+                    subscription.failure = Some((Failure::stalled(), now_ms));
+                }
             }
             self.fail(Some(key), Failure::stalled());
             self.tell(Event::StatusChanged);

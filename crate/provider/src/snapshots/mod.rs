@@ -2,6 +2,7 @@
 //!
 //! ```text
 //! POST /snapshots/STREAM/range          REPLAY    a RangeQuery in, a RangePage out; both stream classes
+//! POST /snapshots/STREAM/ranges         REPLAY    several of each
 //! POST /snapshots/STREAM/erasures       any       the id of an order in, the list of the next orders out; both classes
 //! POST /snapshots/STREAM/group          CONSUME   or GROUP_ADMIN; a lane id and a group id in, JSON out: settings and depth
 //! POST /snapshots/STREAM/groups/list    owner     JSON: every group's settings
@@ -33,11 +34,9 @@ use remuda_broker::quota::Member;
 use remuda_broker::{claim, erasure};
 use remuda_wire::archive::MAX_SNAPSHOT_BYTES;
 use remuda_wire::chain::DeliveryClass;
-use remuda_wire::claim::{CLAIM_HEADER, MAX_HEADER_LANES};
 use remuda_wire::erasure::MAX_PAGE_ORDERS;
 use remuda_wire::grant::Verb;
 use remuda_wire::preimage::signing_key_id;
-use remuda_wire::range::{RangeQuery, PREDECESSORS_QUERY, SKIP_QUERY};
 use remuda_wire::{Bytes32, Canonical, List};
 use tracing::Instrument;
 
@@ -52,6 +51,7 @@ mod files;
 mod presence;
 mod presence_link;
 mod proof;
+mod ranges;
 
 /// The limit of a query, and of everything in a snapshot file but its content.
 const MAX_QUERY_BYTES: usize = 512 << 10;
@@ -72,7 +72,8 @@ async fn request(
     let answer = async {
         let mut caller = Caller::authenticate(&exchange.env, &stream, &route, body).await?;
         match route.split('/').collect::<Vec<_>>()[..] {
-            ["range"] => return range_request(endpoint, caller, query.unwrap_or_default()).await,
+            ["range"] => return ranges::one(endpoint, caller, query.unwrap_or_default()).await,
+            ["ranges"] => return ranges::several(endpoint, caller).await,
             ["expiry"] => {
                 caller.require(Verb::Replay, None)?;
                 caller.body(0).await?;
@@ -103,21 +104,6 @@ async fn request(
         }
     };
     async { answer.await.inspect_err(Denied::log) }.instrument(span).await
-}
-
-async fn range_request(endpoint: Arc<dyn Endpoint>, mut caller: Caller, options: String) -> Result<Response, Denied> {
-    let query = RangeQuery::from_bytes(&caller.body(MAX_QUERY_BYTES).await?).map_err(Denied::malformed)?;
-    blocking(Arc::clone(endpoint.exchange()), caller.admitted.member(), move |exchange| {
-        let has = |name: &str| options.split('&').any(|option| option == name);
-        let mut page = endpoint.range(&caller.admitted.grant, &query, has(SKIP_QUERY))?.ok_or_else(Denied::no_route)?;
-        if has(PREDECESSORS_QUERY) {
-            page = remuda_broker::range::add_predecessors(exchange, caller.digest, &query, page)?;
-        }
-        let lanes = query.scope.lanes().filter(|lanes| lanes.len() <= MAX_HEADER_LANES).unwrap_or_default();
-        let claim = claim::sign(exchange, caller.digest, lanes)?;
-        Ok((claim.map(|claim| [(CLAIM_HEADER, hex::encode(claim.to_bytes()))]), page.to_bytes()).into_response())
-    })
-    .await
 }
 
 /// Any member may read every order, because a device can have records of a lane that it has lost since.

@@ -11,7 +11,7 @@ use super::weather::Weather;
 use super::world::{simulate, CrashAt, World};
 
 /// Lets a world that was through anything come to rest, and checks what it kept. Gives how many appends are repeated.
-async fn settle_and_check(world: &mut World, client: usize, specs: &[SubscriptionSpec]) -> usize {
+pub async fn settle_and_check(world: &mut World, client: usize, specs: &[SubscriptionSpec]) -> usize {
     world.weather = Weather::FAIR;
     world.crash_at = None;
     if !world.provider.is_running() {
@@ -76,6 +76,16 @@ fn a_crash_at_every_storage_step() {
 
 /// A challenge that lay here while we slept is nobody's fault, and is asked for again.
 const NOBODYS_FAULT: &str = "protocol/challenge-expired";
+
+pub fn check_nobody_is_accused(world: &World, client: usize) {
+    for code in world.failures(client) {
+        let blames_the_peer = code.starts_with("verify/") && code != "verify/key-unresolved"
+            || code.starts_with("protocol/") && code != NOBODYS_FAULT
+            || code.starts_with("evidence/")
+            || code.starts_with("misuse/");
+        assert!(!blames_the_peer, "an honest peer is accused of {code}");
+    }
+}
 
 /// One random schedule; gives everything that was told, how often a tab crashed, a provider restarted and a tab froze, how many
 /// appends there were, and how many of them are repeated.
@@ -149,13 +159,7 @@ fn schedule(seed: u64, transports: Transports, states_time: bool) -> (Vec<(u64, 
             }
         }
         let repeated = settle_and_check(world, client, &specs).await;
-        for code in world.failures(client) {
-            let blames_the_peer = code.starts_with("verify/") && code != "verify/key-unresolved"
-                || code.starts_with("protocol/") && code != NOBODYS_FAULT
-                || code.starts_with("evidence/")
-                || code.starts_with("misuse/");
-            assert!(!blames_the_peer, "seed {seed}: an honest peer is accused of {code}");
-        }
+        check_nobody_is_accused(world, client);
         let [crashes, restarts, freezes] = counts;
         let [appends, repeated] = [world.appended.len(), repeated].map(|count| u32::try_from(count).expect("few"));
         (world.clients[client].events.clone(), [crashes, restarts, freezes, appends, repeated])

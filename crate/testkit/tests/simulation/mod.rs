@@ -8,6 +8,7 @@ mod confirmation;
 mod consumer;
 mod dead_letters;
 mod faults;
+mod feeds;
 mod grants;
 mod group_faults;
 mod groups;

@@ -35,7 +35,7 @@ impl Span {
     }
 }
 
-/// Proof that consecutive batches have no record of a walk's lanes. Only [`OutlineWalk::bridge`] makes one.
+/// Proof that consecutive batches have no record of some lanes. Only [`OutlineWalk::bridge`] and [`crate::fast::Share`] make one.
 #[derive(Clone, Copy, Debug)]
 pub struct EmptySpan {
     first: StreamPoint,
@@ -44,6 +44,10 @@ pub struct EmptySpan {
 }
 
 impl EmptySpan {
+    pub(crate) const fn between(start: Point, end: Point) -> Self {
+        Self { first: start.position, predecessor: start.digest, end }
+    }
+
     /// The positions before its first record and after its last.
     pub const fn range(&self) -> Range<StreamPoint> {
         self.first..self.end.position

@@ -8,12 +8,14 @@
 //! A refusal changes nothing: the state after it is the state before it.
 
 mod batch;
+mod share;
 mod state;
 mod subscription;
 mod transition;
 
 pub(crate) use batch::candidate_roots;
 pub use batch::{verify_lane_proofs, Assurance, VerifiedBatch};
+pub use share::{Lead, Share};
 pub use state::FastState;
 pub use subscription::{FastSubscription, FastSubscriptionConfig, Verification};
 pub use transition::AdoptedTransition;

@@ -1,23 +1,122 @@
 //! Posts range reads to the nodes that serve them.
+//!
+//! A client with many subscriptions joins the reads that come close together into one request.
 
 use std::rc::Rc;
 
-use remuda_client::{RangeAsker, RangeFault, RangeRequest};
+use remuda_client::{Engine, RangeAsker, RangeFault, RangeRequest};
 use remuda_position::history::HistoryStore;
 use remuda_position::Store;
 use remuda_session::TransportError;
 use remuda_wire::claim::HeadClaim;
-use remuda_wire::range::MAX_ENCODED_PAGE_BYTES;
+use remuda_wire::range::{JoinedPages, MAX_ENCODED_PAGE_BYTES};
 use remuda_wire::Canonical;
 
 use super::{transport_error, Driver, Holder, Input};
+use crate::clock::{now_ms, sleep_until};
 use crate::dial::Endpoint;
 use crate::fetch::{self, ExchangeLimits, HttpFault};
 
 const LIMITS: ExchangeLimits = ExchangeLimits { max_body_bytes: MAX_ENCODED_PAGE_BYTES, timeout_ms: 20_000 };
+/// The waiting reads are sent once no other has come for this long. Each list asks after its own database read.
+const QUIET_MS: u64 = 20;
+/// No read waits longer than this.
+const LONGEST_WAIT_MS: u64 = 500;
+
+type Read = (RangeAsker, Box<RangeRequest>);
+
+/// The reads that wait for others.
+#[derive(Default)]
+pub(super) struct Waiting {
+    reads: Vec<Read>,
+    first_at_ms: u64,
+    last_at_ms: u64,
+    /// Whether the provider lacks the route for several pages.
+    is_unsupported: bool,
+}
+
+/// The reads of one request, and its answer.
+#[derive(Debug)]
+pub(super) struct Joined {
+    reads: Vec<Read>,
+    answer: Result<Vec<u8>, RangeFault>,
+}
 
 impl<S: Store + HistoryStore + 'static, H: Holder + 'static> Driver<S, H> {
-    pub(super) fn read_range(&self, asker: RangeAsker, request: Box<RangeRequest>) {
+    pub(super) fn read_range(&mut self, engine: &Engine, read: Read) {
+        if !engine.has_many_subscriptions() || engine.is_recording() || self.ranges.is_unsupported {
+            return self.send_alone(read);
+        }
+        self.ranges.last_at_ms = now_ms();
+        if self.ranges.reads.is_empty() {
+            self.ranges.first_at_ms = self.ranges.last_at_ms;
+            self.wait_for_more();
+        }
+        self.ranges.reads.push(read);
+    }
+
+    fn wait_for_more(&self) {
+        let at_ms = self.ranges.last_at_ms.saturating_add(QUIET_MS);
+        self.beside(async move {
+            sleep_until(at_ms).await;
+            Input::RangesDue
+        });
+    }
+
+    pub(super) fn send_if_quiet(&mut self, now_ms: u64) {
+        let Waiting { first_at_ms, last_at_ms, .. } = self.ranges;
+        if now_ms.abs_diff(last_at_ms) < QUIET_MS && now_ms.abs_diff(first_at_ms) < LONGEST_WAIT_MS {
+            return self.wait_for_more();
+        }
+        let reads = std::mem::take(&mut self.ranges.reads);
+        self.send_joined(reads);
+    }
+
+    fn send_joined(&self, mut reads: Vec<Read>) {
+        while let Some((_, count @ 2..)) = RangeRequest::join(reads.iter().map(|(_, request)| &**request)) {
+            let reads: Vec<_> = reads.drain(..count).collect();
+            let (holder, addresses) = (Rc::clone(&self.holder), self.addresses.clone());
+            self.beside(async move {
+                let mut answer = Err(RangeFault::Transport(TransportError::Other));
+                if let Some((request, _)) = RangeRequest::join(reads.iter().map(|(_, request)| &**request)) {
+                    if let Some(signature) = holder.sign(request.digest()).await {
+                        let posted = post(&addresses.at_nodes(&request.path), &request.body(signature)).await;
+                        answer = posted.map(|(pages, _)| pages);
+                    }
+                }
+                Input::Ranges(Joined { reads, answer })
+            });
+        }
+        reads.into_iter().for_each(|read| self.send_alone(read));
+    }
+
+    /// A read without a page is sent alone, so that it gets its own refusal. Those after the last page are joined again.
+    pub(super) fn take_joined(&mut self, engine: &mut Engine, Joined { mut reads, answer }: Joined, now_ms: u64) {
+        let pages = match answer {
+            Ok(bytes) => JoinedPages::from_bytes(&bytes).ok().filter(|pages| (1..=reads.len()).contains(&pages.len())),
+            Err(RangeFault::Unsupported | RangeFault::Transport(TransportError::BodyTooLarge)) => None,
+            Err(fault) => {
+                let answers: Vec<_> = reads.iter().map(|(asker, _)| (*asker, Err(fault))).collect();
+                return engine.handle_ranges(&answers, now_ms);
+            }
+        };
+        let Some(pages) = pages else {
+            self.ranges.is_unsupported = true;
+            return reads.into_iter().for_each(|read| self.send_alone(read));
+        };
+        self.send_joined(reads.split_off(pages.len()));
+        let mut answers = Vec::new();
+        for (read, page) in reads.into_iter().zip(pages.iter()) {
+            if page.is_empty() {
+                self.send_alone(read);
+            } else {
+                answers.push((read.0, Ok(&page[..])));
+            }
+        }
+        engine.handle_ranges(&answers, now_ms);
+    }
+
+    fn send_alone(&self, (asker, request): Read) {
         let (holder, endpoints) = (Rc::clone(&self.holder), self.addresses.at_nodes(&request.target()));
         self.beside(async move {
             let answer = match holder.sign(request.digest()).await {
