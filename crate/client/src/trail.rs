@@ -109,6 +109,11 @@ impl Trail {
         records.chain(self.checkpoint.map(HeldObject::from).or(self.transition.map(HeldObject::from))).collect()
     }
 
+    /// A trail for another fast subscription that starts where this one ends.
+    pub(crate) fn links(&self) -> Self {
+        Self { checkpoint: self.checkpoint, transition: self.transition, ..Self::default() }
+    }
+
     /// Whether it has the provider's signature for a record.
     pub(crate) const fn has_receipt(&self) -> bool {
         self.checkpoint.is_some() || !self.records.is_empty()

@@ -3,6 +3,7 @@ import { LIES } from "../../../pkg/src/testing/lies.js";
 import { open } from "../lies/answers.js";
 import { readChat } from "../support/chat-members.js";
 import { put, startTeam } from "../support/team.js";
+import { follow } from "../support/team.js";
 import { expect, test } from "../support/test.js";
 
 const TOLD = {
@@ -31,6 +32,10 @@ for (const [kind, lies] of Object.entries(TOLD))
           const client = await remuda.connect(provider.url);
           readers.push({ client, from, view: await readChat(client, { from }) });
         }
+        // With this many subscriptions, a fast reader shares a feed.
+        const client = await remuda.connect(provider.url);
+        for (const lane of ["a", "b", "c"]) follow(client, lane, { from: "start" });
+        readers.push({ client, from: "a feed", view: await readChat(client) });
         await world.sleep(5_000);
         const init = {
           method: "POST",

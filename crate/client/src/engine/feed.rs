@@ -174,7 +174,7 @@ impl Engine {
         let (link, spec, boundary) = (member.link()?, member.spec.clone(), member.boundary.clone());
         let head = member.catch_up.joined.map_or(link.position, |(_, head)| head);
         let scope = spec.scope();
-        let receipts = member.trail.receipts(&scope);
+        let trail = member.trail.links();
         let lanes = scope.lanes()?;
         let number = self.feed_for(lanes, &spec);
         let can_follow_all = self.can_follow_all_lanes();
@@ -198,8 +198,7 @@ impl Engine {
             source.start = if boundary.revision().is_some() { Start::Now } else { Start::First };
             source.boundary = boundary;
             source.catch_up.joined_tail = Some(link.digest);
-            source.trail = Trail::default();
-            source.trail.note(&receipts);
+            source.trail = trail;
         }
         let feed_key = feed.key;
         if is_behind || !is_covered {
