@@ -36,7 +36,8 @@ use crate::retries::{self, RetryKey, Sender};
 use crate::unpublished::Unpublished;
 
 /// Batches kept in memory: a live subscriber never reads the store.
-const CACHED_BATCHES: usize = 64;
+/// They cover the batches that a range read proves whole, so that the reads of many lanes hash each batch once.
+const CACHED_BATCHES: usize = 256;
 /// Older batches leave the cache when its payloads exceed this.
 const CACHED_BYTES: usize = 32 << 20;
 /// The pause before a failed commit is tried again.

@@ -233,3 +233,18 @@ test("many chats open with a provider that serves one page for each request", as
   expect(LANES.map((lane) => latest.get(lane).length)).toEqual(LANES.map(() => 1));
   expect(world.network.requests.filter(({ line }) => line.endsWith("/ranges"))).toHaveLength(1);
 });
+
+test("many chats open with a provider that is too slow for several pages in one request", async (world) => {
+  const { team, tab } = await start(world);
+  world.network.wrap(team.provider.url, (server) => ({
+    async fetch(request, from) {
+      if (request.url.endsWith("/ranges")) await world.sleep(60_000);
+      return server.fetch(request, from);
+    },
+  }));
+  const { open, latest } = await visit(world, tab);
+  const opened = open(LANES);
+  await world.sleep(21_000);
+  await opened;
+  expect(LANES.map((lane) => latest.get(lane).length)).toEqual(LANES.map(() => 1));
+});

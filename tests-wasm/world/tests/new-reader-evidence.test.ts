@@ -2,8 +2,7 @@
 import { LIES } from "../../../pkg/src/testing/lies.js";
 import { open } from "../lies/answers.js";
 import { readChat } from "../support/chat-members.js";
-import { put, startTeam } from "../support/team.js";
-import { follow } from "../support/team.js";
+import { follow, put, startTeam } from "../support/team.js";
 import { expect, test } from "../support/test.js";
 
 const TOLD = {

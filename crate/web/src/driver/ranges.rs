@@ -95,6 +95,10 @@ impl<S: Store + HistoryStore + 'static, H: Holder + 'static> Driver<S, H> {
         let pages = match answer {
             Ok(bytes) => JoinedPages::from_bytes(&bytes).ok().filter(|pages| (1..=reads.len()).contains(&pages.len())),
             Err(RangeFault::Unsupported | RangeFault::Transport(TransportError::BodyTooLarge)) => None,
+            // The same request would be too slow again.
+            Err(RangeFault::Transport(TransportError::Timeout)) => {
+                return reads.into_iter().for_each(|read| self.send_alone(read));
+            }
             Err(fault) => {
                 let answers: Vec<_> = reads.iter().map(|(asker, _)| (*asker, Err(fault))).collect();
                 return engine.handle_ranges(&answers, now_ms);
