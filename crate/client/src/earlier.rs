@@ -103,11 +103,11 @@ impl EarlierReader {
         }
     }
 
-    /// A reader of the one record of a lane after the point `at`. The provider's signature is its only proof.
+    /// A reader of `count` records of a lane, through the one after the point `at`. Nothing links them to later ones.
     /// [`Self::take`] then gives that record last, if the provider has it.
-    pub fn of_record(archive: &Archive, spec: &SubscriptionSpec, at: StreamPoint) -> Self {
+    pub fn through(archive: &Archive, spec: &SubscriptionSpec, at: StreamPoint, count: u32) -> Self {
         let front = Front { known_from: at.next(), until: at.next(), links: List::EMPTY, has_earlier: true };
-        Self { is_linked: false, ..Self::new(archive, spec, front, 1) }
+        Self { is_linked: false, ..Self::new(archive, spec, front, count) }
     }
 
     #[doc(hidden)]
@@ -151,11 +151,17 @@ impl EarlierReader {
                 self.start = RangeStart::Continue(next);
                 Ok(None)
             }
-            _ if !self.is_linked => Ok(Some((self.front.clone(), take(&mut self.records)))),
+            _ if !self.is_linked => Ok(Some(self.finish()?)),
             _ if self.origin.is_none() && (self.first.is_none() || self.records.is_empty() && !self.has_earlier) => {
                 Ok(self.start_at(StreamPoint::START, None))
             }
-            _ => Ok(Some(self.finish()?)),
+            _ => {
+                self.check_end().map_err(|error| match self.first {
+                    Some(_) => Refusal::from(error).into(),
+                    None => Failure::unexplained_gap(),
+                })?;
+                Ok(Some(self.finish()?))
+            }
         }
     }
 
@@ -303,10 +309,6 @@ impl EarlierReader {
     }
 
     fn finish(&mut self) -> Result<(Front, Vec<StoredItem>), Failure> {
-        self.check_end().map_err(|error| match self.first {
-            Some(_) => Refusal::from(error).into(),
-            None => Failure::unexplained_gap(),
-        })?;
         // A chain without a record in the range keeps its link.
         let (stored, others) = take(&mut self.following).into_iter().partition::<Vec<_>, _>(|it| self.is_link(it));
         for receipt in stored.into_iter().chain(others) {

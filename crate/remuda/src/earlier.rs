@@ -68,7 +68,11 @@ impl Client {
         front: Front,
         count: u32,
     ) -> Result<(Front, Vec<StoredItem>), Finding> {
-        let mut reader = EarlierReader::new(&*self.archive().await?, spec, front, count);
+        self.read_pages(EarlierReader::new(&*self.archive().await?, spec, front, count)).await
+    }
+
+    /// Gives a reader its pages, until its range ends.
+    pub(crate) async fn read_pages(&self, mut reader: EarlierReader) -> Result<(Front, Vec<StoredItem>), Finding> {
         reader.judge_floors_by(self.floors.get());
         loop {
             if let Some(range) = reader.take(self.read_range(reader.query()).await?)? {

@@ -28,6 +28,7 @@ pub mod parts;
 mod publication;
 mod reading;
 mod session_gate;
+mod stretch;
 #[doc(hidden)]
 pub mod succession;
 mod tabs;

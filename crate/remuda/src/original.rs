@@ -81,13 +81,9 @@ impl Client {
             DeliveryClass::Fast => SubscriptionSpec::scoped(scope).map_err(Refusal::from)?,
             DeliveryClass::Standard => SubscriptionSpec::StandardReplay(scope),
         };
-        let mut reader = EarlierReader::of_record(&*self.archive().await?, &spec, repeat.original.at);
-        loop {
-            let page = self.read_range(reader.query()).await?;
-            if let Some((_, mut records)) = reader.take(page).map_err(|finding| finding.failure)? {
-                return Ok(records.pop());
-            }
-        }
+        let reader = EarlierReader::through(&*self.archive().await?, &spec, repeat.original.at, 1);
+        let (_, mut records) = self.read_pages(reader).await.map_err(|finding| finding.failure)?;
+        Ok(records.pop())
     }
 
     async fn open_original(&self, header: &RecordHeader, payload: &[u8]) -> Result<Vec<u8>, Failure> {

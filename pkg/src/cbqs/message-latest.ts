@@ -28,7 +28,7 @@ export function prepareLatest(
     // Erased records and orders take places in the subscription's start, but do not count.
     let missing = count - isRecord.slice(-count).filter(Boolean).length;
     for (let hasMore = isRecord.length > 0; hasMore && missing > 0; ) {
-      const page = await patiently(remuda, subscription, missing, { signal });
+      const page = await patiently(remuda, () => subscription.loadEarlier(missing, { signal }), signal);
       items.unshift(...page);
       hasMore = page.filter(isPlaced).length >= missing;
       missing -= page.filter((item) => "record" in item && !item.isRepeat).length;

@@ -1,6 +1,6 @@
 /** The entries of one lane as they change. `Messages.list` and `useMessages` both show this. */
 import type { Abortable } from "../common/abort.js";
-import type { RemudaError } from "../common/error.js";
+import { RemudaError } from "../common/error.js";
 import { hasCode } from "../common/failure.js";
 import { later, type PlaceKey } from "../common/place.js";
 import type { ErasureOrderItem } from "./erasure-types.js";
@@ -29,6 +29,8 @@ export interface ListSource<T> extends AsyncIterable<Message<T>> {
   loadEarlier(count?: number, options?: Abortable): Promise<Message<T>[]>;
   /** Reads a stored item again, and gives its message or none. */
   reread(item: bigint): Promise<Message<T>[]>;
+  /** A mark of the place at which the reader's next message can lie. Only a reader from `"now"` with range reads has one. */
+  mark(signal: AbortSignal): Promise<string | undefined>;
   /** Makes `loadEarlier` continue before this item. */
   rewind(before: bigint): void;
 }
@@ -65,8 +67,11 @@ export class MessageList<T> {
   #passed: PlaceKey = "";
   /** The last of the hidden records that follow the newest message. */
   #hidden: Item | undefined;
-  /** The position of the oldest message in the list that this one replaces. */
+  /** The position of the oldest message in the list that this one replaces, or the mark of its start. */
   #formerStart: string | undefined;
+  /** Where the list began, and in which worker. A reader without a message cannot notice a new database. */
+  #emptyStart: { mark: string; generation: number } | undefined;
+  #hasRead = false;
   #isStopped = false;
   readonly #unsent: UnsentMessages<T>;
   #fail: (thrown: unknown) => void = () => undefined;
@@ -112,7 +117,8 @@ export class MessageList<T> {
     try {
       await this.#follow(withUnsent);
     } catch (thrown) {
-      const isEvicted = hasCode(thrown as RemudaError, ["client/items-gone"]) && this.#passed !== "";
+      const hasStarted = this.#passed !== "" || this.#emptyStart !== undefined;
+      const isEvicted = hasCode(thrown as RemudaError, ["client/items-gone"]) && hasStarted;
       if (!isEvicted || this.plan.startsAtItem) throw thrown;
       if (this.#isStopped) return;
       const list = this.#replacement();
@@ -126,7 +132,7 @@ export class MessageList<T> {
     this.#setSkipped([]);
     const list = new MessageList(this.remuda, this.plan, this.changed, this.skipped);
     const oldest = this.plan.startsLate ? this.messages[0] : undefined;
-    list.#formerStart = this.#formerStart ?? (oldest && recordPosition(oldest.position));
+    list.#formerStart = this.#formerStart ?? (oldest ? recordPosition(oldest.position) : this.#emptyStart?.mark);
     return list;
   }
 
@@ -138,7 +144,10 @@ export class MessageList<T> {
         this.#fail = (thrown) => (this.remuda.port.isClosed ? resolve() : reject(thrown));
         signal.addEventListener("abort", () => resolve());
         this.#read(reader).then(resolve, this.#fail);
-        const unwatch = this.remuda.statuses.watch(null, () => this.#recheck().catch(this.#fail));
+        const unwatch = this.remuda.statuses.watch(null, () => {
+          if (this.#mayHaveMissed) this.#fail(RemudaError.client("client/items-gone"));
+          this.#recheck().catch(this.#fail);
+        });
         signal.addEventListener("abort", unwatch);
         if (withUnsent) this.#followOutbox().catch(this.#fail);
       });
@@ -183,6 +192,8 @@ export class MessageList<T> {
 
   async #read(reader: AsyncIterator<Message<T>>): Promise<void> {
     for (let next = await reader.next(); !next.done; next = await reader.next()) {
+      if (this.#mayHaveMissed) throw RemudaError.client("client/items-gone");
+      this.#hasRead = true;
       this.messages.push(next.value);
       this.changed();
     }
@@ -245,8 +256,20 @@ export class MessageList<T> {
     if (this.#hasReachedEnd) return;
     this.#hasReachedEnd = true;
     const filled = this.#makeUp(this.#hasPassedOver && !this.#isTrimmed ? this.#shortfall : 0);
-    const restored = filled.then(() => this.#restoreStart());
+    const restored = filled.then(() => this.#noteStart()).then(() => this.#restoreStart());
     restored.catch(unlessOffline).then(() => this.#markCaughtUp(), this.#fail);
+  }
+
+  async #noteStart(): Promise<void> {
+    const { generation } = this.remuda.port;
+    const mark = this.#hasRead ? undefined : await this.#source.mark(this.#end.signal);
+    if (mark !== undefined && generation === this.remuda.port.generation) this.#emptyStart = { mark, generation };
+  }
+
+  /** Whether a new worker may have started the empty list's subscription anew, at a later time. */
+  get #mayHaveMissed(): boolean {
+    if (this.#hasRead || !this.#emptyStart || this.remuda.ended) return false;
+    return this.#emptyStart.generation !== this.remuda.port.generation;
   }
 
   /** How many of the latest messages that the list starts with are missing. */
@@ -268,7 +291,9 @@ export class MessageList<T> {
     while (isMissing(this.messages)) {
       if ((await this.loadEarlier(undefined, { signal: this.#end.signal })) === 0) break;
     }
-    const former = this.messages.filter(({ position }) => isThrough(start, recordPosition(position)));
+    const isFormer = ({ position }: Message<T>): boolean =>
+      position.startsWith(start) || isThrough(start, recordPosition(position));
+    const former = this.messages.filter(isFormer);
     this.#dropOldest(this.messages.length - Math.max(former.length, this.plan.last));
     this.#formerStart = undefined;
   }

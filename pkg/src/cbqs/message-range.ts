@@ -1,9 +1,11 @@
 /**
  * Reads the records of a lane between two positions. A position is unsigned, so no proof can start at it.
  * The reader therefore starts at the lane's end, and pages backwards until it meets the position.
+ * A range that ends before the stored records is read by itself.
  */
 import { Backoff } from "../common/backoff.js";
 import { RemudaError } from "../common/error.js";
+import { readStretch } from "./message-stretch.js";
 import type { HistoryOptions } from "./pager.js";
 import { isAppended, placeOf } from "./placed.js";
 import { isThrough, type Lineage, POSITION, positionOf, recordPosition } from "./position.js";
@@ -18,6 +20,11 @@ const MAX_PAGE = 1_024;
 export interface Range {
   after: string | undefined;
   through: string | null | undefined;
+}
+
+interface RangeAfter {
+  after: string;
+  through: string | undefined;
 }
 
 /** A subscription, and its items as they can be decrypted. */
@@ -61,7 +68,7 @@ export async function* readRange(
 ): AsyncGenerator<Item> {
   if (through === null || (through && after && isThrough(through, after))) return;
   if (prepare) yield* await prepare(signal);
-  for await (const item of after ? readAfter(remuda, open, after, signal) : open().items) {
+  for await (const item of after ? readAfter(remuda, open, { after, through }, signal) : open().items) {
     const position = through && positionIn(remuda, item);
     const isEnd = position && isThrough(through, position);
     if (!isEnd || isThrough(position, through)) yield item;
@@ -73,14 +80,15 @@ function positionIn({ session }: Remuda, item: Item): string | null {
   return isAppended(item) || item.kind === "erasure-order" ? positionOf(session, placeOf(item), item.messageId) : null;
 }
 
-async function* readAfter(remuda: Remuda, open: Open, mark: string, signal: AbortSignal): AsyncGenerator<Item> {
-  const isHandled = (item: Item): boolean => {
-    const position = positionIn(remuda, item);
-    return position !== null && isThrough(position, mark);
-  };
+function liesThrough(remuda: Remuda, item: Item, mark: string): boolean {
+  const position = positionIn(remuda, item);
+  return position !== null && isThrough(position, mark);
+}
+
+async function* readAfter(remuda: Remuda, open: Open, range: RangeAfter, signal: AbortSignal): AsyncGenerator<Item> {
   let reader = open();
   try {
-    const unread = await findUnread(remuda, reader, isHandled, signal).catch((error: RemudaError) => {
+    const unread = await findUnread(remuda, reader, range, signal).catch((error: RemudaError) => {
       if (error?.code !== "client/no-range-reads") throw error;
       return null;
     });
@@ -90,7 +98,7 @@ async function* readAfter(remuda: Remuda, open: Open, mark: string, signal: Abor
       await reader.items.return?.();
       reader = open("start");
     }
-    for await (const item of reader.items) if (!isHandled(item)) yield item;
+    for await (const item of reader.items) if (!liesThrough(remuda, item, range.after)) yield item;
   } finally {
     await reader.items.return?.();
   }
@@ -100,32 +108,33 @@ async function* readAfter(remuda: Remuda, open: Open, mark: string, signal: Abor
 async function findUnread(
   remuda: Remuda,
   { subscription, items }: Reader,
-  isHandled: (item: Item) => boolean,
+  { after, through }: RangeAfter,
   signal: AbortSignal,
 ): Promise<Item[] | null> {
   const first = await items.next();
   if (first.done) return null;
+  if (through && !liesThrough(remuda, first.value, through)) {
+    const read = (): Promise<Item[] | null> => readStretch(remuda, subscription.spec, { after, through }, signal);
+    const stretch = await patiently(remuda, read, signal);
+    if (stretch) return stretch;
+  }
   let unread: Item[] = [];
   for (let [page, count] = [[first.value], NEAR_END.last]; page[0]; count = Math.min(2 * count, MAX_PAGE)) {
-    const handled = page.map(isHandled).lastIndexOf(true);
+    const handled = page.map((item) => liesThrough(remuda, item, after)).lastIndexOf(true);
     unread = page.slice(handled + 1).concat(unread);
     if (handled >= 0) return unread;
-    page = await patiently(remuda, subscription, count, { before: page[0].item, signal });
+    const before = page[0].item;
+    page = await patiently(remuda, () => subscription.loadEarlier(count, { before, signal }), signal);
   }
   return null;
 }
 
-/** Loads an earlier page. Like an iterator, it waits through an outage. */
-export async function patiently(
-  remuda: Remuda,
-  subscription: Subscription,
-  count: number,
-  options: { before?: bigint; signal: AbortSignal },
-): Promise<Item[]> {
+/** Loads earlier records. Like an iterator, it waits through an outage. */
+export async function patiently<T>(remuda: Remuda, load: () => Promise<T>, signal: AbortSignal): Promise<T> {
   const backoff = new Backoff({ firstMs: 1_000, longestMs: 2_000 }, remuda);
-  for (; ; await backoff.wait(options)) {
+  for (; ; await backoff.wait({ signal })) {
     try {
-      return await subscription.loadEarlier(count, options);
+      return await load();
     } catch (thrown) {
       if (remuda.ended || (thrown as RemudaError | null)?.remedy !== "retry") throw thrown;
       remuda.report(thrown);

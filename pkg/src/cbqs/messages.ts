@@ -13,7 +13,7 @@ import type { ListListener, ListPlan, ListSource } from "./message-list.js";
 import { NEAR_END, type Reader, readRange, toRange } from "./message-range.js";
 import type { HistoryOptions } from "./pager.js";
 import { POSITION } from "./position.js";
-import { presentEnd, untilPassed } from "./range-end.js";
+import { markAt, presentEnd, untilPassed } from "./range-end.js";
 import type { Remuda, SubscribeOptions } from "./remuda.js";
 import type { Subscription } from "./subscription.js";
 import type { AppendTicket } from "./ticket.js";
@@ -140,6 +140,10 @@ function openReader<T>(
     async reread(number) {
       const items = await subscription.loadEarlier(1, { before: number + 1n });
       return items.filter(({ item }) => item === number).flatMap(toMessages);
+    },
+    async mark(signal) {
+      if (from !== "now" || !(await subscription.caughtUp({ signal }))) return undefined;
+      return markAt(remuda.session, await subscription.boundary({ signal }));
     },
     ...(range.after && {
       loadEarlier: () =>

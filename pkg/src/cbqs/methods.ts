@@ -1,4 +1,5 @@
 /** The method table of a stream. A new method needs its Rust export, one entry here, and its public method in the facade. */
+import type { PlaceKey } from "../common/place.js";
 import { WorkerError } from "../common/worker-error.js";
 import type { Wrapped } from "../keys/wrapping.js";
 import { bind } from "../runtime/rpc.js";
@@ -35,6 +36,17 @@ export function streamMethods(service: StreamService) {
   /** The leader keeps the latest rows in memory. The rows are deleted even if it cannot be asked, as in a halted tab. */
   const forgetInLeader = async (): Promise<void> => {
     if (!context.isLeader) await Promise.allSettled([context.callLeader("pruned")]);
+  };
+  /** Reads again with each key that arrives shortly after the start. */
+  const withKeys = async (read: () => ReturnType<typeof client.read>): Promise<PackedPage> => {
+    await dataKeys.received;
+    let items = await read();
+    let seen = -1;
+    while (performance.now() < service.keyDueMs && items.some((item) => item.sealed === "encryption/no-key")) {
+      seen = await keyWait.keyChange(seen, service.keyDueMs - performance.now());
+      items = await read();
+    }
+    return items;
   };
   const snapshots = snapshotMethods(client, service.storeAccess, { keep, refuse });
   return {
@@ -78,18 +90,16 @@ export function streamMethods(service: StreamService) {
         return key;
       },
       async read(key: string, after: bigint, maxBytes: number, maxItems?: number): Promise<PackedPage> {
-        await dataKeys.received;
-        let items = await client.read(key, after, maxBytes, maxItems);
-        let seen = -1;
-        while (performance.now() < service.keyDueMs && items.some((item) => item.sealed === "encryption/no-key")) {
-          seen = await keyWait.keyChange(seen, service.keyDueMs - performance.now());
-          items = await client.read(key, after, maxBytes, maxItems);
-        }
+        const items = await withKeys(() => client.read(key, after, maxBytes, maxItems));
         if (items.length > 0 || after === 0n) return items;
         const { lastItem = 0n } = (await client.boundary(key)) ?? {};
         if (lastItem < after)
           throw WorkerError.client("client/items-gone", `the last item is ${lastItem}, not ${after}`);
         return items;
+      },
+      async readStretch(spec: AnySpec, after: PlaceKey, through: PlaceKey): Promise<PackedPage> {
+        const records = await context.callLeader<Uint8Array | undefined>("verifyStretch", spec, after, through);
+        return records ? withKeys(() => client.openStretch(records)) : [];
       },
       prune: (...args: Parameters<typeof client.prune>): Promise<bigint> =>
         client.prune(...args).finally(forgetInLeader),
@@ -145,6 +155,8 @@ export function streamMethods(service: StreamService) {
           return load();
         });
       },
+      verifyStretch: (spec: AnySpec, after: PlaceKey, through: PlaceKey): Promise<Uint8Array | undefined> =>
+        client.verifyStretch(names.resolve(spec), after, through).catch(refuse),
       hydrate: (spec: AnySpec, generation: ExpectedGeneration): Promise<Hydrated> =>
         subscriptions.hydrate(names.resolve(spec), generation),
       send: (record: AppendRecord): Promise<Place> => client.send(service.dated(names.resolve(record))),

@@ -2,7 +2,7 @@
 import type { Layer, Link, Supervisor } from "../runtime/supervisor.js";
 import type { StreamMethods } from "./methods.js";
 
-type Unchecked = "verifyHistory" | "verifySnapshot";
+type Unchecked = "verifyHistory" | "verifySnapshot" | "verifyStretch";
 type Private =
   Unchecked | "halt" | "useGrant" | "addDataKey" | "shareAccess" | "publishKeyBatch" | "uploadKeyBatch" | "append";
 type Offered = Exclude<keyof StreamMethods, Private>;

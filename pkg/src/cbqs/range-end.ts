@@ -5,7 +5,7 @@ import { isInterruption } from "../common/failure.js";
 import { NEVER, type PlaceKey, placeKey } from "../common/place.js";
 import type { Goal } from "./catch-up.js";
 import type { Port } from "./port.js";
-import { isForeign, isInherited, liesBefore } from "./position.js";
+import { isForeign, isInherited, type Lineage, liesBefore, positionOf } from "./position.js";
 import type { Remuda } from "./remuda.js";
 import { storeClient } from "./store/client.js";
 import type { Subscription } from "./subscription.js";
@@ -134,6 +134,11 @@ export async function presentEnd(
 function placeAfter(boundary: Boundary | null): PlaceKey {
   const { brokerEpoch = null, sequence = null } = boundary ?? {};
   return placeKey(brokerEpoch, sequence === null ? 0n : sequence + 1n);
+}
+
+/** The position of a record directly after the boundary, without its id. */
+export function markAt(lineage: Lineage, boundary: Boundary | null): string {
+  return positionOf(lineage, placeAfter(boundary), "");
 }
 
 /** Like an iterator, it waits through an outage. The client emits each refusal. */

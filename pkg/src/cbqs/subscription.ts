@@ -55,6 +55,11 @@ export class Subscription implements AsyncIterable<Item> {
     this.#signal = signal;
   }
 
+  /** @internal */
+  get spec(): SubscriptionSpec {
+    return this.#source.spec;
+  }
+
   [Symbol.asyncIterator](): ItemIterator {
     return new ItemIterator(guardNumbers(this.#source, this.#worker), this.#after, this.#signal, BACKLOG_ITEMS);
   }

@@ -60,6 +60,27 @@ for (const kind of ["fast", "standard"] as const) {
     expect(await numbered.ended).toBe("client/items-gone");
   });
 
+  for (const earlier of [[], [1]])
+    test(`an empty list from now, after ${earlier.length} messages of a ${kind} stream, misses none in an eviction`, async (world) => {
+      const team = await startTeam(world, { ...KIND, class: kind });
+      await say(team, "ben", ...earlier);
+      const tab = team.device("ada").open();
+      const page = await follow(world, await connect(tab), { from: "now" });
+      const evict = async (...meanwhile: number[]): Promise<void> => {
+        tab.device.setOnline(false);
+        await deleteDatabase(tab, "remuda");
+        await say(team, "ben", ...meanwhile);
+        await world.sleep(5_000);
+        tab.device.setOnline(true);
+        await world.sleep(5_000);
+      };
+      await page.shows();
+      await evict().then(() => page.shows());
+      await evict(2, 3).then(() => page.shows(2, 3));
+      await evict(4).then(() => page.shows(2, 3, 4));
+      await say(team, "ben", 5).then(() => page.shows(2, 3, 4, 5));
+    });
+
   test(`a list of the latest messages of a ${kind} stream makes up for an erased one`, async (world) => {
     const team = await startTeam(world, { ...KIND, class: kind });
     await say(team, "ben", 1, 2, 3, 4);

@@ -97,6 +97,22 @@ pub async fn list_dead_letters(
     transaction.complete().await
 }
 
+/// Applies the stored orders of a stream to records that will not be stored.
+///
+/// # Errors
+/// [`StoreError`].
+pub async fn erase_unstored(
+    store: &impl HistoryStore,
+    stream_id: Bytes32,
+    records: &mut [StoredItem],
+) -> Result<(), StoreError> {
+    let orders = stored_orders(&store.history(false)?, stream_id).await?;
+    for item in records {
+        erase_item(item, &orders);
+    }
+    Ok(())
+}
+
 /// Deletes the orders of a stream whose records are deleted too.
 ///
 /// # Errors

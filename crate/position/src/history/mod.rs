@@ -22,7 +22,7 @@ use remuda_wire::scope::LaneScope;
 use remuda_wire::{object, Bytes32};
 
 pub use self::earlier::{extend, front, EarlierPosition, Front};
-pub use self::erase::{delete_orders, erase, erase_originals, list_dead_letters};
+pub use self::erase::{delete_orders, erase, erase_originals, erase_unstored, list_dead_letters};
 pub use self::inherit::{open, resume_point, Opened};
 pub use self::prune::{prune, remove, usage};
 pub use self::read::{read, stream_of};

@@ -131,18 +131,29 @@ impl Client {
         let (last, mut originals) = (*last, self.recalled_originals(key, &page).await?);
         let count = originals.len();
         originals.append(&mut page);
-        let mut items = open(originals, self.keyring().as_deref());
+        let mut items = self.open_items(key, originals, patience).await?;
+        let page = items.split_off(count);
+        let mut recall = self.reading.recall.borrow_mut();
+        items.iter().for_each(|original| recall.forget(key, original));
+        recall.cover(key, after, last);
+        Ok(page)
+    }
+
+    /// Decrypts and judges items of the subscription `key`. An item that is not stored has the number 0.
+    pub(crate) async fn open_items(
+        &self,
+        key: PositionKey,
+        page: Vec<(u64, StoredItem)>,
+        patience: Patience,
+    ) -> Result<Vec<ReadItem>, Failure> {
+        let mut items = open(page, self.keyring().as_deref());
         self.judge(key, &mut items, patience).await?;
         let mut repeats = self.reading.repeats.borrow_mut();
         for item in &mut items {
             item.fingerprint = item.content().map_or(0, fingerprint);
             item.is_repeat = repeats.is_repeat(item);
         }
-        let page = items.split_off(count);
-        let mut recall = self.reading.recall.borrow_mut();
-        items.iter().for_each(|original| recall.forget(key, original));
-        recall.cover(key, after, last);
-        Ok(page)
+        Ok(items)
     }
 
     async fn judge(&self, key: PositionKey, items: &mut [ReadItem], patience: Patience) -> Result<(), Failure> {

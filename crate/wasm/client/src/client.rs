@@ -408,7 +408,7 @@ impl Client {
 }
 
 impl Client {
-    fn position_key(&self, lanes: &SubscriptionSpec, spec: &JsValue) -> Result<PositionKey, JsValue> {
+    pub(crate) fn position_key(&self, lanes: &SubscriptionSpec, spec: &JsValue) -> Result<PositionKey, JsValue> {
         let key = lanes.key(&self.0.context, &self.0.stream_id);
         let key = options::start(spec)?.map_or(key, |start| start.key(lanes, key));
         Ok(if options::claimed_scope(spec, lanes)?.is_some() { key.claimed() } else { key })

@@ -17,6 +17,7 @@ mod page;
 mod secret;
 mod snapshots;
 mod storage;
+mod stretch;
 mod subscriptions;
 mod succession;
 mod to_js;

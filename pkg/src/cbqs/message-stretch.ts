@@ -1,0 +1,45 @@
+/** Reads old messages between two positions without the later ones (`spec/RANGE-READS.md`). */
+import type { RemudaError } from "../common/error.js";
+import { hasCode } from "../common/failure.js";
+import { NEVER } from "../common/place.js";
+import { noteHidden } from "./message.js";
+import { isUnchecked } from "./message-items.js";
+import { unpack } from "./page.js";
+import { isPlaced, placeOf } from "./placed.js";
+import type { Port } from "./port.js";
+import { liesBefore, originOfPosition, positionOf } from "./position.js";
+import type { Remuda } from "./remuda.js";
+import type { Item, SubscriptionSpec } from "./types.js";
+
+/** The leader is of an earlier release, or records have expired. Paging backwards copes with both. */
+const LEFT_TO_PAGING = ["client/invalid-argument", "client/unexplained-gap"] as const;
+
+/**
+ * The items after `after`, through the record at `through`. They are not stored, so their numbers end with 0.
+ * Null means that the caller must page backwards through the subscription `spec`.
+ */
+export async function readStretch(
+  remuda: Remuda,
+  spec: SubscriptionSpec,
+  { after, through }: Record<"after" | "through", string>,
+  signal: AbortSignal,
+): Promise<Item[] | null> {
+  const { session } = remuda;
+  // A record of a replaced stream has another place in this one.
+  if (![after, through].every((position) => liesBefore(session, position, NEVER))) return null;
+  const port: Port<"readStretch"> = remuda.port;
+  const mark = originOfPosition(after).place;
+  const page = await port
+    .call("readStretch", [spec, mark, originOfPosition(through).place], signal)
+    .catch((error: RemudaError) => {
+      if (!hasCode(error, LEFT_TO_PAGING)) throw error;
+      return [];
+    });
+  const records = unpack(page).filter(isPlaced);
+  const items = records.filter((item) => placeOf(item) > mark);
+  const last = items.at(-1);
+  if (!last || positionOf(session, placeOf(last), last.messageId) !== through) return null;
+  // A list judges an unchecked record again, and needs it stored for that.
+  if (items.some(isUnchecked)) return null;
+  return noteHidden(items.map((item, index) => ({ ...item, item: BigInt(index + 1 - items.length) })));
+}
