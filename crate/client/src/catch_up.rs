@@ -95,6 +95,10 @@ pub(crate) struct CatchUp {
     pub joined_tail: Option<Bytes32>,
     /// Whether it opened at the live head because no cursor names its position. A batch may have slipped in between.
     pub lacks_cursor: bool,
+    /// The latest point of the stream that the client had heard of when it asked for the page in flight.
+    pub heard_head: StreamPoint,
+    /// Whether it reads a second time before it joins the feed of a standard stream.
+    pub is_repeated: bool,
     pub target: Target,
     pub probe_at_ms: Option<u64>,
     /// Failed requests in a row.

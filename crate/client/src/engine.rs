@@ -21,6 +21,7 @@ mod peer;
 mod range;
 mod read_ahead;
 mod recording;
+mod relay;
 mod rights;
 mod rollback;
 mod series;
@@ -40,7 +41,7 @@ use alloc::collections::{BTreeMap, VecDeque};
 use alloc::vec::Vec;
 
 use remuda_position::outbox::{OutboxKey, OutboxWrite};
-use remuda_position::{Admission, AdmissionBudget, Fence, PositionKey, StoreError};
+use remuda_position::{Admission, AdmissionBudget, Fence, PositionKey, StoreError, StreamPoint};
 use remuda_session::{
     ApiMisuse, Backoff, ChannelConfig, CreditTarget, HandshakeConfig, Link, PostId, ProviderClock, RequestHandle,
     SessionConfig, Slot, SocketId, Transport, Transports,
@@ -207,6 +208,8 @@ pub struct Engine {
     chain_reread: Reread,
     subscriptions: BTreeMap<PositionKey, Subscription>,
     feeds: Vec<Feed>,
+    /// The latest point of the stream that the provider has named in this session. It is not verified.
+    heard_head: StreamPoint,
     /// Open subscriptions of the session by their id there.
     routes: VecMap<Bytes32, PositionKey>,
     /// `OpenSubscription` requests that are not answered yet, each with the id that it opens.
@@ -286,6 +289,7 @@ impl Engine {
             chain_reread: Reread::No,
             subscriptions: BTreeMap::new(),
             feeds: Vec::new(),
+            heard_head: StreamPoint::START,
             routes: VecMap::new(),
             opening: VecMap::new(),
             work: VecDeque::new(),
@@ -481,7 +485,12 @@ impl Engine {
                     && self.is_group_followed(&subscription.spec)
             }
         };
-        possible && !self.is_committing(key)
+        possible && subscription.passed.is_none() && !self.is_committing(key)
+    }
+
+    /// Whether an [`Output::Commit`] awaits its answer.
+    pub const fn is_storing(&self) -> bool {
+        matches!(self.waiting, Waiting::Commit(_))
     }
 
     fn is_committing(&self, key: &PositionKey) -> bool {

@@ -359,7 +359,8 @@ impl Subscription {
             // The range that has reached the head may not be stored.
             self.catch_up.joined = None;
         }
-        if self.state == SubscriptionState::Live && (was_fed || matches!(self.verifier, Some(Verifier::Fast(_)))) {
+        let had_batches = was_fed && self.spec.is_fast() || matches!(self.verifier, Some(Verifier::Fast(_)));
+        if self.state == SubscriptionState::Live && had_batches {
             // Without a checkpoint there is no cursor, so the next session starts at the live head and may skip records.
             self.boundary.expect_from(Some(StreamPoint::START));
         }
@@ -503,7 +504,7 @@ impl Subscription {
     pub(crate) fn verified_point(&self) -> Option<StreamPoint> {
         match &self.source {
             Source::Feed(_, share) => Some(share.reached()),
-            Source::Own | Source::Joining => self.boundary.point(),
+            Source::Own | Source::Joining | Source::Relay(..) => self.boundary.point(),
         }
     }
 

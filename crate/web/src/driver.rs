@@ -448,13 +448,26 @@ impl<S: Store + HistoryStore + 'static, H: Holder + 'static> Driver<S, H> {
             let mut next = Some(input);
             while let Some(input) = next {
                 if matches!(input, Input::Command(Command::Close)) {
-                    engine.close(now_ms());
-                    self.drain(&mut engine, observe);
+                    self.close(&mut engine, observe).await;
                     return Ok(());
                 }
                 self.apply(&mut engine, input);
                 self.drain(&mut engine, observe);
                 next = self.inputs.try_recv().ok();
+            }
+        }
+    }
+
+    /// Closing stores the positions of a feed's quiet members. It waits for that commit, and for no earlier one.
+    async fn close(&mut self, engine: &mut Engine, observe: &dyn Fn(&Engine, &Event)) {
+        let was_storing = engine.is_storing();
+        engine.close(now_ms());
+        self.drain(engine, observe);
+        while !was_storing && engine.is_storing() {
+            let Some(input) = self.inputs.next().await else { return };
+            if matches!(input, Input::Committed(_)) {
+                self.apply(engine, input);
+                self.drain(engine, observe);
             }
         }
     }

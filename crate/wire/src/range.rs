@@ -35,7 +35,7 @@ pub const PREDECESSORS_QUERY: &str = "predecessors";
 
 object! {
     /// A place between two records, in the total order of one stream. A standard stream has only epoch zero.
-    #[derive(Copy, PartialOrd, Ord)]
+    #[derive(Copy, Default, PartialOrd, Ord)]
     pub struct StreamPoint {
         broker_epoch: u64,
         /// The sequence that comes next in that epoch.

@@ -1,4 +1,5 @@
 /** Ends a read through `"now"`, or through a position whose record the lane lacks. No later record may come to end it. */
+import { abortable } from "../common/abort.js";
 import { Backoff } from "../common/backoff.js";
 import { RemudaError } from "../common/error.js";
 import { isInterruption } from "../common/failure.js";
@@ -80,9 +81,31 @@ async function findEnding(
   if (isInherited(session, through)) return { lastItem, error: notCopiedError() };
   if (isNearEnd && lastItem === 0n) return { lastItem };
   if (isDenied || isForeign(session, through)) return { lastItem, error: notInLaneError() };
+  if (await passesOtherLanes(remuda, subscription, boundary, signal))
+    return findEnding(remuda, subscription, bounds, signal);
   if (!(await endsBefore(remuda, subscription, through, signal))) return undefined;
   // The record may have expired meanwhile. The boundary has then passed it.
   return findEnding(remuda, subscription, bounds, signal, true);
+}
+
+/** Waits until a fast stream's boundary has moved. It passes the batches of other lanes late. False on a standard stream. */
+async function passesOtherLanes(
+  remuda: Remuda,
+  subscription: Subscription,
+  boundary: Boundary | null,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const key = await subscription.key({ signal });
+  if (remuda.statuses.get(key)?.verification === "receipts") return false;
+  const hasMoved = (): boolean => placeAfter(remuda.statuses.get(key)?.boundary ?? null) > placeAfter(boundary);
+  let wake = (): void => undefined;
+  const unwatch = remuda.statuses.watch(key, () => wake());
+  try {
+    while (!hasMoved()) await abortable({ signal }, () => new Promise<void>((resolve) => (wake = resolve)));
+    return true;
+  } finally {
+    unwatch();
+  }
 }
 
 /**

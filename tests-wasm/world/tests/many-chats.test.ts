@@ -1,4 +1,6 @@
 /** A quiet chat costs a message, an idle tab and the opening of another chat almost nothing. */
+
+import { collect } from "../support/demo-user.js";
 import type { Tab } from "../support/device.js";
 import { startTeam } from "../support/team.js";
 import { expect, test } from "../support/test.js";
@@ -247,4 +249,40 @@ test("many chats open with a provider that is too slow for several pages in one 
   await world.sleep(21_000);
   await opened;
   expect(LANES.map((lane) => latest.get(lane).length)).toEqual(LANES.map(() => 1));
+});
+
+test("a read of a quiet chat through a later position of another chat ends", async (world) => {
+  const { say, tab } = await start(world);
+  const { remuda, open, sees } = await visit(world, tab);
+  await open(LANES);
+  await say("news").then(() => sees("news"));
+  const { position } = (await collect(await remuda.messages("chat0", { through: "now" }))).at(-1);
+  const read = await collect(await remuda.messages("chat1", { through: position }));
+  expect(read.map(({ data }) => data)).toEqual(["hello"]);
+});
+
+test("closing the client stores the positions of its quiet chats", async (world) => {
+  const { say, tab } = await start(world);
+  const { remuda, open, sees } = await visit(world, tab);
+  await open(LANES);
+  await say("news").then(() => sees("news"));
+  await remuda.close();
+  tab.device.setOnline(false);
+  const later = await visit(world, tab.device.open());
+  const boundaries = await Promise.all(
+    LANES.map(async (lane) => (await later.remuda.messages(lane)).subscription.boundary()),
+  );
+  expect(new Set(boundaries.map(({ checkpoint }) => checkpoint)).size).toBe(1);
+});
+
+test("more chats of a standard stream are open than a session has subscriptions", async (world) => {
+  const { team, say, tab } = await start(world, "standard");
+  const { open, latest, remuda } = await visit(world, tab);
+  const shows = (lane: string, ...texts: string[]) =>
+    world.eventually(() => expect(latest.get(lane).map(({ data }) => data)).toEqual(texts));
+  await open(LANES.concat(Array.from({ length: 240 }, (_, at) => `empty${at}`)));
+  await say("one", "empty239").then(() => shows("empty239", "one"));
+  team.provider.restart();
+  await say("two", "chat20").then(() => shows("chat20", "hello", "two"));
+  await world.eventually(() => expect(remuda.status.subscriptions.filter(({ state }) => state !== "live")).toEqual([]));
 });

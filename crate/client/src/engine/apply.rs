@@ -121,6 +121,10 @@ impl Engine {
         let Some(subscription) = self.subscriptions.get_mut(&key) else { return Ok(()) };
         let Some(verifier) = &mut subscription.verifier else { return Ok(()) };
         match (work, verifier) {
+            // Its members have the positions, so each of them must meet the floor.
+            (Work::Refused(_, too_old) | Work::TooOld(_, too_old), Verifier::Standard(_)) if subscription.is_feed => {
+                Err(too_old.failure)
+            }
             (work, Verifier::Group(_)) => self.apply_group(key, work, now_ms),
             (work, Verifier::DeadLetters(_)) => self.apply_dead_letters(key, work),
             (Work::Delivery(delivery), verifier) => {

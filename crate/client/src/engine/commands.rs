@@ -295,7 +295,7 @@ impl Engine {
         }
     }
 
-    fn open(&mut self, key: PositionKey, now_ms: u64) -> Result<(), Failure> {
+    pub(super) fn open(&mut self, key: PositionKey, now_ms: u64) -> Result<(), Failure> {
         self.rewind_internal(key);
         let range = self.range_start(key, now_ms)?;
         let (session, fresh_id) = (self.sessions, mark_reader(self.fresh_id()));
@@ -322,6 +322,10 @@ impl Engine {
         let subscription_id = if is_recorded { subscription.name(session, fresh_id) } else { fresh_id };
         let mut request = subscription.open(&stream, subscription_id, after_group_receipt);
         prepare(subscription, &mut request, range.as_ref(), session, self.keys.owner.is_some());
+        if let Some(feed) = self.feeds.iter().find(|feed| feed.key == key) {
+            super::relay::set_cursor(&mut request, feed);
+        }
+        let is_fed = !subscription.source.is_own();
         subscription.trail.open(&request, self.receipts.get(&key).and_then(|receipts| receipts.last()));
         subscription.consumer.awaits_credit = false;
         if matches!(subscription.spec, SubscriptionSpec::Group(_)) {
@@ -337,6 +341,10 @@ impl Engine {
         if let Some(start) = range {
             self.routes.insert(subscription_id, key);
             self.request_page(key, subscription_id, start, now_ms);
+            return Ok(());
+        }
+        if is_fed {
+            self.routes.insert(subscription_id, key);
             return Ok(());
         }
         let handle = self.channel.submit(RequestBody::OpenSubscription(request), now_ms)?;
@@ -370,7 +378,7 @@ impl Engine {
     /// Ends what is known of a subscription in this session. Gives its id there, if it had one.
     pub(super) fn detach(&mut self, key: PositionKey) -> Option<Bytes32> {
         let subscription = self.subscriptions.get_mut(&key)?;
-        let is_in_session = !subscription.catch_up.is_reading;
+        let is_in_session = !subscription.catch_up.is_reading && subscription.source.is_own();
         let subscription_id = subscription.detach()?;
         if let Some(recorder) = self.recorder_of(&key) {
             recorder.end();

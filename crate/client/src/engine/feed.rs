@@ -1,4 +1,5 @@
-//! Many subscriptions to named lanes of a fast stream share one subscription at the provider, their feed.
+//! Many subscriptions to named lanes share one subscription at the provider, their feed.
+//! This is the feed of a fast stream. `relay.rs` has what differs on a standard stream.
 //!
 //! ```text
 //! own range ─▶ head ─▶ position stored ─▶ member: gets the batches with its records, and the transitions
@@ -12,6 +13,7 @@ use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use remuda_position::{Boundary, DeliveredRecord, Evidence, PositionKey, StreamPoint};
+use remuda_session::ErrorKind;
 use remuda_verify::coverage::Point;
 use remuda_verify::fast::{AdoptedTransition, Assurance, Lead, Share, VerifiedBatch};
 use remuda_wire::audit::HeldObject;
@@ -38,9 +40,14 @@ const PROVEN_LANES: usize = 8;
 const QUIET_STORE_MS: u64 = 30_000;
 
 impl Subscription {
-    /// Whether it stores named lanes of a fast stream.
+    /// Whether it stores named lanes.
     const fn suits_feed(&self) -> bool {
-        matches!(self.spec, SubscriptionSpec::ScopedProofs(_)) && !self.is_internal() && !self.is_transient
+        let has_lanes = matches!(
+            self.spec,
+            SubscriptionSpec::ScopedProofs(_)
+                | SubscriptionSpec::StandardReplay(LaneScope::Exact(_) | LaneScope::Set(_))
+        );
+        has_lanes && !self.is_internal() && !self.is_transient
     }
 
     /// The checkpoint or transition that its next batch must name.
@@ -55,6 +62,7 @@ impl Subscription {
     /// Whether it is at the head of its own subscription, and a cursor names its position.
     fn can_move_to_feed(&self) -> bool {
         self.source.is_own()
+            && self.spec.is_fast()
             && self.state == SubscriptionState::Live
             && self.is_caught_up() != Some(false)
             && self.boundary.cursor().is_some()
@@ -74,7 +82,10 @@ impl Engine {
     pub(super) fn wants_feed(&self, key: &PositionKey) -> bool {
         let grant = &self.config.grant;
         let is_allowed = |it: &Subscription| {
-            it.suits_feed() && it.alone_in != Some(self.sessions) && grant.lane_scope.covers(&it.spec.scope())
+            it.suits_feed()
+                && it.alone_in != Some(self.sessions)
+                && grant.lane_scope.covers(&it.spec.scope())
+                && (it.spec.is_fast() || self.has_ranges(&it.spec.scope()))
         };
         self.has_many_subscriptions()
             && grant.verbs.contains(Verb::Replay)
@@ -84,7 +95,7 @@ impl Engine {
 
     /// Ends the range of a subscription that has reached `head`. Returns false if it opens on its own instead.
     pub(super) fn await_feed(&mut self, key: PositionKey, head: StreamPoint) -> bool {
-        let has_link = self.subscriptions.get(&key).is_some_and(|it| it.link().is_some());
+        let has_link = self.subscriptions.get(&key).is_some_and(|it| it.link().is_some() || !it.spec.is_fast());
         if !has_link || !self.wants_feed(&key) {
             return false;
         }
@@ -119,11 +130,16 @@ impl Engine {
             }
         }
         for key in self.keys_of(&|it| matches!(it.source, Source::Joining) && it.passed.is_none()) {
-            self.join_feed(key, &mut left, now_ms);
+            if self.subscriptions.get(&key).is_some_and(|it| it.spec.is_fast()) {
+                self.join_feed(key, &mut left, now_ms);
+            } else {
+                self.join_relay(key, &mut left, now_ms);
+            }
         }
         for feed in self.feeds.iter().map(|feed| feed.key).collect::<Vec<_>>() {
             if self.subscriptions.values().any(|it| it.source.feed() == Some(feed)) {
                 self.store_quiet_members(feed, now_ms);
+                left.push(self.narrow_feed(feed, now_ms));
             } else {
                 left.push(self.remove_feed(feed));
             }
@@ -149,13 +165,21 @@ impl Engine {
         self.config.grant.lane_scope == LaneScope::Any && self.has_ranges(&LaneScope::Any)
     }
 
-    /// The number of a feed that has room for these lanes. It adds a feed if none has.
-    fn feed_for(&mut self, lanes: &[Bytes32], spec: &SubscriptionSpec) -> usize {
+    /// The number of a feed that suits, and has room for these lanes. It adds a feed if none has.
+    pub(super) fn feed_for(
+        &mut self,
+        lanes: &[Bytes32],
+        spec: &SubscriptionSpec,
+        suits: &dyn Fn(&Feed) -> bool,
+    ) -> usize {
+        let is_fast = spec.is_fast();
         let has_room = |feed: &Feed| {
             let added = lanes.iter().filter(|lane| feed.lanes.binary_search(lane).is_err()).count();
             feed.lanes.len() + added <= MAX_PROOF_LANES_PER_SUBSCRIPTION
         };
-        if let Some(number) = self.feeds.iter().position(|feed| self.can_follow_all_lanes() || has_room(feed)) {
+        let has_no_limit = is_fast && self.can_follow_all_lanes();
+        let takes = |feed: &Feed| feed.is_fast == is_fast && suits(feed) && (has_no_limit || has_room(feed));
+        if let Some(number) = self.feeds.iter().position(takes) {
             return number;
         }
         let key = PositionKey(self.fresh_id());
@@ -164,7 +188,14 @@ impl Engine {
         subscription.load = Load::Done;
         subscription.state = SubscriptionState::Due { attempt: 0, at_ms: 0 };
         self.subscriptions.insert(key, subscription);
-        self.feeds.push(Feed { key, lanes: Vec::new(), head: StreamPoint::START, receipt: None, store_at_ms: None });
+        self.feeds.push(Feed {
+            key,
+            is_fast,
+            lanes: Vec::new(),
+            head: StreamPoint::START,
+            receipt: None,
+            store_at_ms: None,
+        });
         self.feeds.len() - 1
     }
 
@@ -176,18 +207,14 @@ impl Engine {
         let scope = spec.scope();
         let trail = member.trail.links();
         let lanes = scope.lanes()?;
-        let number = self.feed_for(lanes, &spec);
+        let number = self.feed_for(lanes, &spec, &|_| true);
         let can_follow_all = self.can_follow_all_lanes();
         let feed = self.feeds.get_mut(number)?;
         let source = self.subscriptions.get_mut(&feed.key).filter(|it| it.state != SubscriptionState::Opening)?;
 
         let is_behind = feed.lanes.is_empty() || boundary.point() < source.boundary.point();
         let is_covered = source.spec.scope().covers(&scope);
-        for lane in lanes {
-            if let Err(place) = feed.lanes.binary_search(lane) {
-                feed.lanes.insert(place, *lane);
-            }
-        }
+        feed.add_lanes(lanes);
         feed.head = feed.head.max(head);
         if !is_covered {
             let is_whole = can_follow_all && feed.lanes.len() > PROVEN_LANES;
@@ -202,9 +229,7 @@ impl Engine {
         }
         let feed_key = feed.key;
         if is_behind || !is_covered {
-            source.catch_up.joined = Some((self.sessions, feed.head));
-            source.state = SubscriptionState::Due { attempt: 0, at_ms: now_ms };
-            left.push(self.detach(feed_key));
+            left.push(self.reopen_feed(number, now_ms));
         }
 
         let member = self.subscriptions.get_mut(&key)?;
@@ -216,6 +241,35 @@ impl Engine {
         Some(())
     }
 
+    /// Returns the id that the feed had in the session.
+    pub(super) fn reopen_feed(&mut self, number: usize, now_ms: u64) -> Option<Bytes32> {
+        let Feed { key, head, .. } = *self.feeds.get(number)?;
+        let source = self.subscriptions.get_mut(&key)?;
+        source.catch_up.joined = Some((self.sessions, head));
+        source.state = SubscriptionState::Due { attempt: 0, at_ms: now_ms };
+        self.detach(key)
+    }
+
+    /// A feed of the whole stream goes back to its lanes once most members have left. Returns the id that it had.
+    fn narrow_feed(&mut self, key: PositionKey, now_ms: u64) -> Option<Bytes32> {
+        let is_whole = |it: &&Subscription| it.spec == SubscriptionSpec::FullStream && it.boundary.cursor().is_some();
+        self.subscriptions.get(&key).filter(is_whole).filter(|it| it.state == SubscriptionState::Live)?;
+        let mut lanes = Vec::new();
+        for member in self.subscriptions.values().filter(|it| it.source.feed() == Some(key)) {
+            lanes.extend_from_slice(member.spec.scope().lanes()?);
+            // Only half, so that a list that opens and closes does not reopen the feed each time.
+            if lanes.len() > PROVEN_LANES / 2 {
+                return None;
+            }
+        }
+        let number = self.feeds.iter().position(|feed| feed.key == key)?;
+        let feed = self.feeds.get_mut(number)?;
+        feed.lanes.clear();
+        feed.add_lanes(&lanes);
+        self.subscriptions.get_mut(&key)?.spec = SubscriptionSpec::of_lanes(&feed.lanes)?;
+        self.reopen_feed(number, now_ms)
+    }
+
     /// The members that have waited for their feed are live with it.
     pub(super) fn feed_went_live(&mut self, feed: PositionKey, now_ms: u64) {
         for key in self.members_of(feed) {
@@ -223,7 +277,7 @@ impl Engine {
         }
     }
 
-    fn make_live(&mut self, key: PositionKey, now_ms: u64) {
+    pub(super) fn make_live(&mut self, key: PositionKey, now_ms: u64) {
         let Some(member) = self.subscriptions.get_mut(&key).filter(|it| it.state != SubscriptionState::Live) else {
             return;
         };
@@ -339,13 +393,25 @@ impl Engine {
             return;
         }
         for key in self.members_of(feed) {
-            let Some(Source::Feed(_, share)) = self.subscriptions.get_mut(&key).map(|it| &mut it.source) else {
-                continue;
-            };
-            let lead = share.take_span();
-            if self.give_lead(key, lead, now_ms).is_err() {
-                self.go_alone(key, now_ms);
+            self.pass_quiet_span(key, now_ms);
+        }
+    }
+
+    /// Moves every member past the batches without its records, because its feed ends.
+    pub(super) fn pass_quiet_spans(&mut self, now_ms: u64) {
+        for key in self.keys_of(&|it| it.source.feed().is_some()) {
+            // The position of such a member is about to change.
+            if !self.is_committing(&key) {
+                self.pass_quiet_span(key, now_ms);
             }
+        }
+    }
+
+    fn pass_quiet_span(&mut self, key: PositionKey, now_ms: u64) {
+        let Some(Source::Feed(_, share)) = self.subscriptions.get_mut(&key).map(|it| &mut it.source) else { return };
+        let lead = share.take_span();
+        if self.give_lead(key, lead, now_ms).is_err() {
+            self.go_alone(key, now_ms);
         }
     }
 
@@ -364,6 +430,9 @@ impl Engine {
     pub(super) fn feed_failed(&mut self, feed: PositionKey, failure: &Failure, now_ms: u64) {
         let finding = self.subscriptions.get_mut(&feed).and_then(|it| it.finding.take());
         let members = self.members_of(feed);
+        // A standard feed's cursor is not its members'. Their range reads show whether they have missed a record.
+        let is_overtaken =
+            failure.code == ErrorKind::CursorTooOld.code() && self.feeds.iter().any(|it| it.key == feed && !it.is_fast);
         let left = self.remove_feed(feed);
         if let Some(first) = members.first().and_then(|key| self.subscriptions.get_mut(key)) {
             first.finding = finding.or(first.finding.take());
@@ -371,7 +440,7 @@ impl Engine {
         for key in members {
             if failure.is_verdict() || failure.may_pass() {
                 self.subscription_failed(key, failure.clone(), now_ms);
-            } else {
+            } else if !is_overtaken || !self.catch_up(key, Reason::Position, now_ms) {
                 self.go_alone(key, now_ms);
             }
         }

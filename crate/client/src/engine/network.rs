@@ -3,6 +3,7 @@
 use alloc::boxed::Box;
 use alloc::rc::Rc;
 
+use remuda_position::StreamPoint;
 use remuda_session::{
     ChannelOutput, CloseCause, ErrorKind, Output as SessionOutput, PostId, ProviderError, RequestHandle,
 };
@@ -535,7 +536,7 @@ impl Engine {
                 if let RecordId::Fast(id) = &delivery.record_id {
                     self.watermarks = Watermarks::emitted(self.watermarks, id);
                 }
-                let unpainted = self.paint(delivery, now_ms);
+                let unpainted = self.paint(delivery, now_ms).and_then(|delivery| self.relay(delivery));
                 self.work.extend(unpainted.map(|delivery| Work::Delivery(Rc::new(delivery))));
             }
             RoutedFrame::Checkpoint(frame) => self.work.push_back(Work::Checkpoint(Box::new(frame.into_inner()))),
@@ -583,7 +584,9 @@ impl Engine {
         self.routes.clear();
         self.opening.clear();
         self.detach_tails(now_ms);
+        self.pass_quiet_spans(now_ms);
         self.feeds.clear();
+        self.heard_head = StreamPoint::START;
         self.subscriptions.retain(|_, it| !it.is_feed);
         let mut may_skip = false;
         for subscription in self.subscriptions.values_mut() {
@@ -591,10 +594,17 @@ impl Engine {
             // The head of an early read is too old for a later attempt to connect.
             subscription.catch_up.joined = None;
             let was_fed = !subscription.source.is_own();
+            // What a feed has verified is stored before its members resume. A rollback of it would go unnoticed.
+            let keeps_passed = subscription.source.feed().is_some() || subscription.due_at().is_some();
+            let passed = subscription.passed.take_if(|_| keeps_passed);
             let had_begun = subscription.detach().is_some() || was_fed;
+            subscription.passed = passed;
             if had_begun && subscription.state != SubscriptionState::Failed {
                 subscription.state = SubscriptionState::Due { attempt: subscription.attempts, at_ms: now_ms };
             }
+        }
+        if matches!(self.waiting, Waiting::Nothing) && !self.fenced {
+            self.commit_passed(now_ms);
         }
         // The connection's state may stay the same, and only the follower can find what the next session skips.
         if may_skip {

@@ -32,7 +32,7 @@ impl Passing {
 impl Subscription {
     /// The earliest time to write `passed`.
     const fn may_write_at(&self, passed: &Passed) -> u64 {
-        if passed.passage.has_rows() || matches!(self.source, Source::Joining) {
+        if passed.passage.has_rows() || matches!(self.source, Source::Joining) || self.due_at().is_some() {
             0
         } else {
             self.moved_at_ms.saturating_add(MOVE_EVERY_MS)

@@ -236,6 +236,7 @@ impl Engine {
             RangeStart::First | RangeStart::Last(_) => None,
         };
         let catch_up = &mut subscription.catch_up;
+        catch_up.heard_head = self.heard_head;
         if self.sessions == 0 {
             catch_up.early = Early::Reading;
         }
@@ -260,6 +261,7 @@ impl Engine {
         if page.end == RangeEnd::Diverged {
             return Err(diverged(self.subscriptions.get(&key).is_some_and(|it| it.spec.is_fast())));
         }
+        self.hear_of(page.head);
         let provider_key = self.keys.stream().map_or(Bytes32::ZERO, |stream| stream.provider_signing_key.0);
         let predecessors = self.keys.floors.predecessors(&page, &self.config.stream_id, &provider_key);
         let Some(subscription) = self.subscriptions.get_mut(&key) else { return Ok(()) };
@@ -389,7 +391,7 @@ impl Engine {
                     Some(Verifier::Fast(verifier)) => verifier.state().tail,
                     _ => None,
                 };
-                if subscription.boundary.revision().is_none() && !subscription.spec.is_fast() {
+                if subscription.planned().revision().is_none() && !subscription.spec.is_fast() {
                     // The lanes have no record, so every later opening must begin with their first ones.
                     subscription.start = Start::First;
                 }

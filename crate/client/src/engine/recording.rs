@@ -117,6 +117,9 @@ impl Engine {
 
     /// Takes a signed claim from any answer. A recording keeps it if it is about the stream or one of the recorded lanes.
     pub fn handle_claim(&mut self, claim: HeadClaim) {
+        if claim.stream_id == self.config.stream_id {
+            self.hear_of(claim.head);
+        }
         let Some(scope) = self.recorded_scope() else { return };
         let is_relevant = claim.lanes.is_empty() || claim.lanes.iter().any(|lane| scope.contains(&lane.lane_id));
         if let Some((_, recorder)) = self.recorder.as_mut().filter(|_| is_relevant) {

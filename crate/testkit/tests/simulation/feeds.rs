@@ -3,7 +3,7 @@
 use clap::ValueEnum;
 use remuda_client::{Start, SubscriptionSpec, SubscriptionState};
 use remuda_dev_provider::lie::{Lie, Part};
-use remuda_position::PositionKey;
+use remuda_position::{Boundary, PositionKey};
 use remuda_wire::scope::LaneScope;
 use remuda_wire::Bytes32;
 
@@ -154,6 +154,45 @@ fn a_batch_writes_only_the_members_that_it_has_records_for() {
         let moved = revisions(world).iter().zip(&before).filter(|(now, before)| now != before).count();
         assert_eq!(moved, 1);
         assert!(world.run_until(30_000, |world| world.caught_up(client)).await, "the quiet ones are stored later");
+    });
+}
+
+#[test]
+fn quiet_members_store_what_the_feed_has_verified_when_its_session_ends() {
+    for slow_disk_ms in [0, 3_000] {
+        simulate(settings(), 6, async |world| {
+            let specs = specs(world, 0);
+            let client = open(world, &specs).await;
+            world.weather.slow_disk_ms = slow_disk_ms;
+            world.write(world.provider.lanes()[5]).await;
+            world.run_for(1_000).await;
+            let head = world.provider.head();
+            let keys: Vec<_> = specs.iter().map(|spec| key_of(world, spec)).collect();
+            world.provider.kill().await;
+            world.run_for(15_000).await;
+            for key in keys {
+                let stored = Boundary::stored(key, world.position(key).expect("a position"));
+                assert_eq!(stored.point(), Some(head), "{slow_disk_ms} ms: {:?}", world.failures(client));
+            }
+        });
+    }
+}
+
+#[test]
+fn a_feed_of_the_whole_stream_goes_back_to_the_lanes_of_its_last_members() {
+    simulate(settings(), 7, async |world| {
+        let specs = specs(world, 6);
+        let client = open(world, &specs).await;
+        assert_eq!(feeds(world, client), [SubscriptionSpec::FullStream]);
+        for spec in &specs[1..] {
+            let key = key_of(world, spec);
+            world.with_engine(client, |engine, now_ms| engine.unsubscribe(key, now_ms));
+            world.write_some(2).await;
+        }
+        world.run_for(1_000).await;
+        let [feed] = &feeds(world, client)[..] else { panic!("one feed") };
+        assert!(feed.scope().lanes().is_some_and(|lanes| lanes.len() <= 4), "{feed:?}");
+        assert_eq!(settle_and_check(world, client, &specs[..1]).await, 0);
     });
 }
 

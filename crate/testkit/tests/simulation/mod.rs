@@ -24,6 +24,7 @@ mod random;
 mod ranges;
 mod read_ahead;
 mod recordings;
+mod relays;
 mod remedies;
 mod resume;
 mod rights;

@@ -15,7 +15,7 @@ const FEW: u64 = 100;
 const PROGRESS: u64 = 500;
 
 /// The part of all schedules that one test runs, by hundredths: fast streams 55, standard ones 20, member keys 15, groups 5,
-/// dead letters 5. Pipelining adds 26, and feeds 12.
+/// dead letters 5. Pipelining adds 26, and the feeds of each class 12.
 pub fn share(percent: u64) -> u64 {
     let all = std::env::var("REMUDA_SCHEDULES").ok().map_or(FEW, |count| count.parse().expect("a number"));
     all * percent / 100

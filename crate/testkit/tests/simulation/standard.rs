@@ -32,7 +32,7 @@ pub fn keyring(world: &World) -> Keyring {
 }
 
 /// The stored records of a position, after checking that they are numbered and in order.
-fn stored(world: &World, key: PositionKey) -> Vec<StoredStandardRecord> {
+pub fn stored(world: &World, key: PositionKey) -> Vec<StoredStandardRecord> {
     let records: Vec<_> = world
         .items(key)
         .into_iter()
