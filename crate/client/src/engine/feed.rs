@@ -416,7 +416,7 @@ impl Engine {
     }
 
     /// A member's own subscription meets the same fault, with the evidence and the remedy for that member's position.
-    fn go_alone(&mut self, key: PositionKey, now_ms: u64) {
+    pub(super) fn go_alone(&mut self, key: PositionKey, now_ms: u64) {
         self.detach(key);
         if let Some(member) = self.subscriptions.get_mut(&key) {
             member.alone_in = Some(self.sessions);

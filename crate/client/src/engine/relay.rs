@@ -36,8 +36,14 @@ impl Engine {
     pub(super) fn join_relay(&mut self, key: PositionKey, left: &mut Vec<Option<Bytes32>>, now_ms: u64) -> Option<()> {
         let member = self.subscriptions.get_mut(&key)?;
         let (_, lanes_end) = member.catch_up.joined?;
+        let own_end = member.boundary.end().unwrap_or(StreamPoint::START);
+        if own_end < lanes_end {
+            // The range has left out records that it names. A feed would start after them.
+            self.go_alone(key, now_ms);
+            return Some(());
+        }
         // Its last page has shown every record that the client had heard of when it asked.
-        let complete_to = lanes_end.max(member.catch_up.heard_head);
+        let complete_to = own_end.max(member.catch_up.heard_head);
         let is_repeated = member.catch_up.is_repeated;
         if !is_repeated && !is_near(complete_to, self.heard_head.max(complete_to)) {
             // A feed from there would repeat the history of its other lanes. One more page brings it near.
@@ -46,7 +52,7 @@ impl Engine {
             self.switch_source(key, now_ms);
             return Some(());
         }
-        let (spec, own_end) = (member.spec.clone(), member.boundary.end().unwrap_or(StreamPoint::START));
+        let spec = member.spec.clone();
         let scope = spec.scope();
         let number = self.feed_for(scope.lanes()?, &spec, &|feed| is_near(feed.head, complete_to));
         let feed = self.feeds.get_mut(number)?;

@@ -1,6 +1,6 @@
 //! Many subscriptions to a standard stream share a feed, and each still gets exactly its own records.
 
-use remuda_client::{SubscriptionSpec, SubscriptionState};
+use remuda_client::{Start, SubscriptionSpec, SubscriptionState};
 use remuda_dev_provider::lie::Lie;
 use remuda_dev_provider::settings::Settings;
 use remuda_position::PositionKey;
@@ -121,6 +121,39 @@ fn more_subscriptions_than_a_session_takes_share_few_at_the_provider() {
         world.write_some(20).await;
         check(world, client, &specs).await;
         assert_eq!(world.failures(client), Vec::<String>::new());
+    });
+}
+
+#[test]
+fn a_member_whose_range_leaves_its_records_out_asks_the_session_for_them() {
+    simulate(settings(), 4, async |world| {
+        world.write_some(30).await;
+        world.provider.tell(vec![Lie::ForgeReceiptKey], 0);
+        let client = world.open_client(specs(world, 0));
+        world.run_for(10_000).await;
+        let mut members = world.clients[client].engine.subscriptions().values();
+        assert!(members.all(|it| it.failure().is_some_and(|(failure, _)| failure.code == "verify/signature")));
+    });
+}
+
+#[test]
+fn members_go_on_when_the_cursor_of_their_feed_has_expired() {
+    simulate(Settings { retention_ms: Some(60_000), session_ms: 3_600_000, ..settings() }, 3, async |world| {
+        let mut specs = specs(world, 0);
+        let busy = specs.remove(5);
+        let client = world.open_client(specs);
+        catch_up(world, client).await;
+        let lane = world.provider.lanes()[5];
+        world.write(lane).await;
+        world.run_for(200_000).await;
+        world.provider.collect();
+        world.write(lane).await;
+        let key = world.with_engine(client, |engine, _| engine.subscribe_from(busy, Start::Now));
+        catch_up(world, client).await;
+        world.write(lane).await;
+        world.run_for(1_000).await;
+        assert_eq!(stored(world, key).len(), 1);
+        assert_eq!((feed_count(world, client), world.failures(client)), (1, Vec::new()));
     });
 }
 
