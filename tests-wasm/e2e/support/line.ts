@@ -32,6 +32,8 @@ export class Line {
   /** Limits the rate of those connections, if they have a latency. */
   downlink: Downlink | undefined;
   readonly #sockets = new Set<Socket>();
+  /** The connections whose `POST` has no answer yet. */
+  readonly #asking = new Set<Socket>();
   readonly #server = createServer((socket) => this.#carry(socket));
   #isCut = false;
   #isHeld = false;
@@ -50,6 +52,11 @@ export class Line {
 
   get isCut(): boolean {
     return this.#isCut;
+  }
+
+  /** Whether a `POST` awaits its answer. */
+  get isAsking(): boolean {
+    return this.#asking.size > 0;
   }
 
   cut(isCut: boolean): void {
@@ -77,13 +84,18 @@ export class Line {
       one.on("error", () => undefined);
       one.on("close", () => {
         this.#sockets.delete(one);
+        this.#asking.delete(one);
         other.destroy();
       });
     }
-    far.on("data", (bytes) => (this.bytesDown += bytes.length));
+    far.on("data", (bytes) => {
+      this.bytesDown += bytes.length;
+      this.#asking.delete(near);
+    });
     near.on("data", (bytes) => {
       this.bytesUp += bytes.length;
       if (/^(GET|POST) \//.test(bytes.toString("latin1", 0, 6))) this.requests += 1;
+      if (bytes.toString("latin1", 0, 6) === "POST /") this.#asking.add(near);
       if (bytes.toString("latin1", 0, 9) === "OPTIONS /") this.preflights += 1;
     });
     if (this.#isCut) near.destroy();

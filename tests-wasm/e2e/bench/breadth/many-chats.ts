@@ -7,7 +7,7 @@ import { CRATE, NODE, PAGE } from "../../support/breadth/sides.js";
 import { chatTeammate, filledStream } from "../../support/breadth/teammate.js";
 
 const LATEST = 50;
-/** Quiet chats store their positions up to a second after a message. */
+/** The work that follows a message within a second counts. The quiet chats store their positions later. */
 const PAUSE_MS = 1_100;
 const IDLE_SECONDS = 1;
 
@@ -23,7 +23,7 @@ scenario("many chats", 20, [PAGE, CRATE, NODE], async (run) => {
   await run.measureEach("Open N chats, each", run.size, device, async () => {
     await device.do.open(lanes, 1, LATEST);
     // A short chat shows first, and then proves that it has no earlier message.
-    await rest(device);
+    await rest(device, run.lines);
   });
   await sleep(PAUSE_MS);
   await run.measureEach("A teammate's message, N chats open", 1, device, async () => {

@@ -22,14 +22,15 @@ export interface Cost extends Partial<StorageCounts & Traffic> {
   processorMs: number;
 }
 
-/** Waits until the device has stopped using the processor. */
-export async function rest(device: Metered): Promise<void> {
+/** Waits until the device has stopped using the processor, and awaits no answer on these lines. */
+export async function rest(device: Metered, lines: Line[] = []): Promise<void> {
   let totalMs = await device.processorMs();
   for (let sample = 0; sample < MOST_SAMPLES; sample++) {
     const beforeMs = totalMs;
+    const wasAsking = lines.some((line) => line.isAsking);
     await sleep(SAMPLE_MS);
     totalMs = await device.processorMs();
-    if (totalMs - beforeMs < RESTING_MS) break;
+    if (totalMs - beforeMs < RESTING_MS && !wasAsking && !lines.some((line) => line.isAsking)) break;
   }
 }
 
