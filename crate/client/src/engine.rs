@@ -488,6 +488,11 @@ impl Engine {
         possible && subscription.passed.is_none() && !self.is_committing(key)
     }
 
+    /// Whether the position of a subscription is being read.
+    pub fn is_loading(&self) -> bool {
+        self.subscriptions.values().any(|it| it.load == Load::Asked)
+    }
+
     /// Whether an [`Output::Commit`] awaits its answer.
     pub const fn is_storing(&self) -> bool {
         matches!(self.waiting, Waiting::Commit(_))

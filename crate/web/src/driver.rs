@@ -563,7 +563,7 @@ impl<S: Store + HistoryStore + 'static, H: Holder + 'static> Driver<S, H> {
                 engine.handle_range(asker, answer.as_deref().map_err(|fault| *fault), now)
             }
             Input::Ranges(joined) => self.take_joined(engine, joined, now),
-            Input::RangesDue => self.send_if_quiet(now),
+            Input::RangesDue => self.send_if_quiet(engine, now),
             Input::Command(Command::Follow(key, spec, after)) => engine.follow(key, spec, after, now),
             Input::Command(Command::Replay(key, spec, after)) => engine.replay(key, spec, after, now),
             Input::Command(Command::Receipts(key, receipts)) => engine.note_receipts(key, &receipts),

@@ -18,7 +18,7 @@ use crate::dial::Endpoint;
 use crate::fetch::{self, ExchangeLimits, HttpFault};
 
 const LIMITS: ExchangeLimits = ExchangeLimits { max_body_bytes: MAX_ENCODED_PAGE_BYTES, timeout_ms: 20_000 };
-/// The waiting reads are sent once no other has come for this long. Each list asks after its own database read.
+/// The waiting reads are sent once no other has come for this long, and no list still loads its position.
 const QUIET_MS: u64 = 20;
 /// No read waits longer than this.
 const LONGEST_WAIT_MS: u64 = 500;
@@ -56,16 +56,17 @@ impl<S: Store + HistoryStore + 'static, H: Holder + 'static> Driver<S, H> {
     }
 
     fn wait_for_more(&self) {
-        let at_ms = self.ranges.last_at_ms.saturating_add(QUIET_MS);
+        let at_ms = now_ms().saturating_add(QUIET_MS);
         self.beside(async move {
             sleep_until(at_ms).await;
             Input::RangesDue
         });
     }
 
-    pub(super) fn send_if_quiet(&mut self, now_ms: u64) {
+    pub(super) fn send_if_quiet(&mut self, engine: &Engine, now_ms: u64) {
         let Waiting { first_at_ms, last_at_ms, .. } = self.ranges;
-        if now_ms.abs_diff(last_at_ms) < QUIET_MS && now_ms.abs_diff(first_at_ms) < LONGEST_WAIT_MS {
+        let expects_more = now_ms.abs_diff(last_at_ms) < QUIET_MS || engine.is_loading();
+        if expects_more && now_ms.abs_diff(first_at_ms) < LONGEST_WAIT_MS {
             return self.wait_for_more();
         }
         let reads = std::mem::take(&mut self.ranges.reads);
