@@ -9,6 +9,8 @@ import { chatTeammate, filledStream } from "../../support/breadth/teammate.js";
 const LATEST = 50;
 /** The work that follows a message within a second counts. The quiet chats store their positions later. */
 const PAUSE_MS = 1_100;
+/** One message alone would vary with the garbage collection that follows the opening. */
+const MESSAGES = 8;
 const IDLE_SECONDS = 1;
 
 scenario("many chats", 20, [PAGE, CRATE, NODE], async (run) => {
@@ -26,14 +28,18 @@ scenario("many chats", 20, [PAGE, CRATE, NODE], async (run) => {
     await rest(device, run.lines);
   });
   await sleep(PAUSE_MS);
-  await run.measureEach("A teammate's message, N chats open", 1, device, async () => {
-    await teammate.put(busy, 1);
-    await device.do.shows(busy, 2);
-    await sleep(PAUSE_MS);
+  await run.measureEach("A teammate's message, N chats open", MESSAGES, device, async () => {
+    for (const number of range(MESSAGES)) {
+      await teammate.put(busy, 1);
+      await device.do.shows(busy, 2 + number);
+      await sleep(PAUSE_MS);
+    }
   });
-  await run.measureEach("An own message, N chats open", 1, device, async () => {
-    await device.do.say(busy, 1);
-    await sleep(PAUSE_MS);
+  await run.measureEach("An own message, N chats open", MESSAGES, device, async () => {
+    for (const _ of range(MESSAGES)) {
+      await device.do.say(busy, 1);
+      await sleep(PAUSE_MS);
+    }
   });
 
   if (run.side.platform !== "page") return;
