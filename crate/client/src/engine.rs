@@ -208,6 +208,8 @@ pub struct Engine {
     chain_reread: Reread,
     subscriptions: BTreeMap<PositionKey, Subscription>,
     feeds: Vec<Feed>,
+    /// The members whose poll was given up, ascending. The other subscriptions wait until these have a feed again.
+    rejoining: Vec<PositionKey>,
     /// The latest point of the stream that the provider has named in this session. It is not verified.
     heard_head: StreamPoint,
     /// Open subscriptions of the session by their id there.
@@ -289,6 +291,7 @@ impl Engine {
             chain_reread: Reread::No,
             subscriptions: BTreeMap::new(),
             feeds: Vec::new(),
+            rejoining: Vec::new(),
             heard_head: StreamPoint::START,
             routes: VecMap::new(),
             opening: VecMap::new(),
@@ -372,7 +375,8 @@ impl Engine {
         // What cannot be opened yet is not woken for: a time that is past would be woken for again and again.
         let re_entries =
             self.subscriptions.iter().filter(|(key, it)| self.can_open(key, it)).filter_map(|(_, it)| it.due_at());
-        let tails = self.tails.values().filter(|_| self.in_session).filter_map(Tail::due_at);
+        let tails =
+            self.tails.values().filter(|_| self.in_session && self.rejoining.is_empty()).filter_map(Tail::due_at);
         let decisions =
             self.subscriptions.values().filter(|_| self.in_session).filter_map(|it| it.consumer.resends_at());
         // What is applied first takes it along, or has it written.
@@ -480,6 +484,7 @@ impl Engine {
             // What is to begin with snapshots is opened behind them.
             Load::Done => {
                 (self.in_session || self.can_read_early(key, subscription))
+                    && (self.rejoining.is_empty() || self.rejoining.binary_search(key).is_ok())
                     && self.outbox.is_known()
                     && !self.hydrations.contains_key(key)
                     && self.is_group_followed(&subscription.spec)

@@ -13,7 +13,7 @@ use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use remuda_position::{Boundary, DeliveredRecord, Evidence, PositionKey, StreamPoint};
-use remuda_session::ErrorKind;
+use remuda_session::{CloseCause, ErrorKind, Transport};
 use remuda_verify::coverage::Point;
 use remuda_verify::fast::{AdoptedTransition, Assurance, Lead, Share, VerifiedBatch};
 use remuda_wire::audit::HeldObject;
@@ -25,7 +25,7 @@ use remuda_wire::Bytes32;
 
 use super::Engine;
 use crate::catch_up::{Reason, Target};
-use crate::event::{BatchSummary, Event, TransitionSummary};
+use crate::event::{BatchSummary, Connection, Event, TransitionSummary};
 use crate::feed::{Feed, Source};
 use crate::subscription::{Load, Subscription, SubscriptionSpec, SubscriptionState};
 use crate::trail::Trail;
@@ -85,7 +85,7 @@ impl Engine {
             it.suits_feed()
                 && it.alone_in != Some(self.sessions)
                 && grant.lane_scope.covers(&it.spec.scope())
-                && (it.spec.is_fast() || self.has_ranges(&it.spec.scope()))
+                && (it.spec.is_fast() && !self.is_on_long_poll() || self.has_ranges(&it.spec.scope()))
         };
         self.has_many_subscriptions()
             && grant.verbs.contains(Verb::Replay)
@@ -122,7 +122,8 @@ impl Engine {
             return;
         }
         let mut left = Vec::new();
-        if self.has_many_subscriptions() {
+        // A feed that opens behind a held poll ends the session. On long-poll, members therefore join only after a range.
+        if self.has_many_subscriptions() && !self.is_on_long_poll() {
             for key in self.keys_of(&Subscription::can_move_to_feed) {
                 if let Some(it) = self.subscriptions.get(&key).filter(|_| self.wants_feed(&key)) {
                     left.push(self.leave_own_source(key, it.catch_up.target));
@@ -144,7 +145,28 @@ impl Engine {
                 left.push(self.remove_feed(feed));
             }
         }
+        self.forget_rejoined(now_ms);
         self.close_at_provider(left, now_ms);
+    }
+
+    fn is_on_long_poll(&self) -> bool {
+        self.connection == Connection::Open { transport: Transport::LongPoll }
+    }
+
+    /// The next session must open the feeds before it holds a poll. It would otherwise be given up for them again.
+    pub(super) fn note_rejoining(&mut self, cause: &CloseCause) {
+        let is_given_up = matches!(cause, CloseCause::PollGivenUp);
+        self.rejoining = self.keys_of(&|it| is_given_up && !it.source.is_own());
+    }
+
+    /// Nothing waits for a member that has a feed, has opened on its own, or must wait itself.
+    pub(super) fn forget_rejoined(&mut self, now_ms: u64) {
+        let is_on_its_way = |it: &Subscription| match it.state {
+            SubscriptionState::Due { at_ms, .. } => at_ms <= now_ms && it.source.is_own(),
+            SubscriptionState::Opening => it.catch_up.is_reading || matches!(it.source, Source::Joining),
+            SubscriptionState::Live | SubscriptionState::Failed => false,
+        };
+        self.rejoining.retain(|key| self.subscriptions.get(key).is_some_and(is_on_its_way));
     }
 
     /// When [`Self::tend_feeds`] next has positions to store.

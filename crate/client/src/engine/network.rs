@@ -585,6 +585,7 @@ impl Engine {
         self.opening.clear();
         self.detach_tails(now_ms);
         self.pass_quiet_spans(now_ms);
+        self.note_rejoining(cause);
         self.feeds.clear();
         self.heard_head = StreamPoint::START;
         self.subscriptions.retain(|_, it| !it.is_feed);

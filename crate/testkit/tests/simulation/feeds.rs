@@ -4,6 +4,7 @@ use clap::ValueEnum;
 use remuda_client::{Start, SubscriptionSpec, SubscriptionState};
 use remuda_dev_provider::lie::{Lie, Part};
 use remuda_position::{Boundary, PositionKey};
+use remuda_session::Transports;
 use remuda_wire::scope::LaneScope;
 use remuda_wire::Bytes32;
 
@@ -128,6 +129,7 @@ fn more_subscriptions_than_a_session_takes_share_one_at_the_provider() {
 #[test]
 fn without_range_reads_live_subscriptions_move_to_a_feed_of_their_lanes() {
     simulate(without_ranges(), 2, async |world| {
+        world.transports = Transports::WebSocket;
         let specs = specs(world, 6);
         let client = open(world, &specs).await;
         let lanes: Vec<_> = feeds(world, client).iter().map(|it| it.scope().lanes().map(<[_]>::len)).collect();
@@ -245,4 +247,24 @@ fn a_lie_to_the_feed_fails_every_member_with_evidence() {
     }
     assert_eq!(verdict_of(Lie::WithholdRecord, 3), "verify/batch-incomplete");
     assert_eq!(verdict_of(Lie::WrongKey, 3), "verify/signature");
+}
+
+#[test]
+fn on_long_poll_a_feed_opens_beside_a_subscription_that_holds_the_poll() {
+    simulate(settings(), 8, async |world| {
+        world.transports = Transports::LongPoll;
+        let client = world.open_client(vec![SubscriptionSpec::FullStream]);
+        world.write_some(12).await;
+        world.run_for(2_000).await;
+        for spec in specs(world, 0) {
+            world.subscribe(client, spec);
+            world.run_for(2_000).await;
+        }
+        for _ in 0..20 {
+            world.run_for(100).await;
+            let subscriptions = world.clients[client].engine.subscriptions();
+            assert!(subscriptions.values().all(|it| *it.state() == SubscriptionState::Live));
+            assert!(subscriptions.values().any(|it| it.is_internal()));
+        }
+    });
 }

@@ -4,6 +4,7 @@ use remuda_client::{Start, SubscriptionSpec, SubscriptionState};
 use remuda_dev_provider::lie::Lie;
 use remuda_dev_provider::settings::Settings;
 use remuda_position::PositionKey;
+use remuda_session::Transports;
 use remuda_wire::scope::LaneScope;
 use remuda_wire::Bytes32;
 
@@ -188,4 +189,24 @@ fn a_member_notices_each_lie_to_the_feed() {
             assert_evidence(engine, failure, Some(world.authority));
         });
     }
+}
+
+#[test]
+fn on_long_poll_a_feed_opens_beside_a_subscription_that_holds_the_poll() {
+    simulate(settings(), 8, async |world| {
+        world.transports = Transports::LongPoll;
+        let client = world.open_client(vec![SubscriptionSpec::StandardReplay(LaneScope::Any)]);
+        world.write_some(12).await;
+        world.run_for(2_000).await;
+        for spec in specs(world, 0) {
+            world.subscribe(client, spec);
+            world.run_for(2_000).await;
+        }
+        for _ in 0..20 {
+            world.run_for(100).await;
+            let subscriptions = world.clients[client].engine.subscriptions();
+            assert!(subscriptions.values().all(|it| *it.state() == SubscriptionState::Live));
+            assert!(subscriptions.values().any(|it| it.is_internal()));
+        }
+    });
 }
