@@ -169,9 +169,10 @@ pub(crate) async fn get_timed(
 pub async fn post_to_store(
     endpoint: &Endpoint,
     body: &[u8],
+    accept: Option<&str>,
     limits: ExchangeLimits,
 ) -> Result<(Vec<u8>, Option<String>), HttpFault> {
-    let upload = Upload::new("text/plain", [], body)?;
+    let upload = Upload::new("text/plain", accept.map(|media_type| ("accept", media_type)), body)?;
     let (answer, headers) = exchange(endpoint, Some(upload), &[], limits, &|| ()).await?;
     Ok((answer.body, headers.get(CLAIM_HEADER)))
 }

@@ -53,6 +53,7 @@ pub mod key;
 pub mod key_batch;
 pub mod lane;
 pub mod outline;
+pub mod packed_pages;
 pub mod payload;
 pub mod pipelining;
 pub mod preimage;

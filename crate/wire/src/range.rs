@@ -8,7 +8,7 @@ use crate::bound::MAX_PROOF_LANES_PER_SUBSCRIPTION;
 use crate::bytes::Bytes32;
 use crate::checkpoint::{CheckpointFrame, CheckpointReceipt};
 use crate::claim::HeadClaim;
-use crate::codec::{Bytes, Canonical, List, VersionOne};
+use crate::codec::{Canonical, List, VersionOne};
 use crate::delivery::RecordDelivery;
 use crate::error::DecodeError;
 use crate::reader::Reader;
@@ -115,8 +115,6 @@ object! {
 
 /// The body of a request for several pages.
 pub type JoinedQueries = List<JoinedQuery, MAX_JOINED_QUERIES>;
-/// The encoded pages of the first queries, in order. A refused query has no bytes.
-pub type JoinedPages = List<Bytes<MAX_ENCODED_PAGE_BYTES>, MAX_JOINED_QUERIES>;
 
 union! {
     /// One frame of a page.

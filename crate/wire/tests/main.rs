@@ -2,5 +2,6 @@
 
 mod bounds;
 mod canonical;
+mod packed_pages;
 mod support;
 mod verdicts;

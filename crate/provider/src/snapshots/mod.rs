@@ -65,6 +65,7 @@ async fn request(
     State(endpoint): State<Arc<dyn Endpoint>>,
     Path((stream, route)): Path<(String, String)>,
     RawQuery(query): RawQuery,
+    headers: axum::http::HeaderMap,
     body: Body,
 ) -> Result<Response, Denied> {
     let exchange = Arc::clone(endpoint.exchange());
@@ -72,7 +73,7 @@ async fn request(
     let answer = async {
         let mut caller = Caller::authenticate(&exchange.env, &stream, &route, body).await?;
         match route.split('/').collect::<Vec<_>>()[..] {
-            ["range"] => return ranges::one(endpoint, caller, query.unwrap_or_default()).await,
+            ["range"] => return ranges::one(endpoint, caller, query.unwrap_or_default(), headers).await,
             ["ranges"] => return ranges::several(endpoint, caller).await,
             ["expiry"] => {
                 caller.require(Verb::Replay, None)?;

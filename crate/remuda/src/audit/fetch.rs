@@ -159,7 +159,7 @@ impl Remuda {
         let body = request.body(client.credentials.sign(request.digest()).await.ok_or(unsigned)?);
         let mut failure = Failure::no_endpoint();
         for endpoint in client.addresses.at_nodes(&request.path) {
-            match fetch::post_to_store(&endpoint, &body, SNAPSHOT_LIMITS).await {
+            match fetch::post_to_store(&endpoint, &body, None, SNAPSHOT_LIMITS).await {
                 Ok((answer, _)) => return Ok(answer),
                 Err(fault) => failure = unserved(&fault),
             }

@@ -32,6 +32,7 @@ use remuda_wire::context::{FinalizedView, SigningContext};
 use remuda_wire::grant::StreamGrant;
 use remuda_wire::group::DeliveryLeaseRef;
 use remuda_wire::key::SigningPublicKey;
+use remuda_wire::packed_pages::{unpack, Packer};
 use remuda_wire::preimage::{keccak256, key_stream_id};
 use remuda_wire::record::FastRecordId;
 use remuda_wire::scope::{LaneScope, LaneSet};
@@ -214,6 +215,9 @@ impl Provider {
         let page = running.wrapper.range(&request.grant, &request.query, request.may_skip).expect("a permitted query");
         let mut page = page.ok_or(RangeFault::Unsupported)?;
         (self.edit_page)(&mut page);
+        let mut packer = Packer::default();
+        packer.push(Some(&page));
+        assert_eq!(unpack(&packer.finish()), Ok(vec![page.to_bytes()]));
         Ok(page.to_bytes())
     }
 

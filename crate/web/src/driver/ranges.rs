@@ -9,7 +9,8 @@ use remuda_position::history::HistoryStore;
 use remuda_position::Store;
 use remuda_session::TransportError;
 use remuda_wire::claim::HeadClaim;
-use remuda_wire::range::{JoinedPages, MAX_ENCODED_PAGE_BYTES};
+use remuda_wire::packed_pages::{unpack, MEDIA_TYPE};
+use remuda_wire::range::MAX_ENCODED_PAGE_BYTES;
 use remuda_wire::Canonical;
 
 use super::{transport_error, Driver, Holder, Input};
@@ -94,7 +95,7 @@ impl<S: Store + HistoryStore + 'static, H: Holder + 'static> Driver<S, H> {
     /// A read without a page is sent alone, so that it gets its own refusal. Those after the last page are joined again.
     pub(super) fn take_joined(&mut self, engine: &mut Engine, Joined { mut reads, answer }: Joined, now_ms: u64) {
         let pages = match answer {
-            Ok(bytes) => JoinedPages::from_bytes(&bytes).ok().filter(|pages| (1..=reads.len()).contains(&pages.len())),
+            Ok(bytes) => unpack(&bytes).ok().filter(|pages| (1..=reads.len()).contains(&pages.len())),
             Err(RangeFault::Unsupported | RangeFault::Transport(TransportError::BodyTooLarge)) => None,
             // The same request would be too slow again.
             Err(RangeFault::Transport(TransportError::Timeout)) => {
@@ -131,8 +132,16 @@ impl<S: Store + HistoryStore + 'static, H: Holder + 'static> Driver<S, H> {
             let claim = answer.as_ref().ok().and_then(|(_, claim)| decode_claim(claim.as_ref()?));
             // An older claim would say nothing about this answer.
             let claim = claim.filter(|claim| claim.request == request.digest());
-            Input::Range { asker, answer: answer.map(|(page, _)| page), claim }
+            Input::Range { asker, answer: answer.map(|(page, _)| unpack_one(page)), claim }
         });
+    }
+}
+
+/// Any other answer than one packed page stays as it is. The engine refuses it unless it is a plain page.
+fn unpack_one(answer: Vec<u8>) -> Vec<u8> {
+    match unpack(&answer).map(<[_; 1]>::try_from) {
+        Ok(Ok([page])) => page,
+        _ => answer,
     }
 }
 
@@ -145,7 +154,7 @@ pub fn decode_claim(text: &str) -> Option<Box<HeadClaim>> {
 async fn post(endpoints: &[Endpoint], body: &[u8]) -> Result<(Vec<u8>, Option<String>), RangeFault> {
     let mut failure = RangeFault::Unsupported;
     for endpoint in endpoints {
-        let answer = fetch::post_to_store(endpoint, body, LIMITS).await;
+        let answer = fetch::post_to_store(endpoint, body, Some(MEDIA_TYPE), LIMITS).await;
         match answer.and_then(|(page, claim)| Ok((fetch::binary(page)?, claim))) {
             Ok(page) => return Ok(page),
             Err(
