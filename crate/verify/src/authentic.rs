@@ -12,6 +12,7 @@ use remuda_wire::signed::{digest, ProviderSigned};
 use remuda_wire::verdict::VerifyError;
 use remuda_wire::Bytes32;
 
+use crate::checkpoint_batch::CheckpointBatch;
 use crate::receipt_batch::ReceiptBatch;
 use crate::signature::{PublicKey, ValidSignature};
 
@@ -33,6 +34,11 @@ pub trait KeySource {
 
     /// Append receipts that need no second hash or check.
     fn receipt_batch(&self) -> Option<&ReceiptBatch> {
+        None
+    }
+
+    /// Checkpoints and lane proofs that need no second hash or check.
+    fn checkpoint_batch(&self) -> Option<&CheckpointBatch> {
         None
     }
 }
@@ -134,6 +140,20 @@ impl<K: KeySource + ?Sized> Authority<'_, K> {
     /// As [`Authority::authenticate`].
     pub fn authenticate_append(&self, receipt: AppendReceipt) -> Result<Verified<AppendReceipt>, VerifyError> {
         if let Some(batch) = self.keys.receipt_batch() {
+            let key = self.signer(&receipt, receipt.stream_id == *self.stream_id)?;
+            if let Some(digest) = batch.signed_digest(&receipt, key) {
+                return Ok(Verified { object: receipt, digest });
+            }
+        }
+        self.authenticate(receipt)
+    }
+
+    /// Gives the verdict of [`Authority::authenticate`], and uses the work of [`KeySource::checkpoint_batch`].
+    pub(crate) fn authenticate_checkpoint(
+        &self,
+        receipt: CheckpointReceipt,
+    ) -> Result<Verified<CheckpointReceipt>, VerifyError> {
+        if let Some(batch) = self.keys.checkpoint_batch() {
             let key = self.signer(&receipt, receipt.stream_id == *self.stream_id)?;
             if let Some(digest) = batch.signed_digest(&receipt, key) {
                 return Ok(Verified { object: receipt, digest });

@@ -40,6 +40,7 @@ pub mod authentic;
 pub mod authors;
 pub mod bundle;
 pub mod chain_view;
+pub mod checkpoint_batch;
 pub mod coverage;
 #[cfg(feature = "endpoint")]
 pub mod endpoint;

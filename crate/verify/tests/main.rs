@@ -4,6 +4,7 @@ mod attacks;
 mod audit_details;
 mod authors;
 mod blame;
+mod checkpoint_batch;
 mod claims;
 mod continuity;
 mod erasure;

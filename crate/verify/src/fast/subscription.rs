@@ -159,8 +159,9 @@ impl<R> FastSubscription<R> {
         keys: &impl KeySource,
     ) -> Result<VerifiedBatch<R>, Refusal> {
         self.admit_checkpoint(&frame)?;
-        let receipt = self.authority(keys).authenticate(frame.receipt)?;
-        self.close_batch(receipt, &frame.lanes, None)
+        let receipt = self.authority(keys).authenticate_checkpoint(frame.receipt)?;
+        let folded = keys.checkpoint_batch().and_then(|batch| batch.root(&frame.lanes));
+        self.close_batch(receipt, &frame.lanes, folded)
     }
 
     /// [`Self::handle_checkpoint`] for a subscription with scoped proofs. The first reader thus links no other mode.
