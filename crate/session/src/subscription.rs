@@ -1,13 +1,12 @@
 //! The live subscriptions of one session: which frames are legal for each, and what credit each has.
 
-use alloc::collections::BTreeMap;
-
 use remuda_wire::checkpoint::CheckpointFrame;
 use remuda_wire::delivery::RecordDelivery;
 use remuda_wire::record::RecordId;
 use remuda_wire::request::{OpenSubscriptionRequest, SubscriptionSource, VerificationMode};
 use remuda_wire::verdict::ProtocolViolation;
 use remuda_wire::Bytes32;
+use vecmap::VecMap;
 
 use crate::credit::{CreditPolicy, CreditWindow};
 
@@ -85,9 +84,9 @@ struct Live {
     granted: u64,
 }
 
-/// The subscriptions that a session has open, by id.
+/// The subscriptions that a session has open, ascending by id.
 #[derive(Clone, Debug, Default)]
-pub struct Subscriptions(BTreeMap<Bytes32, Live>);
+pub struct Subscriptions(VecMap<Bytes32, Live>);
 
 impl Subscriptions {
     /// True when `subscription_id` is open.
@@ -107,8 +106,7 @@ impl Subscriptions {
 
     /// The first open id above `after`, around the end: whose turn it is.
     pub fn next_after(&self, after: &Bytes32) -> Option<Bytes32> {
-        let above = (core::ops::Bound::Excluded(*after), core::ops::Bound::Unbounded);
-        self.0.range(above).next().or_else(|| self.0.iter().next()).map(|(id, _)| *id)
+        self.ids().find(|id| *id > after).or_else(|| self.ids().next()).copied()
     }
 
     /// The credit outstanding at `subscription_id`, or `None` when it is not open.
@@ -123,7 +121,9 @@ impl Subscriptions {
 
     /// Opens one, without credit.
     pub(crate) fn open(&mut self, subscription_id: Bytes32, kind: SubscriptionKind) {
-        self.0.insert(subscription_id, Live { kind, credit: CreditWindow::default(), granted: 0 });
+        self.0.remove(&subscription_id);
+        let place = self.0.keys().take_while(|other| **other < subscription_id).count();
+        self.0.insert_at(place, subscription_id, Live { kind, credit: CreditWindow::default(), granted: 0 });
     }
 
     /// Ends one. True when it was open.
