@@ -1,13 +1,13 @@
 import { expect, test } from "vitest";
 import { batchCalls, batchTurns } from "../src/runtime/batching.js";
 
-test("a burst of calls has one method, and no call overtakes it", async () => {
+test("a burst of calls has reads or one method, and no call overtakes it", async () => {
   const posted: number[][] = [];
   const post = batchCalls((calls) => posted.push([calls].flat().map(({ id }) => id)));
-  for (const [id, name] of "append append append read read send send".split(" ").entries())
+  for (const [id, name] of "append append append read subscribe close read send send".split(" ").entries())
     post({ type: "call", id, name, args: [] });
   await Promise.resolve();
-  expect(posted).toEqual([[0], [1, 2], [3], [4], [5], [6]]);
+  expect(posted).toEqual([[0], [1, 2], [3, 4], [5], [6], [7], [8]]);
 });
 
 test.each([

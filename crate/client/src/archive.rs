@@ -5,6 +5,7 @@ use alloc::vec::Vec;
 
 use remuda_verify::archive::ArchivedLane;
 use remuda_verify::authentic::{Authority, KeySource, Verified};
+use remuda_verify::checkpoint_batch::CheckpointBatch;
 use remuda_verify::coverage::{verify_outline, Link, Point, VerifiedRun};
 use remuda_verify::fast::FastState;
 use remuda_verify::payload::{open_payload, seal_payload};
@@ -18,6 +19,7 @@ use remuda_wire::grant::StreamGrant;
 use remuda_wire::key::SigningPublicKey;
 use remuda_wire::outline::OutlineRun;
 use remuda_wire::preimage::keccak256;
+use remuda_wire::range::RangeEntry;
 use remuda_wire::scope::LaneScope;
 use remuda_wire::snapshot::{SnapshotCoverage, SnapshotManifest, SnapshotScope};
 use remuda_wire::verdict::{AdmissionRefused, Refusal};
@@ -50,17 +52,34 @@ object! {
 }
 
 /// Version 1 never changes a stream's provider key (`RESOLUTIONS.md` §9), so one key serves every view.
-pub(crate) struct ProviderKey(Option<PublicKey>);
+#[derive(Clone)]
+pub(crate) struct ProviderKey(Option<PublicKey>, CheckpointBatch);
+
+impl ProviderKey {
+    /// Checks the first of these entries together with the next ones, if it is a checkpoint.
+    pub(crate) fn verify_ahead(&mut self, entries: &[RangeEntry]) {
+        let (Some(key), Some(RangeEntry::Checkpoint(_))) = (&self.0, entries.first()) else { return };
+        let mut frames = entries.iter().filter_map(|entry| match entry {
+            RangeEntry::Checkpoint(frame) => Some(frame),
+            _ => None,
+        });
+        self.1.check(&mut frames, key);
+    }
+}
 
 impl KeySource for ProviderKey {
     fn key_at(&self, _: &FinalizedView) -> Option<&PublicKey> {
         self.0.as_ref()
     }
+
+    fn checkpoint_batch(&self) -> Option<&CheckpointBatch> {
+        Some(&self.1)
+    }
 }
 
 impl Archive {
     pub(crate) fn keys(&self) -> ProviderKey {
-        ProviderKey(PublicKey::from_signing_key(&self.provider_key))
+        ProviderKey(PublicKey::from_signing_key(&self.provider_key), CheckpointBatch::EMPTY)
     }
 
     fn lane<'a>(&'a self, lane_id: &'a Bytes32) -> ArchivedLane<'a> {

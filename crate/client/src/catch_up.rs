@@ -29,6 +29,17 @@ pub(crate) enum Reason {
     Position,
     /// An optional read has failed, so the CIP-39 transport comes first.
     Skipped,
+    /// It leaves out the records before its latest ones.
+    Leap,
+}
+
+/// Whether a subscription may leave out the records that it has missed.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum Leap {
+    #[default]
+    Unasked,
+    Allowed,
+    Refused,
 }
 
 /// The one read that a subscription may make before the first session is open.
@@ -68,6 +79,8 @@ pub(crate) enum RangeStep {
     Pass(EmptySpan),
     /// The range has reached this head. Join the live stream.
     Join(StreamPoint),
+    /// End the range, and read the latest records instead.
+    Leap,
 }
 
 /// Range reads of one subscription.
@@ -75,6 +88,9 @@ pub(crate) enum RangeStep {
 pub(crate) struct CatchUp {
     pub reason: Reason,
     pub early: Early,
+    pub leap: Leap,
+    /// The size of the first page after its position, if that page decides about a leap.
+    pub first_resumed_bytes: Option<u32>,
     /// Whether its frames come from pages. The provider's session does not know it then.
     pub is_reading: bool,
     /// Whether its last page has arrived.
@@ -129,6 +145,11 @@ impl CatchUp {
     /// Notes a request, and returns its `max_bytes`.
     pub fn ask(&mut self, from: Option<StreamPoint>, now_ms: u64) -> u32 {
         (self.asked_from, self.asked_at_ms) = (from, now_ms);
+        if let Some(bytes) = self.first_resumed_bytes.take().filter(|_| from.is_some() && self.leap == Leap::Allowed) {
+            self.page_bytes = bytes;
+        } else if from.is_none() {
+            self.page_bytes = self.page_bytes.max(FIRST_PAGE_BYTES);
+        }
         self.page_bytes = if self.page_bytes == 0 { FIRST_PAGE_BYTES } else { self.page_bytes.min(MAX_PAGE_BYTES) };
         self.page_bytes
     }

@@ -6,7 +6,7 @@
 
 use alloc::rc::Rc;
 use alloc::vec::Vec;
-use core::mem::take;
+use core::mem::{swap, take};
 
 use remuda_position::history::Front;
 use remuda_position::{Boundary, DeliveredRecord, Evidence, PositionKey, StoredItem, StreamPoint};
@@ -35,6 +35,10 @@ use crate::{Archive, Failure, Finding, RangeFault, Subscription, SubscriptionSpe
 
 /// Evidence yields all its items from a boundary that has nothing.
 pub(crate) const NOWHERE: Boundary = Boundary::empty(PositionKey(Bytes32::ZERO));
+
+/// A provider's key with its tables, and the checkpoints that it is known to have signed.
+#[derive(Default)]
+pub struct SharedChecks(Option<(Bytes32, ProviderKey)>);
 
 /// Reads one range backwards, page by page.
 pub struct EarlierReader {
@@ -115,10 +119,32 @@ impl EarlierReader {
         self.floors = floors;
     }
 
+    /// The start of the retained history, if the range has begun there.
+    pub const fn origin(&self) -> Option<StreamPoint> {
+        self.origin
+    }
+
     /// The request for the next page.
     pub fn query(&self) -> RangeQuery {
         let (scope, start, until) = (self.scope.clone(), self.start.clone(), Some(self.front.until));
         RangeQuery { version: VersionOne, scope, start, until, max_bytes: MAX_PAGE_BYTES }
+    }
+
+    /// As [`Self::take`]. It uses and adds to the work of other readers, because many lanes have the same checkpoints.
+    ///
+    /// # Errors
+    /// As [`Self::take`].
+    pub fn take_sharing(
+        &mut self,
+        page: RangePage,
+        shared: &mut SharedChecks,
+    ) -> Result<Option<(Front, Vec<StoredItem>)>, Finding> {
+        shared.0.take_if(|(key, _)| *key != self.provider_key);
+        let (_, keys) = shared.0.get_or_insert_with(|| (self.provider_key, self.keys.clone()));
+        swap(keys, &mut self.keys);
+        let taken = self.take(page);
+        swap(keys, &mut self.keys);
+        taken
     }
 
     /// Verifies a page. After the last one it returns the new front, and the records in ascending order.
@@ -132,7 +158,10 @@ impl EarlierReader {
         }
         self.has_earlier |= page.has_earlier;
         let is_empty = page.entries.is_empty();
-        for entry in page.entries.into_vec() {
+        let mut entries = page.entries.into_vec().into_iter();
+        loop {
+            self.keys.verify_ahead(entries.as_slice());
+            let Some(entry) = entries.next() else { break };
             let lone = match &entry {
                 RangeEntry::Link(receipt) => Some(Frame::Lone((*receipt).into())),
                 RangeEntry::Skip(claim) => Some(Frame::Skip(claim.clone())),

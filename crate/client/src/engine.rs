@@ -14,6 +14,7 @@ mod group;
 mod grouping;
 mod holder;
 mod lanes;
+mod leap;
 mod network;
 mod outbox;
 mod passing;
@@ -250,7 +251,7 @@ pub struct Engine {
     fenced: bool,
     last_failure: Option<Failure>,
     /// The nonces of the lanes that are created on first use, by lane id.
-    lane_nonces: BTreeMap<Bytes32, Bytes32>,
+    lane_nonces: VecMap<Bytes32, Bytes32>,
     /// The last refusal to create such a lane, if the rate or the number of lanes was its cause.
     lane_limit: Option<remuda_session::ProviderError>,
     /// The only provider key that chain reads may name.
@@ -319,7 +320,7 @@ impl Engine {
             series: None,
             fenced: false,
             last_failure: None,
-            lane_nonces: BTreeMap::new(),
+            lane_nonces: VecMap::new(),
             lane_limit: None,
             pinned_key: None,
             chosen_transport: None,

@@ -9,14 +9,15 @@ use alloc::string::ToString;
 use remuda_position::RotationKeyAt;
 use remuda_verify::authentic::KeySource;
 use remuda_verify::chain_view::ChainView;
+use remuda_verify::checkpoint_batch::CheckpointBatch;
 use remuda_verify::receipt_batch::ReceiptBatch;
-use remuda_verify::signature::{verify_signature, PublicKey, ValidSignature};
+use remuda_verify::signature::{verify_signature, PublicKey};
 use remuda_wire::chain::{BrokerState, StreamRecord};
 use remuda_wire::context::{FinalizedView, SigningContext};
 use remuda_wire::grant::StreamGrant;
 use remuda_wire::key::SigningPublicKey;
 use remuda_wire::verdict::{Refusal, VerifyError};
-use remuda_wire::{Bytes32, Canonical, Signature, Signed};
+use remuda_wire::{Bytes32, Canonical, Signed};
 use vecmap::VecMap;
 
 use crate::failure::Failure;
@@ -55,8 +56,8 @@ pub struct KeyBook {
     keys: VecMap<(u64, Bytes32), KeysAt>,
     /// The last receipts that were checked together.
     pub(crate) receipt_batch: ReceiptBatch,
-    /// The signature of the last checkpoint, if it was found valid ahead of its subscription.
-    pub(crate) last_checkpoint: Option<(Signature, ValidSignature)>,
+    /// The last checkpoints that were checked together.
+    pub(crate) checkpoint_batch: CheckpointBatch,
 }
 
 impl KeyBook {
@@ -73,7 +74,7 @@ impl KeyBook {
             activated_generation: 0,
             keys: VecMap::new(),
             receipt_batch: ReceiptBatch::EMPTY,
-            last_checkpoint: None,
+            checkpoint_batch: CheckpointBatch::EMPTY,
         }
     }
 
@@ -196,8 +197,8 @@ const fn name(view: &FinalizedView) -> (u64, Bytes32) {
 }
 
 impl KeySource for KeyBook {
-    fn verified_ahead(&self) -> &[ValidSignature] {
-        self.last_checkpoint.as_ref().map_or(&[], |(_, valid)| core::slice::from_ref(valid))
+    fn checkpoint_batch(&self) -> Option<&CheckpointBatch> {
+        Some(&self.checkpoint_batch)
     }
 
     fn receipt_batch(&self) -> Option<&ReceiptBatch> {

@@ -3,7 +3,7 @@
 //! Rows hold ciphertext. A record is opened when it is read, so one that came before its key opens once the key is here,
 //! and taking a key away closes what it opened.
 
-use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use remuda_verify::payload::{open_payloads, seal_payload, SealedPayload};
@@ -12,13 +12,15 @@ use remuda_wire::record::{RecordHeader, RecordKind, RecordOrigin};
 use remuda_wire::request::AppendRequest;
 use remuda_wire::verdict::{Refusal, VerifyError};
 use remuda_wire::{Bytes, Bytes24, Remedy};
+use vecmap::VecMap;
 
 use crate::failure::{Failure, NO_KEY};
 
 /// The data keys that a member holds. Erased when dropped.
 #[derive(Debug, Default)]
 pub struct Keyring {
-    keys: BTreeMap<u64, SecretBytes>,
+    /// Ascending.
+    keys: VecMap<u64, SecretBytes>,
     /// Generations of which two different keys were given.
     disputed: BTreeSet<u64>,
     /// The generation that the chain said last is active.
@@ -54,7 +56,7 @@ impl Keyring {
             }
             Some(_) => Ok(()),
             None => {
-                self.keys.insert(generation, key);
+                self.keys.insert_at(self.keys.keys().take_while(|other| **other < generation).count(), generation, key);
                 Ok(())
             }
         }

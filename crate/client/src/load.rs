@@ -1,66 +1,146 @@
-//! Loading a subscription's position, or deriving it from the other subscriptions to its lanes.
+//! Loading the positions of subscriptions, or deriving them from the other subscriptions to their lanes.
 
+use alloc::vec::Vec;
 use core::future::Future;
 use core::ops::Deref;
 
-use remuda_position::history::{self, Coverage, HistoryStore, Opened};
-use remuda_position::{PositionKey, Store, StoreError};
+use remuda_position::history::{self, Coverage, HistoryStore, Opened, Opening};
+use remuda_position::{stored_receipts, PositionKey, Store, StoreError};
+use remuda_wire::audit::HeldObject;
 use remuda_wire::codec::VersionOne;
+use remuda_wire::context::SigningContext;
 use remuda_wire::request::VerificationMode;
 use remuda_wire::scope::LaneScope;
+use remuda_wire::Bytes32;
 
-use crate::{Engine, Start, Subscription, SubscriptionSpec};
+use crate::{Engine, Start, SubscriptionSpec};
 
-/// Answers an [`crate::Output::Load`].
+/// The stored state of a subscription.
+#[derive(Debug)]
+pub struct Loaded {
+    /// Where it starts.
+    pub opened: Opened,
+    /// The receipts that its position ends with.
+    pub receipts: Vec<HeldObject>,
+}
+
+/// How one position is loaded.
+enum Plan {
+    /// It stores the records of lanes.
+    Catalogued(Opening),
+    /// It stores nothing, and starts where the others have stopped.
+    Internal(Coverage),
+    DeadLetters,
+    Plain,
+}
+
+struct Loader<'a, S> {
+    store: &'a S,
+    context: SigningContext,
+    stream_id: Bytes32,
+}
+
+/// Answers any number of [`crate::Output::Load`], in a few transactions.
 ///
 /// `is_catalogued` is false for a key stream, which shares its main stream's store but none of its records.
-///
-/// # Errors
-/// When the store fails.
-pub fn load_position<S: Store + HistoryStore>(
-    store: impl Deref<Target = S>,
+pub fn load_positions<S: Store + HistoryStore, D: Deref<Target = S>>(
+    store: D,
     engine: &Engine,
-    key: PositionKey,
+    keys: &[PositionKey],
     is_catalogued: bool,
-) -> impl Future<Output = Result<Opened, StoreError>> {
-    let subscription = engine.subscriptions().get(&key).filter(|_| is_catalogued);
-    let own = subscription.and_then(|it| coverage(key, it.spec()));
-    let is_internal = subscription.is_some_and(Subscription::is_internal);
-    let has_letters = subscription.is_some_and(|it| matches!(it.spec(), SubscriptionSpec::DeadLetters(_)));
-    let inherits = !engine.is_hydrating(&key) && subscription.is_none_or(|it| it.start == Start::default_of(it.spec()));
+) -> impl Future<Output = Vec<(PositionKey, Result<Loaded, StoreError>)>> + use<S, D> {
+    let plan = |key: &PositionKey| (*key, if is_catalogued { plan(engine, *key) } else { Plan::Plain });
+    let plans: Vec<_> = keys.iter().map(plan).collect();
+    let (context, stream_id) = (*engine.context(), engine.stream_id());
+    async move {
+        let loader = Loader { store: &*store, context, stream_id };
+        let mut answers = Vec::new();
+        let mut groups = alloc::vec![&plans[..]];
+        while let Some(group) = groups.pop() {
+            match (loader.load(group).await, group) {
+                (Ok(all), _) => answers.extend(group.iter().zip(all).map(|((key, _), loaded)| (*key, Ok(loaded)))),
+                (Err(error), [(key, _)]) => answers.push((*key, Err(error))),
+                // One damaged position must not fail the others.
+                (Err(_), _) => groups.extend(group.chunks(1).rev()),
+            }
+        }
+        answers
+    }
+}
+
+fn plan(engine: &Engine, key: PositionKey) -> Plan {
+    let Some(subscription) = engine.subscriptions().get(&key) else { return Plan::Plain };
+    let own = match coverage(key, subscription.spec()) {
+        Some(own) if subscription.is_internal() => return Plan::Internal(own),
+        Some(own) => own,
+        None if matches!(subscription.spec(), SubscriptionSpec::DeadLetters(_)) => return Plan::DeadLetters,
+        None => return Plan::Plain,
+    };
+    let inherits = !engine.is_hydrating(&key) && subscription.start == Start::default_of(subscription.spec());
     // Database version 2 had no catalog. Its single-lane and whole-stream positions can still be found by their keys.
-    let lanes = own.iter().flat_map(|own| own.scope.lanes().unwrap_or_default());
+    let lanes = own.scope.lanes().unwrap_or_default().iter();
     let specs = lanes.filter_map(|lane| SubscriptionSpec::scoped(LaneScope::Exact(*lane)).ok());
-    let uncatalogued =
-        specs.chain([SubscriptionSpec::FullStream]).filter_map(|spec| coverage(engine.key_of(&spec), &spec)).collect();
-    // A subscription with a start of its own has a key of its own, and passes nothing on.
-    let (context, stream_id) = (engine.context().clone(), engine.stream_id());
-    let is_donor = move |other: &Coverage| {
+    let specs = specs.chain([SubscriptionSpec::FullStream]).filter(|_| inherits);
+    let uncatalogued = specs.filter_map(|spec| coverage(engine.key_of(&spec), &spec)).collect();
+    Plan::Catalogued(Opening { own, inherits, uncatalogued })
+}
+
+impl<S: Store + HistoryStore> Loader<'_, S> {
+    async fn load(&self, plans: &[(PositionKey, Plan)]) -> Result<Vec<Loaded>, StoreError> {
+        let mut catalogued = self.open(plans).await?.into_iter();
+        let mut all = Vec::new();
+        let mut positioned = Vec::new();
+        for (key, plan) in plans {
+            if matches!(plan, Plan::DeadLetters) {
+                history::list_dead_letters(self.store, self.stream_id, *key).await?;
+            }
+            let opened = match plan {
+                Plan::Catalogued(_) => catalogued.next().ok_or(StoreError::Aborted)?,
+                Plan::Internal(own) => history::resume_point(self.store, own).await?,
+                Plan::DeadLetters | Plan::Plain => self.load_plain(*key).await?,
+            };
+            positioned.extend(opened.position.is_some().then_some(*key));
+            all.push(Loaded { opened, receipts: Vec::new() });
+        }
+        if !positioned.is_empty() {
+            let receipts = stored_receipts(self.store, &positioned).await?;
+            for (loaded, receipts) in all.iter_mut().filter(|it| it.opened.position.is_some()).zip(receipts) {
+                loaded.receipts = receipts;
+            }
+        }
+        Ok(all)
+    }
+
+    /// Opens the catalogued positions among `plans`.
+    async fn open(&self, plans: &[(PositionKey, Plan)]) -> Result<Vec<Opened>, StoreError> {
+        let opening = |(_, plan): &(_, Plan)| if let Plan::Catalogued(it) = plan { Some(it.clone()) } else { None };
+        let openings: Vec<_> = plans.iter().filter_map(opening).collect();
+        if openings.is_empty() {
+            return Ok(Vec::new());
+        }
+        match (history::open(self.store, &openings, &|other| self.is_donor(other)).await, &openings[..]) {
+            // A full database refuses the catalog entry. An existing position needs none.
+            (Err(StoreError::Quota), [opening]) => {
+                let opened = self.load_plain(opening.own.key()).await?;
+                opened.position.is_some().then(|| alloc::vec![opened]).ok_or(StoreError::Quota)
+            }
+            (opened, _) => opened,
+        }
+    }
+
+    async fn load_plain(&self, key: PositionKey) -> Result<Opened, StoreError> {
+        Ok(Opened { position: self.store.load(key).await?, expected_from: None })
+    }
+
+    /// A subscription with a start of its own has a key of its own, and passes nothing on.
+    fn is_donor(&self, other: &Coverage) -> bool {
         let mode =
             if other.scope == LaneScope::Any { VerificationMode::FullStream } else { VerificationMode::ScopedProofs };
         let keys = [
-            PositionKey::derive(&context, &stream_id, mode, &other.scope),
-            PositionKey::derive_standard(&context, &stream_id, &other.scope),
+            PositionKey::derive(&self.context, &self.stream_id, mode, &other.scope),
+            PositionKey::derive_standard(&self.context, &self.stream_id, &other.scope),
         ];
-        other.key() == key || keys.contains(&other.key())
-    };
-    async move {
-        if has_letters {
-            history::list_dead_letters(&*store, stream_id, key).await?;
-        }
-        let opened = match own {
-            Some(own) if is_internal => Some(history::resume_point(&*store, &own).await),
-            Some(own) => Some(history::open(&*store, &own, inherits, uncatalogued, &is_donor).await),
-            None => None,
-        };
-        match opened {
-            None => Ok(Opened { position: store.load(key).await?, expected_from: None }),
-            // A full database refuses the catalog entry. An existing position needs none.
-            Some(Err(StoreError::Quota)) => {
-                Ok(Opened { position: Some(store.load(key).await?.ok_or(StoreError::Quota)?), expected_from: None })
-            }
-            Some(opened) => opened,
-        }
+        keys.contains(&other.key())
     }
 }
 

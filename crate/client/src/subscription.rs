@@ -354,6 +354,9 @@ impl Subscription {
     pub(crate) fn detach(&mut self) -> Option<Bytes32> {
         self.catch_up.detach();
         self.skips.detach();
+        if self.boundary.is_leaping() {
+            self.boundary = self.boundary.durable();
+        }
         let was_fed = !core::mem::take(&mut self.source).is_own();
         if was_fed {
             // The range that has reached the head may not be stored.

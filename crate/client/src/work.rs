@@ -104,7 +104,11 @@ impl Work {
             Self::Range(_, step) => match &**step {
                 RangeStep::Head(latest, _) => (Some(latest.signed().served_at()), None),
                 RangeStep::Skip(claim) => (Some(&claim.served_at), None),
-                RangeStep::Next(_) | RangeStep::ExpectSkips | RangeStep::Pass(_) | RangeStep::Join(_) => (None, None),
+                RangeStep::Next(_)
+                | RangeStep::ExpectSkips
+                | RangeStep::Pass(_)
+                | RangeStep::Join(_)
+                | RangeStep::Leap => (None, None),
             },
             Self::TooOld(_, too_old) => (Some(too_old.anchor.signed().served_at()), None),
             Self::Checkpoint(frame) => (Some(&frame.receipt.served_at), None),

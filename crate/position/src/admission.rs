@@ -8,6 +8,7 @@ use remuda_wire::verdict::{AdmissionRefused, Refusal};
 
 use crate::boundary::{Boundary, StoredPosition};
 use crate::evidence::Evidence;
+use crate::history::{Hole, HOLE_ITEMS};
 use crate::item::{pack, RowBytes, StoredItem};
 use crate::outbox::OutboxChanges;
 use crate::store::{Fence, WriteSet};
@@ -127,19 +128,20 @@ impl Boundary {
         }
         let count = u64::try_from(items.len()).unwrap_or(u64::MAX);
         let orders = items.iter().filter_map(StoredItem::erasure_order).collect();
-        let rows = pack(self.last_item().saturating_add(1), items);
+        let durable = self.left.is_some().then(|| self.durable());
+        let (mut rows, mut last_item) = (Vec::new(), durable.as_ref().unwrap_or(self).last_item());
+        if let Some(from) = durable.as_ref().and_then(Self::next_record) {
+            let hole = Hole { count: HOLE_ITEMS, from, is_filled: false };
+            rows = hole.row(last_item.saturating_add(1)).map_err(|_| AdmissionRefused::BatchTooLarge)?;
+            last_item = last_item.saturating_add(HOLE_ITEMS);
+        }
+        rows.extend(pack(last_item.saturating_add(1), items));
         check_bytes(&rows, budget)?;
-        let revision = self.revision().map_or(1, |revision| revision.saturating_add(1));
-        let stored = StoredPosition::at(place, revision, anchor, self.last_item().saturating_add(count));
-        let write = WriteSet {
-            key: self.key,
-            expected: self.revision(),
-            fence,
-            position: stored.to_bytes(),
-            rows,
-            orders,
-            outbox: None,
-        };
+        let expected = durable.as_ref().unwrap_or(self).revision();
+        let revision = expected.map_or(1, |revision| revision.saturating_add(1));
+        let stored = StoredPosition::at(place, revision, anchor, last_item.saturating_add(count));
+        let write =
+            WriteSet { key: self.key, expected, fence, position: stored.to_bytes(), rows, orders, outbox: None };
         Ok(Some(Admission { write, boundary: Self::stored(self.key, stored), receipts: Vec::new() }))
     }
 }

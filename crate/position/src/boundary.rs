@@ -1,5 +1,6 @@
 //! F: the durable boundary of one subscription, and how it is stored.
 
+use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use remuda_verify::fast::FastState;
@@ -333,17 +334,46 @@ pub struct Boundary {
     expected_from: Option<StreamPoint>,
     /// Whether its first batch is linked to the genesis transition.
     pub(crate) is_from_genesis: bool,
+    /// The stored position, while the next evidence is to begin anew after a hole.
+    pub(crate) left: Option<Box<StoredPosition>>,
 }
 
 impl Boundary {
     /// A subscription that has nothing durable yet.
     pub const fn empty(key: PositionKey) -> Self {
-        Self { key, stored: None, expected_from: None, is_from_genesis: false }
+        Self { key, stored: None, expected_from: None, is_from_genesis: false, left: None }
     }
 
     /// The boundary that a store holds.
     pub const fn stored(key: PositionKey, stored: StoredPosition) -> Self {
-        Self { key, stored: Some(stored), expected_from: None, is_from_genesis: false }
+        Self { key, stored: Some(stored), expected_from: None, is_from_genesis: false, left: None }
+    }
+
+    /// Takes the next evidence as if nothing were durable. Its items follow a hole, which keeps numbers for the missed ones.
+    pub fn leave(&mut self) {
+        if let Some(stored) = self.stored.take() {
+            self.left = Some(Box::new(stored));
+        }
+    }
+
+    /// Whether it has left its position, and has taken no evidence since.
+    pub const fn is_leaping(&self) -> bool {
+        self.left.is_some()
+    }
+
+    /// The boundary that the store holds. It undoes [`Self::leave`].
+    #[must_use]
+    pub fn durable(&self) -> Self {
+        self.left.as_deref().map_or_else(|| self.clone(), |left| Self::stored(self.key, left.clone()))
+    }
+
+    /// The first place that it has not passed.
+    pub(crate) fn next_record(&self) -> Option<RecordId> {
+        let StreamPoint { broker_epoch, next_sequence: sequence } = self.end()?;
+        Some(match self.fast() {
+            Some(_) => RecordId::Fast(FastRecordId { provider_epoch: ProviderEpoch, broker_epoch, sequence }),
+            None => RecordId::Standard(StandardRecordId { provider_epoch: ProviderEpoch, sequence }),
+        })
     }
 
     /// While nothing is durable, makes a first record later than `point` follow a gap item.

@@ -6,11 +6,11 @@
 //! ```
 //! A dead letter comes without a lease and without a receipt of the group (§13.2): only the group's own chain says that it died.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 use remuda_verify::authentic::Verified;
 use remuda_verify::group::GroupSegment;
+use remuda_verify::sorted::SortedMap;
 use remuda_wire::codec::List;
 use remuda_wire::group::{DeliveryResultState, DeliveryStateAction};
 use remuda_wire::receipt::AppendReceipt;
@@ -73,7 +73,8 @@ impl StoredDeaths {
 /// The dead letters of a group that its receipts speak of, and that were neither redriven since nor given up by the provider.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Deaths {
-    by_record: BTreeMap<u64, Death>,
+    /// Ascending by sequence.
+    by_record: Vec<Death>,
     /// There were more at a time than are remembered.
     has_forgotten: bool,
     queue_sequence: u64,
@@ -81,7 +82,7 @@ pub struct Deaths {
 
 impl From<&StoredDeaths> for Deaths {
     fn from(stored: &StoredDeaths) -> Self {
-        let by_record = inserted(stored.letters.iter().map(|death| (death.sequence, *death)));
+        let by_record = stored.letters.to_vec();
         let (has_forgotten, queue_sequence) = match stored.extent {
             Extent::Complete => (false, 0),
             Extent::Partial => (true, 0),
@@ -93,6 +94,16 @@ impl From<&StoredDeaths> for Deaths {
 }
 
 impl Deaths {
+    fn find(&self, sequence: u64) -> Option<usize> {
+        self.by_record.binary_search_by_key(&sequence, |death| death.sequence).ok()
+    }
+
+    fn remove(&mut self, sequence: u64) {
+        if let Some(at) = self.find(sequence) {
+            self.by_record.remove(at);
+        }
+    }
+
     /// The same after a gap in the group's receipts, in which more records may have died.
     pub(crate) fn after_gap(&self, queue_sequence: u64) -> StoredDeaths {
         StoredDeaths { extent: Extent::PartialThrough(queue_sequence), ..self.to_stored() }
@@ -110,19 +121,20 @@ impl Deaths {
         if let (Some(died_at_ms), Some(kept_until_ms)) = (state.terminal_at_ms, state.terminal_expires_at_ms) {
             let DeliveryResultState { delivery_cycle_id: cycle, action, attempt, reason_hash, .. } = *state;
             let death = Death { sequence, cycle, action, attempt, reason_hash, died_at_ms, kept_until_ms };
-            self.by_record.insert(sequence, death);
+            self.remove(sequence);
+            self.by_record.insert(self.by_record.partition_point(|it| it.sequence < sequence), death);
             if self.by_record.len() > MAX_DEATHS {
-                self.by_record.pop_first();
+                self.by_record.remove(0);
                 self.has_forgotten = true;
             }
         } else if state.action == DeliveryStateAction::Redrive {
-            self.by_record.remove(&sequence);
+            self.remove(sequence);
         }
     }
 
     /// Forgets what a provider whose clock has reached `now_ms` keeps no longer.
     pub fn expire(&mut self, now_ms: u64) {
-        self.by_record.retain(|_, death| death.kept_until_ms.saturating_add(bound::MAX_CLOCK_SKEW_MS) >= now_ms);
+        self.by_record.retain(|death| death.kept_until_ms.saturating_add(bound::MAX_CLOCK_SKEW_MS) >= now_ms);
     }
 
     /// The death of a record that is served as a dead letter; `None` when it may be one that was forgotten.
@@ -130,14 +142,14 @@ impl Deaths {
     /// # Errors
     /// [`VerifyError::DeliveryLifecycle`]: by the receipts of its group it is none. They come before what they speak of (§13.1).
     pub fn of_record(&self, sequence: u64) -> Result<Option<Death>, VerifyError> {
-        match self.by_record.get(&sequence) {
+        match self.find(sequence).and_then(|at| self.by_record.get(at)) {
             None if !self.has_forgotten => Err(VerifyError::DeliveryLifecycle),
             death => Ok(death.copied()),
         }
     }
 
     fn to_stored(&self) -> StoredDeaths {
-        let letters = List::new(self.by_record.values().copied().collect());
+        let letters = List::new(self.by_record.clone());
         let extent = if self.has_forgotten { Extent::PartialThrough } else { Extent::CompleteThrough };
         StoredDeaths { letters: letters.unwrap_or(List::EMPTY), extent: extent(self.queue_sequence) }
     }
@@ -184,7 +196,7 @@ impl Evidence for FollowedGroup {
 pub struct DeadLetters {
     letters: Vec<(Death, Bytes32, DeliveredRecord)>,
     /// The cycles of all dead letters that there are: another one does not come again.
-    known: BTreeSet<Bytes32>,
+    known: SortedMap<Bytes32, ()>,
 }
 
 impl DeadLetters {
@@ -208,27 +220,21 @@ impl DeadLetters {
     /// The same, as what moves a position: `deaths` are all that there are now.
     #[must_use]
     pub fn among(mut self, deaths: &Deaths) -> Self {
-        self.known = inserted(deaths.by_record.values().map(|death| death.cycle));
+        self.known = deaths.by_record.iter().map(|death| (death.cycle, ())).collect();
         self
     }
 }
 
-/// Builds a tree by insertion. Its `collect` would add a sort and a bulk builder to the client for each item type.
-fn inserted<T, Tree: Default + Extend<T>>(items: impl Iterator<Item = T>) -> Tree {
-    let mut tree = Tree::default();
-    tree.extend(items);
-    tree
-}
-
 impl Evidence for DeadLetters {
     fn place(&self, boundary: &Boundary) -> Result<Option<Place>, Refusal> {
-        let told: BTreeSet<_> = inserted(boundary.told_letters().iter().copied());
+        let told: SortedMap<_, _> = boundary.told_letters().iter().map(|cycle| (*cycle, ())).collect();
         let cycles = self.letters.iter().map(|(death, ..)| death.cycle);
-        let new: Vec<_> = cycles.filter(|cycle| !told.contains(cycle)).collect();
+        let new: Vec<_> = cycles.filter(|cycle| told.get(cycle).is_none()).collect();
         if new.is_empty() {
             return Ok(None);
         }
-        let told = told.into_iter().filter(|cycle| self.known.contains(cycle)).chain(new).collect();
+        let told =
+            told.iter().map(|(cycle, ())| *cycle).filter(|cycle| self.known.get(cycle).is_some()).chain(new).collect();
         let told = List::new(told).map_err(|_| remuda_wire::verdict::AdmissionRefused::BatchTooLarge)?;
         Ok(Some(Place::DeadLetters(told)))
     }

@@ -1,15 +1,17 @@
 //! A store in memory: for tests, and for a page that asks for no durability by name.
 
+use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
 use alloc::rc::Rc;
 use alloc::vec::Vec;
 use core::cell::RefCell;
 
+use remuda_verify::sorted::SortedMap;
 use remuda_wire::request::AppendRequest;
 use remuda_wire::{Bytes32, Canonical};
 
 use crate::boundary::{PositionKey, StoredPosition};
-use crate::history::{erase, share, Coverage, HistoryStore, HistoryTransaction};
+use crate::history::{erase, share, Answer, Coverage, HistoryStore, HistoryTransaction};
 use crate::item::RowBytes;
 use crate::outbox::cursor::Cursor;
 use crate::outbox::rows::{self, Address};
@@ -29,9 +31,16 @@ pub struct MemoryStore {
 struct Inner {
     fence: u64,
     catalog: Vec<Coverage>,
-    positions: BTreeMap<PositionKey, Vec<u8>>,
-    rows: BTreeMap<(PositionKey, u64), Vec<u8>>,
-    outbox: BTreeMap<Vec<u8>, Vec<u8>>,
+    positions: Table,
+    rows: Table,
+    outbox: Table,
+}
+
+/// Each further type of map would add its code to a page's download.
+type Table = BTreeMap<Vec<u8>, Vec<u8>>;
+
+fn row_key(PositionKey(key): PositionKey, first_item: u64) -> Vec<u8> {
+    [&key.0[..], &first_item.to_be_bytes()].concat()
 }
 
 impl Store for MemoryStore {
@@ -63,9 +72,10 @@ impl Store for MemoryStore {
         max_bytes: usize,
     ) -> Result<Vec<Vec<u8>>, StoreError> {
         let inner = self.inner.borrow();
-        let next = after_item.saturating_add(1);
-        let start = inner.rows.range((key, 0)..=(key, next)).next_back().map_or(next, |((_, first), _)| *first);
-        Ok(page(inner.rows.range((key, start)..=(key, u64::MAX)).map(|(_, bytes)| bytes), max_bytes))
+        let next = row_key(key, after_item.saturating_add(1));
+        let start =
+            inner.rows.range(row_key(key, 0)..=next.clone()).next_back().map_or(next, |(first, _)| first.clone());
+        Ok(page(inner.rows.range(start..=row_key(key, u64::MAX)).map(|(_, bytes)| bytes), max_bytes))
     }
 
     async fn enqueue_all(
@@ -154,8 +164,8 @@ impl HistoryStore for MemoryStore {
 
 /// No method waits or fails, so a sequence of them is atomic.
 impl HistoryTransaction for &MemoryStore {
-    async fn catalog(&self) -> Result<Vec<Coverage>, StoreError> {
-        Ok(self.inner.borrow().catalog.clone())
+    fn catalog(&self) -> Answer<'_, Vec<Coverage>> {
+        Box::pin(async move { Ok(self.inner.borrow().catalog.clone()) })
     }
 
     fn put_coverage(&self, coverage: &Coverage) -> Result<(), StoreError> {
@@ -163,33 +173,42 @@ impl HistoryTransaction for &MemoryStore {
         Ok(())
     }
 
-    async fn position(&self, key: PositionKey) -> Result<Option<StoredPosition>, StoreError> {
-        self.load(key).await
+    fn positions<'a>(&'a self, keys: &'a [PositionKey]) -> Answer<'a, Vec<Option<StoredPosition>>> {
+        Box::pin(async move { keys.iter().map(|key| self.inner.borrow().load(*key)).collect() })
+    }
+
+    fn first_rows<'a>(&'a self, keys: &'a [PositionKey]) -> Answer<'a, Vec<Option<Vec<u8>>>> {
+        Box::pin(async move {
+            Ok(keys.iter().map(|key| self.inner.borrow().rows.get(&row_key(*key, 1)).cloned()).collect())
+        })
     }
 
     fn put_position(&self, key: PositionKey, position: &[u8]) -> Result<(), StoreError> {
-        self.inner.borrow_mut().positions.insert(key, position.into());
+        self.inner.borrow_mut().positions.insert(key.0.to_bytes(), position.into());
         Ok(())
     }
 
     fn delete_position(&self, key: PositionKey) -> Result<(), StoreError> {
         let mut inner = self.inner.borrow_mut();
-        inner.positions.remove(&key);
+        inner.positions.remove(&key.0.to_bytes());
         inner.catalog.retain(|coverage| coverage.key() != key);
         Ok(())
     }
 
-    async fn rows(&self, key: PositionKey, after_item: u64, max_bytes: usize) -> Result<Vec<Vec<u8>>, StoreError> {
-        self.rows_after(key, after_item, max_bytes).await
+    fn rows(&self, key: PositionKey, after_item: u64, max_bytes: usize) -> Answer<'_, Vec<Vec<u8>>> {
+        Box::pin(async move { self.rows_after(key, after_item, max_bytes).await })
     }
 
     fn put_row(&self, key: PositionKey, row: &RowBytes) -> Result<(), StoreError> {
-        self.inner.borrow_mut().rows.insert((key, row.first_item), row.bytes.clone());
+        self.inner.borrow_mut().rows.insert(row_key(key, row.first_item), row.bytes.clone());
         Ok(())
     }
 
     fn delete_rows(&self, key: PositionKey, through: u64) -> Result<(), StoreError> {
-        self.inner.borrow_mut().rows.retain(|(of, first_item), _| *of != key || *first_item > through);
+        let rows = &mut self.inner.borrow_mut().rows;
+        while let Some((first, _)) = rows.range(row_key(key, 0)..=row_key(key, through)).next() {
+            rows.remove(&first.clone());
+        }
         Ok(())
     }
 
@@ -214,15 +233,15 @@ impl Inner {
             self.change_outbox(changes)?;
         }
         for row in rows {
-            self.rows.insert((write.key, row.first_item), row.bytes.clone());
+            self.rows.insert(row_key(write.key, row.first_item), row.bytes.clone());
         }
-        self.positions.insert(write.key, write.position.clone());
+        self.positions.insert(write.key.0.to_bytes(), write.position.clone());
         Ok(())
     }
 
     fn load(&self, key: PositionKey) -> Result<Option<StoredPosition>, StoreError> {
         let decode = |bytes: &Vec<u8>| StoredPosition::from_bytes(bytes).map_err(|_| StoreError::Corrupt);
-        self.positions.get(&key).map(decode).transpose()
+        self.positions.get(&key.0.to_bytes()).map(decode).transpose()
     }
 
     fn outbox_head(&self, key: OutboxKey) -> Result<OutboxHead, StoreError> {
@@ -232,7 +251,7 @@ impl Inner {
     /// Nothing is written before everything is known to be readable.
     fn change_outbox(&mut self, changes: &OutboxChanges) -> Result<(), StoreError> {
         let mut head = self.outbox_head(changes.key)?;
-        let mut rows = BTreeMap::new();
+        let mut rows = SortedMap::new();
         for change in &changes.changes {
             let place = address(changes.key).entry_key(change.number());
             let row = match rows.get(&place) {
@@ -245,10 +264,10 @@ impl Inner {
                 rows.insert(place, row);
             }
         }
-        for (place, row) in rows {
+        for (place, row) in rows.iter() {
             match row {
-                RowChange::Put(row) => drop(self.outbox.insert(place, row)),
-                RowChange::Delete => drop(self.outbox.remove(&place)),
+                RowChange::Put(row) => drop(self.outbox.insert(place.clone(), row.clone())),
+                RowChange::Delete => drop(self.outbox.remove(place)),
                 RowChange::Keep => {}
             }
         }

@@ -9,6 +9,7 @@ use remuda_wire::{Canonical, List, Remedy};
 
 use crate::admission::Admission;
 use crate::boundary::{Boundary, PositionKey, StoredPosition};
+use crate::history::{HistoryStore, HistoryTransaction};
 use crate::item::RowBytes;
 use crate::outbox::cursor::Cursor;
 use crate::outbox::{AppendOrder, Enqueued, OutboxChanges, OutboxEntry, OutboxKey, OutboxWrite};
@@ -303,7 +304,12 @@ type Receipts = List<HeldObject, 64>;
 ///
 /// # Errors
 /// [`StoreError`].
-pub async fn stored_receipts(store: &impl Store, key: PositionKey) -> Result<Vec<HeldObject>, StoreError> {
-    let Some(row) = store.rows_after(key.receipts(), 0, 1).await?.pop() else { return Ok(Vec::new()) };
-    Ok(Receipts::from_bytes(&row).map_err(|_| StoreError::Corrupt)?.into_vec())
+pub async fn stored_receipts(
+    store: &impl HistoryStore,
+    keys: &[PositionKey],
+) -> Result<Vec<Vec<HeldObject>>, StoreError> {
+    let keys: Vec<_> = keys.iter().map(|key| key.receipts()).collect();
+    let decode = |row: Vec<u8>| Receipts::from_bytes(&row).map(List::into_vec).map_err(|_| StoreError::Corrupt);
+    let rows = store.history(false)?.first_rows(&keys).await?;
+    rows.into_iter().map(|row| row.map_or(Ok(Vec::new()), decode)).collect()
 }

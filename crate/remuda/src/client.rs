@@ -31,6 +31,7 @@ use remuda_wire::{Bytes24, Bytes32};
 use vecmap::VecMap;
 
 use crate::config::{Config, Credentials, Storage};
+use crate::earlier::Extensions;
 use crate::group_commit::GroupCommit;
 use crate::members::Members;
 use crate::publication::{KeyBatch, KeyTail};
@@ -97,6 +98,7 @@ pub struct Client {
     /// The lanes that release 0.7.0 derived from the application's names, each with the lane of that name today.
     pub(crate) former_lanes: RefCell<VecMap<Bytes32, Bytes32>>,
     pub(crate) reading: crate::reading::Reading,
+    pub(crate) extensions: Extensions,
     observer: Observer,
     appends: GroupCommit,
     /// Random nonces that were not used yet.
@@ -142,6 +144,7 @@ impl Client {
             named_lanes: RefCell::default(),
             former_lanes: RefCell::default(),
             reading: crate::reading::Reading::default(),
+            extensions: Extensions::default(),
             observer: Box::new(observer),
             appends: GroupCommit::default(),
             nonces: RefCell::default(),

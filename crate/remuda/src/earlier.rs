@@ -1,15 +1,40 @@
 //! Extends a subscription's stored history backwards.
 
+use std::cell::RefCell;
 use std::rc::Rc;
 
-use remuda_client::{Archive, EarlierReader, Failure, Finding, SubscriptionSpec};
-use remuda_position::history::{self, Front};
+use remuda_client::{Archive, EarlierReader, Failure, Finding, SharedChecks, SubscriptionSpec};
+use remuda_position::history::{self, Extension, Filling, Front, OpenHole};
 use remuda_position::{PositionKey, StoreError, StoredItem, StreamPoint};
 use remuda_verify::authors::point_after;
 use remuda_web::driver::{Command, Holder};
-use remuda_wire::range::{RangePage, RangeQuery};
+use remuda_web::store::AnyStore;
+use remuda_wire::range::{RangePage, RangeQuery, MAX_LAST_RECORDS};
 
+use crate::turns::Turns;
 use crate::{closed, Client, Outcome};
+
+/// Many lists that open together read backwards together. They share the checks of signatures, and a commit.
+#[derive(Default)]
+pub(crate) struct Extensions {
+    checks: RefCell<SharedChecks>,
+    /// The verified ranges that are not stored yet.
+    waiting: RefCell<Vec<Extension>>,
+    turns: Turns,
+}
+
+impl Extensions {
+    /// If another caller's commit takes this extension and fails, this caller finds no records and reads them again.
+    async fn store(&self, store: &AnyStore, extension: Extension) -> Result<(), StoreError> {
+        self.waiting.borrow_mut().push(extension);
+        let _turn = self.turns.take().await;
+        let waiting = self.waiting.take();
+        if waiting.is_empty() {
+            return Ok(());
+        }
+        history::extend(store, waiting).await
+    }
+}
 
 impl Client {
     /// Takes the `facts` of an access answer that say which records can have expired. The points are in hexadecimal.
@@ -53,10 +78,34 @@ impl Client {
         if !front.has_earlier {
             return Ok(false);
         }
-        let (next, records) = self.read_earlier(spec, front.clone(), count).await?;
-        match history::extend(&*self.store, key, &scope, (&front, next), records).await {
+        let (to, records) = self.read_earlier(spec, front.clone(), count).await?;
+        self.extensions.store(&self.store, Extension { key, scope, from: front, to, records }).await?;
+        Ok(true)
+    }
+
+    /// Reads, verifies and stores about `count` of the latest records in the hole with this number.
+    /// Call it in the tab that runs the network. It does nothing if no open hole has the number.
+    #[doc(hidden)]
+    pub async fn fill_hole(
+        &self,
+        key: PositionKey,
+        spec: &SubscriptionSpec,
+        number: u64,
+        count: u32,
+    ) -> Result<(), Finding> {
+        let Some(hole) = OpenHole::find(&*self.store, key, number).await? else { return Ok(()) };
+        let mut filling = Filling { records: Vec::new(), front: hole.front.clone(), floor: None };
+        // The first range may have only the batch of the oldest stored record.
+        while filling.records.is_empty() && filling.front.has_earlier {
+            let count = count.saturating_add(1).min(MAX_LAST_RECORDS);
+            let mut reader = EarlierReader::new(&*self.archive().await?, spec, filling.front, count);
+            let (front, records) = self.read_pages(&mut reader).await?;
+            filling = Filling { records, front, floor: reader.origin() };
+        }
+        match hole.fill(&*self.store, filling).await {
             // Another call has stored this range.
-            Ok(()) | Err(StoreError::Conflict) => Ok(true),
+            Ok(true) | Err(StoreError::Conflict) => Ok(()),
+            Ok(false) => Err(Failure::rolled_back().into()),
             Err(error) => Err(error.into()),
         }
     }
@@ -68,14 +117,15 @@ impl Client {
         front: Front,
         count: u32,
     ) -> Result<(Front, Vec<StoredItem>), Finding> {
-        self.read_pages(EarlierReader::new(&*self.archive().await?, spec, front, count)).await
+        self.read_pages(&mut EarlierReader::new(&*self.archive().await?, spec, front, count)).await
     }
 
     /// Gives a reader its pages, until its range ends.
-    pub(crate) async fn read_pages(&self, mut reader: EarlierReader) -> Result<(Front, Vec<StoredItem>), Finding> {
+    pub(crate) async fn read_pages(&self, reader: &mut EarlierReader) -> Result<(Front, Vec<StoredItem>), Finding> {
         reader.judge_floors_by(self.floors.get());
         loop {
-            if let Some(range) = reader.take(self.read_range(reader.query()).await?)? {
+            let page = self.read_range(reader.query()).await?;
+            if let Some(range) = reader.take_sharing(page, &mut self.extensions.checks.borrow_mut())? {
                 return Ok(range);
             }
         }

@@ -47,6 +47,8 @@ pub use names::digest_of_name;
 pub use publication::{KeyBatch, KeyTail};
 #[doc(hidden)]
 pub use reading::ReadItem;
+#[doc(hidden)]
+pub use reading::{Before, Lack, Preceding};
 pub use remuda_client::{
     ErrorKind, Failure, FetchedSnapshot, Keyring, OwnerFacts, SnapshotGeneration, StalePolicy, Start, SubscriptionSpec,
     VoidPolicy,

@@ -81,8 +81,8 @@ impl Client {
             DeliveryClass::Fast => SubscriptionSpec::scoped(scope).map_err(Refusal::from)?,
             DeliveryClass::Standard => SubscriptionSpec::StandardReplay(scope),
         };
-        let reader = EarlierReader::through(&*self.archive().await?, &spec, repeat.original.at, 1);
-        let (_, mut records) = self.read_pages(reader).await.map_err(|finding| finding.failure)?;
+        let mut reader = EarlierReader::through(&*self.archive().await?, &spec, repeat.original.at, 1);
+        let (_, mut records) = self.read_pages(&mut reader).await.map_err(|finding| finding.failure)?;
         Ok(records.pop())
     }
 

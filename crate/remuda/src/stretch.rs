@@ -1,7 +1,7 @@
 //! Reads the records between two places of a lane, without the later ones. They are not stored.
 
 use remuda_client::{EarlierReader, Failure, Finding, SubscriptionSpec};
-use remuda_position::history;
+use remuda_position::history::{self, HistoryStore};
 use remuda_position::{PositionKey, StoredItem, StreamPoint};
 
 use crate::authors::Patience;
@@ -31,11 +31,11 @@ impl Client {
         let mut records = Vec::new();
         for count in PAGE_RECORDS {
             let archive = self.archive().await?;
-            let reader = match front {
+            let mut reader = match front {
                 Some(front) => EarlierReader::new(&archive, spec, front, count),
                 None => EarlierReader::through(&archive, spec, last, count),
             };
-            let (next, mut page) = self.read_pages(reader).await?;
+            let (next, mut page) = self.read_pages(&mut reader).await?;
             page.append(&mut records);
             records = page;
             if next.known_from <= start {
@@ -52,7 +52,7 @@ impl Client {
     /// Decrypts and judges the records of [`Self::read_stretch`]. The orders that the device knows erase them first.
     #[doc(hidden)]
     pub async fn open_stretch(&self, mut records: Vec<StoredItem>) -> Result<Vec<ReadItem>, Failure> {
-        history::erase_unstored(&*self.store, self.stream_id, &mut records).await?;
+        history::apply_stored_orders(&self.store.history(false)?, &mut records).await?;
         let unnumbered = records.into_iter().map(|record| (0, record)).collect();
         self.open_items(PositionKey(self.stream_id), unnumbered, Patience::WhileOnline).await
     }

@@ -1,11 +1,15 @@
 //! The one loop: one input, then every output, until the engine says when to wake. Nothing else awaits while outputs
 //! remain; what takes time runs beside the loop and comes back as an input.
 
+mod addresses;
 mod clock_watch;
+mod command;
 mod connections;
 mod ranges;
 mod relay;
 
+pub use addresses::Addresses;
+pub use command::{Command, StoredSnapshotPart};
 pub use ranges::decode_claim;
 pub use relay::{Queued, Relay};
 
@@ -14,34 +18,29 @@ use std::future::Future;
 use std::rc::Rc;
 
 use futures_channel::mpsc::{unbounded, UnboundedReceiver, UnboundedSender};
-use futures_util::future::{select, try_join, AbortHandle, Either, LocalBoxFuture};
+use futures_util::future::{select, AbortHandle, Either, LocalBoxFuture};
 use futures_util::StreamExt;
 use remuda_client::{
-    ChainAnswer, CommandId, Decision, Engine, EngineConfig, Event, Failure, Output, RangeAsker, RangeFault,
-    RepeatVerdict, SnapshotGeneration, SnapshotPart, Start, SubscriptionSpec, TailKey, TimeReading,
+    ChainAnswer, CommandId, Engine, EngineConfig, Event, Failure, Loaded, OutlineRequest, Output, ProofScope,
+    RangeAsker, RangeFault, Start, TimeReading,
 };
-use remuda_client::{OutlineRequest, OwnerFacts, ProofScope};
-use remuda_position::history::{HistoryStore, Opened};
+use remuda_position::history::HistoryStore;
 use remuda_position::outbox::cursor::Cursor;
 use remuda_position::outbox::OutboxEntry;
-use remuda_position::{commit_all, stored_receipts, Committed, PositionKey, Store, StoreError};
-use remuda_session::{ApiMisuse, PostId, Slot, SocketId, Transport, TransportError, Transports};
-use remuda_wire::audit::HeldObject;
+use remuda_position::{commit_all, Committed, PositionKey, Store, StoreError};
+use remuda_session::{ApiMisuse, PostId, Slot, SocketId, TransportError, Transports};
 use remuda_wire::claim::HeadClaim;
 use remuda_wire::context::FinalizedView;
 use remuda_wire::grant::StreamGrant;
 use remuda_wire::pipelining::Position;
-use remuda_wire::range::{RangeQuery, StreamPoint};
+use remuda_wire::range::StreamPoint;
 use remuda_wire::request::{AppendRequest, RequestBody};
-use remuda_wire::scope::LaneScope;
-use remuda_wire::{bound, Bytes, Bytes32, Remedy, Signature};
+use remuda_wire::{Bytes32, Remedy, Signature};
 use vecmap::VecMap;
 use wasm_bindgen_futures::spawn_local;
 
 use self::connections::Failovers;
-use crate::chain_nodes::ChainNodes;
 use crate::clock::{now_ms, random_bytes, set_back_ms, sleep_until, NoRandomness};
-use crate::dial::{DialRefused, Endpoint, PlainLoopback};
 use crate::fetch::HttpFault;
 use crate::web_socket::{Socket, SocketEvent};
 
@@ -49,107 +48,6 @@ use crate::web_socket::{Socket, SocketEvent};
 const OUTBOX_PAGE_BYTES: usize = 1024 * 1024;
 /// The start of a message that is no CBQS frame (`spec/PRESENCE.md`).
 const PRESENCE_PREFIX: &[u8] = b"PR";
-
-/// Where a driver finds its peers.
-#[derive(Clone, Debug)]
-pub struct Addresses {
-    nodes: ChainNodes,
-    endpoints: Vec<String>,
-    plain: PlainLoopback,
-    provider_key: Option<Bytes32>,
-    owner_facts: Option<OwnerFacts>,
-    authority: Option<Bytes32>,
-    device_ahead_ms: u64,
-    reads_early: bool,
-    transport: Option<Transport>,
-}
-
-impl Addresses {
-    /// The chain nodes, the provider's endpoints by the caller's word (none for those that its record announces), and whether
-    /// this machine may be dialled without TLS.
-    ///
-    /// # Errors
-    /// [`DialRefused`], of the first endpoint that can be dialled neither for long-poll nor for a WebSocket.
-    pub fn new(nodes: ChainNodes, endpoints: Vec<String>, plain: PlainLoopback) -> Result<Self, DialRefused> {
-        for uri in &endpoints {
-            let web_socket = Endpoint::admit(uri, Transport::WebSocket, plain);
-            match Endpoint::admit(uri, Transport::LongPoll, plain) {
-                Err(DialRefused::Scheme) => web_socket,
-                long_poll => long_poll,
-            }?;
-        }
-        Ok(Self {
-            nodes,
-            endpoints,
-            plain,
-            provider_key: None,
-            owner_facts: None,
-            authority: None,
-            device_ahead_ms: 0,
-            reads_early: false,
-            transport: None,
-        })
-    }
-
-    /// Accepts only a stream whose record names this provider key.
-    #[must_use]
-    pub fn pinned(self, provider_key: Option<Bytes32>) -> Self {
-        Self { provider_key, ..self }
-    }
-
-    /// Takes the nodes' answers as claims that must agree with the owner's facts. Every given data key then counts as activated.
-    #[must_use]
-    pub fn trusting(self, owner_facts: Option<OwnerFacts>) -> Self {
-        Self { owner_facts, ..self }
-    }
-
-    /// Gives the stream's authority key, which signs erasure orders. Without it, an erased record ends a subscription.
-    #[must_use]
-    pub fn with_authority(self, authority: Option<Bytes32>) -> Self {
-        Self { authority, ..self }
-    }
-
-    /// Says how far this device's clock is ahead of the owner's, which dates the grants.
-    #[must_use]
-    pub fn with_device_ahead(self, device_ahead_ms: u64) -> Self {
-        Self { device_ahead_ms, ..self }
-    }
-
-    /// The provider key that [`Self::pinned`] has set.
-    pub const fn provider_key(&self) -> Option<Bytes32> {
-        self.provider_key
-    }
-
-    /// The endpoint of `path` at each node that may be dialled.
-    pub fn at_nodes(&self, path: &str) -> Vec<Endpoint> {
-        let nodes = self.nodes.urls();
-        let uris = nodes.iter().map(|node| format!("{}{path}", node.trim_end_matches('/')));
-        uris.filter_map(|uri| Endpoint::admit(&uri, Transport::LongPoll, self.plain).ok()).collect()
-    }
-
-    /// Whether the owner is the trust root.
-    pub const fn trusts_owner(&self) -> bool {
-        self.owner_facts.is_some()
-    }
-
-    /// With true, subscriptions read ranges while the first session opens. It suits nodes that are known to serve them.
-    #[must_use]
-    pub fn reading_early(self, reads_early: bool) -> Self {
-        Self { reads_early, ..self }
-    }
-
-    /// Uses only this transport. `None` prefers a WebSocket, and falls back to long-poll.
-    #[must_use]
-    pub fn over(self, transport: Option<Transport>) -> Self {
-        Self { transport, ..self }
-    }
-
-    /// The transports that the caller named endpoints for; `None` without any.
-    fn transports(&self) -> Option<Transports> {
-        let dialled = |transport| self.endpoints.iter().any(|uri| Endpoint::admit(uri, transport, self.plain).is_ok());
-        Transports::of(dialled(Transport::WebSocket), dialled(Transport::LongPoll))
-    }
-}
 
 /// The holder: a key that signs 32-byte digests and is never seen, and where its grants come from.
 #[allow(async_fn_in_trait, reason = "a page has one thread: its futures are never sent to another")]
@@ -159,106 +57,6 @@ pub trait Holder {
 
     /// Another grant; `None` when there is none for now. Asked only of one that was configured to renew.
     async fn renew_grant(&self) -> Option<StreamGrant>;
-}
-
-/// A snapshot that is stored already, and is to be named by a manifest.
-#[derive(Debug)]
-pub struct StoredSnapshotPart {
-    /// Of one lane; `None` of the whole stream.
-    pub lane_id: Option<Bytes32>,
-    /// The stored bytes, exactly.
-    pub bytes: Vec<u8>,
-    /// Where they are stored.
-    pub cbfs_reference: Bytes<{ bound::MAX_CBFS_REFERENCE_BYTES }>,
-    /// The data-key generation that they are encrypted under; 0 in the clear.
-    pub encryption_generation: u64,
-}
-
-impl StoredSnapshotPart {
-    /// The same, borrowed.
-    pub fn as_part(&self) -> SnapshotPart<'_> {
-        SnapshotPart {
-            lane_id: self.lane_id,
-            bytes: &self.bytes,
-            cbfs_reference: self.cbfs_reference.clone(),
-            encryption_generation: self.encryption_generation,
-        }
-    }
-}
-
-/// What an application asks a running driver for.
-#[derive(Debug)]
-pub enum Command {
-    /// Subscribe.
-    Subscribe(SubscriptionSpec),
-    /// Subscribe to lanes, and start here without a position.
-    SubscribeFrom(SubscriptionSpec, Start),
-    /// Read one page of a range.
-    ReadRange(CommandId, Box<RangeQuery>),
-    /// Add a signed claim of the snapshot store to the recording, if there is one.
-    RecordClaim(Box<HeadClaim>),
-    /// Subscribe after a checkpoint, and store nothing.
-    Follow(PositionKey, SubscriptionSpec, Option<remuda_position::CheckpointEnd>),
-    /// As `Follow`, through range reads. Without a checkpoint it starts at the oldest retained record.
-    Replay(PositionKey, SubscriptionSpec, Option<remuda_position::CheckpointEnd>),
-    /// See [`Engine::note_receipts`].
-    Receipts(PositionKey, Vec<HeldObject>),
-    /// See [`Engine::require_predecessors`].
-    RequirePredecessors(u64),
-    /// Report the grant and the keys that verify snapshots.
-    Archive(CommandId, Option<FinalizedView>),
-    /// The same for a request beside the session or its answer. It fails while the grant has run out.
-    Permit(CommandId),
-    /// Unsubscribe.
-    Unsubscribe(PositionKey),
-    /// Begin a tail.
-    Tail(LaneScope),
-    /// End a tail.
-    EndTail(TailKey),
-    /// Subscribe, and have the position begin anew behind snapshots.
-    Hydrate(CommandId, SubscriptionSpec, Box<SnapshotGeneration>),
-    /// Compose manifests of a replica at this item of a position.
-    DraftSnapshots(CommandId, PositionKey, u64, Vec<StoredSnapshotPart>),
-    /// See [`Engine::handle_expiry`].
-    Expiry(Option<u64>),
-    /// Go on from the signed floor of a subscription.
-    AcceptGap(PositionKey),
-    /// Begin a recording of a subscription, of at most so many bytes.
-    StartRecording(PositionKey, usize),
-    /// End the recording.
-    StopRecording,
-    /// Ask for one thing, a record to append excepted.
-    Request(CommandId, Box<RequestBody>),
-    /// Decide what becomes of a lease of a group.
-    Decide(CommandId, PositionKey, Bytes32, Decision),
-    /// Lease so many records of a group, after the last lease that the application has seen.
-    Demand(PositionKey, u32, Option<Bytes32>),
-    /// Create the lane of this nonce when a request finds it missing.
-    CreateOnDemand(Bytes32),
-    /// The outbox of the database has more.
-    Enqueued,
-    /// The owner has activated this key generation.
-    Activate(u64),
-    /// There are more data keys: what waits for another seal may have one.
-    Reseal,
-    /// An append has another seal, or will have none.
-    Resealed(u64, Box<Result<AppendRequest, Failure>>),
-    /// The original of a repeated append was read.
-    Repeated(u64, Box<RepeatVerdict>),
-    /// Send a void append again.
-    Resend(u64),
-    /// A failed append was seen, or a void one is not to be sent again: it may be forgotten.
-    Dismiss(u64),
-    /// The browser says that the network is back: try now.
-    Online,
-    /// Read the latest view of the chain.
-    ReadChain,
-    /// Use this grant from now on.
-    Grant(Box<StreamGrant>),
-    /// Send a presence message on the open WebSocket, if there is one. The function gets the bytes of every later reply.
-    Presence(Vec<u8>, js_sys::Function),
-    /// Close for good.
-    Close,
 }
 
 /// Reads the outline for subscriptions.
@@ -283,12 +81,13 @@ enum Input {
     RangesDue,
     Chain { view: Option<FinalizedView>, answer: ChainAnswer, time: Option<TimeReading> },
     ClockStep { is_forward: bool },
-    Loaded { key: PositionKey, answer: Result<(Opened, Vec<HeldObject>), StoreError> },
+    Loaded(Vec<(PositionKey, Result<Loaded, StoreError>)>),
     Committed(Result<Vec<Committed>, StoreError>),
     Outbox(Result<(Cursor, Vec<OutboxEntry>), StoreError>),
     Settled(Result<(), StoreError>),
     FloorBounds { accepted: Option<StreamPoint>, retained_from: Option<StreamPoint> },
     SubscribeClaimed(ProofScope, Start),
+    AllowLeap(PositionKey, bool),
     AppendInSeries(CommandId, Box<AppendRequest>, Position),
     ChangeGroup(CommandId, Box<RequestBody>, u64),
     OutlineServer(OutlineServer),
@@ -314,6 +113,11 @@ impl Commands {
     /// Queues a call of [`Engine::subscribe_claimed`].
     pub fn subscribe_claimed(&self, scope: ProofScope, start: Start) {
         self.input(Input::SubscribeClaimed(scope, start));
+    }
+
+    /// Queues a call of [`Engine::allow_leap`].
+    pub fn allow_leap(&self, key: PositionKey, is_allowed: bool) {
+        self.input(Input::AllowLeap(key, is_allowed));
     }
 
     /// Queues a call of [`Engine::change_group`].
@@ -365,6 +169,8 @@ pub struct Driver<S, H> {
     presence: Option<js_sys::Function>,
     outline: Option<OutlineServer>,
     ranges: ranges::Waiting,
+    /// The positions to load once the queued inputs are applied. They share their transactions.
+    loads: Vec<PositionKey>,
     poll_failovers: Failovers,
     socket_failovers: Failovers,
     is_catalogued: bool,
@@ -395,6 +201,7 @@ impl<S: Store + HistoryStore + 'static, H: Holder + 'static> Driver<S, H> {
             presence: None,
             outline: None,
             ranges: ranges::Waiting::default(),
+            loads: Vec::new(),
             poll_failovers: Failovers::default(),
             socket_failovers: Failovers::default(),
             is_catalogued: true,
@@ -440,6 +247,7 @@ impl<S: Store + HistoryStore + 'static, H: Holder + 'static> Driver<S, H> {
         spawn_local(clock_watch::watch(self.commands.clone()));
         loop {
             self.drain(&mut engine, observe);
+            self.load(&engine);
             let Some(input) = self.next_input(&engine).await else {
                 engine.handle_time(now_ms());
                 continue;
@@ -527,11 +335,8 @@ impl<S: Store + HistoryStore + 'static, H: Holder + 'static> Driver<S, H> {
                 time.into_iter().for_each(|time| engine.handle_time_reading(time, now));
                 engine.handle_chain_read(view.as_ref(), answer.as_deref().map_err(|error| *error), now);
             }
-            Input::Loaded { key, answer: Ok((opened, receipts)) } => {
-                engine.note_receipts(key, &receipts);
-                engine.handle_loaded(key, opened, now);
-            }
-            Input::Loaded { key, answer: Err(error) } => engine.handle_load_failed(key, &error, now),
+            Input::Loaded(loaded) => engine.handle_loaded(loaded, now),
+            Input::AllowLeap(key, is_allowed) => engine.allow_leap(key, is_allowed),
             Input::Committed(Ok(committed)) => engine.handle_committed(committed, now),
             Input::Committed(Err(error)) => engine.handle_store_error(&error, now),
             Input::Outbox(Ok((cursor, entries))) => engine.handle_outbox_page(cursor, entries, now),
@@ -651,14 +456,7 @@ impl<S: Store + HistoryStore + 'static, H: Holder + 'static> Driver<S, H> {
                     });
                 }
                 Output::ReadRange { asker, request } => self.read_range(engine, (asker, request)),
-                Output::Load { key } => {
-                    let loading = remuda_client::load_position(Rc::clone(&self.store), engine, key, self.is_catalogued);
-                    let store = Rc::clone(&self.store);
-                    self.beside(async move {
-                        let answer = try_join(loading, stored_receipts(&*store, key)).await;
-                        Input::Loaded { key, answer }
-                    });
-                }
+                Output::Load { key } => self.loads.push(key),
                 Output::Commit(admissions) => {
                     let store = Rc::clone(&self.store);
                     self.beside(async move { Input::Committed(commit_all(&*store, admissions).await) });
@@ -682,7 +480,21 @@ impl<S: Store + HistoryStore + 'static, H: Holder + 'static> Driver<S, H> {
         }
     }
 
+    fn load(&mut self, engine: &Engine) {
+        if !self.loads.is_empty() {
+            let loading =
+                remuda_client::load_positions(Rc::clone(&self.store), engine, &self.loads, self.is_catalogued);
+            self.loads.clear();
+            self.beside(async move { Input::Loaded(loading.await) });
+        }
+    }
+
     fn beside(&self, task: impl Future<Output = Input> + 'static) {
+        self.spawn(Box::pin(task));
+    }
+
+    /// One instance of this code serves all kinds of tasks.
+    fn spawn(&self, task: LocalBoxFuture<'static, Input>) {
         let sender = self.commands.0.clone();
         spawn_local(async move {
             let input = task.await;

@@ -3,14 +3,14 @@
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 
-use remuda_position::history::{Coverage, HistoryStore, HistoryTransaction, RecentRows};
+use remuda_position::history::{Answer, Coverage, HistoryStore, HistoryTransaction, Recent};
 use remuda_position::memory::MemoryStore;
 use remuda_position::outbox::cursor::Cursor;
 use remuda_position::outbox::rows::{self, Address};
 use remuda_position::outbox::{AppendOrder, Enqueued, OutboxEntry, OutboxKey, OutboxWrite};
 use remuda_position::{Fence, PositionKey, RowBytes, Store, StoreError, StoredItem, StoredPosition, Write};
 use remuda_wire::request::AppendRequest;
-use remuda_wire::Bytes32;
+use remuda_wire::{Bytes32, Canonical};
 
 use crate::database::IdbOutboxes;
 use crate::IdbStore;
@@ -20,7 +20,7 @@ pub struct AnyStore {
     kind: Kind<IdbStore, MemoryStore>,
     is_full: Cell<bool>,
     /// Present while this is the stream's one writer.
-    recent: RefCell<Option<RecentRows>>,
+    recent: RefCell<Option<Recent>>,
 }
 
 enum Kind<I, M> {
@@ -69,9 +69,9 @@ impl AnyStore {
         }
     }
 
-    /// Starts or stops keeping the latest rows in memory. Stop before another tab may write.
+    /// Starts or stops keeping the positions and the latest rows in memory. Stop before another tab may write.
     pub fn keep_recent(&self, keeps: bool) {
-        self.recent.replace((keeps && matches!(self.kind, Kind::Idb(_))).then(RecentRows::default));
+        self.recent.replace((keeps && matches!(self.kind, Kind::Idb(_))).then(Recent::default));
     }
 
     /// Drops the rows in memory. Call it after another tab has deleted items.
@@ -79,10 +79,19 @@ impl AnyStore {
         self.keep_recent(self.recent.take().is_some());
     }
 
-    /// As [`RecentRows::read`].
+    /// As [`Recent::read`].
     pub fn read_recent(&self, key: PositionKey, after: u64, max_bytes: usize) -> Option<Vec<(u64, StoredItem)>> {
+        self.look_up(|recent| recent.read(key, after, max_bytes))
+    }
+
+    fn look_up<T>(&self, find: impl FnOnce(&Recent) -> Option<T>) -> Option<T> {
         let is_open = matches!(&self.kind, Kind::Idb(store) if !store.is_evicted());
-        self.recent.borrow().as_ref().filter(|_| is_open)?.read(key, after, max_bytes)
+        self.recent.borrow().as_ref().filter(|_| is_open).and_then(find)
+    }
+
+    /// The position or its rows change outside a commit.
+    fn forget(&self, key: PositionKey) {
+        self.recent.borrow_mut().iter_mut().for_each(|recent| recent.forget(key));
     }
 
     /// Where this user's outbox of a stream lies.
@@ -135,7 +144,10 @@ impl Store for AnyStore {
     }
 
     async fn load(&self, key: PositionKey) -> Result<Option<StoredPosition>, StoreError> {
-        of_either!(self, store => store.load(key).await)
+        match self.look_up(|recent| recent.position(key).cloned()) {
+            Some(position) => Ok(position),
+            None => of_either!(self, store => store.load(key).await),
+        }
     }
 
     async fn apply_all(&self, writes: &[Write<'_>]) -> Result<(), StoreError> {
@@ -144,7 +156,10 @@ impl Store for AnyStore {
             // Another writer may have moved a position, or an order has changed rows.
             self.forget_recent();
         } else if let Some(recent) = self.recent.borrow_mut().as_mut() {
-            writes.iter().for_each(|(write, _)| recent.add(write.key, &write.rows));
+            for (write, _) in writes {
+                recent.add_rows(write.key, &write.rows);
+                recent.set_position(write.key, StoredPosition::from_bytes(&write.position).ok());
+            }
         }
         self.wrote(outcome)
     }
@@ -239,36 +254,54 @@ impl HistoryStore for AnyStore {
 }
 
 impl HistoryTransaction for AnyHistory<'_> {
-    async fn catalog(&self) -> Result<Vec<Coverage>, StoreError> {
-        of_either!(self, inner => inner.catalog().await)
+    fn catalog(&self) -> Answer<'_, Vec<Coverage>> {
+        of_either!(self, inner => inner.catalog())
     }
 
     fn put_coverage(&self, coverage: &Coverage) -> Result<(), StoreError> {
         of_either!(self, inner => inner.put_coverage(coverage))
     }
 
-    async fn position(&self, key: PositionKey) -> Result<Option<StoredPosition>, StoreError> {
-        of_either!(self, inner => inner.position(key).await)
+    fn position(&self, key: PositionKey) -> Answer<'_, Option<StoredPosition>> {
+        of_either!(self, inner => inner.position(key))
+    }
+
+    /// Subscriptions open with this call, and their readers ask for the same positions next.
+    fn positions<'a>(&'a self, keys: &'a [PositionKey]) -> Answer<'a, Vec<Option<StoredPosition>>> {
+        Box::pin(async move {
+            let positions = of_either!(self, inner => inner.positions(keys).await)?;
+            if let Some(recent) = self.store.recent.borrow_mut().as_mut() {
+                keys.iter().zip(&positions).for_each(|(key, position)| recent.set_position(*key, position.clone()));
+            }
+            Ok(positions)
+        })
+    }
+
+    fn first_rows<'a>(&'a self, keys: &'a [PositionKey]) -> Answer<'a, Vec<Option<Vec<u8>>>> {
+        of_either!(self, inner => inner.first_rows(keys))
     }
 
     fn put_position(&self, key: PositionKey, position: &[u8]) -> Result<(), StoreError> {
+        self.store.forget(key);
         of_either!(self, inner => inner.put_position(key, position))
     }
 
     fn delete_position(&self, key: PositionKey) -> Result<(), StoreError> {
+        self.store.forget(key);
         of_either!(self, inner => inner.delete_position(key))
     }
 
-    async fn rows(&self, key: PositionKey, after_item: u64, max_bytes: usize) -> Result<Vec<Vec<u8>>, StoreError> {
-        of_either!(self, inner => inner.rows(key, after_item, max_bytes).await)
+    fn rows(&self, key: PositionKey, after_item: u64, max_bytes: usize) -> Answer<'_, Vec<Vec<u8>>> {
+        of_either!(self, inner => inner.rows(key, after_item, max_bytes))
     }
 
     fn put_row(&self, key: PositionKey, row: &RowBytes) -> Result<(), StoreError> {
+        self.store.forget(key);
         of_either!(self, inner => inner.put_row(key, row))
     }
 
     fn delete_rows(&self, key: PositionKey, through: u64) -> Result<(), StoreError> {
-        self.store.forget_recent();
+        self.store.forget(key);
         of_either!(self, inner => inner.delete_rows(key, through))
     }
 

@@ -3,7 +3,7 @@
  * original, so the reader passes the copies of the records that it has handled. The owner's signed map stands in for
  * records that it no longer stores. A provider's claim never makes it skip a record.
  */
-import { evidenceOf, isAppended, isPlaced, placeOf } from "../cbqs/placed.js";
+import { evidenceOf, isAppended, isHole, isPlaced, placeOf } from "../cbqs/placed.js";
 import type { Place } from "../cbqs/snapshots.js";
 import type { Boundary, GapItem, Item, LostRecord } from "../cbqs/types.js";
 import { type PlaceKey, placeKey } from "../common/place.js";
@@ -148,6 +148,10 @@ export class Search {
       return this.#finish();
     for (let page = await this.items.after(this.after); page.length > 0; page = await this.items.after(this.after)) {
       for (const item of page) {
+        if (isHole(item)) {
+          await this.items.fill(item.hole);
+          break;
+        }
         if (isPlaced(item)) this.#horizon ??= placeOf(item);
         const isHandled = this.#isHandled(item);
         this.after = isHandled ? item.item : item.item - 1n;

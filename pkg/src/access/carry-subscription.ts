@@ -5,10 +5,11 @@ import type { Remuda } from "../cbqs/remuda.js";
 import { replay } from "../cbqs/store/replay.js";
 import type { Item } from "../cbqs/types.js";
 import { RemudaError } from "../common/error.js";
+import { hasCode } from "../common/failure.js";
 import type { PlaceKey } from "../common/place.js";
 import { countEarlier, type Position, placeFields, readPosition, Search, type Start } from "./carry-position.js";
 import type { Moves } from "./place-map.js";
-import { type Spec, StoredItems } from "./stored-items.js";
+import { type Spec, type StoredCalls, StoredItems } from "./stored-items.js";
 
 /** An earlier stream of this device, whose redirection the owner has signed. */
 export interface Former {
@@ -142,11 +143,19 @@ export class CarriedSubscription {
       const { count, isWhole } = (await this.#load()).earlier ?? ANEW.earlier;
       found = position ? new Search(this.items, position, -count, isWhole) : ANEW.start;
     }
-    if (found instanceof Search) found = (await found.advance(this.#status()?.caughtUp === true)) ?? found;
+    if (found instanceof Search) found = (await this.#advance(found)) ?? found;
     this.#searches.set(after, found);
     if (found instanceof Search) return null;
     if (after === 0n) await this.#save({ start: found });
     return found;
+  }
+
+  /** The search may need records from the provider. It waits through an outage. */
+  #advance(search: Search): Promise<Start | null> {
+    return search.advance(this.#status()?.caughtUp === true).catch((thrown: unknown) => {
+      if (!hasCode(RemudaError.from(thrown), ["client/no-session", "client/range-read"])) throw thrown;
+      return null;
+    });
   }
 
   #status() {
@@ -210,7 +219,7 @@ export class CarriedSubscription {
     const lanes = spec.lanes === "all" ? "all" : await Promise.all(spec.lanes.map((it) => former.laneOf(old, it)));
     if (lanes !== "all" && lanes.includes(undefined)) return null;
     const oldSpec = { ...spec, lanes } as Spec;
-    const port: Port<"key" | "boundary" | "read" | "earlierKey" | "loadEarlier"> = old.port;
+    const port: Port<"key" | "boundary" | StoredCalls> = old.port;
     const key = await port.call("key", [oldSpec]);
     const boundary = await port.call("boundary", [key]);
     const { earlier, start } = (await old.session.table("items").get<Row>(key)) ?? {};

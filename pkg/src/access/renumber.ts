@@ -6,27 +6,26 @@
 import type { ClientEvent } from "../cbqs/events.js";
 import type { StreamMethods } from "../cbqs/methods.js";
 import type { AnySpec } from "../cbqs/options.js";
-import { unpack } from "../cbqs/page.js";
+import { type Preceding, unpack } from "../cbqs/page.js";
 import type { LayerPort, Port } from "../cbqs/port.js";
 import type { Remuda } from "../cbqs/remuda.js";
-import type { SubscriptionStatus } from "../cbqs/types.js";
+import type { Item, SubscriptionStatus } from "../cbqs/types.js";
 import { toU64 } from "../common/arguments.js";
 import type { Layer } from "../runtime/supervisor.js";
 import { CarriedSubscription, type Former, generationOf } from "./carry-subscription.js";
-import { StoredItems } from "./stored-items.js";
+import { type StoredCalls, StoredItems } from "./stored-items.js";
 
 type Call = Port<
   | "subscribe"
   | "key"
   | "lane"
-  | "earlierKey"
   | "boundary"
   | "draftSnapshots"
   | "hydrate"
   | "remove"
   | "prune"
-  | "read"
-  | "loadEarlier"
+  | "isPruned"
+  | StoredCalls
 >["call"];
 
 type Overrides = {
@@ -55,8 +54,6 @@ export class Renumbering implements Layer {
   readonly #call: Call;
   readonly #deliver: (event: ClientEvent) => void;
   readonly #subscriptions = new Map<string, CarriedSubscription>();
-  /** The key of each subscription, by the key of its earlier records. */
-  readonly #owners = new Map<string, string>();
   /** The subscriptions whose iterators wait for their position. */
   readonly #waiting = new Set<string>();
   /** The names that the application has turned into ids. */
@@ -105,11 +102,6 @@ export class Renumbering implements Layer {
       this.#names.set(id, name);
       return id;
     },
-    earlierKey: async (key) => {
-      const earlier = await this.#call("earlierKey", [key]);
-      this.#owners.set(earlier, key);
-      return earlier;
-    },
     boundary: async (key) => this.#raised(await this.#call("boundary", [key])),
     draftSnapshots: (key, lastItem, parts) => this.#call("draftSnapshots", [key, this.#lowered(lastItem), parts]),
     hydrate: async (spec, generation) => {
@@ -131,16 +123,22 @@ export class Renumbering implements Layer {
         await this.#subscriptions.get(key)?.pruned(given - this.base);
       return count;
     },
+    isPruned: (key, after) => this.#call("isPruned", [key, this.#lowered(after)]),
     read: (...args) => this.#read(...args),
+    readBefore: (...args) => this.#readBefore(...args),
   };
 
-  /** Only paging backwards passes `maxItems`. */
+  /** The earlier records that iterators give are numbered like the subscription's own. Those before them start at 0. */
+  async #readBefore(key: string, before: bigint, count: number): Promise<Preceding> {
+    const carried = (await this.#subscriptions.get(key)?.earlierCount()) ?? 0n;
+    const stored = before > this.base - carried ? before - this.base : (before > 0n ? 1n : before) - carried;
+    const { page, lack } = await this.#call("readBefore", [key, stored, count]);
+    const raise = (item: Item): Item => ({ ...item, item: item.item + (item.item > -carried ? this.base : carried) });
+    return { page: unpack(page).map(raise), lack };
+  }
+
+  /** Only the check of a record's number passes `maxItems`. */
   async #read(key: string, after: bigint, maxBytes: number, maxItems?: number) {
-    const owner = this.#subscriptions.get(this.#owners.get(key) ?? "");
-    if (owner) {
-      const count = await owner.earlierCount();
-      return shifted(unpack(await this.#call("read", [key, after + count, maxBytes, maxItems])), -count);
-    }
     const subscription = this.#subscriptions.get(key);
     // A copy has the dead letters in another order, so their reader starts anew.
     if (!subscription)

@@ -4,12 +4,12 @@ import { unpack } from "../cbqs/page.js";
 import type { HistoryOptions } from "../cbqs/pager.js";
 import type { Port } from "../cbqs/port.js";
 import type { Item, SubscriptionSpec } from "../cbqs/types.js";
-import { RemudaError } from "../common/error.js";
 import type { PlaceKey } from "../common/place.js";
 import { PAGE_BYTES } from "../runtime/items.js";
 
 export type Spec = SubscriptionSpec & HistoryOptions;
-type Call = Port<"read" | "earlierKey" | "loadEarlier">["call"];
+export type StoredCalls = "read" | "readBefore" | "loadEarlier" | "fillHole";
+type Call = Port<StoredCalls>["call"];
 
 const EARLIER_PAGE = 128n;
 
@@ -45,20 +45,19 @@ export class StoredItems {
 
   /** The records before the number `before`, which is at most 1. Newest first, and fewer only at the end of the history. */
   async before(before: bigint, count = EARLIER_PAGE): Promise<Item[]> {
-    const key = await this.call("earlierKey", [this.key]);
     const found: Item[] = [];
     for (let left = Number(count); left > 0; left = Number(count) - found.length) {
-      const after = 1n - before + BigInt(found.length);
-      const page = unpack(await this.call("read", [key, after, PAGE_BYTES, left]).catch(skipGone));
-      found.push(...page.map((item) => ({ ...item, item: 1n - item.item })));
-      if (page.length === 0 && !(this.isOnline && (await this.call("loadEarlier", [this.spec, left])))) break;
+      const { page } = await this.call("readBefore", [this.key, found.at(-1)?.item ?? before, left]);
+      found.push(...unpack(page).reverse().slice(0, left));
+      // Pruning deletes all earlier records. They are fetched again under the same numbers.
+      if (page.length > 0) continue;
+      if (!(this.isOnline && (await this.call("loadEarlier", [this.spec, left])))) break;
     }
     return found;
   }
-}
 
-/** Pruning deletes all earlier records. They are fetched again under the same numbers. */
-function skipGone(thrown: unknown): Item[] {
-  if (RemudaError.from(thrown).code !== "client/items-gone") throw thrown;
-  return [];
+  /** Stores more of the records that a list has left out. */
+  fill(hole: bigint): Promise<void> {
+    return this.call("fillHole", [this.spec, hole, Number(EARLIER_PAGE)]);
+  }
 }

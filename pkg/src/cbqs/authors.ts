@@ -58,11 +58,19 @@ export class AuthorChecks {
       this.context.callPage<T>("certificates", method, argument).catch((thrown: unknown) => {
         throw WorkerError.from(thrown).toFailure() satisfies Failure;
       });
+    /** The readers of one turn share a request. Each gets an answer from after its own call. */
+    let nextAnswer: Promise<AuthorsAnswer> | undefined;
+    const askSoon = async (): Promise<AuthorsAnswer> => {
+      await Promise.resolve();
+      nextAnswer = undefined;
+      const current = await ask<AuthorsAnswer & { offsetMs: number }>("current");
+      this.#offsetMs = current.offsetMs;
+      return current;
+    };
     const endpoint: CertificateEndpoint = {
-      current: async () => {
-        const current = await ask<AuthorsAnswer & { offsetMs: number }>("current");
-        this.#offsetMs = current.offsetMs;
-        return current;
+      current: () => {
+        nextAnswer ??= askSoon();
+        return nextAnswer;
       },
       ask: (ids) => ask("ask", ids),
       load: (ids) => ask("load", ids),

@@ -61,6 +61,7 @@ export function watchCatchUp(
 
   return {
     read,
+    isPruned: async (key, after) => (await source.isPruned?.(key, after)) !== false,
     acquire: () => source.acquire(),
     release: (key) => source.release(key),
     failure: (key) => source.failure(key),

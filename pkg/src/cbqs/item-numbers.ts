@@ -29,6 +29,7 @@ export function guardNumbers(source: ItemSource, worker: Worker): ItemSource {
 
   return {
     read,
+    isPruned: async (key, after) => (await source.isPruned?.(key, after)) !== false,
     acquire: () => source.acquire(),
     release: (key) => source.release(key),
     watch: (key, changed) => source.watch(key, changed),

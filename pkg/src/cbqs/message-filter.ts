@@ -5,14 +5,15 @@ import { isPlaced, placeOf } from "./placed.js";
 import type { Lineage } from "./position.js";
 import type { Item } from "./types.js";
 
-/** How many messages are remembered. */
+/** At least this many messages are remembered, and at most twice as many. */
 const REMEMBERED = 20_000;
 
 const identityOf = ({ record, author }: Message<unknown>): string => `${keyOf(record)} ${author ?? ""}`;
 
 export class MessageFilter<T> {
-  /** The item that stands for each message, oldest first. A reader that pages backwards meets a copy before its original. */
-  readonly #given = new Map<string, bigint>();
+  /** The item that stands for each recent message. A reader that pages backwards meets a copy before its original. */
+  #given = new Map<string, bigint>();
+  #givenEarlier = new Map<string, bigint>();
   /** The records that the reader got as erased items. Their orders come later, and are no news. */
   readonly #erased = new Set<PlaceKey>();
 
@@ -32,9 +33,12 @@ export class MessageFilter<T> {
       return [];
     }
     const identity = identityOf(decoded);
-    if ((this.#given.get(identity) ?? item.item) !== item.item) return [];
+    if ((this.#given.get(identity) ?? this.#givenEarlier.get(identity) ?? item.item) !== item.item) return [];
     this.#given.set(identity, item.item);
-    if (this.#given.size > REMEMBERED) this.#given.delete(this.#given.keys().next().value as string);
+    if (this.#given.size > REMEMBERED) {
+      this.#givenEarlier = this.#given;
+      this.#given = new Map();
+    }
     return [decoded];
   };
 

@@ -1,7 +1,7 @@
 /** A read with `from: { last }` and `through: "now"`. Its result must not depend on what this device has read before. */
 import { abortable } from "../common/abort.js";
-import { patiently } from "./message-range.js";
-import { isPlaced } from "./placed.js";
+import { patiently } from "./patiently.js";
+import { isHole, isPlaced } from "./placed.js";
 import type { Remuda } from "./remuda.js";
 import type { Subscription } from "./subscription.js";
 import type { Item } from "./types.js";
@@ -22,6 +22,7 @@ export function prepareLatest(
   const load = async (signal: AbortSignal): Promise<Item[]> => {
     const isRecord: boolean[] = [];
     for await (const item of catchUp(signal)) {
+      if (isHole(item)) isRecord.length = 0;
       if (isPlaced(item) && !("isRepeat" in item)) isRecord.push("record" in item);
     }
     const items: Item[] = [];

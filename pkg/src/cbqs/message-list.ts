@@ -2,12 +2,12 @@
 import type { Abortable } from "../common/abort.js";
 import { RemudaError } from "../common/error.js";
 import { hasCode } from "../common/failure.js";
-import { later, type PlaceKey } from "../common/place.js";
+import type { PlaceKey } from "../common/place.js";
 import type { ErasureOrderItem } from "./erasure-types.js";
 import { isHidden, type Message, positionOfRecord, type Skipped } from "./message.js";
 import { isUnchecked } from "./message-items.js";
 import { OwnMessages, type OwnRow } from "./own-messages.js";
-import { afterOrder, isErasedBy, isPlaced, placeOf } from "./placed.js";
+import { afterOrder, isErasedBy, isHole, isPlaced, placeOf } from "./placed.js";
 import { isThrough, recordPosition } from "./position.js";
 import type { Remuda } from "./remuda.js";
 import type { Item, OutboxEntry } from "./types.js";
@@ -57,6 +57,8 @@ export class MessageList<T> {
   hasEarlier = true;
   /** Whether `trim` has dropped messages. */
   #isTrimmed = false;
+  /** Whether it has left out missed messages, and has dropped those before them. */
+  #hasLeapt = false;
   /** Whether a record has taken a place among the latest ones without being a message. */
   #hasPassedOver = false;
   #hasUnchecked = false;
@@ -69,6 +71,8 @@ export class MessageList<T> {
   #hidden: Item | undefined;
   /** The position of the oldest message in the list that this one replaces, or the mark of its start. */
   #formerStart: string | undefined;
+  /** The messages of the list that this one replaces. They show until this one has read them again. */
+  #formerMessages: Message<T>[] = [];
   /** Where the list began, and in which worker. A reader without a message cannot notice a new database. */
   #emptyStart: { mark: string; generation: number } | undefined;
   #hasRead = false;
@@ -88,7 +92,7 @@ export class MessageList<T> {
     this.#source = plan.open({
       onCaughtUp: () => this.#fill(),
       // A list that has dropped its first messages would get a hole.
-      onEarlier: (earlier) => this.#isTrimmed || this.#prepend(earlier),
+      onEarlier: (earlier) => this.#isTrimmed || this.#hasLeapt || this.#prepend(earlier),
       onItem: (item) => this.#pass(item),
       onSkip: (skipped) => this.#skip(skipped),
     });
@@ -98,15 +102,22 @@ export class MessageList<T> {
     return this.#unsent.unreadable;
   }
 
+  /** The messages that the user sees. */
+  get shown(): readonly Message<T>[] {
+    if (this.isCaughtUp || this.messages.length >= this.#formerMessages.length) this.#formerMessages = [];
+    return this.#formerMessages.length > 0 ? this.#formerMessages : this.messages;
+  }
+
   /** The messages, and then the user's others. It is empty once the user was signed out, or has turned out to be another. */
   entries(): ListedMessage<T>[] {
     if (this.remuda.hasLostUser) {
       this.messages = [];
+      this.#formerMessages = [];
       this.#setSkipped([]);
       return [];
     }
     this.#markNewest();
-    return this.#unsent.after(this.messages, this.#passed);
+    return this.#unsent.after(this.shown, this.#passed);
   }
 
   /**
@@ -133,6 +144,7 @@ export class MessageList<T> {
     const list = new MessageList(this.remuda, this.plan, this.changed, this.skipped);
     const oldest = this.plan.startsLate ? this.messages[0] : undefined;
     list.#formerStart = this.#formerStart ?? (oldest ? recordPosition(oldest.position) : this.#emptyStart?.mark);
+    list.#formerMessages = [...this.shown];
     return list;
   }
 
@@ -226,17 +238,30 @@ export class MessageList<T> {
   }
 
   #pass(item: Item): void {
+    if (isHole(item)) this.#leap(item.item + 1n);
     this.#hasPassedOver ||= isHidden(item);
     if (isUnchecked(item)) {
       this.#hasUnchecked = true;
       // The client may have connected since the read.
       setTimeout(() => this.#recheck().catch(this.#fail));
     }
-    if (!isPlaced(item) || placeOf(item) <= this.#passed) return;
-    this.#passed = later(this.#passed, placeOf(item));
+    const place = isPlaced(item) ? placeOf(item) : "";
+    if (place <= this.#passed) return;
+    this.#passed = place;
     this.#markNewest();
     this.#hidden = isHidden(item) ? item : undefined;
     if (this.#hidden) this.changed();
+  }
+
+  /** Starts again with the latest messages, as on a new device. `loadEarlier` loads the missed ones. */
+  #leap(first: bigint): void {
+    this.messages = [];
+    this.#setSkipped([]);
+    this.#source.rewind(first);
+    this.#hasLeapt = true;
+    this.#hasPassedOver = true;
+    this.#isTrimmed = false;
+    this.hasEarlier = true;
   }
 
   /** A message's position covers the hidden records after it, also those that come later. */

@@ -3,10 +3,10 @@
  * The reader therefore starts at the lane's end, and pages backwards until it meets the position.
  * A range that ends before the stored records is read by itself.
  */
-import { Backoff } from "../common/backoff.js";
 import { RemudaError } from "../common/error.js";
 import { readStretch } from "./message-stretch.js";
 import type { HistoryOptions } from "./pager.js";
+import { patiently } from "./patiently.js";
 import { isAppended, placeOf } from "./placed.js";
 import { isThrough, type Lineage, POSITION, positionOf, recordPosition } from "./position.js";
 import type { Remuda } from "./remuda.js";
@@ -127,17 +127,4 @@ async function findUnread(
     page = await patiently(remuda, () => subscription.loadEarlier(count, { before, signal }), signal);
   }
   return null;
-}
-
-/** Loads earlier records. Like an iterator, it waits through an outage. */
-export async function patiently<T>(remuda: Remuda, load: () => Promise<T>, signal: AbortSignal): Promise<T> {
-  const backoff = new Backoff({ firstMs: 1_000, longestMs: 2_000 }, remuda);
-  for (; ; await backoff.wait({ signal })) {
-    try {
-      return await load();
-    } catch (thrown) {
-      if (remuda.ended || (thrown as RemudaError | null)?.remedy !== "retry") throw thrown;
-      remuda.report(thrown);
-    }
-  }
 }

@@ -12,6 +12,7 @@ import { prepareLatest } from "./message-latest.js";
 import type { ListListener, ListPlan, ListSource } from "./message-list.js";
 import { NEAR_END, type Reader, readRange, toRange } from "./message-range.js";
 import type { HistoryOptions } from "./pager.js";
+import { isHole } from "./placed.js";
 import { POSITION } from "./position.js";
 import { markAt, presentEnd, untilPassed } from "./range-end.js";
 import type { Remuda, SubscribeOptions } from "./remuda.js";
@@ -102,7 +103,11 @@ function openReader<T>(
   const afterItem = range.after ? 0 : ((after ?? 0) as bigint);
   const spec = { ...rest, lanes: [remuda.checkLane(lane)], after: afterItem, onGap };
   const start = range.after ? NEAR_END : (from ?? "start");
-  const subscription = remuda.subscribe({ ...spec, from: start });
+  const wantsLatest = typeof from === "object" && from !== null && !after;
+  // A hole hides the erasure orders in it. Only an owner's facts announce them otherwise.
+  const leaping = wantsLatest && remuda.session.facts ? { mayLeap: true as const } : {};
+  const isLatest = through === "now" && wantsLatest;
+  const subscription = remuda.subscribe({ ...spec, from: start, ...(listener && !through && leaping) });
   const filter = new MessageFilter(remuda.session, parse, (skipped) => {
     listener?.onSkip(skipped);
     if (onSkip) onSkip(skipped);
@@ -110,7 +115,7 @@ function openReader<T>(
   });
   const toMessages = (item: Item): Message<T>[] => {
     listener?.onItem(item);
-    return filter.take(item);
+    return isHole(item) ? [] : filter.take(item);
   };
   const itemsOf = (source: Subscription, signal: AbortSignal): ItemIterator => {
     if (through === "now") {
@@ -131,8 +136,7 @@ function openReader<T>(
   // A list shows an unchecked message, and judges it again later. An iterator gives each message once.
   const reading = { itemsOf, waitsForAuthors: !listener };
   const catchUp = (signal: AbortSignal): AsyncIterable<Item> =>
-    readItems(remuda, remuda.subscribe({ ...spec, from: start }), reading, signal);
-  const isLatest = through === "now" && typeof from === "object" && from !== null && !afterItem;
+    readItems(remuda, remuda.subscribe({ ...spec, from: start, ...leaping }), reading, signal);
   const prepare = isLatest ? prepareLatest(remuda, subscription, from.last, catchUp) : undefined;
   return {
     subscription,
@@ -214,10 +218,13 @@ function pageBackwards<T>(
     try {
       for (let isFull = true; isFull && (found.length === 0 || found.length < count); ) {
         const missing = found.length > 0 ? count - found.length : count;
+        const asked = before;
         const items = await subscription.loadEarlier(missing, {
           ...(signal && { signal }),
           ...(before !== undefined && { before }),
         });
+        // The list has got another start meanwhile.
+        if (asked !== before) continue;
         if (before !== undefined) before = items[0]?.item ?? before;
         found.unshift(...items.flatMap(toMessages));
         isFull = items.length >= missing;

@@ -12,7 +12,7 @@ import type { GroupMutation, GroupName, Redriven } from "./group-types.js";
 import type { AnySpec } from "./options.js";
 import type { OwnChange } from "./own-messages.js";
 import { askOwner } from "./owner-answer.js";
-import type { PackedPage } from "./page.js";
+import type { PackedPage, Preceding } from "./page.js";
 import type { StreamService } from "./service.js";
 import type { SharedAnswer } from "./shared-answer.js";
 import type { ExpectedGeneration, Hydrated, Place } from "./snapshots.js";
@@ -21,6 +21,11 @@ import type { HistoryPage, Judgement, LaneCoverage, OpenedSnapshot, OutlinePart,
 import type { AppendRecord, DataKey, KeyBatch, LaneMutation } from "./types.js";
 
 const wait = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
+
+function lacksKey(found: PackedPage | Preceding): boolean {
+  const page = "page" in found ? found.page : found;
+  return page.some((item) => "sealed" in item && item.sealed === "encryption/no-key");
+}
 
 export function streamMethods(service: StreamService) {
   const { client, context, authors, subscriptions, appends, held, dataKeys, keyWait, names } = service;
@@ -38,16 +43,25 @@ export function streamMethods(service: StreamService) {
     if (!context.isLeader) await Promise.allSettled([context.callLeader("pruned")]);
   };
   /** Reads again with each key that arrives shortly after the start. */
-  const withKeys = async (read: () => ReturnType<typeof client.read>): Promise<PackedPage> => {
+  const withKeys = async <T extends PackedPage | Preceding>(read: () => Promise<T>): Promise<T> => {
     await dataKeys.received;
-    let items = await read();
+    let found = await read();
     let seen = -1;
-    while (performance.now() < service.keyDueMs && items.some((item) => item.sealed === "encryption/no-key")) {
+    while (performance.now() < service.keyDueMs && lacksKey(found)) {
       seen = await keyWait.keyChange(seen, service.keyDueMs - performance.now());
-      items = await read();
+      found = await read();
     }
-    return items;
+    return found;
   };
+  /** The first records may have expired since the owner's last answer. */
+  const withFreshFloor = <T>(load: () => Promise<T>): Promise<T> =>
+    load()
+      .catch(refuse)
+      .catch(async (thrown: unknown) => {
+        if (WorkerError.from(thrown).code !== "client/unexplained-gap") throw thrown;
+        service.useGrant(await askOwner(client, context));
+        return load().catch(refuse);
+      });
   const snapshots = snapshotMethods(client, service.storeAccess, { keep, refuse });
   return {
     idempotent: {
@@ -58,7 +72,7 @@ export function streamMethods(service: StreamService) {
         "laneId",
         "laneEvent",
         "denies",
-        "earlierKey",
+        "isPruned",
         "usage",
         "verifySignature",
         "redirectionSigner",
@@ -97,6 +111,8 @@ export function streamMethods(service: StreamService) {
           throw WorkerError.client("client/items-gone", `the last item is ${lastItem}, not ${after}`);
         return items;
       },
+      readBefore: (key: string, before: bigint, count: number): Promise<Preceding> =>
+        withKeys(() => client.readBefore(key, before, count)),
       async readStretch(spec: AnySpec, after: PlaceKey, through: PlaceKey): Promise<PackedPage> {
         const records = await context.callLeader<Uint8Array | undefined>("verifyStretch", spec, after, through);
         return records ? withKeys(() => client.openStretch(records)) : [];
@@ -146,15 +162,10 @@ export function streamMethods(service: StreamService) {
       deleteGroup: (group: GroupName): Promise<GroupMutation> => subscriptions.deleteGroup(names.resolve(group)),
       redrive: (group: GroupName): Promise<Redriven> => client.redrive(names.resolve(group)),
       ...bind(subscriptions, "remove"),
-      async loadEarlier(spec: AnySpec, count: number): Promise<boolean> {
-        const load = (): Promise<boolean> => client.loadEarlier(names.resolve(spec), count).catch(refuse);
-        return load().catch(async (thrown: unknown) => {
-          if (WorkerError.from(thrown).code !== "client/unexplained-gap") throw thrown;
-          // The first records may have expired since the owner's last answer.
-          service.useGrant(await askOwner(client, context));
-          return load();
-        });
-      },
+      loadEarlier: (spec: AnySpec, count: number): Promise<boolean> =>
+        withFreshFloor(() => client.loadEarlier(names.resolve(spec), count)),
+      fillHole: (spec: AnySpec, hole: bigint, count: number): Promise<void> =>
+        withFreshFloor(() => client.fillHole(names.resolve(spec), hole, count)),
       verifyStretch: (spec: AnySpec, after: PlaceKey, through: PlaceKey): Promise<Uint8Array | undefined> =>
         client.verifyStretch(names.resolve(spec), after, through).catch(refuse),
       hydrate: (spec: AnySpec, generation: ExpectedGeneration): Promise<Hydrated> =>

@@ -30,7 +30,7 @@ export interface WorkerOptions extends ServiceOptions {
   certificate?: AuthorCertificate | undefined;
   /** Whether the client has had a worker before. It may then have missed a grant or a key. */
   isRestart?: boolean;
-  /** Whether the page listens to `batch`. */
+  /** Whether the page listens to `batch` or `signed`. */
   wantsBatches?: boolean;
   /** Whether the page has started before the endpoint had confirmed its user. */
   isUnconfirmed?: boolean;

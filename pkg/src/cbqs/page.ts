@@ -4,6 +4,14 @@ import type { Item } from "./types.js";
 /** Bytes hold records that take their other fields from an earlier item of the page. */
 export type PackedPage = (Item | Uint8Array)[];
 
+/** The stored items before one (`crate/wasm/client/src/earlier.rs`). */
+export interface Preceding<Page = PackedPage> {
+  /** Oldest first. The records from before the subscription's start have the numbers 0 and below. */
+  page: Page;
+  /** Why it has too few records: the provider may have earlier ones, their numbers are gone, or they lie in this hole. */
+  lack: "earlier" | "gone" | bigint | null;
+}
+
 const HEAD_BYTES = 140;
 const DIGITS = "0123456789abcdef";
 
@@ -21,7 +29,7 @@ export function unpack(page: PackedPage): Item[] {
       const model = items[view.getUint32(at + 132)] as Extract<Item, { kind: "record" | "standard-record" }>;
       const record = {
         ...model,
-        item: view.getBigUint64(at),
+        item: view.getBigInt64(at),
         sequence: view.getBigUint64(at + 8),
         createdAtMs: view.getBigUint64(at + 16),
         expiresAtMs: view.getBigUint64(at + 24),

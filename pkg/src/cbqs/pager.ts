@@ -3,9 +3,11 @@
 import { invalid } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
 import { limited } from "../common/scheduling.js";
-import { type ItemSource, PAGE_BYTES } from "../runtime/items.js";
+import type { ItemSource } from "../runtime/items.js";
 import { noteHidden } from "./message.js";
-import { isPlaced } from "./placed.js";
+import type { Preceding } from "./page.js";
+import { patiently } from "./patiently.js";
+import { isHole, isPlaced } from "./placed.js";
 import type { Port } from "./port.js";
 import type { Remuda } from "./remuda.js";
 import type { Failure, Item, SubscriptionSpec, SubscriptionStatus } from "./types.js";
@@ -33,18 +35,32 @@ export interface HistoryOptions {
    * Both throw `client/unexplained-gap` if the stream's retention still covers the records.
    */
   onGap?: "fail" | "accept";
+  /** @internal The reader wants only the latest records. Until it has caught up, it gets a hole in place of many missed ones. */
+  mayLeap?: true;
+}
+
+/** The stored items of a subscription, in both directions. */
+export interface HistorySource extends ItemSource {
+  readBefore(key: string, before: bigint, count: number): Promise<Preceding<Item[]>>;
 }
 
 const MAX_COUNT = 10_000;
+/** An iterator fills a hole by this many records at a time. */
+const FILLED_RECORDS = 2_048;
 
 /** A repeat takes no place among the latest records. */
 const countRecords = (items: Item[]): number => items.filter((item) => isPlaced(item) && !("isRepeat" in item)).length;
 
 export class Pager implements ItemSource {
-  readonly #port: Port<"acceptGap" | "boundary" | "earlierKey" | "loadEarlier">;
+  readonly #port: Port<"acceptGap" | "boundary" | "fillHole" | "isPruned" | "loadEarlier">;
   /** The item that iterators start after. With `from: { last }` it is unknown until those records are stored. */
   #start: bigint | undefined;
   #isNew: boolean | undefined;
+  /** The items after `#start`, while a read waits for the search that has found them. */
+  #latest: Item[] | undefined;
+  #waitingReads = 0;
+  #mayLeap: boolean;
+  #holders = 0;
   /** The oldest item that was given. */
   #oldest: bigint | undefined;
   /** A gap of a recovery has the number of the item before it. The first page before that gap includes that item. */
@@ -57,20 +73,33 @@ export class Pager implements ItemSource {
   constructor(
     private readonly client: Remuda,
     readonly spec: SubscriptionSpec & HistoryOptions,
-    private readonly items: ItemSource,
+    private readonly items: HistorySource,
     private readonly after: bigint | number,
     private readonly onGap: HistoryOptions["onGap"] = "fail",
   ) {
     if (onGap !== "fail" && onGap !== "accept") throw invalid("onGap", '"fail" or "accept"', onGap);
     this.#port = client.port;
+    this.#mayLeap = Boolean(spec.mayLeap);
   }
 
-  acquire(): Promise<string> {
-    return this.items.acquire();
+  async acquire(): Promise<string> {
+    const key = await this.items.acquire();
+    this.#holders += 1;
+    return key;
   }
 
   release(key: string): void {
+    this.#holders -= 1;
     this.items.release(key);
+  }
+
+  isPruned(key: string, after: bigint): Promise<boolean> {
+    return this.#port.call("isPruned", [key, after]);
+  }
+
+  /** The reader gets every later record, because the user may be looking at the earlier ones. */
+  stopLeaping(): void {
+    this.#mayLeap = false;
   }
 
   isClosed(): boolean {
@@ -95,14 +124,39 @@ export class Pager implements ItemSource {
   }
 
   async read(key: string, after: bigint, maxBytes: number): Promise<Item[]> {
-    const start = await this.#findStart(key);
+    this.#waitingReads += 1;
+    const start = await this.#findStart(key).finally(() => this.#waitingReads--);
+    const latest = this.#latest;
+    this.#latest = undefined;
     if (start === undefined) return [];
     const { from } = this.spec;
     const isFirstPage = typeof from === "object" && after === 0n;
     const gap = isFirstPage ? await this.client.session.gapBefore?.(key, start, from.last) : null;
-    if (!gap) return noteHidden(await this.items.read(key, after || start, maxBytes));
-    this.#gapItem = gap.item;
-    return [gap];
+    if (gap) {
+      this.#gapItem = gap.item;
+      return [gap];
+    }
+    return noteHidden(isFirstPage && latest?.length ? latest : await this.#readOn(key, after || start, maxBytes));
+  }
+
+  /** Only a reader that leaps gets a hole, as the first item of a page. Any other gets the records in it. */
+  async #readOn(key: string, after: bigint, maxBytes: number): Promise<Item[]> {
+    while (this.#holders > 0) {
+      const page = await this.items.read(key, after, maxBytes);
+      const holes = page.filter(isHole);
+      const hole = holes.at(this.#mayLeap ? -1 : 0);
+      if (!hole) return page;
+      if (this.#mayLeap) {
+        this.#shortfall = 0;
+        return page.slice(page.indexOf(hole));
+      }
+      if (hole !== page[0]) return page.slice(0, page.indexOf(hole));
+      await patiently(this.client, async () => {
+        await this.#until(key, undefined, () => this.client.status.connection === "open");
+        if (this.#holders > 0) await this.#port.call("fillHole", [this.spec, hole.hole, FILLED_RECORDS]);
+      });
+    }
+    return [];
   }
 
   async caughtUp(key: string, signal?: AbortSignal): Promise<boolean> {
@@ -117,6 +171,7 @@ export class Pager implements ItemSource {
   loadEarlier(key: string, count: number, before: bigint | undefined, signal?: AbortSignal): Promise<Item[]> {
     if (!Number.isInteger(count) || count < 1 || count > MAX_COUNT) throw invalid("count", "1 to 10,000", count);
     this.#shortfall = 0;
+    this.stopLeaping();
     return this.#loadPage(key, count, before, signal);
   }
 
@@ -144,8 +199,7 @@ export class Pager implements ItemSource {
       if ((await this.#findStart(key)) === undefined) await this.caughtUp(key, signal);
       const given = before !== undefined && before === this.#gapItem ? before + 1n : before;
       const from = given ?? this.#oldest ?? ((await this.#findStart(key)) ?? 0n) + 1n;
-      const found = await this.#storedBefore(key, from, count);
-      await this.#addEarlier(key, found, from, count, signal);
+      const found = await this.#before(key, from, count, signal);
       // A caller who has given up gets no items, so the next call must.
       signal?.throwIfAborted();
       if (found.length > 0) this.#gapItem = undefined;
@@ -180,68 +234,52 @@ export class Pager implements ItemSource {
       this.#isNew ??= !boundary;
       if (this.#isNew && !isComplete) return undefined;
       const end = (boundary?.lastItem ?? 0n) + 1n;
-      const stored = await this.#storedBefore(key, end, from.last);
+      const { page, lack } = await this.items.readBefore(key, end, from.last);
+      // An iterator cannot give the records from before the subscription's start.
+      const stored = page.filter(({ item }) => item > 0n);
+      const lacksNone = stored.length === 0 || (lack === null && stored.length === page.length);
       this.#start ??= (stored[0]?.item ?? end) - 1n;
-      this.#shortfall ??= stored.length > 0 ? from.last - countRecords(stored) : 0;
+      this.#shortfall ??= lacksNone ? 0 : from.last - countRecords(stored);
+      if (this.#waitingReads > 0) this.#latest = stored;
     }
     return this.#start;
   }
 
-  /** The subscription's own items before `before`, back to its `count`th record. */
-  async #storedBefore(key: string, before: bigint, count: number): Promise<Item[]> {
-    let found: Item[] = [];
-    for (let end = before - 1n; end > 0n && countRecords(found) < count; ) {
-      const after = end - BigInt(count - countRecords(found));
-      const part = await this.#between(key, after > 0n ? after : 0n, end);
-      found = part.concat(found);
-      end = (part[0]?.item ?? 1n) - 1n;
-    }
-    return found;
-  }
-
-  /** Adds records from before the first own item. They are stored newest first, and their number 1 is item 0. */
-  async #addEarlier(key: string, found: Item[], before: bigint, count: number, signal?: AbortSignal): Promise<void> {
+  /** The items before one, back to `count` records. The provider has those that are not stored. */
+  async #before(key: string, before: bigint, count: number, signal?: AbortSignal): Promise<Item[]> {
     const { client } = this;
-    const earlier = await this.#port.call("earlierKey", [key], signal);
-    let after = before > 0n ? 0n : 1n - before;
-    for (let missing = count - countRecords(found); missing > 0; ) {
-      const part = await this.#between(earlier, after, after + BigInt(missing));
-      found.unshift(...part.map((item) => ({ ...item, item: 1n - item.item })).reverse());
-      after += BigInt(part.length);
-      missing -= part.length;
-      if (missing === 0) return;
+    let found: Item[] = [];
+    for (;;) {
+      const { page, lack } = await this.items.readBefore(key, found[0]?.item ?? before, count - countRecords(found));
+      found = page.concat(found);
+      if (lack === "gone") throw RemudaError.client("client/items-gone", `no item precedes ${before}`);
       try {
-        const hasPosition = (): boolean => client.status.connection === "open" && Boolean(this.#status(key)?.boundary);
-        await this.#until(
-          key,
-          signal,
-          () =>
-            hasPosition() || this.#hasCaughtUp(key) || client.status.connection === "waiting" || !!this.failure(key),
-        );
-        const { caughtUp, boundary } = this.#status(key) ?? {};
-        // An empty lane gives no position, and only a range read can say that it is caught up.
-        const isFromStart = this.spec.verification === "receipts" && (this.spec.from ?? "start") === "start";
-        if (!boundary && (caughtUp || (caughtUp === null && isFromStart))) return;
-        if (!(await this.#port.call("loadEarlier", [this.spec, missing], signal))) return;
+        if (lack === null || !(await this.#fetch(key, lack, count - countRecords(found), signal))) return found;
       } catch (thrown) {
         if ((thrown as RemudaError).evidence) client.report(thrown);
         // A connected caller takes a short page for the start of the history.
         const isOffline = client.status.connection !== "open";
-        if (found.length > 0 && isOffline && (thrown as RemudaError).remedy === "retry") return;
+        if (found.length > 0 && isOffline && (thrown as RemudaError).remedy === "retry") return found;
         throw thrown;
       }
     }
   }
 
-  /** The stored items after `after`, through `through`. */
-  async #between(key: string, after: bigint, through: bigint): Promise<Item[]> {
-    let items: Item[] = [];
-    for (let last = after; last < through; ) {
-      const page = await this.items.read(key, last, PAGE_BYTES, Number(through - last));
-      items = items.concat(page.filter(({ item }) => item <= through));
-      last = page.at(-1)?.item ?? through;
+  /** Stores about `count` more records. Returns false at the start of the retained history. */
+  async #fetch(key: string, lack: "earlier" | bigint, count: number, signal?: AbortSignal): Promise<boolean> {
+    const { client } = this;
+    const hasPosition = (): boolean => client.status.connection === "open" && Boolean(this.#status(key)?.boundary);
+    const isStuck = (): boolean => client.status.connection === "waiting" || Boolean(this.failure(key));
+    await this.#until(key, signal, () => hasPosition() || this.#hasCaughtUp(key) || isStuck());
+    if (lack !== "earlier") {
+      await this.#port.call("fillHole", [this.spec, lack, count], signal);
+      return true;
     }
-    return items;
+    const { caughtUp, boundary } = this.#status(key) ?? {};
+    // An empty lane gives no position, and only a range read can say that it is caught up.
+    const isFromStart = this.spec.verification === "receipts" && (this.spec.from ?? "start") === "start";
+    if (!boundary && (caughtUp || (caughtUp === null && isFromStart))) return false;
+    return this.#port.call("loadEarlier", [this.spec, count], signal);
   }
 
   /** Waits for a status of this subscription. Until then, it throws the failure that ends it. */

@@ -1,12 +1,17 @@
 /** The items that have a place in their stream: records, erased records and erasure orders. */
 import { type PlaceKey, placeKey } from "../common/place.js";
 import type { ErasedItem, ErasureOrderItem } from "./erasure-types.js";
-import type { Item, RecordItem, StandardRecordItem } from "./types.js";
+import type { GapItem, Item, RecordItem, StandardRecordItem } from "./types.js";
 
 export type PlacedItem = RecordItem | StandardRecordItem | ErasedItem | ErasureOrderItem;
 
 export function isPlaced(item: Item): item is PlacedItem {
   return "messageId" in item;
+}
+
+/** Whether it stands for records that a list has left out. Iterators load them. */
+export function isHole(item: Item): item is GapItem & { hole: bigint } {
+  return item.kind === "gap" && item.hole !== undefined;
 }
 
 /** Whether a member has appended it, also if it is erased. */

@@ -34,7 +34,7 @@ import { LiveIterator } from "./live.js";
 import { encryptingReasons } from "./reason-cipher.js";
 import { Requests } from "./requests.js";
 import { type Messages, type MessagesOptions, openMessages } from "./messages.js";
-import { type HistoryOptions, Pager } from "./pager.js";
+import { type HistoryOptions, type HistorySource, Pager } from "./pager.js";
 import { Subscription } from "./subscription.js";
 import { TailIterator } from "./tail.js";
 import { AppendTicket } from "./ticket.js";
@@ -289,7 +289,7 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
     const { after = 0n, signal, onGap, ...given } = toOptions(spec);
     const rest = this.setup.spec(given as Partial<SubscriptionSpec>);
     return new Subscription(
-      new Pager(this, rest, this.#items(rest), after, onGap),
+      new Pager(this, rest, this.#history(rest), after, onGap),
       {
         spec: rest,
         worker: this.worker as Supervisor,
@@ -548,15 +548,11 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
 
   /** What is stored of a subscription. */
   #items<T extends Numbered = Item>(spec: AnySpec): ItemSource<T> {
-    // A deleted stream's items leave the device, which would otherwise look like a cleared database.
-    const explain = (thrown: unknown): never => {
-      throw this.#haltedBy?.code === "client/stream-deleted" ? this.#haltedBy : thrown;
-    };
     return {
       acquire: () => this.#holdings.acquire(spec),
       release: (key) => this.#holdings.release(key),
       // The worker reads whatever was subscribed to.
-      read: (...args) => this.worker.call("read", args).then((page) => this.#noteOrders(unpack(page)), explain) as Promise<Numbered[]> as Promise<T[]>,
+      read: (...args) => this.worker.call("read", args).then((page) => this.#noteOrders(unpack(page)), this.#explain) as Promise<Numbered[]> as Promise<T[]>,
       watch: (key, changed) => this.#holdings.watch(key, changed),
       failure: (key) => {
         const status = this.statuses.get(key);
@@ -565,6 +561,21 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
       isClosed: () => this.worker.isClosed,
     };
   }
+
+  #history(spec: SubscriptionSpec): HistorySource {
+    return {
+      ...this.#items(spec),
+      readBefore: async (key, before, count) => {
+        const { page, lack } = await this.worker.call("readBefore", [key, before, count]).catch(this.#explain);
+        return { page: this.#noteOrders(unpack(page)), lack };
+      },
+    };
+  }
+
+  /** A deleted stream's items leave the device, which would otherwise look like a cleared database. */
+  readonly #explain = (thrown: unknown): never => {
+    throw this.#haltedBy?.code === "client/stream-deleted" ? this.#haltedBy : thrown;
+  };
 
   /** The worker has erased the stored records. Documents and files are the page's to delete. */
   #noteOrders(items: Item[]): Item[] {

@@ -56,13 +56,13 @@ export abstract class Requests<Events> extends TypedEventTarget<Events> {
 
   constructor() {
     super();
-    observeListeners(this, (type) => type === "batch" && this.#wantBatches());
+    observeListeners(this, (type) => (type === "batch" || type === "signed") && this.#wantBatches());
   }
 
   /** @internal */
   abstract report(thrown: unknown): void;
 
-  /** The worker posts `batch` events only to a page that listens. */
+  /** The worker posts `batch` and `signed` events only to a page that listens. */
   #wantBatches(): void {
     const { setup, worker } = this;
     if (setup.options.wantsBatches) return;

@@ -120,7 +120,7 @@ export class StreamService implements Service {
     this.#environment = environment;
     this.#hasKey = Boolean(options.key);
     this.#hasMissedAccess = options.isRestart;
-    this.#wantsBatches = options.wantsBatches;
+    if (options.wantsBatches) this.wantBatches();
     this.#sharedStatus = new SharedStatus(context);
     this.#status = { ...UNKNOWN, storage: isDurable(options) ? "ready" : "memory" };
     this.authors = new AuthorChecks(client, context, () => (this.#isClosed ? "closed" : this.#status.connection));
@@ -171,6 +171,8 @@ export class StreamService implements Service {
 
   async receive(message: TabMessage, from: string): Promise<void> {
     const { isLeader } = this.context;
+    // Another tab does not say whether it listens.
+    this.client.emitBatches();
     switch (message.type) {
       case "data-key":
         await this.dataKeys.receive(message.generation, message.wrapped);
@@ -224,6 +226,7 @@ export class StreamService implements Service {
   }
 
   tabJoined(): void {
+    this.client.emitBatches();
     this.#sharedStatus.sendComplete(this.#status);
   }
 
@@ -235,6 +238,7 @@ export class StreamService implements Service {
 
   leaderChanged(): void {
     if (this.#hasMissedAccess) this.context.broadcast({ type: "access-wanted" } satisfies TabMessage);
+    if (this.#wantsBatches) this.context.broadcast({ type: "status-wanted" } satisfies TabMessage);
     this.subscriptions.announce();
   }
 
@@ -335,6 +339,7 @@ export class StreamService implements Service {
 
   wantBatches(): void {
     this.#wantsBatches = true;
+    this.client.emitBatches();
   }
 
   /** Dates a record by the provider's clock. */

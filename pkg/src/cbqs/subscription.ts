@@ -67,7 +67,11 @@ export class Subscription implements AsyncIterable<Item> {
   /** @internal An iterator that reports when it has given the items up to a goal. */
   iterateTowards(catchUp: CatchUp): ItemIterator {
     const boundaryOf = (key: string): Promise<Boundary | null> => this.#worker.call("boundary", [key]);
-    const source = watchCatchUp(guardNumbers(this.#source, this.#worker), boundaryOf, BACKLOG_ITEMS, catchUp);
+    const onReached = (): void => {
+      this.#source.stopLeaping();
+      catchUp.onReached();
+    };
+    const source = watchCatchUp(guardNumbers(this.#source, this.#worker), boundaryOf, BACKLOG_ITEMS, { ...catchUp, onReached });
     return new ItemIterator(source, this.#after, this.#signal, BACKLOG_ITEMS);
   }
 

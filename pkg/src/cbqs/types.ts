@@ -98,6 +98,8 @@ export interface GapItem {
   assurance: "retention-anchor" | "none";
   /** After a recovery: the records that this subscription had stored, and that the restored provider lacked. */
   lost?: readonly LostRecord[];
+  /** @internal The provider has these records, and a list has left them out. The worker's `fillHole` takes this number. */
+  hole?: bigint;
 }
 
 /** A record of an earlier stream. A client that is opened with `offline: "previous"` can still read it. */

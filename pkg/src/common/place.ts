@@ -5,7 +5,11 @@ export type PlaceKey = string;
 export const NEVER: PlaceKey = "~";
 
 export function placeKey(epoch: bigint | number | null, sequence: bigint | number): PlaceKey {
-  return [epoch ?? 0, sequence].map((number) => number.toString(16).padStart(16, "0")).join("");
+  return toDigits(epoch ?? 0) + toDigits(sequence);
+}
+
+function toDigits(number: bigint | number): string {
+  return number.toString(16).padStart(16, "0");
 }
 
 /** How many records lie between two places. The length of an earlier epoch is unknown, so each counts as 64. */

@@ -130,8 +130,8 @@ class View<T> {
     const { entries, changed } = this.#open;
     entries.trim(this.limit + this.#extra);
     const list = entries.entries();
-    const { messages, skipped, unreadable, isCaughtUp: caughtUp, hasEarlier } = entries;
-    const shown = { list, messages: [...messages], skipped: [...skipped], unreadable, caughtUp, hasEarlier };
+    const { skipped, unreadable, isCaughtUp: caughtUp, hasEarlier } = entries;
+    const shown = { list, messages: [...entries.shown], skipped: [...skipped], unreadable, caughtUp, hasEarlier };
     this.#state = { ...this.#state, ...shown, ...change };
     changed();
   }

@@ -9,12 +9,14 @@ export type AfterTurn = (task: () => void) => unknown;
 export const COUNTS = "counts";
 
 const APPENDS = ["append", "send"];
-const BATCH_EVENTS = ["signed", "committed", "batch", "receipts", "followed"];
+/** A list that opens has these calls and events, and hundreds of lists may open at once. */
+const READS = ["subscribe", "unsubscribe", "lane", "boundary", "read", "readBefore", "loadEarlier", "committed"];
+const BATCH_EVENTS = ["signed", "batch", "receipts", "followed"];
 
 // Fake timers can replace `queueMicrotask`.
 const inMicrotask: AfterTurn = (task) => Promise.resolve().then(task);
 
-/** For a page. The first append of a burst is posted at once, and the others follow in a microtask. */
+/** For a page. The first append of a burst is posted at once, and the others follow in a microtask, as reads do. */
 export function batchCalls(post: (calls: Call | Call[]) => void): (call: Call) => void {
   let burst: string | undefined;
   const repeats: Call[] = [];
@@ -23,18 +25,21 @@ export function batchCalls(post: (calls: Call | Call[]) => void): (call: Call) =
     if (repeats.length) post(repeats.splice(0));
   };
   return (call) => {
-    if (burst === call.name) return void repeats.push(call);
+    const isRead = READS.includes(call.name);
+    const kind = isRead ? "reads" : call.name;
+    if (burst === kind) return void repeats.push(call);
     flush();
-    post(call);
-    if (!APPENDS.includes(call.name)) return;
-    burst = call.name;
+    if (isRead) repeats.push(call);
+    else post(call);
+    if (!isRead && !APPENDS.includes(call.name)) return;
+    burst = kind;
     inMicrotask(flush);
   };
 }
 
 /**
  * For a worker. `topic` names the call or event that a message belongs to.
- * The messages of appends and verified batches wait for the end of the turn. Any other is posted at once, and alone.
+ * The messages of appends, reads and verified batches wait for the end of the turn. Any other is posted at once, and alone.
  *
  * Code that awaits a message resumes only after its whole array. Two cases therefore start a new array:
  * - an event after a reply, because the page makes an append's ticket from the reply;
@@ -44,7 +49,7 @@ export function batchTurns(
   post: (message: FromWorker) => void,
   afterTurn: AfterTurn = inMicrotask,
 ): (message: WorkerMessage, topic?: string) => void {
-  /** In order. Only one message of a topic can wait, except those of appends. */
+  /** In order. Only one message of a topic can wait, except those of appends and reads. */
   const waiting = new Map<unknown, WorkerMessage>();
   let hasReply = false;
   const flush = (): void => {
@@ -53,13 +58,14 @@ export function batchTurns(
     if (messages.length) post(messages);
   };
   return (message, topic = "") => {
-    const [isAppend, isEvent] = [APPENDS.includes(topic), message.type === "event"];
-    const waits = isAppend || topic === COUNTS || BATCH_EVENTS.includes(topic);
+    const isEvent = message.type === "event";
+    const comesInBursts = APPENDS.includes(topic) || READS.includes(topic);
+    const waits = comesInBursts || topic === COUNTS || BATCH_EVENTS.includes(topic);
     if (topic === COUNTS) waiting.delete(topic);
     if (!waits || (hasReply && isEvent) || waiting.has(topic)) flush();
     if (!waits) return post(message);
     if (!waiting.size) afterTurn(flush);
-    waiting.set(isAppend ? message : topic, message);
+    waiting.set(comesInBursts ? message : topic, message);
     hasReply = !isEvent;
   };
 }

@@ -22,6 +22,8 @@ export interface ItemSource<T extends Numbered = Item> {
   release(key: string): void;
   /** Committed items after one, ascending; none when there are none. */
   read(key: string, after: bigint, maxBytes: number, maxItems?: number): Promise<T[]>;
+  /** Whether the item after one was deleted. Without this method, every missing number is a deleted item. */
+  isPruned?(key: string, after: bigint): Promise<boolean>;
   /** Calls back at every change that could end a wait, until undone. */
   watch(key: string, changed: () => void): () => void;
   /** Why no more items will come, if so. */
@@ -106,7 +108,8 @@ export class ItemIterator<T extends Numbered = Item> extends ReadableIterator<T>
     this.#next = 0;
     const first = this.#page[0]?.item ?? 0n;
     // Other high bits mean a successor stream, whose numbers start higher.
-    if (this.#after > 0n && first > this.#after + 1n && first >> 40n === this.#after >> 40n) throw RemudaError.client("client/items-pruned", `items ${this.#after + 1n} to ${first - 1n}`);
+    const skipsNumbers = this.#after > 0n && first > this.#after + 1n && first >> 40n === this.#after >> 40n;
+    if (skipsNumbers && (await this.#source.isPruned?.(key, this.#after)) !== false) throw RemudaError.client("client/items-pruned", `items ${this.#after + 1n} to ${first - 1n}`);
     if (this.#page.length > 0 || this.#isDone) return;
     if (failure) throw RemudaError.fromFailure(failure);
     if (changes === this.#changes) {

@@ -52,6 +52,7 @@ for (const kind of ["fast", "standard"] as const) {
     await deleteDatabase(tab, "remuda");
     await say(team, "ben", 5, 6);
     await world.sleep(5_000);
+    expect(hooks.latest().messages).toEqual([1, 2, 3, 4]);
     tab.device.setOnline(true);
     await world.sleep(5_000);
     await whole.chat.append(7);

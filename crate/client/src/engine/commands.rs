@@ -2,7 +2,6 @@
 
 use alloc::vec::Vec;
 
-use remuda_position::history::Opened;
 use remuda_position::{Boundary, PositionKey, StoreError};
 use remuda_session::Conditions;
 use remuda_verify::group::mark_newcomer;
@@ -21,6 +20,7 @@ use super::{Engine, Output, Reread};
 use crate::command::{Asker, CommandId, CommandOutcome, PendingRequest};
 use crate::event::Event;
 use crate::failure::Failure;
+use crate::load::Loaded;
 use crate::subscription::{Load, ProofScope, Subscription, SubscriptionSpec, SubscriptionState};
 use crate::verifier::StreamFacts;
 use crate::work::Waiting;
@@ -107,8 +107,20 @@ impl Engine {
         }
     }
 
-    /// Takes a loaded position: the subscription opens as soon as there is a session.
-    pub fn handle_loaded(&mut self, key: PositionKey, opened: Opened, now_ms: u64) {
+    /// Takes loaded positions: their subscriptions open as soon as there is a session.
+    pub fn handle_loaded(&mut self, loaded: Vec<(PositionKey, Result<Loaded, StoreError>)>, now_ms: u64) {
+        for (key, answer) in loaded {
+            match answer {
+                Ok(loaded) => self.take_loaded(key, loaded, now_ms),
+                Err(error) => self.handle_load_failed(key, &error, now_ms),
+            }
+        }
+        self.advance_hydrations(now_ms);
+        self.open_due(now_ms);
+    }
+
+    fn take_loaded(&mut self, key: PositionKey, Loaded { opened, receipts }: Loaded, now_ms: u64) {
+        self.note_receipts(key, &receipts);
         // Only what was asked for, and once: a later answer may be older than what was committed since.
         let Some(subscription) = self.subscriptions.get_mut(&key).filter(|it| it.load == Load::Asked) else { return };
         subscription.load = Load::Done;
@@ -122,8 +134,6 @@ impl Engine {
             replays && subscription.start == Start::First && subscription.boundary.revision().is_none();
         subscription.state = SubscriptionState::Due { attempt: subscription.attempts, at_ms: now_ms };
         self.tell(Event::StatusChanged);
-        self.advance_hydrations(now_ms);
-        self.open_due(now_ms);
     }
 
     /// A position could not be loaded: without it nothing is asked for, since nothing could be kept.

@@ -5,7 +5,6 @@ use alloc::vec::Vec;
 use remuda_position::{Passage, PositionKey};
 use remuda_verify::authentic::KeySource;
 use remuda_verify::receipt_batch::ReceiptBatch;
-use remuda_wire::Signed;
 
 use super::Engine;
 use crate::catch_up::RangeStep;
@@ -35,16 +34,15 @@ impl Engine {
         self.subscriptions.get(&key).is_some_and(|it| it.catch_up.is_ending) && self.wants_feed(&key)
     }
 
-    /// Every subscription gets the same checkpoint, so its signature is checked once for all of them.
+    /// Checks the checkpoint at the front of the queue together with the next ones.
     fn verify_checkpoint_ahead(&mut self) {
-        let Some(Work::Checkpoint(frame)) = self.work.front().filter(|_| self.subscriptions.len() > 1) else { return };
-        let signature = frame.receipt.signature;
-        if self.keys.last_checkpoint.is_some_and(|(known, _)| known == signature) {
-            return;
-        }
-        let Some(key) = self.keys.key_at(&frame.receipt.served_at) else { return };
-        let valid = key.verify_ahead(&[(frame.receipt.digest(), signature)]).pop().flatten();
-        self.keys.last_checkpoint = valid.map(|valid| (signature, valid));
+        let Some(Work::Checkpoint(first)) = self.work.front() else { return };
+        let Some(key) = self.keys.key_at(&first.receipt.served_at).cloned() else { return };
+        let mut frames = self.work.iter().filter_map(|work| match work {
+            Work::Checkpoint(frame) => Some(&**frame),
+            _ => None,
+        });
+        self.keys.checkpoint_batch.check(&mut frames, &key);
     }
 
     /// Checks the signatures of the append receipts at the front of the queue together.

@@ -22,8 +22,9 @@ use remuda_wire::scope::LaneScope;
 use remuda_wire::verdict::{ProtocolViolation, Refusal};
 use remuda_wire::{Bytes32, Canonical, List, Remedy, VersionOne};
 
+use super::leap::keep_first_link;
 use super::{Engine, Output};
-use crate::catch_up::{Early, RangeStep, Reason, Target};
+use crate::catch_up::{Early, Leap, RangeStep, Reason, Target};
 use crate::event::Connection;
 use crate::range_read::{RangeAsker, RangeFault, RangeRequest};
 use crate::subscription::{Subscription, SubscriptionSpec, SubscriptionState};
@@ -191,7 +192,11 @@ impl Engine {
         if is_denied || catch_up.joined.is_some_and(|(session, _)| session == self.sessions) {
             return Ok(None);
         }
+        if catch_up.reason == Reason::Leap && has_ranges {
+            return self.leap(key).map_or_else(|| self.range_start(key, now_ms), |start| Ok(Some(start)));
+        }
         let is_new = boundary.revision().is_none();
+        let may_leap = subscription.leap_count().is_some();
         if is_new && *start != Start::default_of(spec) {
             return match start {
                 _ if !has_ranges => Err(RangeFault::Unsupported.into()),
@@ -211,7 +216,9 @@ impl Engine {
             _ if is_new && subscription.is_internal() => self.outbox.search_start(&spec.scope()),
             // A position at the head lets a reader resume even if it leaves before the next batch.
             _ if is_new && spec.is_fast() && !subscription.is_transient && !is_recorded => Some(RangeStart::Last(0)),
-            _ if !is_new && (self.wants_feed(&key) || self.resumes_with_skips(&key, subscription, now_ms)) => {
+            _ if !is_new
+                && (may_leap || self.wants_feed(&key) || self.resumes_with_skips(&key, subscription, now_ms)) =>
+            {
                 let start = resume(subscription);
                 // With this reason, the session takes over if the request fails.
                 self.subscriptions.entry(key).and_modify(|it| it.catch_up.reason = Reason::Speed);
@@ -262,12 +269,16 @@ impl Engine {
             return Err(diverged(self.subscriptions.get(&key).is_some_and(|it| it.spec.is_fast())));
         }
         self.hear_of(page.head);
+        if self.refuses_leap(key, &page, now_ms) {
+            return Ok(());
+        }
+        let leaps = self.leaps_after(&key, &page);
         let provider_key = self.keys.stream().map_or(Bytes32::ZERO, |stream| stream.provider_signing_key.0);
         let predecessors = self.keys.floors.predecessors(&page, &self.config.stream_id, &provider_key);
         let Some(subscription) = self.subscriptions.get_mut(&key) else { return Ok(()) };
         let (catch_up, is_fast) = (&mut subscription.catch_up, subscription.spec.is_fast());
         catch_up.arrived(now_ms);
-        catch_up.is_ending = matches!(page.end, RangeEnd::Done | RangeEnd::Head(_));
+        catch_up.is_ending = leaps || matches!(page.end, RangeEnd::Done | RangeEnd::Head(_));
         let is_last = catch_up.asked_from.is_none() && !catch_up.expects_genesis;
         let is_skip = |entry: &RangeEntry| matches!(entry, RangeEntry::Skip(_));
         if is_last {
@@ -299,12 +310,16 @@ impl Engine {
             if page.entries.is_empty() || Some(next) <= catch_up.asked_from {
                 return Err(Refusal::from(ProtocolViolation::RecordOrder).into());
             }
-            self.work.push_back(step(RangeStep::Next(next)));
+            self.work.extend((!leaps).then(|| step(RangeStep::Next(next))));
         }
         if subscription.skips.accepts_claims && !is_last && page.entries.iter().any(is_skip) {
             self.work.push_back(step(RangeStep::ExpectSkips));
         }
-        for entry in page.entries.into_vec() {
+        let mut entries = page.entries.into_vec();
+        if leaps {
+            keep_first_link(&mut entries);
+        }
+        for entry in entries {
             self.work.push_back(match entry {
                 RangeEntry::Record(mut record) => {
                     record.subscription_id = id;
@@ -321,6 +336,7 @@ impl Engine {
             });
         }
         match page.end {
+            RangeEnd::More(_) if leaps => self.work.push_back(step(RangeStep::Leap)),
             RangeEnd::More(_) | RangeEnd::Diverged => {}
             RangeEnd::Done => self.work.push_back(step(RangeStep::Join(page.head))),
             RangeEnd::Head(latest) => {
@@ -351,6 +367,7 @@ impl Engine {
             RangeStep::Next(point) => self.request_page(key, id, RangeStart::Continue(point), now_ms),
             RangeStep::Skip(claim) => self.apply_skip(key, id, claim, now_ms)?,
             RangeStep::Pass(span) => self.pass_span(key, span)?,
+            RangeStep::Leap => self.prepare_leap(key, now_ms),
             RangeStep::ExpectSkips => {
                 if let Some(Verifier::Fast(verifier)) = &mut subscription.verifier {
                     verifier.expect_skips();
@@ -438,6 +455,7 @@ impl Engine {
         let Some(it) = self.subscriptions.get_mut(&key) else { return };
         it.is_newcomer = false;
         it.skips.reset();
+        it.catch_up.leap = Leap::Refused;
         it.catch_up.reason = Reason::None;
         let wants_head = it.catch_up.target == Target::Pending && !it.is_internal() && !it.is_transient;
         if it.spec.has_ranges() && (wants_head || it.catch_up.lacks_cursor) {

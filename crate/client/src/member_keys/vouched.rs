@@ -5,11 +5,11 @@
 //!    held, until that one is found further on ──────────────────────────┘
 //! ```
 
-use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use remuda_position::StoredStandardRecord;
 use remuda_verify::signature::PublicKey;
+use remuda_verify::sorted::SortedMap;
 use remuda_wire::codec::Canonical;
 use remuda_wire::key::SigningPublicKey;
 use remuda_wire::key_batch::KeyRotationBatch;
@@ -22,7 +22,7 @@ use super::MemberKeyConfig;
 /// What later batches vouch for.
 #[derive(Debug, Default)]
 pub(super) struct Vouched {
-    digests: BTreeSet<Bytes32>,
+    digests: SortedMap<Bytes32, ()>,
     search: Option<Search>,
 }
 
@@ -41,7 +41,7 @@ struct Search {
 impl Vouched {
     /// Whether a later signature vouches for this batch.
     pub(super) fn contains(&self, digest: &Bytes32) -> bool {
-        self.digests.contains(digest)
+        self.digests.get(digest).is_some()
     }
 
     /// Holds a batch, and looks on behind it.
@@ -84,7 +84,9 @@ impl Vouched {
         let is_ours = batch.context == config.context && batch.stream_id == config.main_stream_id;
         let key = PublicKey::from_signing_key(signer).filter(|_| is_ours);
         if key.is_some_and(|key| key.verify_digest(&batch, &digest).is_ok()) {
-            self.digests.extend(self.search.take().into_iter().flat_map(|search| search.held));
+            for digest in self.search.take().into_iter().flat_map(|search| search.held) {
+                self.digests.insert(digest, ());
+            }
         } else {
             search.held.push(digest);
         }

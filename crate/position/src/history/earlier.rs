@@ -13,7 +13,7 @@ use remuda_wire::record::RecordId;
 use remuda_wire::scope::LaneScope;
 use remuda_wire::{object, Bytes32};
 
-use super::erase::{erase_item, stored_orders};
+use super::erase::apply_stored_orders;
 use super::read::{Items, Resolved, PAGE_BYTES};
 use super::{HistoryStore, HistoryTransaction};
 use crate::item::pack;
@@ -51,57 +51,67 @@ pub async fn front(
     key: PositionKey,
     scope: &LaneScope,
 ) -> Result<Option<Front>, StoreError> {
-    Ok(current(&store.history(false)?, key, scope).await?.map(|position| position.front))
+    let transaction = store.history(false)?;
+    let front = current(&transaction, key, scope).await?.map(|position| position.front);
+    transaction.complete().await.map(|()| front)
 }
 
-/// Stores `records`, which are ascending and end at the front `from`, and moves the front to `to`.
+/// Verified records before the stored ones of a subscription.
+#[derive(Debug)]
+pub struct Extension {
+    /// The subscription.
+    pub key: PositionKey,
+    /// Its lanes.
+    pub scope: LaneScope,
+    /// The front at which the records end.
+    pub from: Front,
+    /// The front before them.
+    pub to: Front,
+    /// Ascending.
+    pub records: Vec<StoredItem>,
+}
+
+/// Stores extensions in one transaction, and moves their fronts. It leaves out one whose front has moved meanwhile.
 ///
 /// # Errors
-/// [`StoreError::Conflict`] if the front has moved meanwhile, or another [`StoreError`].
-pub async fn extend(
-    store: &impl HistoryStore,
-    key: PositionKey,
-    scope: &LaneScope,
-    (from, to): (&Front, Front),
-    mut records: Vec<StoredItem>,
-) -> Result<(), StoreError> {
+/// [`StoreError`].
+pub async fn extend(store: &impl HistoryStore, extensions: Vec<Extension>) -> Result<(), StoreError> {
     let transaction = store.history(true)?;
-    let stored = current(&transaction, key, scope).await?;
-    // Without stored records the front follows the position, which only moves past batches that have none.
-    let is_current =
-        |it: &EarlierPosition| it.front == *from || it.revision == 0 && it.front.known_from > from.known_from;
-    let EarlierPosition { revision, last_item, .. } = stored.filter(is_current).ok_or(StoreError::Conflict)?;
-    if let Some(stream_id) = records.iter().find_map(|item| Some(item.header()?.stream_id)) {
-        let orders = stored_orders(&transaction, stream_id).await?;
-        for item in &mut records {
-            erase_item(item, &orders);
+    for Extension { key, scope, from, to, mut records } in extensions {
+        // Without stored records the front follows the position, which only moves past batches that have none.
+        let is_current =
+            |it: &EarlierPosition| it.front == from || it.revision == 0 && it.front.known_from > from.known_from;
+        let stored = current(&transaction, key, &scope).await?.filter(is_current);
+        let Some(EarlierPosition { revision, last_item, .. }) = stored else { continue };
+        apply_stored_orders(&transaction, &mut records).await?;
+        let count = u64::try_from(records.len()).unwrap_or(u64::MAX);
+        for row in pack(last_item.saturating_add(1), records.into_iter().rev()) {
+            transaction.put_row(key.earlier(), &row)?;
         }
+        let position = EarlierPosition {
+            revision: revision.saturating_add(1),
+            front: to,
+            last_item: last_item.saturating_add(count),
+        };
+        transaction.put_position(key.earlier(), &StoredPosition::Earlier(position).to_bytes())?;
     }
-    let count = u64::try_from(records.len()).unwrap_or(u64::MAX);
-    for row in pack(last_item.saturating_add(1), records.into_iter().rev()) {
-        transaction.put_row(key.earlier(), &row)?;
-    }
-    let position =
-        EarlierPosition { revision: revision.saturating_add(1), front: to, last_item: last_item.saturating_add(count) };
-    transaction.put_position(key.earlier(), &StoredPosition::Earlier(position).to_bytes())?;
     transaction.complete().await
 }
 
 /// Deletes the earlier records of a subscription.
-pub(super) fn forget(transaction: &impl HistoryTransaction, key: PositionKey) -> Result<(), StoreError> {
+pub(super) fn forget(transaction: &dyn HistoryTransaction, key: PositionKey) -> Result<(), StoreError> {
     transaction.delete_rows(key.earlier(), u64::MAX)?;
     transaction.delete_position(key.earlier())
 }
 
 async fn current(
-    transaction: &impl HistoryTransaction,
+    transaction: &dyn HistoryTransaction,
     key: PositionKey,
     scope: &LaneScope,
 ) -> Result<Option<EarlierPosition>, StoreError> {
     if let Some(StoredPosition::Earlier(position)) = transaction.position(key.earlier()).await? {
         return Ok(Some(position));
     }
-    let Some(stored) = transaction.position(key).await? else { return Ok(None) };
     let (mut items, mut first, mut oldest) = (Items::new(key, 0, PAGE_BYTES), None, SortedMap::new());
     while let Some(Resolved { item, .. }) = items.next(transaction).await? {
         let (id, lane, link) = match item.body {
@@ -115,10 +125,11 @@ async fn current(
             break;
         }
     }
-    let boundary = Boundary::stored(key, stored);
     let (known_from, links) = match first {
         Some(id) => (StreamPoint::before(id), oldest.iter().map(|(_, link)| *link).collect()),
         None => {
+            let Some(stored) = transaction.position(key).await? else { return Ok(None) };
+            let boundary = Boundary::stored(key, stored);
             let tails = boundary.receipt_tails();
             let is_at_head = boundary.revision() == Some(1) && boundary.last_item() == 0;
             let link = boundary.tail().or(tails.first().copied().filter(|_| tails.len() == 1 || is_at_head));

@@ -25,7 +25,7 @@ type EraseItem<'a> = &'a dyn Fn(&mut StoredItem) -> bool;
 ///
 /// # Errors
 /// [`StoreError`].
-pub async fn erase(transaction: &impl HistoryTransaction, orders: &[Order]) -> Result<(), StoreError> {
+pub async fn erase(transaction: &dyn HistoryTransaction, orders: &[Order]) -> Result<(), StoreError> {
     let Some(stream_id) = orders.first().map(|order| order.stream_id) else { return Ok(()) };
     for order in orders {
         transaction.put_row(orders_key(stream_id), &list_row(order.id(), order.to_bytes()))?;
@@ -42,7 +42,7 @@ pub async fn erase(transaction: &impl HistoryTransaction, orders: &[Order]) -> R
 /// # Errors
 /// [`StoreError`].
 pub async fn erase_originals(
-    transaction: &impl HistoryTransaction,
+    transaction: &dyn HistoryTransaction,
     stream_id: Bytes32,
     order: &Order,
     places: &[StreamPoint],
@@ -61,7 +61,7 @@ pub async fn erase_originals(
 
 /// `span_in` gives the first and the last place that `erase` can change in a scope.
 async fn erase_everywhere(
-    transaction: &impl HistoryTransaction,
+    transaction: &dyn HistoryTransaction,
     stream_id: Bytes32,
     span_in: &dyn Fn(&LaneScope) -> Option<(StreamPoint, StreamPoint)>,
     erase: EraseItem<'_>,
@@ -97,16 +97,16 @@ pub async fn list_dead_letters(
     transaction.complete().await
 }
 
-/// Applies the stored orders of a stream to records that will not be stored.
+/// Applies the stored orders of their stream to records that are not stored yet, or will not be.
 ///
 /// # Errors
 /// [`StoreError`].
-pub async fn erase_unstored(
-    store: &impl HistoryStore,
-    stream_id: Bytes32,
+pub async fn apply_stored_orders(
+    transaction: &dyn HistoryTransaction,
     records: &mut [StoredItem],
 ) -> Result<(), StoreError> {
-    let orders = stored_orders(&store.history(false)?, stream_id).await?;
+    let Some(stream_id) = records.iter().find_map(|item| Some(item.header()?.stream_id)) else { return Ok(()) };
+    let orders = stored_orders(transaction, stream_id).await?;
     for item in records {
         erase_item(item, &orders);
     }
@@ -117,20 +117,17 @@ pub async fn erase_unstored(
 ///
 /// # Errors
 /// [`StoreError`].
-pub fn delete_orders(transaction: &impl HistoryTransaction, stream_id: Bytes32) -> Result<(), StoreError> {
+pub fn delete_orders(transaction: &dyn HistoryTransaction, stream_id: Bytes32) -> Result<(), StoreError> {
     transaction.delete_rows(orders_key(stream_id), u64::MAX)?;
     transaction.delete_rows(dead_letters_key(stream_id), u64::MAX)
 }
 
-pub(super) async fn stored_orders(
-    transaction: &impl HistoryTransaction,
-    stream_id: Bytes32,
-) -> Result<Vec<Order>, StoreError> {
+async fn stored_orders(transaction: &dyn HistoryTransaction, stream_id: Bytes32) -> Result<Vec<Order>, StoreError> {
     list(transaction, orders_key(stream_id)).await
 }
 
 /// Returns whether one of the orders has erased the item's payload.
-pub(super) fn erase_item(item: &mut StoredItem, orders: &[Order]) -> bool {
+fn erase_item(item: &mut StoredItem, orders: &[Order]) -> bool {
     let Some((id, header, payload)) = record_of(item) else { return false };
     orders.iter().any(|order| payload.erase(id, header, order).is_some())
 }
@@ -159,7 +156,7 @@ fn span(order: &Order) -> Option<(StreamPoint, StreamPoint)> {
 
 /// Rewrites the rows after the item `after`. With `last`, it stops at the row that reaches this place.
 async fn erase_rows(
-    transaction: &impl HistoryTransaction,
+    transaction: &dyn HistoryTransaction,
     key: PositionKey,
     (mut after, last): (u64, Option<row::Order>),
     erase: EraseItem<'_>,
@@ -202,7 +199,7 @@ fn list_row(Bytes32([a, b, c, d, e, f, g, h, ..]): Bytes32, bytes: Vec<u8>) -> R
     RowBytes { first_item: u64::from_be_bytes([a, b, c, d, e, f, g, h]), bytes }
 }
 
-async fn list<T: Canonical>(transaction: &impl HistoryTransaction, key: PositionKey) -> Result<Vec<T>, StoreError> {
+async fn list<T: Canonical>(transaction: &dyn HistoryTransaction, key: PositionKey) -> Result<Vec<T>, StoreError> {
     let rows = transaction.rows(key, 0, usize::MAX).await?;
     rows.iter().map(|row| T::from_bytes(row).map_err(|_| StoreError::Corrupt)).collect()
 }

@@ -21,56 +21,79 @@ pub struct Opened {
     pub expected_from: Option<StreamPoint>,
 }
 
-/// Loads a position and adds it to the catalog.
+/// A subscription that opens.
+#[derive(Clone, Debug)]
+pub struct Opening {
+    /// Its catalog entry.
+    pub own: Coverage,
+    /// Whether a new fast subscription takes over the stored items of its lanes, and resumes where the least advanced
+    /// lane stopped. A new standard subscription replays the stream instead.
+    pub inherits: bool,
+    /// The positions of its lanes that an older release may have stored.
+    pub uncatalogued: Vec<Coverage>,
+}
+
+/// Loads positions and adds them to the catalog, in one transaction.
 ///
-/// With `inherits`, a new fast subscription takes over the stored items of its lanes and resumes where the least advanced lane stopped.
-/// A new standard subscription replays the stream instead. `uncatalogued` names positions that an older release may have stored.
 /// Only the catalog entries that satisfy `is_donor` are inherited from.
 ///
 /// # Errors
 /// [`StoreError`].
 pub async fn open(
     store: &impl HistoryStore,
-    own: &Coverage,
-    inherits: bool,
-    uncatalogued: Vec<Coverage>,
+    openings: &[Opening],
     is_donor: &dyn Fn(&Coverage) -> bool,
-) -> Result<Opened, StoreError> {
+) -> Result<Vec<Opened>, StoreError> {
     let transaction = store.history(true)?;
-    let mut opened = Opened { position: transaction.position(own.key()).await?, expected_from: None };
+    let keys: Vec<_> = openings.iter().map(|it| it.own.key()).collect();
+    let positions = transaction.positions(&keys).await?;
     let mut catalog = store.cached_catalog().borrow().to_vec();
-    // A replaced owner may have removed the entry together with its position.
-    if catalog.is_empty() || opened.position.is_none() && catalog.contains(own) {
+    // A replaced owner may have removed an entry together with its position.
+    let may_be_stale =
+        openings.iter().zip(&positions).any(|(it, stored)| stored.is_none() && catalog.contains(&it.own));
+    if catalog.is_empty() || may_be_stale {
         catalog = transaction.catalog().await?;
     }
-    if opened.position.is_none() && inherits {
-        for coverage in uncatalogued {
-            if !catalog.contains(&coverage) && transaction.position(coverage.key()).await?.is_some() {
-                transaction.put_coverage(&coverage)?;
-                catalog.push(coverage);
-            }
+    let mut all = Vec::new();
+    for (opening, position) in openings.iter().zip(positions) {
+        let is_listed = catalog.contains(&opening.own);
+        all.push(match position {
+            None if opening.inherits => open_heir(&transaction, opening, &mut catalog, is_donor).await?,
+            None if is_listed => Opened { position, expected_from: Some(StreamPoint::START) },
+            _ => Opened { position, expected_from: None },
+        });
+        if !is_listed {
+            transaction.put_coverage(&opening.own)?;
+            catalog.push(opening.own.clone());
         }
-        let related = catalog.iter().filter(|other| *other == own || own.overlaps(other));
-        let related: Vec<_> = related.filter(|other| is_donor(other)).cloned().collect();
-        let donors = donors(&transaction, own, &related).await?;
-        if own.is_fast {
-            opened.position = inherit(&transaction, own, &donors).await?;
-            // An earlier subscription that saw no checkpoint has no cursor to resume from.
-            opened.expected_from = (!related.is_empty()).then_some(StreamPoint::START);
-        } else {
-            opened.expected_from = first_stored(&transaction, own, &donors).await?;
-        }
-    } else if opened.position.is_none() && catalog.contains(own) {
-        opened.expected_from = Some(StreamPoint::START);
-    }
-    if !catalog.contains(own) {
-        transaction.put_coverage(own)?;
-        catalog.push(own.clone());
     }
     // The next transaction may start before this task hears of the commit.
     store.cached_catalog().replace(catalog.into());
     transaction.complete().await.inspect_err(|_| drop(store.cached_catalog().take()))?;
-    Ok(opened)
+    Ok(all)
+}
+
+async fn open_heir(
+    transaction: &dyn HistoryTransaction,
+    Opening { own, uncatalogued, .. }: &Opening,
+    catalog: &mut Vec<Coverage>,
+    is_donor: &dyn Fn(&Coverage) -> bool,
+) -> Result<Opened, StoreError> {
+    for coverage in uncatalogued {
+        if !catalog.contains(coverage) && transaction.position(coverage.key()).await?.is_some() {
+            transaction.put_coverage(coverage)?;
+            catalog.push(coverage.clone());
+        }
+    }
+    let related = catalog.iter().filter(|other| *other == own || own.overlaps(other) && is_donor(other));
+    let related: Vec<_> = related.cloned().collect();
+    let donors = donors(transaction, own, &related).await?;
+    if !own.is_fast {
+        return Ok(Opened { position: None, expected_from: first_stored(transaction, own, &donors).await? });
+    }
+    // An earlier subscription that saw no checkpoint has no cursor to resume from.
+    let expected_from = (!related.is_empty()).then_some(StreamPoint::START);
+    Ok(Opened { position: inherit(transaction, own, &donors).await?, expected_from })
 }
 
 /// The position of the least advanced of these lanes, for a subscription that stores nothing.
@@ -96,7 +119,7 @@ fn is_covered(donors: &[Donor<'_>], lane: &Bytes32) -> bool {
 
 /// The donors, most advanced first. A lane belongs to the first one that covers it.
 async fn donors<'a>(
-    transaction: &impl HistoryTransaction,
+    transaction: &dyn HistoryTransaction,
     own: &Coverage,
     catalog: &'a [Coverage],
 ) -> Result<Vec<Donor<'a>>, StoreError> {
@@ -120,7 +143,7 @@ async fn donors<'a>(
 }
 
 async fn inherit(
-    transaction: &impl HistoryTransaction,
+    transaction: &dyn HistoryTransaction,
     own: &Coverage,
     donors: &[Donor<'_>],
 ) -> Result<Option<StoredPosition>, StoreError> {
@@ -161,7 +184,7 @@ async fn inherit(
 
 /// The earliest stored record of the new subscription's lanes. A replay that starts after it has lost history to retention.
 async fn first_stored(
-    transaction: &impl HistoryTransaction,
+    transaction: &dyn HistoryTransaction,
     own: &Coverage,
     donors: &[Donor<'_>],
 ) -> Result<Option<StreamPoint>, StoreError> {

@@ -6,6 +6,7 @@
 
 mod earlier;
 mod erase;
+mod hole;
 mod inherit;
 mod prune;
 mod read;
@@ -13,20 +14,25 @@ mod recent;
 mod row;
 mod share;
 
+use alloc::boxed::Box;
 use alloc::rc::Rc;
 use alloc::vec::Vec;
 use core::cell::RefCell;
+use core::future::Future;
+use core::pin::Pin;
 
 use remuda_wire::codec::VersionOne;
 use remuda_wire::scope::LaneScope;
 use remuda_wire::{object, Bytes32};
 
-pub use self::earlier::{extend, front, EarlierPosition, Front};
-pub use self::erase::{delete_orders, erase, erase_originals, erase_unstored, list_dead_letters};
-pub use self::inherit::{open, resume_point, Opened};
+pub use self::earlier::{extend, front, EarlierPosition, Extension, Front};
+pub use self::erase::{apply_stored_orders, delete_orders, erase, erase_originals, list_dead_letters};
+pub(crate) use self::hole::HOLE_ITEMS;
+pub use self::hole::{hole_at, Filling, Hole, OpenHole};
+pub use self::inherit::{open, resume_point, Opened, Opening};
 pub use self::prune::{prune, remove, usage};
-pub use self::read::{read, stream_of};
-pub use self::recent::RecentRows;
+pub use self::read::{is_pruned, read, stream_of};
+pub use self::recent::Recent;
 pub use self::share::share;
 use crate::{PositionKey, RowBytes, StoreError, StoredPosition};
 
@@ -72,25 +78,36 @@ pub trait HistoryStore {
     fn cached_catalog(&self) -> &RefCell<Rc<[Coverage]>>;
 }
 
+/// The result of a request. It is boxed so that a module has one copy of this folder's code for all kinds of store.
+pub type Answer<'a, T> = Pin<Box<dyn Future<Output = Result<T, StoreError>> + 'a>>;
+
 /// Positions, rows and the catalog of one stream. Every method can fail with a [`StoreError`].
 #[allow(async_fn_in_trait, reason = "a page has one thread")]
 pub trait HistoryTransaction {
     /// Every catalog entry.
-    async fn catalog(&self) -> Result<Vec<Coverage>, StoreError>;
+    fn catalog(&self) -> Answer<'_, Vec<Coverage>>;
     /// Adds a catalog entry.
     fn put_coverage(&self, coverage: &Coverage) -> Result<(), StoreError>;
     /// Reads a position.
-    async fn position(&self, key: PositionKey) -> Result<Option<StoredPosition>, StoreError>;
+    fn position(&self, key: PositionKey) -> Answer<'_, Option<StoredPosition>> {
+        Box::pin(async move { Ok(self.positions(&[key]).await?.pop().flatten()) })
+    }
+    /// Reads many positions with one wait.
+    fn positions<'a>(&'a self, keys: &'a [PositionKey]) -> Answer<'a, Vec<Option<StoredPosition>>>;
+    /// Reads the row 1 of many keys with one wait.
+    fn first_rows<'a>(&'a self, keys: &'a [PositionKey]) -> Answer<'a, Vec<Option<Vec<u8>>>>;
     /// Writes a position.
     fn put_position(&self, key: PositionKey, position: &[u8]) -> Result<(), StoreError>;
     /// Deletes a position and its catalog entry.
     fn delete_position(&self, key: PositionKey) -> Result<(), StoreError>;
     /// As [`crate::Store::rows_after`].
-    async fn rows(&self, key: PositionKey, after_item: u64, max_bytes: usize) -> Result<Vec<Vec<u8>>, StoreError>;
+    fn rows(&self, key: PositionKey, after_item: u64, max_bytes: usize) -> Answer<'_, Vec<Vec<u8>>>;
     /// Writes a row.
     fn put_row(&self, key: PositionKey, row: &RowBytes) -> Result<(), StoreError>;
     /// Deletes the rows whose first item is at most `through`.
     fn delete_rows(&self, key: PositionKey, through: u64) -> Result<(), StoreError>;
-    /// Commits.
-    async fn complete(self) -> Result<(), StoreError>;
+    /// Commits. A read ends together with the others that share its transaction.
+    async fn complete(self) -> Result<(), StoreError>
+    where
+        Self: Sized;
 }

@@ -40,7 +40,7 @@ async fn delete_oldest(
         });
     }
     let expired = retention.expired(&sizes);
-    let (Some(first), Some(last)) = (expired.first(), expired.last()) else { return Ok(0) };
+    let Some(last) = expired.last() else { return Ok(0) };
     let mut through = last.number;
     let mut rest =
         Row::decode(&transaction.rows(key, through.saturating_sub(1), 1).await?.pop().ok_or(StoreError::Corrupt)?)?;
@@ -54,7 +54,7 @@ async fn delete_oldest(
     earlier::forget(&transaction, key)?;
     rest.encode()?.iter().try_for_each(|row| transaction.put_row(key, row))?;
     transaction.complete().await?;
-    Ok(through.saturating_add(1).saturating_sub(first.number))
+    Ok(u64::try_from(expired.partition_point(|item| item.number <= through)).unwrap_or(u64::MAX))
 }
 
 /// Deletes a subscription's items and its position.
@@ -74,7 +74,7 @@ pub async fn remove(store: &impl HistoryStore, key: PositionKey) -> Result<(), S
 }
 
 /// Moves the records that others refer to out of the items of `key` up to `through`. The first referrer gets the bytes.
-async fn hand_over(transaction: &impl HistoryTransaction, key: PositionKey, through: u64) -> Result<(), StoreError> {
+async fn hand_over(transaction: &dyn HistoryTransaction, key: PositionKey, through: u64) -> Result<(), StoreError> {
     let catalog = transaction.catalog().await?;
     let heirs = overlapping(&catalog, key);
     let is_affected =
@@ -120,8 +120,7 @@ pub async fn usage(store: &impl HistoryStore) -> Result<Vec<(Coverage, Usage)>, 
     for coverage in transaction.catalog().await? {
         let mut usage = Usage::default();
         for key in [coverage.key(), coverage.key().earlier()] {
-            scan(&transaction, key, &mut |row, bytes| usage.add(row.entries.iter().map(Entry::count).sum(), bytes))
-                .await?;
+            scan(&transaction, key, &mut |row, bytes| usage.add(row.stored_items(), bytes)).await?;
         }
         report.push((coverage, usage));
     }
@@ -130,7 +129,7 @@ pub async fn usage(store: &impl HistoryStore) -> Result<Vec<(Coverage, Usage)>, 
 
 /// Visits every row of a subscription with its size.
 async fn scan(
-    transaction: &impl HistoryTransaction,
+    transaction: &dyn HistoryTransaction,
     key: PositionKey,
     visit: &mut dyn FnMut(&Row, usize),
 ) -> Result<(), StoreError> {

@@ -27,8 +27,8 @@ impl Entries {
         Self { key, after, loaded: VecDeque::new(), page_bytes }
     }
 
-    /// The next item's number and entry. A reference is returned one item at a time.
-    pub async fn next(&mut self, transaction: &impl HistoryTransaction) -> Result<Option<(u64, Entry)>, StoreError> {
+    /// The next item's number and entry. A reference is returned one item at a time, and a hole with its last number.
+    pub async fn next(&mut self, transaction: &dyn HistoryTransaction) -> Result<Option<(u64, Entry)>, StoreError> {
         if self.loaded.is_empty() {
             for bytes in transaction.rows(self.key, self.after, self.page_bytes).await? {
                 let mut row = Row::decode(&bytes)?;
@@ -53,7 +53,7 @@ impl Entries {
             }
             reference.count = 1;
         }
-        self.after = self.after.saturating_add(1);
+        self.after = self.after.saturating_add(entry.count());
         Some((self.after, entry))
     }
 
@@ -82,13 +82,16 @@ impl Items {
         Self { own: Entries::new(key, after, page_bytes), owners: VecMap::new() }
     }
 
-    pub async fn next(&mut self, transaction: &impl HistoryTransaction) -> Result<Option<Resolved>, StoreError> {
-        let (number, reference) = match self.own.next(transaction).await? {
-            None => return Ok(None),
-            Some((number, Entry::Item(item))) => {
-                return Ok(Some(Resolved { number, item: *item, owner: (self.own.key, number) }))
-            }
-            Some((number, Entry::Reference(reference))) => (number, reference),
+    pub async fn next(&mut self, transaction: &dyn HistoryTransaction) -> Result<Option<Resolved>, StoreError> {
+        let (number, reference) = loop {
+            let Some((number, entry)) = self.own.next(transaction).await? else { return Ok(None) };
+            let item = match entry {
+                Entry::Reference(reference) => break (number, reference),
+                Entry::Hole(hole) if hole.is_filled => continue,
+                Entry::Hole(hole) => hole.as_item(),
+                Entry::Item(item) => *item,
+            };
+            return Ok(Some(Resolved { number, item, owner: (self.own.key, number) }));
         };
         let key = PositionKey(reference.position);
         let entries = self.owners.entry(key).or_insert(Entries::new(key, 0, self.own.page_bytes.min(PAGE_BYTES)));
@@ -125,14 +128,24 @@ pub async fn read(
             break;
         }
     }
+    transaction.complete().await?;
     Ok(page)
+}
+
+/// Whether the item after the number `after` was pruned. Its number may also be unused, in a filled hole.
+///
+/// # Errors
+/// [`StoreError`].
+pub async fn is_pruned(store: &impl HistoryStore, key: PositionKey, after: u64) -> Result<bool, StoreError> {
+    let Some(row) = store.history(false)?.rows(key, after, 1).await?.pop() else { return Ok(true) };
+    Ok(Row::decode(&row)?.first_item > after.saturating_add(1))
 }
 
 /// The stream of a position that has no catalog entry, or `None` if it stores no record or snapshot.
 ///
 /// # Errors
 /// [`StoreError`].
-pub async fn stream_of(transaction: &impl HistoryTransaction, key: PositionKey) -> Result<Option<Bytes32>, StoreError> {
+pub async fn stream_of(transaction: &dyn HistoryTransaction, key: PositionKey) -> Result<Option<Bytes32>, StoreError> {
     let mut items = Items::new(key, 0, 1);
     while let Some(Resolved { item, .. }) = items.next(transaction).await? {
         let stream_id = match &item.body {

@@ -1,4 +1,4 @@
-//! Row formats. Version 1 ([`StoredRow`]) holds items. Version 2 also holds references to another subscription's items.
+//! Row formats. Version 1 ([`StoredRow`]) holds items. Version 2 also holds references to another subscription's items, and holes.
 
 use alloc::boxed::Box;
 use alloc::vec::Vec;
@@ -9,6 +9,7 @@ use remuda_wire::range::StreamPoint;
 use remuda_wire::record::{RecordHeader, RecordId};
 use remuda_wire::{object, union, Bytes32};
 
+use super::hole::Hole;
 use crate::item::{ItemAssurance, RowBytes, StoredItem, StoredItemBody, StoredRow, ROW_BYTES};
 use crate::{PositionKey, StoreError};
 
@@ -90,6 +91,7 @@ union! {
     pub enum StoredEntry: u8 {
         Item(item: StoredItem) = 1,
         Reference(reference: Reference) = 2,
+        Hole(hole: Hole) = 3,
     }
 }
 
@@ -107,6 +109,7 @@ object! {
 pub(super) enum Entry {
     Item(Box<StoredItem>),
     Reference(Reference),
+    Hole(Hole),
 }
 
 impl Entry {
@@ -119,7 +122,7 @@ impl Entry {
     pub const fn count(&self) -> u64 {
         match self {
             Self::Item(_) => 1,
-            Self::Reference(reference) => reference.count,
+            Self::Reference(Reference { count, .. }) | Self::Hole(Hole { count, .. }) => *count,
         }
     }
 
@@ -127,6 +130,7 @@ impl Entry {
         match self {
             Self::Item(item) => item.order(),
             Self::Reference(reference) => reference.last,
+            Self::Hole(hole) => Order { is_record: false, ..Order::of(hole.from) },
         }
     }
 }
@@ -148,12 +152,17 @@ impl Row {
         let entries = row.entries.into_vec().into_iter().map(|entry| match entry {
             StoredEntry::Item(item) => Entry::Item(Box::new(item)),
             StoredEntry::Reference(reference) => Entry::Reference(reference),
+            StoredEntry::Hole(hole) => Entry::Hole(hole),
         });
         Ok(Self { first_item: row.first_item, entries: entries.collect() })
     }
 
     pub fn last_item(&self) -> u64 {
         self.entries.iter().map(Entry::count).fold(self.first_item, u64::saturating_add).saturating_sub(1)
+    }
+
+    pub fn stored_items(&self) -> u64 {
+        self.entries.iter().filter(|entry| !matches!(entry, Entry::Hole(_))).map(Entry::count).sum()
     }
 
     /// Drops the items numbered up to `after`.
@@ -163,9 +172,13 @@ impl Row {
             let count = entry.count();
             let skipped = after.saturating_add(1).saturating_sub(*next).min(count);
             *next = next.saturating_add(skipped);
-            if let Entry::Reference(reference) = entry {
-                reference.first_item = reference.first_item.saturating_add(skipped);
-                reference.count -= skipped;
+            match entry {
+                Entry::Item(_) => {}
+                Entry::Reference(reference) => {
+                    reference.first_item = reference.first_item.saturating_add(skipped);
+                    reference.count -= skipped;
+                }
+                Entry::Hole(hole) => hole.count -= skipped,
             }
             skipped < count
         });
@@ -189,8 +202,10 @@ impl Row {
             let stored = match entry {
                 Entry::Item(item) => StoredEntry::Item(*item),
                 Entry::Reference(reference) => StoredEntry::Reference(reference),
+                Entry::Hole(hole) => StoredEntry::Hole(hole),
             };
-            let bytes = stored.to_bytes().len();
+            // A hole fills its row.
+            let bytes = if matches!(stored, StoredEntry::Hole(_)) { ROW_BYTES } else { stored.to_bytes().len() };
             row_bytes += bytes;
             if let Some((_, entries)) = rows.last_mut().filter(|_| row_bytes <= ROW_BYTES) {
                 entries.push(stored);

@@ -13,7 +13,7 @@ use crate::{Boundary, PositionKey, RowBytes, StoreError};
 /// # Errors
 /// [`StoreError`].
 pub async fn share<'a>(
-    transaction: &impl HistoryTransaction,
+    transaction: &dyn HistoryTransaction,
     catalog: &[Coverage],
     key: PositionKey,
     rows: &'a [RowBytes],
@@ -37,7 +37,7 @@ pub(super) fn overlapping(catalog: &[Coverage], key: PositionKey) -> Vec<&Covera
 
 /// Turns each of the ascending `entries` into a reference if `other` stores the identical record.
 pub(super) async fn refer_to(
-    transaction: &impl HistoryTransaction,
+    transaction: &dyn HistoryTransaction,
     other: &Coverage,
     mut entries: Vec<&mut Entry>,
 ) -> Result<(), StoreError> {
@@ -64,7 +64,7 @@ pub(super) async fn refer_to(
 
 /// The item number before the row that would hold `order`, or `None` if the position has not reached it.
 pub(super) async fn seek(
-    transaction: &impl HistoryTransaction,
+    transaction: &dyn HistoryTransaction,
     key: PositionKey,
     order: Order,
 ) -> Result<Option<u64>, StoreError> {

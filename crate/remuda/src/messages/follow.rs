@@ -5,7 +5,6 @@ use std::cell::{Cell, RefCell};
 use futures_util::future::try_join3;
 use remuda_client::OpenedPayload;
 use remuda_position::{Boundary, PositionKey, Store};
-use remuda_web::driver::Holder;
 use remuda_wire::{Bytes32, Remedy};
 use serde::de::DeserializeOwned;
 
@@ -32,10 +31,10 @@ pub struct Follower<T> {
     unsent: RefCell<Unsent>,
     /// The number of the newest item that the list has. `None` until a new device knows the lane's end.
     newest: Cell<Option<u64>>,
-    /// The subscription's items through this number precede the list.
-    unread_through: Cell<u64>,
-    /// The number of records from before the subscription's start that the list has.
-    earlier_count: Cell<u64>,
+    /// The number of the oldest item that the list has, or of the first one that it will get.
+    oldest: Cell<i64>,
+    /// Whether the list starts where the retained history does.
+    is_whole: Cell<bool>,
     /// The items that were read while the device lacked their certificates.
     unchecked: RefCell<Vec<(PositionKey, u64)>>,
     paging: Turns,
@@ -60,8 +59,8 @@ impl<T: DeserializeOwned> Follower<T> {
             list: RefCell::new(List::new(user)),
             unsent: RefCell::default(),
             newest: Cell::new(last.is_none().then_some(0)),
-            unread_through: Cell::new(0),
-            earlier_count: Cell::new(0),
+            oldest: Cell::new(1),
+            is_whole: Cell::new(false),
             unchecked: RefCell::default(),
             paging: Turns::default(),
             has_earlier: Cell::new(last.is_some()),
@@ -141,7 +140,10 @@ impl<T: DeserializeOwned> Follower<T> {
         }
         let _turn = self.paging.take().await;
         let mut added = self.add_stored(count).await?;
-        if added < count {
+        if self.is_whole.get() {
+            self.has_earlier.set(false);
+            self.changed();
+        } else if added < count {
             self.until_settled().await?;
             match self.add_fetched(count, &mut added).await {
                 // A connected caller takes a short page for the start of the history.
@@ -164,7 +166,7 @@ impl<T: DeserializeOwned> Follower<T> {
             self.start().await?;
         }
         while let Some(after) = self.newest.get() {
-            let page = self.read(false, after, usize::MAX).await?;
+            let page = self.read(after).await?;
             let Some(last) = page.last() else { break };
             self.newest.set(Some(last.number));
             page.iter().for_each(|item| self.list.borrow_mut().add(item, End::Newest));
@@ -184,7 +186,7 @@ impl<T: DeserializeOwned> Follower<T> {
         let Some(count) = self.last.filter(|_| self.newest.get().is_none()) else { return Ok(()) };
         let last_item = self.last_item().await?.unwrap_or(0);
         self.newest.set(Some(last_item));
-        self.unread_through.set(last_item);
+        self.oldest.set(last_item.cast_signed() + 1);
         self.add_stored(count).await.map(drop)
     }
 
@@ -201,7 +203,7 @@ impl<T: DeserializeOwned> Follower<T> {
         if self.reader.is_caught_up() && self.last_item().await?.is_none() {
             return Ok(());
         }
-        while *added < count {
+        while *added < count && !self.is_whole.get() {
             let records = u32::try_from(MAX_PAGE.min(count - *added)).unwrap_or(u32::MAX);
             let has_more = self.reader.load_earlier(records).await?;
             *added += self.add_stored(count - *added).await?;
@@ -215,14 +217,14 @@ impl<T: DeserializeOwned> Follower<T> {
     /// Adds up to `count` stored messages before the oldest, and returns their number.
     async fn add_stored(&self, count: usize) -> Result<usize, Failure> {
         let mut added = 0;
-        while added < count {
+        while added < count && !self.is_whole.get() {
             let page = self.next_stored(MAX_PAGE.min(count - added)).await?;
             if page.is_empty() {
                 break;
             }
             let mut list = self.list.borrow_mut();
             let before = list.count();
-            page.iter().for_each(|item| list.add(item, End::Oldest));
+            page.iter().for_each(|(_, item)| list.add(item, End::Oldest));
             added += list.count().saturating_sub(before);
             drop(list);
             self.changed();
@@ -230,43 +232,44 @@ impl<T: DeserializeOwned> Follower<T> {
         Ok(added)
     }
 
-    /// At most `count` stored items before the oldest of the list, newest first.
-    async fn next_stored(&self, count: usize) -> Result<Vec<ReadItem>, Failure> {
-        let through = self.unread_through.get();
-        let first_after = through.saturating_sub(u64::try_from(count).unwrap_or(u64::MAX));
-        let (mut after, mut own) = (first_after, Vec::new());
-        while after < through {
-            let page = self.read(false, after, count).await?;
-            after = page.last().map_or(through, |item| item.number);
-            own.extend(page.into_iter().filter(|item| item.number <= through));
+    /// The stored items before the oldest of the list, back to `count` records. The newest comes first.
+    async fn next_stored(&self, count: usize) -> Result<Vec<(i64, ReadItem)>, Failure> {
+        let mut found = self.reader.read_before(self.oldest.get(), count).await?;
+        if self.renews_keys(found.items.iter().map(|(_, item)| item)).await? {
+            found = self.reader.read_before(self.oldest.get(), count).await?;
         }
-        // Without any, the rest was pruned.
-        self.unread_through.set(if own.is_empty() { 0 } else { first_after });
-        if !own.is_empty() {
-            own.reverse();
-            return Ok(own);
+        for (number, item) in &found.items {
+            self.oldest.set(*number);
+            self.note_unchecked(if *number > 0 { self.reader.key } else { self.reader.key.earlier() }, item);
         }
-        let earlier = self.read(true, self.earlier_count.get(), count).await?;
-        earlier.last().into_iter().for_each(|item| self.earlier_count.set(item.number));
-        Ok(earlier)
+        self.is_whole.set(found.is_whole(count));
+        Ok(found.items)
     }
 
-    /// A record can overtake its key, which then comes with the next grant.
-    async fn read(&self, is_earlier: bool, after: u64, count: usize) -> Result<Vec<ReadItem>, Failure> {
-        let key = if is_earlier { self.reader.key.earlier() } else { self.reader.key };
-        let client = self.remuda.client();
-        let mut page = self.reader.read_items(key, after, count, Patience::WhileOnline).await?;
-        let newest_key = client.keyring().and_then(|keyring| keyring.generations().next_back());
-        let sealed = page.iter().filter(|item| item.opened == OpenedPayload::Sealed).filter_map(ReadItem::record);
-        if !self.is_offline() && sealed.map(|(header, _)| header.encryption_generation).max() > newest_key {
-            if let Some(grant) = client.credentials.renew_grant().await {
-                client.offer_grant(grant)?;
-            }
-            page = self.reader.read_items(key, after, count, Patience::WhileOnline).await?;
+    /// A page of the stored items after the one with this number.
+    async fn read(&self, after: u64) -> Result<Vec<ReadItem>, Failure> {
+        let key = self.reader.key;
+        let mut page = self.reader.read_items(key, after, usize::MAX, Patience::WhileOnline).await?;
+        if self.renews_keys(page.iter()).await? {
+            page = self.reader.read_items(key, after, usize::MAX, Patience::WhileOnline).await?;
         }
-        let unchecked = page.iter().filter(|item| item.is_unchecked());
-        self.unchecked.borrow_mut().extend(unchecked.map(|item| (key, item.number)));
+        page.iter().for_each(|item| self.note_unchecked(key, item));
         Ok(page)
+    }
+
+    /// A record can overtake its key, which then comes with the next grant. Returns whether it has asked for one.
+    async fn renews_keys(&self, items: impl Iterator<Item = &ReadItem>) -> Result<bool, Failure> {
+        let client = self.remuda.client();
+        let newest_key = client.keyring().and_then(|keyring| keyring.generations().next_back());
+        let sealed = items.filter(|item| item.opened == OpenedPayload::Sealed).filter_map(ReadItem::record);
+        if self.is_offline() || sealed.map(|(header, _)| header.encryption_generation).max() <= newest_key {
+            return Ok(false);
+        }
+        client.renew_grant().await.map(|_| true)
+    }
+
+    fn note_unchecked(&self, key: PositionKey, item: &ReadItem) {
+        self.unchecked.borrow_mut().extend(item.is_unchecked().then_some((key, item.number)));
     }
 
     /// Waits until the subscription has caught up, or cannot now.

@@ -1,5 +1,6 @@
 //! Reads stored items as an application gets them: decrypted, with their authors, and with their repeats marked.
 
+mod before;
 mod recall;
 mod valid_blocks;
 
@@ -12,6 +13,7 @@ use remuda_verify::authors::{Binding, Carrier, Envelope, Subject};
 use remuda_wire::range::StreamPoint;
 use remuda_wire::record::{RecordHeader, RecordKind};
 
+pub use self::before::{Before, Lack, Preceding};
 use self::recall::Recall;
 use crate::authors::{AuthorChecker, Case, Endpoint, Patience, Verdict};
 use crate::messages::repeats::{fingerprint, Repeats};

@@ -486,8 +486,10 @@ impl World {
             }
             Input::Grant(grant) => engine.handle_grant(grant.map(|grant| *grant), now_ms),
             Input::Load(key) => {
-                let opened = now(remuda_client::load_position(&self.store, engine, key, tab.stream == Stream::Main));
-                engine.handle_loaded(key, opened.expect("a store in memory"), now_ms);
+                let loaded =
+                    now(remuda_client::load_positions(&self.store, engine, &[key], tab.stream == Stream::Main));
+                assert!(loaded.iter().all(|(_, answer)| answer.is_ok()), "a store in memory");
+                engine.handle_loaded(loaded, now_ms);
             }
             Input::Apply(admissions) => {
                 self.apply(client, admissions);

@@ -23,7 +23,7 @@ use crate::config::{config, configure, key_batch};
 use crate::object::{Builder, ToJs};
 use crate::observer::Observer;
 use crate::options::{asked_for, data_key, digest, function, optional_text, text, AskedFor};
-use crate::thrown::{bad_argument, store_error, thrown, thrown_finding};
+use crate::thrown::{bad_argument, store_error, thrown};
 use crate::{archive, group, options, page, snapshots, to_js};
 
 /// One stream of one provider, with its database. Methods take `&self`, so that calls may overlap.
@@ -97,26 +97,6 @@ impl Client {
         }))
     }
 
-    /// The key under which the records before a subscription's first item are read, newest first.
-    ///
-    /// # Errors
-    /// Throws `misuse/argument`.
-    #[wasm_bindgen(js_name = earlierKey)]
-    pub fn earlier_key(&self, key: &str) -> Result<JsString, JsValue> {
-        Ok(id_text(PositionKey(digest(key, "key")?).earlier().0))
-    }
-
-    /// Stores about `count` more records under [`Client::earlier_key`]. False if the provider has none. By the owner.
-    ///
-    /// # Errors
-    /// Those of [`remuda::Client::load_earlier`].
-    #[wasm_bindgen(js_name = loadEarlier)]
-    pub async fn load_earlier(&self, spec: JsValue, count: u32) -> Result<bool, JsValue> {
-        let AskedFor::Subscription(lanes) = asked_for(&spec)? else { return Err(bad_argument("a tail has no proofs")) };
-        let key = self.position_key(&lanes, &spec)?;
-        self.0.load_earlier_with_evidence(key, &lanes, count).await.map_err(|finding| thrown_finding(&finding))
-    }
-
     /// Subscribes and returns the key of its position, or begins a tail and returns its key. The owner opens it once connected.
     ///
     /// # Errors
@@ -131,6 +111,7 @@ impl Client {
                     (None, Some(start)) => self.send(Command::SubscribeFrom(lanes, start)),
                     (None, None) => self.send(Command::Subscribe(lanes)),
                 }
+                self.0.commands.allow_leap(key, options::optional(spec, "mayLeap").is_some());
                 Ok(id_text(key.0))
             }
             AskedFor::Tail(scope) => {
@@ -193,7 +174,7 @@ impl Client {
         let page = self.0.read_at_most(key, after_item, max_bytes, max_items).await.map_err(|it| thrown(&it))?;
         let items = self.0.open_page(key, after_item, page, Patience::WhileOnline).await;
         let items = items.map_err(|failure| thrown(&failure))?;
-        Ok(page::pack(&items, self.0.keyring().as_deref(), self.0.authors().is_some()))
+        Ok(page::pack(items, &self.0))
     }
 
     /// The durable boundary of a position; null before there is one.
@@ -386,6 +367,12 @@ impl Client {
         let (batch, after) = key_batch(&batch)?;
         let receipt = self.0.publish_key_batch_after(batch, after).await.map_err(|failure| thrown(&failure))?;
         Ok(receipt.to_bytes()[..].to_js())
+    }
+
+    /// Starts the events `batch` and `signed`. A catch-up has thousands of them.
+    #[wasm_bindgen(js_name = emitBatches)]
+    pub fn emit_batches(&self) {
+        self.1.emits_batches.set(true);
     }
 
     /// The browser's word on the network: `true` tries again at once.

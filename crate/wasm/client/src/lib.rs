@@ -6,6 +6,7 @@ mod authors;
 mod client;
 mod config;
 mod coverage;
+mod earlier;
 mod endpoint;
 mod erasure;
 mod group;

@@ -1,6 +1,6 @@
 //! Passes a client's events to JavaScript.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
 
 use js_sys::{Array, Function};
@@ -17,6 +17,7 @@ use crate::{archive, group, to_js};
 pub struct Observer {
     on_event: Function,
     subscriptions: RefCell<Subscriptions>,
+    pub emits_batches: Cell<bool>,
     pub tails: RefCell<VecSet<TailKey>>,
     /// Who waits for the end of a recording, or for the beginning of the next one.
     pub recordings: RefCell<VecDeque<Function>>,
@@ -24,7 +25,13 @@ pub struct Observer {
 
 impl Observer {
     pub fn new(on_event: Function) -> Self {
-        Self { on_event, subscriptions: RefCell::default(), tails: RefCell::default(), recordings: RefCell::default() }
+        Self {
+            on_event,
+            subscriptions: RefCell::default(),
+            emits_batches: Cell::default(),
+            tails: RefCell::default(),
+            recordings: RefCell::default(),
+        }
     }
 
     pub fn notify(&self, client: &Client, notice: Notice<'_>) {
@@ -77,6 +84,9 @@ impl Observer {
                 self.tell(&Builder::new().with("type", "void").with_value("appends", &appends).build());
             }
             _ => {}
+        }
+        if matches!(event, Event::Batch { .. } | Event::Signed { .. }) && !self.emits_batches.get() {
+            return;
         }
         if let Some(event) = to_js::event(event) {
             self.tell(&event);

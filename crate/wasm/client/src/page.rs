@@ -5,7 +5,7 @@
 
 use js_sys::{Array, Uint8Array};
 use remuda::messages::Skip;
-use remuda::{Authorship, ReadItem};
+use remuda::{Authorship, Client, ReadItem};
 use remuda_client::Keyring;
 use remuda_position::{ItemAssurance, StoredItemBody};
 use remuda_wire::range::StreamPoint;
@@ -51,7 +51,13 @@ impl<'a> Shared<'a> {
 }
 
 /// Items as objects, and each run of records that resemble earlier ones as one `Uint8Array`.
-pub fn pack(items: &[ReadItem], keyring: Option<&Keyring>, has_authors: bool) -> Array {
+pub fn pack(items: Vec<ReadItem>, client: &Client) -> Array {
+    pack_numbered(&items.into_iter().map(|item| (item.number.cast_signed(), item)).collect::<Vec<_>>(), client)
+}
+
+/// As [`pack`], for items with other numbers than their own.
+pub fn pack_numbered(items: &[(i64, ReadItem)], client: &Client) -> Array {
+    let (keyring, has_authors) = (client.keyring(), client.authors().is_some());
     let (page, mut run) = (Array::new(), Writer::new());
     let end_run = |run: Writer| {
         if !run.as_slice().is_empty() {
@@ -59,12 +65,12 @@ pub fn pack(items: &[ReadItem], keyring: Option<&Keyring>, has_authors: bool) ->
         }
     };
     let mut models: Vec<(Shared<'_>, usize)> = Vec::new();
-    for (index, item) in items.iter().enumerate() {
+    for (index, (number, item)) in items.iter().enumerate() {
         let shared = Shared::of(item);
         let model = models.iter().rev().take(MAX_MODELS).find(|(model, _)| Some(model) == shared.as_ref());
-        if model.and_then(|(_, model)| write(item, *model, &mut run)).is_none() {
+        if model.and_then(|(_, model)| write(*number, item, *model, &mut run)).is_none() {
             end_run(std::mem::take(&mut run));
-            page.push(&object(item, keyring, has_authors));
+            page.push(&object(*number, item, keyring.as_deref(), has_authors));
             models.extend(shared.map(|shared| (shared, index)));
         }
     }
@@ -72,10 +78,14 @@ pub fn pack(items: &[ReadItem], keyring: Option<&Keyring>, has_authors: bool) ->
     page
 }
 
-fn write(item: &ReadItem, model: usize, run: &mut Writer) -> Option<()> {
+fn write(number: i64, item: &ReadItem, model: usize, run: &mut Writer) -> Option<()> {
     let ((id, evidence, header, _), content) = (item.stored.record()?, item.content()?);
     let created_at_ms = item.verdict.as_ref().and_then(|it| it.signed_at_ms).unwrap_or(header.created_at_ms);
-    run.raw([item.number, id.sequence(), created_at_ms, header.expires_at_ms].map(u64::to_be_bytes).as_flattened());
+    run.raw(
+        [number.cast_unsigned(), id.sequence(), created_at_ms, header.expires_at_ms]
+            .map(u64::to_be_bytes)
+            .as_flattened(),
+    );
     run.raw([evidence.0, header.lane_id.0, header.client_message_id.0].as_flattened());
     run.length(content.len());
     run.length(model);
@@ -84,8 +94,11 @@ fn write(item: &ReadItem, model: usize, run: &mut Writer) -> Option<()> {
     Some(())
 }
 
-fn object(item: &ReadItem, keyring: Option<&Keyring>, has_authors: bool) -> JsValue {
-    let mut object = to_js::item(item.number, &item.stored, keyring);
+fn object(item_number: i64, item: &ReadItem, keyring: Option<&Keyring>, has_authors: bool) -> JsValue {
+    let mut object = to_js::item(item.number, &item.stored, keyring).with_value("item", &item_number.into());
+    if item.stored.is_hole() {
+        object = object.with("assurance", "none").with("hole", &item.number);
+    }
     let Some((header, _)) = item.record() else { return object.build() };
     object = object.with_value("fingerprint", &number(item.fingerprint));
     if item.is_repeat {

@@ -8,7 +8,7 @@ use wasm_bindgen::prelude::wasm_bindgen;
 use wasm_bindgen::JsValue;
 
 use crate::client::Client;
-use crate::options::{asked_for, object, AskedFor};
+use crate::options::object;
 use crate::page;
 use crate::thrown::{bad_argument, thrown, thrown_finding};
 
@@ -27,8 +27,7 @@ impl Client {
         after: String,
         through: String,
     ) -> Result<Option<Uint8Array>, JsValue> {
-        let AskedFor::Subscription(lanes) = asked_for(&spec)? else { return Err(bad_argument("a tail has no proofs")) };
-        let key = self.position_key(&lanes, &spec)?;
+        let (key, lanes) = self.subscription(&spec)?;
         let (start, end) = point_after(&after).zip(point_after(&through)).ok_or_else(|| bad_argument("not a place"))?;
         let last = StreamPoint { next_sequence: end.next_sequence.saturating_sub(1), ..end };
         let records = self.0.read_stretch(key, &lanes, start, last).await.map_err(|it| thrown_finding(&it))?;
@@ -44,6 +43,6 @@ impl Client {
     pub async fn open_stretch(&self, records: Uint8Array) -> Result<Array, JsValue> {
         let records: Records = object(&records.to_vec())?;
         let items = self.0.open_stretch(records.into_vec()).await.map_err(|failure| thrown(&failure))?;
-        Ok(page::pack(&items, self.0.keyring().as_deref(), self.0.authors().is_some()))
+        Ok(page::pack(items, &self.0))
     }
 }

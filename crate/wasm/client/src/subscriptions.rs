@@ -33,7 +33,7 @@ impl Progress {
         };
         Self {
             state,
-            boundary: subscription.boundary().clone(),
+            boundary: subscription.boundary().durable(),
             waiting: subscription.waiting(),
             verified: subscription.verified(),
             watermark: subscription.watermark(),

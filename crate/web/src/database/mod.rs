@@ -12,6 +12,7 @@ mod outline;
 mod ranges;
 mod schema;
 mod sessions;
+mod shared_read;
 mod sign_out;
 mod store;
 mod transaction;

@@ -4,6 +4,7 @@
 //! and every start performs the requests that it finds. A request leaves a tombstone too, so it takes effect once.
 
 use js_sys::{Array, Object};
+use remuda_position::history::HistoryTransaction;
 use remuda_position::StoreError;
 use remuda_wire::Bytes32;
 use wasm_bindgen::{JsCast, JsValue};
@@ -96,8 +97,8 @@ impl IdbStore {
     }
 
     async fn end_session(&self, request: &SignOut, has_space: bool) -> Result<(), StoreError> {
-        let history = IdbHistory { transaction: self.begin(&ALL, Mode::WriteStrict)?, stream: Bytes32::ZERO };
-        let meta = history.transaction.store(META)?;
+        let history = IdbHistory::writing(self.begin(&ALL, Mode::WriteStrict)?, Bytes32::ZERO);
+        let meta = history.store(META)?;
         let tombstones = meta.names(&tombstone("")).await?;
         let session = open_session(&request.user, &tombstones);
         let is_meant = request.session.is_empty() || request.session == session;
@@ -107,7 +108,7 @@ impl IdbStore {
         if has_space {
             meta.put_name(&tombstone(&request.id))?;
             for name in GUARDED {
-                history.transaction.store(name)?.put_name(&tombstone(&session))?;
+                history.store(name)?.put_name(&tombstone(&session))?;
             }
         }
         let shared_keys = [&note_prefix(DEFAULT_USER), Notes::DEVICE_KEYS].concat();
@@ -122,7 +123,7 @@ impl IdbStore {
         } else if let Some(keys) = keys.filter(|_| request.user == DEFAULT_USER) {
             meta.put_value(&shared_keys, &keys)?;
         }
-        history.transaction.complete().await
+        history.complete().await
     }
 }
 

@@ -18,6 +18,7 @@ use super::history::IdbHistory;
 use super::object_store::ObjectStore;
 use super::schema::{self, numbered_key, CATALOG, META, OUTBOX, POSITIONS, ROWS};
 use super::sessions::{tombstone, GUARDED};
+use super::shared_read::CurrentRead;
 use super::transaction::{Mode, Transaction};
 use crate::event::Listener;
 
@@ -43,6 +44,7 @@ pub struct IdbStore {
     pub(super) pending_adoption: Option<(Vec<u8>, Vec<u8>)>,
     /// Writes are refused once this session has ended.
     pub(super) session: Option<String>,
+    pub(super) current_read: CurrentRead,
     _listeners: [Listener; 2],
 }
 
@@ -71,6 +73,7 @@ impl IdbStore {
             catalog: RefCell::default(),
             pending_adoption: None,
             session: None,
+            current_read: CurrentRead::default(),
             _listeners: listeners,
         })
     }
@@ -107,6 +110,9 @@ impl IdbStore {
     pub(super) fn begin(&self, stores: &[&str], mode: Mode) -> Result<Transaction, StoreError> {
         if self.closed.get() {
             return Err(StoreError::Evicted);
+        }
+        if mode == Mode::WriteStrict {
+            self.current_read.end();
         }
         let mut transaction = Transaction::open(&self.database, stores, mode, Rc::clone(&self.prefix))?;
         if let (Mode::WriteStrict, Some(session), Some(store)) = (mode, &self.session, stores.first()) {
@@ -147,8 +153,8 @@ impl IdbStore {
         let mut stores = vec![META, POSITIONS, ROWS];
         stores.extend(writes.iter().any(|(it, _)| it.outbox.is_some()).then_some(OUTBOX));
         stores.extend(writes.iter().any(|(it, _)| !it.orders.is_empty()).then_some(CATALOG));
-        let history = IdbHistory { transaction: self.begin(&stores, Mode::WriteStrict)?, stream: self.stream };
-        let fence = stored_fence(&history.transaction.store(META)?, &self.stream).await?;
+        let history = IdbHistory::writing(self.begin(&stores, Mode::WriteStrict)?, self.stream);
+        let fence = stored_fence(&history.store(META)?, &self.stream).await?;
         if writes.iter().any(|(it, _)| it.fence.0 != fence) {
             return Err(StoreError::Fenced);
         }
@@ -160,7 +166,7 @@ impl IdbStore {
         let catalog = Rc::clone(&self.catalog.borrow());
         for (write, receipts) in writes {
             if let Some(changes) = &write.outbox {
-                change_outbox(&history.transaction.store(OUTBOX)?, changes).await?;
+                change_outbox(&history.store(OUTBOX)?, changes).await?;
             }
             let rows = share(&history, &catalog, write.key, &write.rows).await?;
             rows.iter().try_for_each(|row| history.put_row(write.key, row))?;
@@ -195,7 +201,9 @@ impl Store for IdbStore {
     }
 
     async fn load(&self, key: PositionKey) -> Result<Option<StoredPosition>, StoreError> {
-        self.history(false)?.position(key).await.map_err(|fault| self.explain(fault))
+        let history = self.history(false)?;
+        let position = history.position(key).await.map_err(|fault| self.explain(fault))?;
+        history.complete().await.map(|()| position)
     }
 
     async fn apply_all(&self, writes: &[Write<'_>]) -> Result<(), StoreError> {

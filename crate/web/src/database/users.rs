@@ -145,8 +145,8 @@ impl IdbStore {
         if !reading.store(META)?.has_name(&mark).await? {
             return Ok(());
         }
-        let history = IdbHistory { transaction: self.begin(&ALL, Mode::WriteStrict)?, stream: Bytes32::ZERO };
-        let meta = history.transaction.store(META)?;
+        let history = IdbHistory::writing(self.begin(&ALL, Mode::WriteStrict)?, Bytes32::ZERO);
+        let meta = history.store(META)?;
         // Another tab may have been first, and have stored the data of a later session since.
         if !meta.has_name(&mark).await? {
             return Ok(());
@@ -161,7 +161,7 @@ impl IdbStore {
     /// [`StoreError`]: nothing was deleted.
     pub async fn remove_stream(&self, stream_id: Bytes32) -> Result<(), StoreError> {
         let transaction = self.begin(&[META, POSITIONS, ROWS, OUTBOX, CATALOG], Mode::WriteStrict)?;
-        let history = IdbHistory { transaction, stream: self.stream };
+        let history = IdbHistory::writing(transaction, self.stream);
         history.delete_stream(stream_id).await?;
         history.complete().await
     }
@@ -189,7 +189,7 @@ impl IdbHistory {
         if user == DEFAULT_USER {
             self.delete_unprefixed_sources().await?;
         }
-        let meta = self.transaction.store(META)?;
+        let meta = self.store(META)?;
         for (key, adoption) in adoptions(&meta, user).await? {
             self.stream = adoption.stream;
             self.delete_stream(adoption.stream_id).await?;
@@ -199,12 +199,12 @@ impl IdbHistory {
     }
 
     fn delete_prefix(&self, store: &str, prefix: &[u8]) -> Result<(), StoreError> {
-        self.transaction.store(store)?.delete_range(prefix, &[prefix, &END].concat())
+        self.store(store)?.delete_range(prefix, &[prefix, &END].concat())
     }
 
     async fn delete_stream(&self, stream_id: Bytes32) -> Result<(), StoreError> {
         let mut doomed: Vec<_> = self.catalog().await?.iter().map(|coverage| coverage.key()).collect();
-        let keys = self.transaction.store(POSITIONS)?.keys(&[0], &END, usize::MAX).await?;
+        let keys = self.store(POSITIONS)?.keys(&[0], &END, usize::MAX).await?;
         // The keys of other users are longer than 32 bytes.
         for key in keys.into_iter().filter_map(|key| Some(PositionKey(Bytes32(key.try_into().ok()?)))) {
             if stream_of(self, key).await?.is_some_and(|id| id == stream_id || id == key_stream_id(&stream_id)) {
@@ -223,7 +223,7 @@ impl IdbHistory {
 
     /// Spares the cursors without items. A BPS publisher that lost its next index would sign one index twice.
     async fn delete_unprefixed_sources(&self) -> Result<(), StoreError> {
-        let ordered = self.transaction.store(ORDERED)?;
+        let ordered = self.store(ORDERED)?;
         let [first, last] = cursor_keys();
         let mut from = vec![0];
         for (key, row) in ordered.page(first.as_bytes(), last.as_bytes(), usize::MAX, usize::MAX).await? {
