@@ -15,6 +15,7 @@ import { followLink } from "./content/links.js";
 import { CONTENT } from "./content/schema.js";
 import { FocusableScrollers } from "./content/scrollers.js";
 import { SearchHit } from "./content/search-hit.js";
+import { INPUT_RULES, MarkShortcuts } from "./content/shortcuts.js";
 import type { FileStore } from "./files/file-store.js";
 import { HtmlPaste } from "./paste/extension.js";
 import { MarkdownPaste } from "./paste/markdown.js";
@@ -42,6 +43,7 @@ export function openEditor(parts: EditorParts): Editor {
     injectCSS: false,
     // The other paste rules would turn `2 * 3 * 4` and `__init__` into formatting.
     enablePasteRules: ["link"],
+    enableInputRules: INPUT_RULES,
     editorProps: {
       attributes: { role: "textbox", "aria-multiline": "true", "aria-label": "Text of this page", "aria-description": KEY_HELP, "data-testid": "editor" },
       handleClick: (view, _position, event) => continueBelow(view, event),
@@ -49,6 +51,7 @@ export function openEditor(parts: EditorParts): Editor {
     },
     extensions: [
       ...CONTENT,
+      MarkShortcuts,
       NavigationKeys.configure({ files }),
       MarkdownPaste.configure({ files }),
       HtmlPaste.configure({ files }),

@@ -8,6 +8,13 @@ export const isUnsafe = (address: string): boolean =>
 /** Whether the address names a file beside the document, as opposed to a site or a heading. */
 export const isRelative = (address: string): boolean => !/^([a-z][a-z\d+.-]*:|\/\/|[#?]|$)/i.test(address);
 
+/**
+ * Whether typed or pasted text is an address by its form, as in GitHub Flavored Markdown.
+ * An ending proves nothing: `README.md` and `setup.py` end in the domains of countries.
+ */
+export const isWrittenAddress = (text: string): boolean =>
+  /^([a-z][a-z\d+.-]*:\/\/|mailto:|www\.|[^\s@:/]+@[^\s@:/]+$)/i.test(text);
+
 /** Decodes percent escapes. An address with a stray `%` is taken as written. */
 export function percentDecoded(address: string): string {
   try {

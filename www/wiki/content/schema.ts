@@ -8,7 +8,7 @@ import { Superscript } from "@tiptap/extension-superscript";
 import { TableKit } from "@tiptap/extension-table";
 import { StarterKit } from "@tiptap/starter-kit";
 import { parseFileAddress } from "../files/address.js";
-import { isUnsafe } from "./addresses.js";
+import { isUnsafe, isWrittenAddress } from "./addresses.js";
 import { Anchors } from "./anchors.js";
 
 function sourceAttribute(src: unknown): string {
@@ -66,7 +66,7 @@ export const CONTENT: Extensions = [
     undoRedo: false,
     trailingNode: false,
     code: false,
-    link: { openOnClick: false, defaultProtocol: "https" },
+    link: { openOnClick: false, defaultProtocol: "https", shouldAutoLink: isWrittenAddress },
   }),
   // By default, code cannot be bold or part of a link.
   Code.extend({ excludes: "code" }),
