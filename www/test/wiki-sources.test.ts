@@ -81,8 +81,8 @@ describe("in an Obsidian vault", () => {
     expect([page(wiki, "Start")?.text, notes(wiki)]).toEqual(["%%a%% %% b%%c%%100%% d", []]);
   });
 
-  it("a single note loses its comments too, also in its title", async () => {
-    const wiki = await new Wiki().import(folder({ "Note.md": "# Plan %%secret%%\n\na %%secret%% b" }));
+  it("a single note with a wikilink loses its comments too, also in its title", async () => {
+    const wiki = await new Wiki().import(folder({ "Note.md": "# Plan %%secret%%\n\na %%secret%% [[Note|b]]" }));
     expect([page(wiki, "Plan")?.text, String(wiki.report)]).toEqual(["a b", expect.stringContaining("left out")]);
   });
 

@@ -76,6 +76,28 @@ test("a folder comes in, and the whole wiki goes out by page and by command", as
   });
 });
 
+test("an import keeps text between %%, attaches uploads and names unconverted syntax", async ({ team, programs }) => {
+  const ada = await team.join("Ada", team.ownerLink);
+  const { editor, page } = ada;
+  const book = writeFolder(join(programs.folder, "book"), {
+    "README.md": `## %%time\n\nIt times the cell.\n\n## %%writefile
+
+{% hint style="info" %}\n[Plan](.gitbook/assets/plan.pdf) [Budget](/.attachments/budget.csv)\n{% endhint %}`,
+    ".gitbook/assets/plan.pdf": "the plan",
+    ".attachments/budget.csv": "the budget",
+  });
+  await ada.part("more").click();
+  await ada.choose(ada.part("import-folder"), book);
+  await ada.part("import-report").click();
+  await expect(ada.part("report-dialog")).toContainText('kept as text: {% hint style="info" %}');
+  await page.keyboard.press("Escape");
+  await expect(editor).toContainText("It times the cell.");
+  for (const name of ["Plan", "Budget"]) {
+    const [download] = await Promise.all([page.waitForEvent("download"), editor.getByRole("link", { name }).click()]);
+    expect(readFileSync(await download.path(), "utf8")).toBe(`the ${name.toLowerCase()}`);
+  }
+});
+
 test("an offline import is sent later, and a reload says that it has cut another import short", async ({ team }) => {
   const ada = await team.join("Ada", team.ownerLink);
   const start = async (name: string, buffer: Buffer): Promise<void> => {

@@ -96,6 +96,37 @@ test("an import attaches a linked text file, and makes a page of an unlinked one
   expect(readFileSync(await download.path(), "utf8")).toBe(packages);
 });
 
+test("typed text keeps its signs, and Markdown's shortcuts still work", async ({ team }) => {
+  const ada = await team.join("Ada", team.ownerLink);
+  const { editor, page } = ada;
+  const lines = [
+    "5 * 3 = 15 and 4 * 2 = 8",
+    "SELECT * FROM a; SELECT * FROM b",
+    "rm *.log *.tmp *draft*.txt",
+    "See README.md and __init__.py for _private_name, a ~~ b ~~ c",
+  ];
+  await ada.addPage("Typed");
+  await editor.click();
+  await page.keyboard.type(`${lines.join("\n")}\n*one* **two** https://example.org/a end`);
+  await expect(editor.locator("p")).toHaveText([...lines, "one two https://example.org/a end"]);
+  await expect(editor.locator("em, strong, s, a")).toHaveText(["one", "two", "https://example.org/a"]);
+});
+
+test("a pasted script keeps its signs, also within Markdown", async ({ team }) => {
+  const ada = await team.join("Ada", team.ownerLink);
+  const { editor } = ada;
+  const script = ["# copy", "cp __init__.py \\", "  \\\\host\\share", "find . -exec rm {} \\;"];
+  await ada.addPage("Script");
+  await ada.paste({ "text/plain": script.join("\n") });
+  await expect.poll(() => editor.locator("p").allTextContents()).toEqual(script);
+  await expect(editor.locator("a, strong, h1")).toHaveCount(0);
+
+  await ada.addPage("Steps");
+  await ada.paste({ "text/plain": "## Steps\n\n- **Edit** __init__.py\n- Empty C:\\temp\\*.log" });
+  await expect(editor.locator("li")).toHaveText(["Edit __init__.py", "Empty C:\\temp\\*.log"]);
+  await expect(editor.locator("h2, strong, a")).toHaveText(["Steps", "Edit"]);
+});
+
 test("a pasted checklist of Confluence keeps its ticks", async ({ team }) => {
   const ada = await team.join("Ada", team.ownerLink);
   for (const html of [

@@ -1,21 +1,39 @@
 /** Removes Obsidian's `%%comments%%`, which its readers do not see. One can span several blocks, so this works on the source. */
 import type * as Md from "mdast";
+import { nodesOf, proseOf } from "./tree.js";
 
 type Span = [from: number, to: number];
 
 const MARK = "%%";
 const LEFT_OUT = "Comments between %% were left out.";
 const REST_LEFT_OUT = "A comment starts with %% and has no end, so the rest of the file was left out.";
+const KEPT = "Text between %% is kept. If it is a private comment from Obsidian, delete it from the page.";
 
 export interface CommentOptions {
   parse(text: string): Md.Root;
   notes: Set<string>;
-  /** In Obsidian, a `%%` that starts a line and has no partner hides the rest. */
-  mayBeOpen: boolean;
+  isVault: boolean;
+  /** Whether the import has no `.obsidian` folder, and no mark of another tool. */
+  isGuessed: boolean;
 }
 
-export function withoutComments(source: string, { parse, notes, mayBeOpen }: CommentOptions): string {
+/**
+ * Returns the text without its comments, if it is from Obsidian. Notebooks and format strings also use `%%`.
+ * In a vault that is only guessed, a file is from Obsidian if it has a wikilink itself.
+ */
+export function visibleText(source: string, options: CommentOptions): string {
+  const { parse, notes, isVault, isGuessed } = options;
   if (!source.includes(MARK)) return source;
+  if (!isGuessed) return isVault ? withoutComments(source, options) : source;
+  const tree = parse(source);
+  const hasWikiLink = nodesOf(tree).some((node) => node.type === "verbatim" && node.kind === "wikiLink");
+  if (isVault && hasWikiLink) return withoutComments(source, options);
+  const prose = proseOf(tree).map(({ from, to }) => source.slice(from, to));
+  if (prose.join(" ").split(MARK).length > 2) notes.add(KEPT);
+  return source;
+}
+
+function withoutComments(source: string, { parse, notes, isGuessed }: CommentOptions): string {
   let text = source;
   let literals = literalSpans(parse(text));
   let [result, from, next] = ["", 0, 0];
@@ -24,7 +42,8 @@ export function withoutComments(source: string, { parse, notes, mayBeOpen }: Com
     if ((literals[next]?.[0] ?? Infinity) <= open || isEscaped(text, open)) continue;
     const close = text.indexOf(MARK, open + MARK.length);
     const margin = blankBefore(text, open);
-    if (close < 0 && !(mayBeOpen && margin !== null)) break;
+    // In Obsidian, a `%%` that starts a line and has no partner hides the rest.
+    if (close < 0 && (isGuessed || margin === null)) break;
     notes.add(close < 0 ? REST_LEFT_OUT : LEFT_OUT);
     const end = close < 0 ? text.length : close + MARK.length;
     const [start, stop] = withSpace(text, [open, end], margin);

@@ -1,5 +1,6 @@
-/** Rewrites the constructs of Obsidian, GitHub and Notion in a parsed file, so that the reader can convert them. */
+/** Rewrites the constructs of Obsidian, GitHub, Notion and Azure DevOps, so that the reader can convert them. */
 import type * as Md from "mdast";
+import { proseOf, replaceSpans } from "./tree.js";
 
 declare module "mdast" {
   interface BlockquoteData {
@@ -9,6 +10,7 @@ declare module "mdast" {
 }
 
 const CALLOUT = /^\[!([\p{L}\d_-]{1,40})(?:\|[^\]\n]*)?\][+-]?[ \t]*/u;
+const SIZED_IMAGE = /(!\[[^\]\n]{0,500}\]\(\S{1,2000}) =(?:\d+x\d*|x\d+)\)/g;
 const BLOCK_ID = /(?:^|\s+)\^([A-Za-z\d-]+)$/;
 
 /** Splits phrases at their first line end. */
@@ -73,7 +75,14 @@ export function escapeTablePipes(tree: Md.Root, markdown: string): string {
   return result + markdown.slice(from);
 }
 
-/** Turns each pair of Obsidian's `==` into `<mark>` tags. */
+/** Azure DevOps writes `![](a.png =500x)`, which is no image in CommonMark. Returns the text without such sizes. */
+export function withoutImageSizes(tree: Md.Root, markdown: string, notes: Set<string>): string {
+  const result = replaceSpans(markdown, proseOf(tree), (text) => text.replace(SIZED_IMAGE, "$1)"));
+  if (result !== markdown) notes.add("The size after an image's address was left out.");
+  return result;
+}
+
+/** Turns each pair of Obsidian's `==` into `<mark>` tags. A comparison such as `x==1` starts no pair. */
 export function withHighlights(phrases: Md.PhrasingContent[]): Md.PhrasingContent[] {
   const parts = phrases.flatMap((node): Md.PhrasingContent[] =>
     node.type === "text"
@@ -82,6 +91,7 @@ export function withHighlights(phrases: Md.PhrasingContent[]): Md.PhrasingConten
   );
   const touches = (node: Md.PhrasingContent | undefined, space: RegExp): boolean =>
     node !== undefined && !(node.type === "text" && space.test(node.value));
+  const endsInWord = (node?: Md.PhrasingContent): boolean => node?.type === "text" && /\w$/.test(node.value);
   let open = -1;
   for (const [at, node] of parts.entries()) {
     if (node.type !== "text" || node.value !== "==") continue;
@@ -89,7 +99,7 @@ export function withHighlights(phrases: Md.PhrasingContent[]): Md.PhrasingConten
       parts[open] = { type: "html", value: "<mark>" };
       parts[at] = { type: "html", value: "</mark>" };
       open = -1;
-    } else if (touches(parts[at + 1], /^\s/)) open = at;
+    } else if (touches(parts[at + 1], /^\s/) && !endsInWord(parts[at - 1])) open = at;
   }
   return parts;
 }

@@ -13,6 +13,18 @@ export const codeBlock = (text: string, language: string | null): JSONContent =>
   content: text ? [{ type: "text", text }] : [],
 });
 
+/** Text that is not Markdown. An empty line ends a paragraph, and every other line end stays. */
+export function paragraphs(text: string): JSONContent[] {
+  const parts = text.replace(/\r\n?/g, "\n").split(/\n{2,}/);
+  return parts
+    .filter((part) => part.trim())
+    .map((part) => {
+      const lines = part.split("\n").filter(Boolean);
+      const content = lines.flatMap((line) => [{ type: "hardBreak" }, { type: "text", text: line }]);
+      return { type: "paragraph", content: content.slice(1) };
+    });
+}
+
 /** `source` includes the brackets. `text` is for titles, which are plain. */
 export function wikiLink(source: string, marks: Mark[]): JSONContent {
   const written = source.replaceAll("\\|", "|");

@@ -6,18 +6,32 @@ import { gfmFromMarkdown } from "mdast-util-gfm";
 import { gfm } from "micromark-extension-gfm";
 import { isUnsafe } from "../content/addresses.js";
 import { anchor, attachAnchors, inlineAnchorTags, isAnchoredHeading, withHeadingId } from "./anchors.js";
-import { withoutComments } from "./comments.js";
-import { escapeTablePipes, markCallout, quoteAsides, takeBlockId, withHighlights } from "./dialects.js";
+import { visibleText } from "./comments.js";
+import {
+  escapeTablePipes,
+  markCallout,
+  quoteAsides,
+  takeBlockId,
+  withHighlights,
+  withoutImageSizes,
+} from "./dialects.js";
 import { attributesOf, htmlBlocks, MARK_OF_TAG, namesInHtml, tagName } from "./html.js";
+import { escapeBackslashes, escapeDelimiters } from "./literals.js";
 import { EMPTY_LINK, type Mark } from "./marks.js";
 import { codeBlock, textOf, wikiLink } from "./nodes.js";
 import { plainMarkdown } from "./sites.js";
 import { VERBATIM_NODES, type Verbatim, verbatimSyntax } from "./syntax.js";
+import { unconvertedSyntax } from "./unconverted.js";
 
 const MAX_DEPTH = 100;
+/** After a pair of delimiters is escaped, the remaining ones can form new pairs. */
+const DELIMITER_PASSES = 5;
 const QUOTED_LENGTH = 80;
 const MARKS = { emphasis: "italic", strong: "bold", delete: "strike" };
 const HTML_CONVERTED = "HTML was converted to page formatting, without its styles and alignment.";
+const NOT_CONVERTED = "This syntax cannot be converted, and is kept as text:";
+/** The address in a tag such as GitBook's `{% file src="plan.pdf" %}`. */
+const TAG_ADDRESS = /^(.*?\s(?:src|url)=")([^"{}\n]+)(".*)$/s;
 
 export type Dialect = "markdown" | "obsidian" | "notion";
 
@@ -26,8 +40,10 @@ export interface ReadOptions {
   dialect?: Dialect | undefined;
   /** Markdown joins the lines of a paragraph. In pasted text, such as an address, they are meant to stay apart. */
   keepsLines?: boolean;
-  /** Leaves out Obsidian's comments. That is the default for its dialect. */
-  hidesComments?: boolean | undefined;
+  /** The text need not be Markdown throughout, so commands, paths and names keep their signs. */
+  keepsLiterals?: boolean;
+  /** Whether only the wikilinks of an import suggest the dialect. */
+  isGuessed?: boolean | undefined;
 }
 
 export interface Markdown {
@@ -45,24 +61,22 @@ export function readMarkdown(markdown: string, options: ReadOptions = {}): Markd
   const parse = (text: string): Md.Root =>
     fromMarkdown(text, { extensions, mdastExtensions: [gfmFromMarkdown(), VERBATIM_NODES] });
   const siteNotes = new Set<string>();
-  const isObsidian = dialect === "obsidian";
-  const visible =
-    (options.hidesComments ?? isObsidian)
-      ? withoutComments(markdown, { parse, notes: siteNotes, mayBeOpen: isObsidian })
-      : markdown;
+  const comments = { parse, notes: siteNotes, isVault: dialect === "obsidian", isGuessed: options.isGuessed === true };
+  const visible = visibleText(markdown, comments);
   const written = dialect === "notion" ? quoteAsides(visible) : visible;
   let [source, tree] = [written, parse(written)];
   const ofSites = (tree: Md.Root, text: string): string => plainMarkdown(tree, text, siteNotes);
-  for (const rewrite of dialect ? [ofSites, inlineAnchorTags, escapeTablePipes] : [inlineAnchorTags]) {
+  const ofImages = (tree: Md.Root, text: string): string => withoutImageSizes(tree, text, siteNotes);
+  const rewrites = dialect ? [ofSites, ofImages, inlineAnchorTags, escapeTablePipes] : [inlineAnchorTags];
+  if (options.keepsLiterals) rewrites.push(escapeBackslashes, ...Array(DELIMITER_PASSES).fill(escapeDelimiters));
+  for (const rewrite of rewrites) {
     const next = rewrite(tree, source);
     if (next !== source) [source, tree] = [next, parse(next)];
   }
   const reader = new Reader(tree, source, options);
-  return {
-    blocks: attachAnchors(reader.blocks(tree.children)),
-    notes: [...siteNotes, ...reader.notes],
-    blockIds: reader.blockIds,
-  };
+  const blocks = attachAnchors(reader.blocks(tree.children));
+  const unconverted = unconvertedSyntax(blocks).map((syntax) => `${NOT_CONVERTED} ${quoted(syntax)}`);
+  return { blocks, notes: [...siteNotes, ...reader.notes, ...unconverted], blockIds: reader.blockIds };
 }
 
 const paragraph = (content: JSONContent[] = []): JSONContent => ({ type: "paragraph", content });
@@ -272,8 +286,17 @@ class Reader {
 
   #verbatim({ kind, value }: Verbatim, marks: Mark[]): JSONContent[] {
     if (kind === "wikiLink") return [wikiLink(value, marks)];
+    if (kind === "templateTag") return this.#templateTag(value, marks);
     this.notes.add("Formulas are kept as code.");
     return this.#text(value, withMark(marks, { type: "code" }));
+  }
+
+  /** The tag stays text. An address in it becomes a link, so that the import stores its file. */
+  #templateTag(tag: string, marks: Mark[]): JSONContent[] {
+    const [, before = "", href, after = ""] = TAG_ADDRESS.exec(tag) ?? [];
+    if (!href || isUnsafe(href)) return this.#text(tag, marks);
+    const linked = withMark(marks, { type: "link", attrs: { href, title: null } });
+    return [...this.#text(before, marks), ...this.#text(href, linked), ...this.#text(after, marks)];
   }
 
   #target(node: Md.Link | Md.Image | Md.LinkReference | Md.ImageReference): Md.Resource {

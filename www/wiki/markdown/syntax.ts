@@ -1,9 +1,9 @@
-/** Parser extensions for the inline syntax of note-taking tools: wikilinks, and Obsidian's formulas. */
+/** Parser extensions for the inline syntax of other tools: wikilinks, formulas and the tags of templates. */
 import type * as Md from "mdast";
 import type { Handle, Extension as TreeExtension } from "mdast-util-from-markdown";
 import type { Construct, Extension, State } from "micromark-util-types";
 
-type Kind = "wikiLink" | "formula";
+type Kind = "wikiLink" | "formula" | "templateTag";
 
 /** Text between delimiters, in which Markdown has no meaning. `value` includes the delimiters. */
 export interface Verbatim extends Md.Literal {
@@ -49,17 +49,21 @@ const WIKI_LINKS: Rule[] = ["[[", "![["].map((open) => ({
   accepts: isWikiLink,
 }));
 
-const OBSIDIAN: Rule[] = [
-  { kind: "formula", open: "$$", close: "$$" },
-  // Prices such as `$5 and $6` are no formula.
-  {
-    kind: "formula",
-    open: "$",
-    close: "$",
-    stop: /[\n`]/,
-    accepts: (inner, next) => /^\S(.*\S)?$/.test(inner) && !/\d/.test(next),
-  },
+const TEMPLATE_TAGS: Rule[] = [
+  { kind: "templateTag", open: "{%", close: "%}", stop: /`/ },
+  { kind: "templateTag", open: "{{", close: "}}", stop: /`/ },
 ];
+
+/** Outside Obsidian, a `$` can also start a variable. A formula there needs a backslash, as TeX's commands have. */
+function formulas(isObsidian: boolean): Rule[] {
+  const isTex = (inner: string): boolean => isObsidian || /\\./.test(inner);
+  // Prices such as `$5 and $6` are no formula.
+  const isInline: Rule["accepts"] = (inner, next) => isTex(inner) && /^\S(.*\S)?$/.test(inner) && !/\d/.test(next);
+  return [
+    { kind: "formula", open: "$$", close: "$$", accepts: isTex },
+    { kind: "formula", open: "$", close: "$", stop: /[\n`]/, accepts: isInline },
+  ];
+}
 
 /** The parser gives negative codes to line ends (below -2) and tabs. */
 const characterOf = (code: number | null): string =>
@@ -102,7 +106,7 @@ function construct({ kind, open, close, stop, accepts }: Rule): Construct {
 
 export function verbatimSyntax(isObsidian: boolean): Extension {
   const text: Record<number, Construct[]> = {};
-  for (const rule of isObsidian ? [...WIKI_LINKS, ...OBSIDIAN] : WIKI_LINKS) {
+  for (const rule of [...WIKI_LINKS, ...TEMPLATE_TAGS, ...formulas(isObsidian)]) {
     const first = rule.open.charCodeAt(0);
     text[first] = [...(text[first] ?? []), construct(rule)];
   }
@@ -118,6 +122,6 @@ const exit: Handle = function (token) {
 };
 
 export const VERBATIM_NODES: TreeExtension = {
-  enter: { wikiLink: enter, formula: enter },
-  exit: { wikiLink: exit, formula: exit },
+  enter: { wikiLink: enter, formula: enter, templateTag: enter },
+  exit: { wikiLink: exit, formula: exit, templateTag: exit },
 };

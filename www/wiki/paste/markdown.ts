@@ -2,11 +2,8 @@ import { Extension } from "@tiptap/core";
 import { Plugin } from "@tiptap/pm/state";
 import type { FileStore } from "../files/file-store.js";
 import { readMarkdown } from "../markdown/read.js";
+import { isMarkdown } from "../markdown/recognise.js";
 import { adoptPasted } from "./extension.js";
-
-const BLOCK_SYNTAX = /^ {0,3}(#{1,6} \S|[-*+] \S|\d{1,3}[.)] \S|> \S|```|\|? ?:?-{3,}:? ?\|)/m;
-const INLINE_SYNTAX =
-  /(^|\s)(\*\*\S[^*\n]{0,200}\*\*|`[^`\n]{1,200}`|!?\[[^\]\n]{0,200}\]\((https?:|mailto:|data:image\/|#\/))/;
 
 /** Converts pasted Markdown. Pasting with Shift held, or into code, keeps the text as it is. */
 export const MarkdownPaste = Extension.create<{ files: FileStore }>({
@@ -21,8 +18,8 @@ export const MarkdownPaste = Extension.create<{ files: FileStore }>({
       if (!clipboardData || clipboardData.types.includes("text/html")) return false;
       if (isShiftHeld || editor.isActive("codeBlock") || editor.isActive("code")) return false;
       const text = clipboardData.getData("text/plain");
-      if (!BLOCK_SYNTAX.test(text) && !INLINE_SYNTAX.test(text)) return false;
-      const { blocks, notes } = readMarkdown(text, { keepsLines: true });
+      if (!isMarkdown(text)) return false;
+      const { blocks, notes } = readMarkdown(text, { keepsLines: true, keepsLiterals: true });
       adoptPasted(
         editor,
         blocks,

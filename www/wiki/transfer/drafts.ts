@@ -2,7 +2,8 @@
 import type { JSONContent } from "@tiptap/core";
 import { SCHEMA } from "../content/schema.js";
 import { readMarkdownFile } from "../markdown/file.js";
-import { codeBlock } from "../markdown/nodes.js";
+import { codeBlock, paragraphs } from "../markdown/nodes.js";
+import { isCode } from "../markdown/recognise.js";
 import { Turn } from "../turn.js";
 import { type Category, readCategories } from "./categories.js";
 import { type ExportedComment, withoutPositions } from "./comments.js";
@@ -219,11 +220,12 @@ async function toDraft(draft: Draft, text: string, exported: Exported | undefine
     return { ...draft, blocks: [codeBlock(text.replace(/\r\n?/g, "\n"), null)] };
   }
   const dialect = origin.tool === "export" ? undefined : origin.tool === "github" ? "markdown" : origin.tool;
-  // A single note of a vault looks like any other Markdown.
-  const hidesComments = origin.isGuessed;
+  const { isGuessed } = origin;
+  const isPlain = PLAIN_TEXT.test(path);
+  if (isPlain && isCode(text)) return { ...draft, blocks: paragraphs(text) };
   const { notes, ...page } = isDatabase(path)
     ? readDatabase(path, text)
-    : readMarkdownFile(text, { dialect, keepsLines: origin.keepsLines, hidesComments });
+    : readMarkdownFile(text, { dialect, isGuessed, keepsLines: origin.keepsLines, keepsLiterals: isPlain });
   for (const note of notes) report.note(path, note);
   return { ...draft, ...page, ...(exported && { rank: exported.rank }) };
 }

@@ -70,6 +70,7 @@ export async function importWiki(
   const read = new Set([...manifests, ...drafts.map(({ path }) => path)]);
   reportUnused(
     files.filter((file) => !linker.stored.has(file) && !read.has(file.path)),
+    [...linker.stored.keys()],
     options.report,
   );
   return added;
@@ -86,11 +87,13 @@ function fill(doc: Y.Doc, { blocks, comments }: Draft): void {
   });
 }
 
-function reportUnused(files: SourceFile[], report: Report): void {
+function reportUnused(files: SourceFile[], stored: SourceFile[], report: Report): void {
+  const usedFolders = new Set(stored.map(({ path }) => HIDDEN.exec(path)?.[0]));
   for (const { path } of files) {
     const [hidden] = HIDDEN.exec(path) ?? [];
     const isMarkdown = MARKDOWN.test(path) && !PLAIN_TEXT.test(path);
-    if (hidden) report.note(hidden, "Skipped: it is hidden, or belongs to a tool.");
+    if (hidden && usedFolders.has(hidden)) report.note(hidden, "Skipped, except for the files that pages link to.");
+    else if (hidden) report.note(hidden, "Skipped: it is hidden, or belongs to a tool.");
     else if (isMarkdown || isDatabase(path) || report.failed.has(path)) continue;
     else if (imageType(path)) report.note(path, "Skipped: no page shows this image.");
     else if (/ [0-9a-f]{32}\.html$/.test(path)) report.fail(path, "It is HTML", "In Notion, export as Markdown & CSV.");

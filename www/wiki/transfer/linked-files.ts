@@ -4,9 +4,12 @@ import { imageType } from "../files/image-types.js";
 import { WIKI_LINK } from "../markdown/nodes.js";
 import type { Draft } from "./drafts.js";
 import { Names } from "./names.js";
-import { HIDDEN, nameOf } from "./paths.js";
+import { HIDDEN, nameOf, UPLOAD } from "./paths.js";
 import type { SourceFile } from "./sources.js";
 import { Targets } from "./targets.js";
+
+/** A name with an extension, and without a leading dot. */
+const DOCUMENT_NAME = /^[^.].*\.\w+$/s;
 
 /** Obsidian and GitHub also find the target of a Markdown link by its name. */
 export function byName<T>(names: Names<T>, { path, origin: { tool, root } }: Draft, address: string): T | undefined {
@@ -21,10 +24,11 @@ export class LinkedFiles {
   readonly #hasFolders: boolean;
 
   constructor(files: readonly SourceFile[]) {
-    // A link must not publish a file such as `.env`. Some tools keep their images in a hidden folder.
-    for (const file of files.filter(({ path }) => imageType(path) || !HIDDEN.test(path))) {
-      this.#targets.add(file.path, file);
-      this.#names.add(file.path, file);
+    for (const file of files) {
+      const isContent = !HIDDEN.test(file.path) || UPLOAD.test(file.path) || imageType(file.path) !== undefined;
+      if (isContent) this.#names.add(file.path, file);
+      // Any other hidden file needs a link with its path. No link publishes a file such as `.env` or `.git/config`.
+      if (isContent || DOCUMENT_NAME.test(nameOf(file.path))) this.#targets.add(file.path, file);
     }
     this.#hasFolders = files.some(({ path }) => path.includes("/"));
   }

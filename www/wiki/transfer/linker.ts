@@ -8,7 +8,7 @@ import { Headings } from "./headings.js";
 import { byName, LinkedFiles } from "./linked-files.js";
 import { Names } from "./names.js";
 import { idInAddress, notionId } from "./notion.js";
-import { folded, folderOf, join, nameOf, withoutExtension } from "./paths.js";
+import { folded, folderOf, HIDDEN, join, nameOf, UPLOAD, withoutExtension } from "./paths.js";
 import type { Report } from "./report.js";
 import type { SourceFile } from "./sources.js";
 import { Targets } from "./targets.js";
@@ -120,7 +120,10 @@ export class Linker {
       if (!isRelative(href)) throw new Error("The wiki opens only web, email and telephone links.");
       const file = this.#files.atAddress(draft, href);
       if (!file) throw new Error("No imported page or file has that address.");
-      return await this.#store(file);
+      const address = await this.#store(file);
+      if (HIDDEN.test(file.path) && !UPLOAD.test(file.path))
+        this.parts.report.note(draft.path, `The linked file ${file.path} is in a hidden folder, and was attached.`);
+      return address;
     } catch (error) {
       this.parts.report.note(draft.path, `The link to ${href} leads nowhere. ${(error as Error).message}`);
       return href;

@@ -19,6 +19,9 @@ export const HIDDEN = new RegExp(
   `^(.*?/)?(${TOOL_FOLDER.source}|${DOT_FILE.source}|(?:__MACOSX|node_modules|Thumbs\\.db|desktop\\.ini)(?=/|$))`,
 );
 
+/** A file that an author uploaded to GitBook or Azure DevOps. Both store those in a hidden folder. */
+export const UPLOAD = /(^|\/)\.(gitbook\/assets|attachments)\/(.*\/)?[^./][^/]*$/;
+
 export const folderOf = (path: string): string => path.slice(0, Math.max(0, path.lastIndexOf("/")));
 export const nameOf = (path: string): string => path.slice(path.lastIndexOf("/") + 1);
 export const withoutExtension = (path: string): string => path.replace(/(?<=[^/])\.\w+$/, "");
