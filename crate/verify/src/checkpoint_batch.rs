@@ -29,7 +29,7 @@ impl CheckpointBatch {
 
     /// Checks the first of the frames that come next, unless the last check had the very first.
     /// It refuses nothing: a frame that fails here is checked alone in its turn.
-    pub fn check<'a>(&mut self, next: &mut dyn Iterator<Item = &'a CheckpointFrame>, key: &PublicKey) {
+    pub fn check(&mut self, next: &mut dyn Iterator<Item = &CheckpointFrame>, key: &PublicKey) {
         let Some(first) = next.next().filter(|first| self.folded.iter().all(|(frame, _)| frame != *first)) else {
             return;
         };

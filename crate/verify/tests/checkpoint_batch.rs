@@ -65,10 +65,9 @@ fn a_checked_signature_is_not_checked_again() {
 fn a_batch_vouches_only_for_its_own_receipts_proofs_and_key() {
     let [first, second] = frames();
     let mut forged_receipt = first.clone();
-    forged_receipt.receipt.lane_map_root = second.receipt.lane_map_root;
-    forged_receipt.lanes = second.lanes.clone();
+    forged_receipt.receipt.committed_at_ms += 1;
     let foreign_proof = CheckpointFrame { lanes: second.lanes.clone(), ..first.clone() };
-    let no_proof = CheckpointFrame { lanes: List::default(), ..first.clone() };
+    let no_proof = CheckpointFrame { lanes: List::new(Vec::new()).unwrap(), ..first.clone() };
     for lie in [&forged_receipt, &foreign_proof, &no_proof] {
         let alone = verdict(lie, &own_key());
         assert_ne!(alone, "ok");

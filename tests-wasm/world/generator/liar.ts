@@ -1,7 +1,7 @@
 /** A dishonest provider. It stands before the honest one, and changes what chosen machines receive. */
 import { ed25519 } from "@noble/curves/ed25519.js";
 import { keccak_256 } from "@noble/hashes/sha3.js";
-import { KINDS, open, routeOf, type Slot } from "../lies/answers.js";
+import { askingPlainly, KINDS, open, routeOf, type Slot } from "../lies/answers.js";
 import { integer } from "../lies/layout.js";
 import type { Link, Peer, Server } from "../support/network.js";
 import type { Provider } from "../support/provider.js";
@@ -182,7 +182,7 @@ export class Liar {
     }
     const fork = this.#forkFor(lies, url, route);
     const request = new Request(url, { method, headers, ...(sent.length > 0 && { body: sent }) });
-    const response = await (fork ?? server).fetch(request, from);
+    const response = await (fork ?? server).fetch(askingPlainly(request), from);
     if (lieOf("withhold")) {
       this.#told(lieOf("withhold"), route);
       return new Promise(() => {});

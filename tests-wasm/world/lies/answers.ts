@@ -17,6 +17,12 @@ export const TYPES = {
   claim: "HeadClaim",
 };
 
+/** A request whose range page will not be packed, so that a lie can change its fields. */
+export function askingPlainly(request: Request): Request {
+  request.headers.delete("accept");
+  return request;
+}
+
 /** The routes whose answers have no fields, because they are hashes or one hash covers them. */
 const OPAQUE_ROUTES = ["files/deleted", "files/get", "files/get/chunk"];
 

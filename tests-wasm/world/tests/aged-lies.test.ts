@@ -3,7 +3,7 @@ import { test as vitest } from "vitest";
 import { Coverage } from "../generator/coverage.js";
 import { secretKeyOf } from "../generator/liar.js";
 import { play } from "../generator/play.js";
-import { KINDS, open, routeOf } from "../lies/answers.js";
+import { askingPlainly, KINDS, open, routeOf } from "../lies/answers.js";
 import { readThrough, startAged, textsOf } from "../support/aged.js";
 import { follow, refusal, type Team } from "../support/team.js";
 import { expect, test } from "../support/test.js";
@@ -27,7 +27,7 @@ async function startLog(world: World) {
 function intercept(world: World, team: Team, route: string, change: (body: Buffer) => Buffer | null): () => void {
   return world.network.wrap(team.provider.url, (server) => ({
     async fetch(request, from) {
-      const response = await server.fetch(request, from);
+      const response = await server.fetch(askingPlainly(request), from);
       if (routeOf(request.url) !== route || !response.ok) return response;
       const body = change(Buffer.from(await response.arrayBuffer()));
       return new Response(body, { status: body ? 200 : 404 });

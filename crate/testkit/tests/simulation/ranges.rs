@@ -125,7 +125,8 @@ impl World {
             let page = RangePage::from_bytes(&self.provider.read_range(&request)?).expect("a canonical page");
             if let Some((next, records)) = reader.take(page).map_err(|finding| finding.failure)? {
                 let has_earlier = next.has_earlier;
-                now(history::extend(&self.store, key, &scope, (&front, next), records))?;
+                let extension = history::Extension { key, scope, from: front, to: next, records };
+                now(history::extend(&self.store, vec![extension]))?;
                 return Ok(has_earlier);
             }
         }
