@@ -124,6 +124,10 @@ impl Engine {
         // Only what was asked for, and once: a later answer may be older than what was committed since.
         let Some(subscription) = self.subscriptions.get_mut(&key).filter(|it| it.load == Load::Asked) else { return };
         subscription.load = Load::Done;
+        // Dead letters fail with their group, perhaps before their own load has ended.
+        if subscription.state == SubscriptionState::Failed {
+            return;
+        }
         subscription.boundary =
             opened.position.map_or_else(|| Boundary::empty(key), |stored| Boundary::stored(key, stored));
         if subscription.start == Start::Now || subscription.start == Start::default_of(&subscription.spec) {
