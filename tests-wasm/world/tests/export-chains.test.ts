@@ -1,6 +1,8 @@
 /** Several exports form a chain. The report blames the files at which it breaks, and names no other cause. */
 import type { ExportReport } from "remuda/inspect";
-import { framesOf, resealed, withHeader } from "../support/exports.js";
+import { secretKeyOf } from "../generator/liar.js";
+import { open } from "../lies/answers.js";
+import { CLAIM, framesOf, resealed, withHeader } from "../support/exports.js";
 import { type Made, startPlant } from "../support/plant.js";
 import { expect, test } from "../support/test.js";
 
@@ -165,6 +167,34 @@ for (const kind of ["fast", "standard"] as const) {
       headline: "Incomplete: there is a gap between earlier file 1 and this export",
     });
     expect((await compare(third, first, repairs, inspections)).result).toBe("verified");
+    expect((await compare(repairs, first, inspections)).result).toBe("verified");
+  });
+
+  test(`${kind}: a claim that denies a record after its file's period is a fork`, async (world) => {
+    const { team, write, save, compare } = await startPlant(world, { class: kind, authors: false });
+    await write(["in the period"]);
+    const to = new Date(world.now);
+    await write(["the end"]);
+    await write(["denied"]);
+    const honest = await save({ to });
+    await write(["later"]);
+    const whole = await save();
+    const key = secretKeyOf(team.provider, (await team.admin.read()).stream.providerSigningKey);
+    const lowerHead = (body: Buffer): Buffer => {
+      const { slots, encode } = open("claim", body);
+      const { value } = slots.findLast(({ path }) => path.endsWith("StreamPoint.next_sequence"));
+      value.writeBigUInt64BE(value.readBigUInt64BE() - 1n);
+      return encode(key);
+    };
+    const file = resealed(framesOf(honest.file).map(([tag, body]) => [tag, tag === CLAIM ? lowerHead(body) : body]));
+    expect([(await compare({ ...honest, file })).result, (await compare(whole, honest)).result]).toEqual([
+      "verified",
+      "verified",
+    ]);
+    expect(await compare(whole, { file })).toMatchObject({
+      result: "violations",
+      problems: [expect.stringContaining("evidence/false-claim")],
+    });
   });
 
   test(`${kind}: without authors, false terms do not make a period before the copy verified`, async (world) => {

@@ -58,6 +58,8 @@ pub struct Coverage {
     pub unused: BTreeSet<Bytes32>,
     /// The lanes for which a claim names a record.
     claimed_lanes: BTreeSet<Bytes32>,
+    /// By lane: the points between which a claim says that it has no record.
+    vacant: BTreeMap<Bytes32, Vec<(StreamPoint, StreamPoint)>>,
     /// The date of a fast stream's genesis.
     pub created_ms: Option<u64>,
     /// The dates of the provider's objects do not ascend.
@@ -77,6 +79,7 @@ impl Coverage {
             spans: header.chains().into_iter().map(|chain| (chain, Span::EMPTY)).collect(),
             unused: BTreeSet::new(),
             claimed_lanes: BTreeSet::new(),
+            vacant: BTreeMap::new(),
             created_ms: None,
             has_clock_step: false,
             claimed: None,
@@ -95,6 +98,9 @@ impl Coverage {
             Fault::MALFORMED.unless(self.span(chain).head.replace(head).is_none())?;
         }
         self.claimed_lanes.extend(claim.lanes.iter().filter(|it| it.head > StreamPoint::START).map(|it| it.lane_id));
+        for lane in claim.lanes.iter() {
+            self.vacant.entry(lane.lane_id).or_default().push((lane.head.max(claim.floor), claim.head));
+        }
         if claim.floor == StreamPoint::START {
             self.unused.extend(claim.lanes.iter().filter(|it| it.head == StreamPoint::START).map(|it| it.lane_id));
         }
@@ -124,6 +130,11 @@ impl Coverage {
     /// Whether the record before this point existed when the claims were signed.
     pub fn is_claimed(&self, point: StreamPoint) -> bool {
         self.claimed.is_some_and(|(_, latest)| point <= latest)
+    }
+
+    /// Whether a claim rules out the lane's record that ends at this point.
+    pub fn denies(&self, lane_id: Bytes32, after: StreamPoint) -> bool {
+        self.vacant.get(&lane_id).into_iter().flatten().any(|(from, until)| *from < after && after <= *until)
     }
 
     /// Whether a claim or a start shows that a lane has had a record.

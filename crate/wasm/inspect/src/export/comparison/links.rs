@@ -127,11 +127,13 @@ fn rank(file: File<'_>, later: File<'_>, outcome: Outcome) -> u8 {
         Outcome::Continues { .. } if later.is_copy_of(file) => 1,
         Outcome::Continues { .. } if file.reader.is_none() && later.number == 0 => 1,
         Outcome::Continues { is_partial: false, .. } => 2,
-        Outcome::Continues { .. } => 3,
-        Outcome::Incomparable(_) if later.reader.is_none() => 7,
-        Outcome::Incomparable(Obstacle::Damaged) => 6,
-        Outcome::Incomparable(Obstacle::OtherStream | Obstacle::NothingShared) => 5,
-        Outcome::Incomparable(_) => 4,
+        // A nearer file may continue only lanes that the audited one lacks.
+        Outcome::Continues { .. } if later.number == 0 => 3,
+        Outcome::Continues { .. } => 4,
+        Outcome::Incomparable(_) if later.reader.is_none() => 8,
+        Outcome::Incomparable(Obstacle::Damaged) => 7,
+        Outcome::Incomparable(Obstacle::OtherStream | Obstacle::NothingShared) => 6,
+        Outcome::Incomparable(_) => 5,
     }
 }
 

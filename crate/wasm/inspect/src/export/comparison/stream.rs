@@ -15,6 +15,8 @@ use crate::export::ledger::{Entry, Ledger, Receipt};
 pub(super) fn compare_exports(earlier: Export<'_>, later: Export<'_>, fork: Option<Contradiction>) -> Outcome {
     let conflict =
         first_conflict(earlier.ledger, later, is_lost).or_else(|| first_conflict(later.ledger, earlier, is_inside));
+    let has_false_claim = denies(earlier, later.ledger) || denies(later, earlier.ledger);
+    let fork = fork.or(has_false_claim.then_some(Contradiction::FalseClaim));
     let is_forked = fork.is_some() || conflict.is_some();
     let entries = first_difference(earlier, later, is_forked);
     if is_forked || entries.is_some() {
@@ -29,6 +31,7 @@ pub(super) fn compare_exports(earlier: Export<'_>, later: Export<'_>, fork: Opti
 
 pub(super) fn compare_recording(recording: &Ledger, later: Export<'_>, fork: Option<Contradiction>) -> Outcome {
     let conflict = first_conflict(recording, later, is_lost);
+    let fork = fork.or(denies(later, recording).then_some(Contradiction::FalseClaim));
     if fork.is_some() || conflict.is_some() {
         let entry = conflict.and_then(|it| later.ledger.entries.iter().position(|entry| entry.after > it.before));
         return Outcome::Differs(Difference { earlier: None, later: entry, at_ms: conflict.map(|it| it.at_ms), fork });
@@ -130,6 +133,13 @@ fn first_conflict(file: &Ledger, export: Export<'_>, is_due: fn(&Span, &Receipt)
     let absent = file.receipts.iter().filter(|(digest, _)| !export.ledger.receipts.contains_key(digest));
     let due = absent.filter(|(_, it)| export.history.span_of(it.lane_id).is_some_and(|span| is_due(span, it)));
     due.map(|(_, receipt)| *receipt).min_by_key(|receipt| receipt.after)
+}
+
+/// Whether a file has a record where a claim of an export says that its lane has none, also outside that export's period.
+fn denies(export: Export<'_>, file: &Ledger) -> bool {
+    let entries = file.entries.iter().map(|it| (it.lane_id, it.after));
+    let receipts = file.receipts.values().filter_map(|it| Some((it.lane_id?, it.after)));
+    entries.chain(receipts).any(|(lane_id, after)| export.history.coverage.denies(lane_id, after))
 }
 
 fn is_inside(span: &Span, receipt: &Receipt) -> bool {
