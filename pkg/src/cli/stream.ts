@@ -302,8 +302,8 @@ const ACTIONS: Record<string, Action> = {
       if (positions.length === 0) throw new Error("Name the position of at least one message.");
       const erased = await (await open(values, name)).erase(positions, { files: values.files ?? false });
       const counts = `Messages erased: ${erased.messages}.${values.files ? ` Files erased: ${erased.files.length}.` : ""}`;
-      if (erased.keptFiles.length > 0)
-        console.error(`These files stay, because other members have uploaded them: ${erased.keptFiles.join(", ")}`);
+      const cause = values.files ? "because other members have uploaded them" : "unless you repeat this with --files";
+      if (erased.keptFiles.length > 0) console.error(`These files stay, ${cause}: ${erased.keptFiles.join(", ")}`);
       return report(values, erased, `${counts} ${describeRemains(erased)}`);
     },
   },

@@ -9,9 +9,12 @@ import { bytesToHex, hexToBytes } from "../common/hex.js";
 export async function forgetOriginals({ session }: Remuda, orders: ListedOrder[]): Promise<void> {
   const redirection = session.redirection as Redirection | undefined;
   for (const [streamId, open] of session.formers ?? []) {
-    const mapped = orders.flatMap(({ bytes, places }) => {
+    const mapped = orders.flatMap(({ bytes, lane, places }) => {
       const copies = bytesToHex(places).match(/.{32}/g) ?? [];
-      const originals = copies.flatMap((copy) => originalIn(streamId, redirection, copy) ?? []);
+      // An order for records that were never copied names their stream as its lane, and marks the first digit of each place.
+      const originalOf = (copy: string): string | undefined =>
+        lane === streamId ? `0${copy.slice(1)}` : originalIn(streamId, redirection, copy);
+      const originals = copies.flatMap((copy) => originalOf(copy) ?? []);
       return originals.length > 0 ? [{ bytes, originals }] : [];
     });
     if (mapped.length === 0) continue;

@@ -282,7 +282,7 @@ test("the files of a message go with it, unless another member has uploaded them
   await (await (await (await team.admin.connect()).messages("chat")).append({ quoted: foreign })).durable;
   const { positions } = await read(team);
   expect(await team.admin.erase(positions[1], { files: true })).toMatchObject({ files: [], keptFiles: [foreign.hash] });
-  expect(await team.admin.erase(positions[0])).toMatchObject({ files: [] });
+  expect(await team.admin.erase(positions[0])).toMatchObject({ files: [], keptFiles: [own.hash, foreign.hash] });
   expect(await team.admin.erase(positions[0], { files: true })).toMatchObject({ files: [own.hash] });
   const reader = await team.join("reader");
   expect(await refusal(getFileBlob(reader, own))).toMatch(/^client\/file-not-found.*deleted/);

@@ -81,6 +81,8 @@ impl Exchange {
                 self.broker.unpublished.touch(lane);
                 erasure::erase_fast_lane(&self.broker, order, *last)
             }
+            // Such an order is only for devices, and names records of a replaced stream.
+            Target::Records(_) if !self.lanes.exists(&lane)? => Ok(()),
             Target::Records(records) if self.is_fast() => {
                 erasure::erase_fast_records(&self.broker, order, records)?;
                 self.broker.unpublished.mark_erased(lane);

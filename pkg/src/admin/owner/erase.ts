@@ -20,7 +20,7 @@ export interface Erased {
   messages: number;
   /** The hashes of the files that this call has erased. */
   files: string[];
-  /** The hashes of the files that the messages name but that stay, because another member has uploaded them. */
+  /** The hashes of the files that the messages name but that stay. With `files: true`, another member has uploaded those. */
   keptFiles: string[];
   /** The time, in milliseconds since 1970, by which the provider's data folder has no remains. It is `Infinity` on PostgreSQL, whose files keep them. */
   goneAtMs: number;
@@ -51,7 +51,7 @@ export async function erase(owner: Owner, given: unknown, { files = false }: { f
   const atMs = Date.now();
   const known = new Map(state.erasedMessages?.map(({ messageId, attached }) => [messageId, attached]));
   const erasures = { erasedMessages: [] as ErasedMessage[], erasedFiles: [] as ErasedFile[] };
-  const foreign = new Set<string>();
+  const mentioned = new Set<string>();
   const named = await mapParallel(records, SMALL_REQUESTS, (record) => attachmentsOf(owner, record));
   for (const [index, record] of records.entries()) {
     const { place, messageId, erasedAtMs, lane } = record;
@@ -66,13 +66,13 @@ export async function erase(owner: Owner, given: unknown, { files = false }: { f
       ...(attached.length > 0 && { attached }),
       ...(lacksOrigin && { lacksOrigin }),
     });
-    if (!files) continue;
-    erasures.erasedFiles.push(...attached.map((hash) => ({ hash, lane, atMs })));
-    for (const hash of attachments.foreign) foreign.add(hash);
+    if (files) erasures.erasedFiles.push(...attached.map((hash) => ({ hash, lane, atMs })));
+    for (const hash of [...attached, ...attachments.foreign]) mentioned.add(hash);
   }
   const goneAtMs = await decide(owner, erasures);
   const erased = new Set(erasures.erasedFiles.map(({ hash }) => hash));
-  const keptFiles = [...foreign].filter((hash) => !erased.has(hash));
+  const erasedBefore = new Set(state.erasedFiles?.map(({ hash }) => hash));
+  const keptFiles = [...mentioned].filter((hash) => !erased.has(hash) && !erasedBefore.has(hash));
   return { messages: positions.length, files: [...erased], keptFiles, goneAtMs };
 }
 

@@ -64,7 +64,7 @@ export async function findFiles(owner: Owner, hashes: readonly string[]): Promis
   return pages.flat();
 }
 
-export function recordOrders(records: readonly (FoundRecord & { atMs: number })[]): Order[] {
+export function recordOrders(records: readonly (NamedRecord & { lane: string; atMs: number })[]): Order[] {
   return byOrder(records).map(({ lane, atMs, entries }) => ({
     lane,
     atMs,

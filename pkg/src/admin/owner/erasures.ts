@@ -1,5 +1,5 @@
 /** Makes a stream's provider apply the erasures and deletions that the owner's state has. */
-import { placeIn } from "../../access/origin.js";
+import { formerPlaceOf, placeIn } from "../../access/origin.js";
 import type { PlaceKey } from "../../common/place.js";
 import { mapParallel, SESSION_REQUESTS } from "../base/each.js";
 import { nullFor } from "../base/error.js";
@@ -12,6 +12,9 @@ import type { Owner } from "./owner.js";
 
 /** A closed stream gets no more records, so this place is its end. */
 const LAST_PLACE: PlaceKey = "f".repeat(32);
+/** This first digit keeps a place of a replaced stream apart from every place of this one. */
+const FORMER_MARK = "8";
+const NO_DIGEST = "0".repeat(64);
 
 /**
  * Applies those that are new, and all of them again if the provider was restored to a time before one.
@@ -32,7 +35,11 @@ export async function settleErasures(owner: Owner, seen: StreamState): Promise<n
   // A stream that has lost commits cannot close a lane. Its successor deletes the lanes.
   const isStopped = status === "quarantined";
   const lanes = isStopped ? [] : await laneOrders(owner, state, pending.deletedLanes ?? [], status === "closed");
-  const result = await carryOut(owner, [...lanes, ...(await ordersOf(owner, pending))]);
+  const result = await carryOut(owner, [
+    ...lanes,
+    ...(await ordersOf(owner, pending)),
+    ...uncopiedOrders(owner, state, pending),
+  ]);
   if (isStopped) return result.goneAtMs;
   await owner.state.change((stored) => {
     stored.appliedErasures = { ...countErasures(state), orders: result.erasureOrders };
@@ -63,6 +70,16 @@ export async function ordersOf(owner: Owner, { erasedMessages = [], erasedFiles 
   // A device may have cached a file that the provider lacks.
   const files = erasedFiles.map((file, index) => ({ ...file, lane: located[index]?.lane ?? file.lane }));
   return [...recordOrders(records), ...fileOrders(files)];
+}
+
+/** A restore can lose an erased message before it is copied. Devices may still have it in the replaced stream. */
+function uncopiedOrders({ streamId }: Owner, { redirection }: StreamState, { erasedMessages = [] }: Erasures): Order[] {
+  const uncopied = erasedMessages.flatMap(({ position, atMs }) => {
+    const former = formerPlaceOf(streamId, redirection, position);
+    if (!former || placeIn(streamId, redirection, position)) return [];
+    return [{ lane: former.streamId, place: FORMER_MARK + former.place.slice(1), digest: NO_DIGEST, atMs }];
+  });
+  return recordOrders(uncopied);
 }
 
 export function closedLaneOrder(lane: string, atMs: number): Order {
