@@ -6,12 +6,14 @@
 mod answer;
 mod confirmation;
 mod connect;
+mod data_loss;
 mod device_keys;
 mod dismiss;
 mod first_answer;
 mod forget;
 mod held;
 mod member;
+mod orders;
 mod page;
 mod refused;
 mod renewal;

@@ -90,6 +90,9 @@ pub struct Client {
     pub(crate) owner_offset_ms: Cell<Option<i64>>,
     /// By the owner's last answer, only records from before this time can have expired.
     pub(crate) expired_before_ms: Cell<u64>,
+    /// Whether this tab has sent an append since the last check of the user's rights.
+    #[doc(hidden)]
+    pub has_written: Cell<bool>,
     pub(crate) session: SessionGate,
     pub(crate) credentials: Rc<Credentials>,
     /// The nonce of each lane that the application has named.
@@ -138,6 +141,7 @@ impl Client {
             floors: Cell::default(),
             owner_offset_ms: Cell::new(None),
             expired_before_ms: Cell::new(0),
+            has_written: Cell::new(false),
             session: SessionGate::default(),
             credentials: Rc::new(config.credentials),
             #[cfg(feature = "access")]
@@ -434,6 +438,7 @@ impl Client {
                     self.settle(id, Outcome::Decided(outcome.clone()));
                 }
             }),
+            Event::Append(_) => self.has_written.set(true),
             Event::Repeat(repeat) => self.check_repeat(repeat.clone(), engine.stream().map(|it| it.delivery_class)),
             Event::Stale(appends) => appends
                 .iter()

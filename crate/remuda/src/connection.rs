@@ -123,7 +123,7 @@ impl Remuda {
 
     /// The time by the provider's clock.
     pub(crate) fn provider_ms(&self) -> u64 {
-        remuda_web::clock::now_ms().saturating_add_signed(self.0.progress.borrow().network.clock_offset_ms)
+        self.0.progress.borrow().provider_ms()
     }
 
     pub(crate) fn ended(&self) -> Option<Failure> {

@@ -18,6 +18,7 @@ mod client;
 mod config;
 mod connection;
 mod earlier;
+mod erasure;
 mod group_commit;
 mod item;
 mod members;
@@ -28,6 +29,7 @@ pub mod parts;
 mod publication;
 mod reading;
 mod session_gate;
+mod store_request;
 mod stretch;
 #[doc(hidden)]
 pub mod succession;

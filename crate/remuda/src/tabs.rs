@@ -126,9 +126,13 @@ impl Tab {
     /// Waits for a condition on this tab's role, commands or page.
     async fn until(&self, holds: impl Fn() -> bool) {
         while !holds() {
-            let changed = self.changes.borrow_mut().next();
-            changed.await;
+            self.next_change().await;
         }
+    }
+
+    /// Resolves at the next change of this tab's role, commands or page.
+    pub fn next_change(&self) -> impl Future<Output = ()> + use<> {
+        self.changes.borrow_mut().next()
     }
 
     async fn take_commands(self: Rc<Self>, mut inputs: Inputs) {

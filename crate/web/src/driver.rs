@@ -411,6 +411,7 @@ impl<S: Store + HistoryStore + 'static, H: Holder + 'static> Driver<S, H> {
             Input::Command(Command::Online) => engine.handle_online(now),
             Input::Command(Command::ReadChain) => engine.read_chain(),
             Input::Command(Command::Grant(grant)) => engine.offer_grant(*grant, now),
+            Input::Command(Command::SuspendGrant) => engine.suspend_grant(now),
             // Taken by the loop.
             Input::Command(Command::Close) => {}
         }

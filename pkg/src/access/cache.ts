@@ -6,7 +6,7 @@ import type { Table, UserStore } from "../keys/user-store.js";
 import type { Wrapped } from "../keys/wrapping.js";
 import { unwrap, wrap } from "../keys/wrapping.js";
 import { HeldPages } from "./held-pages.js";
-import type { AccessAnswer, FormerAnswer } from "./types.js";
+import type { AccessAnswer, FormerAnswer, SignIn } from "./types.js";
 
 /** `previous` is the last answer that named another stream. Release 0.4.0 stored changes of unknown authors as `disputed`. */
 type Slot = "current" | "previous" | "disputed";
@@ -51,7 +51,9 @@ export class AccessCache {
       await this.delete(slot);
       throw RemudaError.client("client/key-not-kept", "the cached access was deleted; connect again", thrown);
     });
-    return jsonObject(bytes) as AccessAnswer | null;
+    // Releases through 0.8.0 stored the sign-in as the first cookie.
+    const answer = jsonObject(bytes) as (AccessAnswer & { cookies?: SignIn[] }) | null;
+    return answer && { signIn: answer.cookies?.[0], ...answer };
   }
 
   /** Whether a tab has started on another stream since it used this one. */
@@ -60,12 +62,19 @@ export class AccessCache {
     return isFormer && (await this.get("current"))?.streamId !== streamId;
   }
 
-  /** Stores a removal or a deletion, so that it still holds at an offline start. A 401 only asks for a sign-in. */
-  async noteRefusal({ code, reason }: RemudaError): Promise<void> {
-    if (reason !== "forbidden" && code !== "client/stream-deleted") return;
+  /**
+   * Stores a removal or a deletion, so that it still holds at an offline start.
+   * After a 401 for cookies, anybody may make the changes of such a start.
+   */
+  async noteRefusal({ code, reason }: RemudaError, usesCookie: boolean): Promise<void> {
+    if (reason === "forbidden") return this.#mark("refusal", "client/access-denied");
+    if (code === "client/stream-deleted") return this.#mark("refusal", code);
+    if (reason === "signed-out" && usesCookie) return this.#mark("isSignedOut", true);
+  }
+
+  async #mark<Name extends keyof AccessAnswer>(name: Name, value: AccessAnswer[Name]): Promise<void> {
     const current = await this.get("current");
-    const refusal = reason ? "client/access-denied" : "client/stream-deleted";
-    if (current) await this.put("current", { ...current, refusal });
+    if (current && current[name] !== value) await this.put("current", { ...current, [name]: value });
   }
 
   /** Whether `migration/` has converted all that earlier releases stored for this user and endpoint. */

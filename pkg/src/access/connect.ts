@@ -34,13 +34,13 @@ export async function connectThrough(
   if (url.pathname === "/") url.pathname = "/access";
   const pageStart = options.pageStart ?? { atMs: Date.now() };
   // A document repeats a failed attempt by itself, perhaps after another user has signed in.
-  const isRetry = Boolean(pageStart.confirmed);
+  const isRetry = Boolean(pageStart.hasBegun);
   const firstRead = isRetry ? undefined : options.firstRead;
   const [keys, last] = await afterSessions(options, () =>
     Promise.all([deviceKeys(api, options, () => firstRead?.isRequested), lastVisit(url, options)]),
   );
   if (last) guard?.expect(last.user);
-  pageStart.confirmed ??= last?.answer?.cookies ?? [];
+  pageStart.hasBegun = true;
   pageStart.mayBeForeign ??= usesCookie(options) && globalThis.navigator?.onLine !== false;
 
   const { forgetTenant } = api;
@@ -60,7 +60,7 @@ export async function connectThrough(
   guard?.name(user);
   const hasEarlyEdits = isRetry && !pageStart.isAnonymous && page.earlyEditors.size > 0;
   if (hasEarlyEdits && first.plan === "endpoint" && usesCookie(options) && first.answer.user !== undefined)
-    await requireAuthor(url, pageStart, first.answer, options);
+    await requireAuthor(pageStart, first.answer, options);
   return new Start(opener, { ...first, last, pageStart, firstRead, guard, forgetTenant }).run();
 }
 

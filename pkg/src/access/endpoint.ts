@@ -8,11 +8,10 @@ import { accessDenied } from "./denial.js";
 import { issuedAtMs } from "./own-grant.js";
 import { placeOf, post, type Reply, redirectRefusal } from "./post.js";
 import type { Rules } from "./rules.js";
-import { continuesSignIn, withReadable } from "./sign-in.js";
+import { continuesSignIn } from "./sign-in.js";
 import type { AccessAnswer, AccessOptions } from "./types.js";
 
 export const TIMEOUT_MS = 30_000;
-const PROBE_TIMEOUT_MS = 15_000;
 /** A certificate lists every lane that its device could ever write. This is above 64 of them with 16,384 lanes each. */
 const MAX_ANSWER_BYTES = 64 << 20;
 
@@ -90,14 +89,6 @@ export async function checkAccess(
   return { isCurrent, erasures: answer.facts?.erasures };
 }
 
-/** The user whom the cookies with these digests of their names sign in by themselves. After a failure it is unknown, so the page asks. */
-export async function userOfCookies(url: URL, options: AccessOptions, onlyCookies: string[]): Promise<unknown> {
-  const body = { isCheck: true, onlyCookies };
-  const probe = { body, timeoutMs: PROBE_TIMEOUT_MS, maxBytes: MAX_ANSWER_BYTES, isKnown: Boolean };
-  const [reply] = await Promise.allSettled([post(url, options, probe)]);
-  return reply.status === "fulfilled" && reply.value.response.ok ? reply.value.body?.userOfCookies : undefined;
-}
-
 /** Throws for every reply but a well-formed answer. */
 async function exchange(
   { url, options, rules }: Endpoint,
@@ -152,18 +143,13 @@ async function requestAnswer(
   onToken?: OnToken,
 ): Promise<AccessAnswer> {
   const askedAtMs = Date.now();
-  let readable: string | undefined;
-  const { body, token } = await exchange(endpoint, keys, timeoutMs, stored, (sent) => {
-    onToken?.(sent);
-    readable = globalThis.document?.cookie;
-  });
+  const { body, token } = await exchange(endpoint, keys, timeoutMs, stored, onToken);
   const answer = body as unknown as AccessAnswer;
   const { facts } = answer;
   if (facts) facts.deviceAheadMs = Date.now() - issuedAtMs(answer.grant);
   // The owner read its clock during the request, so a slow answer does not move a correct clock.
   if (facts?.nowMs) facts.offsetMs = facts.nowMs - Math.min(Math.max(askedAtMs, facts.nowMs), Date.now());
-  answer.cookies &&= await withReadable(answer.cookies, readable);
   answer.credential = await credentialOf(token);
-  const earlierMs = stored && continuesSignIn(stored, answer) ? stored.signedInAtMs : undefined;
-  return { ...answer, signedInAtMs: earlierMs ?? askedAtMs };
+  const isNewSignIn = stored && !continuesSignIn(stored, answer);
+  return { ...answer, signedInAtMs: isNewSignIn ? askedAtMs : (stored?.signedInAtMs ?? 0) };
 }

@@ -78,7 +78,8 @@ export async function firstAnswer(
   return asked.catch(async (error: RemudaError) => {
     const stored = hasFailedOther(error, cached) ? null : await describe(cached, token, options);
     // The caller gets the refusal even if it cannot be stored.
-    if (stored && stored.owner !== "foreign") await Promise.allSettled([cache?.noteRefusal(error)]);
+    if (stored && stored.owner !== "foreign")
+      await Promise.allSettled([cache?.noteRefusal(error, usesCookie(options))]);
     const plan = planStart(replyOf(error), stored, unconfirmed);
     if (cached?.refusal && plan === "stored-refusal")
       throw cached.refusal === "client/access-denied"

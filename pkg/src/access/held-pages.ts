@@ -1,7 +1,7 @@
 /** The pages that started before the endpoint had confirmed their user. Each has a row, and holds a lock while it is open. */
 
 import type { Table, UserStore } from "../keys/user-store.js";
-import type { StartCredentials } from "./sign-in.js";
+import type { SignIn } from "./types.js";
 
 /** The row of one page. */
 export interface HeldPage {
@@ -11,7 +11,10 @@ export interface HeldPage {
   sinceMs: number;
   /** Whether the application or a confirmation has established that the changes are that user's. */
   isKnown: boolean;
-  credentials: StartCredentials;
+  /** The sign-in of the cached answer. */
+  signIn?: SignIn | undefined;
+  /** The page has taken a change after a 401. */
+  isSignedOut?: boolean;
   /** The page had a cookie and a network, so another user may have signed in just before it started. */
   mayBeForeign?: boolean | undefined;
   /** The endpoint has named another user since the page started. */
@@ -58,8 +61,9 @@ export class HeldPages {
     for (const name of await this.#rows.names()) {
       const [url = "", page = ""] = name.split("\n");
       const isOpen = await locks.request(pageLock(page), { mode: "shared", ifAvailable: true }, (lock) => !lock);
-      const row = await this.#rows.get<HeldPage>(name);
-      if (row) all.push({ page, url, isOpen, row });
+      // Releases through 0.8.0 stored the sign-in as the first cookie.
+      const row = await this.#rows.get<HeldPage & { credentials?: { confirmed: SignIn[] } }>(name);
+      if (row) all.push({ page, url, isOpen, row: { signIn: row.credentials?.confirmed[0], ...row } });
     }
     return all;
   }
@@ -70,6 +74,11 @@ export class HeldPages {
 
   delete(page: string): Promise<void> {
     return this.#rows.delete(`${this.url}\n${page}`);
+  }
+
+  async noteSignedOut(page: string): Promise<void> {
+    const row = await this.#rows.get<HeldPage>(`${this.url}\n${page}`);
+    if (row) await this.put(page, { ...row, isSignedOut: true });
   }
 
   /** The endpoint has named another user than the cached one. */

@@ -62,6 +62,7 @@ function setFailing(remuda: Remuda, isFailing: boolean): void {
 export interface Confirmation {
   confirm(answer: AccessAnswer): Promise<void>;
   takeBack(halt: () => Promise<void>): Promise<void>;
+  noteRefusal(): void;
 }
 
 export class Renewal {
@@ -79,7 +80,7 @@ export class Renewal {
     public answer: AccessAnswer,
     private readonly request: (timeoutMs?: number, more?: object) => Promise<AccessAnswer>,
     /** Asks whether the endpoint would give the rights of `answer` again. */
-    private readonly check: (timeoutMs: number) => Promise<Check>,
+    private readonly check: (timeoutMs: number, hasWritten: boolean) => Promise<Check>,
     private readonly rules: Rules,
     private readonly cache: AccessCache | null,
     /** A token belongs to one tab, while all tabs have the same cookies. */
@@ -141,7 +142,7 @@ export class Renewal {
 
   /** Asks once about authors. */
   lookUp(remuda: Remuda, authorIds: string[]): Promise<SharedAnswer> {
-    return this.request(LOOKUP_TIMEOUT_MS, { authorIds }).catch(async (thrown: unknown) => {
+    return this.#pausing(remuda, this.request(LOOKUP_TIMEOUT_MS, { authorIds })).catch(async (thrown: unknown) => {
       const answer = await this.#askLeader(remuda, RemudaError.from(thrown), authorIds);
       return answer ?? Promise.reject(thrown);
     });
@@ -151,11 +152,14 @@ export class Renewal {
     return !this.held || this.#hasRenewed;
   }
 
-  /** A refusal counts as a change, so that the renewal halts the client. */
+  /** A refusal counts as a change, so that the renewal halts the client or waits for the next sign-in. */
   async #isCurrent(remuda: Remuda): Promise<boolean> {
     if (this.#pending || !this.#isConfirmed || !this.answer.renewalToken) return true;
-    const { isCurrent, erasures } = await this.check(CHECK_TIMEOUT_MS).catch((thrown: unknown): Check => {
-      if (isFinal(RemudaError.from(thrown))) return { isCurrent: false };
+    const port: Port<"takeHasWritten"> = remuda.port;
+    const checking = this.check(CHECK_TIMEOUT_MS, await port.call("takeHasWritten", []));
+    const { isCurrent, erasures } = await this.#pausing(remuda, checking).catch((thrown: unknown): Check => {
+      const error = RemudaError.from(thrown);
+      if (isFinal(error) || isSignedOut(error)) return { isCurrent: false };
       throw thrown;
     });
     // A whole answer has the new number, and is stored for the other tabs. The grant stays in use.
@@ -213,10 +217,14 @@ export class Renewal {
     this.answer = isOwn ? stored : { ...answer, ...(stored.dataKeys && { dataKeys: stored.dataKeys }) };
   }
 
-  /** A failure is not reported, because this tab needs no grant yet. An unconfirmed tab is already asking. */
+  /** Only a 401 is reported, because this tab needs no grant yet. An unconfirmed tab is already asking. */
   async #canRenew(remuda: Remuda): Promise<boolean> {
     if (this.#pending) return false;
-    return this.#ask(remuda, CHECK_TIMEOUT_MS).then(Boolean, () => false);
+    return this.#ask(remuda, CHECK_TIMEOUT_MS).then(Boolean, (thrown: unknown) => {
+      // A tab with a cookie has begun a renewal, which reports it.
+      if (isSignedOut(RemudaError.from(thrown)) && !this.#pending) remuda.report(thrown);
+      return false;
+    });
   }
 
   async #retry(remuda: Remuda): Promise<AccessAnswer> {
@@ -252,10 +260,7 @@ export class Renewal {
   async #ask(remuda: Remuda, timeoutMs?: number, more?: object): Promise<AccessAnswer> {
     // Another tab may get a later key while this answer is on its way.
     const known = this.answer;
-    const answer = await this.request(timeoutMs, more).catch(async (thrown: unknown) => {
-      if (isSignedOut(RemudaError.from(thrown))) await this.#hold(remuda);
-      throw thrown;
-    });
+    const answer = await this.#pausing(remuda, this.request(timeoutMs, more));
     const admission = await this.rules.admit(known, answer);
     // A client that was signed out meanwhile must not store anything.
     if (remuda.status.connection === "closed") throw RemudaError.client("client/closed");
@@ -267,9 +272,22 @@ export class Renewal {
     throw RemudaError.client("client/stream-changed");
   }
 
+  /** After a 401, the client reads and sends nothing until it has another grant. */
+  #pausing<T>(remuda: Remuda, asking: Promise<T>): Promise<T> {
+    return asking.catch(async (thrown: unknown) => {
+      if (!isSignedOut(RemudaError.from(thrown)) || remuda.ended) throw thrown;
+      const port: Port<"suspendGrant"> = remuda.port;
+      port.call("suspendGrant", [!this.hasToken]).catch((failure: unknown) => remuda.ended || remuda.report(failure));
+      await this.#hold(remuda);
+      throw thrown;
+    });
+  }
+
   /** Anybody may write in a page whose sign-in has ended. Its changes wait until a renewal has confirmed them. */
   async #hold(remuda: Remuda): Promise<void> {
-    if (!this.startHold || !this.#isConfirmed || remuda.ended) return;
+    // The start throws its own failure.
+    if (!this.#isConfirmed && !this.hasToken) void Promise.allSettled([this.held?.then((page) => page?.noteRefusal())]);
+    if (!this.startHold || !this.#isConfirmed) return;
     this.#hasRenewed = false;
     this.held = this.startHold().catch((thrown: unknown) => void remuda.report(thrown));
     await this.held;

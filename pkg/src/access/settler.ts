@@ -78,7 +78,7 @@ export class Settler {
     const { remuda, report } = this.settling;
     const doubted: ListedPage[] = [];
     for (const listed of this.#judgeable(pages)) {
-      if (await isAuthor(listed.row, answer, this.settling)) await this.#release(listed);
+      if (isAuthor(listed.row, answer)) await this.#release(listed);
       else doubted.push(listed);
     }
     const question = await this.question(doubted.filter(mayAsk));

@@ -8,7 +8,7 @@ import { RemudaError } from "../common/error.js";
 import { hexToBytes } from "../common/hex.js";
 import { isDurable } from "../keys/user-store.js";
 import { askInDialog } from "./ask-user.js";
-import { AccessCache, setLastUser } from "./cache.js";
+import { AccessCache, oldestFirst, setLastUser } from "./cache.js";
 import { type Check, checkAccess, hasFailedOther, provesDeletion, requestAccess, TIMEOUT_MS } from "./endpoint.js";
 import type { FirstAnswer } from "./first-answer.js";
 import { isSetAside, type ListedPage } from "./held-pages.js";
@@ -21,7 +21,7 @@ import { Renewal, storeAnswer } from "./renewal.js";
 import { FIRST_RULES, type Rules, rulesOf } from "./rules.js";
 import { Settler } from "./settler.js";
 import type { StartGuard } from "./start-guard.js";
-import { knowsUser } from "./start-plan.js";
+import { knowsUser, usesCookie } from "./start-plan.js";
 import type { AccessAnswer, AccessOptions, FirstRead, FormerAnswer, PageStart } from "./types.js";
 import { UnconfirmedPage } from "./unconfirmed-page.js";
 import { announceOtherUser, watchHeld } from "./watch-held.js";
@@ -62,6 +62,8 @@ export class Start {
   readonly #rules: Rules = rulesOf(() => this.#opening);
   readonly #renewal: Renewal;
   readonly #opening: Promise<Remuda>;
+  /** Whether an earlier page has got a 401 since the cached answer. */
+  readonly #wasSignedOut: boolean;
   /** Resolves once the endpoint has answered a client that started from the cache. */
   #confirmed: Promise<void> | undefined;
   /** The failures so far, while the caller cannot listen yet. */
@@ -73,6 +75,7 @@ export class Start {
   ) {
     const { options, url } = opener;
     this.#options = options;
+    this.#wasSignedOut = usesCookie(options) && Boolean(given.answer.isSignedOut);
     this.#user = userOf(options, given.answer);
     this.#cache = isDurable(options) ? new AccessCache(storeOf(options, this.#user), url) : null;
     this.#renewal = new Renewal(
@@ -129,19 +132,32 @@ export class Start {
     const body = { ...keys.publicKeys, renews: renewalTagOf(answer.grant), ...more };
     const asking = requestAccess({ url, options, rules }, body, timeoutMs, this.#renewal.answer);
     const fresh = await asking.catch(async (error) => {
-      await this.#cache?.noteRefusal(error).catch(this.#report);
+      await this.#noteRefusal(error);
       if (!isUnconfirmed) throw error;
       await guard?.refused(error, last, true);
       throw hasFailedOther(error, answer) ? RemudaError.client("client/user-changed") : error;
     });
-    if (isUnconfirmed && fresh.user !== answer.user) guard?.setPageUser(userOf(options, fresh));
+    if (fresh.user === answer.user) return fresh;
+    if (isUnconfirmed) guard?.setPageUser(userOf(options, fresh));
+    await this.#cache?.pages.contest().catch(this.#report);
     return fresh;
   };
 
-  readonly #check = (timeoutMs: number): Promise<Check> => {
+  readonly #check = (timeoutMs: number, hasWritten: boolean): Promise<Check> => {
     const { url, keys, options } = this.opener;
-    return checkAccess({ url, options, rules: this.#rules }, keys.publicKeys, timeoutMs, this.#renewal.answer);
+    const body = { ...keys.publicKeys, hasWritten };
+    const checking = checkAccess({ url, options, rules: this.#rules }, body, timeoutMs, this.#renewal.answer);
+    return checking.catch(async (error) => {
+      await this.#noteRefusal(error);
+      throw error;
+    });
   };
+
+  async #noteRefusal(error: RemudaError): Promise<void> {
+    const hasCookie = usesCookie(this.#options);
+    if (hasCookie && error.reason === "signed-out") this.#renewal.answer.isSignedOut = true;
+    await this.#cache?.noteRefusal(error, hasCookie).catch(this.#report);
+  }
 
   async #forgetIfDeleted(error: RemudaError): Promise<void> {
     if (!this.#cache || !provesDeletion(error, this.given.answer)) return;
@@ -173,7 +189,7 @@ export class Start {
     const renewed = (name: "grant" | "keyGrant") => async (): Promise<Uint8Array> =>
       hexToBytes((await this.#renewal.renew(await this.#opening))[name] ?? "");
     const more: Partial<ConnectOptions> = { hold, renewGrant: renewed("grant"), answeredAtMs: Date.now() };
-    if (!hold && answer.signedInAtMs) more.signedInAtMs = answer.signedInAtMs;
+    if (!hold && answer.signedInAtMs !== undefined) more.signedInAtMs = answer.signedInAtMs;
     // Storage that the application has named has its own keys, and may hold the appends of several users.
     if (this.#cache && this.#options.user === undefined) more.certificate = answer.authors?.certificates[0];
     // An endpoint that names no user has only one.
@@ -232,19 +248,24 @@ export class Start {
     await this.#settle(settler, hasFollowed).catch(this.#report);
     options.signal?.throwIfAborted();
     const { hold } = remuda.session;
-    const credentials = knowsUser(options, answer.user) ? undefined : pageStart;
-    const page = hold && (await UnconfirmedPage.open(settler, hold, credentials));
+    const isKnown = knowsUser(options, answer.user);
+    const doubts = {
+      isKnown,
+      mayBeForeign: pageStart.mayBeForeign,
+      signIn: answer.signIn,
+      isSignedOut: this.#wasSignedOut,
+    };
+    const page = hold && (await UnconfirmedPage.open(settler, hold, doubts));
     if (!options.offline) watchHeld(settler, this.#renewal);
-    if (credentials && !options.token) this.#renewal.startHold = () => this.#startHold(settler);
+    if (!isKnown && !options.token) this.#renewal.startHold = () => this.#startHold(settler);
     return page;
   }
 
   async #startHold(settler: Settler): Promise<UnconfirmedPage> {
     const hold = holdBeside(await settler.pages());
-    const { cookies: confirmed = [] } = this.#renewal.answer;
-    const start = { atMs: Date.now(), cookie: globalThis.document?.cookie, confirmed };
+    const { signIn } = this.#renewal.answer;
     // A held change needs its page's row.
-    const page = await UnconfirmedPage.open(settler, hold, start);
+    const page = await UnconfirmedPage.open(settler, hold, { isKnown: false, signIn, isSignedOut: true });
     settler.settling.remuda.session.hold = hold;
     return page;
   }
@@ -265,6 +286,10 @@ export class Start {
     const previous = await settler?.settling.cache.get("previous").catch(this.#report);
     const hasMoved = Boolean(answer.redirection || previous);
     if (hasMoved) await (await loadFollow()).follow(remuda, answer, settler);
+    const { session } = remuda;
+    const isOfTenant = ({ streamId }: AccessAnswer): boolean =>
+      streamId === answer.streamId || session.predecessors.includes(streamId);
+    session.extend({ hasOtherTenant: !oldestFirst(previous || null).every(isOfTenant) });
     return hasMoved;
   }
 

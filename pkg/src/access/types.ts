@@ -68,28 +68,22 @@ export interface FreshAccess {
   lookUp(authorIds: string[]): Promise<AccessAnswer>;
 }
 
-/** @internal The credentials at the first attempt to connect. */
+/** @internal The first attempt to connect. */
 export interface PageStart {
   atMs: number;
-  token?: string | null | undefined;
-  /** `document.cookie` */
-  cookie?: string;
-  /** The cookies of the cached answer. The first attempt sets it. */
-  confirmed?: CookieDigest[];
+  hasBegun?: boolean;
   /** The page signs in by cookie and had a network, so the cached user may have been replaced. */
   mayBeForeign?: boolean;
   /** Nobody was signed in, so the page's edits belong to the user who signs in. */
   isAnonymous?: boolean;
 }
 
-/** @internal The cookies of one name in an access request, or its `sessionId`. */
-export interface CookieDigest {
-  /** SHA-256 of the cookie's name. For a `sessionId` it identifies the owner's key. Release 0.5.0 gave none. */
+/** @internal A `sessionId` from `authorize`. */
+export interface SignIn {
+  /** Identifies the owner's key. Digests under different keys cannot be compared. */
   name?: string;
   /** Keyed by the owner, so that no script can test a guess. */
   digest: string;
-  /** Whether another sign-in of this user may set the same value. */
-  mayRecur: boolean;
 }
 
 /** The JSON that an access endpoint answers. Bytes are hexadecimal, and URLs may be relative to the endpoint. */
@@ -121,9 +115,11 @@ export interface AccessAnswer {
   facts?: OwnerFacts;
   /** @internal Sent back with later requests. An endpoint that has no `authorize` gives none. */
   renewalToken?: string;
-  /** @internal The cookies that obtained this answer. Absent with a token, and before release 0.5.0. */
-  cookies?: CookieDigest[] | undefined;
-  /** @internal Since when, by the device's clock, every answer has been for this sign-in. */
+  /** @internal Present if `authorize` has given a `sessionId`. */
+  signIn?: SignIn | undefined;
+  /** @internal The endpoint has answered this browser's cookies with a 401 since. */
+  isSignedOut?: boolean;
+  /** @internal Since when, by the device's clock, nothing has shown another sign-in. */
   signedInAtMs?: number;
   /** @internal The endpoint has refused this user since. Its next answer replaces this. */
   refusal?: "client/access-denied" | "client/stream-deleted";

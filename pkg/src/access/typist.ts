@@ -8,6 +8,8 @@ import type { AccessOptions, FirstRead } from "./types.js";
 export interface Typist {
   /** Equal for the same `user` option, or else for the same subject of the token. Undefined with a cookie. It never rejects. */
   id: Promise<string | undefined>;
+  /** The URL that was passed to `connect`. */
+  endpoint: string | undefined;
   /** Whether edits without an id are stored, so that a later page can ask whose they are. */
   storesAnonymous: boolean;
   /** The user's session, once the start knows its user. */
@@ -16,6 +18,7 @@ export interface Typist {
 
 /** The members of a promise of `connect(url)`. */
 export interface EarlyConnection {
+  target?: unknown;
   options?: AccessOptions;
   /** The token of the first access request. */
   token?: Promise<string | null | undefined>;
@@ -34,12 +37,17 @@ const typists = new WeakMap<object, Typist>();
 export function typistOf(connection: object & EarlyConnection): Typist {
   const typist = typists.get(connection) ?? {
     id: identify(connection),
+    endpoint: endpointOf(connection),
     storesAnonymous: connection.options?.unconfirmed !== "hide",
     session: () => connection.sessions?.own,
   };
   typists.set(connection, typist);
   void connection.created?.then((client) => typists.set(client, typist));
   return typist;
+}
+
+function endpointOf({ target }: EarlyConnection): string | undefined {
+  return typeof target === "string" || target instanceof URL ? String(target) : undefined;
 }
 
 async function identify(connection: EarlyConnection): Promise<string | undefined> {

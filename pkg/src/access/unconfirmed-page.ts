@@ -6,9 +6,10 @@ import { hold as holdLock, type Locks, untilAborted } from "../runtime/locks.js"
 import { isAuthor, requireClaim } from "./disputes.js";
 import { type HeldPage, type ListedPage, pageLock } from "./held-pages.js";
 import type { Settler } from "./settler.js";
-import { startCredentials } from "./sign-in.js";
-import type { AccessAnswer, PageStart } from "./types.js";
+import type { AccessAnswer } from "./types.js";
 import { announceHeld } from "./watch-held.js";
+
+type Doubts = Pick<HeldPage, "isKnown" | "mayBeForeign" | "signIn" | "isSignedOut">;
 
 export class UnconfirmedPage {
   /** Releases the page's lock, once it can hold no further change. */
@@ -21,23 +22,27 @@ export class UnconfirmedPage {
     private readonly row: HeldPage,
   ) {}
 
-  /** `start` is absent if the user is known without the credentials. */
-  static async open(settler: Settler, hold: Hold, start?: PageStart): Promise<UnconfirmedPage> {
+  static async open(settler: Settler, hold: Hold, doubts: Doubts): Promise<UnconfirmedPage> {
     const { remuda, cache, answer } = settler.settling;
-    const page = new UnconfirmedPage(settler, hold, {
-      streamId: answer.streamId,
-      user: answer.user,
-      sinceMs: Date.now(),
-      isKnown: !start,
-      mayBeForeign: start?.mayBeForeign,
-      credentials: start ? await startCredentials(start) : { readable: [], confirmed: [] },
-    });
+    const row: HeldPage = { streamId: answer.streamId, user: answer.user, sinceMs: Date.now(), ...doubts };
+    const page = new UnconfirmedPage(settler, hold, row);
     remuda.addEventListener("status", () => (remuda.port.isClosed || remuda.hasLostUser) && page.#end.abort());
     const locks = remuda.session.store.profile.navigator.locks as unknown as Locks;
     await holdLock(locks, pageLock(hold.page), {}, untilAborted(page.#end.signal));
     await cache.pages.put(hold.page, page.row);
     announceHeld(remuda);
     return page;
+  }
+
+  /** A 401 casts no doubt on the changes before it, so only the next one marks the page's row. */
+  noteRefusal(): void {
+    if (this.row.isSignedOut) return;
+    const { cache } = this.settler.settling;
+    this.hold.beforeChange = async () => {
+      await cache.pages.noteSignedOut(this.hold.page);
+      this.row.isSignedOut = true;
+      this.hold.beforeChange = undefined;
+    };
   }
 
   /** Throws `client/changes-disputed` if this page has or shows changes that stay set aside, and `client/user-changed` if they are disowned. */
@@ -81,7 +86,7 @@ export class UnconfirmedPage {
     announceHeld(settler.settling.remuda);
   }
 
-  /** Whether the confirmed user has made the changes that this page holds or shows. If the credentials do not say, the user must. */
+  /** Whether the confirmed user has made the changes that this page holds or shows. After evidence against that, the user must say. */
   async #isOwn(answer: AccessAnswer): Promise<unknown> {
     const { hold, settler } = this;
     const { remuda } = settler.settling;
@@ -90,8 +95,7 @@ export class UnconfirmedPage {
     for (const listed of await settler.pages()) {
       const isThis = listed.page === hold.page;
       if (isThis && listed.row.verdict === "discard") return false;
-      if ((isThis || hold.shown.has(listed.page)) && !(await isAuthor(listed.row, answer, settler.settling)))
-        doubted.push(listed);
+      if ((isThis || hold.shown.has(listed.page)) && !isAuthor(listed.row, answer)) doubted.push(listed);
     }
     const { changes } = await settler.question(doubted);
     // Another page may have deleted the edits that this one still shows.

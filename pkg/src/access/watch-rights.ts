@@ -43,7 +43,7 @@ async function check(remuda: Remuda, isCurrent: () => Promise<boolean>): Promise
     if (!(await isCurrent())) await remuda.renew();
     return CHECK_EVERY_MS;
   } catch (thrown) {
-    // The grant stays valid, so an outage or an expired sign-in matters only at its renewal. That reports its own failures.
+    // The grant stays valid, so an outage matters only at its renewal. That reports its own failures.
     return Math.max(CHECK_EVERY_MS, retryAfterMs(RemudaError.from(thrown)));
   }
 }

@@ -111,6 +111,8 @@ export type TabMessage =
   | { type: "demand"; key: string; wanted: Wanted }
   | { type: "unsubscribe"; key: string }
   | { type: "enqueued" }
+  /** The access endpoint has refused the browser's cookies. */
+  | { type: "grant-suspended" }
   | { type: "decided"; events: AppendEvent[] }
   /** A tab has deleted items, which the leader may still have in memory. */
   | { type: "pruned" }

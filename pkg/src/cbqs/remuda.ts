@@ -48,7 +48,7 @@ import { persistQuietly } from "../runtime/page-life.js";
 import type { OwnMessages } from "./own-messages.js";
 import { unpack } from "./page.js";
 import type { ClientPort } from "./port.js";
-import type { Session } from "./session.js";
+import { type Session, whileHeld } from "./session.js";
 import { Setup } from "./setup.js";
 import { newlyFailed, Statuses } from "./statuses.js";
 import type {
@@ -417,20 +417,23 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
    */
   async append(record: AppendRecord | TextRecord, options: { signal?: AbortSignal } = {}): Promise<AppendTicket> {
     if (this.#draining) throw RemudaError.client("client/closed");
-    const ticket = await this.#appends.track(() => this.appendCopy(record, options));
+    const ticket = await this.#appends.track(() => this.#append(record, options.signal, true));
     this.unsent.changed();
     return ticket;
   }
 
   /** @internal As `append`, for a copy of work that its feature counts as unsent. */
-  async appendCopy(record: AppendRecord | TextRecord, options: { signal?: AbortSignal } = {}): Promise<AppendTicket> {
+  appendCopy(record: AppendRecord): Promise<AppendTicket> {
+    return this.#append(record, undefined, false);
+  }
+
+  async #append(record: AppendRecord | TextRecord, signal: AbortSignal | undefined, isNew: boolean): Promise<AppendTicket> {
     if (this.#haltedBy?.code === "client/stream-deleted") throw this.#haltedBy;
     if (this.hasLostUser) throw this.ended;
     const hold = this.session.hold?.isActive ? this.session.hold : undefined;
     if (hold && this.ended && this.ended.code !== "client/stream-changed") throw this.ended;
-    const storing = enqueue(this.worker, { heldBy: hold?.page, ...this.setup.record(record) }, authorTimeMs(this), options.signal);
-    hold?.writes.add(storing);
-    const { entry, messageId, isHeld } = await (hold ? storing.finally(() => hold.writes.delete(storing)) : storing);
+    const storing = enqueue(this.worker, { heldBy: hold?.page, ...this.setup.record(record) }, authorTimeMs(this), signal);
+    const { entry, messageId, isHeld } = await (hold ? whileHeld(hold, storing, isNew) : storing);
     if (isHeld) this.dispatchEvent(new Event("held"));
     const ticket = this.#tickets.get(entry) ?? new AppendTicket(entry, messageId);
     if (this.#ended.signal.aborted) ticket.reject(this.#ended.signal.reason);

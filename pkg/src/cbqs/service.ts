@@ -206,6 +206,8 @@ export class StreamService implements Service {
         // A session under the grant would meet records of the keys that were sent before it.
         await this.dataKeys.received;
         return this.#takeGrant(message.grant);
+      case "grant-suspended":
+        return this.client.suspendGrant();
       case "access-wanted":
         return isLeader ? this.shareAccess() : undefined;
       case "committed":
@@ -301,6 +303,12 @@ export class StreamService implements Service {
   useGrant(grant: Uint8Array): void {
     this.client.offerGrant(grant);
     this.announceGrant(grant);
+  }
+
+  /** All tabs have the same cookies, so a 401 for them pauses every tab. */
+  suspendGrant(isForAllTabs: boolean): void {
+    this.client.suspendGrant();
+    if (isForAllTabs) this.context.broadcast({ type: "grant-suspended" } satisfies TabMessage);
   }
 
   announceGrant(grant: Uint8Array): void {

@@ -27,6 +27,16 @@ export interface Hold {
   readonly hidden: readonly string[];
   /** The writes of held changes that have not ended. */
   readonly writes: Set<Promise<unknown>>;
+  /** Stores what must be known about the next change. */
+  beforeChange?: (() => Promise<void>) | undefined;
+}
+
+/** Makes a confirmation wait for the write of a held change. A copy of an earlier change is not new. */
+export async function whileHeld<T>(hold: Hold | undefined, writing: Promise<T>, isNew = true): Promise<T> {
+  const written = Promise.all([writing, isNew && hold?.isActive && hold.beforeChange?.()]);
+  hold?.writes.add(written);
+  const [result] = await written.finally(() => hold?.writes.delete(written));
+  return result;
 }
 
 export function newHold(hidden: readonly string[] = []): Hold {
@@ -73,6 +83,8 @@ interface Extensions {
   redirection?: object | undefined;
   /** The ids of the streams that this one has replaced. */
   predecessors?: readonly string[];
+  /** Whether the access endpoint has named a stream of another tenant on this device. */
+  hasOtherTenant?: boolean;
   /** On a successor stream: the gap of a reader of the `last` records, which starts after the item `start`. */
   gapBefore?: (key: string, start: bigint, last: number) => Promise<GapItem | null>;
 }
@@ -99,7 +111,7 @@ export class Session {
   readonly askUser: ((changes: Changes) => unknown) | undefined;
   /** When the access endpoint named the user at the start. Undefined without an endpoint. */
   readonly answeredAtMs: number | undefined;
-  /** The browser has had the same sign-in from then until `answeredAtMs`. Undefined if the user is not confirmed. */
+  /** Nothing has shown another sign-in from then until `answeredAtMs`. Undefined if the user is not confirmed. */
   readonly signedInAtMs: number | undefined;
   readonly #extensions: Extensions = {};
   /** Differs from `store` if this client's records are stored apart from the user's others. */
@@ -191,6 +203,10 @@ export class Session {
 
   get predecessors(): readonly string[] {
     return this.#extensions.predecessors ?? [];
+  }
+
+  get hasOtherTenant(): Extensions["hasOtherTenant"] {
+    return this.#extensions.hasOtherTenant;
   }
 
   get facts(): OwnerFacts | undefined {

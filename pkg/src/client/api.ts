@@ -152,8 +152,7 @@ export function clientApi(wasm: (() => WasmSource | Promise<WasmSource>) | null,
     let onToken: (token: unknown) => void;
     // It also files the edits of a page that is still connecting under this token.
     const token = new Promise((resolve) => (onToken = resolve));
-    const pageStart = { atMs: Date.now(), cookie: globalThis.document?.cookie };
-    void token.then((sent) => Object.assign(pageStart, { token: sent }));
+    const pageStart = { atMs: Date.now() };
     // A page that has asked for the client's module already gains nothing from a second one.
     const isFirst = !shared.isRequested;
     const firstRead: FirstRead = {
@@ -163,7 +162,7 @@ export function clientApi(wasm: (() => WasmSource | Promise<WasmSource>) | null,
       },
     };
     const sessions = new Sessions(options ?? {}, options?.profile);
-    const connection: Promise<Remuda> & { delay?: unknown } = Object.assign(restartable(() => api.connect(target, { ...options, onCreated, onToken, pageStart, firstRead, sessions, delay: () => connection.delay } as AccessOptions)), { created, token, options, firstRead, sessions });
+    const connection: Promise<Remuda> & { delay?: unknown } = Object.assign(restartable(() => api.connect(target, { ...options, onCreated, onToken, pageStart, firstRead, sessions, delay: () => connection.delay } as AccessOptions)), { created, target, token, options, firstRead, sessions });
     return connection;
   };
   return { ...api, connect: connectOrRestart as ClientApi["connect"] };

@@ -1,11 +1,17 @@
-/** Notices that the owner has erased something. The code that deletes it loads only then. */
+/** Notices that the owner has erased something. The code that deletes it loads after the client has opened. */
 import type { ForgetTenant } from "../access/start.js";
 import type { VerifiedOrder } from "../cbqs/erasure-types.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import type { FollowedEvent } from "../cbqs/store/types.js";
 import { RemudaError } from "../common/error.js";
+import { endsWithin } from "../common/scheduling.js";
 
-function load(): Promise<typeof import("./forget.js")> {
+type Forget = typeof import("./forget.js");
+
+/** A provider that does not serve its list delays a close by this long. */
+const CLOSE_WAIT_MS = 10_000;
+
+function load(): Promise<Forget> {
   return import("./forget.js").catch((thrown: unknown) => {
     throw RemudaError.client("client/no-worker", String(thrown), thrown);
   });
@@ -15,19 +21,33 @@ function load(): Promise<typeof import("./forget.js")> {
 export function followErasures(remuda: Remuda, hasStoredData: boolean, keepsUnsentEdits = false): Remuda {
   const { session } = remuda;
   session.extend({ keepsUnsentEdits });
-  const report = (thrown: unknown): unknown => remuda.ended || remuda.report(thrown);
-  const fetchOrders = (isClaimed: boolean): unknown =>
-    session.authority && load().then((module) => module.fetchOrders(remuda, isClaimed), report);
+  // A deploy may remove the script before it is needed. The work that then lacks it reports the cause.
+  if (globalThis.document) void Promise.allSettled([load()]);
+  const run = (work: (module: Forget) => Promise<void>): Promise<unknown> => {
+    const running = load()
+      .then(work)
+      .catch((thrown: unknown) => remuda.ended || remuda.report(thrown))
+      .finally(() => remuda.beforeClose.delete(finish));
+    const finish = (): Promise<void> => untilDoneOrOffline(remuda, running);
+    if (hasStoredData) remuda.beforeClose.add(finish);
+    return running;
+  };
+  const fetchOrders = async (isClaimed: boolean): Promise<unknown> =>
+    session.authority && run((module) => module.fetchOrders(remuda, isClaimed));
   const take = (orders: VerifiedOrder[]): unknown =>
-    orders.length > 0 &&
-    load()
-      .then((module) => module.takeOrders(remuda, orders))
-      .catch(report);
+    orders.length > 0 && run((module) => module.takeOrders(remuda, orders));
   let known = hasStoredData ? undefined : session.facts?.erasures;
+  // A job may close before its session has opened.
+  const fetchBeforeClose = (): Promise<void> => untilDoneOrOffline(remuda, fetchOrders(false));
   const compare = (): void => {
-    if (session.facts?.erasures === known || remuda.status.connection !== "open") return;
+    if (session.facts?.erasures === known) return;
+    if (remuda.status.connection !== "open") {
+      if (hasStoredData && session.renewsGrant && !session.hold?.isActive) remuda.beforeClose.add(fetchBeforeClose);
+      return;
+    }
+    remuda.beforeClose.delete(fetchBeforeClose);
     known = session.facts?.erasures;
-    fetchOrders(false);
+    void fetchOrders(false);
   };
   for (const type of ["status", "grant", "facts"]) remuda.addEventListener(type, compare);
   remuda.addEventListener("orders-claimed", () => fetchOrders(true));
@@ -38,6 +58,16 @@ export function followErasures(remuda: Remuda, hasStoredData: boolean, keepsUnse
   });
   compare();
   return remuda;
+}
+
+/** The next start repeats the work that a close has interrupted. */
+async function untilDoneOrOffline(remuda: Remuda, running: Promise<unknown>): Promise<void> {
+  const offline = new Promise<void>((resolve) => {
+    const check = (): unknown => (remuda.ended || remuda.status.connection === "waiting") && resolve();
+    remuda.addEventListener("status", check);
+    check();
+  });
+  await endsWithin(Promise.race([running, offline]), CLOSE_WAIT_MS);
 }
 
 export const forgetTenant: ForgetTenant = (opener, cache, error, halted) =>

@@ -1,7 +1,7 @@
 /** Where the rows of one owner are stored, and how they are encrypted there. */
 
 import type { Remuda } from "../cbqs/remuda.js";
-import type { Hold } from "../cbqs/session.js";
+import { type Hold, whileHeld } from "../cbqs/session.js";
 import type { Checkpoint, Claimed, PlaceKey } from "../cbqs/store/types.js";
 import { RemudaError } from "../common/error.js";
 import { deviceTransferKey } from "../keys/member-vault.js";
@@ -174,11 +174,11 @@ export class RowStore {
     const held = (row: Row): Row => (row.kind === "edit" ? { ...row, kind: "disputed", page: hold.page } : row);
     const own = deleted.filter(({ id }) => hold.rows.has(id)).map(held);
     if (!page) return this.#write(lane, added, [...deleted, ...own]);
-    for (const { id, kind } of added) if (kind === "edit") hold.rows.add(id);
+    const edits = added.filter(({ kind }) => kind === "edit");
+    for (const { id } of edits) hold.rows.add(id);
     // A held row may never be sent, so it replaces no edit of the user or of another page.
     const written = this.#write(lane, added.map(held), [...deleted.filter(({ kind }) => kind !== "edit"), ...own]);
-    hold.writes.add(written);
-    return written.finally(() => hold.writes.delete(written));
+    return whileHeld(hold, written, edits.some(isOwnEdit));
   }
 
   async #write(lane: string, added: Row[], deleted: Row[]): Promise<void> {

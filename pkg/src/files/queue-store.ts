@@ -4,6 +4,7 @@
  * A `discarded` row names a file whose deletion the provider has not heard of yet.
  */
 import type { Remuda } from "../cbqs/remuda.js";
+import { whileHeld } from "../cbqs/session.js";
 import { jsonObject } from "../common/http.js";
 import { type Row, type RowStore, rowId } from "../documents/row-store.js";
 import type { Change, RowKey } from "../documents/table.js";
@@ -137,9 +138,7 @@ export class QueueStore {
     const { hold, streamId } = this.remuda.session;
     const [id, bytes] = [rowId() + entry.reference.hash, new TextEncoder().encode(JSON.stringify(entry))];
     const row: Row = hold?.isActive ? { id, bytes, kind: "disputed", page: hold.page } : { id, bytes, kind: "edit" };
-    const written = this.#rows.write(streamId, [row]);
-    hold?.writes.add(written);
-    await written.finally(() => hold?.writes.delete(written));
+    await whileHeld(hold, this.#rows.write(streamId, [row]));
   }
 
   /** Those of all streams. A confirmation turns a `disputed` row into an `edit`, so this order of reads misses none. */

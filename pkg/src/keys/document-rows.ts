@@ -41,7 +41,7 @@ export function removeRescued(id: string): void {
 
 /**
  * The unclaimed edits of these typists, in localStorage and among the rows with `keys`.
- * `yjs/safety-net.ts` names them by a JSON list of the page's path, the room and the typist.
+ * `yjs/safety-net.ts` names them by a JSON list of the page's path, the room, the typist and the access endpoint.
  */
 export function earlyEdits(
   keys: string[][],
@@ -50,7 +50,7 @@ export function earlyEdits(
   const nameIn = (text = ""): string => text.slice(text.indexOf("["), text.lastIndexOf("]") + 1);
   const isOwn = (text: string | undefined): boolean => {
     const [, , typist] = JSON.parse(nameIn(text) || "[]");
-    return typists.includes(typist);
+    return typists.includes(typist ?? undefined);
   };
   const rows = keys.filter(([owner, , name]) => owner === UNCLAIMED && isOwn(name));
   const rescued = rescuedIds(UNCLAIMED).filter(isOwn);

@@ -21,21 +21,34 @@ const unclaimed = new RowStore(documentTable, UNCLAIMED, true);
 
 type Found = Omit<Rescued, "name"> & { id?: string };
 
+/** A name under which this page may find edits. */
 interface Source {
   name: string;
-  mayHaveRows: boolean;
+  hasTypist: boolean;
+  hasEndpoint: boolean;
+}
+
+/** The page's own name comes first. A promise that is not from `connect(url)` has no endpoint, nor had release 0.8.0. */
+function sourcesOf(room: Room, { endpoint, storesAnonymous }: Typist, id?: string): Source[] {
+  const place = [globalThis.location?.pathname, room];
+  const of = (typist?: string): Source[] => {
+    const hasTypist = typist !== undefined;
+    const plain = { name: JSON.stringify(hasTypist ? [...place, typist] : place), hasTypist, hasEndpoint: false };
+    if (!endpoint) return [plain];
+    return [{ name: JSON.stringify([...place, typist, endpoint]), hasTypist, hasEndpoint: true }, plain];
+  };
+  return [...(id ? of(id) : []), ...(storesAnonymous ? of() : [])];
 }
 
 /**
  * Stores the edits that the journal cannot: those of an unloading page, and those made before the connection has said
- * whose they are. The latter are filed under the page's path, the room and the typist. A Web Lock marks them as in use.
+ * whose they are. The latter are filed under the page's path, the room, the typist and the access endpoint.
+ * A Web Lock marks them as in use.
  */
 export class SafetyNet {
   readonly #lock = `${PAGE}/${rowId()}`;
   readonly #released = new AbortController();
-  /** The name of edits whose typist is unknown. Null if those are not stored. */
-  readonly #anonymous: string | null;
-  /** The name of this page's edits. It is final once `#named` has resolved. */
+  /** The name of this page's edits, or null if they are not stored. It is final once `#named` has resolved. */
   #name: string | null;
   readonly #named: Promise<void>;
   readonly #rows: Row[] = [];
@@ -46,26 +59,21 @@ export class SafetyNet {
   #isDiscarded = false;
   readonly #key = new RescueKey();
   readonly #writes: Promise<unknown>[] = [];
-  /** The names whose edits this page may adopt. They are looked up while the worker starts. */
-  readonly #sources: Promise<Source[]>;
+  #sources: Source[];
+  /** It is looked up while the worker starts. After an error, `recover` reads again and reports it. */
+  readonly #mayHaveRows = documentTable.keys([UNCLAIMED, "edit"], 1).then(({ length }) => length > 0, Boolean);
 
   constructor(
     private readonly document: Document,
     room: Room,
     private readonly typist: Typist,
   ) {
-    const place = [globalThis.location?.pathname, room];
-    this.#name = this.#anonymous = typist.storesAnonymous ? JSON.stringify(place) : null;
+    this.#sources = sourcesOf(room, typist);
+    this.#name = this.#sources[0]?.name ?? null;
     this.#named = typist.id.then((id) => {
-      if (id) this.#name = JSON.stringify([...place, id]);
+      this.#sources = sourcesOf(room, typist, id);
+      this.#name = this.#sources[0]?.name ?? null;
     });
-    const lookUp = async (name: string): Promise<Source> => ({
-      name,
-      // After an error, `recover` reads again and reports it.
-      mayHaveRows: await documentTable.keys([UNCLAIMED, "edit", name], 1).then(({ length }) => length > 0, Boolean),
-    });
-    const names = (): string[] => [...new Set([this.#name, this.#anonymous])].filter((name) => name !== null);
-    this.#sources = this.#named.then(() => Promise.all(names().map(lookUp)));
     // A database that fails is reported with the first edit. The key then has another place, and the next page tries again.
     if (globalThis.window)
       void Promise.allSettled([this.#key.prepare().then(() => encryptRescued(UNCLAIMED, this.#key))]);
@@ -123,13 +131,16 @@ export class SafetyNet {
     const { owner, table } = store;
     const neutral = [UNCLAIMED, RowStore.confirmed(link.stream.remuda, "files").owner];
     const found: Found[] = await rescued(owner + link.lane);
-    for (const { name, mayHaveRows } of await this.#sources) {
+    const [mayHaveRows] = await Promise.all([this.#mayHaveRows, this.#named]);
+    for (const { name, hasTypist, hasEndpoint } of this.#sources) {
       const early: Found[] = await rescued(UNCLAIMED + name);
       if (early.length === 0 && !mayHaveRows) continue;
-      // An edit may be of any tenant on this device, and without a typist also of any user.
-      const isRival = ([other = ""]: string[]): boolean =>
-        !store.continues(other) && !neutral.includes(other) && (name === this.#anonymous || isSameUser(other, owner));
-      if ((await table.keys([])).some(isRival)) continue;
+      const others = (await table.keys([])).map(([it = ""]) => it).filter((it) => !neutral.includes(it));
+      // Without a typist, an edit may be of any user of this device.
+      if (!hasTypist && others.some((other) => !isSameUser(other, owner))) continue;
+      const mayBeOfOtherTenant = hasEndpoint
+        ? Boolean(link.stream.remuda.session.hasOtherTenant)
+        : others.some((other) => isSameUser(other, owner) && !store.continues(other));
       const rows = await new RowStore(table, UNCLAIMED, true, link.stream.remuda).read(name, "edit");
       const { held = [] } = await navigator.locks.query();
       const isInUse = ({ id }: Row): boolean => held.some((lock) => id.startsWith(`${lock.name} `));
@@ -143,15 +154,18 @@ export class SafetyNet {
           remove: () => unclaimed.write(name, [], [row]),
         });
       }
-      found.push(...(name === this.#anonymous ? await this.#claimed(link, early) : early));
+      found.push(...(hasTypist && !mayBeOfOtherTenant ? early : await this.#claimed(link, early, mayBeOfOtherTenant)));
     }
     return found;
   }
 
-  /** Of the edits without a typist, those that count as this user's. */
-  async #claimed({ stream, lane, journal: { store } }: DocumentLink, all: Found[]): Promise<Found[]> {
+  /** Of the edits whose typist or tenant is unknown, those that count as this user's in this tenant. */
+  async #claimed(link: DocumentLink, all: Found[], mayBeOfOtherTenant: boolean): Promise<Found[]> {
+    const { stream, lane } = link;
+    const { store } = link.journal;
     const { askUser, disputedLanes, answeredAtMs = Infinity, signedInAtMs = Infinity } = stream.remuda.session;
-    const isOfSignIn = ({ atMs }: Found): boolean => signedInAtMs <= atMs && atMs <= answeredAtMs;
+    const isOfSignIn = ({ atMs }: Found): boolean =>
+      !mayBeOfOtherTenant && signedInAtMs <= atMs && atMs <= answeredAtMs;
     // A page that has shown its first text knows its user, and stores each edit under that user too.
     const ownRows = store.holder ? [] : this.document.edits.rows.filter((row) => !row.isPainted && !row.isUnaccepted);
     const own = new IdSet(ownRows.map(({ bytes }) => bytes));
@@ -160,6 +174,7 @@ export class SafetyNet {
     const unknown = all.filter((it) => !isKnown(it));
     // Another user may have signed in since the endpoint named this one, so later edits wait for the next start.
     const isLater = ({ atMs }: Found): boolean => atMs > answeredAtMs && atMs <= Date.now();
+    if (!askUser && mayBeOfOtherTenant) return all.filter(isKnown);
     if (!askUser || unknown.length === 0) return all.filter((it) => !unknown.includes(it) || !isLater(it));
     const sinceMs = Math.min(...unknown.map(({ atMs }) => atMs || Date.now()));
     const isOwn = store.holder ? null : await askUser({ sinceMs, appends: 0, documents: 1 });

@@ -49,9 +49,9 @@ test("an offline start appends to new lanes, which arrive after a reload and a k
   await expect.poll(() => [...first.texts, ...second.texts]).toEqual(["one", "two", "three"]);
 });
 
-test("the browser's dialog asks about offline changes whose sign-in is unknown", async ({ context, programs }) => {
+test("the browser's dialog asks about offline changes of another sign-in", async ({ context, programs }) => {
   const team = await startHosted(programs, KIND);
-  // This cookie is the same at each sign-in, and the page cannot read it.
+  team.rights.alice = { sessionId: "first" };
   await context.addCookies([{ name: "user", value: "alice", url: team.url, httpOnly: true }]);
   await (await tab(context, team.url)).close();
   team.portal = 503;
@@ -64,6 +64,7 @@ test("the browser's dialog asks about offline changes whose sign-in is unknown",
     await sleep(12_000);
     await dialog.accept();
   });
+  team.rights.alice = { sessionId: "second" };
   team.portal = 0;
   const bob = await team.join("bob");
   await put(bob, "first");

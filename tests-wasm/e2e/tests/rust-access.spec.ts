@@ -136,6 +136,58 @@ test("each failed renewal is reported, and only a refusal of the user ends the p
   expect(await open(page, team)).toBe("client/access-denied");
 });
 
+test("a 401 pauses the page, and only the appends after it need a question", async ({ page, programs }) => {
+  await page.clock.install();
+  const team = await visitBeforeOutage(programs, page);
+  team.portal = 0;
+  const bob = await team.join("bob");
+  team.decisions.alice = null;
+  await page.clock.fastForward(51_000);
+  await reports(page, "client/access-denied");
+  await put(bob, "door code");
+  await queue(page, "still here");
+  await page.waitForTimeout(1_000);
+  await shows(page, "first");
+  expect(await history(team)).toEqual(["alice: first", "bob: door code"]);
+
+  const asked = page.waitForEvent("dialog").then((dialog) => dialog.accept());
+  delete team.decisions.alice;
+  await goOnline(page);
+  await asked;
+  await shows(page, "first", "door code", "still here");
+});
+
+test("a page erases the messages of a lane that it does not read", async ({ page, context, programs }) => {
+  const team = await startTeam(programs, context);
+  const chat = await (await team.join("bob")).messages("chat", { through: "now" });
+  for (const text of ["secret", "kept"]) await (await chat.append(text)).durable;
+  await open(page, team);
+  await shows(page, '"secret"', '"kept"');
+  await page.goto(team.url);
+  for await (const { data, position } of chat) if (data === "secret") await team.admin.erase(position);
+  const listed = page.waitForResponse("**/erasures");
+  await open(page, team, { lane: "other" });
+  await listed;
+  await send(page, "last");
+  await context.route(`${team.host.url}/**`, (route) => route.abort());
+  await context.routeWebSocket(/./, (socket) => socket.close());
+  await open(page, team);
+  await expect(page.locator("body")).toContainText("kept");
+  await expect(page.locator("body")).not.toContainText("secret");
+});
+
+test("a database that vanished between two visits is reported", async ({ page, programs }) => {
+  const team = await visitBeforeOutage(programs, page);
+  team.portal = 0;
+  await page.goto(team.url);
+  await page.evaluate(() => new Promise((done) => (indexedDB.deleteDatabase("remuda-rust").onsuccess = done)));
+  await open(page, team);
+  await reports(page, "client/data-lost");
+  await open(page, team);
+  await shows(page, "first");
+  expect(await page.evaluate(() => failures)).toEqual([]);
+});
+
 test("a start waits out a rate limit", async ({ page, context, programs }) => {
   const team = await startTeam(programs, context);
   const times: number[] = [];

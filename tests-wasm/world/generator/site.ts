@@ -223,7 +223,8 @@ export class Site {
     const isAssigned = user === "bob" && this.features.has("assigned");
     const scope = { lanes: ["chat", "log", "packed", "jobs"], documents: [...this.assigned] };
     const role = tenant.roles[user];
-    return user && { user, ...(role ? { role } : { closeLanes: true }), ...(isAssigned && scope) };
+    const sessionId = /^[a-z]+-(\d+)/.exec(headers.get("cookie") ?? "")?.[1];
+    return user && { user, sessionId, ...(role ? { role } : { closeLanes: true }), ...(isAssigned && scope) };
   }
 
   /** The endpoint revokes by itself, and answers before it has finished. */

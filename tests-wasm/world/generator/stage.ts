@@ -31,6 +31,8 @@ export class Stage {
   readonly tabs = new Map<string, Visit>();
   /** Who has signed in on each device. */
   readonly users: Record<string, string> = { ...FIRST_USERS };
+  /** By device. */
+  readonly #signIns: Record<string, number> = {};
   /** The references of uploaded files. */
   readonly files = new Map<Item, { reference: FileReference; content: string }>();
   readonly handledJobs = new Set<string>();
@@ -83,11 +85,13 @@ export class Stage {
   setCookie(name: string): void {
     if (name !== "a" && name !== "b") return;
     const { now } = this.world;
-    this.device(name).cookie = this.users[name] + (this.features.has("rotating") ? `.${now}; _ga=${now}` : "");
+    const session = `${this.users[name]}-${this.#signIns[name] ?? 0}`;
+    this.device(name).cookie = session + (this.features.has("rotating") ? `.${now}; _ga=${now}` : "");
   }
 
   signIn(name: string, user: string): void {
     this.users[name] = user;
+    this.#signIns[name] = (this.#signIns[name] ?? 0) + 1;
     this.setCookie(name);
     this.model.note("sign-in", name);
   }

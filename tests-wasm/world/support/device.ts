@@ -13,8 +13,6 @@ import { webGlobals } from "./web.js";
 export class Device {
   /** The `Cookie` header of requests to the device's origin. */
   cookie = "";
-  /** Whether scripts can read it. */
-  isCookieReadable = false;
   /** The user's answer to a dialog. */
   confirm = (_question: string): boolean => false;
   skewMs = 0;
@@ -123,7 +121,6 @@ export class Tab {
     readonly realm: Realm,
   ) {
     Object.assign(realm.scope, { window: realm.scope, document: this.#document, localStorage: device.localStorage });
-    Object.defineProperty(this.#document, "cookie", { get: () => (device.isCookieReadable ? device.cookie : "") });
     realm.scope.sessionStorage = new Storage();
     realm.scope.confirm = (question: string): boolean => device.confirm(question);
     this.imports = SCRIPTS.page(realm);

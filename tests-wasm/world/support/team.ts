@@ -57,10 +57,11 @@ export async function startTeam(world: World, kind: Partial<CreateStreamOptions>
     /** The access endpoint answers only after this has resolved. */
     delay: null as Promise<unknown> | null,
     requests: 0,
+    activeRequests: 0,
     errors: [] as unknown[],
     join: (user: string, options: AccessOptions = {}): Promise<Remuda> =>
       node.imports.remuda.connect(APP, { token: user, ...options }),
-    /** Signs `user` in, and returns the cookie of the new session. The cookie `user=NAME` is accepted too. */
+    /** Signs `user` in, and returns the cookie of the new session. The cookie `user=NAME` is accepted too, and has no `sessionId`. */
     signIn: (user: string): string => `session=${sessions.push(user) - 1}`,
     /** A browser in which `user` has signed in by cookie. */
     device: (user: string): Device => Object.assign(world.device(user), { cookie: team.signIn(user) }),
@@ -70,12 +71,13 @@ export async function startTeam(world: World, kind: Partial<CreateStreamOptions>
   };
   const handler = accessHandler({
     stream: () => team.admin,
-    authorize({ headers }) {
+    authorize({ headers }, { isActive }) {
+      team.activeRequests += Number(isActive);
       const token = headers.get("authorization")?.slice(7);
       const [, named, session] = /user=(\w+)|session=(\d+)/.exec(headers.get("cookie")) ?? [];
       const user = token ? team.userOf(token) : (named ?? sessions[Number(session)]);
       if (user in team.decisions) return team.decisions[user];
-      return user ? { user, ...team.rights[user] } : null;
+      return user ? { user, sessionId: token ? undefined : session, ...team.rights[user] } : null;
     },
     onError: (error) => team.errors.push(error),
   });

@@ -87,6 +87,18 @@ test("many documents, an export and an audit need no download", async (world) =>
   expect(missed).toEqual([]);
 });
 
+test("a deleted file leaves the device", async (world) => {
+  const { team, author, tab, deploy, missed, reader } = await start(world);
+  const { putFile, deleteFile } = team.node.imports.files;
+  const file = await putFile(author, new TextEncoder().encode("the statement"), { lane: "chat" });
+  const read = () => refusal(tab.imports.files.getFileBlob(reader, file, { retryMs: 0 }));
+  expect(await read()).toBe("accepted");
+  deploy();
+  await deleteFile(author, file);
+  await world.sleep(70_000);
+  expect([await read(), missed]).toEqual([expect.stringMatching(/^client\/file-/), []]);
+});
+
 test("a page connects again after its stream was recovered", async (world) => {
   const { team, tab, deploy, missed, reader } = await start(world);
   await put(reader, "before");

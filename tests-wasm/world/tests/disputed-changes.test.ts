@@ -48,33 +48,78 @@ for (const [decision, given, expected] of [
     expect(questions).toHaveLength(2 + given.length);
   });
 
-test("an honest user whose cookie has changed confirms once, and the open page goes on", async (world) => {
+test("an honest user who has signed in again confirms once, and the open page goes on", async (world) => {
   const { visit, questions, answers, signIn, read } = await writeOffline(world);
   answers.push(true);
   await signIn("alice");
   expect([await read(), questions.length, visit.remuda.status.halted]).toEqual([SENT, 1, null]);
 });
 
-for (const [change, isAsked] of [
-  ["another cookie", false],
-  ["the session's cookie", true],
-  ["a cookie that `authorize` ignores like all others", true],
-])
-  test(`a change of ${change} ${isAsked ? "needs a" : "needs no"} question`, async (world) => {
-    const { user, visit, questions, read } = await writeOffline(world, async (user) => {
-      user.device.cookie += "; theme=dark; views=1";
-      await (await user.open()).tab.close();
-    });
-    await visit.tab.close();
-    const { device, team } = user;
-    const renewed = device.cookie.replace(/session=\d+/, team.signIn("alice"));
-    device.cookie = change === "the session's cookie" ? renewed : device.cookie.replace("views=1", "views=2");
-    // Without a session, the test's server looks up the user `undefined`.
-    if (change.includes("ignores")) team.decisions.undefined = { user: "alice" };
-    team.portal = 0;
-    await user.open();
-    expect([await read(), questions.length > 0]).toEqual([isAsked ? KEPT : SENT, isAsked]);
+const withoutSessionId = async (user: BrowserUser): Promise<void> => {
+  user.team.rights.alice = { sessionId: undefined };
+  await (await user.open()).tab.close();
+};
+
+for (const isClosed of [false, true])
+  test(`a renewed cookie needs no question, in ${isClosed ? "a later" : "the same"} page`, async (world) => {
+    const { user, visit, questions, signIn, read } = await writeOffline(world, withoutSessionId);
+    if (isClosed) await visit.tab.close();
+    await signIn("alice");
+    if (isClosed) await user.open();
+    expect([await read(), questions]).toEqual([SENT, []]);
   });
+
+for (const writesAfter of [false, true])
+  test(`a 401 ${writesAfter ? "before a change needs a" : "after the changes needs no"} question`, async (world) => {
+    const { user, visit, questions, signIn, read } = await writeOffline(world, withoutSessionId);
+    user.device.cookie = "";
+    user.team.portal = 0;
+    await world.sleep(30_000);
+    if (writesAfter) await visit.remuda.append({ lane: "chat", payload: "by anybody" });
+    await signIn("alice");
+    expect([await read(), questions.length > 0]).toEqual([writesAfter ? KEPT : SENT, writesAfter]);
+  });
+
+test("a 401 of an earlier page needs a question about the changes of an offline start", async (world) => {
+  const { questions, signIn, read } = await writeOffline(world, async (user) => {
+    await withoutSessionId(user);
+    user.device.cookie = "";
+    expect(await refusal(user.device.open().imports.remuda.connect("/access"))).toMatch("HTTP 401");
+  });
+  await signIn("alice");
+  expect([await read(), questions.length > 0]).toEqual([KEPT, true]);
+});
+
+test("another user whom only an open tab has seen needs a question", async (world) => {
+  const { user, visit, questions, signIn, read } = await writeOffline(world, async (user) => {
+    await withoutSessionId(user);
+    await user.open();
+  });
+  await visit.tab.close();
+  await signIn("bob");
+  await world.sleep(70_000);
+  await signIn("alice");
+  await user.open();
+  expect([await read(), questions.length > 0]).toEqual([KEPT, true]);
+});
+
+test("a `sessionId` also counts in an application's own endpoint", async (world) => {
+  let sessionId = "first";
+  const { questions, signIn, read } = await writeOffline(world, async (user) => {
+    const { team } = user;
+    world.network.wrap(team.url, (server) => ({
+      async fetch(request, from) {
+        if (team.portal || request.headers.has("authorization")) return server.fetch(request, from);
+        const { holderKey, memberKey, authorIds } = await request.json();
+        return Response.json(await team.admin.access({ user: "alice", sessionId, holderKey, memberKey, authorIds }));
+      },
+    }));
+    await (await user.open()).tab.close();
+  });
+  sessionId = "second";
+  await signIn("alice");
+  expect([await read(), questions.length > 0]).toEqual([KEPT, true]);
+});
 
 test("an unchanged `sessionId` avoids the question", async (world) => {
   const { questions, signIn, read } = await writeOffline(world, async (user) => {
@@ -153,7 +198,7 @@ for (const tab of [0, 1] as const)
       });
 
 for (const answer of [true, false])
-  test(`edits after the sign-in has ended wait for the answer ${answer}, although the grant still works`, async (world) => {
+  test(`edits after the sign-in has ended wait for the answer ${answer}, and the client pauses`, async (world) => {
     const user = await BrowserUser.start(world, { encrypted: true, authors: true });
     user.device.confirm = () => answer;
     const { page, remuda } = await user.open();
@@ -164,7 +209,7 @@ for (const answer of [true, false])
     await page.type(" Offline.").whenStored();
     await remuda.append({ lane: "chat", payload: "offline" });
     await world.sleep(10_000);
-    expect([remuda.status.connection, await user.read()]).toEqual(["open", KEPT]);
+    expect([remuda.status.connection, await user.read()]).toEqual(["connecting", KEPT]);
     user.device.cookie = user.team.signIn("alice");
     await Promise.all([renewal, world.sleep(60_000)]);
     expect(await user.read()).toEqual(answer ? SENT : KEPT);

@@ -97,6 +97,17 @@ for (const kind of ["fast", "standard"] as const)
     expect(list.requests, "a reload asks no more").toBe(2);
   });
 
+test("a client that closes at once first applies the orders that its endpoint has announced", async (world) => {
+  const team = await start(world);
+  const first = await visit(team.device("ada").open());
+  await (await (await first.remuda.messages("chat")).append(SECRET)).durable;
+  const [{ position }] = await readAll(first.remuda);
+  const tab = await first.tab.reload();
+  await team.admin.erase(position);
+  await (await tab.imports.remuda.connect("/access")).close();
+  expect(await storedText(tab)).not.toContain(SECRET);
+});
+
 test("a false list deletes nothing, and the true one is applied later", async (world) => {
   const team = await start(world);
   const list = watchList(world, team);
@@ -204,6 +215,29 @@ test("a device does not bring a deleted document to a recovered stream", async (
   expect(await storedText(returned.tab)).not.toContain(SECRET);
   expect(team.provider.folder.filesWith(SECRET)).toEqual([]);
 });
+
+for (const kind of ["fast", "standard"] as const)
+  test(`a device erases a message of a ${kind} stream that a restore has lost`, async (world) => {
+    const team = await start(world, { class: kind });
+    const device = team.device("ada");
+    const before = await visit(device.open());
+    const chat = await before.remuda.messages("chat");
+    await (await chat.append("copied")).durable;
+    const backup = team.provider.folder.copy();
+    for (const text of [SECRET, "lost"]) await (await chat.append(text)).durable;
+    const [, { position }] = await readAll(before.remuda);
+    await before.tab.close();
+    await team.admin.erase(position);
+    team.provider.restart(backup);
+    await recover(team);
+
+    const returned = await visit(device.open());
+    await world.sleep(5_000);
+    expect([(await storedText(returned.tab)).includes(SECRET), await returned.messages()]).toEqual([false, ["copied"]]);
+    const { remuda } = await visit(device.open(), "/access", { offline: "previous" });
+    const { texts } = follow(remuda, "chat", { from: "start" });
+    await world.eventually(() => expect(texts).toEqual(['"copied"', '"lost"']));
+  });
 
 test("a client in memory forgets a deleted document too", async (world) => {
   const team = await start(world, { encrypted: true });

@@ -40,9 +40,9 @@ async function start(world, options = {}) {
 
 /** Each changes the credentials while the page is offline, and keeps the user. */
 const CHANGES = {
-  "a renewed session cookie": ({ team, device }) => Object.assign(device, { cookie: team.signIn("alice") }),
+  "a new sign-in": ({ team, device }) => Object.assign(device, { cookie: team.signIn("alice") }),
   "an analytics cookie": ({ device }) =>
-    Object.assign(device, { isCookieReadable: true, cookie: `${device.cookie}; views=${device.clock.now}` }),
+    Object.assign(device, { cookie: `${device.cookie}; views=${device.clock.now}` }),
   "a token function that fails offline": () => undefined,
 };
 
@@ -153,7 +153,7 @@ test("changes that `onDisputed` leaves open arrive when a later page has asked",
   expect(await read()).toEqual(["Online. Offline."]);
 });
 
-test("a script cannot test a guess of a cookie or a session id against the answer", async (world) => {
+test("a script cannot test a guess of a session id against the answer", async (world) => {
   const team = await startTeam(world);
   const { generateHolderKey, generateMemberKey } = team.node.imports.remuda;
   const hex = ({ publicKey }) => Buffer.from(publicKey).toString("hex");
@@ -161,15 +161,13 @@ test("a script cannot test a guess of a cookie or a session id against the answe
   const ask = async (cookie) => {
     const headers = { "content-type": "application/json", cookie };
     const response = await team.node.realm.scope.fetch(`${team.url}/access`, { method: "POST", headers, body });
-    return (await response.json()).cookies.map(({ digest }) => digest);
+    return (await response.json()).signIn.digest;
   };
-  const [, code] = await ask("user=alice; code=42");
-  expect(await ask("user=alice; code=42")).toContain(code);
-  expect(await ask("user=alice; code=42; code=42"), "a second cookie of that name").not.toContain(code);
-  expect(await ask("user=mallory; code=42"), "another account").not.toContain(code);
-  team.rights.alice = { sessionId: "42" };
-  const plain = ["42", "code=42", "session\n42"].map((text) => createHash("sha256").update(text).digest("hex"));
-  for (const digest of [code, ...(await ask("user=alice"))]) expect(plain).not.toContain(digest);
+  Object.assign(team.rights, { alice: { sessionId: "42" }, mallory: { sessionId: "42" } });
+  const digest = await ask("user=alice");
+  expect(await ask("user=alice")).toBe(digest);
+  expect(await ask("user=mallory"), "another account").not.toBe(digest);
+  expect(["42", "session\n42"].map((text) => createHash("sha256").update(text).digest("hex"))).not.toContain(digest);
 });
 
 const HIDDEN = 0;

@@ -180,26 +180,23 @@ for (const isOwn of [true, undefined]) {
   });
 }
 
-const base64 = (user) => Buffer.from(JSON.stringify({ user })).toString("base64");
-
-/** The cookies after a sign-in, and whether they can show that nobody else has signed in. */
+/** The cookie after a sign-in, and whether it can show that somebody else was signed in. */
 const COOKIES = {
-  "an HttpOnly session": { signIn: (team, user) => team.signIn(user), isTelling: true },
-  "a readable name": { signIn: (_, user) => `user=${user}`, isReadable: true, isTelling: true },
-  "an HttpOnly name": { signIn: (_, user) => `user=${user}` },
+  "a sessionId": { signIn: (team, user) => team.signIn(user), isTelling: true },
+  "no sessionId": { signIn: (_, user) => `user=${user}`, isTelling: false },
 };
 
-for (const [kind, { signIn, isReadable = false, isTelling = false }] of Object.entries(COOKIES))
+for (const [kind, { signIn, isTelling }] of Object.entries(COOKIES))
   for (const [typist, isClosed] of [
     ["bob", false],
     ["alice", false],
     ["alice", true],
   ]) {
-    const isSent = typist === "alice" && isTelling;
+    const isSent = typist === "alice" || !isTelling;
     const whose = `${typist}'s ${isClosed ? "closed" : "open"} page`;
     test(`with ${kind}, the changes of ${whose} are ${isSent ? "" : "not "}sent as Alice`, async (world) => {
       const { team, device, open, type, visit, halts, syncedText } = await start(world, {});
-      [device.isCookieReadable, device.cookie] = [isReadable, signIn(team, "alice")];
+      device.cookie = signIn(team, "alice");
       await visit(null, "Alice.");
       team.portal = 503;
       if (typist === "bob") device.cookie = signIn(team, "bob");
@@ -224,7 +221,6 @@ for (const [cookie, sessionId, isSent] of [
   ["seen=2", undefined, true],
   ["seen=2", "first", true],
   ["seen=1", "second", false],
-  [`state=${base64("alice")}.signature`, undefined, true],
 ]) {
   test(`with the cookie ${cookie} and ${sessionId ? `the sessionId ${sessionId}` : "no sessionId"}, offline edits are ${isSent ? "" : "not "}sent`, async (world) => {
     const { team, device, open, type, visit, halts } = await start(world, {});
@@ -297,13 +293,11 @@ for (const [first, next, isSent] of [
 for (const isTakenBack of [false, true]) {
   test(`a later page does not send the edits that it shows of ${isTakenBack ? "a halted" : "an open"} page of another user`, async (world) => {
     const { team, device, open, type, visit, halts, shows, syncedText } = await start(world);
-    [device.isCookieReadable, device.cookie] = [true, "user=alice"];
-    await visit(null, "Alice.");
+    await visit("alice", "Alice.");
     team.portal = 503;
     const alice = open();
     await alice.whenLoaded;
-    device.cookie = "user=bob";
-    const bob = await type(open(), " Bob.", "whenStored");
+    const bob = await type(open("bob"), " Bob.", "whenStored");
     await shows(alice, "Alice. Bob.");
     await (isTakenBack ? alice : bob).tab.leave();
     if (isTakenBack) {
@@ -311,7 +305,7 @@ for (const isTakenBack of [false, true]) {
       team.portal = 0;
       await halts(bob, "client/user-changed");
     }
-    device.cookie = "user=alice";
+    device.cookie = team.signIn("alice");
     await world.sleep(1_000);
     team.portal = 0;
     if (isTakenBack) alice.tab.back();
@@ -371,14 +365,6 @@ test("a renewed token names its user, so its closed page's changes are sent with
   const { texts } = follow(await again.connecting, "chat", { from: "start" });
   await world.eventually(() => expect(texts).toEqual(["offline"]));
   expect(await syncedText(null, { token: jwt("alice", 3) })).toBe("Alice. Offline.");
-});
-
-test("a token function that fails does not name the user of a page's changes", async (world) => {
-  const { open, type, visit, syncedText } = await start(world, {});
-  await visit(null, "Alice.", { token: () => "alice" });
-  const token = () => Promise.reject(new Error("Bob's token cannot be renewed"));
-  await (await type(open(null, { token }), " Bob.", "whenStored")).tab.close();
-  expect(await syncedText(null, { token: () => "alice" })).toBe("Alice.");
 });
 
 test("an open page's held appends are listed, can be dismissed, and arrive in order once it is confirmed", async (world) => {

@@ -101,13 +101,12 @@ test("one tab checks for all, and a check reads neither the provider nor the sta
   expect([reads.mock.calls, fetches.mock.calls]).toEqual([[], []]);
 });
 
-for (const trouble of ["an outage", "a proxy's refusal", "an expired sign-in"])
+for (const trouble of ["an outage", "a proxy's refusal"])
   test(`${trouble} of the endpoint costs an open client nothing`, async (world) => {
     const team = await startTeam(world, SIGNED);
     const bob = await team.join("bob");
     const failures = failuresOf(bob);
-    if (trouble === "an expired sign-in") team.decisions.bob = null;
-    else team.portal = trouble === "an outage" ? 503 : 403;
+    team.portal = trouble === "an outage" ? 503 : 403;
     await world.sleep(10 * MINUTE_MS);
     await put(bob, "still here");
     expect([failures, await generations(team.admin)]).toEqual([[], [0, 0]]);

@@ -50,7 +50,7 @@ pub(super) struct GrantRenewal {
     clock_attempts: u32,
     /// When the grant runs out by this device's own time. The provider's clock has no part in it.
     runs_out_at_ms: Option<u64>,
-    /// That time has come, so nothing is written or read.
+    /// That time has come, or the user is signed out. Nothing is written or read.
     pub(super) has_run_out: bool,
     /// How far the device's clock is ahead of the dates in the owner's grants.
     device_ahead_ms: u64,
@@ -109,20 +109,32 @@ impl Engine {
     ///
     /// A grant that the client has fetched lasts for its life. Any other may be old, so it also ends at its date by the owner's clock.
     pub(super) fn is_granted(&mut self, now_ms: u64) -> bool {
-        if !self.config.renews_grant || self.keys.owner.is_none() {
-            return true;
-        }
-        let owner_ms = self.clock.device_ms(now_ms).saturating_sub(self.renewal.device_ahead_ms);
-        let left_ms = self.config.grant.expires_at_ms.saturating_sub(owner_ms);
-        let latest_ms = now_ms.saturating_add(left_ms.min(self.grant_life_ms()));
-        if *self.renewal.runs_out_at_ms.get_or_insert(latest_ms) <= now_ms && !self.renewal.has_run_out {
-            self.renewal.has_run_out = true;
-            self.renew_at(now_ms, now_ms);
+        if self.config.renews_grant && self.keys.owner.is_some() {
+            let owner_ms = self.clock.device_ms(now_ms).saturating_sub(self.renewal.device_ahead_ms);
+            let left_ms = self.config.grant.expires_at_ms.saturating_sub(owner_ms);
+            let latest_ms = now_ms.saturating_add(left_ms.min(self.grant_life_ms()));
+            if *self.renewal.runs_out_at_ms.get_or_insert(latest_ms) <= now_ms {
+                self.run_out(now_ms);
+            }
         }
         if self.renewal.has_run_out && self.is_open() {
             self.await_grant(now_ms);
         }
         !self.renewal.has_run_out
+    }
+
+    fn run_out(&mut self, now_ms: u64) {
+        if !core::mem::replace(&mut self.renewal.has_run_out, true) {
+            self.renew_at(now_ms, now_ms);
+        }
+    }
+
+    /// Stops using the grant, and asks for another. The provider would still accept it, but its user is signed out.
+    pub fn suspend_grant(&mut self, now_ms: u64) {
+        if self.config.renews_grant {
+            self.run_out(now_ms);
+            self.handle_channel(now_ms);
+        }
     }
 
     /// Ends the session. The next one starts with [`Engine::resume_start`].
@@ -353,8 +365,8 @@ impl Engine {
 }
 
 pub(super) fn grant_ran_out() -> Failure {
-    let meaning =
-        "The grant has expired, so nothing was sent or read. Try again once the access endpoint has renewed it.";
+    let meaning = "The grant or the sign-in has expired, so nothing was sent or read. \
+                   Try again once the access endpoint has renewed the grant.";
     Failure { meaning: meaning.into(), ..Failure::no_session() }
 }
 

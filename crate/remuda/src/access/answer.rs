@@ -8,7 +8,7 @@ use remuda_wire::{Bytes32, Canonical, Refusal, Remedy};
 use serde_json::Value;
 
 use super::rules::{Json, Seat};
-use super::sign_in::{Cookie, Token};
+use super::sign_in::{SignIn, Token};
 use super::stored::DEFAULT_USER;
 use crate::{Failure, Keyring, OwnerFacts};
 
@@ -36,6 +36,8 @@ pub struct Answer {
     pub facts: Option<Facts>,
     /// Sent back with later requests. An endpoint that has no `authorize` gives none.
     pub renewal_token: Option<String>,
+    /// `None` unless `authorize` has given a `sessionId`.
+    pub sign_in: Option<SignIn>,
     pub device: Device,
     /// The answer and its `device`, for storing them.
     pub json: Value,
@@ -46,8 +48,8 @@ pub struct Answer {
 pub struct Device {
     /// The token that obtained the answer.
     pub token: Option<Token>,
-    /// The cookies that obtained the answer. `None` with a token.
-    pub cookies: Option<Vec<Cookie>>,
+    /// The endpoint has answered this browser's cookies with a 401 since.
+    pub is_signed_out: bool,
     /// The owner's clock minus this device's.
     pub owner_offset_ms: Option<i64>,
     /// How far this device's clock was ahead of the grant's date.
@@ -58,7 +60,7 @@ impl Device {
     fn parse(json: &Value) -> Self {
         Self {
             token: Token::parse(&json["token"]),
-            cookies: Cookie::parse_all(&json["cookies"]),
+            is_signed_out: json["isSignedOut"] == true,
             owner_offset_ms: json["ownerOffsetMs"].as_i64(),
             ahead_ms: json["aheadMs"].as_u64().unwrap_or(0),
         }
@@ -126,6 +128,8 @@ impl Answer {
             authors: json["authors"].clone(),
             facts: json.get("facts").map(Facts::parse).transpose()?,
             renewal_token: json["renewalToken"].as_str().map(str::to_owned),
+            // Release 0.8.0 stored it as the first cookie.
+            sign_in: SignIn::parse(json.get("signIn").unwrap_or(&json["cookies"][0])),
             device: Device::parse(&json["device"]),
             json,
         })
@@ -142,6 +146,11 @@ impl Answer {
 
     pub fn user(&self) -> &str {
         self.named_user.as_deref().unwrap_or(DEFAULT_USER)
+    }
+
+    /// The number of the owner's erasure orders.
+    pub fn erasures(&self) -> u64 {
+        self.json["facts"]["erasures"].as_u64().unwrap_or(0)
     }
 
     pub fn keys(&self) -> &[DataKey] {

@@ -11,9 +11,8 @@ use remuda_position::outbox::hold::Hold;
 use super::answer::Answer;
 use super::held::{contest, has_abandoned, settle_closed_pages, HeldPage};
 use super::renewal::Failed;
-use super::sign_in::StartCredentials;
 use super::start_plan::Plan;
-use super::{page, stored, Member, Source, DATABASE};
+use super::{stored, Member, Source, DATABASE};
 use crate::turns::Turns;
 use crate::{Client, Failure};
 
@@ -58,36 +57,42 @@ impl Confirmation {
             let (Ok(()) | Err(())) = sender.send(());
         }
     }
-
-    /// The hold of a new append. Drop the second value once the append is stored.
-    pub fn hold(&self) -> (Hold, Option<oneshot::Sender<()>>) {
-        let held = self.page.borrow().as_ref().map(|page| page.hold());
-        held.map_or((Hold::Behind, None), |(hold, writing)| (hold, Some(writing)))
-    }
 }
 
 impl Source {
+    /// The hold of a new append. Drop the second value once the append is stored.
+    pub async fn hold(&self) -> Result<(Hold, Option<oneshot::Sender<()>>), Failure> {
+        let page = self.confirmation.page.borrow().clone();
+        let Some((page, notes)) = page.zip(self.notes.get()) else { return Ok((Hold::Behind, None)) };
+        let (hold, writing) = page.hold(notes).await?;
+        Ok((hold, Some(writing)))
+    }
+
     pub(super) fn is_holding(&self) -> bool {
         self.confirmation.page.borrow().is_some()
     }
 
-    /// Holds every later append. `readable` has the cookies that the page could read when it began not to know its user.
-    pub(super) async fn hold_appends(&self, readable: &str) -> Result<(), Failure> {
+    /// Holds every later append. `is_refused` says that the page itself has got a 401.
+    pub(super) async fn hold_appends(&self, is_refused: bool) -> Result<(), Failure> {
         let _turn = self.confirmation.changes.take().await;
         let Some(notes) = self.notes.get().filter(|_| !self.is_holding()) else { return Ok(()) };
         let answer = self.answer();
-        let credentials = StartCredentials::new(self.route.sent_token(), readable, answer.device.cookies.as_deref());
-        let page = HeldPage::open(notes, &answer, Some(credentials).filter(|_| !self.knows_user())).await?;
+        let follows_refusal = is_refused || answer.device.is_signed_out;
+        let page = HeldPage::open(notes, &answer, self.knows_user(), follows_refusal).await?;
         self.confirmation.page.replace(Some(Rc::new(page)));
         Ok(())
     }
 
     /// Anybody may write in a page whose cookie has expired. A token belongs to its page.
     pub(super) async fn hold_after_sign_in_ended(self: &Rc<Self>) -> Result<(), Failure> {
-        if self.knows_user() || self.route.uses_token() || self.is_holding() || self.link().client().is_err() {
+        if self.knows_user() || self.route.uses_token() || self.link().client().is_err() {
             return Ok(());
         }
-        self.hold_appends(&page::cookies()).await?;
+        if let Some(page) = &*self.confirmation.page.borrow() {
+            page.note_refusal();
+            return Ok(());
+        }
+        self.hold_appends(true).await?;
         if self.is_holding() {
             self.link().spawn(Rc::clone(self).renew_and_offer());
         }

@@ -2,6 +2,7 @@
 
 use std::rc::Rc;
 
+use futures_util::future::OptionFuture;
 use remuda_web::dial::{Endpoint, Transport};
 use remuda_wire::Bytes32;
 use web_sys::Url;
@@ -12,7 +13,7 @@ use super::held::contest;
 use super::request::Route;
 use super::source::Reach;
 use super::start_plan::Plan;
-use super::{page, stored, SignOuts, Source};
+use super::{data_loss, stored, SignOuts, Source};
 use crate::{Callback, Failure, PlainLoopback, Remuda, Storage};
 
 /// The IndexedDB database that [`connect`] uses.
@@ -62,8 +63,13 @@ impl Access {
         let plain = if url.protocol() == "http:" { PlainLoopback::Allow } else { PlainLoopback::Refuse };
         Endpoint::admit(&url.href(), Transport::LongPoll, plain)
             .map_err(|refused| Failure::argument(&refused.to_string()))?;
+        let database = match &self.storage {
+            None => Some(DATABASE.to_owned()),
+            Some(Storage::Durable { database, .. }) => Some(database.clone()),
+            Some(Storage::Memory) => None,
+        };
+        let is_lost = OptionFuture::from(database.as_deref().map(data_loss::is_lost)).await == Some(true);
         let mut sign_outs = SignOuts::listen(self.storage.as_ref()).await?;
-        let readable = page::cookies();
         let route = Route::new(url, DeviceKeys::load(self.storage.as_ref()).await?, self.token);
         let last = LastUser::load(self.storage.as_ref(), &route).await?;
         let (answer, plan) = first_answer(&route, last.as_ref()).await?;
@@ -77,18 +83,23 @@ impl Access {
             let remuda = source.start().await?;
             match plan {
                 Plan::Endpoint => source.note_visit(last.as_ref()).await?,
-                Plan::Unconfirmed => source.hold_appends(&readable).await?,
+                Plan::Unconfirmed => source.hold_appends(false).await?,
                 Plan::Stored | Plan::StoredRefusal => {}
             }
             Ok(remuda)
         };
         let remuda = sign_outs.unless_signed_out(&user, start).await?;
         let link = remuda.link();
+        database.as_deref().into_iter().for_each(data_loss::mark);
+        if is_lost {
+            link.report(data_loss::data_lost());
+        }
         remuda.link().spawn(async move { link.discard(sign_outs.of(&user).await) });
         if plan != Plan::Endpoint {
             remuda.link().spawn(Rc::clone(&source).renew_and_offer());
         }
         remuda.link().spawn(Rc::clone(&source).watch_rights());
+        remuda.link().spawn(Rc::clone(&source).watch_orders());
         remuda.link().spawn(source.watch_stream());
         Ok(remuda)
     }

@@ -1,9 +1,9 @@
 //! Holds the appends of a page that does not know who is signed in, until the endpoint has confirmed their author.
 //!
-//! Such a page has started from a stored answer, or its sign-in has ended. It stores a note with its credentials,
+//! Such a page has started from a stored answer, or its sign-in has ended. It stores a note with its last sign-in,
 //! and holds a lock while it is open. A later page judges the appends of a closed one by that note.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 
 use futures_channel::oneshot;
@@ -17,7 +17,7 @@ use serde_json::{json, Value};
 
 use super::answer::Answer;
 use super::refused::{disputed, user_changed};
-use super::sign_in::{SignIn, StartCredentials};
+use super::sign_in::{has_ended, SignIn};
 use super::stored::parse;
 use super::{page, succession, Member};
 use crate::succession::Verdict;
@@ -31,11 +31,14 @@ struct PageNote {
     stream_id: String,
     user: Option<String>,
     since_ms: u64,
-    /// The application or the endpoint has only one user, so the credentials do not matter.
+    /// The application or the endpoint has only one user, so the sign-in does not matter.
     is_known: bool,
     /// The endpoint has named another user in this browser since.
     is_contested: bool,
-    credentials: StartCredentials,
+    /// The sign-in of the stored answer.
+    sign_in: Option<SignIn>,
+    /// The page has taken an append after a 401.
+    follows_refusal: bool,
 }
 
 impl PageNote {
@@ -47,7 +50,9 @@ impl PageNote {
             since_ms: json["sinceMs"].as_u64()?,
             is_known: json["isKnown"].as_bool()?,
             is_contested: json["isContested"].as_bool()?,
-            credentials: StartCredentials::parse(&json["credentials"]),
+            // Release 0.8.0 stored it as the first cookie.
+            sign_in: SignIn::parse(json.get("signIn").unwrap_or(&json["credentials"]["confirmed"][0])),
+            follows_refusal: json["followsRefusal"] == true,
         })
     }
 
@@ -64,34 +69,16 @@ impl PageNote {
             "sinceMs": self.since_ms,
             "isKnown": self.is_known,
             "isContested": self.is_contested,
-            "credentials": self.credentials.to_json(),
+            "signIn": self.sign_in.as_ref().map(SignIn::to_json),
+            "followsRefusal": self.follows_refusal,
         });
         notes.update_secret(&key_of(&self.id), |_| Ok(json.to_string().into_bytes())).await.map(drop)
     }
 
     /// Whether the user of a fresh answer counts as the author of this page's appends.
-    async fn is_by(&self, member: &Member, answer: &Answer) -> bool {
-        if self.user != answer.named_user || self.is_known {
-            return self.user == answer.named_user;
-        }
-        let (token, cookies) = (answer.device.token.as_ref(), answer.device.cookies.as_deref());
-        let mut start = self.credentials.clone();
-        if self.is_contested {
-            // Two users without any cookie have differed by something that the page cannot see.
-            if start.subject.is_none() && cookies.is_some_and(<[_]>::is_empty) {
-                return false;
-            }
-            // If the cookies return after another user's visit, they say nothing about the time between.
-            start.confirmed.clear();
-        }
-        match start.compare(token, cookies, &page::cookies()) {
-            SignIn::Same => true,
-            SignIn::Unknown => false,
-            SignIn::SameIfSignedInBy(names) => {
-                let user = member.source.route.user_of_cookies(&names).await;
-                user.is_some() && user == answer.named_user
-            }
-        }
+    fn is_by(&self, answer: &Answer) -> bool {
+        let has_ended = has_ended(self.sign_in.as_ref(), answer.sign_in.as_ref(), self.follows_refusal);
+        self.user == answer.named_user && (self.is_known || !(self.is_contested || has_ended))
     }
 }
 
@@ -100,13 +87,15 @@ pub struct HeldPage {
     id: PageId,
     /// Each resolves once an append is stored.
     writes: RefCell<Vec<oneshot::Receiver<()>>>,
+    /// Whether the page has got a 401 that its note lacks.
+    is_refused: Cell<bool>,
     /// A browser without locks has none, and its other pages then judge this one as closed.
     _lock: Option<Lock>,
 }
 
 impl HeldPage {
-    /// `credentials` is `None` if the user is known without them.
-    pub async fn open(notes: &Notes, answer: &Answer, credentials: Option<StartCredentials>) -> Result<Self, Failure> {
+    /// `is_known` says that the application or the endpoint has only one user.
+    pub async fn open(notes: &Notes, answer: &Answer, is_known: bool, follows_refusal: bool) -> Result<Self, Failure> {
         let id = hex::encode(random::<16>()?);
         let lock = try_lock(&lock_name(&id)).await.unwrap_or(None);
         let note = PageNote {
@@ -114,35 +103,47 @@ impl HeldPage {
             stream_id: answer.stream_id().to_string(),
             user: answer.named_user.clone(),
             since_ms: date_ms(now_ms()),
-            is_known: credentials.is_none(),
+            is_known,
             is_contested: false,
-            credentials: credentials.unwrap_or_default(),
+            sign_in: answer.sign_in.clone(),
+            follows_refusal,
         };
         note.save(notes).await?;
         let id = PageId::new(note.id).map_err(|_| StoreError::Corrupt)?;
-        Ok(Self { id, writes: RefCell::default(), _lock: lock })
+        Ok(Self { id, writes: RefCell::default(), is_refused: Cell::new(false), _lock: lock })
+    }
+
+    /// A 401 casts no doubt on the appends before it, so only the next one changes the note.
+    pub fn note_refusal(&self) {
+        self.is_refused.set(true);
     }
 
     /// The hold of one append. Drop the second value once the append is stored.
-    pub fn hold(&self) -> (Hold, oneshot::Sender<()>) {
+    pub async fn hold(&self, notes: &Notes) -> Result<(Hold, oneshot::Sender<()>), StoreError> {
         let (writing, written) = oneshot::channel();
         self.writes.borrow_mut().push(written);
-        (Hold::Unconfirmed(self.id.clone()), writing)
+        if self.is_refused.get() {
+            for note in PageNote::all(notes).await?.into_iter().filter(|note| note.id == *self.id) {
+                PageNote { follows_refusal: true, ..note }.save(notes).await?;
+            }
+            self.is_refused.set(false);
+        }
+        Ok((Hold::Unconfirmed(self.id.clone()), writing))
     }
 
     async fn written(&self) {
         join_all(self.writes.take()).await;
     }
 
-    /// Whether the user of a fresh answer has made this page's appends. If the credentials do not say, the user must.
+    /// Whether the user of a fresh answer has made this page's appends. After evidence against that, the user must say.
     /// Fails with `client/user-changed` after deleting them, or with `client/changes-disputed` after setting them aside.
     pub async fn claim(&self, member: &Member, client: &Client, answer: &Answer) -> Result<(), Failure> {
         let Some(notes) = member.source.notes.get() else { return Ok(()) };
+        self.written().await;
         let note = PageNote::all(notes).await?.into_iter().find(|note| note.id == *self.id);
-        if is_by(note.as_ref(), member, answer).await {
+        if is_by(note.as_ref(), answer) {
             return Ok(());
         }
-        self.written().await;
         let count = held_counts(client).await?.get(&*self.id).copied().unwrap_or(0);
         let since_ms = note.map_or_else(|| date_ms(now_ms()), |note| note.since_ms);
         let (action, failure) = match if count == 0 { Some(true) } else { page::ask_user(count, since_ms).await } {
@@ -218,7 +219,7 @@ pub async fn settle_closed_pages(
     let (mut actions, mut doubted) = (BTreeMap::new(), Vec::new());
     for (id, note, _) in &closed {
         match counts.get(id) {
-            Some(count) if !is_by(note.as_ref(), member, answer).await => doubted.push((id, note, *count)),
+            Some(count) if !is_by(note.as_ref(), answer) => doubted.push((id, note, *count)),
             _ => drop(actions.insert(id.clone(), Action::Release)),
         }
     }
@@ -257,11 +258,8 @@ async fn waiting_pages(client: &Client) -> Result<BTreeSet<String>, StoreError> 
 }
 
 /// Without a note, nothing says who the author is.
-async fn is_by(note: Option<&PageNote>, member: &Member, answer: &Answer) -> bool {
-    match note {
-        Some(note) => note.is_by(member, answer).await,
-        None => false,
-    }
+fn is_by(note: Option<&PageNote>, answer: &Answer) -> bool {
+    note.is_some_and(|note| note.is_by(answer))
 }
 
 async fn decide_pages(member: &Member, client: &Client, actions: &BTreeMap<String, Action>) -> Result<(), Failure> {

@@ -41,9 +41,9 @@ impl Member {
     pub async fn enqueue(&self, client: &Client, append: Append, order: AppendOrder) -> Result<u64, Failure> {
         let own_turn = self.appends.take().await;
         self.source.save_lanes(client).await?;
+        let (hold, _writing) = self.source.hold().await?;
         drop(own_turn);
         let mut entry = NewEntry::new(client.seal_for_outbox(append, false)?, order);
-        let (hold, _writing) = self.source.confirmation.hold();
         entry.hold = Some(hold);
         let added = client.add_to_outbox(entry).await?;
         if let Some(sender) = self.on_held.borrow_mut().as_mut().filter(|_| added.is_held) {

@@ -7,11 +7,6 @@ use wasm_bindgen::{JsCast, JsValue};
 /// How often a hidden tab looks whether it can show its question.
 const VISIBILITY_POLL_MS: u64 = 500;
 
-/// The cookies that a script can read. A sandboxed frame refuses the read, and so has none.
-pub fn cookies() -> String {
-    of_document("cookie").unwrap_or_default()
-}
-
 /// Asks the user whether these appends are theirs. `None` leaves the question for the next start.
 ///
 /// Cancelling deletes nothing, because a browser may also cancel a dialog that it does not show.

@@ -16,7 +16,7 @@ use super::request::{CHECK_TIMEOUT_MS, TIMEOUT_MS};
 use super::rules::{admit, Admission, Kind};
 use super::source::apply;
 use super::{stored, Source};
-use crate::{Failure, Storage};
+use crate::{Command, Failure, Storage};
 
 const LOOKUP_TIMEOUT_MS: u64 = 5_000;
 /// How often a client that cannot hear its provider asks whether the stream has been replaced.
@@ -124,8 +124,15 @@ impl Source {
             if answer.renewal_token.is_none() || self.is_holding() || !self.link().is_leading() {
                 continue;
             }
-            // The grant stays valid, so an outage or an expired sign-in matters only at its renewal.
-            let is_current = self.route.is_current(&answer).await.unwrap_or_else(|refused| !is_final(&refused));
+            let has_written = self.link().client().is_ok_and(|client| client.has_written.take());
+            let is_current = match self.route.is_current(&answer, has_written).await {
+                Err(refused) if refused.is_signed_out() => {
+                    self.pause().await;
+                    false
+                }
+                // The grant stays valid, so an outage matters only at its renewal.
+                checked => checked.unwrap_or_else(|refused| !is_final(&refused)),
+            };
             if !is_current {
                 Rc::clone(&self).renew_and_offer().await;
             }
@@ -152,6 +159,7 @@ impl Source {
         apply(&client, &answer)?;
         let answer = Rc::new(answer);
         self.latest.replace(Rc::clone(&answer));
+        self.answers.borrow_mut().wake();
         self.confirm(&answer).await
     }
 
@@ -185,7 +193,7 @@ impl Source {
             self.report(visits.note_refusal(&refused).await.map_err(Failure::from));
         }
         if refused.is_signed_out() {
-            self.report(self.hold_after_sign_in_ended().await);
+            self.pause().await;
         }
         match &refused.user {
             Some(other) if self.is_holding() && refused.has_failed_other(known) => self.end_for_user(other).await,
@@ -193,6 +201,12 @@ impl Source {
             _ if is_final(&refused) => self.end(refused.failure),
             _ => Failed::ForNow(refused.failure),
         }
+    }
+
+    /// After a 401 the client reads and sends nothing until its user has signed in again.
+    async fn pause(self: &Rc<Self>) {
+        self.report(self.link().client().map(|client| client.commands.send(Command::SuspendGrant)));
+        self.report(self.hold_after_sign_in_ended().await);
     }
 
     async fn end_for_user(&self, other: &str) -> Failed {

@@ -12,10 +12,9 @@ use web_sys::Url;
 
 use super::answer::{decode, Answer};
 use super::device_keys::DeviceKeys;
-use super::refused::Refused;
+use super::refused::{self, Refused};
 use super::rules::{admit, classify, Admission, Kind, Redirect, Reply};
-use super::sign_in::{with_readable, Token};
-use super::{page, refused};
+use super::sign_in::Token;
 use crate::{Callback, Failure};
 
 pub const TIMEOUT_MS: u64 = 30_000;
@@ -37,12 +36,10 @@ pub struct Route {
     retry_at_ms: Cell<u64>,
 }
 
-/// The body of a reply that is no refusal, and the credentials that obtained it.
+/// The body of a reply that is no refusal, and the token that obtained it.
 struct Accepted {
     body: Value,
     token: Option<Token>,
-    /// The cookies that the page could read.
-    readable: String,
 }
 
 impl Route {
@@ -87,32 +84,24 @@ impl Route {
         self.request_answer(fields, stored, timeout_ms).await
     }
 
-    /// Whether the endpoint would give the rights of `stored` again.
-    pub async fn is_current(&self, stored: &Answer) -> Result<bool, Refused> {
+    /// Whether the endpoint would give the rights and the number of erasure orders of `stored` again.
+    pub async fn is_current(&self, stored: &Answer, has_written: bool) -> Result<bool, Refused> {
         let mut fields = self.keys.request.clone();
         fields["isCheck"] = true.into();
+        fields["hasWritten"] = has_written.into();
         let Accepted { body, .. } = self.exchange(fields, Some(stored), CHECK_TIMEOUT_MS).await?;
-        match body["isCurrent"].as_bool() {
-            Some(is_current) => Ok(is_current),
-            None => Ok(admit(&stored.seat(), &Answer::parse(body)?.seat()) == Admission::SameRights),
-        }
-    }
-
-    /// The user whom the cookies with these digests of their names sign in by themselves. `None` after a failure.
-    pub async fn user_of_cookies(&self, names: &[String]) -> Option<String> {
-        let body = json!({ "isCheck": true, "onlyCookies": names }).to_string();
-        let posted = within(CHECK_TIMEOUT_MS, async {
-            let authorization = self.authorization().await.ok()?;
-            post_to_site(&self.url.href(), authorization.as_deref(), &body, true, LIMITS).await.ok()?
-        });
-        let body: Value = serde_json::from_slice(&posted.await??.body?).ok()?;
-        body["userOfCookies"].as_str().map(str::to_owned)
+        let erasures = body["erasures"].as_u64().or_else(|| body["facts"]["erasures"].as_u64());
+        let has_same_rights = match body["isCurrent"].as_bool() {
+            Some(is_current) => is_current,
+            None => admit(&stored.seat(), &Answer::parse(body)?.seat()) == Admission::SameRights,
+        };
+        Ok(has_same_rights && erasures.unwrap_or(0) <= stored.erasures())
     }
 
     /// Adds what only this device knows about the answer, so that it is stored too.
     async fn request_answer(&self, fields: Value, stored: Option<&Answer>, timeout_ms: u64) -> Result<Answer, Refused> {
         let asked_at_ms = date_ms(now_ms());
-        let Accepted { mut body, token, readable } = self.exchange(fields, stored, timeout_ms).await?;
+        let Accepted { mut body, token } = self.exchange(fields, stored, timeout_ms).await?;
         let answered_at_ms = date_ms(now_ms());
         let grant: remuda_wire::grant::StreamGrant = decode(&body, "grant")?;
         // The owner read its clock during the request, so a slow answer does not move a correct clock.
@@ -120,7 +109,6 @@ impl Route {
         let offset_ms = owner_ms.and_then(|ms| ms.checked_signed_diff(ms.max(asked_at_ms).min(answered_at_ms)));
         body["device"] = json!({
             "token": token.as_ref().map(Token::to_json),
-            "cookies": with_readable(&body["cookies"], &readable),
             "ownerOffsetMs": offset_ms,
             "aheadMs": answered_at_ms.saturating_sub(grant.not_before_ms),
         });
@@ -140,7 +128,7 @@ impl Route {
 
     async fn exchange_fields(&self, fields: &Value, stored: Option<&Answer>) -> Result<Accepted, Refused> {
         let authorization = self.authorization().await?;
-        let (token, readable) = (self.sent_token(), page::cookies());
+        let token = self.sent_token();
         let (response, is_redirected) = self.post_and_follow(authorization.as_deref(), &fields.to_string()).await?;
         let bytes = response.body.as_deref().unwrap_or_default();
         let body: Value = serde_json::from_slice(bytes).unwrap_or_default();
@@ -158,7 +146,7 @@ impl Route {
             is_local: self.url.protocol() == "http:" || is_loopback(&self.url.hostname()),
         });
         if kind == Kind::Answer {
-            return Ok(Accepted { body, token, readable });
+            return Ok(Accepted { body, token });
         }
         let pause_ms = response.requested_pause_ms().min(MAX_PAUSE_MS);
         self.retry_at_ms.set(self.retry_at_ms().max(now_ms() + pause_ms));

@@ -22,6 +22,7 @@ use super::visit::Visits;
 use super::{stored, succession, Member, DATABASE};
 use crate::authors::Authors;
 use crate::connection::link::Link;
+use crate::connection::progress::Waiters;
 use crate::turns::Turns;
 use crate::{
     Addresses, Callback, ChainNodes, Client, Config, Credentials, Failure, Keyring, PlainLoopback, Remuda, StalePolicy,
@@ -43,6 +44,8 @@ pub struct Source {
     pub(super) is_user_given: bool,
     /// The latest answer that gave the client a grant.
     pub(super) latest: RefCell<Rc<Answer>>,
+    /// The tasks that wait for the next one.
+    pub(super) answers: RefCell<Waiters>,
     pub(super) link: RefCell<Link>,
     /// Empty with [`Storage::Memory`].
     pub(super) notes: OnceCell<Notes>,
@@ -66,6 +69,7 @@ impl Source {
             is_user_given: storage.is_some(),
             storage: storage.unwrap_or_else(default),
             latest: RefCell::new(Rc::new(answer)),
+            answers: RefCell::default(),
             link: RefCell::default(),
             notes: OnceCell::new(),
             saved_lanes: RefCell::default(),

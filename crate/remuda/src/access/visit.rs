@@ -52,11 +52,15 @@ impl Visits<'_> {
         self.notes.update_secret(&self.key(), replace).await.map(drop)
     }
 
-    /// Stores a removal or a deletion, so that it still holds at an offline start. A 401 only asks for a sign-in.
+    /// Stores a removal or a deletion, so that it still holds at an offline start.
+    /// After a 401 for cookies, anybody may make the changes of such a start.
     pub async fn note_refusal(self, refused: &Refused) -> Result<(), StoreError> {
         match refused.kind {
             Some(kind @ (Kind::Forbidden | Kind::Deleted)) => {
                 self.change(|it| it["refusal"] = kind.name().into()).await
+            }
+            _ if refused.is_signed_out() && !self.route.uses_token() => {
+                self.change(|it| it["answer"]["device"]["isSignedOut"] = true.into()).await
             }
             _ => Ok(()),
         }

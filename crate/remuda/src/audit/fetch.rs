@@ -1,10 +1,7 @@
 //! Fetches signed objects from the provider. Each is verified before it is returned.
 
-use remuda_client::{Archive, CommandId, RangeFault, StoreRequest};
-use remuda_session::TransportError;
-use remuda_web::driver::Holder;
-use remuda_web::fetch::{self, ExchangeLimits, HttpFault};
-use remuda_wire::archive::{SnapshotFile, MAX_SNAPSHOT_BYTES};
+use remuda_client::{Archive, CommandId};
+use remuda_wire::archive::SnapshotFile;
 use remuda_wire::audit::HeldObject;
 use remuda_wire::codec::VersionOne;
 use remuda_wire::preimage::lane_id;
@@ -22,9 +19,6 @@ use crate::{closed, Command, Failure, Outcome, Remuda};
 
 /// The largest batch of CIP-39 fits in this many pages.
 const MAX_PAGES: usize = 128;
-/// The largest snapshot, with room for its manifest and grant.
-const SNAPSHOT_LIMITS: ExchangeLimits =
-    ExchangeLimits { max_body_bytes: MAX_SNAPSHOT_BYTES + (1 << 20), timeout_ms: 20_000 };
 
 /// The snapshot of a document, as the provider stores it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -101,7 +95,8 @@ impl Remuda {
     /// A `verify/…`, `decode/…` or `admission/…` for a false snapshot.
     pub async fn snapshot(&self, lane: Bytes32) -> Result<Option<Snapshot>, Failure> {
         let archive = self.archive(Command::Permit).await?;
-        let answer = self.post_to_store(&archive, &format!("{lane}/get")).await?;
+        let route = format!("{lane}/get");
+        let answer = self.client().post_to_store(&archive, &route, Vec::new(), self.provider_ms()).await?;
         if answer.is_empty() {
             return Ok(None);
         }
@@ -149,23 +144,6 @@ impl Remuda {
         }
         Err(no_proof())
     }
-
-    /// Tries each node in turn.
-    async fn post_to_store(&self, archive: &Archive, route: &str) -> Result<Vec<u8>, Failure> {
-        let client = self.client();
-        let path = format!("/snapshots/{}/{route}", client.stream_id);
-        let request = StoreRequest { path, content: Vec::new(), grant: &archive.grant, time_ms: self.provider_ms() };
-        let unsigned = RangeFault::Transport(TransportError::Other);
-        let body = request.body(client.credentials.sign(request.digest()).await.ok_or(unsigned)?);
-        let mut failure = Failure::no_endpoint();
-        for endpoint in client.addresses.at_nodes(&request.path) {
-            match fetch::post_to_store(&endpoint, &body, None, SNAPSHOT_LIMITS).await {
-                Ok((answer, _)) => return Ok(answer),
-                Err(fault) => failure = unserved(&fault),
-            }
-        }
-        Err(failure)
-    }
 }
 
 fn no_proof() -> Failure {
@@ -174,18 +152,4 @@ fn no_proof() -> Failure {
         Remedy::Surface,
         "The provider served no proof of this record. Check its lane and id. An expired record has no proof any more.",
     )
-}
-
-fn unserved(fault: &HttpFault) -> Failure {
-    match fault {
-        HttpFault::Http { status: 403 } => Failure::new(
-            "client/snapshot-refused",
-            Remedy::Surface,
-            "The snapshot store refused the request. The grant needs REPLAY and this lane.",
-        ),
-        _ => {
-            let advice = "Check the network, and that the proxy forwards /snapshots.";
-            Failure::new("client/snapshot-store", Remedy::Retry, &format!("No snapshot came: {fault}. {advice}"))
-        }
-    }
 }

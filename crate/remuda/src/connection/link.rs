@@ -1,13 +1,13 @@
 //! Lets background work watch and end a connection without keeping it open.
 
 use std::cell::RefCell;
-use std::future::Future;
+use std::future::{pending, Future};
 use std::rc::{Rc, Weak};
 
 use remuda_position::outbox::hold::Decided;
 
 use super::news::{outcome_of, News};
-use super::{Progress, Remuda};
+use super::{Connection, Progress, Remuda};
 use crate::tabs::Tab;
 use crate::{closed, Client, Failure};
 
@@ -37,6 +37,14 @@ impl Link {
         self.progress.borrow().network.is_reachable
     }
 
+    pub fn is_open(&self) -> bool {
+        self.progress.borrow().network.status.connection == Connection::Open
+    }
+
+    pub fn provider_ms(&self) -> u64 {
+        self.progress.borrow().provider_ms()
+    }
+
     /// Takes the outcome of a request for a grant.
     pub fn set_lacks_access(&self, lacks_access: bool) {
         self.progress.borrow_mut().set_lacks_access(lacks_access);
@@ -45,6 +53,14 @@ impl Link {
     /// Whether this tab runs the network now.
     pub fn is_leading(&self) -> bool {
         self.tab.upgrade().is_some_and(|tab| tab.is_leading())
+    }
+
+    /// Resolves once this tab runs the network.
+    pub async fn until_leading(&self) {
+        while !self.is_leading() {
+            let Some(changed) = self.tab.upgrade().map(|tab| tab.next_change()) else { return pending().await };
+            changed.await;
+        }
     }
 
     /// Emits a failure that does not end the connection. The leader's failures reach every tab.

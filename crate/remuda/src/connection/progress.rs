@@ -98,6 +98,10 @@ impl Progress {
         }
     }
 
+    pub fn provider_ms(&self) -> u64 {
+        remuda_web::clock::now_ms().saturating_add_signed(self.network.clock_offset_ms)
+    }
+
     fn show_status(&mut self) {
         let mut status = self.network.status;
         if status.connection == Connection::Connecting && self.lacks_access {

@@ -58,6 +58,7 @@ impl Tab {
         });
         self.post(&Message::Report(fence.0, Report::News(self.generations(), vec![News::Network(network)])));
         self.meet_leader();
+        self.changes.borrow_mut().wake();
     }
 
     /// Closes the engine, if this tab runs one.

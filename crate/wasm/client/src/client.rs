@@ -64,6 +64,18 @@ impl Client {
         self.0.offer_grant(options::object(&grant.to_vec())?).map_err(|failure| thrown(&failure))
     }
 
+    /// Reads and sends nothing until the client has another grant, also before it runs.
+    #[wasm_bindgen(js_name = suspendGrant)]
+    pub fn suspend_grant(&self) {
+        self.send(Command::SuspendGrant);
+    }
+
+    /// Whether this tab has sent an append since the last call.
+    #[wasm_bindgen(js_name = takeHasWritten)]
+    pub fn take_has_written(&self) -> bool {
+        self.0.has_written.take()
+    }
+
     /// Takes the `facts` of a later answer of the access endpoint.
     #[wasm_bindgen(js_name = noteExpiry)]
     pub fn note_expiry(&self, facts: &JsValue) {
@@ -195,6 +207,7 @@ impl Client {
     #[wasm_bindgen(js_name = send)]
     pub async fn send_once(&self, record: JsValue) -> Result<JsValue, JsValue> {
         let request = self.0.seal(options::append(&record)?).map_err(|failure| thrown(&failure))?;
+        self.0.has_written.set(true);
         let Some(position) = options::position(&record)? else { return self.ask(RequestBody::Append(request)).await };
         outcome(&self.0.call_with(|id| self.0.commands.append_in_series(id, request, position)).await)
     }

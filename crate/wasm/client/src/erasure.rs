@@ -2,13 +2,11 @@
 
 use js_sys::{Array, Uint8Array};
 use remuda_position::history::{self, HistoryStore, HistoryTransaction};
-use remuda_position::{StoreError, StoredItem};
-use remuda_verify::erasure::check_order;
+use remuda_position::StoredItem;
 use remuda_wire::bound::MAX_ERASURE_TARGETS;
-use remuda_wire::erasure::{NamedRecord, Order, Target, MAX_PAGE_ORDERS};
+use remuda_wire::erasure::{NamedRecord, Order, Target};
 use remuda_wire::range::StreamPoint;
 use remuda_wire::record::RecordId;
-use remuda_wire::verdict::{Refusal, VerifyError};
 use remuda_wire::{Bytes32, Canonical, List};
 use wasm_bindgen::prelude::wasm_bindgen;
 use wasm_bindgen::JsValue;
@@ -27,14 +25,8 @@ impl Client {
     /// Throws a `decode/…`, `verify/…` or `store/…`. Nothing is erased then.
     #[wasm_bindgen(js_name = applyOrders)]
     pub async fn apply_orders(&self, page: Uint8Array, authority: String) -> Result<Array, JsValue> {
-        let (orders, authority): (List<Order, MAX_PAGE_ORDERS>, _) =
-            (object(&page.to_vec())?, digest(&authority, "authority")?);
-        let check = |order: &Order| match order.stream_id == self.0.stream_id {
-            true => check_order(Some(&authority), order),
-            false => Err(Refusal::from(VerifyError::StreamMismatch)),
-        };
-        orders.iter().try_for_each(check).map_err(|refusal| thrown(&refusal.into()))?;
-        self.erase(&orders).await.map_err(|error| store_error(&error))?;
+        let authority = digest(&authority, "authority")?;
+        let orders = self.0.apply_orders(&page.to_vec(), &authority).await.map_err(|failure| thrown(&failure))?;
         Ok(orders.iter().map(|order| order_members(listed_members(order), order).build()).collect())
     }
 
@@ -52,14 +44,6 @@ impl Client {
             transaction.complete().await
         };
         erase.await.map_err(|error| store_error(&error))?;
-        self.0.store.forget_recent();
-        Ok(())
-    }
-
-    async fn erase(&self, orders: &[Order]) -> Result<(), StoreError> {
-        let transaction = self.0.store.history(true)?;
-        history::erase(&transaction, orders).await?;
-        transaction.complete().await?;
         self.0.store.forget_recent();
         Ok(())
     }

@@ -107,6 +107,8 @@ pub enum Command {
     ReadChain,
     /// Use this grant from now on.
     Grant(Box<StreamGrant>),
+    /// See [`remuda_client::Engine::suspend_grant`].
+    SuspendGrant,
     /// Send a presence message on the open WebSocket, if there is one. The function gets the bytes of every later reply.
     Presence(Vec<u8>, js_sys::Function),
     /// Close for good.

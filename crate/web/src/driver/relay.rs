@@ -43,6 +43,7 @@ pub struct Relay {
     /// The commands that came while there was no driver.
     waiting: Vec<Input>,
     grant: Option<Box<StreamGrant>>,
+    is_grant_suspended: bool,
     generation: Option<u64>,
     expired_before_ms: Option<u64>,
     undated_floor: Option<u64>,
@@ -65,12 +66,14 @@ impl Relay {
     /// Gives the next driver this grant. The current one has fetched it itself.
     pub fn remember_grant(&mut self, grant: StreamGrant) {
         self.grant = Some(Box::new(grant));
+        self.is_grant_suspended = false;
     }
 
     /// Returns false for an input that is no setting.
     fn remember(&mut self, input: &Input) -> bool {
         match input {
-            Input::Command(Command::Grant(grant)) => self.grant = Some(grant.clone()),
+            Input::Command(Command::Grant(grant)) => self.remember_grant(StreamGrant::clone(grant)),
+            Input::Command(Command::SuspendGrant) => self.is_grant_suspended = true,
             Input::Command(Command::Activate(generation)) => self.generation = self.generation.max(Some(*generation)),
             Input::Command(Command::Expiry(before_ms)) => self.expired_before_ms = *before_ms,
             Input::Command(Command::RequirePredecessors(undated)) => self.undated_floor = Some(*undated),
@@ -96,6 +99,7 @@ impl Relay {
         let (driver, inputs) = channel();
         let settings = [
             self.grant.clone().map(Command::Grant),
+            self.is_grant_suspended.then_some(Command::SuspendGrant),
             self.generation.map(Command::Activate),
             self.expired_before_ms.map(|before_ms| Command::Expiry(Some(before_ms))),
             self.undated_floor.map(Command::RequirePredecessors),

@@ -51,8 +51,7 @@ async function restorePages({ remuda, answer, cache }: Settling): Promise<void> 
   }
 }
 
-/** The row of a page whose credentials are gone. Only the user's claim releases changes that are set aside. */
+/** The row of a page whose sign-in is unknown. Only the user's claim releases changes that are set aside. */
 function unknownPage({ streamId, user }: AccessAnswer, sinceMs: number, isSetAside: boolean): HeldPage {
-  const credentials = { readable: [], confirmed: [] };
-  return { streamId, user, sinceMs, credentials, isKnown: false, mayBeForeign: isSetAside, isContested: isSetAside };
+  return { streamId, user, sinceMs, isKnown: false, mayBeForeign: isSetAside, isContested: isSetAside };
 }

@@ -54,15 +54,13 @@ export async function importDisputes({ remuda, cache, openOffline }: Settling): 
   });
 }
 
-/** That release stored no credentials, so only the user's claim releases the changes. Returns the name of their page. */
+/** That release stored no sign-in, so only the user's claim releases the changes. Returns the name of their page. */
 async function addPage(cache: AccessCache, { streamId, user }: AccessAnswer, sinceMs: number): Promise<string> {
   const page = RELEASE_4 + streamId.slice(0, 32);
-  const credentials = { subject: "unknown", readable: [], confirmed: [] };
   await cache.pages.put(page, {
     streamId,
     user,
     sinceMs,
-    credentials,
     isKnown: false,
     mayBeForeign: true,
     isContested: true,

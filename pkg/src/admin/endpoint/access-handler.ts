@@ -19,7 +19,6 @@ import { lastOrderCount } from "../state/order-counts.js";
 import { findCurrent, isDeletion, requireNotDeleted } from "../state/standing.js";
 import { findInSets, findOpened, noteOpened } from "../streams/opened.js";
 import type { StreamAdmin } from "../streams/stream.js";
-import { cookieDigests, userOfCookies } from "./cookies.js";
 import { originMatcher } from "./origins.js";
 
 const NON_MEMBERS: Record<string, { code: string; message: string }> = {
@@ -43,10 +42,11 @@ export interface AccessHandlerOptions {
   stream: StreamAdmin | ((request: Request, admission: Admission) => StreamAdmin | Promise<StreamAdmin>);
   /**
    * Identifies the caller by cookie or token. It runs about once a minute for each open client, and again if another caller revokes grants during a request.
-   * Null means that nobody is signed in, so an open client keeps asking. `"forbidden"` halts the client.
+   * Null means that nobody is signed in, so an open client pauses and keeps asking. `"forbidden"` halts the client.
+   * `isActive` says that the client is starting, or that its user has written since its last check. Only then should you extend the session.
    * After `"forbidden"` or fewer rights for the holder of a valid grant, the endpoint revokes the stream's grants.
    */
-  authorize(request: Request): Decision | Promise<Decision>;
+  authorize(request: Request, client: { isActive: boolean }): Decision | Promise<Decision>;
   /** Other origins whose pages may call the endpoint, with cookies. `https://*.example.com` allows every subdomain. */
   origins?: readonly string[];
   /** Receives failures of the server. The caller sees only their code. Defaults to `console.error`. */
@@ -171,12 +171,10 @@ async function admit(
   checkAge: (revokedAtMs: number, decidedAtMs: number) => void,
 ): Promise<Reply> {
   const { stream, authorize, onError = console.error } = options;
-  if (Array.isArray(body?.onlyCookies))
-    return [200, { userOfCookies: await userOfCookies(request, body.onlyCookies, authorize) }];
   const token = parseToken(body?.renewalToken);
   // An earlier run for this request may have named somebody.
   visitor.user = undefined;
-  const admission = await authorize(request);
+  const admission = await authorize(request, { isActive: isActive(body) });
   const decidedAtMs = Date.now();
   if (admission === "forbidden") {
     if (token) await withdrawForbidden(stream, token).catch(onError);
@@ -224,7 +222,12 @@ async function admit(
   // A page reaches a `node` of its own origin whatever its `connect-src` is, which need not hold for the provider's `--url`.
   const { node } = admin.owner.chain;
   if (new URL(node).origin === request.headers.get("origin")) answer.node = node;
-  return [200, { ...answer, cookies: await cookieDigests(admin.owner, request, admission) }];
+  return [200, answer];
+}
+
+function isActive(body: ReturnType<typeof jsonObject>): boolean {
+  const isOfOpenClient = Boolean(body?.isCheck || body?.renews);
+  return !isOfOpenClient || body?.hasWritten === true;
 }
 
 /** Finds the stream of a visitor whom `authorize` has not admitted, unless it has been replaced. */

@@ -1,5 +1,5 @@
 /** Answers requests for access. A renewal takes no lock and writes nothing, unless its device needs a key envelope. */
-import type { AccessAnswer } from "../../access/types.js";
+import type { AccessAnswer, SignIn } from "../../access/types.js";
 import { MAX_LOOKUP } from "../../authors/format.js";
 import type { Abortable } from "../../common/abort.js";
 import { invalid } from "../../common/arguments.js";
@@ -36,8 +36,8 @@ export interface Admission extends Permissions {
   /** Whether a new device gets the data keys from before the last rotation. Defaults to true. */
   history?: boolean;
   /**
-   * Identifies this sign-in, and differs after the next. A page that started offline sends its changes without a question only if it is unchanged.
-   * Without it, the page asks whenever a cookie that `authorize` needs has changed.
+   * Identifies this sign-in, and differs after the next. If it has changed, a page that started offline asks before it sends its changes.
+   * Without it, the page cannot notice that somebody else was signed in meanwhile, unless that user has connected.
    */
   sessionId?: string | undefined;
 }
@@ -111,6 +111,7 @@ export class Access {
     const { owner } = this;
     const { holderKey, user, history = true } = request;
     checkUser(user);
+    const signIn = await signInOf(owner, request);
     const authorIds = checkAuthorIds(request.authorIds);
     const { current, keyStream, state } = await this.#viewFor(request);
     const { stream } = current;
@@ -126,6 +127,7 @@ export class Access {
       grant: bytesToHex(await owner.grant(stream, withRole(request), memberHolder(state.authors))),
       user,
       renewalToken: await issueToken(owner, stream, request),
+      ...(signIn && { signIn }),
       ...(facts && { facts }),
       ...(state.redirection && { redirection: state.redirection }),
     };
@@ -230,6 +232,16 @@ export class Access {
     }
     return (await this.owner.register(stream, isBlank(state))) ? this.file.load() : state;
   }
+}
+
+/** Devices have stored these digests, so their label must not change. */
+async function signInOf(owner: Owner, { user, sessionId }: Admission): Promise<SignIn | undefined> {
+  if (sessionId === undefined) return undefined;
+  // The value may be a secret, so only its type is shown.
+  if (typeof sessionId !== "string" || !sessionId) throw invalid("sessionId", "a non-empty string", typeof sessionId);
+  const keyed = (...parts: string[]): Promise<string> =>
+    owner.keyedDigest(`remuda/cookie-digest/v1\n${JSON.stringify([user, ...parts])}`);
+  return { name: await keyed(), digest: await keyed("session", sessionId) };
 }
 
 function check(state: StreamState, stream: StreamRecord, user: string): void {
