@@ -20,6 +20,8 @@ export interface Spaces {
   deletedSpaces: { id: string; forwardings?: Forwardings | null }[];
   /** The lanes of the pages that an owner has deleted for good, and of their originals. */
   deletedPages: ReadonlySet<string>;
+  /** The person who deleted each of those pages, if that is known. */
+  deletedBy: ReadonlyMap<string, string | undefined>;
   /** `LANE ID` for each original of a page whose file an owner has deleted for good after its move. */
   deletedFiles: ReadonlySet<string>;
   /** Replaces a forwarding of a deleted space. */

@@ -7,7 +7,10 @@ import { erase, filesUnusedBy, type OpenSpace } from "./erase.js";
 import type { TreeStore } from "./trees.js";
 
 /** A page by its lane, or a file by its id in the index. `hash` names one upload, so that a later one of the same file stays. */
-export type Item = { page: string } | DeletedFile;
+export type Item = ({ page: string } | DeletedFile) & {
+  /** The person who deleted it. Releases through 0.8.0 did not store that. */
+  by?: string;
+};
 
 interface DeletedFile {
   file: string;
@@ -98,7 +101,7 @@ export async function deleteItems({ stream, client }: OpenSpace, trees: TreeStor
     for (const upload of uploads) await deleteFile(remuda, upload);
   };
   client.tree.doc.transact(() => {
-    for (const { lane } of pages) catalog.delete(lane);
+    for (const item of items) if ("page" in item) catalog.delete(item.page, item.by);
   });
   await erase({ stream, client }, trees, { pages, files: listed.map(({ file }) => file), remove });
 }

@@ -1,11 +1,22 @@
 /** Carries out the roster's deletions. It repeats them after a failure, and in the new stream after a restore. */
-import { addDeleted, checkSpaceDeletion, deleteSpace, keyOf, mayNeedRescue, requireOwner } from "./deletions.mjs";
+import {
+  addDeleted,
+  checkSpaceDeletion,
+  deleteSpace,
+  keyOf,
+  madeBy,
+  mayNeedRescue,
+  requireNoMove,
+  requireOwner,
+} from "./deletions.mjs";
 import { refusal } from "./refusal.mjs";
-import { HOME } from "./spaces.mjs";
+import { abandonsSpace, privacyOf, sharedRefusal } from "./shared-pages.mjs";
+import { changeSpace, HOME } from "./spaces.mjs";
 
 /**
  * @import { Documents } from "./bundle.js"
  * @import { DeletedSpace } from "./deletions.mjs"
+ * @import { SpaceChange } from "./spaces.mjs"
  * @import { Streams } from "./streams.mjs"
  * @import { Sweeper } from "./sweeper.mjs"
  * @import { Team } from "./team.mjs"
@@ -45,13 +56,16 @@ export class Deleter {
     requireOwner(this.#team.roster, space, person);
     const documents = await this.#documents();
     const spaces = this.#streams.listSpaces();
-    await documents.planDeletion(await this.#streams.ofSpace(space), wanted, spaces, (plan, originals) => {
+    const stream = await this.#streams.ofSpace(space);
+    const privacy = () => privacyOf(this.#team.roster, space, person);
+    await documents.planDeletion(stream, wanted, spaces, privacy, (plan, originals, isShared) => {
       if ("refusal" in plan) throw refusal(409, plan.refusal);
+      if (isShared) throw sharedRefusal("page" in wanted ? "page" : "file");
       this.#team.update((roster) => {
         requireOwner(roster, space, person);
-        if (roster.moves?.some(({ from, to }) => from === space || to === space))
-          throw refusal(409, "A page is moving into or out of this space. Try again after the move.");
-        addDeleted(roster, { deletions: [...plan.items.map((item) => ({ space, ...item })), ...originals] });
+        requireNoMove(roster, space);
+        const items = plan.items.map((item) => ({ space, ...item }));
+        addDeleted(roster, { deletions: madeBy(person, [...items, ...originals]) });
       });
       for (const original of originals) this.#sweeper.request(original.space);
     });
@@ -62,9 +76,29 @@ export class Deleter {
     if (!checkSpaceDeletion(this.#team.roster, id, person)) return;
     const documents = await this.#documents();
     const spaces = this.#streams.listSpaces();
-    await documents.planSpaceDeletion(await this.#streams.ofSpace(id), spaces, (originals, forwardings) => {
+    const stream = await this.#streams.ofSpace(id);
+    const privacy = () => privacyOf(this.#team.roster, id, person);
+    await documents.planSpaceDeletion(stream, spaces, privacy, (originals, forwardings, hasShared) => {
+      if (hasShared) throw sharedRefusal("space");
       this.#team.update((roster) => deleteSpace(roster, id, person, { originals, forwardings }));
       for (const original of originals) this.#sweeper.request(original.space);
+    });
+  }
+
+  /**
+   * Stores a change of a space. Nobody can open a space without members again, so that change is checked as a deletion is.
+   * @type {(id: string, person: string, change: SpaceChange) => Promise<void>}
+   */
+  async changeSpace(id, person, change) {
+    const store = () => this.#team.update((roster) => changeSpace(roster, id, person, change));
+    const privacy = () => privacyOf(this.#team.roster, id, person);
+    if (!privacy() || !abandonsSpace(this.#team.roster, id, person, change)) return store();
+    const documents = await this.#documents();
+    const stream = await this.#streams.ofSpace(id);
+    await documents.planAbandonment(stream, this.#streams.listSpaces(), privacy, (hasShared) => {
+      if (hasShared) throw sharedRefusal("leave");
+      requireNoMove(this.#team.roster, id);
+      store();
     });
   }
 

@@ -10,6 +10,7 @@ import { HOME, mayManage, membersOf, requireRole, roleIn, spaceOf } from "./spac
  *
  * @typedef {object} DeletedSpace
  * @property {string} id
+ * @property {string} [by] The person who deleted it. Releases through 0.8.0 did not store that.
  * @property {string[]} people Those who have ever had a seat in it.
  * @property {Forwardings | null} [forwardings] They lead to the pages that have left it. Null if only browsers have them.
  */
@@ -24,6 +25,9 @@ const MAX_LANES_IN_RECEIPT = 2_000;
 /** @type {(deletion: Deletion) => string} */
 export const keyOf = (deletion) => `${deletion.space} ${"page" in deletion ? deletion.page : deletion.hash}`;
 
+/** @type {(by: string, deletions: Deletion[]) => Deletion[]} */
+export const madeBy = (by, deletions) => deletions.map((deletion) => ({ ...deletion, by }));
+
 /** @type {(space: DeletedSpace) => boolean} Whether a backup of it may have a page that was not deleted with it. */
 export const mayNeedRescue = ({ forwardings = {} }) => forwardings === null || Object.keys(forwardings).length > 0;
 
@@ -34,13 +38,18 @@ export function requireOwner(roster, space, person) {
   if (!isOwner) throw refusal(403, "Only an owner can delete for good.");
 }
 
+/** @type {(roster: Roster, space: string) => void} */
+export function requireNoMove({ moves = [] }, space) {
+  if (moves.some(({ from, to }) => from === space || to === space))
+    throw refusal(409, "A page is moving into or out of this space. Try again after the move.");
+}
+
 /** @type {(roster: Roster, id: string, person: string) => boolean} Throws a refusal. False if the space is deleted already. */
 export function checkSpaceDeletion(roster, id, person) {
   if (id === HOME) throw refusal(400, "The space of all members cannot be deleted.");
   if (deletedFor(roster, person).deletedSpaces.some((it) => it.id === id)) return false;
   requireOwner(roster, id, person);
-  if (roster.moves?.some(({ from, to }) => from === id || to === id))
-    throw refusal(409, "A page is moving into or out of this space. Try again after the move.");
+  requireNoMove(roster, id);
   return true;
 }
 
@@ -48,7 +57,10 @@ export function checkSpaceDeletion(roster, id, person) {
 export function deleteSpace(roster, id, person, { originals, forwardings } = { originals: [], forwardings: {} }) {
   if (!checkSpaceDeletion(roster, id, person)) return;
   const people = Object.keys(spaceOf(roster, id).seats);
-  addDeleted(roster, { deletions: originals, deletedSpaces: [{ id, people, forwardings }] });
+  addDeleted(roster, {
+    deletions: madeBy(person, originals),
+    deletedSpaces: [{ id, by: person, people, forwardings }],
+  });
 }
 
 /** @type {(roster: Roster, deleted: Deleted) => void} Also drops what the roster has of deleted spaces, and ends guest links. */
@@ -57,6 +69,7 @@ export function addDeleted(roster, { deletions = [], deletedSpaces = [] }) {
     const knownSpace = roster.deletedSpaces?.find(({ id }) => id === space.id);
     if (knownSpace) knownSpace.forwardings = joinForwardings(knownSpace.forwardings, space.forwardings);
     else roster.deletedSpaces = [...(roster.deletedSpaces ?? []), space];
+    if (knownSpace && space.by) knownSpace.by ??= space.by;
   }
   const known = new Set(roster.deletions?.map(keyOf));
   const added = deletions.filter((it) => !known.has(keyOf(it)));

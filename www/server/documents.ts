@@ -15,6 +15,7 @@ import {
   planSpace,
 } from "./delete-content.js";
 import { erase } from "./erase.js";
+import { findSharedPages, includesShared, type Privacy } from "./find-shared.js";
 import { Mirror } from "./mirror.js";
 import { type Obstacle, verifyCopies } from "./originals.js";
 import { rescuePages } from "./rescue.js";
@@ -23,6 +24,9 @@ import { eraseRetiredTrees, findTree, type TreeStore } from "./trees.js";
 type Task<T> = (client: SpaceClient) => Promise<T>;
 
 type Original = Item & { space: string; doneIn: string };
+
+/** Gives the present facts about the member who deletes. Null if that member may destroy shared pages. */
+type PrivacySource = () => Privacy | null;
 
 interface Shared {
   client: Promise<SpaceClient>;
@@ -83,7 +87,7 @@ export class Documents {
       await this.#use(stream, async (client) => {
         await client.whenRead();
         for (const { lane } of pages) client.catalog.finishErasure(lane);
-        for (const { lane } of deleted) client.catalog.delete(lane);
+        for (const { lane } of deleted) client.catalog.delete(lane, spaces.deletedBy.get(lane));
         for (const departure of departures) client.files.forgetDeparture(departure);
         await client.saveTree();
       });
@@ -96,16 +100,19 @@ export class Documents {
     stream: StreamAdmin,
     wanted: { page: string } | { file: string },
     spaces: SpaceStreams,
-    decide: (plan: Plan, originals: Original[]) => void,
+    privacy: PrivacySource,
+    decide: (plan: Plan, originals: Original[], isShared: boolean) => void,
   ): Promise<void> {
-    const plan = async (client: SpaceClient): Promise<Plan> => {
-      await client.whenRead();
-      await whenCurrent(client.tree);
-      return "page" in wanted ? planPage(client, wanted.page) : planFile(client, wanted.file);
-    };
     await this.#inTurn(async () => {
-      const planned = await this.#use(stream, plan);
-      decide(planned, await this.#findOriginals(stream, planned, spaces));
+      const { plan, isShared } = await this.#use(stream, async (client) => {
+        await client.whenRead();
+        await whenCurrent(client.tree);
+        const plan = await ("page" in wanted ? planPage(client, wanted.page) : planFile(client, wanted.file));
+        if ("refusal" in plan) return { plan, isShared: false };
+        const shared = await this.#findShared(client, spaces, privacy());
+        return { plan, isShared: await includesShared(client, shared, plan.items) };
+      });
+      decide(plan, await this.#findOriginals(stream, plan, spaces), isShared);
     });
   }
 
@@ -113,17 +120,37 @@ export class Documents {
   async planSpaceDeletion(
     stream: StreamAdmin,
     spaces: SpaceStreams,
-    decide: (originals: Original[], forwardings: Forwardings) => void,
+    privacy: PrivacySource,
+    decide: (originals: Original[], forwardings: Forwardings, hasShared: boolean) => void,
   ): Promise<void> {
     await this.#inTurn(async () => {
-      const { plan, forwardings } = await this.#use(stream, async (client) => {
+      const { plan, forwardings, shared } = await this.#use(stream, async (client) => {
         await client.whenRead();
         await whenCurrent(client.tree);
         const forwardings = await this.#useSpaces(spaces, (others) => this.#copies.forwardingsFrom(others, client));
-        return { plan: planSpace(client), forwardings };
+        return { plan: planSpace(client), forwardings, shared: await this.#findShared(client, spaces, privacy()) };
       });
-      decide(await this.#findOriginals(stream, plan, spaces), forwardings);
+      decide(await this.#findOriginals(stream, plan, spaces), forwardings, shared.size > 0);
     });
+  }
+
+  /** Checks a space that its last member wants to leave. No move starts before `decide` has run. */
+  async planAbandonment(
+    stream: StreamAdmin,
+    spaces: SpaceStreams,
+    privacy: PrivacySource,
+    decide: (hasShared: boolean) => void,
+  ): Promise<void> {
+    const task = async (client: SpaceClient): Promise<Set<string>> => {
+      await client.whenRead();
+      await whenCurrent(client.tree);
+      return this.#findShared(client, spaces, privacy());
+    };
+    await this.#inTurn(async () => decide((await this.#use(stream, task)).size > 0));
+  }
+
+  async #findShared(client: SpaceClient, spaces: SpaceStreams, privacy: Privacy | null): Promise<Set<string>> {
+    return privacy ? this.#useSpaces(spaces, (others) => findSharedPages(client, others, privacy)) : new Set();
   }
 
   /** Copies the pages that have left a deleted space, if a restore has put them back. It lists the spaces in its turn. */

@@ -1,5 +1,6 @@
 /** Carries out the moves between spaces. A move stays in the roster until it is done, so it outlasts a restart. */
 import { refusal } from "./refusal.mjs";
+import { noteArrival } from "./shared-pages.mjs";
 import { newId, requireEditor, roleIn } from "./spaces.mjs";
 
 /**
@@ -107,8 +108,10 @@ export class Mover {
   async #attempt(move) {
     const { id, from, to } = move;
     /** @type {(page: string, copy: string) => void} */
-    const redirectShares = (page, copy) =>
-      this.#team.update(({ shares = [] }) => {
+    const onCopied = (page, copy) =>
+      this.#team.update((roster) => {
+        noteArrival(roster, move, page, copy);
+        const { shares = [] } = roster;
         for (const share of shares.filter((it) => it.space === from && it.page === page)) {
           // A link that the member has not seen must not publish the edits of the new space.
           const isNamed = move.shares ? move.shares.includes(share.id) : page === move.page;
@@ -123,7 +126,7 @@ export class Mover {
       const hasMoved = await (await this.#documents()).move(source, target, {
         id,
         page: move.page,
-        onCopied: redirectShares,
+        onCopied,
         isStopped,
       });
       await this.#sweeper.finishMove(move);

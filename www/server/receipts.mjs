@@ -133,6 +133,8 @@ function applyToSpace(roster, { id, name, seats, key }) {
   }
   for (const [person, seat] of Object.entries(seats)) {
     const known = space.seats[person];
+    // The receipt admits nobody, but the empty seat shows that the space's pages were shared.
+    if (!known) space.seats[person] = { role: null, changedAtMs: 0 };
     if (!known?.role || known.changedAtMs >= seat.changedAtMs) continue;
     setSeat(roster, space, person, seat.role);
     space.seats[person] = seat;

@@ -52,6 +52,7 @@ import { createHash } from "node:crypto";
  * @property {Record<string, Seat>} seats By person.
  * @property {Pending} [pending]
  * @property {{ streamId: string, generation: number }} [key]
+ * @property {string[]} [sharedArrivals] The lanes of the shared pages that have moved in, and have not moved out.
  * @property {string | undefined} [forgottenStream] Its stream before a restore from a backup that lacked the space.
  *
  * @typedef {object} Share A guest link. An ended one stays, so that a restore cannot bring it back.

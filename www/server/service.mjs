@@ -86,9 +86,11 @@ export function createService(wiki) {
     );
     const { roster } = team;
     const spaces = describeSpaces(roster, person.id);
+    const { deletedSpaces } = deletedFor(roster, person.id);
     const sharing = {
       spaces,
-      deletedSpaces: deletedFor(roster, person.id).deletedSpaces.map(({ id }) => id),
+      deletedSpaces: deletedSpaces.map(({ id }) => id),
+      spacesDeletedBy: Object.fromEntries(deletedSpaces.flatMap(({ id, by }) => (by ? [[id, by]] : []))),
       storagePercent: budgets.fullest([HOME, ...spaces.map(({ id }) => id)]),
       moves: describeMoves(roster, person.id),
       trees: describeTrees(roster, [HOME, ...spaces.map(({ id }) => id)]),

@@ -3,7 +3,7 @@ import { Hono } from "hono";
 import { logError, refusal } from "./refusal.mjs";
 import { bodyOf, isKey, nameOf, roleOf, tokenOf } from "./request.mjs";
 import { createShare, revokeShare } from "./shares.mjs";
-import { changeSpace, createSpace, ROLES, requireRole } from "./spaces.mjs";
+import { createSpace, ROLES, requireRole } from "./spaces.mjs";
 
 /**
  * @import { Context } from "hono"
@@ -43,7 +43,7 @@ function expiryOf(lifeMs) {
 }
 
 /** @type {(wiki: Wiki, enforced: (c: Context) => Promise<Response>) => Hono} */
-export function sharingRoutes({ team, mover, sweeper, codes }, enforced) {
+export function sharingRoutes({ team, mover, sweeper, deleter, codes }, enforced) {
   /** @type {(c: Context) => string} */
   const callerOf = (c) => team.authenticate(tokenOf(c)).person.id;
 
@@ -54,7 +54,7 @@ export function sharingRoutes({ team, mover, sweeper, codes }, enforced) {
   });
   app.patch("/spaces/:space", async (c) => {
     const change = spaceChangeOf(await bodyOf(c));
-    team.update((roster) => changeSpace(roster, c.req.param("space"), callerOf(c), change));
+    await deleter.changeSpace(c.req.param("space"), callerOf(c), change);
     return enforced(c);
   });
 

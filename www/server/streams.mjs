@@ -52,10 +52,12 @@ export class Streams {
   /** @type {(first?: string) => import("./documents.js").SpaceStreams} */
   listSpaces(first = HOME) {
     const { spaces = [], deletedSpaces = [], deletions = [] } = this.#team.roster;
+    const deletedBy = new Map(deletions.flatMap((item) => ("page" in item ? [[item.page, item.by]] : [])));
     return {
       ids: [...new Set([first, HOME, ...spaces.map(({ id }) => id)])],
       deletedSpaces,
-      deletedPages: new Set(deletions.flatMap((item) => ("page" in item ? item.page : []))),
+      deletedPages: new Set(deletedBy.keys()),
+      deletedBy,
       deletedFiles: new Set(
         deletions.flatMap((item) => ("file" in item && item.formerLanes?.map((lane) => `${lane} ${item.file}`)) || []),
       ),

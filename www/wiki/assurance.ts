@@ -222,7 +222,7 @@ export class Assurance {
       shown: [provider, tree],
       connection,
       isRemoved: membership.isRemoved || space.hasLeft,
-      refusal: space.hasLeft ? lossOf(membership.deletedSpaces.includes(space.id)) : membership.refusal,
+      refusal: space.hasLeft ? lossOf(membership.deleterOf(space.id)) : membership.refusal,
       isReader: space.isReader,
       isMissing: this.#shown?.isMissing ?? false,
       hasStranded,
@@ -322,6 +322,6 @@ function discardAction(unlisted: RemudaProvider[]): HTMLElement {
   );
 }
 
-function lossOf(isDeleted: boolean): string {
-  return isDeleted ? "An owner has deleted this space." : "You are no longer a member of this space.";
+function lossOf(deleter: string | null): string {
+  return deleter ? `${deleter} has deleted this space.` : "You are no longer a member of this space.";
 }

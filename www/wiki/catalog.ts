@@ -351,11 +351,18 @@ export class Catalog {
     this.#pages.set(lane, fields({ ...Object.fromEntries(kept), erased: true }));
   }
 
-  delete(lane: string): void {
+  /** `by` is the id of the person who deleted the page. */
+  delete(lane: string, by?: string): void {
     this.doc.transact(() => {
       this.erase(lane);
       this.#pages.get(lane)?.set("movedTo", DELETED);
+      if (by) this.#pages.get(lane)?.set("deletedBy", by);
     });
+  }
+
+  /** Undefined for a page that a release through 0.8.0 has deleted. */
+  deletedBy(lane: string): string | undefined {
+    return this.#pages.get(lane)?.get("deletedBy") as string | undefined;
   }
 
   isErased(lane: string): boolean {

@@ -2,6 +2,9 @@
 import type { Remembered } from "./memory.js";
 import type { Member, Service } from "./service.js";
 
+/** Releases through 0.8.0 did not store who made a deletion. */
+export const UNKNOWN_DELETER = "A member";
+
 const folded = (name: string): string =>
   name
     .normalize("NFKC")
@@ -49,6 +52,12 @@ export class Directory extends EventTarget {
   nameBy(id: string): string {
     const member = this.#members.find(({ holderKey }) => holderKey === id);
     return member ? this.nameOf(member) : "a new member";
+  }
+
+  /** Starts a sentence. */
+  nameOfDeleter(id: string | undefined): string {
+    const member = this.#members.find(({ holderKey }) => holderKey === id);
+    return member ? this.nameOf(member) : UNKNOWN_DELETER;
   }
 
   /** A later member with the name of an earlier one gets a number, so that nobody can pass as another. */

@@ -77,6 +77,7 @@ export class Membership extends EventTarget {
   /** The private spaces. One that the member has left stays until `forgetSpace`. */
   spaces: SpaceInfo[];
   deletedSpaces: string[] = [];
+  #spacesDeletedBy: Record<string, string> = {};
   moves: MoveInfo[] = [];
   /** The present generation of each space's tree, once the server has named it. */
   trees: Record<string, number> = {};
@@ -156,6 +157,11 @@ export class Membership extends EventTarget {
     return [new Space(this), ...this.spaces.map(({ id }) => new Space(this, id))];
   }
 
+  /** The name of the person who deleted a space. Null if the space is not deleted. */
+  deleterOf(space: string): string | null {
+    return this.deletedSpaces.includes(space) ? this.directory.nameOfDeleter(this.#spacesDeletedBy[space]) : null;
+  }
+
   forgetSpace(id: string): void {
     this.spaces = this.spaces.filter((space) => space.id !== id);
     this.remembered.set("spaces", this.spaces);
@@ -201,6 +207,7 @@ export class Membership extends EventTarget {
     const left = this.spaces.filter(({ id }) => !spaces.some((space) => space.id === id));
     this.spaces = [...spaces, ...left.map((space) => ({ ...space, role: null, members: {}, mayManage: false }))];
     this.deletedSpaces = session.deletedSpaces ?? [];
+    this.#spacesDeletedBy = session.spacesDeletedBy ?? {};
     this.moves = moves;
     this.trees = trees;
     this.storagePercent = storagePercent;

@@ -104,6 +104,8 @@ export interface Session {
   spaces?: SpaceInfo[];
   /** The ids of the member's former spaces that were deleted. */
   deletedSpaces?: string[];
+  /** The person who deleted each of those spaces, if that is known. */
+  spacesDeletedBy?: Record<string, string>;
   moves?: MoveInfo[];
   /** The present generation of each space's tree, once the server knows it. */
   trees?: Record<string, number>;

@@ -19,6 +19,7 @@ import {
   moveTo,
   section,
   seesImage,
+  setRoles,
 } from "../support/wiki-spaces.js";
 import { test } from "../support/wiki-team.js";
 
@@ -29,6 +30,13 @@ async function accept(member: Member, picture: string): Promise<void> {
   await look(member.page, picture);
   await member.part("accept").click();
   await expect(member.part("question-dialog")).toHaveCount(0, MOVE);
+}
+
+async function isRefused(member: Member, picture: string): Promise<void> {
+  await member.part("accept").click();
+  await expect(member.part("question-dialog").getByRole("alert")).toContainText("Only an owner of the wiki", MOVE);
+  await look(member.page, picture);
+  await member.closeDialogs();
 }
 
 test("an owner deletes an archived branch and a file, and nobody can read them again", async ({ team, visit }) => {
@@ -66,7 +74,7 @@ test("an owner deletes an archived branch and a file, and nobody can read them a
   const remains = await readAll();
   expect(remains).toMatchObject({ text: expect.stringContaining("Soup on Monday"), files: 1 });
   expect(remains.text).not.toMatch(/Quokka|Oslo|Wombat|Severance|Numbat/);
-  for (const member of [ada, ben]) await expect(member.part("blank")).toContainText("This page was deleted");
+  for (const member of [ada, ben]) await expect(member.part("blank")).toContainText("Ada has deleted it for good");
   await expect((await visit(link)).part("blank")).toContainText("expired or was revoked");
   await ben.part("archive").click();
   await expect(ben.part("archive-dialog")).toContainText("Nothing is archived");
@@ -139,7 +147,7 @@ test("a deleted space and page stay deleted after a restore to an earlier backup
   await look(ada.page, "space-settings");
   await ada.part("delete-space").click();
   await accept(ada, "delete-space");
-  await expect(ben.part("lost-space")).toContainText("An owner has deleted the space “Board”");
+  await expect(ben.part("lost-space")).toContainText("Ada has deleted the space “Board”");
   await ada.page.goto(address);
   await ada.menu("archive-page");
   await ada.page.goto(address);
@@ -257,7 +265,7 @@ test("a page that has passed through a deleted space survives a restore, without
   await newDevice.sees("We close the Oslo office.");
   await seesImage(newDevice, 11);
   await cy.page.goto(lost);
-  await expect(cy.part("blank")).toContainText("This page was deleted");
+  await expect(cy.part("blank")).toContainText("Ada has deleted it for good");
 });
 
 test("a member with unsent edits in a deleted space is told so on every page", async ({ team }) => {
@@ -316,4 +324,85 @@ test("a picture that two members have uploaded leaves no copy when it moves or i
   await ada.part("page-files").getByTestId("delete-file").click();
   await accept(ada, "delete-file");
   await storedFiles().toBe(0);
+});
+
+test("an editor cannot destroy a shared page through private spaces, and an owner of the wiki can", async ({
+  team,
+}) => {
+  const ada = await team.join("Ada", team.ownerLink);
+  const ben = await team.join("Ben", await ada.invite());
+  await ada.addPage("Handbook", "We close the Oslo office.");
+  await addImage(ada, 11);
+  await ada.verified();
+  const address = ada.page.url();
+  const first = await createSpace(ben, "First");
+  const second = await createSpace(ben, "Second");
+  await ben.open("Handbook");
+  await seesImage(ben, 11);
+  await moveTo(ben, "First");
+  expect((await call(ben, "DELETE", `spaces/${first}`)).status).toBe(409);
+  await moveTo(ben, "Second");
+  expect((await call(ben, "DELETE", `spaces/${first}`)).status).toBe(204);
+
+  for (const button of ["delete-space", "leave-space"]) {
+    await section(ben, "Second").getByTestId("space-settings").click();
+    await ben.part(button).click();
+    await isRefused(ben, `${button}-refused`);
+  }
+  await ben.menu("delete-files");
+  await ben.part("page-files").getByTestId("delete-file").click();
+  await isRefused(ben, "delete-file-refused");
+  await seesImage(ben, 11);
+  await ben.menu("archive-page");
+  await ben.page.goto(address);
+  await ben.menu("delete-page");
+  await isRefused(ben, "delete-page-refused");
+  await ben.sees("We close the Oslo office.");
+
+  await setRoles(ben, "Second", { Ada: "owner" });
+  expect((await call(ada, "DELETE", `spaces/${second}`)).status).toBe(204);
+  await expect(ben.part("lost-space").filter({ hasText: "Second" })).toContainText("Ada has deleted the space", MOVE);
+  await ben.page.goto(address);
+  await expect(ben.part("blank")).toContainText("Ada has deleted it for good", MOVE);
+  await look(ben.page, "deleted-by");
+});
+
+test("an editor deletes their own pages and spaces, but not those that a teammate could read", async ({ team }) => {
+  const ada = await team.join("Ada", team.ownerLink);
+  const ben = await team.join("Ben", await ada.invite());
+  const remove = async (space: string): Promise<number> => (await call(ben, "DELETE", `spaces/${space}`)).status;
+  const board = await createSpace(ben, "Board", { Ada: "editor" });
+  await addPageIn(ada, "Board", "Minutes", "We agreed.");
+  await ada.verified();
+  await setRoles(ben, "Board", { Ada: "" });
+  expect(await remove(board)).toBe(409);
+
+  const drafts = await createSpace(ben, "Drafts");
+  const notes = await createSpace(ben, "Notes");
+  await addPageIn(ben, "Drafts", "Diary", "Rain again.");
+  await ben.verified();
+  const diary = ben.page.url();
+  await moveTo(ben, "Notes");
+  expect(await remove(drafts)).toBe(204);
+  await ben.open("Minutes");
+  await moveTo(ben, "Notes");
+  expect([await remove(board), await remove(notes)]).toEqual([204, 409]);
+
+  await ben.page.goto(diary);
+  await ben.sees("Rain again.");
+  await ben.menu("archive-page");
+  await ben.page.goto(diary);
+  await ben.menu("delete-page");
+  await accept(ben, "delete-own-page");
+  await expect(ben.part("blank")).toContainText("Ben has deleted it for good");
+
+  await addPageIn(ben, "Notes", "Ideas", "None yet.");
+  await ben.open("Minutes");
+  await ben.part("share").click();
+  await ben.part("move-space").selectOption("wiki");
+  await ben.part("move").click();
+  await ben.part("moved").click(MOVE);
+  expect(await remove(notes)).toBe(204);
+  await ada.open("Minutes");
+  await ada.sees("We agreed.");
 });

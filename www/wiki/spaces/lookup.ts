@@ -13,7 +13,6 @@ const absent = (heading: string, reason: string): Lookup => ({ kind: "absent", h
 
 const LOADING = absent("Loading…", "This page will open as soon as it reaches this device.");
 const MOVED = absent("This page has moved", "It is now in a private space. It opens here if you are a member there.");
-const DELETED = absent("This page was deleted", "An owner has deleted it for good.");
 const NO_SPACE = absent("Space not found", "You are not a member of this space. Ask one of its owners to add you.");
 const NO_PAGE = absent(
   "Page not found",
@@ -32,9 +31,14 @@ function lookUpPage(spaces: OpenSpaces, prefix: string): Lookup {
   const isStranded = departed?.workspace.hasUnsent(departed.page.lane) && !found?.workspace.space.mayWrite;
   const shown = isStranded ? departed : found;
   if (shown) return { kind: "page", ...shown };
-  if (departed?.page.isDeleted) return DELETED;
+  if (departed?.page.isDeleted) return deleted(departed);
   if (departed && spaces.isListed) return MOVED;
   return spaces.isSynced ? NO_PAGE : LOADING;
+}
+
+function deleted({ workspace, page }: Located): Lookup {
+  const deleter = workspace.membership.directory.nameOfDeleter(workspace.catalog.deletedBy(page.lane));
+  return absent("This page was deleted", `${deleter} has deleted it for good.`);
 }
 
 function lookUpSpace(spaces: OpenSpaces, id: string): Lookup {

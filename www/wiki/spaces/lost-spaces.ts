@@ -1,6 +1,7 @@
 /** Tells a member of each space that they have lost. The note stays, in every tab, until it is dismissed or its edits are discarded. */
 import { element } from "../../shared/dom.js";
 import { action } from "../dialog.js";
+import { UNKNOWN_DELETER } from "../directory.js";
 import type { Remembered } from "../memory.js";
 import { showNote } from "../note.js";
 import { addressOfSpace } from "../route.js";
@@ -8,6 +9,8 @@ import { addressOfSpace } from "../route.js";
 interface Loss {
   name: string;
   isDeleted: boolean;
+  /** The name of the person who deleted it. A note of release 0.8.0 lacks it. */
+  deleter?: string | null;
   hasUnsent: boolean;
 }
 
@@ -47,7 +50,7 @@ export class LostSpaces {
   }
 
   #note(id: string): HTMLElement {
-    const { name, isDeleted, hasUnsent }: Loss = JSON.parse(localStorage.getItem(this.#prefix + id) ?? "{}");
+    const { name, isDeleted, deleter, hasUnsent }: Loss = JSON.parse(localStorage.getItem(this.#prefix + id) ?? "{}");
     const dismiss = action("Dismiss", { class: "plain" }, async () => this.dismiss(id));
     const discard = action("Discard my edits", { class: "plain", "data-testid": "discard-lost-edits" }, async () =>
       this.onDiscard?.(id),
@@ -55,7 +58,8 @@ export class LostSpaces {
     return element(
       "span",
       { "data-testid": "lost-space" },
-      isDeleted ? "An owner has deleted the space “" : "You are no longer a member of the space “",
+      isDeleted && element("bdi", {}, deleter ?? UNKNOWN_DELETER),
+      isDeleted ? " has deleted the space “" : "You are no longer a member of the space “",
       element("bdi", {}, name),
       isDeleted ? "”, with all its pages." : "”. One of its owners can add you again.",
       hasUnsent && " Your last edits in it were not sent. ",

@@ -168,8 +168,8 @@ export class OpenSpaces extends EventTarget {
       if (!space.hasLeft) lostSpaces.delete(space.id);
       if (!space.hasLeft) continue;
       const hasUnsent = space.remembered.get("hasUnsent") === true;
-      const isDeleted = this.membership.deletedSpaces.includes(space.id);
-      lostSpaces.add(space.id, { name: space.name, isDeleted, hasUnsent });
+      const deleter = this.membership.deleterOf(space.id);
+      lostSpaces.add(space.id, { name: space.name, isDeleted: deleter !== null, deleter, hasUnsent });
       if (hasUnsent) continue;
       this.membership.forgetSpace(space.id);
       this.#close(space)
