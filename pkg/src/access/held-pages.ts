@@ -43,6 +43,15 @@ export function isSetAside({ isKnown, mayBeForeign, isContested, isDisputed }: H
   return Boolean(!isKnown && (isDisputed || (mayBeForeign && isContested)));
 }
 
+/** Releases through 0.8.0 stored the page's cookies. The first of them is the sign-in, if there was a `sessionId`. */
+type StoredPage = HeldPage & { credentials?: { confirmed: SignIn[] } };
+
+/** Their rows lack `mayBeForeign` after a 401. So do all of release 0.5.0, which did not note another user's visit. */
+function fromStored({ credentials, ...row }: StoredPage): HeldPage {
+  if (!credentials) return row;
+  return { signIn: credentials.confirmed[0], isSignedOut: row.mayBeForeign === undefined, ...row };
+}
+
 /** The rows of one user. */
 export class HeldPages {
   readonly #rows: Table;
@@ -61,9 +70,8 @@ export class HeldPages {
     for (const name of await this.#rows.names()) {
       const [url = "", page = ""] = name.split("\n");
       const isOpen = await locks.request(pageLock(page), { mode: "shared", ifAvailable: true }, (lock) => !lock);
-      // Releases through 0.8.0 stored the sign-in as the first cookie.
-      const row = await this.#rows.get<HeldPage & { credentials?: { confirmed: SignIn[] } }>(name);
-      if (row) all.push({ page, url, isOpen, row: { signIn: row.credentials?.confirmed[0], ...row } });
+      const row = await this.#rows.get<StoredPage>(name);
+      if (row) all.push({ page, url, isOpen, row: fromStored(row) });
     }
     return all;
   }
