@@ -3,7 +3,7 @@ import type { StreamAdmin } from "remuda/admin";
 import { range } from "../../pages/breadth/workload.js";
 import { type Run, scenario } from "../../support/breadth/scenario.js";
 import { besideNoAuthors, CRATE, NODE, NODE_FOLDER, PAGE } from "../../support/breadth/sides.js";
-import { chatTeammate, filledStream } from "../../support/breadth/teammate.js";
+import { chatTeammate, slowlyFilledStream } from "../../support/breadth/teammate.js";
 
 const MESSAGES = 1_000;
 const NEW_MESSAGES = 10;
@@ -11,7 +11,7 @@ const PAGE_MESSAGES = 50;
 
 async function longChat(run: Run): Promise<[StreamAdmin, lane: string]> {
   const lane = `history ${run.size}`;
-  return [await filledStream(run, lane, [lane], run.size), lane];
+  return [await slowlyFilledStream(run, lane, [lane], run.size), lane];
 }
 
 // The crate reads earlier messages only as a list.

@@ -4,7 +4,7 @@ import { range } from "../../pages/breadth/workload.js";
 import { rest } from "../../support/breadth/meter.js";
 import { scenario } from "../../support/breadth/scenario.js";
 import { CRATE, NODE, PAGE } from "../../support/breadth/sides.js";
-import { chatTeammate, filledStream } from "../../support/breadth/teammate.js";
+import { chatTeammate, slowlyFilledStream } from "../../support/breadth/teammate.js";
 
 const LATEST = 50;
 /** The work that follows a message within a second counts. The quiet chats store their positions later. */
@@ -15,7 +15,7 @@ const IDLE_SECONDS = 1;
 
 scenario("many chats", 20, [PAGE, CRATE, NODE], async (run) => {
   const quiet = range(run.size - 1).map((number) => `chat ${number} of ${run.size}`);
-  const stream = await filledStream(run, `${run.size} chats`, quiet, 1);
+  const stream = await slowlyFilledStream(run, `${run.size} chats`, quiet, 1);
   const busy = run.unique("busy");
   const teammate = await chatTeammate(run, stream);
   await teammate.put(busy, 1);

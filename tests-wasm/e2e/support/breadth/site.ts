@@ -80,9 +80,9 @@ export class Site {
   }
 
   /** A stream with the default settings, unless the side lacks authors. */
-  stream(name: string, { lacksAuthors }: Pick<Side, "lacksAuthors"> = {}): Promise<StreamAdmin> {
+  stream(name: string, { lacksAuthors }: Pick<Side, "lacksAuthors"> = {}, more: object = {}): Promise<StreamAdmin> {
     const options = lacksAuthors ? { name: `${name}, no authors`, authors: false } : { name };
-    return this.once(`stream ${options.name}`, () => createStream({ ...this.owner, ...options }));
+    return this.once(`stream ${options.name}`, () => createStream({ ...this.owner, ...options, ...more }));
   }
 
   setOffline(isOffline: boolean): void {

@@ -11,6 +11,12 @@ export async function chatTeammate(run: Run, stream: StreamAdmin): Promise<Actio
   return teammate;
 }
 
+/** As {@link filledStream}. People write one message at a time, so each has its own batch. */
+export async function slowlyFilledStream(run: Run, name: string, lanes: string[], count: number): Promise<StreamAdmin> {
+  await run.site.stream(name, run.side, { config: { fastBatchMaxRecords: 1 } });
+  return filledStream(run, name, lanes, count);
+}
+
 /** A stream whose lanes have `count` messages each. The sides share it. */
 export async function filledStream(run: Run, name: string, lanes: string[], count: number): Promise<StreamAdmin> {
   const stream = await run.site.stream(name, run.side);
