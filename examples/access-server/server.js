@@ -6,7 +6,8 @@ import { accessHandler, createStream } from "remuda/admin";
 const stream = await createStream({ name: "team" });
 
 // Replace these one-run tokens with your application's own sign-in.
-const users = new Map(["alice", "bob"].map((user) => [String(crypto.randomUUID()), { user }]));
+const sessions = ["alice", "bob"].map((user) => ({ user, sessionId: String(crypto.randomUUID()) }));
+const users = new Map(sessions.map((session) => [session.sessionId, session]));
 const access = accessHandler({
   stream,
   authorize: (request) => users.get(request.headers.get("authorization")?.replace("Bearer ", "") ?? ""),
