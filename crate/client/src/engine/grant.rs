@@ -365,7 +365,7 @@ impl Engine {
 }
 
 pub(super) fn grant_ran_out() -> Failure {
-    let meaning = "The grant or the sign-in has expired, so nothing was sent or read. \
+    let meaning = "The grant has expired, or its user is signed out. Nothing was sent or read. \
                    Try again once the access endpoint has renewed the grant.";
     Failure { meaning: meaning.into(), ..Failure::no_session() }
 }
