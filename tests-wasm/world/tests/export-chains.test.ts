@@ -172,6 +172,7 @@ for (const kind of ["fast", "standard"] as const) {
 
   test(`${kind}: a claim that denies a record after its file's period is a fork`, async (world) => {
     const { team, write, save, compare } = await startPlant(world, { class: kind, authors: false });
+    const key = secretKeyOf(team.provider, (await team.admin.read()).stream.providerSigningKey);
     await write(["in the period"]);
     const to = new Date(world.now);
     await write(["the end"]);
@@ -179,11 +180,9 @@ for (const kind of ["fast", "standard"] as const) {
     const honest = await save({ to });
     await write(["later"]);
     const whole = await save();
-    const key = secretKeyOf(team.provider, (await team.admin.read()).stream.providerSigningKey);
     const lowerHead = (body: Buffer): Buffer => {
       const { slots, encode } = open("claim", body);
-      const { value } = slots.findLast(({ path }) => path.endsWith("StreamPoint.next_sequence"));
-      value.writeBigUInt64BE(value.readBigUInt64BE() - 1n);
+      slots.findLast(({ path }) => path.endsWith("StreamPoint.next_sequence")).falsify("older", []);
       return encode(key);
     };
     const file = resealed(framesOf(honest.file).map(([tag, body]) => [tag, tag === CLAIM ? lowerHead(body) : body]));

@@ -126,6 +126,33 @@ for (const kind of ["fast", "standard"] as const) {
     await world.eventually(() => expect(found).toEqual(numbers(2, COUNT)));
   });
 
+  test(`after a recovery, no reader of a ${kind} stream lacks the messages of a hole`, async (world) => {
+    const { team, known, comeBack, visit } = await returning(world);
+    await (await comeBack()).remuda.close();
+    team.admin = (await team.server.imports.admin.recoverStream({ ...team.owner, confirm: () => true })).stream;
+    const remuda = await visit();
+    const { lists, caughtUp, shows } = await follow(world, remuda);
+    await caughtUp();
+    await lists.loadEarlier(1_000);
+    await shows(numbers(1, COUNT));
+    const rest = await collect(await remuda.messages("chat", { ...FROM, after: known[1].record.item, through: "now" }));
+    expect(valuesOf(rest)).toEqual(numbers(3, COUNT));
+  });
+
+  test(`a list of a ${kind} stream shows a gap for missed messages that have expired`, async (world) => {
+    const { write, visit } = await start(world, kind, { config: { retentionMs: 86_400_000 } });
+    await write(KNOWN + 1, 80);
+    await world.skip(43_200_000);
+    await write(81, COUNT);
+    const { lists, caughtUp, shows } = await follow(world, await visit());
+    await caughtUp();
+    await world.skip(64_800_000);
+    await world.sleep(120_000);
+    await lists.loadEarlier(1_000);
+    await world.eventually(() => expect(lists.skipped.map(({ reason }) => reason)).toEqual(["gap"]));
+    await shows([...numbers(1, kind === "fast" ? KNOWN + 5 : KNOWN + 1), ...numbers(81, COUNT)]);
+  });
+
   test(`the latest messages of a ${kind} stream through "now" leave out the missed ones too`, async (world) => {
     const { visit } = await returning(world);
     const remuda = await visit();

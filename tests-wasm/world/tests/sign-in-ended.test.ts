@@ -22,6 +22,8 @@ for (const options of [{}, { token: "bob" }])
       const reasons = tabs.map(reasonsOf);
       const seen = [alice, ...tabs].map((remuda) => follow(remuda, "chat", { from: "start" }).texts);
       await put(alice, "before");
+      const generation = async () => (await team.admin.read()).stream.authorizationGeneration;
+      const before = await generation();
       team.decisions.bob = null;
       await world.sleep(CHECK_MS);
       expect(reasons.map((it) => it.has("signed-out"))).toEqual([true, true]);
@@ -36,7 +38,7 @@ for (const options of [{}, { token: "bob" }])
       await Promise.all(tickets.map(({ durable }) => durable));
       const all = ["before", "door code", "still here", "still here"];
       await world.eventually(() => expect(seen).toEqual([all, all, all]));
-      expect((await team.admin.read()).stream.authorizationGeneration, "no grant is revoked").toBe(0n);
+      expect(await generation(), "no grant is revoked").toBe(before);
     });
 
 test("a tab that takes over from a paused one stays paused", async (world) => {
