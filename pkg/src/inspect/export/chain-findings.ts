@@ -1,10 +1,14 @@
 /** The sentences of a report about its files: which are damaged, and where their chain breaks. */
 import type { ChainFile, ChainLink } from "./chain.js";
-import { damageSentence } from "./damage.js";
+import { damageSentence, unendedSentence } from "./damage.js";
+import type { ChainStart, Obstacle } from "./events.js";
 import { subject } from "./file-names.js";
 import type { Findings } from "./findings.js";
 import type { ExportComparison, ExportReport } from "./types.js";
-import { count, listed, present } from "./words.js";
+import { count, listed, present, time } from "./words.js";
+
+/** These follow from the problem of one file, which has its own sentence. */
+const FLAWS: Obstacle[] = ["damaged", "unended", "untrusted"];
 
 export type Confirmation = ExportComparison & { sinceMs: number; throughMs: number };
 
@@ -19,24 +23,27 @@ export function confirmation({ links, file }: Findings): Confirmation | undefine
 
 /** The damage of the audited export. A file of another signer is not damaged. */
 export function ownDamage({ fault, shortfalls }: Findings): string | null {
-  if (fault) return fault === "trust" ? null : fault;
+  if (fault && fault !== "trust") return fault;
   return shortfalls.includes("cut") ? "cut" : null;
 }
 
 interface Damaged {
   file: ChainFile;
   damage: string;
-  entries: number;
+  entries: number | undefined;
 }
 
 function damagedFiles(findings: Findings): Damaged[] {
-  const { links, file, entries } = findings;
+  const { links, file, entries, fault } = findings;
   const own = ownDamage(findings);
   const earlier = links.flatMap((it) =>
     it.damage ? { file: it.file, damage: it.damage, entries: it.file.catalog?.entries ?? 0 } : [],
   );
-  return own ? [...earlier, { file, damage: own, entries }] : earlier;
+  // The entries of another signer are not read.
+  return own ? [...earlier, { file, damage: own, entries: fault ? undefined : entries }] : earlier;
 }
+
+const unendedFiles = ({ links }: Findings): ChainFile[] => links.filter((it) => it.isUnended).map((it) => it.file);
 
 const breaks = ({ links }: Findings): ChainLink[] => links.filter(({ isBlamed }) => isBlamed);
 
@@ -45,6 +52,7 @@ export function blamedFiles(findings: Findings): string[] {
   const { links, file, ownResult } = findings;
   const blamed = new Set([
     ...damagedFiles(findings).map((it) => it.file),
+    ...unendedFiles(findings),
     ...breaks(findings).flatMap((it) => [it.file, it.later]),
     ...(ownResult === "violations" || ownResult === "incomplete" ? [file] : []),
   ]);
@@ -58,6 +66,8 @@ export function chainHeadline(findings: Findings): string | undefined {
   if (findings.fault === "trust") return undefined;
   const damaged = damagedFiles(findings).map(({ file }) => file.shown);
   if (damaged.length > 0) return `${listed(damaged, String)} ${damaged.length > 1 ? "are" : "is"} damaged`;
+  const unended = unendedFiles(findings).map(({ shown }) => shown);
+  if (unended.length > 0) return `the end of ${listed(unended, String)} is missing`;
   const [first] = breaks(findings);
   if (!first || findings.ownResult === "incomplete") return undefined;
   const isGap = first.outcome.result === "incomparable" && first.outcome.obstacle.endsWith("gap");
@@ -67,20 +77,38 @@ export function chainHeadline(findings: Findings): string | undefined {
 
 export function chainProblems(findings: Findings): string[] {
   const damage = damagedFiles(findings).map(({ file, damage, entries }) => damageSentence(file, damage, entries));
-  return [...damage, ...comparisonTexts(breaks(findings))];
+  return [...damage, ...unendedFiles(findings).map(unendedSentence), ...comparisonTexts(breaks(findings))];
 }
 
 /** An intact export keeps its own verdict beside the problems of other files. */
 export function chainNotices(findings: Findings): string[] {
-  const { links, file, result, ownResult, entries } = findings;
+  const { links, file, result, ownResult, entries, chainStart } = findings;
   const aside = links.filter(({ isBlamed, outcome }) => {
-    return !isBlamed && outcome.result === "incomparable" && outcome.obstacle !== "damaged";
+    return !isBlamed && outcome.result === "incomparable" && !FLAWS.includes(outcome.obstacle);
   });
   const isSound = ownResult === "verified" && result !== "verified" && !blamedFiles(findings).includes(file.name);
   return present(
     isSound && `${subject(file)} itself is verified, with ${count(entries)}.`,
     ...(confirmation(findings) ? comparisonTexts(aside) : []),
+    chainStart &&
+      !links.some(hasProblem) &&
+      `The chain lacks ${lackingStart(chainStart)}. To audit those entries, add the exports that have them.`,
   );
+}
+
+export const hasProblem = ({ isBlamed, damage, isUnended }: ChainLink): boolean =>
+  isBlamed || damage !== null || isUnended;
+
+function lackingStart({ atMs, isPartial }: ChainStart): string {
+  return `the start of ${isPartial ? "some lanes" : "the log"}${atMs > 0 ? ` before ${time(atMs)}` : ""}`;
+}
+
+/** The headline's words for a chain that is longer than one comparison, or that starts after the log does. */
+export function chainText(findings: Findings): string | undefined {
+  const length = chainLength(findings);
+  const chain = length > 1 ? `in a chain of ${length} exports` : "in a chain";
+  if (findings.chainStart) return `${chain} that lacks ${lackingStart(findings.chainStart)}`;
+  return length > 2 ? chain : undefined;
 }
 
 /** Recordings with the same obstacle share a sentence, because a folder can have hundreds. */
@@ -98,15 +126,16 @@ function comparisonTexts(links: ChainLink[]): string[] {
 }
 
 /** The number of exports that continue each other up to the audited one. */
-export function chainLength({ links, file }: Findings): number {
+function chainLength({ links, file }: Findings): number {
   const joined = new Set([file]);
   for (const link of [...links].reverse())
     if (link.file.isExport && link.outcome.result === "continues" && joined.has(link.later)) joined.add(link.file);
   return joined.size;
 }
 
-function stateOf({ damage, outcome, later }: ChainLink): string {
+function stateOf({ damage, isUnended, outcome, later }: ChainLink): string {
   if (damage) return "damaged";
+  if (isUnended) return "its end is missing";
   if (outcome.result === "incomparable") return "intact, but no later file is shown to continue it";
   return `intact, and ${later.shown} ${outcome.result === "continues" ? "continues" : "differs from"} it`;
 }

@@ -19,7 +19,7 @@ export interface ChainFile extends FileName {
 }
 
 /** An earlier file, and how it relates to the later ones. */
-export interface ChainLink extends Pick<Link, "damage" | "isBlamed" | "outcome"> {
+export interface ChainLink extends Pick<Link, "damage" | "isUnended" | "isBlamed" | "outcome"> {
   file: ChainFile;
   later: ChainFile;
   /** The place of the file among those that the caller gave. */

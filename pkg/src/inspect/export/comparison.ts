@@ -1,6 +1,6 @@
 /** Puts the outcome of a comparison into words. */
 import type { ChainFile } from "./chain.js";
-import { damageSentence } from "./damage.js";
+import { damageSentence, unendedSentence } from "./damage.js";
 import type { Difference, Link, Obstacle } from "./events.js";
 import { type FileName, subject } from "./file-names.js";
 import { copyOf } from "./format.js";
@@ -11,13 +11,17 @@ export function obstacleText(obstacle: Obstacle, earlier: FileName, later: FileN
   const [old, now] = [earlier.shown, later.shown];
   return {
     damaged: `${subject(earlier)} is damaged, or is no export or recording. Audit it alone to see why.`,
+    unended: `${subject(earlier)} is intact. Its comparison needs an export that lacks its end.`,
+    untrusted: `${subject(earlier)} was not compared, because ${now} does not match your keys.`,
     "other-stream": `${subject(earlier)} is of another stream, and ${now} does not name that stream as its original.`,
     "other-signer": `${subject(earlier)} has signatures that the provider key of ${now} did not make.`,
     "recorded-original": `The log was copied after ${old} was recorded. Only an export can be compared with a copy.`,
     "nothing-shared": `${subject(earlier)} and ${now} have no records of the same lanes. Ask for an export of those lanes.`,
+    quiet: `${subject(earlier)} has no record in the lanes that it shares with ${now}, so it confirms nothing. Add an older export of those lanes.`,
     "no-originals": `The log was copied since, and ${old} has no entry to find in the copy. Add an older export.`,
     gap: `There is a gap between ${old} and ${now}. Add the missing exports, or ask for one that is made with --after ${old}.`,
     "expired-gap": `There is a gap between ${old} and ${now}. Those records have expired, or were left out.`,
+    unjoined: `${subject(later)} lacks the last record of a lane of ${old}, so no signature joins them. Ask for an export of the same lanes that is made with --after ${old}.`,
     "ends-earlier": `${subject(later)} ends before ${old} does. Either the files are in the wrong order, or the log has lost its end.`,
     "partial-copy": `The log was copied after ${old}, and ${now} lacks a part of the copy. Add the first export of the copy, or ask for one that is made with --after ${old}.`,
     "expired-original": `Entries of ${old} had expired before the log was copied for ${now}.`,
@@ -55,8 +59,9 @@ export function comparisonOf(link: Link, earlier: ChainFile, later: ChainFile, e
   };
 }
 
-function obstructionOf(obstacle: Obstacle, { damage }: Link, earlier: ChainFile, later: ChainFile): string {
+function obstructionOf(obstacle: Obstacle, { damage, isUnended }: Link, earlier: ChainFile, later: ChainFile): string {
   if (damage) return damageSentence(earlier, damage, earlier.catalog?.entries ?? 0);
+  if (isUnended) return unendedSentence(earlier);
   if (obstacle === "damaged") return `${subject(earlier)} is intact. Its comparison needs a file that is damaged.`;
   return obstacleText(obstacle, earlier, later);
 }
@@ -86,6 +91,7 @@ function differenceOf(
     !old && !now && found.atMs !== null && `They differ by ${time(found.atMs)}.`,
     !old &&
       !now &&
+      !found.hasDamage &&
       "No entry that both files show differs. An export of more lanes or of the whole period may name one.",
     isCopy(earlier, later) && isRestored !== false && "It may have been lost in a restore.",
   );

@@ -106,6 +106,15 @@ export interface Verdict {
   hasCopies: boolean;
   seal: { user: string | null } | null;
   coverage: Coverage | null;
+  /** Null unless a chain of exports lacks the first records of a lane. */
+  chainStart: ChainStart | null;
+}
+
+export interface ChainStart {
+  /** The chain has every lane from this date on. It is zero if no file has that date. */
+  atMs: number;
+  /** The chain has another lane from its start. */
+  isPartial: boolean;
 }
 
 export interface Coverage extends Origin {
@@ -126,13 +135,17 @@ export interface Coverage extends Origin {
 
 export type Obstacle =
   | "damaged"
+  | "unended"
+  | "untrusted"
   | "other-stream"
   | "other-signer"
   | "recorded-original"
   | "nothing-shared"
+  | "quiet"
   | "no-originals"
   | "gap"
   | "expired-gap"
+  | "unjoined"
   | "ends-earlier"
   | "partial-copy"
   | "expired-original"
@@ -146,6 +159,8 @@ export interface Difference {
   later: number | null;
   atMs: number | null;
   fork: string | null;
+  /** A file is damaged, so the entries were not compared. */
+  hasDamage: boolean;
 }
 
 /** Files are numbered from the audited export, which is zero. */
@@ -161,6 +176,8 @@ export interface Link {
   outcome: Outcome;
   /** Of the earlier file: `cut`, `unreadable`, or the code of a failed check. */
   damage: string | null;
+  /** The earlier file is intact, but has no signed end. */
+  isUnended: boolean;
   /** The outcome is a problem of these two files. It does not follow from the problem of another. */
   isBlamed: boolean;
   /** The records of the earlier file that were erased since. */

@@ -5,10 +5,11 @@ import type { ChainFile, ChainLink } from "./chain.js";
 import {
   type Confirmation,
   chainHeadline,
-  chainLength,
   chainNotices,
   chainProblems,
+  chainText,
   confirmation,
+  hasProblem,
   ownDamage,
 } from "./chain-findings.js";
 import { erasedSinceSentence, erasureCounts, erasureSentence } from "./erasures.js";
@@ -60,23 +61,41 @@ function countPartial({ header, coverage, documents, names }: Findings): number 
   return documents.filter(({ lane, isWhole }) => !isWhole && !uncut.has(lane)).length;
 }
 
+/** The headline's words for the audited export's first shortfall. */
+function shortfallHeadline({ file: { shown }, shortfalls: [first = "cut"] }: Findings): string {
+  const missing = `a part of ${shown} is missing`;
+  return {
+    cut: missing,
+    start: missing,
+    end: missing,
+    "future-end": `${shown} ends at a false date`,
+    "before-copy": `the period of ${shown} starts before the log was copied`,
+    "expired-before-copy": "entries had expired before the log was copied",
+    lost: "entries were lost before the log was recovered",
+    "before-stream": `${shown} does not show that the stream existed in its period`,
+    sealed: `${shown} lacks the key of an entry`,
+    uncertified: `${shown} lacks an author's certificate`,
+    "unsigned-terms": `the owner has not signed the rights in ${shown}`,
+    files: `${shown} lacks an attached file`,
+  }[first];
+}
+
 export function headline(findings: Findings): string {
   const { result, file, entries, header, coverage } = findings;
   if (result === "violations") return `Failed: ${chainHeadline(findings) ?? `${file.shown} does not match your keys`}`;
-  if (result === "incomplete") return `Incomplete: ${chainHeadline(findings) ?? `a part of ${file.shown} is missing`}`;
+  if (result === "incomplete") return `Incomplete: ${chainHeadline(findings) ?? shortfallHeadline(findings)}`;
   if (result === "unconfirmed") return "Consistent, but the keys are not confirmed";
   const confirmed = confirmation(findings);
   const copy = header && copyOf(header)?.isRestored ? " in a restored copy" : " in a copy";
   const unused = coverage?.unusedLanes.length ?? 0;
   const partial = countPartial(findings);
-  const chained = chainLength(findings);
   const parts = present(
     (entries > 0 ? count(entries) : "no entries") + (isCopy(findings) ? copy : ""),
     ...erasureCounts(findings),
     partial > 0 && `${count(partial, "document", "documents")} only in part`,
     unused > 0 && `${count(unused, "lane", "lanes")} never used${isCopy(findings) ? " in that copy" : ""}`,
     confirmed ? unchangedText(confirmed) : "not compared with an earlier file",
-    chained > 2 && `in a chain of ${chained} exports`,
+    chainText(findings),
   );
   return `Verified: ${parts.join(", ")}`;
 }
@@ -93,8 +112,8 @@ export function erasures(findings: Findings): string[] {
 
 export function problems(findings: Findings): string[] {
   const { fault, shortfalls, unconfirmed } = findings;
+  if (fault === "trust") return [...mismatches(findings), ...chainProblems(findings)];
   if (ownDamage(findings)) return chainProblems(findings);
-  if (fault) return [...mismatches(findings), ...chainProblems(findings)];
   const keys = unconfirmed.map((name) => `the ${PIN_NAMES[name]}`).join(" and ");
   return present(
     ...chainProblems(findings),
@@ -108,7 +127,7 @@ export function notices(findings: Findings): string[] {
   if (fault || ownDamage(findings) || !header || !coverage) return [];
   const confirmed = confirmation(findings);
   const isNoNewer = confirmed && coverage.isEndClaimed && (coverage.toMs ?? Infinity) <= confirmed.throughMs;
-  const hasBreak = links.some(({ isBlamed, damage }) => isBlamed || damage);
+  const hasBreak = links.some(hasProblem);
   return present(
     ...chainNotices(findings),
     !confirmed &&
@@ -158,8 +177,12 @@ function copyNotices(header: Header, findings: Findings): Sentence[] {
 
 function mismatches({ header, pins, mismatches: names }: Findings): string[] {
   const isSuccessor = header && copyOf(header)?.predecessors.some(({ streamId }) => streamId === pins.streamId);
+  const mismatch = (name: keyof typeof PIN_NAMES): string =>
+    name === "authority" && !header?.authority
+      ? `The file has no authority key, but you gave ${pins.authority}. Ask the owner whether the stream has authors.`
+      : `The file's ${PIN_NAMES[name]} is not the one that you gave, ${pins[name]}.`;
   return present(
-    ...names.map((name) => `The file's ${PIN_NAMES[name]} is not the one that you gave, ${pins[name]}.`),
+    ...names.map(mismatch),
     isSuccessor &&
       "The file says that it is a copy of your stream. Get the copy's keys from the owner, and audit it with your earlier export.",
   );
@@ -174,10 +197,10 @@ function shortfall(
   const absent = files.filter(isAbsent).map((file) => file.name);
   return {
     start: `${early} are not covered. They have expired, or were left out.`,
-    end: "The entries do not reach an end that the provider has signed.",
+    end: "The entries do not reach an end that the provider has signed. Use another copy of the file.",
     "future-end":
       "The file ends at a false date of the provider's clock, so it may lack entries. Ask for a new export.",
-    "before-copy": `The period is before the copy of ${copied}, which gave its entries new dates. Ask for an export without --from and --to.`,
+    "before-copy": `The period starts before the copy of ${copied}, which gave its entries new dates. Ask for an export without --from and --to.`,
     "expired-before-copy": "Some entries had expired before the log was copied.",
     lost: "The provider's data was lost without a backup. The entries from before that recovery are missing.",
     "before-stream":

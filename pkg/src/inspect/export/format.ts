@@ -39,8 +39,13 @@ export interface Header {
   hasFiles: boolean;
 }
 
-export const areLabels = (value: unknown = {}): boolean =>
-  typeof value === "object" && value !== null && Object.values(value).every((label) => typeof label === "string");
+/** An empty list counts as an empty object, because some languages encode both alike. */
+export function areLabels(value: unknown = {}): boolean {
+  if (Array.isArray(value)) return value.length === 0;
+  return (
+    typeof value === "object" && value !== null && Object.values(value).every((label) => typeof label === "string")
+  );
+}
 
 /** A user's id can be the name of an inherited property, such as "constructor". */
 export const labelOf = ({ labels = {} }: Header, id: string): string | undefined =>

@@ -40,9 +40,9 @@ export function reportOf(findings: Findings): ExportReport {
 }
 
 function checked(header: Header, { from, to }: ExportReport["period"], findings: Findings): ExportReport["checked"] {
-  const { pins, entries, authors, seal, fault, sha256 } = findings;
+  const { pins, entries, authors, seal, fault, sha256, mismatches } = findings;
   const pinned = (name: "providerKey" | "authority" | "erasureKey" | "streamId"): Sentence => {
-    const state = pins[name] === header[name] ? "matches the trust root" : "differs from the trust root";
+    const state = mismatches.includes(name) ? "differs from the trust root" : "matches the trust root";
     return header[name] && `${header[name]} (${pins[name] ? state : "named only by the file"})`;
   };
   const user = (id: string): string => {

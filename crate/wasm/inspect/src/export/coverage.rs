@@ -49,6 +49,15 @@ impl Span {
     pub fn last(&self) -> StreamPoint {
         self.claimed_end().map_or(self.reached, |head| head.of_stream)
     }
+
+    /// Whether the chain can have a record before this point that lies after the file's stretch.
+    pub fn ends_before(&self, point: StreamPoint) -> bool {
+        // The end of a lane's chain is that lane's next record.
+        match self.end.filter(|end| end.chain.is_some()) {
+            Some(end) => end.after <= point,
+            None => self.last() < point,
+        }
+    }
 }
 
 #[derive(Debug)]

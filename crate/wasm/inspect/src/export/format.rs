@@ -108,6 +108,8 @@ impl Fault {
     pub const MALFORMED: Self = Self("malformed");
     pub const SEAL: Self = Self("seal");
     pub const TERMS: Self = Self("terms");
+    /// The header differs from the trust root.
+    pub const TRUST: Self = Self("trust");
 
     pub const fn unless(self, holds: bool) -> Result<(), Self> {
         if holds {

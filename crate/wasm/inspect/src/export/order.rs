@@ -13,10 +13,12 @@ const PIECE_BYTES: usize = 1 << 10;
 /// A copy follows its originals. Exports of one stream follow the ends of their periods.
 type Position = (usize, (u64, StreamPoint));
 
-/// `None` if the file is damaged before its first claim has ended.
+/// `None` if the file is damaged before its first claim has ended, or has neither a claim nor a `toMs`.
 pub fn position(reader: &Reader) -> Option<Position> {
     let history = reader.history.as_ref()?;
-    Some((history.header.terms.predecessors().len(), history.coverage.position()?))
+    let to_ms = history.header.to_ms;
+    let unclaimed = (reader.is_past_claims() && to_ms < u64::MAX).then_some((to_ms, StreamPoint::START));
+    Some((history.header.terms.predecessors().len(), history.coverage.position().or(unclaimed)?))
 }
 
 /// Takes the start of one export after another.
@@ -39,7 +41,7 @@ impl ExportOrder {
     pub fn push(&mut self, chunk: &[u8]) -> bool {
         chunk.chunks(PIECE_BYTES).all(|piece| {
             self.reader.push(piece);
-            !self.reader.is_past_claims()
+            self.reader.fault.is_none() && !self.reader.is_past_claims()
         })
     }
 

@@ -116,9 +116,9 @@ impl Reader {
         self.signers.as_ref().is_some_and(|it| it.challenge.is_some() || self.seal == Some(None))
     }
 
-    /// Whether the header and the claims have been read, or never will be.
+    /// Whether the header and the claims have been read.
     pub fn is_past_claims(&self) -> bool {
-        self.fault.is_some() || self.section > Tag::Claim.section()
+        self.section > Tag::Claim.section()
     }
 
     /// Call it after the last byte. A failed check names its own cause only if the file is as it was sealed.
@@ -130,10 +130,19 @@ impl Reader {
         };
         match self.fault {
             Some(fault) if is_as_sealed => Some(Damage::Failed(fault)),
-            None if is_as_sealed => None,
-            None if last_frame.is_none() => Some(Damage::Cut),
+            // Cutting a file does not change its header.
+            Some(Fault::TRUST) if self.is_cut() => Some(Damage::Failed(Fault::TRUST)),
+            None if self.is_cut() => Some(Damage::Cut),
+            None if is_as_sealed && last_frame.is_none() => None,
+            // The length of a frame hides the seal.
+            None if is_as_sealed => Some(Damage::Failed(Fault::MALFORMED)),
             _ => Some(Damage::Failed(Fault::SEAL)),
         }
+    }
+
+    /// Whether the reader has not reached a seal, and the last bytes are none either.
+    pub fn is_cut(&self) -> bool {
+        self.seal.is_none() && final_seal(&self.buffer).is_none()
     }
 
     /// Reads the whole frames, and advances `bytes` past each good one.
@@ -223,7 +232,7 @@ impl Reader {
         let is_trusted = mismatches(&header, &self.pins).is_empty();
         self.emit(json!({ "type": "header", "header": json, "isStrict": header.terms.is_strict }), &[]);
         self.history = Some(History::new(header));
-        Fault("trust").unless(is_trusted)
+        Fault::TRUST.unless(is_trusted)
     }
 
     fn end(&mut self, Seal { digest, exporter }: &Seal) -> Result<(), Fault> {

@@ -3,7 +3,7 @@
 use remuda_wire::{Bytes32, Canonical};
 use serde_json::{json, Value};
 
-use super::comparison::Links;
+use super::comparison::{LateStart, Links};
 use super::damage::Damage;
 use super::format::{place, Header};
 use super::history::History;
@@ -30,7 +30,7 @@ pub fn verdict(reader: &Reader, links: &Links, lacks_files: bool) -> Value {
     let fault = damage.and_then(Damage::fault);
     let shortfalls = match history.as_ref().filter(|_| reader.seal.is_some()) {
         Some(history) => shortfalls(reader, history, lacks_files),
-        None => vec!["cut"],
+        None => applying([("cut", reader.is_cut())]),
     };
     let has_orders = tally.has_order_record || !reader.erasures.is_empty();
     let unconfirmed = applying([
@@ -56,6 +56,7 @@ pub fn verdict(reader: &Reader, links: &Links, lacks_files: bool) -> Value {
         "sealed": tally.sealed, "uncertified": tally.uncertified, "erasures": reader.erasures.to_json(),
         "hasSignedTerms": reader.has_signed_terms(), "hasCopies": reader.signers.as_ref().is_some_and(Signers::has_copies),
         "seal": reader.seal.as_ref().map(|user| json!({ "user": user })),
+        "chainStart": links.late_start.map(LateStart::to_json),
         "coverage": history.as_ref().map(|history| coverage(reader, history)),
     })
 }

@@ -36,10 +36,12 @@ pub(super) fn compare(
     erasures: &Erasures,
     erased: &mut ErasedSince,
 ) -> Outcome {
-    if !later.history.has_all_copies() || later.history.end_ms().is_none() {
+    if !later.history.has_all_copies() {
         return Outcome::Incomparable(Obstacle::PartialCopy);
     }
-    let Some(since_ms) = earlier.history.end_ms() else { return Outcome::Incomparable(Obstacle::Damaged) };
+    let Some((since_ms, _)) = earlier.history.end_ms().zip(later.history.end_ms()) else {
+        return Outcome::Incomparable(Obstacle::Unended);
+    };
     if earlier.ledger.entries.is_empty() {
         return Outcome::Incomparable(Obstacle::NoOriginals);
     }

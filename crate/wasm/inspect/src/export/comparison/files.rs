@@ -38,6 +38,20 @@ impl<'a> File<'a> {
         Some(Export { history: self.reader?.history.as_ref()?, ledger: self.ledger })
     }
 
+    /// Whether this is an intact export whose records do not reach a signed end. Anyone can shorten and reseal a file.
+    pub fn is_unended(self) -> bool {
+        self.damage.is_none() && self.export().is_some_and(|it| it.history.end_ms().is_none())
+    }
+
+    /// Why this file may fail to continue another, whatever the log is.
+    pub fn flaw(self) -> Option<Obstacle> {
+        match self.damage {
+            Some(Damage::Failed(Fault::TRUST)) => Some(Obstacle::Untrusted),
+            Some(_) => Some(Obstacle::Damaged),
+            None => self.is_unended().then_some(Obstacle::Unended),
+        }
+    }
+
     /// Whether this is an export of a copy of the other export's stream.
     pub fn is_copy_of(self, other: Self) -> bool {
         self.export().zip(other.export()).is_some_and(|(own, other)| own.history.header.succeeds(&other.history.header))
@@ -104,7 +118,7 @@ impl Files {
         let are_intact = earlier.damage.is_none() && later.damage.is_none();
         // A fork needs only two signatures, so a damaged file and a pair of recordings can show one too.
         let unreadable = |obstacle| match fork {
-            Some(_) => Outcome::Differs(Difference { fork, ..Difference::default() }),
+            Some(_) => Outcome::Differs(Difference { fork, has_damage: !are_intact, ..Difference::default() }),
             None => Outcome::Incomparable(obstacle),
         };
         let Some((new, reader)) = later.export().zip(later.reader).filter(|_| are_intact) else {

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use serde_json::{json, Value};
 
 use super::files::{File, Files};
+use super::start::LateStart;
 use super::stream::has_gap;
 use super::{ErasedSince, Obstacle, Outcome};
 use crate::export::damage::Damage;
@@ -19,14 +20,19 @@ struct Link {
     outcome: Outcome,
     /// The damage of the earlier file.
     damage: Option<Damage>,
+    /// The earlier file is intact, but has no signed end.
+    is_unended: bool,
     /// The outcome is a problem of these two files. It does not follow from the problem of another.
     is_blamed: bool,
     erased: ErasedSince,
 }
 
-/// One link for each earlier file, in the order of their numbers.
 #[derive(Debug, Default)]
-pub struct Links(Vec<Link>);
+pub struct Links {
+    /// One for each earlier file, in the order of their numbers.
+    links: Vec<Link>,
+    pub late_start: Option<LateStart>,
+}
 
 impl Links {
     pub fn of(files: &Files, audited: &Reader) -> Self {
@@ -34,12 +40,13 @@ impl Links {
         let mut links: Vec<_> = all.iter().skip(1).map(|file| link(files, &all, *file)).collect();
         let confirms = |link: &Link| link.later == 0 && matches!(link.outcome, Outcome::Continues { .. });
         let decides = |link: &Link| confirms(link) || matches!(link.outcome, Outcome::Differs(_));
-        let lacks_reason = !links.iter().any(decides) && all.iter().all(|file| file.damage.is_none());
+        let lacks_reason = !links.iter().any(decides) && all.iter().all(|file| file.flaw().is_none());
         // An export of the whole history shows every difference that an older file could show.
         let mut innermost = None;
         for (link, file) in links.iter_mut().zip(&all[1..]) {
             link.is_blamed = match link.outcome {
-                Outcome::Continues { .. } | Outcome::Incomparable(Obstacle::Damaged) => false,
+                Outcome::Continues { .. }
+                | Outcome::Incomparable(Obstacle::Damaged | Obstacle::Unended | Obstacle::Untrusted) => false,
                 Outcome::Differs(_) if file.reader.is_none() || all[link.later].is_copy_of(*file) => true,
                 Outcome::Differs(_) => {
                     let is_explained = innermost >= Some(link.later);
@@ -49,36 +56,37 @@ impl Links {
                 }
                 // A recording may be older than every export, and an export may be of other lanes.
                 Outcome::Incomparable(obstacle) => {
-                    let is_aside = matches!(obstacle, Obstacle::NothingShared | Obstacle::NoOriginals);
+                    let is_aside =
+                        matches!(obstacle, Obstacle::NothingShared | Obstacle::Quiet | Obstacle::NoOriginals);
                     lacks_reason || (file.reader.is_some() && !is_aside)
                 }
             };
         }
-        Self(links)
+        let continued =
+            links.iter().zip(&all[1..]).filter(|(link, _)| matches!(link.outcome, Outcome::Continues { .. }));
+        let continued: Vec<_> = continued.filter_map(|(_, file)| file.export()).collect();
+        let late_start = all[0].export().and_then(|audited| LateStart::of(audited, &continued));
+        Self { links, late_start }
     }
 
     pub fn has_violation(&self) -> bool {
         let has_fault = |link: &Link| link.damage.and_then(Damage::fault).is_some();
-        self.0.iter().any(|link| has_fault(link) || matches!(link.outcome, Outcome::Differs(_)))
+        self.links.iter().any(|link| has_fault(link) || matches!(link.outcome, Outcome::Differs(_)))
     }
 
     pub fn is_broken(&self) -> bool {
-        self.0.iter().any(|link| link.is_blamed || !is_sound(link))
+        self.links.iter().any(|link| link.is_blamed || link.damage.is_some() || link.is_unended)
     }
 
     pub fn to_json(&self) -> Value {
         let of_link = |link: &Link| {
             json!({
                 "later": link.later, "outcome": link.outcome.to_json(), "damage": link.damage.map(Damage::name),
-                "isBlamed": link.is_blamed, "erased": link.erased,
+                "isUnended": link.is_unended, "isBlamed": link.is_blamed, "erased": link.erased,
             })
         };
-        self.0.iter().map(of_link).collect()
+        self.links.iter().map(of_link).collect()
     }
-}
-
-const fn is_sound(link: &Link) -> bool {
-    link.damage.is_none() && !matches!(link.outcome, Outcome::Incomparable(Obstacle::Damaged))
 }
 
 /// Compares a file with every later one, because the next may have other lanes, and only a copy shows a changed copy.
@@ -87,13 +95,19 @@ fn link(files: &Files, all: &[File<'_>], file: File<'_>) -> Link {
     let mut erased: ErasedSince = covered.filter(|_| file.damage.is_none()).collect();
     let compared = all[..file.number].iter().rev().map(|later| (*later, files.compare(file, *later, &mut erased)));
     let mut outcomes: Vec<_> = compared.collect();
-    let continues = |(_, outcome): &(File<'_>, Outcome)| matches!(outcome, Outcome::Continues { .. });
-    let successors: Vec<_> = outcomes.iter().filter(|it| continues(it)).map(|(later, _)| *later).collect();
+    let follows = |(_, outcome): &(File<'_>, Outcome)| {
+        matches!(outcome, Outcome::Continues { .. } | Outcome::Incomparable(Obstacle::Quiet))
+    };
+    let successors: Vec<_> = outcomes.iter().filter(|it| follows(it)).map(|(later, _)| *later).collect();
     if lacks_lane(file, &successors, all[0]) {
-        outcomes.retain(|it| !continues(it));
+        outcomes.retain(|it| !follows(it));
     }
     let best = outcomes.into_iter().min_by_key(|(later, outcome)| rank(file, *later, *outcome));
+    let is_unended = file.is_unended();
     let (later, outcome) = match best {
+        Some((later, Outcome::Incomparable(_))) if is_unended => {
+            (later.number, Outcome::Incomparable(Obstacle::Unended))
+        }
         Some((later, Outcome::Incomparable(obstacle))) if file.damage.is_none() => {
             obstructed(all, file, later.number, obstacle)
         }
@@ -102,7 +116,7 @@ fn link(files: &Files, all: &[File<'_>], file: File<'_>) -> Link {
     };
     // The first order counts for an entry that several files show as erased.
     let erased = erased.into_iter().rev().collect::<BTreeMap<_, _>>().into_iter().collect();
-    Link { later, outcome, damage: file.damage, is_blamed: false, erased }
+    Link { later, outcome, damage: file.damage, is_unended, is_blamed: false, erased }
 }
 
 /// Whether an export and the audited one have a lane that none of its successors has. That lane has a gap.
@@ -130,25 +144,26 @@ fn rank(file: File<'_>, later: File<'_>, outcome: Outcome) -> u8 {
         // A nearer file may continue only lanes that the audited one lacks.
         Outcome::Continues { .. } if later.number == 0 => 3,
         Outcome::Continues { .. } => 4,
-        Outcome::Incomparable(_) if later.reader.is_none() => 8,
-        Outcome::Incomparable(Obstacle::Damaged) => 7,
-        Outcome::Incomparable(Obstacle::OtherStream | Obstacle::NothingShared) => 6,
-        Outcome::Incomparable(_) => 5,
+        Outcome::Incomparable(_) if later.reader.is_none() => 9,
+        Outcome::Incomparable(Obstacle::Damaged) => 8,
+        Outcome::Incomparable(Obstacle::OtherStream | Obstacle::NothingShared) => 7,
+        Outcome::Incomparable(Obstacle::Quiet) => 5,
+        Outcome::Incomparable(_) => 6,
     }
 }
 
-/// The link of an intact file that no later one continues. A damaged file may be the one that would.
+/// The link of an intact file that no later one continues. A flawed file may be the one that would.
 fn obstructed(all: &[File<'_>], file: File<'_>, later: usize, obstacle: Obstacle) -> (usize, Outcome) {
-    let is_unplaced = |other: &File<'_>| other.damage.is_some() && other.reader.and_then(position).is_none();
-    let has_unplaced = all.iter().skip(1).any(is_unplaced);
-    if has_unplaced && matches!(obstacle, Obstacle::Gap | Obstacle::ExpiredGap) {
-        return (later, Outcome::Incomparable(Obstacle::Damaged));
+    let mut unplaced = all.iter().skip(1).filter(|other| other.reader.and_then(position).is_none());
+    let unplaced_flaw = unplaced.find_map(|other| other.flaw());
+    if let Some(flaw) = unplaced_flaw.filter(|_| matches!(obstacle, Obstacle::Gap | Obstacle::ExpiredGap)) {
+        return (later, Outcome::Incomparable(flaw));
     }
     let mut between = all[later..file.number].iter().rev().filter(|other| other.reader.is_some());
-    let Some(damaged) = between.find(|other| other.damage.is_some()) else {
+    let Some((damaged, flaw)) = between.find_map(|other| other.damage.and(Some(other).zip(other.flaw()))) else {
         return (later, Outcome::Incomparable(obstacle));
     };
     let starts_later = file.export().zip(damaged.export()).is_some_and(|(old, new)| has_gap(old, new));
-    let is_certain = starts_later && !has_unplaced;
-    (damaged.number, Outcome::Incomparable(if is_certain { Obstacle::Gap } else { Obstacle::Damaged }))
+    let is_certain = starts_later && unplaced_flaw.is_none();
+    (damaged.number, Outcome::Incomparable(if is_certain { Obstacle::Gap } else { flaw }))
 }

@@ -4,6 +4,7 @@ mod copy;
 mod files;
 mod forks;
 mod links;
+mod start;
 mod stream;
 
 use remuda_wire::verdict::Contradiction;
@@ -11,6 +12,7 @@ use serde_json::{json, Value};
 
 pub use self::files::Files;
 pub use self::links::Links;
+pub use self::start::LateStart;
 use super::history::History;
 use super::ledger::Ledger;
 
@@ -19,16 +21,24 @@ use super::ledger::Ledger;
 pub enum Obstacle {
     /// One of the files is damaged, or one that lies between them.
     Damaged,
+    /// One of the files is an intact export without a signed end, or one that may lie between them is.
+    Unended,
+    /// The audited export differs from the trust root, so its records were not read.
+    Untrusted,
     OtherStream,
     OtherSigner,
     /// A recording has no keys, so its records cannot be compared with their copies.
     RecordedOriginal,
     NothingShared,
+    /// The exports share lanes and leave no gap, but the earlier one has a start and no receipt there.
+    Quiet,
     /// The earlier export has no entry to find in a copy.
     NoOriginals,
     Gap,
     /// The records between the files are no longer there to export.
     ExpiredGap,
+    /// No record is missing between the files, but the later one lacks the earlier one's last receipt.
+    Unjoined,
     EndsEarlier,
     /// The export does not have all copies.
     PartialCopy,
@@ -42,13 +52,17 @@ impl Obstacle {
     pub const fn name(self) -> &'static str {
         match self {
             Self::Damaged => "damaged",
+            Self::Unended => "unended",
+            Self::Untrusted => "untrusted",
             Self::OtherStream => "other-stream",
             Self::OtherSigner => "other-signer",
             Self::RecordedOriginal => "recorded-original",
             Self::NothingShared => "nothing-shared",
+            Self::Quiet => "quiet",
             Self::NoOriginals => "no-originals",
             Self::Gap => "gap",
             Self::ExpiredGap => "expired-gap",
+            Self::Unjoined => "unjoined",
             Self::EndsEarlier => "ends-earlier",
             Self::PartialCopy => "partial-copy",
             Self::Expired => "expired-original",
@@ -66,6 +80,8 @@ pub struct Difference {
     /// The date of the first receipt that the other file rules out.
     at_ms: Option<u64>,
     fork: Option<Contradiction>,
+    /// A file is damaged, so the entries were not compared.
+    has_damage: bool,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -89,8 +105,9 @@ impl Outcome {
             Self::Continues { since_ms, made_ms, is_partial, late } => json!({
                 "result": "continues", "sinceMs": since_ms, "madeMs": made_ms, "isPartial": is_partial, "late": late,
             }),
-            Self::Differs(Difference { earlier, later, at_ms, fork }) => json!({
+            Self::Differs(Difference { earlier, later, at_ms, fork, has_damage }) => json!({
                 "result": "differs", "earlier": earlier, "later": later, "atMs": at_ms, "fork": fork.map(|it| it.code()),
+                "hasDamage": has_damage,
             }),
             Self::Incomparable(obstacle) => json!({ "result": "incomparable", "obstacle": obstacle.name() }),
         }

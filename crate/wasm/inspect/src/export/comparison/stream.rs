@@ -34,7 +34,8 @@ pub(super) fn compare_recording(recording: &Ledger, later: Export<'_>, fork: Opt
     let fork = fork.or(denies(later, recording).then_some(Contradiction::FalseClaim));
     if fork.is_some() || conflict.is_some() {
         let entry = conflict.and_then(|it| later.ledger.entries.iter().position(|entry| entry.after > it.before));
-        return Outcome::Differs(Difference { earlier: None, later: entry, at_ms: conflict.map(|it| it.at_ms), fork });
+        let at_ms = conflict.map(|it| it.at_ms);
+        return Outcome::Differs(Difference { later: entry, at_ms, fork, ..Difference::default() });
     }
     let History { header, coverage, .. } = later.history;
     let shared = recording.receipts.iter().filter(|(digest, _)| later.ledger.receipts.contains_key(digest));
@@ -45,7 +46,7 @@ pub(super) fn compare_recording(recording: &Ledger, later: Export<'_>, fork: Opt
         return Outcome::Incomparable(if recording.receipts.values().any(is_before) {
             gap_before(later.history)
         } else if recording.receipts.values().any(is_after) {
-            Obstacle::EndsEarlier
+            early_end(later.history)
         } else {
             Obstacle::NothingShared
         });
@@ -80,28 +81,48 @@ fn join(earlier: Export<'_>, later: Export<'_>) -> Result<Outcome, Obstacle> {
     let last = last_of_chains(earlier.ledger.receipts.iter().filter(|(_, it)| is_in_reach(it)), has_lane_chains);
     let chains: BTreeSet<_> = old.coverage.spans.keys().chain(new.coverage.spans.keys()).collect();
     let mut joined = 0;
+    let mut is_unjoined = false;
+    let mut has_quiet_lane = false;
     for &chain in &chains {
         let Some((old_span, new_span)) = old.span_of(*chain).zip(new.span_of(*chain)) else { continue };
         match last.get(chain) {
             Some((digest, _)) if later.ledger.receipts.contains_key(digest) => {}
-            Some((_, receipt)) if receipt.after > new_span.first() => return Err(Obstacle::EndsEarlier),
-            None if new_span.last() < old_span.first() => return Err(Obstacle::EndsEarlier),
+            Some((_, receipt)) if receipt.after > new_span.first() => return Err(early_end(new)),
+            None if new_span.last() < old_span.first() => return Err(early_end(new)),
+            _ if old_span.ends_before(new_span.first()) => return Err(gap_before(new)),
+            Some(_) if !new.coverage.has_start() => return Err(Obstacle::ExpiredGap),
+            // A gap in another chain is the better cause.
+            Some(_) => is_unjoined = true,
             // The earlier file says nothing about this lane's records before its own start.
-            None if old_span.first() > StreamPoint::START => continue,
-            None if new_span.first() <= old_span.last() => {}
-            _ => return Err(gap_before(new)),
+            None if old_span.first() > StreamPoint::START => {
+                has_quiet_lane = true;
+                continue;
+            }
+            None => {}
         }
         joined += 1;
     }
+    if is_unjoined {
+        return Err(Obstacle::Unjoined);
+    }
     if joined == 0 {
-        return Err(Obstacle::NothingShared);
+        return Err(if has_quiet_lane { Obstacle::Quiet } else { Obstacle::NothingShared });
     }
     Ok(Outcome::Continues {
-        since_ms: old.end_ms().ok_or(Obstacle::Damaged)?,
+        since_ms: old.end_ms().ok_or(Obstacle::Unended)?,
         made_ms: earlier.made_after_period_ms(),
         is_partial: joined < chains.len(),
         late: 0,
     })
+}
+
+/// Only a signed end shows that the log or the period ends there.
+fn early_end(later: &History) -> Obstacle {
+    if later.end_ms().is_some() {
+        Obstacle::EndsEarlier
+    } else {
+        Obstacle::Unended
+    }
 }
 
 fn gap_before(later: &History) -> Obstacle {
