@@ -32,6 +32,7 @@ export async function signOut(
   profile: Profile = globalThis,
 ): Promise<void> {
   const asked = newRequest(name, database);
+  const unnamed = startsOf(asked).filter((start) => !start.isIdentified);
   // Nothing is awaited before a certain request is stored.
   const request = isCertain(asked) ? asked : await resolveDoubts(asked, call, profile);
   if (!request) return;
@@ -42,6 +43,9 @@ export async function signOut(
   const { rows, failures } = await settle(profile);
   const failed = rows.find(({ ending }) => ending?.database === database);
   if (failed) throw failures.get(failed.key);
+  // The endpoint has named the user after the request was made, so the request has not ended that session.
+  if (unnamed.some(({ user }) => user !== undefined && user !== request.page?.[1]))
+    return signOut(name, database, call, profile);
   await forgetUser(request, profile);
   const records = new Records(database, profile);
   const known = [...new Set(names)].filter((it) => typeof it === "string");

@@ -26,6 +26,8 @@ export class StartGuard {
   readonly keyName: string;
   /** This page has called `signOut` during the start. */
   isLeaving = false;
+  /** The user whose session the start has joined. */
+  user: string | undefined;
   readonly #end = new AbortController();
   readonly #done = new AbortController();
   readonly #asked = new AbortController();
@@ -90,6 +92,7 @@ export class StartGuard {
     this.#endIfSignedOut();
     this.#end.signal.throwIfAborted();
     session.requireOpen();
+    this.user = user;
     setPageUser(this.database, [this.keyName, user], storeOf(this.options, user), session);
     this.#asked.abort();
     this.#answered.abort();

@@ -107,7 +107,7 @@ test("a removed member's sign-out deletes their own work", async (world) => {
 for (const name of [undefined, "alice"])
   test(`signOut(${name ?? ""}) leaves nothing of the user, at any moment of a first start`, async (world) => {
     const team = await startTeam(world);
-    for (const delayMs of [0, 2, 5, 10, 20, 30, 45, 60, 80, 110, 150, 250]) {
+    for (const delayMs of [0, 2, 5, 10, 20, 30, 40, 45, 50, 55, 58, 61, 63, 66, 70, 75, 80, 110, 150, 250]) {
       const tab = team.device("alice").open();
       openDocument(tab.imports, tab.imports.remuda.connect("/access")).type("alice's words");
       await world.sleep(delayMs);
