@@ -10,8 +10,9 @@ import { HOME } from "./spaces.mjs";
 const WARNING_PERCENT = 80;
 
 /** @type {(usage: StreamUsage) => number} How much of its fullest budget a stream uses. */
-function percentUsed({ recordBytes, snapshotBytes, archiveBytes, fileBytes, limitBytes }) {
-  return Math.floor((100 * Math.max(recordBytes, snapshotBytes, archiveBytes, fileBytes)) / limitBytes);
+function percentUsed({ recordBytes, snapshotBytes, archiveBytes, fileBytes, limitBytes, otherLimitBytes }) {
+  const others = Math.max(snapshotBytes, archiveBytes, fileBytes);
+  return Math.floor(Math.max((100 * recordBytes) / limitBytes, (100 * others) / otherLimitBytes));
 }
 
 export class Budgets {

@@ -3,7 +3,14 @@ import { expect, test, vi } from "vitest";
 import { Budgets } from "../server/budgets.mjs";
 import { HOME } from "../server/spaces.mjs";
 
-const EMPTY = { recordBytes: 0, snapshotBytes: 0, archiveBytes: 0, fileBytes: 0, limitBytes: 1_000 };
+const EMPTY = {
+  recordBytes: 0,
+  snapshotBytes: 0,
+  archiveBytes: 0,
+  fileBytes: 0,
+  limitBytes: 1_000,
+  otherLimitBytes: 1_000,
+};
 
 test.each(["recordBytes", "snapshotBytes", "archiveBytes", "fileBytes"])(
   "%s warns from 80%, and logs once",

@@ -25,6 +25,7 @@ use tokio::sync::{watch, Notify};
 
 use crate::batch::{range_root, Batch, LaneMap};
 use crate::batches::{self, CHECKPOINTS, CLEAN, FLOORS, RECORDS, TRANSITIONS};
+use crate::documents::hiding::Hidden;
 use crate::env::Env;
 use crate::epoch::{self, Head};
 use crate::lane_index::{self, Place};
@@ -33,6 +34,7 @@ use crate::quota::Member;
 use crate::record::StoredRecord;
 use crate::refusal::{Code, Refusal};
 use crate::retries::{self, RetryKey, Sender};
+use crate::summary::Summaries;
 use crate::unpublished::Unpublished;
 
 /// Batches kept in memory: a live subscriber never reads the store.
@@ -101,6 +103,8 @@ pub struct Broker {
     /// Counts the erasures. A batch that was read before one may have a payload that is gone.
     erasures: AtomicU64,
     pub(crate) unpublished: Unpublished,
+    pub(crate) summaries: Summaries,
+    pub(crate) hidden: Hidden,
 }
 
 impl Broker {
@@ -114,8 +118,22 @@ impl Broker {
             (None, true) => epoch::resume(&env, opened),
             (None, false) => epoch::begin(&env, opened),
         }?);
-        let (open, provisional, tails, changed, recent, erasures, unpublished) = Default::default();
-        Ok(Self { env, opened, open, provisional, tails, changed, head, recent, erasures, unpublished })
+        let (open, provisional, tails, changed, recent, erasures, unpublished, summaries) = Default::default();
+        let hidden = Hidden::read(&*env.store)?;
+        Ok(Self {
+            env,
+            hidden,
+            opened,
+            open,
+            provisional,
+            tails,
+            changed,
+            head,
+            recent,
+            erasures,
+            unpublished,
+            summaries,
+        })
     }
 
     /// False while an append or a commit runs.

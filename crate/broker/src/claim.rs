@@ -86,16 +86,11 @@ fn fast(broker: &Broker, lanes: &[Bytes32]) -> Result<Option<Heads>> {
     let now_ms = if broker.is_idle() { now_ms } else { 0 };
     let head = broker.head().borrow().clone();
     let head = StreamPoint { broker_epoch: head.epoch, next_sequence: head.next_sequence };
-    let through = match (head.next_sequence.checked_sub(1), head.broker_epoch.checked_sub(1)) {
-        (Some(sequence), _) => Some(Place { epoch: head.broker_epoch, sequence }),
-        (None, earlier) => earlier.map(|epoch| Place { epoch, sequence: u64::MAX }),
-    };
+    let through = Place::before(head);
     let mut heads = Vec::new();
     for &lane_id in lanes {
         let last = through.map(|through| BATCHES.last(store, through.keys_through(lane_id))).transpose()?.flatten();
-        let head = last.map_or(StreamPoint::START, |((_, place), _)| {
-            StreamPoint { broker_epoch: place.epoch, next_sequence: place.sequence }.next()
-        });
+        let head = last.map_or(StreamPoint::START, |((_, place), _)| place.start().next());
         // A deleted document leaves the index before its records leave the stream.
         heads.extend(DELETED.get(store, lane_id)?.is_none().then_some(LaneHead { lane_id, head }));
     }

@@ -50,7 +50,7 @@ impl Env {
         sign(&*self.signer, object)
     }
 
-    /// The size of each of the stream's budgets.
+    /// The stream's `retained_bytes_limit`, from which the size of each budget follows.
     pub(crate) fn limit(&self) -> u64 {
         self.chain.records().stream.config.retained_bytes_limit
     }

@@ -7,6 +7,7 @@ use std::ops::RangeInclusive;
 use anyhow::Result;
 use remuda_store::{Read, Transaction};
 use remuda_wire::checkpoint::CheckpointReceipt;
+use remuda_wire::range::StreamPoint;
 use remuda_wire::{object, Bytes32, Canonical, List, VersionOne};
 
 use crate::quota::{Budget, Member};
@@ -37,6 +38,19 @@ impl Place {
 
     pub(crate) const fn of(receipt: &CheckpointReceipt) -> Self {
         Self { epoch: receipt.broker_epoch, sequence: receipt.last_sequence }
+    }
+
+    /// The last place before a point. `None` for the start of the stream.
+    pub(crate) fn before(point: StreamPoint) -> Option<Self> {
+        match point.next_sequence.checked_sub(1) {
+            Some(sequence) => Some(Self { epoch: point.broker_epoch, sequence }),
+            None => point.broker_epoch.checked_sub(1).map(|epoch| Self { epoch, ..Self::LAST }),
+        }
+    }
+
+    /// The point before the record at this place.
+    pub(crate) const fn start(self) -> StreamPoint {
+        StreamPoint { broker_epoch: self.epoch, next_sequence: self.sequence }
     }
 
     /// The keys of a lane through this place.

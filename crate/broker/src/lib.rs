@@ -10,7 +10,7 @@
 //! | [`documents`], `floor` | Snapshots, archived records and fast retention (§15) |
 //! | [`files`], [`presence`] | The file store (§10), and the relay of peers' states |
 //! | [`erasure`] | The owner's orders, and the payloads that they erase |
-//! | [`range`], [`claim`] | Range reads, and signed claims about heads |
+//! | [`summary`], [`range`], [`claim`] | The owner's summary, range reads, and signed claims about heads |
 //! | [`subscription`], [`session`], [`exchange`] | Requests and deliveries over either transport (§13), and maintenance |
 
 pub mod batch;
@@ -50,6 +50,7 @@ pub mod signal;
 pub mod signer;
 pub mod slots;
 pub mod subscription;
+pub mod summary;
 pub mod table;
 pub mod unpublished;
 mod upgrade;

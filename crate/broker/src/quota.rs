@@ -21,6 +21,10 @@ const RELEASED: Table<u8, u64> = Table::new("released-usage");
 const SHARE: u64 = 4;
 /// A small limit must still leave room for a few groups and a day of retry entries.
 const BOOKKEEPING_SLACK: u64 = 4 << 20;
+/// The `retained_bytes_limit` of a stream whose owner has set none.
+const DEFAULT_LIMIT: u64 = 1 << 30;
+/// The records of such a stream may take this much. Ten people type and chat less in five years.
+const DEFAULT_RECORD_BYTES: u64 = 32 << 30;
 /// The largest `max_lanes` that a stream can have.
 const MOST_LANES: u64 = 16_384;
 
@@ -211,7 +215,7 @@ pub(crate) fn has_removed(source: &dyn Read) -> Result<bool> {
     Ok(REMOVED.first(source, Member::FIRST..=Member::LAST)?.is_some())
 }
 
-/// A kind of stored data. Each has the stream's `retained_bytes_limit` to itself. The numbers are stored.
+/// A kind of stored data. Each has a budget to itself. The numbers are stored.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Budget {
     /// Retained records with their receipts, checkpoints and indexes.
@@ -239,7 +243,23 @@ impl Budget {
 
     /// The budget's size in a stream whose `retained_bytes_limit` is `limit`.
     pub const fn size(self, limit: u64) -> u64 {
-        limit.saturating_add(if matches!(self, Self::Bookkeeping) { BOOKKEEPING_SLACK } else { 0 })
+        match self {
+            Self::Records if limit == DEFAULT_LIMIT => DEFAULT_RECORD_BYTES,
+            Self::Bookkeeping => limit.saturating_add(BOOKKEEPING_SLACK),
+            _ => limit,
+        }
+    }
+
+    /// The ways to get room in it. A `retained_bytes_limit` below the named one would shrink the budget for records.
+    pub(crate) fn advice(self, limit: u64) -> String {
+        let fix = match self {
+            Self::Records => "set a shorter retentionMs",
+            Self::Snapshots => "delete documents",
+            Self::Files => "delete files",
+            Self::Archive => "run a keeper, wait for old history to expire",
+            Self::Bookkeeping => "lower idempotencyHorizonMs, settle dead letters",
+        };
+        format!("{fix} or raise retainedBytesLimit above {}", Self::Records.size(limit))
     }
 
     /// The bytes in use by all members.
@@ -278,23 +298,21 @@ impl Budget {
         pending: u64,
         bytes: u64,
     ) -> Result<Result<(), Refusal>> {
-        let limit = self.size(limit);
+        let size = self.size(limit);
         let used = self.used(source)?.saturating_add(pending);
-        let cause = match self.quota().check(source, (limit, used), member, pending, bytes)? {
+        let cause = match self.quota().check(source, (size, used), member, pending, bytes)? {
             None => return Ok(Ok(())),
             Some(Exceeded::Limit) => "the stream's retained bytes are used up",
             Some(Exceeded::Share) => "this member's share of the stream's retained bytes is used up",
         };
-        let (data, fix) = match self {
-            Self::Records => ("records", "wait for retention"),
-            Self::Snapshots => ("snapshots", "delete documents"),
-            Self::Files => ("files", "delete files"),
-            Self::Archive => ("document history", "run a keeper, wait for old history to expire"),
-            Self::Bookkeeping => {
-                ("retry entries and group receipts", "lower idempotencyHorizonMs, settle dead letters")
-            }
+        let data = match self {
+            Self::Records => "records",
+            Self::Snapshots => "snapshots",
+            Self::Files => "files",
+            Self::Archive => "document history",
+            Self::Bookkeeping => "retry entries and group receipts",
         };
-        let message = format!("{cause} by {data} ({used} of {limit}); {fix} or raise retainedBytesLimit");
+        let message = format!("{cause} by {data} ({used} of {size}); {}", self.advice(limit));
         Ok(Err(Refusal::new(Code::Backpressure, message)))
     }
 }

@@ -161,6 +161,18 @@ impl<K: Key, V: Value> Table<K, V> {
         self.all(source).try_fold(0, |count, row| row.map(|_| count + 1))
     }
 
+    /// One step of deleting every row.
+    pub(crate) fn clear(&self, transaction: &Transaction<'_>, step: &mut Step) -> Result<()> {
+        for row in self.all(transaction) {
+            if step.is_full() {
+                break;
+            }
+            self.delete(transaction, row?.0);
+            step.spend(0);
+        }
+        Ok(())
+    }
+
     fn bounds(&self, keys: &RangeInclusive<K>) -> Range<Vec<u8>> {
         self.key(keys.start())..[self.key(keys.end()), vec![0]].concat()
     }

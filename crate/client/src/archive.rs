@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 use remuda_verify::archive::ArchivedLane;
 use remuda_verify::authentic::{Authority, KeySource, Verified};
 use remuda_verify::checkpoint_batch::CheckpointBatch;
-use remuda_verify::coverage::{verify_outline, Link, Point, VerifiedRun};
+use remuda_verify::coverage::{outline_spans, Link, Point, Span};
 use remuda_verify::fast::FastState;
 use remuda_verify::payload::{open_payload, seal_payload};
 use remuda_verify::signature::PublicKey;
@@ -19,7 +19,7 @@ use remuda_wire::grant::StreamGrant;
 use remuda_wire::key::SigningPublicKey;
 use remuda_wire::outline::OutlineRun;
 use remuda_wire::preimage::keccak256;
-use remuda_wire::range::RangeEntry;
+use remuda_wire::range::{RangeEntry, StreamPoint};
 use remuda_wire::scope::LaneScope;
 use remuda_wire::snapshot::{SnapshotCoverage, SnapshotManifest, SnapshotScope};
 use remuda_wire::verdict::{AdmissionRefused, Refusal};
@@ -143,22 +143,19 @@ impl Archive {
         Ok(links)
     }
 
-    /// Checks a run of an outline, which continues at `passed`. Returns the link of each batch.
+    /// Checks the runs of an outline, and returns their spans for some lanes.
     ///
     /// # Errors
-    /// Those of [`verify_outline`].
-    pub fn verify_outline(&self, run: &OutlineRun, passed: Point) -> Result<Vec<Link>, Refusal> {
+    /// Those of [`outline_spans`].
+    pub fn verify_outline(
+        &self,
+        runs: &[OutlineRun],
+        lanes: &[Bytes32],
+        after: Point,
+        points: &[StreamPoint],
+    ) -> Result<Vec<Span>, Refusal> {
         let StreamGrant { context, stream_id, .. } = &self.grant;
-        Ok(verify_outline(&Authority { context, stream_id, keys: &self.keys() }, run, passed)?)
-    }
-
-    /// Checks a run of an outline, and returns it in the form that a reader stores.
-    ///
-    /// # Errors
-    /// Those of [`VerifiedRun::verify`].
-    pub fn verify_run(&self, run: &OutlineRun) -> Result<VerifiedRun, Refusal> {
-        let StreamGrant { context, stream_id, .. } = &self.grant;
-        VerifiedRun::verify(&Authority { context, stream_id, keys: &self.keys() }, run)
+        Ok(outline_spans(&Authority { context, stream_id, keys: &self.keys() }, runs, lanes, after, points)?)
     }
 
     /// An unsigned manifest that binds `part` to a checkpoint.

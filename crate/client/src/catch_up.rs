@@ -1,10 +1,12 @@
 //! The state of one subscription's range reads.
 
+use alloc::rc::Rc;
+
 use remuda_position::StreamPoint;
 use remuda_verify::coverage::EmptySpan;
 use remuda_verify::standard::StandardState;
+use remuda_verify::summary::VerifiedSummary;
 use remuda_wire::audit::HeldObject;
-use remuda_wire::claim::HeadClaim;
 use remuda_wire::range::MAX_PAGE_BYTES;
 use remuda_wire::Bytes32;
 
@@ -71,11 +73,9 @@ pub(crate) enum RangeStep {
     Next(StreamPoint),
     /// Start the position at this object. A standard subscription of several lanes may know where each lane ends.
     Head(HeldObject, Option<StandardState>),
-    /// Continue after the batches that this claim stands for.
-    Skip(HeadClaim),
-    /// Mark the next records as claimed, because their page has skips that the application accepts.
-    ExpectSkips,
-    /// Continue after batches that the outline proves empty.
+    /// Continue at this point. The page's summary is missing if it has failed its check.
+    Jump(Option<Rc<VerifiedSummary>>, StreamPoint),
+    /// Continue after batches that the summary proves empty.
     Pass(EmptySpan),
     /// The range has reached this head. Join the live stream.
     Join(StreamPoint),
@@ -97,8 +97,10 @@ pub(crate) struct CatchUp {
     pub is_ending: bool,
     /// Whether the next page must start with the genesis transition.
     pub expects_genesis: bool,
-    /// Whether the page in flight may hold claims instead of batches.
+    /// Whether the page in flight may jump.
     pub may_skip: bool,
+    /// Whether a jump has failed. It then reads every batch until it is live.
+    pub reads_whole: bool,
     /// Whether the page in flight must hold its predecessors.
     pub wants_predecessors: bool,
     /// Whether it must hold the last earlier receipt of each lane.

@@ -15,6 +15,7 @@ use remuda_verify::authentic::{Authority, Verified};
 use remuda_verify::fast::FastState;
 use remuda_verify::retention::judge_cursor_too_old;
 use remuda_verify::standard::StandardState;
+use remuda_verify::summary::{Part, VerifiedSummary};
 use remuda_wire::audit::HeldObject;
 use remuda_wire::bound::MAX_PROOF_LANES_PER_SUBSCRIPTION;
 use remuda_wire::chain::{BrokerState, Purpose};
@@ -70,6 +71,8 @@ pub struct EarlierReader {
     request: OpenSubscriptionRequest,
     trail: Trail,
     read: Option<BrokerState>,
+    /// The proof of the current page's jumps.
+    summary: Option<VerifiedSummary>,
 }
 
 impl EarlierReader {
@@ -104,6 +107,7 @@ impl EarlierReader {
             request: Subscription::new(spec.clone(), NOWHERE).request(archive.grant.stream_id, Bytes32::ZERO),
             trail: Trail::default(),
             read: archive.read.clone(),
+            summary: None,
         }
     }
 
@@ -162,11 +166,7 @@ impl EarlierReader {
         loop {
             self.keys.verify_ahead(entries.as_slice());
             let Some(entry) = entries.next() else { break };
-            let lone = match &entry {
-                RangeEntry::Link(receipt) => Some(Frame::Lone((*receipt).into())),
-                RangeEntry::Skip(claim) => Some(Frame::Skip(claim.clone())),
-                _ => None,
-            };
+            let lone = if let RangeEntry::Link(receipt) = &entry { Some(Frame::Lone((*receipt).into())) } else { None };
             if let Err(refusal) = self.verify(entry) {
                 lone.into_iter().for_each(|frame| self.trail.push(frame));
                 return Err(self.prove(refusal.into()));
@@ -279,15 +279,20 @@ impl EarlierReader {
                 verifier.handle_transition(transition, &self.keys)?;
                 self.trail.note(&[transition.into()]);
             }
-            (RangeEntry::Skip(claim), Verifier::Fast(verifier)) => {
-                if let (Some(origin), None) = (self.origin, self.first) {
-                    if claim.floor > origin || claim.lanes.iter().any(|lane| lane.head > origin) {
-                        return Err(VerifyError::CheckpointGap.into());
-                    }
-                    verifier.forget();
-                }
-                verifier.handle_skip(claim, &self.keys)?;
+            (RangeEntry::Summary(proof), Verifier::Fast(_)) => {
                 self.trail = Trail::default();
+                let key = self.stream.authority.ok_or(VerifyError::Summary)?;
+                self.summary = Some(VerifiedSummary::verify(&key, stream_id, proof)?);
+            }
+            (RangeEntry::Jump(to), Verifier::Fast(verifier)) => {
+                self.trail = Trail::default();
+                let (summary, lanes) = self.summary.as_ref().zip(self.scope.lanes()).ok_or(VerifyError::Summary)?;
+                for part in summary.bridge(lanes, verifier.state(), to)? {
+                    match part {
+                        Part::Transition(it) => verifier.handle_transition(it, &self.keys).map(|_| ())?,
+                        Part::Batches(span) => verifier.handle_span(&span)?,
+                    }
+                }
             }
             (RangeEntry::Record(record), Verifier::Standard(verifier)) => {
                 let (at, record) = (StreamPoint::before(record.record_id), Rc::new(record));

@@ -13,6 +13,7 @@ mod grant;
 mod group;
 mod grouping;
 mod holder;
+mod jump;
 mod lanes;
 mod leap;
 mod network;
@@ -26,7 +27,6 @@ mod relay;
 mod rights;
 mod rollback;
 mod series;
-mod skip;
 mod snapshot_draft;
 mod stall;
 mod tail;
@@ -68,7 +68,6 @@ use crate::key_book::KeyBook;
 use crate::outbox::{Outbox, OutboxCounts, StalePolicy, VoidPolicy};
 use crate::range_read::{RangeAsker, RangeRequest};
 use crate::recorder::Recorder;
-use crate::skips::OutlineRequest;
 use crate::subscription::{Load, Subscription};
 use crate::watermarks::Watermarks;
 use crate::work::{Waiting, Work};
@@ -260,9 +259,6 @@ pub struct Engine {
     /// The last version byte other than 1 that a peer sent.
     peer_version: Option<u8>,
     ranges: RangeSupport,
-    /// Whether the driver serves `outline_requests`.
-    has_outline: bool,
-    outline_requests: Vec<OutlineRequest>,
     /// The last subscription that was closed at the head, and when.
     closed_at_head: Option<(PositionKey, u64)>,
     outputs: VecDeque<Output>,
@@ -326,9 +322,7 @@ impl Engine {
             chosen_transport: None,
             peer_version: None,
             ranges: RangeSupport::default(),
-            has_outline: false,
             closed_at_head: None,
-            outline_requests: Vec::new(),
             outputs: VecDeque::new(),
             seed: Bytes32::ZERO,
             ids: 0,

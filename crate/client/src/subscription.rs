@@ -21,7 +21,6 @@ use crate::failure::{Failure, Finding};
 use crate::feed::Source;
 use crate::group::{Consumer, GroupId};
 use crate::seen::Seen;
-use crate::skips::Skips;
 use crate::start::Start;
 use crate::trail::Trail;
 use crate::verifier::{StreamFacts, Verifier};
@@ -243,7 +242,6 @@ pub struct Subscription {
     /// Whether it starts at the oldest retained record and is not live yet. It then accepts a floor by itself.
     pub(crate) is_newcomer: bool,
     pub(crate) catch_up: CatchUp,
-    pub(crate) skips: Skips,
 }
 
 impl Subscription {
@@ -252,7 +250,6 @@ impl Subscription {
             start: Start::default_of(&spec),
             is_newcomer: false,
             catch_up: CatchUp::default(),
-            skips: Skips::default(),
             spec,
             boundary,
             passed: None,
@@ -353,7 +350,6 @@ impl Subscription {
     /// Leaves the session: what waits is dropped, the boundary stays. Gives its id there, if it had one.
     pub(crate) fn detach(&mut self) -> Option<Bytes32> {
         self.catch_up.detach();
-        self.skips.detach();
         if self.boundary.is_leaping() {
             self.boundary = self.boundary.durable();
         }

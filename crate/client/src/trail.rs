@@ -6,7 +6,6 @@ use alloc::vec::Vec;
 use remuda_wire::audit::HeldObject;
 use remuda_wire::chain::BrokerState;
 use remuda_wire::checkpoint::{CheckpointFrame, CheckpointReceipt};
-use remuda_wire::claim::HeadClaim;
 use remuda_wire::context::{FinalizedView, SigningContext};
 use remuda_wire::delivery::RecordDelivery;
 use remuda_wire::frame::ServerMessage;
@@ -43,8 +42,6 @@ pub(crate) enum Frame {
     Floor(HeldObject),
     /// A refused head or link of a page.
     Lone(HeldObject),
-    /// A refused claim that stands for skipped batches.
-    Skip(HeadClaim),
 }
 
 /// Finds the chain read at a view. `None` asks for the latest.
@@ -187,8 +184,8 @@ impl Trail {
             // The anchor is judged by the request's own cursor.
             (_, Frame::Floor(_)) => {}
             // An audit lacks the page's request, so it can judge only the signature.
-            (_, Frame::Lone(_) | Frame::Skip(_)) if code != "verify/signature" => return None,
-            (_, Frame::Lone(_) | Frame::Skip(_)) => skipped = self.frames.len() - 1,
+            (_, Frame::Lone(_)) if code != "verify/signature" => return None,
+            (_, Frame::Lone(_)) => skipped = self.frames.len() - 1,
             (SubscriptionSource::Fast(source), _) => match (&self.checkpoint, &self.transition) {
                 _ if !needs_predecessor(code) => source.after = None,
                 (Some(receipt), None) => (checkpoint, source.after) = (Some(*receipt), Some(end_of(receipt))),
@@ -235,7 +232,6 @@ impl Trail {
                 Frame::Group(update) => recorder.frame(update.message()),
                 Frame::Held(receipt) => recorder.predecessor(*receipt),
                 Frame::Lone(object) => recorder.held(*object),
-                Frame::Skip(claim) => recorder.claim(claim.clone()),
                 Frame::Floor(anchor) => recorder.cursor_too_old(request.subscription_id, anchor),
             }
         }
@@ -255,7 +251,6 @@ impl Frame {
             Self::Group(update) => [Some(&update.receipt().served_at), None],
             Self::Held(_) => [None, None],
             Self::Floor(object) | Self::Lone(object) => [Some(object.signed().served_at()), None],
-            Self::Skip(claim) => [Some(&claim.served_at), None],
         }
     }
 }

@@ -103,9 +103,8 @@ impl Work {
             Self::Transition(..) | Self::Ended(..) | Self::Begin(..) | Self::Refused(..) => (None, None),
             Self::Range(_, step) => match &**step {
                 RangeStep::Head(latest, _) => (Some(latest.signed().served_at()), None),
-                RangeStep::Skip(claim) => (Some(&claim.served_at), None),
                 RangeStep::Next(_)
-                | RangeStep::ExpectSkips
+                | RangeStep::Jump(..)
                 | RangeStep::Pass(_)
                 | RangeStep::Join(_)
                 | RangeStep::Leap => (None, None),

@@ -89,9 +89,7 @@ impl Evidence for VerifiedBatch<DeliveredRecord> {
         let end = FastEnd {
             point: checkpoint.into(),
             digest,
-            follows: boundary.is_unanchored()
-                || boundary.tail() == Some(receipt.previous_checkpoint)
-                || self.skipped_from().is_some_and(|from| boundary.point() == Some(from)),
+            follows: boundary.is_unanchored() || boundary.tail() == Some(receipt.previous_checkpoint),
             fork: Contradiction::CheckpointFork,
         };
         if end.leads_on(boundary)? {
@@ -105,12 +103,11 @@ impl Evidence for VerifiedBatch<DeliveredRecord> {
     }
 
     fn anchor(&self, boundary: &Boundary) -> Anchor {
-        let is_from_genesis = boundary.is_from_genesis && self.skipped_from().is_none();
-        boundary.anchor().unwrap_or(if is_from_genesis { Anchor::Genesis } else { Anchor::Provider })
+        boundary.anchor().unwrap_or(if boundary.is_from_genesis { Anchor::Genesis } else { Anchor::Provider })
     }
 
     fn into_items(self, boundary: &Boundary) -> Vec<StoredItem> {
-        let assurance = if self.is_claimed() { ItemAssurance::Claimed } else { self.assurance().into() };
+        let assurance = self.assurance().into();
         let checkpoint = self.receipt().digest();
         let is_behind_hole = boundary.is_unanchored() && boundary.tail() != Some(self.receipt().previous_checkpoint);
         let start =

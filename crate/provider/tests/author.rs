@@ -1,5 +1,6 @@
 use ed25519_dalek::SigningKey;
 use remuda_broker::batches;
+use remuda_broker::documents::hiding::Sight;
 use remuda_broker::documents::{files, heads, history, Denied};
 use remuda_broker::grant::AdmittedGrant;
 use remuda_broker::signer::sign;
@@ -67,6 +68,9 @@ impl<'a> Author<'a> {
         let versions = files::versions(&exchange.env, self.lane).unwrap();
         let numbers =
             versions["versions"].as_array().unwrap().iter().map(|version| version["number"].as_u64().unwrap());
-        (numbers.collect(), history::page(&exchange.broker, self.lane, None).unwrap().batches.len())
+        (
+            numbers.collect(),
+            history::page(&exchange.broker, Sight::of(&self.admitted.grant), self.lane, None).unwrap().batches.len(),
+        )
     }
 }

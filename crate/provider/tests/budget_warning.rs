@@ -7,7 +7,7 @@ use remuda_registry::config::FOREVER_MS;
 use crate::world::{World, CLASSES};
 
 #[tokio::test(start_paused = true)]
-async fn the_log_warns_once_each_time_that_a_budget_reaches_four_fifths() {
+async fn the_log_warns_once_each_time_that_a_budget_reaches_seven_tenths() {
     // With a subscriber of this thread alone, another test could disable the warning for the whole process.
     let log = tempfile::NamedTempFile::new().unwrap();
     tracing_subscriber::fmt().with_max_level(tracing::Level::WARN).with_writer(log.reopen().unwrap()).init();
@@ -18,13 +18,15 @@ async fn the_log_warns_once_each_time_that_a_budget_reaches_four_fifths() {
         let warnings = |world: &World| {
             world.exchange(id).collect(None).unwrap();
             let text = fs::read_to_string(log.path()).unwrap();
-            let is_warning = |line: &&str| ["80%", "records", &id.to_string()].iter().all(|part| line.contains(part));
+            let is_warning = |line: &&str| {
+                ["70%", "retainedBytesLimit above", "records", &id.to_string()].iter().all(|part| line.contains(part))
+            };
             text.lines().filter(is_warning).count()
         };
         let limit = world.exchange(id).usage().unwrap().limit_bytes;
         let large = "x".repeat(250_000);
         for crossings in 0..2 {
-            while world.record_bytes(id) * 5 < limit * 4 {
+            while world.record_bytes(id) * 10 < limit * 7 {
                 assert_eq!(warnings(&world), crossings, "{class:?}");
                 world.write(id, &large).await.unwrap();
             }

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use remuda_broker::documents::hiding::Sight;
 use remuda_broker::documents::{files as snapshots, heads, history};
 use remuda_broker::groups::{Depth, GroupId};
 use remuda_broker::table::Cell;
@@ -299,7 +300,10 @@ async fn documents(scale: Scale) -> BTreeMap<&'static str, Cost> {
     charge("storing a snapshot");
     snapshots::versions(env, lane).unwrap();
     charge("listing a document's versions");
-    assert_eq!(history::page(&exchange.broker, lane, None).unwrap().batches.len(), 1);
+    assert_eq!(
+        history::page(&exchange.broker, Sight::of(&author.admitted.grant), lane, None).unwrap().batches.len(),
+        1
+    );
     charge("a page of history");
     let file = File { size: 1, fill: "measured" };
     file.begin(world, &member).unwrap();
@@ -360,6 +364,7 @@ async fn skips(history: u32) -> BTreeMap<&'static str, Cost> {
     for _ in 0..history {
         publish(&mut writer, busy, &mut []).await;
     }
+    crate::summary::summarize(&exchange);
     let grant = writer.grant.clone();
     drop(writer);
     let resume = RangeStart::Resume(ResumePoint { point: StreamPoint::START, tails: List::new(Vec::new()).unwrap() });
@@ -376,8 +381,8 @@ async fn skips(history: u32) -> BTreeMap<&'static str, Cost> {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_reads_for_a_skip_do_not_grow_with_its_stretch() {
-    assert_flat(&skips(100).await, &skips(400).await, Scale { history: 400, ..BASE }, |_| 0);
+async fn the_reads_for_a_jump_grow_only_with_the_logarithm_of_its_stretch() {
+    assert_flat(&skips(100).await, &skips(400).await, Scale { history: 400, ..BASE }, |_| 2);
 }
 
 #[tokio::test(start_paused = true)]

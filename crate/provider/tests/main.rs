@@ -13,5 +13,6 @@ mod peer;
 mod presence;
 mod retention;
 mod shares;
+mod summary;
 mod topics;
 mod world;

@@ -148,7 +148,7 @@ fn forget_ages(world: &World, id: Bytes32, is_earlier_release: bool) {
     let forget = |transaction: &remuda_store::Transaction<'_>| {
         ages.all(transaction).for_each(|row| ages.delete(transaction, row.unwrap().0));
         if is_earlier_release {
-            Cell::<bool>::new("snapshots-indexed").delete(transaction);
+            Cell::<bool>::new("snapshots-scheduled").delete(transaction);
         }
         Ok(())
     };

@@ -22,6 +22,9 @@ impl Client {
             if order.stream_id != self.stream_id {
                 return Err(Refusal::from(VerifyError::StreamMismatch).into());
             }
+            if order.only_hides() {
+                return Err(Refusal::from(VerifyError::ErasureScope).into());
+            }
             check_order(Some(authority), order)?;
         }
         let transaction = self.store.history(true)?;

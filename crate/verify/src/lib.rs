@@ -11,6 +11,7 @@
 //! | [`group`] | §11.2, §14.2 group and delivery-state chains |
 //! | [`retention`] | §15 retention floors and refused cursors |
 //! | [`coverage`] | whether a reader has every record of a lane |
+//! | [`summary`] | `spec/SUMMARY.md` the owner's summary of the proven past |
 //! | [`evidence`] | two signed objects that contradict each other, and a pool that finds such pairs |
 //! | [`audit`] | `RESOLUTIONS.md` §8 whole audit files, streamed |
 //! | [`grant`], [`subscription`] | §7 grants and what they permit, §13.1 legal subscriptions |
@@ -77,4 +78,5 @@ pub mod sorted;
 pub mod sparse;
 pub mod standard;
 pub mod subscription;
+pub mod summary;
 pub mod trusted_chain;

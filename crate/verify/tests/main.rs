@@ -14,6 +14,7 @@ mod responses;
 mod signatures;
 mod snapshots;
 mod subscriptions;
+mod summary;
 mod support;
 mod trust;
 mod vectors;

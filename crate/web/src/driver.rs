@@ -21,8 +21,8 @@ use futures_channel::mpsc::{unbounded, UnboundedReceiver, UnboundedSender};
 use futures_util::future::{select, AbortHandle, Either, LocalBoxFuture};
 use futures_util::StreamExt;
 use remuda_client::{
-    ChainAnswer, CommandId, Engine, EngineConfig, Event, Failure, Loaded, OutlineRequest, Output, ProofScope,
-    RangeAsker, RangeFault, Start, TimeReading,
+    ChainAnswer, CommandId, Engine, EngineConfig, Event, Failure, Loaded, Output, ProofScope, RangeAsker, RangeFault,
+    Start, TimeReading,
 };
 use remuda_position::history::HistoryStore;
 use remuda_position::outbox::cursor::Cursor;
@@ -59,15 +59,6 @@ pub trait Holder {
     async fn renew_grant(&self) -> Option<StreamGrant>;
 }
 
-/// Reads the outline for subscriptions.
-struct OutlineServer(Box<dyn Fn(OutlineRequest)>);
-
-impl std::fmt::Debug for OutlineServer {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str("OutlineServer")
-    }
-}
-
 #[derive(Debug)]
 enum Input {
     Body { slot: Slot, post: PostId, answer: Result<Vec<u8>, HttpFault> },
@@ -90,8 +81,6 @@ enum Input {
     AllowLeap(PositionKey, bool),
     AppendInSeries(CommandId, Box<AppendRequest>, Position),
     ChangeGroup(CommandId, Box<RequestBody>, u64),
-    OutlineServer(OutlineServer),
-    Outline(Box<OutlineRequest>),
     Command(Command),
 }
 
@@ -130,16 +119,6 @@ impl Commands {
         self.input(Input::AppendInSeries(id, Box::new(append), position));
     }
 
-    /// Lets subscriptions use the outline. `serve` must pass each request to [`Self::return_outline`] in the end.
-    pub fn serve_outline(&self, serve: impl Fn(OutlineRequest) + 'static) {
-        self.input(Input::OutlineServer(OutlineServer(Box::new(serve))));
-    }
-
-    /// Queues a call of [`Engine::handle_outline`].
-    pub fn return_outline(&self, request: OutlineRequest) {
-        self.input(Input::Outline(Box::new(request)));
-    }
-
     fn input(&self, input: Input) {
         // A closed receiver means that the driver has ended: there is nobody to tell.
         drop(self.0.unbounded_send(input));
@@ -167,7 +146,6 @@ pub struct Driver<S, H> {
     /// The connections that are open or being opened: one, nearly always.
     sockets: VecMap<SocketId, Socket>,
     presence: Option<js_sys::Function>,
-    outline: Option<OutlineServer>,
     ranges: ranges::Waiting,
     /// The positions to load once the queued inputs are applied. They share their transactions.
     loads: Vec<PositionKey>,
@@ -199,7 +177,6 @@ impl<S: Store + HistoryStore + 'static, H: Holder + 'static> Driver<S, H> {
             exchanges: Rc::default(),
             sockets: VecMap::new(),
             presence: None,
-            outline: None,
             ranges: ranges::Waiting::default(),
             loads: Vec::new(),
             poll_failovers: Failovers::default(),
@@ -354,11 +331,6 @@ impl<S: Store + HistoryStore + 'static, H: Holder + 'static> Driver<S, H> {
             Input::SubscribeClaimed(scope, start) => {
                 engine.subscribe_claimed(scope, start);
             }
-            Input::OutlineServer(server) => {
-                self.outline = Some(server);
-                engine.enable_outline();
-            }
-            Input::Outline(request) => engine.handle_outline(*request, now),
             Input::Command(Command::ReadRange(id, query)) => engine.read_range(id, *query, now),
             Input::Command(Command::RecordClaim(claim)) => engine.handle_claim(*claim),
             Input::Range { asker, answer, claim } => {
@@ -475,9 +447,6 @@ impl<S: Store + HistoryStore + 'static, H: Holder + 'static> Driver<S, H> {
                 }
                 Output::Event(event) => observe(engine, &event),
             }
-        }
-        if let Some(OutlineServer(serve)) = &self.outline {
-            std::iter::from_fn(|| engine.poll_outline()).for_each(serve);
         }
     }
 

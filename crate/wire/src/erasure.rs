@@ -29,6 +29,15 @@ object! {
     }
 }
 
+object! {
+    /// The owner's word that a lane has only edits of a document between these two places, inclusive.
+    #[derive(Copy)]
+    pub struct Edits {
+        first: StreamPoint,
+        last: StreamPoint,
+    }
+}
+
 union! {
     /// The part of a lane that an order erases.
     pub enum Target: u8 {
@@ -36,6 +45,8 @@ union! {
         /// Every record through the one with this broker epoch and sequence, and the lane's snapshots and files.
         Through(place: StreamPoint) = 2,
         Files(hashes: List<Bytes32, MAX_ERASURE_TARGETS>) = 3,
+        /// It erases nothing. The provider may give members the hashes of these records, and keeps their payloads.
+        Edits(edits: Edits) = 4,
     }
 }
 
@@ -59,7 +70,12 @@ impl Order {
         if header.kind != RecordKind::Application || !payload.starts_with(&ORDER_MAGIC.to_be_bytes()) {
             return None;
         }
-        Self::from_bytes(payload).ok().filter(|order| order.is_of_lane(header))
+        Self::from_bytes(payload).ok().filter(|order| order.is_of_lane(header) && !order.only_hides())
+    }
+
+    /// Whether it is a statement about edits. Members see such statements, so none may ever delete anything.
+    pub const fn only_hides(&self) -> bool {
+        matches!(self.target, Target::Edits(_))
     }
 
     /// The bytes that the authority signs.
@@ -85,6 +101,7 @@ impl Order {
                 records.iter().any(|it| it.place == place && it.digest == erased_record_digest(header, &payload_hash()))
             }
             Target::Through(last) => place <= *last,
+            Target::Edits(Edits { first, last }) => *first <= place && place <= *last,
             Target::Files(_) => false,
         }
     }

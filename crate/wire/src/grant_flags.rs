@@ -10,6 +10,8 @@ pub const OWNER: u8 = 2;
 pub const SERVER: u8 = 4;
 /// The stream's readers refuse unsigned records.
 pub const NEEDS_SIGNATURES: u8 = 8;
+/// The holder gets the edits that an old snapshot covers.
+pub const OLD_EDITS: u8 = 16;
 
 /// The flags of a grant's nonce. Another issuer's nonce has none.
 pub fn of(nonce: &crate::Bytes32) -> u8 {

@@ -18,6 +18,7 @@
 //! | [`claim`] | `CLAIMS.md`: the provider's signed word on where a stream ends |
 //! | [`pipelining`] | `PIPELINING.md`: ordered appends without a round trip each |
 //! | [`erasure`], [`payload`] | `ERASURE.md`: the owner's orders, and the payloads that they erase |
+//! | [`outline`], [`summary`] | `OUTLINE.md`, `SUMMARY.md`: proofs that a lane lacks no batch |
 //! | [`audit`] | `RESOLUTIONS.md` §8: the audit file |
 //! | [`error`], [`verdict`], [`remedy`] | `VERDICTS.md`: every refusal, its code and what to do about it |
 //! | [`backoff`] | the delay of a [`Remedy::Retry`], the same for every protocol |
@@ -71,6 +72,7 @@ pub mod scope;
 pub mod session;
 pub mod signed;
 pub mod snapshot;
+pub mod summary;
 pub mod text;
 pub mod transition;
 pub mod verdict;

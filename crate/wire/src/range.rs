@@ -15,6 +15,7 @@ use crate::reader::Reader;
 use crate::receipt::AppendReceipt;
 use crate::record::RecordId;
 use crate::scope::LaneScope;
+use crate::summary::SummaryProof;
 use crate::transition::BrokerEpochTransition;
 use crate::writer::Writer;
 
@@ -28,8 +29,8 @@ pub const MAX_ENCODED_PAGE_BYTES: usize = 16 << 20;
 pub const MAX_LAST_RECORDS: u32 = 10_000;
 /// The most queries in one request.
 pub const MAX_JOINED_QUERIES: usize = 256;
-/// The query string of a reader that accepts [`RangeEntry::Skip`]. A provider without this extension ignores it.
-pub const SKIP_QUERY: &str = "skip";
+/// The query string of a reader that accepts [`RangeEntry::Jump`]. A provider without this extension ignores it.
+pub const SKIP_QUERY: &str = "summary";
 /// The query string of a reader that asks for [`RangeEntry::Predecessor`].
 pub const PREDECESSORS_QUERY: &str = "predecessors";
 
@@ -124,10 +125,14 @@ union! {
         Transition(transition: BrokerEpochTransition) = 3,
         /// On a standard stream, the first receipt of a chain at or after `until`.
         Link(receipt: AppendReceipt) = 4,
-        /// On a fast stream, it stands for batches without a record of the scope.
+        /// The claim of a page that ends as `Diverged`. In a recording of 0.8.0 it may stand for batches of other lanes.
         Skip(claim: HeadClaim) = 5,
         /// The receipt that the page's floor names, the last one of a lane before the page, or the rival of a diverged position.
         Predecessor(receipt: HeldObject) = 6,
+        /// The proof of the page's jumps. It precedes the first one.
+        Summary(proof: SummaryProof) = 7,
+        /// The page continues at this point, because no batch before it has a record of the scope.
+        Jump(point: StreamPoint) = 8,
     }
 }
 

@@ -57,6 +57,7 @@ verdicts! {
         LaneWithheld = "lane-withheld", "CLAIMS", "a replay passed a record of its lanes that a signed claim names", Halt;
         ErasureScope = "erasure-scope", "ERASURE", "a payload is missing, and its order is for other records", Halt;
         ErasureOrder = "erasure-order", "ERASURE", "a payload is missing, and the stream's authority has not signed its order", Halt;
+        Summary = "summary", "SUMMARY", "a proof by the owner's summary is unsigned, incomplete or of another history", Surface;
         RecordShape = "record-shape", "10, 9.3", "origin, kind and the fields they fix do not go together", Halt;
         LaneEvent = "lane-event", "8, 10", "a lane event's payload, status, stream or synthetic id does not fit its header", Halt;
         GroupChain = "group-chain", "14.2", "previous_group_receipt is not the tail of the group", Halt;

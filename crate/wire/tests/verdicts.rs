@@ -29,8 +29,8 @@ fn every_verdict_is_documented_and_every_documented_code_is_a_verdict() {
 
 #[test]
 fn every_code_has_a_reject_vector() {
-    // `testkit/tests/simulation/claims.rs` and `verify/tests/erasure.rs` show the codes of Remuda's extensions.
-    let is_extension = |section: &str| ["CLAIMS", "ERASURE"].contains(&section);
+    // `testkit/tests/simulation/claims.rs` and `verify/tests/{erasure,summary}.rs` show the codes of Remuda's extensions.
+    let is_extension = |section: &str| ["CLAIMS", "ERASURE", "SUMMARY"].contains(&section);
     let of_cip_39: Vec<_> = ours().into_iter().filter(|[_, section, ..]| !is_extension(section)).collect();
     assert_refused_in_vectors(&of_cip_39);
 }

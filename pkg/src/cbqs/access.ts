@@ -68,12 +68,15 @@ export function hasLostRights(before: Uint8Array, after: Uint8Array): boolean {
   return (
     old.verbs.some((verb) => !now.verbs.includes(verb)) ||
     (old.closeLanes && !now.closeLanes) ||
+    (old.readOldEdits && !now.readOldEdits) ||
     (now.group !== "all" && now.group !== old.group) ||
     (now.lanes !== "all" && (old.lanes === "all" || old.lanes.some((lane) => !kept.has(lane))))
   );
 }
 
-function scopeOf(given: Uint8Array): Pick<Rights, "verbs" | "lanes" | "closeLanes"> & { group: string } {
+function scopeOf(
+  given: Uint8Array,
+): Pick<Rights, "verbs" | "lanes" | "closeLanes"> & { group: string; readOldEdits: boolean } {
   const grant = new Uint8Array(given);
   const view = new DataView(grant.buffer);
   const hex = (at: number, length: number): string => bytesToHex(grant.subarray(at, at + length));
@@ -81,12 +84,13 @@ function scopeOf(given: Uint8Array): Pick<Rights, "verbs" | "lanes" | "closeLane
   const verbs = VERBS.filter((_, bit) => view.getUint16(verbsAt) & (1 << bit));
   const scope = grant[verbsAt + 2];
   const [length, lanesAt] = scope === ONE_LANE ? [1, verbsAt + 3] : [view.getUint32(verbsAt + 3), verbsAt + 7];
-  const forbidsClosing = hex(NONCE_AT, 7) === NONCE_PREFIX && view.getUint8(NONCE_AT + 7) & 1;
+  const flags = hex(NONCE_AT, 7) === NONCE_PREFIX ? view.getUint8(NONCE_AT + 7) : 0;
   const groupAt = scope === ANY_LANE ? verbsAt + 3 : lanesAt + 32 * length;
   return {
     verbs,
     group: grant[groupAt] === ANY_GROUP ? "all" : hex(groupAt + 1, 32),
     lanes: scope === ANY_LANE ? "all" : Array.from({ length }, (_, index) => hex(lanesAt + 32 * index, 32)),
-    closeLanes: verbs.includes("LANE_ADMIN") && !forbidsClosing,
+    closeLanes: verbs.includes("LANE_ADMIN") && !(flags & 1),
+    readOldEdits: (flags & 16) > 0,
   };
 }

@@ -17,7 +17,7 @@ import type { StreamService } from "./service.js";
 import type { SharedAnswer } from "./shared-answer.js";
 import type { ExpectedGeneration, Hydrated, Place } from "./snapshots.js";
 import { snapshotMethods } from "./store/methods.js";
-import type { HistoryPage, Judgement, LaneCoverage, OpenedSnapshot, OutlinePart, OutlineQuery } from "./store/types.js";
+import type { HistoryPage, Judgement, LaneCoverage, OpenedSnapshot } from "./store/types.js";
 import type { AppendRecord, DataKey, KeyBatch, LaneMutation } from "./types.js";
 
 const wait = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
@@ -151,7 +151,6 @@ export function streamMethods(service: StreamService) {
     },
     leader: {
       ...snapshots,
-      outline: (query: OutlineQuery): Promise<OutlinePart> => service.outline.read(query),
       ...bind(service, "useGrant"),
       askForTab: (authorIds?: string[]): Promise<SharedAnswer | undefined> => context.callPage("askForTab", authorIds),
       ...bind(client, "createLane", "listLanes", "resend"),

@@ -25,9 +25,9 @@ export interface HistoryOptions {
    */
   from?: "start" | "now" | { last: number };
   /**
-   * False lets named lanes of a fast stream skip the batches of other lanes at every start, on the provider's signed word.
-   * Each record is still verified. Those around a skip have the assurance `"claimed"`, because a record may be withheld between them.
-   * Such a subscription has its own position and item numbers. Default true.
+   * False gives the subscription its own position and item numbers, under which 0.8.0 stored `"claimed"` items.
+   * Every new record is proven either way.
+   * @deprecated Leave it out of new code.
    */
   prove?: boolean;
   /**

@@ -26,8 +26,6 @@ import { SharedKeys } from "./shared-keys.js";
 import { hasSameStates, SharedStatus } from "./shared-status.js";
 import { SharedSubscriptions } from "./shared-subscriptions.js";
 import type { StoreAccess } from "./store/http.js";
-import { OutlineReader } from "./store/outline-reader.js";
-import { memoryTable, storedTable } from "./store/outline-table.js";
 import { pacedRenewal } from "./store/paced-renewal.js";
 import type { AppendRecord, BatchEvent, Status } from "./types.js";
 
@@ -89,7 +87,6 @@ export class StreamService implements Service {
   readonly dataKeys: SharedKeys;
   readonly keyWait: KeyWait = new KeyWait();
   readonly storeAccess: Omit<StoreAccess, "grant">;
-  readonly outline: OutlineReader;
   /** Until then, a read waits for a missing data key. The owner publishes it only when it admits this device again. */
   keyDueMs = 0;
   readonly #environment: Environment;
@@ -146,8 +143,6 @@ export class StreamService implements Service {
       renew: options.renewsGrant ? pacedRenewal(renew) : undefined,
       isConnected: () => this.#status.connection === "open",
     };
-    const table = isDurable(options) ? storedTable(client) : memoryTable(`${this.key}:${options.providerKey}`);
-    this.outline = new OutlineReader(client, this.storeAccess, table);
     this.methods = streamMethods(this);
   }
 
@@ -266,13 +261,11 @@ export class StreamService implements Service {
   close(): void {
     this.#isClosed = true;
     this.client.close();
-    this.outline.close();
   }
 
   end(): void {
     this.#isClosed = true;
     this.client.end();
-    this.outline.close();
   }
 
   /** Takes an event of this tab's own engine. */

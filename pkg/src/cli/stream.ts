@@ -60,6 +60,8 @@ export const USAGE = `remuda stream ACTION ... [OPTIONS]
                         --moved-from: each stream that the tenant had before its last migration, oldest first
                         --never-moved: your word that the tenant has had no migration, if you know no document's name
   revoke NAME           voids every grant and rotates the data key
+  summarize (NAME | --all)
+                        signs a summary of the whole past, so that old lanes open quickly, and hides old edits from members
   close NAME --yes      cannot be undone
   usage [NAME]          the stored bytes of one stream, or of all
   backup [--without-state]
@@ -210,6 +212,11 @@ const ACTIONS: Record<string, Action> = {
   revoke: {
     counts: [1],
     run: (values, name) => change(values, name, (admin) => admin.revokeGrants(), "accepts no earlier grant"),
+  },
+  summarize: {
+    counts: [1],
+    run: (values, name) => change(values, name, summarize, "has a current summary"),
+    runAll: (values) => changeAll(values, summarize),
   },
   close: {
     counts: [1],
@@ -393,6 +400,12 @@ async function change(
   return confirm(values, name, admin, outcome);
 }
 
+async function summarize(admin: StreamAdmin): Promise<void> {
+  const { owner } = await admin.selected();
+  await owner.requireKnown();
+  await owner.summaries.extend((await owner.read()).stream);
+}
+
 /** A tenant that fails does not hold up the others. */
 async function changeAll(values: Values, task: (admin: StreamAdmin) => Promise<unknown>): Promise<number> {
   const tenants = await listTenants(await readOwner(values));
@@ -498,7 +511,8 @@ function describeUsage(usage: StreamUsage & { name: string | undefined }): strin
   const size = (bytes: number): string => `${(bytes / 2 ** 20).toFixed(1)} MiB`;
   return [
     `The stream ${usage.streamId} is ${status}, and takes ${size(usage.diskBytes)} on disk.`,
-    `  Of ${size(usage.limitBytes)} each, records use ${size(usage.recordBytes)}, snapshots ${size(usage.snapshotBytes)},`,
+    `  Records use ${size(usage.recordBytes)} of ${size(usage.limitBytes)}.`,
+    `  Of ${size(usage.otherLimitBytes)} each, snapshots use ${size(usage.snapshotBytes)},`,
     `  the archive ${size(usage.archiveBytes)}, files ${size(usage.fileBytes)} and bookkeeping ${size(usage.bookkeepingBytes)}.`,
     ...(usage.name === undefined ? [] : [`  It belongs to ${quoted(usage.name)}.`]),
   ].join("\n");

@@ -167,6 +167,7 @@ export interface Verdicts {
   "verify/snapshot-hash": "retry";
   "verify/snapshot-receipt-binding": "halt";
   "verify/stream-mismatch": "halt";
+  "verify/summary": "surface";
   "verify/transition-checkpoint": "halt";
   "verify/transition-lineage": "re-enter-at-boundary";
   "verify/unjustified-refusal": "surface";

@@ -59,6 +59,7 @@ const PLAIN: Record<string, string> = {
   "verify/snapshot-anchor": "The snapshot names another receipt than the one bundled with it.",
   "verify/snapshot-coverage": "The snapshot says that it covers another position than its receipt does.",
   "verify/unjustified-refusal": "The provider turned a reader away, though its own signed floor does not justify it.",
+  "verify/summary": "The provider left out batches, and the owner’s summary does not prove that it may.",
   "verify/erasure-order": "A record’s content is missing, and the stream’s owner did not sign the order to erase it.",
   "verify/erasure-scope": "A record’s content is missing, and the order that comes with it is for other records.",
   "admission/erasure-authority":

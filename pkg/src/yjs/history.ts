@@ -203,7 +203,8 @@ export class History {
     if (this.deletion && !this.#acceptsDeletion) throw this.deletion;
     const isRetry = (): unknown => this.document.state.setback?.problem;
     // A replay proves that no batch was left out. It is preferred while it is short.
-    const canReplay = (): boolean => !isRetry() && !acceptsGap && replica.place >= heads.replayFrom;
+    const canReplay = (): boolean =>
+      !isRetry() && !acceptsGap && replica.place >= later(heads.replayFrom, head.expired);
     const needsMore = isRetry() || (!canReplay() && head.last > replica.place);
     const mayHaveNewer = options.snapshots ? head.last : head.snapshot > (replica.isExact ? "" : replica.place);
     const { revision } = this.#order;

@@ -10,20 +10,23 @@ import { RowStore } from "../documents/row-store.js";
 import { followDiscards } from "./discard.js";
 import { Document } from "./document.js";
 import { Follower } from "./follower.js";
+import { IdleEnds } from "./idle-ends.js";
 import { Link, type Links } from "./link.js";
 import { MANY_DOCUMENTS, Prover } from "./prover.js";
 import { isOpened } from "./state.js";
 import { Stream } from "./stream.js";
-import { Upkeep } from "./upkeep.js";
 
 const hubs = new WeakMap<Remuda, Hub>();
+
+/** A writer publishes at most this many documents in a connection that others have left without a snapshot. */
+const IDLE_DOCUMENTS = 8;
 
 /** The parts that last while a session is open, and already while the first one opens. */
 interface Connection {
   readonly end: AbortController;
   readonly followers: Follower[];
   readonly prover: Prover;
-  upkeep?: Upkeep;
+  idleEnds?: IdleEnds;
   /** The generation whose snapshots were checked. */
   reencrypted: number;
 }
@@ -121,14 +124,7 @@ export class Hub extends Stream implements Links {
     if (!followers.some(hasRoom)) followers.push(new Follower(this, end.signal));
     link.retry();
     followers.find(hasRoom)?.add(link);
-    this.#wakeUpkeep(connection);
-  }
-
-  /** Only a client with many documents needs upkeep. */
-  #wakeUpkeep(connection: Connection): void {
-    if (this.#lanes.size <= MANY_DOCUMENTS || !this.isOpen) return;
-    connection.upkeep ??= new Upkeep(this, connection.end.signal);
-    connection.upkeep.wake();
+    if (this.#lanes.size > MANY_DOCUMENTS) connection.idleEnds ??= new IdleEnds(this, end.signal);
   }
 
   wake(): void {
@@ -174,7 +170,6 @@ export class Hub extends Stream implements Links {
       for (const link of this.attached) link.retry();
       this.noteGeneration(this.generation);
       this.wake();
-      this.#wakeUpkeep(this.#connection);
     } else {
       this.#connection?.end.abort();
       this.#connection = this.isOpen || (this.#isFirst && this.#status === "connecting") ? this.#connect() : undefined;
@@ -191,7 +186,7 @@ export class Hub extends Stream implements Links {
       this.wake();
     });
     end.signal.addEventListener("abort", stopListening);
-    return { end, followers: [], prover: new Prover(this, end.signal), reencrypted: 0 };
+    return { end, followers: [], prover: new Prover(this, end.signal), reencrypted: -1 };
   }
 
   /** Tries until the storage can be read, or the connection ends. */
@@ -208,11 +203,11 @@ export class Hub extends Stream implements Links {
   }
 
   async #reencrypt(): Promise<void> {
-    const { generation, lanes } = await this.archive.dueLanes();
+    const { generation, lanes, idle = [] } = await this.archive.dueLanes();
     const outdated = lanes.filter((head) => head.generation < generation).map(({ lane }) => lane);
-    // Members start at different lanes, and each skips what another has done.
-    outdated.push(...outdated.splice(0, Math.random() * outdated.length));
-    await this.#completeAll(outdated);
+    // Edits that no snapshot covers are never hidden, so their deleted text would stay readable.
+    const uncovered = rotated(idle).slice(0, IDLE_DOCUMENTS);
+    await this.#completeAll([...new Set([...rotated(outdated), ...uncovered])]);
   }
 
   #completeAll(lanes: string[], store?: RowStore, snapshots?: SnapshotStore): Promise<void> {
@@ -222,4 +217,10 @@ export class Hub extends Stream implements Links {
       if (error) this.report(error);
     });
   }
+}
+
+/** Members start at different lanes, and each skips what another has done. */
+function rotated(lanes: string[]): string[] {
+  const first = Math.floor(Math.random() * lanes.length);
+  return [...lanes.slice(first), ...lanes.slice(0, first)];
 }

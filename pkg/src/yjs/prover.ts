@@ -1,8 +1,8 @@
 /**
  * Decides when to prove that the provider's index left out no batch of a document.
  *
- * A document that is far behind takes its batches from the index, which is quick and unsigned. The stream's outline then
- * confirms all documents in one pass. A replay proves the others, and finds the cause of any difference.
+ * A document that is far behind takes its batches from the index, which is quick and unsigned. The owner's summary and
+ * the stream's outline then confirm all documents in one pass. A replay proves the others, and finds the cause of any difference.
  */
 import { ceilingMs } from "../common/backoff.js";
 import { RemudaError } from "../common/error.js";
@@ -11,7 +11,7 @@ import { Alarm, serialized } from "../common/scheduling.js";
 import type { Proof } from "../documents/coverage.js";
 import { noProgressError } from "../documents/error.js";
 import type { Link, Links } from "./link.js";
-import { proveByOutline } from "./outline.js";
+import { Pass } from "./outline.js";
 import { ReplayProof } from "./replay-proof.js";
 import { isOrphaned } from "./state.js";
 
@@ -72,11 +72,8 @@ export class Prover {
     const replay = document.observer && !history.proofError ? this.#replays : null;
     // Only a replay finds the update that an orphan waits for.
     if (isOrphaned(document.state)) return replay;
-    const { usesOutline, permissions } = this.hub;
-    const hasOutline =
-      (usesOutline || (replay && permissions?.lanes === null && !isShort(link))) &&
-      this.#passes.failures < MAX_FAILURES;
-    const method = hasOutline && replica.end && !this.#left.get(link)?.isCurrent() ? this.#passes : replay;
+    const hasPass = (this.hub.usesOutline || (replay && !isShort(link))) && this.#passes.failures < MAX_FAILURES;
+    const method = hasPass && replica.end && !this.#left.get(link)?.isCurrent() ? this.#passes : replay;
     return method && (history.proofWaiters > 0 || (method.budget > 0 && replica.end)) ? method : null;
   }
 
@@ -85,10 +82,11 @@ export class Prover {
     if (links.length === 0) return;
     // A replay meets the same fault, and reports it with its evidence.
     await this.#attempt(this.#passes, links, async (_, spend) => {
-      const left = await proveByOutline(this.hub.archive, links, this.signal, (batches) => {
+      const pass = new Pass(this.hub.archive, this.signal, (batches) => {
         spend(batches);
         return links.some(this.wantsOutline);
       });
+      const left = await pass.prove(links, this.hub.permissions?.lanes === null);
       for (const [link, proof] of left) this.#left.set(link, proof);
     });
     // A publisher may have waited for this pass.

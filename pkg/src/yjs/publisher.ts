@@ -29,8 +29,6 @@ export class Publisher {
   #awaitsProof = false;
   readonly #quiet: Alarm;
   readonly #deadline: Alarm;
-  /** A snapshot before this place is replaced, although it has every record. */
-  #renews: PlaceKey = "";
   #generation = 0;
   #backlogBytes = 0;
   #isBusy = false;
@@ -112,12 +110,6 @@ export class Publisher {
     this.#mustReplace = true;
   }
 
-  /** Publishes again unless a snapshot reaches `place`. A newcomer's proof starts at the snapshot. */
-  renew(place: PlaceKey): void {
-    this.#renews = place;
-    this.schedule();
-  }
-
   /** Forgets a refusal. The quota may have been raised. */
   retry(): void {
     if (this.#failures.refusedBytes !== undefined) this.#failures = { reported: this.#failures.reported };
@@ -157,8 +149,7 @@ export class Publisher {
   /** A synced replica has no gap and no unreadable record. Without its proof, each newcomer would replay its records. */
   get #isDue(): boolean {
     const { isSynced, replica } = this.document;
-    const place = this.#renews > replica.place ? replica.last : later(replica.last, this.#renews);
-    return isSynced && replica.isExact && !this.isBeingProven() && !this.isFinished(place);
+    return isSynced && replica.isExact && !this.isBeingProven() && !this.isFinished(replica.last);
   }
 
   get #lacksProof(): boolean {

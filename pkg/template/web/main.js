@@ -73,8 +73,6 @@ async function showSpace() {
 
   const chat = await remuda.messages("chat", {
     from: { last: 50 },
-    // The provider's signed word stands for the typing between two messages, so the chat opens quickly at any age.
-    prove: false,
     parse: String,
     onSkip: ({ reason }) => warn(`A message is missing or was refused (${reason}).`),
   });

@@ -21,6 +21,9 @@ export const LANES = 200;
 export const NOTES = "Opening hours: 9 to 5";
 export const CHAT_MESSAGES = 50;
 export const LATEST = { from: { last: CHAT_MESSAGES } };
+export const OLD_MESSAGES = 5;
+/** A device shows this many logs when the tenant has half its age. */
+export const SHOWN_LOGS = LANES / 2;
 /** A typist moves to another document after this many keystrokes. */
 const KEYSTROKES = 50;
 /** One record for each batch stands for keystrokes that are 100 ms apart. */
@@ -54,7 +57,8 @@ async function startSite(programs: Programs) {
   const flags = ["--listen", address, "--url", line.url, "--origin", url, "--requests-per-second", "100000"];
   const host = await programs.start([PRODUCTION, "--data", "data", ...flags]);
   const keys = JSON.parse(readFileSync(join(programs.folder, "keys.json"), "utf8"));
-  const streams = streamSet({ node: line.url, token: TOKEN, keys, state: join(programs.folder, "state"), ...SETTINGS });
+  const owner = { node: line.url, token: TOKEN, keys, state: join(programs.folder, "state") };
+  const streams = streamSet({ ...owner, ...SETTINGS });
   const authorize = ({ headers }: Request) => ({ user: headers.get("authorization")?.slice(7) ?? "visitor" });
   const handlers = {
     "/new": accessHandler({ authorize, stream: () => streams.get("new") }),
@@ -73,7 +77,7 @@ async function startSite(programs: Programs) {
     const remuda = await open(tenant, { token: user, storage: { path: join(programs.folder, `${tenant}-${user}`) } });
     await task(remuda).finally(() => remuda.close());
   };
-  return { url, line, host, streams, open, visit };
+  return { url, line, host, owner, streams, open, visit };
 }
 
 /** Reads a lane until it has shown `text` and has caught up. */
@@ -91,6 +95,13 @@ export async function readUntil(
   }
 }
 
+/** Opens the first logs together, as a page that lists its chats. */
+export async function showLogs(remuda: Remuda): Promise<void> {
+  await Promise.all(
+    Array.from({ length: SHOWN_LOGS }, (_, number) => readUntil(remuda, `log ${number}`, "entry", LATEST)),
+  );
+}
+
 async function fill(site: Site, tenant: string, batches: number): Promise<void> {
   const author = await site.open(tenant, { token: "author" });
   const notes = new RemudaProvider(author, "notes", new Y.Doc());
@@ -99,9 +110,10 @@ async function fill(site: Site, tenant: string, batches: number): Promise<void> 
   await notes.whenArchived();
   notes.doc.destroy();
   await (await (await author.messages("quiet chat")).append("old")).durable;
+  for (let number = 1; number <= OLD_MESSAGES; number++)
+    await (await (await author.messages("old chat")).append(`message ${number}`)).durable;
   await author.close();
   await site.visit(tenant, "prover", (remuda) => readUntil(remuda, "quiet chat", "old", LATEST));
-  await site.visit(tenant, "skipper", (remuda) => readUntil(remuda, "quiet chat", "old", { ...LATEST, prove: false }));
 
   // `send` follows no lane, so the typist does not verify its own batches.
   const typist = await site.open(tenant, { token: "typist" });
@@ -116,6 +128,9 @@ async function fill(site: Site, tenant: string, batches: number): Promise<void> 
       await documents[bursts % LANES](KEYSTROKES);
     await say(`log ${number}`, "entry");
     if (number % (LANES / CHAT_MESSAGES) === 0) await say("chat", `message ${number}`);
+    // Members come and go, and each access request extends the owner's summary.
+    if (number % 10 === 9) await (await site.open(tenant, { token: "passer" })).close();
+    if (number + 1 === SHOWN_LOGS) await site.visit(tenant, "returner", showLogs);
   }
   await (await (await typist.messages("quiet chat")).append("new")).durable;
   await Promise.all([typist.close(), clerk.close()]);

@@ -68,7 +68,7 @@ const OPTION_SHARE = 0.5;
 
 /**
  * With `typed`, the first tenant starts with so many batches of another lane that a chat skips them.
- * The chat proves its skips by the outline, or takes the provider's word with `claims`.
+ * With `claims`, the chat has the separate position of `prove: false`.
  */
 const AGES = [["typed"], ["typed", "claims"]] as const;
 const AGED_SHARE = 0.25;

@@ -12,6 +12,8 @@ export const TYPES = {
   range: "RangePage",
   history: "HistoryPage",
   outline: "OutlinePage",
+  summary: "Option<SummaryProof>",
+  "summary/next": "SummaryWork",
   get: "SnapshotFile",
   frame: "ServerMessage",
   claim: "HeadClaim",
@@ -42,7 +44,7 @@ export const KINDS: Record<string, Kind[]> = {
 /** The name of a request's route. `session` is the WebSocket or long-poll. */
 export function routeOf(url: string): string {
   const named = new URL(url).pathname.replace(/\/[\da-f]{24,}/g, "").replace(/\/\d+$/, "/chunk");
-  const [route] = /(files|groups)\/.*|[^/]*$/.exec(named);
+  const [route] = /(files|groups|summary)\/.*|[^/]*$/.exec(named);
   return route === "cbqs" ? "session" : route;
 }
 

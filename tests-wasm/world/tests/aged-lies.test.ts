@@ -1,4 +1,4 @@
-/** False skips, false outlines and restored backups, on a tenant whose readers skip. */
+/** False jumps, false summaries and restored backups, on a tenant whose readers jump. */
 import { test as vitest } from "vitest";
 import { Coverage } from "../generator/coverage.js";
 import { secretKeyOf } from "../generator/liar.js";
@@ -10,13 +10,13 @@ import { expect, test } from "../support/test.js";
 import type { World } from "../support/world.js";
 
 const TEXTS = ["first", "hidden", "last"];
-const SKIP_TAG = 5;
+const JUMP_TAG = 8;
 
 async function startLog(world: World) {
   const story = await startAged(world);
   const key = secretKeyOf(story.team.provider, (await story.team.admin.read()).stream.providerSigningKey);
   for (const text of TEXTS) {
-    await story.type(12);
+    await story.type(20);
     await story.say("log", text);
   }
   await story.writer.close();
@@ -37,35 +37,28 @@ function intercept(world: World, team: Team, route: string, change: (body: Buffe
 
 const slotsOf = ({ slots }: ReturnType<typeof open>, path: string) => slots.filter((slot) => slot.path === path);
 
-/** Leaves the hidden record out of a page. With skips, the one before it is signed again to cover its batch. */
-function hide(body: Buffer, key: Uint8Array, evenWithoutSkips: boolean): Buffer {
+/** Leaves the hidden record out of a page. If a jump leads to it, its checkpoint and that jump go too. */
+function hide(body: Buffer, key: Uint8Array, evenWithoutJumps: boolean): Buffer {
   const page = open("range", body);
   const [list] = slotsOf(page, "RangePage.entries");
   const starts: number[] = list.elements;
   const record = starts.findLastIndex((start) => start < body.indexOf("hidden"));
-  const isSkipped = body[starts[record - 1]] === SKIP_TAG;
-  if (record < 0 || !(isSkipped || evenWithoutSkips)) return body;
-  list.rearrange([...starts.keys()].toSpliced(record, isSkipped ? 3 : 1));
-  if (!isSkipped) return page.encode(key);
-  const shortened = open("range", page.encode(key));
-  // The points of a claim are its floor, its head and the head of its lane.
-  const lastHead = (of: typeof page): Buffer => slotsOf(of, "HeadClaim:StreamPoint.next_sequence").at(-2).value;
-  lastHead(shortened).set(lastHead(page));
-  // This changes nothing, and has the claim signed again.
-  slotsOf(shortened, "HeadClaim.as_of_ms").at(-1).falsify("empty", []);
-  return shortened.encode(key);
+  const isJumpedTo = body[starts[record - 1]] === JUMP_TAG;
+  if (record < 0 || !(isJumpedTo || evenWithoutJumps)) return body;
+  list.rearrange(isJumpedTo ? [...starts.keys()].toSpliced(record - 1, 3) : [...starts.keys()].toSpliced(record, 1));
+  return page.encode(key);
 }
 
-test("a record under a false skip is delivered by default, and the claim is evidence", async (world) => {
+test("a record under a false jump is delivered, and the jump is reported", async (world) => {
   const { team, key } = await startLog(world);
   const unwrap = intercept(world, team, "range", (body) => hide(body, key, false));
-  const reader = await team.join("reader");
-  const claimed = await readThrough(reader, "log", "last", { prove: false });
-  expect([textsOf(claimed), claimed.at(-1).assurance]).toEqual([["first", "last"], "claimed"]);
-  expect(textsOf(await readThrough(reader, "log", "last"))).toEqual(TEXTS);
-  const [{ code, evidence }] = await reader.evidence();
-  expect(code).toBe("evidence/false-claim");
-  expect((await team.node.imports.verify.audit(evidence)).evidence).toMatchObject([{ code }]);
+  for (const options of [{}, { prove: false }, { from: { last: 3 } }]) {
+    const reader = await team.join("reader");
+    const codes: string[] = [];
+    reader.addEventListener("failure", ({ detail }) => codes.push(detail.failure.code));
+    expect(textsOf(await readThrough(reader, "log", "last", options))).toEqual(TEXTS);
+    expect(codes).toEqual(["verify/summary"]);
+  }
 
   unwrap();
   intercept(world, team, "range", (body) => hide(body, key, true));
@@ -75,32 +68,32 @@ test("a record under a false skip is delivered by default, and the claim is evid
   expect(texts).toEqual(TEXTS.slice(0, texts.length));
 });
 
-test("no false or refused outline makes a false skip pass", async (world) => {
+test("no false proof makes a false jump pass", async (world) => {
   const { team, key } = await startLog(world);
-  intercept(world, team, "range", (body) => hide(body, key, false));
-  const read = async (name: string, change: (body: Buffer) => Buffer | null): Promise<void> => {
-    const unwrap = intercept(world, team, "outline", change);
+  const read = async (name: string, change: (body: Buffer) => Buffer): Promise<void> => {
+    const unwrap = intercept(world, team, "range", (body) => change(hide(body, key, false)));
     const tab = team.device("ada").open();
     expect(textsOf(await readThrough(await tab.imports.remuda.connect("/access"), "log", "last")), name).toEqual(TEXTS);
     await tab.close();
     unwrap();
   };
   const shapes = new Map<string, string>();
-  await read("a refusal", (body) => {
-    for (const { path, shape } of open("outline", body).slots) shapes.set(path, shape);
-    return null;
+  await read("a true proof", (body) => {
+    for (const { path, shape } of open("range", body).slots)
+      if (/^(Summary|Series|Opening|LaneSeries|MapNode)/.test(path)) shapes.set(path, shape);
+    return body;
   });
-  const lists = ["OutlinePage.runs", "OutlineRun.batches", "OutlineBatch.lanes"];
-  for (const path of process.env.REMUDA_FULL ? shapes.keys() : lists)
+  const lists = ["SeriesProof.leaves", "SeriesProof.count", "Opening.lanes"];
+  for (const path of process.env.REMUDA_FULL ? [...shapes.keys()].filter((it) => !it.endsWith(".version")) : lists)
     for (const kind of KINDS[shapes.get(path)])
       await read(`${path} ${kind}`, (body) => {
-        const page = open("outline", body);
+        const page = open("range", body);
         for (const slot of slotsOf(page, path)) slot.falsify(kind, []);
         return page.encode(key);
       });
 });
 
-test("after a restore, a skip hides no rollback, and the stored outline hides no record", async (world) => {
+test("after a restore, a jump hides no rollback, and the summary of the lost history hides no record", async (world) => {
   const { team, say, type } = await startAged(world);
   await say("log", "kept");
   await say("other", "kept");
@@ -127,18 +120,15 @@ test("after a restore, a skip hides no rollback, and the stored outline hides no
     expect(await refusal(readThrough(after, "log", "new", { prove }))).toMatch(/^verify\/checkpoint-predecessor/);
 });
 
-for (const [feature, route] of [
-  ["typed", "outline"],
-  ["typed claims", "range"],
-])
-  vitest(`the generator's lies about the ${route} reach a chat of "${feature}"`, async () => {
+for (const feature of ["typed", "typed claims"])
+  vitest(`the generator's lies about a range reach a chat of "${feature}"`, async () => {
     const coverage = new Coverage();
     const steps = [
       "send a1 +1500",
-      `falsify b ${route} field 3000 1 +0`,
-      `rearrange b ${route} entries 3000 2 +0`,
+      "falsify b range field 3000 1 +0",
+      "rearrange b range entries 3000 2 +0",
       "open b1 acme start +4000",
     ];
     expect(await play({ seed: 1, setup: `fast kept ${feature}`, steps }, coverage)).toEqual([]);
-    expect([...coverage.lies.keys()].sort()).toEqual([`entries:${route}`, `field:${route}`]);
+    expect([...coverage.lies.keys()].sort()).toEqual(["entries:range", "field:range"]);
   });

@@ -12,6 +12,7 @@ const BATCHES = 300;
 /** A visit without any batch of another lane. The outline of `BATCHES` exceeds it. */
 const VISIT_BYTES = 12_000;
 const OUTLINE_BYTES = 80;
+const TRANSITION_BYTES = 500;
 const LATEST = { from: { last: 50 } };
 
 async function bytesOf({ link }: { link: Link }, work: () => Promise<unknown>): Promise<number> {
@@ -28,7 +29,7 @@ async function visit(device: Device, work: (remuda: Remuda, imports) => Promise<
   return bytes;
 }
 
-test("a device proves a stretch once, for logs, chats and documents", async (world) => {
+test("logs, chats and documents cost the same after much typing", async (world) => {
   const { team, writer, say, type } = await startAged(world);
   const device = team.device("ada");
   const notes = team.open(writer, "notes", { presence: false });
@@ -43,7 +44,7 @@ test("a device proves a stretch once, for logs, chats and documents", async (wor
   const read = async (remuda: Remuda, lane: string, options = {}): Promise<void> =>
     expect((await readThrough(remuda, lane, "new", options)).at(-1).assurance).toBe("lane-set");
   const first = await visit(device, (remuda) => Promise.all([read(remuda, "log 1"), read(remuda, "log 2")]));
-  expect(first).toBeLessThan(VISIT_BYTES + OUTLINE_BYTES * BATCHES);
+  expect(first).toBeLessThan(VISIT_BYTES);
   expect(await visit(device, (remuda) => read(remuda, "log 3"))).toBeLessThan(VISIT_BYTES);
   const inSession = await visit(device, async (remuda) => {
     await world.sleep(2_000);
@@ -67,13 +68,18 @@ test("a lane has the items of a replay across restarts, and its recording verifi
     await type(20);
     if (round !== 1) await say("log", `entry ${round}`);
   }
-  team.rights.guest = { lanes: ["log"] };
+  const unwrap = world.network.wrap(team.provider.url, (server) => ({
+    // Without its query string, a range has every batch.
+    fetch: (request, from) =>
+      server.fetch(Object.defineProperty(request, "url", { value: request.url.replace("?summary", "") }), from),
+  }));
   const replayed = await readThrough(await team.join("guest"), "log", "entry 2");
+  unwrap();
   expect(replayed.filter(({ kind }) => kind === "transition")).toHaveLength(4);
   const bytes = await visit(team.device("ada"), async (remuda) =>
     expect(await readThrough(remuda, "log", "entry 2")).toEqual(replayed),
   );
-  expect(bytes).toBeLessThan(VISIT_BYTES + OUTLINE_BYTES * 60);
+  expect(bytes).toBeLessThan(VISIT_BYTES + TRANSITION_BYTES * 5);
 
   const recorded = (await team.join("auditor")).subscribe({ lanes: ["log"], from: "start" });
   const stop = await recorded.record();
@@ -84,7 +90,7 @@ test("a lane has the items of a replay across restarts, and its recording verifi
   });
 });
 
-test("`prove: false` skips from the start, on resuming and after an outage, with single lanes", async (world) => {
+test("a grant of one lane jumps from the start, on resuming and after an outage, also under `prove: false`", async (world) => {
   const { team, say, type } = await startAged(world);
   team.rights.ada = { lanes: ["log"] };
   const device = team.device("ada");
@@ -92,7 +98,7 @@ test("`prove: false` skips from the start, on resuming and after an outage, with
     await type(40);
     await say("log", text);
     const bytes = await visit(device, async (remuda) =>
-      expect((await readThrough(remuda, "log", text, { prove: false })).at(-1).assurance).toBe("claimed"),
+      expect((await readThrough(remuda, "log", text, { prove: false })).at(-1).assurance).toBe("lane-set"),
     );
     expect(bytes).toBeLessThan(VISIT_BYTES);
   }
@@ -102,30 +108,27 @@ test("`prove: false` skips from the start, on resuming and after an outage, with
   device.setOnline(false);
   await type(40);
   await say("log", "third");
+  await team.join("visitor");
   const bytes = await bytesOf(device, () => {
     device.setOnline(true);
     return world.eventually(() => expect(texts).toEqual(["first", "second", "third"]));
   });
   expect(bytes).toBeLessThan(VISIT_BYTES);
 
-  const proven = await readThrough(remuda, "log", "third");
-  expect(proven.filter(({ assurance }) => assurance === "claimed")).toEqual([]);
   expect(await refusal(readThrough(remuda, "log", "third", { prove: "no" }))).toMatch(/`prove` must be/);
 });
 
-test("a lane that fills several pages skips in each of them", async (world) => {
+test("a lane that fills several pages jumps in each of them", async (world) => {
   const { team, say, type } = await startAged(world);
   const texts = ["a", "b", "c"].map((letter) => letter.repeat(140_000));
   for (const text of texts) {
     await type(text === texts[2] ? 130 : 10);
     await say("log", text);
   }
-  for (const prove of [true, false]) {
-    const bytes = await visit(team.device(`reader${prove}`), async (remuda) =>
-      expect(textsOf(await readThrough(remuda, "log", texts[2], { prove }))).toEqual(texts),
-    );
-    expect(bytes - texts.join("").length).toBeLessThan(VISIT_BYTES + OUTLINE_BYTES * 150);
-  }
+  const bytes = await visit(team.device("reader"), async (remuda) =>
+    expect(textsOf(await readThrough(remuda, "log", texts[2]))).toEqual(texts),
+  );
+  expect(bytes - texts.join("").length).toBeLessThan(2 * VISIT_BYTES);
 });
 
 test("lanes and documents skip after the gap of expired records", async (world) => {

@@ -8,7 +8,7 @@ const KEPT = { config: { retentionMs: Infinity } };
 const retentionOf = async (admin) => (await admin.read()).stream.config.retentionMs;
 const range = (from: number, to: number) => Array.from({ length: to - from }, (_, index) => from + index);
 
-test("the latest 50 messages of a quiet lane cost under 200 kB, and say that they rest on claims", async (world) => {
+test("the latest 50 messages of a quiet lane cost under 200 kB, and are proven", async (world) => {
   const config = { retentionMs: Infinity, fastBatchMaxRecords: 1 };
   const team = await startTeam(world, { encrypted: true, authors: true, config });
   const writer = await team.join("writer");
@@ -34,13 +34,8 @@ test("the latest 50 messages of a quiet lane cost under 200 kB, and say that the
   expect(bytes).toBeLessThan(200_000);
   const all = [...(await feed.loadEarlier(100)), ...latest];
   expect(all.map(({ data, author, record }) => [data, author, record.assurance])).toEqual(
-    range(0, 100).map((number) => [number, "writer", "claimed"]),
+    range(0, 100).map((number) => [number, "writer", "lane-set"]),
   );
-
-  const whole = [];
-  for await (const { record } of await (await team.join("auditor")).messages("feed"))
-    if (whole.push(record.assurance) === 100) break;
-  expect(new Set(whole)).toEqual(new Set(["lane-set"]));
 });
 
 for (const kind of ["fast", "standard"] as const)

@@ -57,19 +57,15 @@ for (const [kind, lies] of Object.entries(TOLD))
         }
       });
 
-// With over 128 batches of another lane between two messages, a page has a claim in their place.
-for (const [kind, object, from, isPaging, others] of [
-  ["fast", "HeldObject", "now", false, 0],
-  ["standard", "HeldObject", "now", false, 0],
-  ["standard", "Link", { last: 1 }, true, 0],
-  ["fast", "Skip", { last: 2 }, false, 140],
-  ["fast", "Skip", { last: 1 }, true, 140],
+for (const [kind, object, from, isPaging] of [
+  ["fast", "HeldObject", "now", false],
+  ["standard", "HeldObject", "now", false],
+  ["standard", "Link", { last: 1 }, true],
 ] as const)
   test(`a false signature on the ${object} of ${isPaging ? "an earlier" : "the first"} ${kind} page leaves evidence`, async (world) => {
     const team = await startTeam(world, { class: kind });
     const writer = await team.join("alice");
     await put(writer, "1");
-    for (let count = 0; count < others; count++) await (await writer.append({ lane: "other", payload: "0" })).durable;
     await put(writer, "2");
     await writer.close();
     let isLying = !isPaging;

@@ -179,3 +179,35 @@ test("dead letters end with the refusal of their group, and accuse nobody", asyn
   team.delay = world.timer(3_000);
   expect(await refusal(reader.deadLetters(GROUP).next())).toMatch(/^provider\/verb-denied/);
 });
+
+test("the bookkeeping of finished jobs goes after a day, and an unfinished job and a returning worker go on", async (world) => {
+  const team = await startTeam(world, { class: "standard", config: { retentionMs: Infinity } });
+  team.rights.operator = { verbs: VERBS };
+  const [operator, device] = [await team.join("operator"), team.device("worker")];
+  await operator.createGroup(GROUP);
+  const add = async (payload: string) => (await operator.append({ lane: "jobs", payload })).durable;
+  const work = async (count: number): Promise<string[]> => {
+    const tab = device.open();
+    const texts: string[] = [];
+    for await (const delivery of (await tab.imports.remuda.connect("/access")).group(GROUP)) {
+      await delivery.ack();
+      if (texts.push(textOf(delivery)) === count) break;
+    }
+    await tab.close();
+    return texts;
+  };
+  await add("the first");
+  await work(1);
+  for (let job = 0; job < 40; job++) await add(`${job}`);
+  let done = 0;
+  for await (const delivery of operator.group(GROUP)) {
+    await delivery.ack();
+    if (++done === 40) break;
+  }
+  await add("unfinished");
+  const before = (await team.admin.usage()).bookkeepingBytes;
+  await world.skip(3 * 86_400_000);
+  await world.eventually(async () => expect((await team.admin.usage()).bookkeepingBytes).toBeLessThan(before / 10));
+  expect(await work(1)).toEqual(["unfinished"]);
+  expect(await operator.readGroup(GROUP)).toMatchObject({ waiting: 0, leased: 0, dead: 0 });
+});

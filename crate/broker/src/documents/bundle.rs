@@ -8,6 +8,7 @@ use remuda_wire::{Bytes32, Canonical, Writer};
 use serde::Deserialize;
 
 use super::heads::{self, Heads, LaneHead};
+use super::hiding::Sight;
 use super::versions::Version;
 use super::{files, history, parse_lane, parse_place, text, Denied, Place};
 use crate::broker::Broker;
@@ -70,7 +71,14 @@ pub fn read(
     add(&mut writer, &serde_json::to_vec(&heads).map_err(anyhow::Error::from)?);
     let mut room = if caller.grant.verbs.contains(Verb::Replay) { BUNDLE_BYTES } else { 0 };
     for ((lane, after), head) in wanted.iter().zip(&heads.lanes) {
-        let reader = Reader { broker, heads: &heads, head, lane: *lane, may_replay: wanted.len() <= MAX_REPLAYS };
+        let reader = Reader {
+            broker,
+            sight: Sight::of(&caller.grant),
+            heads: &heads,
+            head,
+            lane: *lane,
+            may_replay: wanted.len() <= MAX_REPLAYS,
+        };
         for part in reader.contents(*after, room)? {
             room = room.saturating_sub(size(part.len()));
             add(&mut writer, &part);
@@ -87,6 +95,7 @@ fn add(writer: &mut Writer, part: &[u8]) {
 /// Takes the steps that the reader of one document would take after these heads.
 struct Reader<'a> {
     broker: &'a Broker,
+    sight: Sight,
     heads: &'a Heads,
     head: &'a LaneHead,
     lane: Bytes32,
@@ -96,8 +105,8 @@ struct Reader<'a> {
 impl Reader<'_> {
     /// The snapshot and the page after it. A part that is not needed, or has no room, is empty.
     fn contents(&self, mut after: Option<Place>, room: u64) -> anyhow::Result<[Vec<u8>; 2]> {
-        let Self { broker, heads, head, lane, may_replay } = *self;
-        let is_near = |place| text(place) >= heads.replay_from;
+        let Self { broker, sight, heads, head, lane, may_replay } = *self;
+        let is_near = |place| text(place) >= heads.replay_from && text(place) >= head.expired;
         let [mut snapshot, mut page] = [Vec::new(), Vec::new()];
         if room == 0 {
             return Ok([snapshot, page]);
@@ -113,7 +122,7 @@ impl Reader<'_> {
         }
         let batches = match after.filter(|_| is_near(after)) {
             Some(place) if may_replay => Some(history::replay(broker, lane, place)?),
-            None if head.last > text(after) => Some(history::page(broker, lane, after)?),
+            None if head.last > text(after) => Some(history::page(broker, sight, lane, after)?),
             _ => None,
         };
         if let Some(batches) = batches.filter(|it| !it.batches.is_empty()) {

@@ -7,6 +7,7 @@ use remuda_wire::grant::{StreamGrant, Verb};
 use remuda_wire::{Bytes32, Canonical};
 use serde::{Deserialize, Serialize};
 
+use super::hiding::Sight;
 use super::versions::{DELETED, ROW_BYTES};
 use super::{parse_lane, require_lane, text, Denied};
 use crate::batches;
@@ -18,6 +19,8 @@ use crate::lane_index::{LaneState, Place, BATCHES, LANES};
 use crate::quota::{Budget, Member};
 
 const MAX_TRANSITIONS: u64 = 16;
+/// An open writer publishes a snapshot sooner than this after its last edit.
+const IDLE_MS: u64 = 600_000;
 
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -55,7 +58,7 @@ pub struct Heads {
 pub(super) struct LaneHead {
     lane: String,
     pub(super) last: String,
-    expired: String,
+    pub(super) expired: String,
     pub(super) snapshot: String,
     generation: u64,
     /// Whether the owner has deleted the lane.
@@ -99,6 +102,8 @@ pub(super) fn answer(
     ranked.dedup();
     let name = |lane: &Bytes32| ranked.binary_search(lane).map_or_else(|_| lane.to_string(), |at| format!("#{at};"));
     for (head, lane) in heads.lanes.iter_mut().zip(&lanes) {
+        // A reader treats hidden edits as expired ones.
+        head.expired = text(Sight::of(grant).hidden_through(broker, lane)).max(std::mem::take(&mut head.expired));
         head.lane = name(lane);
     }
     Ok(Heads { claim: claim.map(|claim| claim_text(&claim, name)), ..heads })
@@ -134,22 +139,33 @@ fn heads(broker: &Broker, lanes: &[Bytes32], replay: u64, known_epoch: Option<u6
 }
 
 /// The documents that have records after their snapshot, or a snapshot under an earlier data key.
+/// `idle` names those whose writers have left without publishing.
 ///
 /// # Errors
 /// When the store fails.
 pub fn due(broker: &Broker, grant: &StreamGrant) -> anyhow::Result<serde_json::Value> {
     let generation = broker.env.chain.records().stream.encryption_generation;
     let (store, mut lanes) = (&*broker.env.store, Vec::new());
+    let (idle_before_ms, mut idle) = (broker.env.now_ms().saturating_sub(IDLE_MS), Vec::new());
     for row in LANES.all(store) {
         let (lane, state) = row?;
         if grant.lane_scope.contains(&lane) && state.is_document {
             let head = lane_head(store, &lane, Some(Place::LAST))?;
+            if head.last > head.snapshot && committed_at_ms(store, lane)?.is_some_and(|at_ms| at_ms < idle_before_ms) {
+                idle.push(head.lane.clone());
+            }
             if head.last > head.snapshot || !head.last.is_empty() && head.generation < generation {
                 lanes.push(head);
             }
         }
     }
-    Ok(serde_json::json!({ "generation": generation, "lanes": lanes }))
+    Ok(serde_json::json!({ "generation": generation, "lanes": lanes, "idle": idle }))
+}
+
+/// The time of a lane's last batch, while that is retained.
+fn committed_at_ms(source: &dyn Read, lane: Bytes32) -> anyhow::Result<Option<u64>> {
+    let Some(((_, place), _)) = BATCHES.last(source, Place::LAST.keys_through(lane))? else { return Ok(None) };
+    Ok(batches::CHECKPOINTS.get(source, (place.epoch, place.sequence))?.map(|receipt| receipt.committed_at_ms))
 }
 
 fn register(Broker { env, unpublished, .. }: &Broker, member: Member, lanes: &[Bytes32]) -> anyhow::Result<()> {

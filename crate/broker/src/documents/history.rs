@@ -11,6 +11,7 @@ use remuda_wire::record::FastRecordId;
 use remuda_wire::response::DurableWatermark;
 use remuda_wire::{Bytes32, Canonical, List, ProviderEpoch, VersionOne};
 
+use super::hiding::Sight;
 use super::versions::{Version, DELETED};
 use crate::batch::Batch;
 use crate::broker::Broker;
@@ -25,11 +26,13 @@ pub(crate) const ARCHIVE: Blobs<(Bytes32, Place)> = Blobs::new("archive-chunks")
 /// A page ends with the batch that reaches this size.
 const PAGE_BYTES: usize = 2 << 20;
 
-/// The lane's next batches.
+/// The lane's next batches. Those that are hidden from the reader count as expired.
 ///
 /// # Errors
 /// When the store fails, or a batch expires during the read.
-pub fn page(broker: &Broker, lane: Bytes32, after: Option<Place>) -> anyhow::Result<HistoryPage> {
+pub fn page(broker: &Broker, sight: Sight, lane: Bytes32, after: Option<Place>) -> anyhow::Result<HistoryPage> {
+    let hidden = sight.hidden_through(broker, &lane);
+    let after = after.max(hidden);
     let (store, head) = (&*broker.env.store, broker.head().borrow().clone());
     let (mut batches, mut bytes) = (Vec::new(), 0);
     let is_deleted = DELETED.get(store, lane)?.is_some();
@@ -56,7 +59,7 @@ pub fn page(broker: &Broker, lane: Bytes32, after: Option<Place>) -> anyhow::Res
         }
     }
     // This is read last, so it includes any batch that was deleted during the scan.
-    let expired = LaneState::read(store, lane)?.expired.map(|place| record_id(place.epoch, place.sequence));
+    let expired = LaneState::read(store, lane)?.expired.max(hidden).map(|place| record_id(place.epoch, place.sequence));
     Ok(HistoryPage { version: VersionOne, expired, batches: List::new(batches)? })
 }
 

@@ -6,6 +6,7 @@
 pub mod bundle;
 pub mod files;
 pub mod heads;
+pub mod hiding;
 pub mod history;
 pub mod outline;
 pub(crate) mod retention;

@@ -4,6 +4,7 @@ use remuda_wire::checkpoint::CheckpointReceipt;
 use remuda_wire::grant::StreamGrant;
 use remuda_wire::outline::{OutlineBatch, OutlineLane, OutlinePage, OutlineRun, MAX_OUTLINE_BATCHES};
 use remuda_wire::preimage::lane_payload_digest;
+use remuda_wire::range::StreamPoint;
 use remuda_wire::{Bytes32, List, Signature, VersionOne};
 use serde::Deserialize;
 
@@ -22,9 +23,6 @@ const HASHED_BYTES: usize = 16 << 20;
 struct Query {
     after: String,
     through: String,
-    /// Asks for every transition, also of an epoch that has no batch in the page.
-    #[serde(default)]
-    transitions: bool,
 }
 
 /// The first retained batches that end after one place, and at or before another.
@@ -35,29 +33,29 @@ pub fn read(broker: &Broker, grant: &StreamGrant, body: &[u8]) -> Result<Outline
     if grant.lane_scope.lanes().is_some() {
         return Err(Denied::Forbidden("an outline names every lane, so it needs a grant of all lanes".into()));
     }
-    let Query { after, through, transitions } = serde_json::from_slice(body).map_err(Denied::malformed)?;
+    let Query { after, through } = serde_json::from_slice(body).map_err(Denied::malformed)?;
     let (after, through) = (parse_place(after.as_bytes())?, parse_place(through.as_bytes())?);
-    let batches = through.filter(|_| after < through).map(|through| outlines(broker, after, through));
-    let batches = batches.transpose()?.unwrap_or_default();
+    let runs = through.filter(|_| after < through).map(|through| runs(broker, after, through)).transpose()?;
+    Ok(OutlinePage { version: VersionOne, runs: List::new(runs.unwrap_or_default()).map_err(anyhow::Error::from)? })
+}
+
+/// The first retained batches after a point, with every transition before them.
+pub(crate) fn runs_after(broker: &Broker, point: StreamPoint) -> anyhow::Result<Vec<OutlineRun>> {
+    with_transitions(broker, runs(broker, Place::before(point), Place::LAST)?, point.broker_epoch)
+}
+
+fn runs(broker: &Broker, after: Option<Place>, through: Place) -> anyhow::Result<Vec<OutlineRun>> {
+    let batches = outlines(broker, after, through)?;
     let runs = batches.chunk_by(|(one, _), (next, _)| {
         next.first_sequence == one.last_sequence + 1 && next.broker_epoch == one.broker_epoch
     });
-    let mut runs = runs.map(|batches| run(broker, batches)).collect::<anyhow::Result<_>>()?;
-    if transitions {
-        runs = with_transitions(broker, runs, epoch_after(after), epoch_after(through))?;
-    }
-    Ok(OutlinePage { version: VersionOne, runs: List::new(runs).map_err(anyhow::Error::from)? })
+    runs.map(|batches| run(broker, batches)).collect()
 }
 
-/// The epoch of the position after a place. The last place of an epoch stands for the start of the next.
-fn epoch_after(place: Option<Place>) -> u64 {
-    place.map_or(0, |place| place.epoch.saturating_add(u64::from(place.sequence == u64::MAX)))
-}
-
-/// Adds a run without batches for each retained epoch that `runs` pass over. Without any, those are all through `last`.
-fn with_transitions(broker: &Broker, runs: Vec<OutlineRun>, first: u64, last: u64) -> anyhow::Result<Vec<OutlineRun>> {
+/// Adds a run without batches for each retained epoch after `first` that `runs` pass over.
+fn with_transitions(broker: &Broker, runs: Vec<OutlineRun>, first: u64) -> anyhow::Result<Vec<OutlineRun>> {
     let expired = FLOORS.last(&*broker.env.store, 0..=u64::MAX)?.map_or(0, |(epoch, _)| epoch);
-    let last = runs.last().map_or(last.min(broker.head().borrow().epoch), |run| run.broker_epoch);
+    let last = runs.last().map_or(first, |run| run.broker_epoch);
     let mut runs = runs.into_iter().peekable();
     let mut all = Vec::new();
     for broker_epoch in (first.max(expired).saturating_add(1)..=last).take(MAX_OUTLINE_BATCHES) {

@@ -4,6 +4,7 @@ use anyhow::Result;
 use remuda_store::Transaction;
 use remuda_wire::Bytes32;
 
+use super::hiding;
 use super::history::drop_archived;
 use super::versions::{Version, AGES, DELETED, VERSIONS};
 use crate::env::Env;
@@ -12,8 +13,8 @@ use crate::expiry::Cutoff;
 use crate::lane_index::{LaneState, Place, BATCHES};
 use crate::table::{Cell, Step};
 
-/// Set once every version is in `AGES`. Release 0.3.0 had no such table.
-const INDEXED: Cell<bool> = Cell::new("snapshots-indexed");
+/// Set once every version has been put in `AGES`. Releases through 0.8.0 visited old versions without hiding any edits.
+const INDEXED: Cell<bool> = Cell::new("snapshots-scheduled");
 const LAST_LANE: Bytes32 = Bytes32([0xff; 32]);
 
 /// Deletes the snapshots and archived records that a snapshot replaced before `cutoff`.
@@ -68,6 +69,7 @@ fn prune_lane(transaction: &Transaction<'_>, step: &mut Step, lane: Bytes32, cut
         return Ok(());
     };
     remove_versions(transaction, step, lane, &versions[..base])?;
+    hiding::note_old_snapshot(transaction, lane, versions[base].1.place)?;
     drop_archived(transaction, step, lane, versions[base].1.place, |_| true)
 }
 

@@ -121,7 +121,7 @@ impl Exchange {
         let (store, limit, header) = (&*self.env.store, self.env.limit(), &record.header);
         let pending = self.broker.provisional_bytes();
         // The last message may be larger than the room that is left.
-        let room = limit.saturating_sub(Budget::Records.used(store)?).saturating_sub(pending);
+        let room = Budget::Records.size(limit).saturating_sub(Budget::Records.used(store)?).saturating_sub(pending);
         // Without room, only the freed shares of removed members can admit it, and it counts in full.
         let length = u64::try_from(record.payload.len())?;
         let bytes = if room == 0 { length } else { length.min(room) }.max(1);

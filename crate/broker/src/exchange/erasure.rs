@@ -74,6 +74,7 @@ impl Exchange {
         let lane = order.lane_id;
         match &order.target {
             Target::Files(hashes) => files::erase(&self.env, lane, hashes),
+            Target::Edits(_) => Ok(()),
             Target::Through(last) => {
                 files::delete_lanes(&self.env, &[lane])?;
                 self.env.store.write(|transaction| retention::delete(transaction, lane))?;

@@ -6,6 +6,7 @@ use std::time::Duration;
 use anyhow::{anyhow, Result};
 use remuda_store::{Read, Rows};
 use remuda_wire::chain::{DeliveryClass, StreamStatus};
+use remuda_wire::summary::SummaryWork;
 use remuda_wire::Bytes32;
 use serde::{Deserialize, Serialize};
 
@@ -25,6 +26,8 @@ const CLOSED_AT: Cell<u64> = Cell::new("closed-at");
 const KEPT: [&[u8]; 3] = [b"chain\0", b"meta\0", b"transitions\0"];
 /// How often the store is checked while nothing is due.
 const TICK_MS: u64 = 1_000;
+/// The receipts of a group stay at least this long, for a worker that repeats an answer. A shorter retention ends them sooner.
+const RETRY_MS: u64 = 86_400_000;
 /// For this long after the clock has jumped, maintenance ends no job and no dead letter.
 const DEADLINE_PAUSE_MS: u64 = 3_600_000;
 
@@ -32,8 +35,11 @@ const DEADLINE_PAUSE_MS: u64 = 3_600_000;
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Usage {
-    /// The size of each budget.
+    /// The size of [`Budget::Records`].
     pub limit_bytes: u64,
+    /// The stream's `retained_bytes_limit`, which is the size of each other budget.
+    #[serde(default)]
+    pub other_limit_bytes: u64,
     /// [`Budget::Records`].
     pub record_bytes: u64,
     /// [`Budget::Snapshots`].
@@ -117,6 +123,17 @@ impl Exchange {
         }
     }
 
+    /// The owner's next step of the summary. It first finds the snapshots that have become old since the last maintenance.
+    ///
+    /// # Errors
+    /// When the store fails.
+    pub fn summary_work(&self) -> Result<SummaryWork> {
+        if !self.is_restored && self.env.store.loss().is_none() {
+            retention::prune(&self.env, self.cutoff(self.options.history_ms))?;
+        }
+        crate::summary::owner::work(&self.broker)
+    }
+
     /// Prunes what is older than `keep_ms`, or than its own retention. Returns whether records were pruned.
     ///
     /// # Errors
@@ -145,7 +162,8 @@ impl Exchange {
             DeliveryClass::Standard => {
                 let pause_ms = keep_ms.unwrap_or(retention_ms.min(DEADLINE_PAUSE_MS));
                 let recent = cutoff(pause_ms);
-                self.groups.collect(cutoff(retention_ms), recent.now_ms - recent.before_ms > pause_ms)?
+                let retried = cutoff(retention_ms.min(records.stream.config.idempotency_horizon_ms.max(RETRY_MS)));
+                self.groups.collect(cutoff(retention_ms), retried, recent.now_ms - recent.before_ms > pause_ms)?
             }
         };
         if let (Some(keys), Some(record)) = (&self.key_stream, &records.key_stream) {
@@ -264,7 +282,8 @@ impl Exchange {
     pub fn usage(&self) -> Result<Usage> {
         let store = &*self.env.store;
         Ok(Usage {
-            limit_bytes: self.env.limit(),
+            limit_bytes: Budget::Records.size(self.env.limit()),
+            other_limit_bytes: self.env.limit(),
             record_bytes: Budget::Records.used(store)?,
             snapshot_bytes: Budget::Snapshots.used(store)?,
             archive_bytes: Budget::Archive.used(store)?,

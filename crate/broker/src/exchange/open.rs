@@ -16,6 +16,7 @@ use remuda_wire::{Bytes32, Canonical, ProviderEpoch, Signature, Signed};
 
 use super::Exchange;
 use crate::batches;
+use crate::documents::hiding::Sight;
 use crate::epoch::Head;
 use crate::log::{cursor_too_old, Log};
 use crate::refusal::{Code, Refusal};
@@ -65,7 +66,8 @@ impl Exchange {
         grant: &StreamGrant,
     ) -> anyhow::Result<Result<Source, Refusal>> {
         let cursor = self.start(source, mode, grant)?;
-        Ok(cursor.map(|cursor| Source::Fast(Fast::new(source.scope.clone(), mode, cursor, &self.broker))))
+        Ok(cursor
+            .map(|cursor| Source::Fast(Fast::new(source.scope.clone(), mode, Sight::of(grant), cursor, &self.broker))))
     }
 
     fn open_replay(

@@ -6,7 +6,7 @@ use remuda_wire::frame::ServerMessage;
 use remuda_wire::Signed;
 
 use super::index::{self, Order};
-use super::rows::{Ended, GroupId, GroupRow, Phase};
+use super::rows::{End, Ended, GroupId, GroupRow, Phase};
 use super::{Groups, CYCLES, CYCLE_BYTES, CYCLE_IDS, DEAD_LETTERS, GROUPS, RECEIPTS, UPDATES, UPDATE_BYTES};
 use crate::expiry::{Cutoff, CIP39_RETENTION_MS, FOREVER_MS};
 use crate::log::LANES;
@@ -15,8 +15,9 @@ use crate::table::{Step, STEP_ROWS};
 
 impl Groups {
     /// Prunes the expired records that no group pins, and then the groups' own rows. Returns whether anything changed.
+    /// The rows of finished jobs go once they have passed `retried`, also while their records stay.
     /// Deadlines are times and not ages, so they wait if the clock `has_jumped`.
-    pub(crate) fn collect(&self, cutoff: Cutoff, has_jumped: bool) -> Result<bool> {
+    pub(crate) fn collect(&self, cutoff: Cutoff, retried: Cutoff, has_jumped: bool) -> Result<bool> {
         let (store, mut has_changed) = (&*self.log.env.store, false);
         if !has_jumped {
             self.log.forget_accepted()?;
@@ -37,10 +38,11 @@ impl Groups {
             }
         })?;
         self.each_group(|transaction, step, group, row| {
+            self.prune_updates_in(transaction, step, group, row, retried)?;
             if !has_jumped {
                 self.prune_cycles_in(transaction, step, group, row)?;
             }
-            self.prune_updates_in(transaction, step, group, row, cutoff)
+            Ok(())
         })?;
         Ok(has_changed)
     }
@@ -172,7 +174,7 @@ impl Groups {
         Ok(())
     }
 
-    /// Deletes the oldest entries of dead letters that are over, and the ended cycles of pruned records.
+    /// Deletes the oldest entries of dead letters that are over, and the ended cycles of pruned records or updates.
     fn prune_cycles_in(
         &self,
         transaction: &Transaction<'_>,
@@ -190,10 +192,20 @@ impl Groups {
             DEAD_LETTERS.delete(transaction, key);
             step.spend(0);
         }
+        let first_update = UPDATES.first(transaction, (group, 1)..=(group, u64::MAX))?.map_or(0, |((_, it), _)| it);
         for cycle in CYCLES.range(transaction, (group, 0)..=(group, u64::MAX)) {
             let (key, cycle) = cycle?;
-            if step.is_full() || !row.deleted && (key.1 >= row.first_live || cycle.record_sequence >= floor) {
+            if step.is_full() {
                 break;
+            }
+            if !row.deleted && (key.1 >= row.first_live || cycle.record_sequence >= floor) {
+                let is_acked = matches!(cycle.phase, Phase::Ended(Ended { end: End::Acked, .. }));
+                match &cycle.settled {
+                    Some(settled) if is_acked && settled.index < first_update => {}
+                    // Later jobs are hardly older. An unfinished job or a dead letter holds up none of them.
+                    _ if is_acked || cycle.attempts == 0 && key.1 >= row.first_live => break,
+                    _ => continue,
+                }
             }
             CYCLES.delete(transaction, key);
             index::replace(transaction, key, Some(&cycle), None, now)?;

@@ -10,11 +10,13 @@ use remuda_wire::retention::FastRetentionAnchor;
 use remuda_wire::scope::LaneScope;
 use remuda_wire::{Bytes32, List};
 
+use super::jump::Jumps;
 use super::page::PageBuilder;
-use super::skip::Skips;
 use crate::batches::{self, CHECKPOINTS, RECORDS};
 use crate::broker::Broker;
+use crate::documents::hiding::Sight;
 use crate::lane_index::{Place, BATCHES};
+use crate::summary;
 
 /// The backlog is not counted over more epochs than this.
 const COUNTED_EPOCHS: usize = 64;
@@ -23,7 +25,7 @@ const fn point(broker_epoch: u64, next_sequence: u64) -> StreamPoint {
     StreamPoint { broker_epoch, next_sequence }
 }
 
-pub(super) fn read(broker: &Broker, query: &RangeQuery, may_skip: bool) -> Result<RangePage> {
+pub(super) fn read(broker: &Broker, sight: Sight, query: &RangeQuery, may_skip: bool) -> Result<RangePage> {
     let head = broker.head().borrow().clone();
     let head = point(head.epoch, head.next_sequence);
     let end = query.until.map_or(Ok(head), |until| batch_end(broker, until.min(head)))?;
@@ -50,13 +52,16 @@ pub(super) fn read(broker: &Broker, query: &RangeQuery, may_skip: bool) -> Resul
         return page.finish(RangeEnd::Diverged);
     }
     page.backlog = backlog(broker, start, head)?;
-    let is_first = matches!(query.start, RangeStart::Last(_));
-    let may_skip = may_skip && !page.is_full();
-    let skips = if may_skip { Skips::plan(broker, query, start, end)? } else { None };
-    if let Some(skips) = skips.as_ref().filter(|_| is_first) {
-        page.push(RangeEntry::Skip(skips.sign(start, start)?));
-    }
-    let end = fill(broker, &query.scope, (start, end), skips.as_ref(), &mut page)?;
+    let end = if may_skip && start < end && !page.is_full() {
+        summary::open(broker, |opener| {
+            let mut jumps = opener.and_then(|opener| Jumps::new(broker, opener, query, end));
+            let end = fill(broker, sight, query, (start, end), jumps.as_mut(), &mut page)?;
+            page.prove_jumps(jumps.map(Jumps::prove).transpose()?.flatten());
+            Ok(end)
+        })?
+    } else {
+        fill(broker, sight, query, (start, end), None, &mut page)?
+    };
     page.finish(end)
 }
 
@@ -102,30 +107,34 @@ fn backlog(broker: &Broker, start: StreamPoint, head: StreamPoint) -> Result<u64
 
 fn fill(
     broker: &Broker,
-    scope: &LaneScope,
+    sight: Sight,
+    query: &RangeQuery,
     (mut at, end): (StreamPoint, StreamPoint),
-    skips: Option<&Skips<'_>>,
+    mut jumps: Option<&mut Jumps<'_>>,
     page: &mut PageBuilder,
 ) -> Result<RangeEnd> {
+    // The batch after a reader's position names it by digest, which shows the reader a rollback.
+    let mut may_jump = query.start == RangeStart::First;
     while at < end {
         if page.is_full() {
             return Ok(RangeEnd::More(at));
         }
-        if let Some(claim) = skips.map(|skips| skips.after(at)).transpose()?.flatten() {
-            at = claim.head;
-            page.push(RangeEntry::Skip(claim));
+        if let Some(to) = jumps.as_mut().filter(|_| may_jump).map(|jumps| jumps.after(at)).transpose()?.flatten() {
+            at = to;
+            page.push(RangeEntry::Jump(to));
         }
         // The floor is read after the checkpoint, so a batch that is pruned in between is not skipped.
         let receipt = batches::checkpoint_covering(&*broker.env.store, at.broker_epoch, at.next_sequence)?;
         if let Some(anchor) = floor_above(broker, at)? {
             return Ok(RangeEnd::Floor(last_floor(broker, anchor)?.into()));
         }
+        may_jump = receipt.is_some();
         let Some(receipt) = receipt else {
             at = point(at.broker_epoch + 1, 0);
             page.push(RangeEntry::Transition(broker.transition(at.broker_epoch)?));
             continue;
         };
-        at = push_batch(broker, scope, &receipt, at, page)?;
+        at = push_batch(broker, sight, &query.scope, &receipt, at, page)?;
     }
     Ok(RangeEnd::Done)
 }
@@ -133,6 +142,7 @@ fn fill(
 /// Adds a batch from `at` on, and returns the point after the part that fits.
 fn push_batch(
     broker: &Broker,
+    sight: Sight,
     scope: &LaneScope,
     receipt: &CheckpointReceipt,
     at: StreamPoint,
@@ -147,7 +157,8 @@ fn push_batch(
             if page.is_full() {
                 return Ok(point(epoch, sequence));
             }
-            page.push(RangeEntry::Record(record.into_delivery(Bytes32::ZERO, sequence, watermark.clone())));
+            let record = record.into_delivery(Bytes32::ZERO, sequence, watermark.clone());
+            page.push(RangeEntry::Record(sight.show(broker, record)));
         }
         next += 1;
     }
@@ -169,11 +180,7 @@ fn seek(broker: &Broker, scope: &LaneScope, end: StreamPoint, count: u32) -> Res
     let store = &*broker.env.store;
     // The last place of each lane that is not counted yet. `None` stands for all lanes.
     let previous = |lane: Option<Bytes32>, before: StreamPoint| -> Result<Option<(Place, Option<Bytes32>)>> {
-        let through = match (before.next_sequence.checked_sub(1), before.broker_epoch.checked_sub(1)) {
-            (Some(sequence), _) => Place { epoch: before.broker_epoch, sequence },
-            (None, Some(epoch)) => Place { epoch, sequence: u64::MAX },
-            (None, None) => return Ok(None),
-        };
+        let Some(through) = Place::before(before) else { return Ok(None) };
         let place = match lane {
             Some(lane) => BATCHES.last(store, through.keys_through(lane))?.map(|((_, place), _)| place),
             None => CHECKPOINTS.last(store, (0, 0)..=(through.epoch, through.sequence))?.map(|(_, it)| Place::of(&it)),

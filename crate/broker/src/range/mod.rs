@@ -1,9 +1,9 @@
 //! Range reads (`spec/RANGE-READS.md`): pages of retained history, across any number of broker epochs.
 
 mod fast;
+mod jump;
 mod page;
 mod predecessors;
-mod skip;
 mod standard;
 
 use remuda_wire::bound::MAX_PROOF_LANES_PER_SUBSCRIPTION;
@@ -12,10 +12,11 @@ use remuda_wire::grant::{StreamGrant, Verb};
 use remuda_wire::range::{RangeEnd, RangePage, RangeQuery, RangeStart, MAX_LAST_RECORDS};
 
 pub use self::predecessors::{add_predecessors, expiry, Expiry};
+use crate::documents::hiding::Sight;
 use crate::documents::Denied;
 use crate::exchange::Exchange;
 
-/// One page of the main stream. With `may_skip`, signed claims may stand for batches without a record of the scope.
+/// One page of the main stream. With `may_skip`, it may jump across batches by the owner's summary.
 ///
 /// # Errors
 /// When the grant lacks REPLAY or a lane, the query exceeds a limit, or the store fails.
@@ -33,7 +34,7 @@ pub fn read(exchange: &Exchange, grant: &StreamGrant, query: &RangeQuery, may_sk
         return Err(Denied::malformed(format!("a range has at most {MAX_PROOF_LANES_PER_SUBSCRIPTION} lanes")));
     }
     let page = match exchange.env.stream().delivery_class {
-        DeliveryClass::Fast => fast::read(&exchange.broker, query, may_skip)?,
+        DeliveryClass::Fast => fast::read(&exchange.broker, Sight::of(grant), query, may_skip)?,
         DeliveryClass::Standard => standard::read(&exchange.log_of(&exchange.env.stream_id()), query)?,
     };
     if matches!(page.end, RangeEnd::Diverged) {

@@ -10,6 +10,7 @@ use remuda_wire::range::{
 };
 use remuda_wire::receipt::AppendReceipt;
 use remuda_wire::response::DurableWatermark;
+use remuda_wire::summary::{SeriesLeaf, SummaryProof};
 use remuda_wire::transition::BrokerEpochTransition;
 use remuda_wire::{Canonical, List};
 
@@ -48,8 +49,18 @@ impl PageBuilder {
             RangeEntry::Transition(_) => BrokerEpochTransition::MIN_BYTES,
             RangeEntry::Link(_) | RangeEntry::Predecessor(_) => AppendReceipt::MIN_BYTES,
             RangeEntry::Skip(claim) => HeadClaim::MIN_BYTES + LaneHead::MIN_BYTES * claim.lanes.len(),
+            // Each jump adds about one leaf to the proof.
+            RangeEntry::Summary(_) | RangeEntry::Jump(_) => SeriesLeaf::MIN_BYTES,
         };
         self.entries.push(entry);
+    }
+
+    /// Puts the proof before the first jump.
+    pub fn prove_jumps(&mut self, proof: Option<SummaryProof>) {
+        let first = self.entries.iter().position(|entry| matches!(entry, RangeEntry::Jump(_)));
+        if let Some((index, proof)) = first.zip(proof) {
+            self.entries.insert(index, RangeEntry::Summary(proof));
+        }
     }
 
     pub fn finish(self, end: RangeEnd) -> Result<RangePage> {

@@ -10,6 +10,7 @@ use std::sync::Arc;
 
 use anyhow::Context;
 use remuda_wire::checkpoint::CheckpointFrame;
+use remuda_wire::delivery::RecordDelivery;
 use remuda_wire::frame::ServerMessage;
 use remuda_wire::request::VerificationMode;
 use remuda_wire::scope::LaneScope;
@@ -18,6 +19,7 @@ use remuda_wire::{Bytes32, List};
 use super::Owed;
 use crate::batch::Batch;
 use crate::broker::Broker;
+use crate::documents::hiding::Sight;
 use crate::outbox::Window;
 use crate::record::StoredRecord;
 
@@ -46,6 +48,7 @@ struct Opened {
 pub struct Fast {
     scope: LaneScope,
     mode: VerificationMode,
+    sight: Sight,
     cursor: Cursor,
     opened: Option<Opened>,
     /// Held while what is provisional is pushed as well.
@@ -67,9 +70,9 @@ const fn owed(message: ServerMessage, then: Then) -> Owed {
 
 impl Fast {
     /// The records of `scope` from `cursor` on.
-    pub fn new(scope: LaneScope, mode: VerificationMode, cursor: Cursor, broker: &Broker) -> Self {
+    pub fn new(scope: LaneScope, mode: VerificationMode, sight: Sight, cursor: Cursor, broker: &Broker) -> Self {
         let tail = (mode == VerificationMode::None).then(|| broker.tail());
-        Self { scope, mode, cursor, opened: None, _tail: tail }
+        Self { scope, mode, sight, cursor, opened: None, _tail: tail }
     }
 
     pub(super) fn owed(&mut self, id: &Bytes32, window: Window, broker: &Broker) -> anyhow::Result<Option<Owed>> {
@@ -99,12 +102,14 @@ impl Fast {
             };
             let opened = self.opened.insert(opened);
             if let Some(&(sequence, index)) = opened.wanted.get(opened.next) {
-                let record = &opened.batch.records[index];
+                let record =
+                    delivery(broker, id, &opened.batch.records[index], opened.batch.receipt.broker_epoch, sequence)?;
+                let record = self.sight.show(broker, record);
                 let bytes = u64::try_from(record.payload.len())?;
                 if !window.covers(bytes) {
                     return Ok(None);
                 }
-                let message = delivery(broker, id, record, opened.batch.receipt.broker_epoch, sequence)?;
+                let message = ServerMessage::Delivery(record);
                 return Ok(Some(owed(message, Then::NextRecord { bytes })));
             }
             if self.mode == VerificationMode::None {
@@ -147,7 +152,8 @@ impl Fast {
         if !window.covers(bytes) {
             return Ok(None);
         }
-        Ok(Some(owed(delivery(broker, id, &record, epoch, sequence)?, Then::NextProvisional { sequence, bytes })))
+        let message = ServerMessage::Delivery(delivery(broker, id, &record, epoch, sequence)?);
+        Ok(Some(owed(message, Then::NextProvisional { sequence, bytes })))
     }
 
     fn owed_transition(&self, broker: &Broker) -> anyhow::Result<Option<Owed>> {
@@ -172,8 +178,8 @@ fn delivery(
     record: &StoredRecord,
     epoch: u64,
     sequence: u64,
-) -> anyhow::Result<ServerMessage> {
-    Ok(ServerMessage::Delivery(record.clone().into_delivery(*subscription_id, sequence, broker.watermark_of(epoch)?)))
+) -> anyhow::Result<RecordDelivery> {
+    Ok(record.clone().into_delivery(*subscription_id, sequence, broker.watermark_of(epoch)?))
 }
 
 fn checkpoint(

@@ -55,11 +55,7 @@ impl Engine {
                     }
                 },
             };
-            let mut subscription = route.and_then(|(_, key)| self.subscriptions.get_mut(&key));
-            if let Some(parked) = subscription.as_mut().and_then(|it| it.skips.parked.as_mut()) {
-                parked.work.extend(self.work.pop_front());
-                continue;
-            }
+            let subscription = route.and_then(|(_, key)| self.subscriptions.get_mut(&key));
             let overdue = work.lineage().zip(subscription).and_then(|(lineage, it)| it.take_overdue(lineage));
             if let Some(((subscription_id, _), held)) = route.zip(overdue) {
                 self.work.push_front(Work::Adopt(subscription_id, held));
@@ -177,8 +173,6 @@ impl Engine {
                 let batch = verifier.handle_checkpoint(*frame, &self.keys)?;
                 let is_replay = subscription.is_transient && subscription.start == Start::First;
                 let proof = is_replay.then(|| subscription.trail.proof());
-                let dispute = subscription.skips.disputed.is_some().then(|| subscription.trail.proof());
-                subscription.skips.is_linked = true;
                 subscription.trail.accept();
                 // A session without a cursor starts anywhere. Only range reads can fill the hole, and they were refused.
                 let has_unproven = verifier.waiting() > 0;
@@ -217,9 +211,6 @@ impl Engine {
                 let receipt = Box::new((**receipt).clone());
                 if !self.passing.repeats(&summary) {
                     self.emit_signed([*receipt]);
-                }
-                if let Some(proof) = dispute {
-                    self.judge_dispute(key, &batch, &proof);
                 }
                 self.recognise_appends(key, &batch, now_ms);
                 self.share_batch(key, &batch, &summary, now_ms);

@@ -43,28 +43,21 @@ impl Engine {
     /// As [`Engine::subscribe`], for a subscription to lanes that starts at `start` unless it has a position.
     pub fn subscribe_from(&mut self, spec: SubscriptionSpec, start: Start) -> PositionKey {
         let key = start.key(&spec, self.key_of(&spec));
-        self.begin_from(key, spec, start, false)
+        self.begin_from(key, spec, start)
     }
 
-    /// As [`Engine::subscribe_from`]. The provider's signed claims stand for the batches of other lanes at every start.
+    /// As [`Engine::subscribe_from`]. It has a position of its own, under which 0.8.0 stored `claimed` items.
     pub fn subscribe_claimed(&mut self, scope: ProofScope, start: Start) -> PositionKey {
         let spec = SubscriptionSpec::ScopedProofs(scope);
         let key = start.key(&spec, self.key_of(&spec)).claimed();
-        self.begin_from(key, spec, start, true)
+        self.begin_from(key, spec, start)
     }
 
-    fn begin_from(
-        &mut self,
-        key: PositionKey,
-        spec: SubscriptionSpec,
-        start: Start,
-        accepts_claims: bool,
-    ) -> PositionKey {
+    fn begin_from(&mut self, key: PositionKey, spec: SubscriptionSpec, start: Start) -> PositionKey {
         if self.subscriptions.get(&key).is_none_or(|known| known.state == SubscriptionState::Failed) {
             self.begin_anew(key, spec, false);
             if let Some(subscription) = self.subscriptions.get_mut(&key) {
                 subscription.start = start;
-                subscription.skips.accepts_claims = accepts_claims;
             }
         }
         key

@@ -21,7 +21,7 @@ impl Engine {
         let Some(subscription) = self.subscriptions.get(&key).filter(|it| it.groups_commits()) else { return false };
         let mut own = self.work.iter().take_while(|work| work.subscription_id() == subscription.subscription_id);
         let precedes_checkpoint = |work: &Work| match work {
-            Work::Range(_, step) => matches!(**step, RangeStep::Skip(_)),
+            Work::Range(_, step) => matches!(**step, RangeStep::Jump(..)),
             _ => matches!(work, Work::Delivery(_)),
         };
         passage.row_bytes() < GROUP_BYTES

@@ -18,7 +18,7 @@ use crate::subscription::Subscription;
 use crate::trail::Trail;
 use crate::Start;
 
-/// The first page has room for the batches of other lanes that a provider serves without a skip.
+/// The first page has room for the batches of other lanes that a provider serves without a jump.
 const FIRST_PAGE_BYTES: u32 = 20 << 10;
 const USUAL_RECORD_BYTES: u32 = 1 << 10;
 /// The higher bits of an item number count the streams that this one has replaced.
@@ -86,7 +86,7 @@ impl Engine {
         let subscription = self.subscriptions.get_mut(&key).filter(|it| it.catch_up.asked_from.is_none());
         let Some(subscription) = subscription.filter(|it| it.planned().is_leaping()) else { return false };
         let position = subscription.boundary.durable().end();
-        let first = page.entries.iter().find(|entry| !matches!(entry, RangeEntry::Skip(_)));
+        let first = page.entries.first();
         if matches!(first, Some(RangeEntry::Record(it)) if Some(StreamPoint::before(it.record_id)) >= position) {
             return false;
         }
@@ -96,12 +96,12 @@ impl Engine {
     }
 }
 
-/// Keeps the entries through the first one that is signed. It keeps none if a skip comes first.
+/// Keeps the entries through the first one that is signed. It keeps none if a jump comes first.
 pub(super) fn keep_first_link(entries: &mut Vec<RangeEntry>) {
     let is_signed = |entry: &RangeEntry| match entry {
         RangeEntry::Record(record) => record.append_receipt.is_some(),
         _ => matches!(entry, RangeEntry::Checkpoint(_)),
     };
-    let signed = entries.iter().take_while(|entry| !matches!(entry, RangeEntry::Skip(_))).position(is_signed);
+    let signed = entries.iter().take_while(|entry| !matches!(entry, RangeEntry::Summary(_))).position(is_signed);
     entries.truncate(signed.map_or(0, |at| at + 1));
 }

@@ -14,6 +14,7 @@ use remuda_position::{HeadStart, PositionKey, StreamPoint};
 use remuda_session::{ErrorKind, Transport, TransportError};
 use remuda_verify::authentic::Authority;
 use remuda_verify::fast::FastState;
+use remuda_verify::summary::VerifiedSummary;
 use remuda_wire::bound::MAX_PROOF_LANES_PER_SUBSCRIPTION;
 use remuda_wire::grant::Verb;
 use remuda_wire::range::{RangeEnd, RangeEntry, RangePage, RangeQuery, RangeStart, ResumePoint};
@@ -171,7 +172,9 @@ impl Engine {
                 let reader = self.routes.get(&id).and_then(|key| self.subscriptions.get(key));
                 reader.map_or((false, false), |it| (it.catch_up.may_skip, it.catch_up.wants_predecessors))
             }
-            RangeAsker::Command(_) => (true, matches!(query.start, RangeStart::Continue(_)) && query.until.is_some()),
+            RangeAsker::Command(_) => {
+                (self.keys.authority.is_some(), matches!(query.start, RangeStart::Continue(_)) && query.until.is_some())
+            }
             RangeAsker::Probe(id) => (false, self.subscriptions.contains_key(&PositionKey(id))),
             RangeAsker::Recording => (false, false),
         };
@@ -230,13 +233,13 @@ impl Engine {
 
     /// Requests a page for a subscription whose verifier is open under `id`.
     pub(super) fn request_page(&mut self, key: PositionKey, id: Bytes32, start: RangeStart, now_ms: u64) {
-        let is_recorded = self.recorder_of(&key).is_some();
         let dates_floors = self.subscriptions.get(&key).is_some_and(|it| self.dates_floors(it));
         let can_skip = self.subscriptions.get(&key).is_some_and(|it| self.can_skip(&key, it));
         let Some(subscription) = self.subscriptions.get_mut(&key) else { return };
         let scope = subscription.spec.scope();
-        // An audit links every frame, and an unconfirmed append needs every transition.
-        let needs_all = is_recorded || self.outbox.first_provisional(|lane| scope.contains(lane)).is_some();
+        let is_last = matches!(start, RangeStart::Last(_));
+        // An unconfirmed append needs every transition.
+        let needs_all = is_last && self.outbox.first_provisional(|lane| scope.contains(lane)).is_some();
         let from = match &start {
             RangeStart::Resume(position) => Some(position.point),
             RangeStart::Continue(point) => Some(*point),
@@ -249,13 +252,7 @@ impl Engine {
         }
         (catch_up.is_reading, catch_up.expects_genesis) =
             (true, start == RangeStart::First && subscription.spec.is_fast());
-        let skips = &mut subscription.skips;
-        if !matches!(start, RangeStart::Continue(_)) {
-            skips.is_announced = matches!(start, RangeStart::Last(1..)) && !needs_all;
-            skips.is_linked = start == RangeStart::First;
-        }
-        let is_last = matches!(start, RangeStart::Last(_));
-        catch_up.may_skip = skips.is_announced || can_skip && !is_last && skips.ask();
+        catch_up.may_skip = can_skip && !needs_all && !catch_up.reads_whole;
         let has_lane_chains = !subscription.spec.is_fast() && scope.lanes().is_some_and(|lanes| lanes.len() > 1);
         catch_up.wants_tails = self.keys.floors.has_predecessors && is_last && has_lane_chains;
         catch_up.wants_predecessors = if is_last { catch_up.wants_tails } else { dates_floors };
@@ -280,11 +277,6 @@ impl Engine {
         catch_up.arrived(now_ms);
         catch_up.is_ending = leaps || matches!(page.end, RangeEnd::Done | RangeEnd::Head(_));
         let is_last = catch_up.asked_from.is_none() && !catch_up.expects_genesis;
-        let is_skip = |entry: &RangeEntry| matches!(entry, RangeEntry::Skip(_));
-        if is_last {
-            catch_up.may_skip &= page.entries.first().is_some_and(is_skip);
-            subscription.skips.is_announced = catch_up.may_skip;
-        }
         let (may_skip, wants_predecessors) = (catch_up.may_skip, catch_up.wants_predecessors);
         let mut tails = None;
         if let (Some(Verifier::Standard(verifier)), true) = (&mut subscription.verifier, catch_up.wants_tails) {
@@ -312,9 +304,7 @@ impl Engine {
             }
             self.work.extend((!leaps).then(|| step(RangeStep::Next(next))));
         }
-        if subscription.skips.accepts_claims && !is_last && page.entries.iter().any(is_skip) {
-            self.work.push_back(step(RangeStep::ExpectSkips));
-        }
+        let mut summary = None;
         let mut entries = page.entries.into_vec();
         if leaps {
             keep_first_link(&mut entries);
@@ -331,7 +321,13 @@ impl Engine {
                 }
                 RangeEntry::Transition(transition) if is_fast => Work::Adopt(id, Rc::new(transition)),
                 RangeEntry::Predecessor(_) if wants_predecessors => continue,
-                RangeEntry::Skip(claim) if may_skip => step(RangeStep::Skip(claim)),
+                RangeEntry::Summary(proof) if may_skip => {
+                    // The first jump reports a failure, after the batches before it.
+                    let verify = |key| VerifiedSummary::verify(&key, &self.config.stream_id, proof).ok();
+                    summary = self.keys.authority.and_then(verify).map(Rc::new);
+                    continue;
+                }
+                RangeEntry::Jump(to) if may_skip => step(RangeStep::Jump(summary.clone(), to)),
                 _ => return Err(Refusal::from(ProtocolViolation::UnexpectedFrame).into()),
             });
         }
@@ -365,14 +361,9 @@ impl Engine {
         let Some(subscription) = self.subscriptions.get_mut(&key) else { return Ok(()) };
         match step {
             RangeStep::Next(point) => self.request_page(key, id, RangeStart::Continue(point), now_ms),
-            RangeStep::Skip(claim) => self.apply_skip(key, id, claim, now_ms)?,
+            RangeStep::Jump(summary, to) => self.jump(key, id, summary.as_deref(), to, now_ms)?,
             RangeStep::Pass(span) => self.pass_span(key, span)?,
             RangeStep::Leap => self.prepare_leap(key, now_ms),
-            RangeStep::ExpectSkips => {
-                if let Some(Verifier::Fast(verifier)) = &mut subscription.verifier {
-                    verifier.expect_skips();
-                }
-            }
             RangeStep::Head(latest, tails) => {
                 let authority =
                     Authority { context: &self.config.context, stream_id: &self.config.stream_id, keys: &self.keys };
@@ -454,7 +445,7 @@ impl Engine {
         self.ask_for_claims(&key, now_ms);
         let Some(it) = self.subscriptions.get_mut(&key) else { return };
         it.is_newcomer = false;
-        it.skips.reset();
+        it.catch_up.reads_whole = false;
         it.catch_up.leap = Leap::Refused;
         it.catch_up.reason = Reason::None;
         let wants_head = it.catch_up.target == Target::Pending && !it.is_internal() && !it.is_transient;

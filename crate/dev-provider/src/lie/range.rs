@@ -15,7 +15,7 @@ impl Liar {
         let ends_batch = |entry: &RangeEntry| match entry {
             RangeEntry::Record(record) => record.append_receipt.is_some(),
             RangeEntry::Checkpoint(_) => true,
-            RangeEntry::Transition(_) | RangeEntry::Link(_) | RangeEntry::Skip(_) | RangeEntry::Predecessor(_) => false,
+            _ => false,
         };
         let mut batches: Vec<_> = page.entries.split_inclusive(ends_batch).map(<[_]>::to_vec).collect();
         if batches.len() < 3 {

@@ -150,7 +150,7 @@ fn span(order: &Order) -> Option<(StreamPoint, StreamPoint)> {
             records.iter().map(|it| it.place).min().zip(records.iter().map(|it| it.place).max())
         }
         Target::Through(last) => Some((StreamPoint::START, *last)),
-        Target::Files(_) => None,
+        Target::Files(_) | Target::Edits(_) => None,
     }
 }
 

@@ -135,7 +135,7 @@ impl Collector for Streams {
             budgets(&it.usage).map(|(labels, _, bytes)| (labels, bytes))
         })?;
         self.family(encoder, ("stream_limit_bytes", "The size of each budget.", Gauge), |it| {
-            budgets(&it.usage).map(|(labels, budget, _)| (labels, budget.size(it.usage.limit_bytes)))
+            budgets(&it.usage).map(|(labels, budget, _)| (labels, budget.size(it.usage.other_limit_bytes)))
         })?;
         self.family(encoder, ("refusals", "Refused requests and sessions.", Counter), |it| {
             it.totals.refusals.iter().map(|(code, count)| (vec![("code", code.as_str())], *count))

@@ -66,6 +66,9 @@ pub(super) async fn erase(
         if order.stream_id != stream.stream_id {
             return Err(bad_request(format!("An order is for the stream {}.", order.stream_id)));
         }
+        if order.only_hides() {
+            return Err(bad_request("A statement about a document's edits is no order to erase them."));
+        }
         if matches!(order.target, Target::Through(_)) && stream.delivery_class != DeliveryClass::Fast {
             return Err(bad_request("A standard stream has no documents. Erase its records by their positions."));
         }

@@ -11,6 +11,11 @@
 //! POST /snapshots/STREAM/heads          CONSUME   JSON: where the stream and the given lanes end
 //! POST /snapshots/STREAM/open           CONSUME   JSON in; the heads out, and with REPLAY the documents' contents
 //! POST /snapshots/STREAM/outline        REPLAY    of all lanes; JSON in, an OutlinePage out
+//! POST /snapshots/STREAM/summary        REPLAY    JSON in, an optional SummaryProof out
+//! POST /snapshots/STREAM/summary/next   owner     a SummaryWork out
+//! POST /snapshots/STREAM/summary/put    owner     a Summary in
+//! POST /snapshots/STREAM/summary/hideable  owner  JSON: the documents whose old edits wait for a statement
+//! POST /snapshots/STREAM/summary/hide   owner     JSON in: the answer for one of them
 //! POST /snapshots/STREAM/due            CONSUME   JSON: the document lanes that need a snapshot
 //! POST /snapshots/STREAM/LANE/get       REPLAY    nothing or a version number in, a SnapshotFile or nothing out
 //! POST /snapshots/STREAM/LANE/versions  REPLAY    JSON: the stored snapshots
@@ -27,16 +32,17 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use axum::routing::post;
 use axum::{Json, Router};
-use remuda_broker::documents::{bundle, files as snapshots, heads, history, outline, parse_lane, parse_place};
+use remuda_broker::documents::{bundle, files as snapshots, heads, hiding, history, outline, parse_lane, parse_place};
 use remuda_broker::exchange::Exchange;
 use remuda_broker::groups::GroupId;
 use remuda_broker::quota::Member;
-use remuda_broker::{claim, erasure};
+use remuda_broker::{claim, erasure, summary};
 use remuda_wire::archive::MAX_SNAPSHOT_BYTES;
 use remuda_wire::chain::DeliveryClass;
 use remuda_wire::erasure::MAX_PAGE_ORDERS;
 use remuda_wire::grant::Verb;
 use remuda_wire::preimage::signing_key_id;
+use remuda_wire::summary::Summary;
 use remuda_wire::{Bytes32, Canonical, List};
 use tracing::Instrument;
 
@@ -101,6 +107,7 @@ async fn request(
         }
         match route.split_once('/') {
             None => stream_request(exchange, caller, route).await,
+            Some(("summary", action)) => summary_request(exchange, caller, action.to_owned()).await,
             Some((lane, action)) => lane_request(exchange, caller, lane, action.to_owned()).await,
         }
     };
@@ -148,7 +155,8 @@ async fn transfer_request(exchange: Arc<Exchange>, mut caller: Caller, action: S
 }
 
 async fn stream_request(exchange: Arc<Exchange>, mut caller: Caller, action: String) -> Result<Response, Denied> {
-    caller.require(if action == "outline" { Verb::Replay } else { Verb::Consume }, None)?;
+    caller
+        .require(if matches!(action.as_str(), "outline" | "summary") { Verb::Replay } else { Verb::Consume }, None)?;
     let body = caller.body(MAX_QUERY_BYTES).await?;
     let Caller { admitted, digest, .. } = caller;
     blocking(exchange, admitted.member(), move |exchange| {
@@ -161,10 +169,28 @@ async fn stream_request(exchange: Arc<Exchange>, mut caller: Caller, action: Str
             }
             "open" => bundle::read(broker, &admitted, &body, sign)?,
             "outline" => outline::read(broker, &admitted.grant, &body)?.to_bytes(),
+            "summary" => summary::reader::read(broker, &admitted.grant, &body)?.to_bytes(),
             "due" => return Ok(Json(heads::due(broker, &admitted.grant)?).into_response()),
             _ => return Err(Denied::no_route()),
         };
         Ok(if is_compact { compression::compress(&answer)? } else { answer.into_response() })
+    })
+    .await
+}
+
+async fn summary_request(exchange: Arc<Exchange>, mut caller: Caller, action: String) -> Result<Response, Denied> {
+    if !caller.admitted.is_owner() {
+        return Err(Denied::new(StatusCode::FORBIDDEN, "only the owner extends a stream's summary"));
+    }
+    let body = caller.body(MAX_QUERY_BYTES).await?;
+    blocking(exchange, caller.admitted.member(), move |exchange @ Exchange { broker, .. }| match action.as_str() {
+        "next" => Ok(compression::compress(&exchange.summary_work()?.to_bytes())?),
+        "hideable" => Ok(Json(hiding::due(broker)?).into_response()),
+        "hide" => Ok(hiding::hide(broker, &body)?.into_response()),
+        "put" => {
+            Ok(summary::owner::put(broker, &Summary::from_bytes(&body).map_err(Denied::malformed)?)?.into_response())
+        }
+        _ => Err(Denied::no_route()),
     })
     .await
 }
@@ -188,7 +214,9 @@ async fn lane_request(
         "get" => Ok(snapshots::get(env, lane, parse_number(&body)?)?.into_response()),
         "versions" => Ok(Json(snapshots::versions(env, lane)?).into_response()),
         "put" => Ok(snapshots::put(env, &admitted, lane, &body)?.into_response()),
-        "history" => Ok(history::page(broker, lane, parse_place(&body)?)?.to_bytes().into_response()),
+        "history" => Ok(history::page(broker, hiding::Sight::of(&admitted.grant), lane, parse_place(&body)?)?
+            .to_bytes()
+            .into_response()),
         _ => Err(Denied::no_route()),
     })
     .await

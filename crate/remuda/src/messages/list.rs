@@ -175,7 +175,7 @@ impl<T: DeserializeOwned> List<T> {
                 match &order.target {
                     Target::Records(records) => records.iter().any(|it| it.place == place),
                     Target::Through(last) => place <= *last,
-                    Target::Files(_) => false,
+                    Target::Files(_) | Target::Edits(_) => false,
                 }
             })
         };

@@ -27,6 +27,9 @@ use remuda_provider::identity::{public_key, SEED};
 use remuda_provider::stream::Endpoint;
 use remuda_session::TransportError;
 use remuda_store::Store;
+use remuda_verify::authentic::{Authority, OneKey};
+use remuda_verify::signature::PublicKey;
+use remuda_verify::summary::{extend, VerifiedSummary};
 use remuda_wire::claim::HeadClaim;
 use remuda_wire::context::{FinalizedView, SigningContext};
 use remuda_wire::grant::StreamGrant;
@@ -275,6 +278,18 @@ impl Provider {
 
     pub fn authority(&self) -> Bytes32 {
         public_key(&self.site().keys.authority()).0
+    }
+
+    /// Extends the stream's summary, as its owner does.
+    pub fn summarize(&self) {
+        let (exchange, stream_id) = (&self.site().exchange, self.stream_id());
+        let keys = OneKey(PublicKey::from_signing_key(&exchange.env.stream().provider_signing_key));
+        let authority = Authority { context: &self.context(), stream_id: &stream_id, keys: &keys };
+        let work = exchange.summary_work().expect("the provider's store works");
+        let base = work.base.map(|proof| VerifiedSummary::verify(&self.authority(), &stream_id, proof).expect("true"));
+        let mut summary = extend(&authority, base.as_ref(), &work.page.runs, false).expect("one chain");
+        summary.signature = Signature(self.site().keys.authority().sign(&summary.statement()).to_bytes());
+        remuda_broker::summary::owner::put(&exchange.broker, &summary).expect("the same root");
     }
 
     pub fn stream_id(&self) -> Bytes32 {

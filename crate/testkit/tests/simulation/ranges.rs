@@ -7,7 +7,6 @@ use remuda_dev_provider::settings::{Class, Settings};
 use remuda_position::outbox::OutboxState;
 use remuda_position::{history, Anchor, CheckpointEnd, ItemAssurance, PositionKey, StoredItem, StoredItemBody};
 use remuda_verify::audit::{audit, AuditVerdict};
-use remuda_wire::claim::{HeadClaim, LaneHead};
 use remuda_wire::grant::{Verb, Verbs};
 use remuda_wire::range::{RangeEnd, RangeEntry, RangePage, RangeQuery, RangeStart};
 use remuda_wire::scope::LaneScope;
@@ -557,12 +556,15 @@ async fn write_quiet_lane(world: &mut World) -> (SubscriptionSpec, Vec<u64>) {
         if round % 3 == 2 {
             world.restart_twice().await;
         }
+        if round % 4 == 3 {
+            world.provider.summarize();
+        }
     }
     (SubscriptionSpec::scoped(LaneScope::Exact(quiet)).expect("one lane"), written)
 }
 
 #[test]
-fn a_quiet_lane_is_read_over_signed_claims_and_says_so() {
+fn a_quiet_lane_is_read_by_the_summary_and_no_false_jump_passes() {
     simulate(settings(), 1, async |world| {
         let (spec, mut written) = write_quiet_lane(world).await;
         let client = world.open_client(Vec::new());
@@ -581,25 +583,19 @@ fn a_quiet_lane_is_read_over_signed_claims_and_says_so() {
             wants_predecessors: false,
         };
         let page = RangePage::from_bytes(&world.provider.read_range(&request).expect("a page")).expect("canonical");
-        let is_skip = |entry: &RangeEntry| matches!(entry, RangeEntry::Skip(_));
-        let second = page.entries.iter().skip(1).position(is_skip).expect("a second claim") + 1;
-        let RangeEntry::Skip(claim) = page.entries[second].clone() else { unreachable!() };
-        let signed = |claim: HeadClaim| HeadClaim { signature: world.provider.sign(&claim), ..claim };
-        let other = remuda_wire::List::new(vec![LaneHead { lane_id: world.lanes[1], ..claim.lanes[0] }]).expect("one");
-        // Each replaces some entries by a claim, or by nothing.
+        let is_skip = |entry: &RangeEntry| matches!(entry, RangeEntry::Jump(_));
+        let first = page.entries.iter().position(is_skip).expect("a jump");
+        let RangeEntry::Jump(to) = page.entries[first] else { unreachable!() };
+        // Each replaces some entries by a jump, or by nothing. A record and its checkpoint follow each jump.
         for (entries, replacement, code) in [
-            (0..1, None, "protocol/unexpected-frame"),
-            (second..second + 1, None, "verify/checkpoint-gap"),
-            (second..second + 3, None, "verify/checkpoint-gap"),
-            (second..second + 1, Some(HeadClaim { head: claim.head.next(), ..claim.clone() }), "verify/signature"),
-            (
-                second..second + 1,
-                Some(signed(HeadClaim { lanes: other, ..claim.clone() })),
-                "protocol/coverage-missing",
-            ),
+            (first - 1..first, None, "verify/summary"),
+            (first..first + 1, None, "verify/checkpoint-predecessor"),
+            (first..first + 3, None, "verify/summary"),
+            (first + 1..first + 3, None, "verify/summary"),
+            (first..first + 1, Some(to.next()), "verify/summary"),
         ] {
             let mut changed = page.entries.to_vec();
-            changed.splice(entries, replacement.map(RangeEntry::Skip));
+            changed.splice(entries, replacement.map(RangeEntry::Jump));
             let changed = RangePage { entries: remuda_wire::List::new(changed).expect("short"), ..page.clone() };
             let failure = reader().take(changed).expect_err(code).failure;
             assert!(failure.code == code || failure.code == "protocol/epoch-without-transition", "{code}: {failure}");
@@ -616,8 +612,6 @@ fn a_quiet_lane_is_read_over_signed_claims_and_says_so() {
         assert!(world.run_until(60_000, |world| world.all_numbers(key) == written).await);
         let items = world.items(key.earlier()).into_iter().rev().chain(world.items(key));
         let records = items.filter(|item| !numbers(std::slice::from_ref(item)).is_empty());
-        let claimed: Vec<_> = records.map(|item| item.assurance == ItemAssurance::Claimed).collect();
-        // The range of one record was short enough to prove, and the last record came live.
-        assert_eq!(claimed, (0..13).map(|index| index != 4 && index != 12).collect::<Vec<_>>());
+        assert_eq!(records.map(|item| item.assurance).collect::<Vec<_>>(), [ItemAssurance::LaneSet; 13]);
     });
 }

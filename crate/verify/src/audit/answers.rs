@@ -53,6 +53,8 @@ impl Judge {
                     self.provenance.claim(item, claim.clone())?;
                     continue;
                 }
+                // An auditor does not trust the owner, so a summary proves nothing to it.
+                RangeEntry::Summary(_) | RangeEntry::Jump(_) => continue,
             };
             let object = self.provenance.hold_at_any_view(item, object)?;
             if let RangeEntry::Predecessor(HeldObject::AppendReceipt(receipt)) = entry {

@@ -11,10 +11,9 @@ mod import;
 mod link;
 mod outline;
 mod reader;
-mod run;
+mod span;
 #[cfg(test)]
 mod tests;
-mod walk;
 
 use alloc::vec::Vec;
 use core::ops::Range;
@@ -25,10 +24,9 @@ use remuda_wire::Bytes32;
 
 pub use import::{is_whole_import, ImportedItem};
 pub use link::{Floor, Link, Point, Step};
-pub use outline::verify_outline;
+pub use outline::{outline_spans, verify_outline};
 pub use reader::{LaneReader, Request};
-pub use run::VerifiedRun;
-pub use walk::{EmptySpan, OutlineWalk, Part, Span, Unproven};
+pub use span::{EmptySpan, Span};
 
 /// What the evidence shows about a lane from the start of its stream through a goal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

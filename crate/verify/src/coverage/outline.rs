@@ -6,12 +6,14 @@ use remuda_wire::audit::HeldObject;
 use remuda_wire::checkpoint::CheckpointReceipt;
 use remuda_wire::outline::OutlineRun;
 use remuda_wire::preimage::fast_ordered_range_root;
+use remuda_wire::range::StreamPoint;
 use remuda_wire::verdict::VerifyError;
-use remuda_wire::{ProviderEpoch, Signed};
+use remuda_wire::{Bytes32, ProviderEpoch, Signed};
 
-use super::{Link, Point};
+use super::{Link, Point, Span};
 use crate::authentic::{Authority, KeySource};
 use crate::fast::FastState;
+use crate::sorted::SortedMap;
 use crate::sparse::SparseMap;
 
 /// Checks that no batch of the run has a record outside the lanes that it lists, and returns the link of each batch.
@@ -61,4 +63,38 @@ pub fn verify_outline(
         }
     }
     Ok(links)
+}
+
+/// Verifies runs, and returns their spans after a checkpoint. A batch with a record of `lanes` is a span of its own.
+/// A span also ends at each of `points`. The spans may have holes, which a [`super::LaneReader`] finds.
+///
+/// # Errors
+/// Those of [`verify_outline`].
+pub fn outline_spans(
+    authority: &Authority<'_, impl KeySource>,
+    runs: &[OutlineRun],
+    lanes: &[Bytes32],
+    mut after: Point,
+    points: &[StreamPoint],
+) -> Result<Vec<Span>, VerifyError> {
+    let wanted: SortedMap<Bytes32, ()> = lanes.iter().map(|lane| (*lane, ())).collect();
+    let points: SortedMap<StreamPoint, ()> = points.iter().map(|point| (*point, ())).collect();
+    let (mut spans, mut may_extend) = (Vec::<Span>::new(), false);
+    for run in runs {
+        for (batch, link) in run.batches.iter().zip(verify_outline(authority, run, after)?) {
+            if link.end.position <= after.position {
+                continue;
+            }
+            let listed = batch.lanes.iter().map(|lane| lane.lane_id);
+            let lanes: Vec<_> = listed.filter(|lane| wanted.get(lane).is_some()).collect();
+            let is_empty = lanes.is_empty();
+            match spans.last_mut() {
+                Some(last) if may_extend && is_empty && link.follows(&after) => last.link.extend(link),
+                _ => spans.push(Span { link, lanes }),
+            }
+            may_extend = is_empty && points.get(&link.end.position).is_none();
+            after = link.end;
+        }
+    }
+    Ok(spans)
 }

@@ -7,7 +7,6 @@ use remuda_wire::checkpoint::{CheckpointReceipt, LanePayload, LaneProof};
 use remuda_wire::context::SigningContext;
 use remuda_wire::preimage::bulk::LeafHasher;
 use remuda_wire::preimage::{fast_ordered_range_root, lane_payload_digest};
-use remuda_wire::range::StreamPoint;
 use remuda_wire::record::{FastRecordId, RecordHeader};
 use remuda_wire::verdict::{AdmissionRefused, VerifyError};
 use remuda_wire::{Bytes32, Payload};
@@ -293,8 +292,6 @@ pub struct VerifiedBatch<R> {
     pub(super) assurance: Assurance,
     pub(super) records: Vec<R>,
     pub(super) state: FastState,
-    pub(super) is_claimed: bool,
-    pub(super) skipped_from: Option<StreamPoint>,
 }
 
 impl<R> VerifiedBatch<R> {
@@ -311,16 +308,6 @@ impl<R> VerifiedBatch<R> {
     /// What was verified.
     pub const fn assurance(&self) -> Assurance {
         self.assurance
-    }
-
-    /// Whether it is part of a range in which signed claims stand for the batches without a record of the scope.
-    pub const fn is_claimed(&self) -> bool {
-        self.is_claimed
-    }
-
-    /// Where the claimed stretch just before it starts, if there is one.
-    pub const fn skipped_from(&self) -> Option<StreamPoint> {
-        self.skipped_from
     }
 
     /// Its records, ascending.

@@ -50,7 +50,7 @@ impl Share {
         is_own: Option<impl Fn(&R) -> bool>,
     ) -> Result<Option<(Lead, VerifiedBatch<R>)>, VerifyError> {
         let Some(end) = self.end_if_new(batch.state())? else { return Ok(None) };
-        if batch.is_claimed || batch.receipt.previous_checkpoint != self.reached.digest {
+        if batch.receipt.previous_checkpoint != self.reached.digest {
             return Err(VerifyError::CheckpointPredecessor);
         }
         let Some(is_own) = is_own else {

@@ -2,12 +2,10 @@
 
 use remuda_wire::chain::Purpose;
 use remuda_wire::checkpoint::{CheckpointFrame, CheckpointReceipt, LaneProof};
-use remuda_wire::claim::HeadClaim;
 use remuda_wire::context::SigningContext;
 use remuda_wire::delivery::{DeliveryOf, RecordDelivery};
 use remuda_wire::erasure::Order;
 use remuda_wire::preimage::checkpoint_genesis;
-use remuda_wire::range::StreamPoint;
 use remuda_wire::response::DurableWatermark;
 use remuda_wire::scope::LaneScope;
 use remuda_wire::transition::BrokerEpochTransition;
@@ -65,10 +63,6 @@ pub struct FastSubscription<R> {
     checkpoint_genesis: Bytes32,
     state: FastState,
     batch: OpenBatch<R>,
-    /// Whether it began with a [`HeadClaim`], or was told to expect some. Only then may it skip.
-    is_claimed: bool,
-    /// Where the skipped batches before the open one start.
-    skipped_from: Option<StreamPoint>,
     /// The last order whose signature was checked. All records of an erased lane carry the same one.
     order: Option<Order>,
 }
@@ -78,7 +72,7 @@ impl<R> FastSubscription<R> {
     pub fn new(config: FastSubscriptionConfig, state: FastState) -> Self {
         let checkpoint_genesis = checkpoint_genesis(&config.context, &config.stream_id);
         let batch = OpenBatch::default();
-        Self { config, checkpoint_genesis, state, batch, is_claimed: false, skipped_from: None, order: None }
+        Self { config, checkpoint_genesis, state, batch, order: None }
     }
 
     /// Where the chain stands.
@@ -99,7 +93,7 @@ impl<R> FastSubscription<R> {
     /// Starts again at `state`, and drops the records that wait.
     pub fn restart(&mut self, state: FastState) {
         self.state = state;
-        (self.batch, self.is_claimed, self.skipped_from) = (OpenBatch::default(), false, None);
+        self.batch = OpenBatch::default();
     }
 
     /// Drops what waits: of a lineage that ended, or before starting again at the last boundary.
@@ -222,48 +216,10 @@ impl<R> FastSubscription<R> {
             last_durable_sequence: Some(receipt.last_sequence),
         };
         let records = self.batch.take_records();
-        let (state, is_claimed, skipped_from) = (self.state.clone(), self.is_claimed, self.skipped_from.take());
-        Ok(VerifiedBatch { receipt, lane_map_root, assurance, records, state, is_claimed, skipped_from })
+        Ok(VerifiedBatch { receipt, lane_map_root, assurance, records, state: self.state })
     }
 
-    /// Continues at the batch that a claim names. A verifier may skip only if its first frame was a claim, or after
-    /// [`Self::expect_skips`]. Every batch of such a range thus says that it rests on claims.
-    ///
-    /// # Errors
-    /// [`ProtocolViolation::UnexpectedFrame`], authenticity, [`ProtocolViolation::CoverageMissing`] for another scope,
-    /// and [`VerifyError::CheckpointGap`] if the claim does not start where the verifier stands.
-    pub fn handle_skip(&mut self, claim: HeadClaim, keys: &impl KeySource) -> Result<(), Refusal> {
-        let is_scoped = matches!(self.config.verification, Verification::ScopedProofs(_));
-        let is_legal = self.is_claimed || self.state == FastState::default();
-        if !is_scoped || !is_legal || !self.batch.is_empty() {
-            return Err(ProtocolViolation::UnexpectedFrame.into());
-        }
-        let claim = self.authority(keys).authenticate(claim)?;
-        let lanes = self.config.verification.scope().lanes().unwrap_or_default();
-        if !claim.lanes.iter().map(|lane| &lane.lane_id).eq(lanes) {
-            return Err(ProtocolViolation::CoverageMissing.into());
-        }
-        let (from, to) = (claim.lanes.iter().fold(claim.floor, |from, lane| from.max(lane.head)), claim.head);
-        let is_here = self.state.position() == Some(from);
-        if to < from || self.is_claimed && !is_here {
-            return Err(VerifyError::CheckpointGap.into());
-        }
-        self.state = FastState {
-            broker_epoch: Some(to.broker_epoch),
-            next_sequence: Some(to.next_sequence),
-            ..FastState::default()
-        };
-        self.is_claimed = true;
-        self.skipped_from.get_or_insert(from);
-        Ok(())
-    }
-
-    /// Allows [`Self::handle_skip`] from here on. Every later batch says that it rests on claims.
-    pub const fn expect_skips(&mut self) {
-        self.is_claimed = true;
-    }
-
-    /// Continues after batches that the outline proves empty. The span must be of a walk for this verifier's lanes.
+    /// Continues after batches that are proven empty. The span must be for this verifier's lanes.
     ///
     /// # Errors
     /// [`ProtocolViolation::UnexpectedFrame`] while records wait, and [`VerifyError::CheckpointPredecessor`].
@@ -305,7 +261,7 @@ impl<R> FastSubscription<R> {
     /// # Errors
     /// [`ProtocolViolation::TransitionMidBatch`].
     pub(crate) const fn admit_transition(&self) -> Result<(), ProtocolViolation> {
-        if self.batch.is_empty() && self.skipped_from.is_none() {
+        if self.batch.is_empty() {
             Ok(())
         } else {
             Err(ProtocolViolation::TransitionMidBatch)

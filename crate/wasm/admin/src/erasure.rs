@@ -2,21 +2,23 @@
 
 use ed25519_dalek::Signer;
 use remuda_verify::authors::Envelope;
+use remuda_verify::erasure::check_order;
 use remuda_verify::key_derivation::{data_key, SecretBytes};
 use remuda_verify::payload::open_by_library;
 use remuda_wasm_js::object::Builder;
 use remuda_wire::delivery::RecordDelivery;
-use remuda_wire::erasure::{NamedRecord, Order, Target, ORDER_MAGIC};
+use remuda_wire::erasure::{Edits, NamedRecord, Order, Target, ORDER_MAGIC};
 use remuda_wire::preimage::erased_record_digest;
 use remuda_wire::range::StreamPoint;
 use remuda_wire::record::RecordKind;
+use remuda_wire::verdict::VerifyError;
 use remuda_wire::{Bytes32, Canonical, Signature};
 use wasm_bindgen::prelude::wasm_bindgen;
 use wasm_bindgen::JsValue;
 
 use crate::convert::{convert, expected, field, string, Convert, Thrown};
 use crate::objects::decode;
-use crate::signing_key;
+use crate::{refused, signing_key};
 
 convert!(StreamPoint: |it| hex::encode(it.to_bytes()), |value, name| {
     let bytes = hex::decode(string(value, name)?).unwrap_or_default();
@@ -25,14 +27,18 @@ convert!(StreamPoint: |it| hex::encode(it.to_bytes()), |value, name| {
 convert!(NamedRecord: |it| Builder::new().with_value("place", &it.place.to_js()).with("digest", &it.digest).build(), |value, _name| {
     Ok(Self { place: field(value, "place")?, digest: field(value, "digest")? })
 });
+convert!(Edits: |it| Builder::new().with_value("first", &it.first.to_js()).with_value("last", &it.last.to_js()).build(), |value, _name| {
+    Ok(Self { first: field(value, "first")?, last: field(value, "last")? })
+});
 
-/// Signs `{ streamId, lane, atMs }` with one of `records`, `through` and `files`. Returns the order in hexadecimal.
+/// Signs `{ streamId, lane, atMs }` with one of `records`, `through`, `edits` and `files`. Returns the order in hexadecimal.
 #[wasm_bindgen(js_name = signErasureOrder)]
 pub fn sign_erasure_order(of: &JsValue, seed: &JsValue) -> Thrown<String> {
-    let target = match (field(of, "records")?, field(of, "through")?) {
-        (Some(records), _) => Target::Records(records),
-        (None, Some(place)) => Target::Through(place),
-        (None, None) => Target::Files(field(of, "files")?),
+    let target = match (field(of, "records")?, field(of, "through")?, field(of, "edits")?) {
+        (Some(records), ..) => Target::Records(records),
+        (_, Some(place), _) => Target::Through(place),
+        (.., Some(edits)) => Target::Edits(edits),
+        _ => Target::Files(field(of, "files")?),
     };
     let mut order = Order {
         magic: ORDER_MAGIC,
@@ -44,6 +50,18 @@ pub fn sign_erasure_order(of: &JsValue, seed: &JsValue) -> Thrown<String> {
     };
     order.signature = Signature(signing_key(seed)?.sign(&order.statement()).to_bytes());
     Ok(hex::encode(order.to_bytes()))
+}
+
+/// The `{ first, last }` of a statement about edits that `{ authority, streamId, lane }` has signed.
+#[wasm_bindgen(js_name = statedEdits)]
+pub fn stated_edits(statement: &JsValue, of: &JsValue) -> Thrown<JsValue> {
+    let order: Order = decode(statement, "statement")?;
+    check_order(Some(&field(of, "authority")?), &order).map_err(refused)?;
+    let is_ours = (order.stream_id, order.lane_id) == (field(of, "stream_id")?, field(of, "lane")?);
+    match order.target {
+        Target::Edits(edits) if is_ours => Ok(edits.to_js()),
+        _ => Err(refused(VerifyError::ErasureScope)),
+    }
 }
 
 /// The `{ lane, messageId, digest, isMessage, erasedAtMs, certificateId, content }` of a record that the provider has located.

@@ -6,6 +6,7 @@
 mod convert;
 mod erasure;
 mod objects;
+mod summary;
 
 use ed25519_dalek::{Signer, SigningKey};
 use remuda_registry::instruction::{Action, Instruction};

@@ -281,14 +281,19 @@ fn batch(
     records: &mut dyn Iterator<Item = &RecordDelivery>,
     keyring: Option<&Keyring>,
 ) -> Builder {
+    let is_hidden = |it: &RecordDelivery| it.payload.order().is_some_and(Order::only_hides);
     let has_content =
-        |it: &&RecordDelivery| it.header.kind == RecordKind::Application && it.payload.is_content(&it.header);
-    let records = records.filter(has_content).map(|record| {
+        |it: &RecordDelivery| it.header.kind == RecordKind::Application && it.payload.is_content(&it.header);
+    let records = records.filter(|it| has_content(it) || is_hidden(it)).map(|record| {
         let header = &record.header;
         let object = Builder::new()
             .with("lane", &header.lane_id)
             .with("messageId", &header.client_message_id)
             .with("generation", &header.encryption_generation);
+        // A document that lacks this edit must not count as complete.
+        if is_hidden(record) {
+            return object.with_value("payload", &JsValue::NULL).with("sealed", "client/history-missing").build();
+        }
         to_js::payload_members(object, header, &record.payload, keyring).build()
     });
     Builder::new()

@@ -13,7 +13,7 @@ use wasm_bindgen::JsValue;
 use crate::archive::place_before;
 use crate::client::Client;
 use crate::object::Builder;
-use crate::options::{flag, object, text, texts};
+use crate::options::{flag, object, optional, text, texts};
 use crate::thrown::bad_argument;
 
 type AddPoint = fn(&mut Coverage, Point);
@@ -55,7 +55,8 @@ impl Client {
     }
 
     /// Judges lanes by the `steps` of a replay, and returns `{ verdicts, next }`. It works in every tab.
-    /// Each lane is `{ goal, end, proven, isUnprovable, claimed, unreadable, skipped, skipsProven }`.
+    /// Each lane is `{ goal, end, proven, isUnprovable, claimed, unreadable, skipped, skipsProven, steps }`.
+    /// Its own `steps` are optional, and count for no other lane.
     ///
     /// # Errors
     /// Throws `misuse/argument` or a `decode/…`.
@@ -77,6 +78,11 @@ impl Client {
                     add(&mut coverage, point(&end)?);
                 }
             }
+            for own in optional(&lane, "steps").iter().flat_map(Array::from) {
+                if let Step::Batch(link) = step(own)? {
+                    coverage.add_batch(link);
+                }
+            }
             reader.add_lane(
                 coverage,
                 goal,
@@ -84,8 +90,8 @@ impl Client {
             );
             goals.push(goal);
         }
-        for step in steps.iter() {
-            reader.take(Step::import(&Uint8Array::from(step).to_vec()).map_err(|_| malformed())?);
+        for shared in steps.iter() {
+            reader.take(step(shared)?);
         }
         let (verdicts, next) = reader.finish();
         Ok(Builder::new()
@@ -93,6 +99,10 @@ impl Client {
             .with("next", &next.map(request))
             .build())
     }
+}
+
+fn step(bytes: JsValue) -> Result<Step, JsValue> {
+    Step::import(&Uint8Array::from(bytes).to_vec()).map_err(|_| malformed())
 }
 
 fn request(Request { after, through }: Request) -> JsValue {
@@ -137,6 +147,6 @@ pub fn point_text(point: Point) -> String {
     place_before(point.position) + &hex::encode(point.digest.0)
 }
 
-pub fn malformed() -> JsValue {
+fn malformed() -> JsValue {
     bad_argument("a step or a point is malformed")
 }

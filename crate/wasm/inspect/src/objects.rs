@@ -31,7 +31,7 @@ fn of_page(page: &RangePage) -> Vec<HeldObject> {
         RangeEntry::Transition(transition) => Some((*transition).into()),
         RangeEntry::Link(receipt) => Some((*receipt).into()),
         RangeEntry::Predecessor(receipt) => Some(*receipt),
-        RangeEntry::Skip(_) => None,
+        RangeEntry::Skip(_) | RangeEntry::Summary(_) | RangeEntry::Jump(_) => None,
     });
     end.into_iter().chain(entries).collect()
 }

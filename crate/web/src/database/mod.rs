@@ -8,7 +8,6 @@ mod notes;
 mod object_store;
 mod ordered;
 mod outbox;
-mod outline;
 mod ranges;
 mod schema;
 mod sessions;

@@ -136,6 +136,9 @@ impl IdbStore {
         let meta = transaction.store(META)?;
         let raised = stored_fence(&meta, &self.stream).await?.checked_add(1).ok_or(StoreError::Corrupt)?;
         meta.put(&self.stream.0, &StoredFence { version: VersionOne, generation: raised }.to_bytes())?;
+        // Release 0.8.0 stored runs of the outline, which nothing reads.
+        let runs = [&self.stream.0[..], b"outline"].concat();
+        meta.delete_range(&runs, &[&runs[..], &super::users::END].concat())?;
         if let Some((key, value)) = &self.pending_adoption {
             if meta.get(key).await?.is_some_and(|stored| stored != *value) {
                 return Err(StoreError::Fenced);

@@ -52,3 +52,8 @@ export function keepsHistory(streamClass: StreamClass, retentionMs: number): boo
 export function toNumbers(config: Loose<StreamConfig>): Record<string, number> {
   return Object.fromEntries(Object.entries(config).map(([field, value]) => [field, Number(value)]));
 }
+
+/** The budget for records on Remuda's provider. `crate/broker/src/quota.rs` has the same rule. */
+export function recordBudget(retainedBytesLimit: bigint): bigint {
+  return retainedBytesLimit === 1n << 30n ? 32n << 30n : retainedBytesLimit;
+}

@@ -2,6 +2,7 @@
 import { storeClient } from "../../cbqs/store/client.js";
 import { abortable } from "../../common/abort.js";
 import { RemudaError } from "../../common/error.js";
+import { recordBudget } from "../base/config.js";
 import { revoke } from "../members/revocation.js";
 import { recallDeletions } from "../owner/deleted-documents.js";
 import { eraseAt } from "../owner/erasure-orders.js";
@@ -40,16 +41,19 @@ export async function copyStream(
   options: CopyOptions,
 ): Promise<Copied> {
   const [{ stream }, { stream: successor }] = await Promise.all([from.read(), to.read()]);
-  const { maxLanes, retainedBytesLimit } = stream.config;
+  const { maxLanes } = stream.config;
+  const bytes = recordBudget(stream.config.retainedBytesLimit);
   // Only a new lane gives a stream a signed end, and nothing is closed without one. A full stream needs room for it.
   const remedies = new Map<string, ["maxLanes", number] | ["retainedBytesLimit", bigint]>([
     ["provider/lane-limit-exceeded", ["maxLanes", maxLanes + MARKER_LANES]],
-    ["provider/backpressure", ["retainedBytesLimit", retainedBytesLimit + retainedBytesLimit / 10n + HEADROOM_BYTES]],
+    ["provider/backpressure", ["retainedBytesLimit", bytes + bytes / 10n + HEADROOM_BYTES]],
   ]);
   for (let interruptions = 0; ; ) {
     try {
       await stopEarlierRun(from, to);
-      return await withFiles(from, to, options, (...sides) => copyContent(...sides, purpose));
+      const copied = await withFiles(from, to, options, (...sides) => copyContent(...sides, purpose));
+      await abortable(options, () => to.owner.summaries.catchUp());
+      return copied;
     } catch (thrown) {
       if (thrown instanceof Interruption && interruptions++ < MAX_INTERRUPTIONS) continue;
       const { code } = RemudaError.from(thrown);

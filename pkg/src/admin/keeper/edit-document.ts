@@ -128,6 +128,7 @@ async function withDocument<T>(
     if (state.deletedLanes?.includes(lane)) throw adminError("admin/no-document", "it was deleted");
     if (migrationOf(state.life) && purpose === "edit") throw adminError("admin/migrating");
     if (state.facts?.class !== "fast") requireFast((await owner.read()).stream);
+    if (prove) await owner.summaries.update();
     return withIdleClient(owner, state, purpose === "read", async (client) => {
       signal?.throwIfAborted();
       const room = typeof document === "string" ? document : { document: lane, awareness: lane };

@@ -74,7 +74,12 @@ export function withRole<T extends Admission>(request: T): T {
   const { role = "editor" } = request;
   const rights = ROLES.get(role);
   if (!rights) throw invalid("role", "viewer, editor or admin", role);
-  return { ...request, verbs: request.verbs ?? rights.verbs, closeLanes: request.closeLanes ?? rights.closeLanes };
+  return {
+    ...request,
+    verbs: request.verbs ?? rights.verbs,
+    closeLanes: request.closeLanes ?? rights.closeLanes,
+    readOldEdits: request.readOldEdits ?? role === "admin",
+  };
 }
 
 /**
@@ -113,6 +118,7 @@ export class Access {
     checkUser(user);
     const signIn = await signInOf(owner, request);
     const authorIds = checkAuthorIds(request.authorIds);
+    const summarized = owner.summaries.update();
     const { current, keyStream, state } = await this.#viewFor(request);
     const { stream } = current;
     const facts = await owner.clientFacts(state);
@@ -139,6 +145,8 @@ export class Access {
       const caller = { user, key: publicKeyHex(holderKey, "holderKey"), grant: answer.grant, stream };
       answer.authors = await certificates.answer(state.authors, caller, authorIds);
     }
+    // A serverless owner has no background.
+    await summarized;
     if (!keyStream || !memberKey) return answer;
     if (request.envelopes !== false) await this.envelopes.send(registered, stream, memberKey);
     const device = history ? { firstKey: 0 } : admittedDevice(memberOf(registered, user), memberKey, history);

@@ -2,7 +2,7 @@
 import type { OwnerFacts, Predecessor, Redirection } from "../../access/types.js";
 import type { Remuda } from "../../cbqs/remuda.js";
 import type { DataKey, KeyBatch } from "../../cbqs/types.js";
-import { bytesToHex } from "../../common/hex.js";
+import { bytesToHex, hexToBytes } from "../../common/hex.js";
 import type { MemberKey } from "../../keys/agreement.js";
 import { generateHolderKey } from "../../keys/holder-key.js";
 import { adminError } from "../base/error.js";
@@ -23,9 +23,11 @@ import { unknownStream } from "../state/standing.js";
 import { isBlank, type StateFile, type StateStore, type StreamState, scratchStore, toStore } from "../state/state.js";
 import { Certificates } from "./authors.js";
 import { DatedHeads, youngHeads } from "./dated-heads.js";
+import type { Edits } from "./old-edits.js";
 import { checkAfterOutages, findReplacement } from "./replacement.js";
 import { mayHaveLinks, recallLinks, recallMissedLinks, storeMissingLinks } from "./stored-links.js";
 import { recallAuthors, storeNote } from "./stream-note.js";
+import { type NextSummary, Summaries } from "./summaries.js";
 
 const ALL_VERBS: Verb[] = ["APPEND", "CONSUME", "ACKNOWLEDGE", "REPLAY", "GROUP_ADMIN", "REDRIVE", "LANE_ADMIN"];
 /** An answer with this many data keys is larger than a client accepts. */
@@ -51,6 +53,7 @@ export interface Opening {
 export class Owner {
   readonly directory: Directory;
   readonly heads: DatedHeads = new DatedHeads(this);
+  readonly summaries: Summaries = new Summaries(this);
   #isRegistered = false;
   readonly #tags = new Map<string, Promise<string>>();
   readonly #keys: OwnerKeys;
@@ -184,6 +187,19 @@ export class Owner {
     return this.chain.platform.use((wasm) =>
       orders.map((order) => wasm.signErasureOrder({ ...order, streamId }, seed)),
     );
+  }
+
+  /** Verifies the provider's answer `work`. `known` is the summary in the state. */
+  async nextSummary(work: Uint8Array, known: string | undefined, terms: object): Promise<NextSummary> {
+    const of = { ...terms, context: await this.chain.context(), streamId: this.streamId };
+    const seed = await this.#authoritySeed();
+    return this.chain.platform.use((wasm) => wasm.nextSummary(work, known, of, seed));
+  }
+
+  /** The records that an earlier statement of the owner calls edits. Throws if the owner has not signed it for this lane. */
+  async statedEdits(lane: string, statement: string): Promise<Edits> {
+    const of = { authority: await this.authority(), streamId: this.streamId, lane };
+    return this.chain.platform.use((wasm) => wasm.statedEdits(hexToBytes(statement), of));
   }
 
   /** Decodes and decrypts a record that the provider has located. */
@@ -339,7 +355,7 @@ export class Owner {
     // A record that the application appends during a copy could miss it.
     const grantFor = async (stream: StreamRecord): Promise<Uint8Array> => {
       const stored = isApplication ? await this.state.load() : null;
-      if (stored) await this.heads.update(stored);
+      await Promise.all([stored && this.heads.update(stored), !isOwner && !follower && this.summaries.update(stream)]);
       const isLocked = onlyReads || (stored && migrationOf(stored.life));
       return this.grant(stream, isLocked ? { ...request, verbs: ["CONSUME", "REPLAY"] } : request, kind);
     };

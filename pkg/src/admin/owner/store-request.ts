@@ -2,7 +2,10 @@ import type { Port } from "../../cbqs/port.js";
 import type { Remuda } from "../../cbqs/remuda.js";
 import { request, type StoreAccess } from "../../cbqs/store/http.js";
 import { generateHolderKey } from "../../keys/holder-key.js";
+import type { StreamRecord } from "../base/types.js";
 import type { Owner } from "./owner.js";
+
+export type StoreRequests = (route: string, body: Uint8Array | string) => Promise<Uint8Array>;
 
 /** A signed request to a route of the provider's store that only the owner uses, and that the client therefore lacks. */
 export async function storeRequest(
@@ -11,8 +14,12 @@ export async function storeRequest(
   route: string,
   body: Uint8Array | string,
 ): Promise<Uint8Array> {
-  const [{ stream }, { publicKey, privateKey }, member] = await Promise.all([
-    owner.read(),
+  return (await storeRequests(owner, remuda, (await owner.read()).stream))(route, body);
+}
+
+/** Makes any number of such requests under one grant. */
+export async function storeRequests(owner: Owner, remuda: Remuda | null, stream: StreamRecord): Promise<StoreRequests> {
+  const [{ publicKey, privateKey }, member] = await Promise.all([
     generateHolderKey(),
     owner.chain.platform.client.generateMemberKey(),
   ]);
@@ -34,5 +41,5 @@ export async function storeRequest(
       grant = await issue((await owner.read()).stream);
     },
   };
-  return request(access, route, body);
+  return (route, body) => request(access, route, body);
 }

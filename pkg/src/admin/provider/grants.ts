@@ -25,6 +25,11 @@ export interface Permissions {
    * and to true in `issueGrant`. CIP-39 has no such right, so only Remuda's provider enforces it.
    */
   closeLanes?: boolean;
+  /**
+   * Whether it gets the edits of a document that an old snapshot covers. They hold deleted text, and an export needs them.
+   * Defaults to true for the role `admin`, and otherwise to false.
+   */
+  readOldEdits?: boolean;
   /** A name or id. Defaults to every group. */
   group?: string;
   /** Defaults to one hour. At most one day. */
@@ -69,9 +74,10 @@ export function issueGrant(
 ): Promise<Uint8Array> {
   return use(async (wasm) => {
     const { documents, lanes = documents ? [] : "all", group, memberKey, ttlMs = DEFAULT_TTL_MS } = request;
-    const { closeLanes = true, user } = request;
+    const { closeLanes = true, readOldEdits = false, user } = request;
     const { streamId, config } = stream;
     if (typeof closeLanes !== "boolean") throw invalid("closeLanes", "true or false", closeLanes);
+    if (typeof readOldEdits !== "boolean") throw invalid("readOldEdits", "true or false", readOldEdits);
     if (user !== undefined && (typeof user !== "string" || !user))
       throw invalid("user", "a string that is not empty", user);
     if (!Number.isInteger(ttlMs) || ttlMs <= 0 || ttlMs > 24 * HOUR_MS)
@@ -91,7 +97,7 @@ export function issueGrant(
       context,
       streamId,
       authorizationGeneration: stream.authorizationGeneration,
-      grantNonce: grantNonce(closeLanes, holder, tag),
+      grantNonce: grantNonce({ closeLanes, readOldEdits }, holder, tag),
       holderSigningKey: publicKeyHex(request.holderKey, "holderKey"),
       holderHpkeKey: memberKey ? publicKeyHex(memberKey, "memberKey") : null,
       verbs: request.verbs ?? DEFAULT_VERBS,

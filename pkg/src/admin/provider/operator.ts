@@ -7,7 +7,7 @@ import type { Chain, ChainOptions } from "./chain.js";
 /** These requests copy or rewrite whole files. */
 const SLOW_TIMEOUT_MS = 3_600_000;
 
-/** What a stream holds, in bytes. Records, snapshots, the archive and files each have a budget of `limitBytes`. */
+/** What a stream holds, in bytes. Records, snapshots, the archive and files each have a budget. */
 export interface StreamUsage {
   streamId: string;
   status: "active" | "closed" | "quarantined";
@@ -15,8 +15,10 @@ export interface StreamUsage {
   problem?: string;
   /** Absent if the stream is quarantined. */
   class?: StreamClass;
-  /** The stream's `retainedBytesLimit`. */
+  /** The budget of records: `retainedBytesLimit`, or 32 GiB while that has its default of 1 GiB. */
   limitBytes: number;
+  /** The budget of each other kind of data: `retainedBytesLimit`. */
+  otherLimitBytes: number;
   /** Records within retention, with their overhead. */
   recordBytes: number;
   /** Current and earlier snapshots. */

@@ -128,6 +128,8 @@ export interface StreamState extends Erasures {
     /** Oldest first. The records from `point` on were written after `atMs`, by the owner's clock. */
     heads?: { atMs: number; point: string }[];
   };
+  /** The last summary that the owner has signed, in hexadecimal. It continues only from there. */
+  summary?: string;
   /** The provider has an encrypted note of `encrypted` and `authors`. */
   hasStoredNote?: true;
   /** The stream needs none of the steps in `members/upgrade.ts`. */

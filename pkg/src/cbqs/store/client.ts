@@ -18,6 +18,8 @@ import type {
   OutlineQuery,
   Permissions,
   PlaceKey,
+  Span,
+  SummaryQuery,
 } from "./types.js";
 
 export interface StoreClient {
@@ -29,10 +31,12 @@ export interface StoreClient {
   /** Verifies `answer` if it is given, and asks the provider otherwise. `history` does the same with `page`. */
   heads(query: HeadsQuery, answer?: Uint8Array, signal?: AbortSignal): Promise<Heads>;
   history(lane: string, after: PlaceKey, page?: Uint8Array, signal?: AbortSignal): Promise<HistoryPage>;
-  /** Reads the stored outline, and at most one page of the rest. It needs a grant of all lanes. */
+  /** Reads one page of the outline. It needs a grant of all lanes. */
   outline(query: OutlineQuery, signal: AbortSignal): Promise<OutlinePart>;
+  /** The first spans of each lane by the owner's summary. A lane may get none. */
+  summary(lanes: SummaryQuery[], signal?: AbortSignal): Promise<Span[][]>;
   /** The documents that have records after their snapshot, or a snapshot under an earlier key. */
-  dueLanes(): Promise<{ generation: number; lanes: LaneHead[] }>;
+  dueLanes(): Promise<{ generation: number; lanes: LaneHead[]; idle?: string[] }>;
   getSnapshot(lane: string): Promise<Uint8Array | null>;
   putSnapshot(lane: string, file: Uint8Array): Promise<void>;
   openSnapshot(lane: string, file: Uint8Array): Promise<OpenedSnapshot>;
@@ -64,6 +68,7 @@ type Reads =
   | "judgeLanes"
   | "denies"
   | "outline"
+  | "summary"
   | "keepEvidence";
 type Snapshots = `${"get" | "put" | "open" | "seal"}Snapshot`;
 
@@ -78,6 +83,7 @@ export function storeClient(remuda: Remuda): StoreClient {
     heads: (query, answer, signal) => port.call("heads", [query, answer], signal),
     history: (lane, after, page, signal) => port.call("history", [lane, after, page], signal),
     outline: (query, signal) => port.call("outline", [query], signal),
+    summary: (lanes, signal) => port.call("summary", [lanes], signal),
     dueLanes: () => port.call("dueLanes", []),
     getSnapshot: (lane) => port.call("getSnapshot", [lane]),
     putSnapshot: (lane, file) => port.call("putSnapshot", [lane, file]),

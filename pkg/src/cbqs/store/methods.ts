@@ -9,7 +9,19 @@ import { pageItem, u32 } from "./audit-items.js";
 import { compress, decompress } from "./compression.js";
 import { MAX_SNAPSHOT_BYTES, request, type StoreAccess } from "./http.js";
 import { headOf, headQuery } from "./range-head.js";
-import type { AuditItem, Heads, HeadsQuery, HistoryPage, OpenedSnapshot, Permissions, PlaceKey } from "./types.js";
+import type {
+  AuditItem,
+  Heads,
+  HeadsQuery,
+  HistoryPage,
+  OpenedSnapshot,
+  OutlinePart,
+  OutlineQuery,
+  Permissions,
+  PlaceKey,
+  Span,
+  SummaryQuery,
+} from "./types.js";
 
 type Index = Pick<Heads, "generation" | "lanes">;
 type EncodedHeads = Omit<Heads, "checkpoint" | "transitions" | "claim"> & {
@@ -74,6 +86,17 @@ export function snapshotMethods(client: Client, given: Omit<StoreAccess, "grant"
       const head = headOf(await request(access, "range", headQuery(lane)));
       if (!head) throw WorkerError.client("client/snapshot-store", "its answer names no head");
       return head;
+    },
+    async outline(asked: OutlineQuery): Promise<OutlinePart> {
+      const body = JSON.stringify({ after: asked.after.slice(0, 32), through: asked.through, compact: true });
+      return client.verifyOutline(await ask("outline", body), asked);
+    },
+    async summary(asked: SummaryQuery[]): Promise<Span[][]> {
+      const lanes = asked.map(({ lane, after }) => [lane, after.slice(0, 32)]);
+      const places = new Set(asked.flatMap(({ points }) => points.map((point) => point.slice(0, 32))));
+      // The provider opens at most this many.
+      const points = [...places].sort().slice(0, 4_096);
+      return client.verifySummary(await ask("summary", JSON.stringify({ lanes, points, compact: true })), asked);
     },
     dueLanes: (): Promise<Index> => query("due", { lanes: [] }),
     verifyHistory: async (lane: string, after: PlaceKey, page?: Uint8Array): Promise<HistoryPage> =>

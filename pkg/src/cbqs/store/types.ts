@@ -90,13 +90,17 @@ export interface OutlineQuery {
 
 /** The first spans of a query. Without any, the provider has no such batch. */
 export interface OutlinePart {
-  spans: OutlineSpan[];
-  /** How many of their batches were not stored yet. */
+  spans: Span[];
+  /** How many batches the page had. */
   downloaded: number;
 }
 
-/** Verified batches of the stream's outline. One with a record of the query's lanes is a span of its own. */
-export interface OutlineSpan {
+export interface SummaryQuery extends Pick<OutlineQuery, "after" | "points"> {
+  lane: string;
+}
+
+/** Consecutive verified batches. One with a record of the query's lanes is a span of its own. */
+export interface Span {
   end: Point;
   /** Evidence for the lane reader. It holds for one of `lanes` only if the reader has taken that lane's records. */
   step: Uint8Array;
@@ -120,6 +124,8 @@ export interface LaneCoverage {
   skipped: Point[];
   /** Whether the reader takes no records from the replayed batches through `proven`. */
   skipsProven?: boolean;
+  /** Evidence that holds for this lane only. */
+  steps?: Uint8Array[];
 }
 
 /** `Verdict` of `crate/verify/src/coverage`. */
@@ -149,7 +155,7 @@ export interface LaneHead {
   lane: string;
   /** Its last batch. */
   last: PlaceKey;
-  /** Its last batch that is gone. */
+  /** Its last batch that is gone, or is hidden from this grant. */
   expired: PlaceKey;
   snapshot: PlaceKey;
   /** The encryption generation of the snapshot. */

@@ -55,6 +55,11 @@ function faultError(code: string, { after }: ExportOptions): RemudaError {
     const meaning = "Records expired while they were exported. Try again, or choose a later `from`.";
     return new RemudaError({ code: "provider/cursor-too-old", remedy: "retry", meaning });
   }
+  if (code === "hidden") {
+    const meaning =
+      "The export needs old edits of a document. Use a grant with `readOldEdits`, as an admin has, or choose a later `from`.";
+    return new RemudaError({ code: "admission/verb-denied", remedy: "fix-request", meaning });
+  }
   if (code === "admission/erasure-authority") {
     const meaning = "The owner has erased an entry. Pass the result of the owner's `authority()` to `connect`.";
     return new RemudaError({ code, remedy: "fix-request", meaning });

@@ -53,6 +53,7 @@ impl Erasures {
                 count.is_whole_lane = true;
                 self.by_lane.entry(order.lane_id).or_default().push(index);
             }
+            Target::Edits(_) => {}
             Target::Files(hashes) => {
                 for hash in hashes.iter() {
                     count.files += usize::from(!self.files.contains_key(hash));

@@ -57,6 +57,7 @@ impl Reader {
             return self.content(disclosed, batch);
         };
         Fault::MALFORMED.unless(subkey.is_none())?;
+        Fault::from(VerifyError::ErasureScope).unless(!order.only_hides())?;
         self.erasures.add(order, history.first_of(order.lane_id));
         if carried.is_some() {
             self.output.orders.push(StreamPoint::before(record.record_id).next());

@@ -32,6 +32,8 @@ const PAGE_BYTES: u32 = 512 << 10;
 const WITHHELD: Fault = Fault("client/history-withheld");
 /// Records have expired while they were exported.
 const EXPIRED: Fault = Fault("expired");
+/// The grant does not get the old edits of a document.
+const HIDDEN: Fault = Fault("hidden");
 
 /// An export in progress. Its methods throw the code of a fault.
 #[wasm_bindgen]
@@ -250,6 +252,7 @@ impl ExportWriter {
         for entry in take(&mut self.selected) {
             match entry {
                 RangeEntry::Record(record) => {
+                    HIDDEN.unless(record.payload.order().is_none_or(|order| !order.only_hides()))?;
                     let subkey = self.subkey(&record.header, &record.payload);
                     self.write(Tag::Record, &Disclosed { record, subkey });
                 }
@@ -342,7 +345,7 @@ impl ExportWriter {
                 self.undated.clear();
                 return Ok(());
             }
-            RangeEntry::Link(_) | RangeEntry::Skip(_) => return Ok(()),
+            RangeEntry::Link(_) | RangeEntry::Skip(_) | RangeEntry::Summary(_) | RangeEntry::Jump(_) => return Ok(()),
             entry => dated(entry),
         };
         self.undated.push(entry);
