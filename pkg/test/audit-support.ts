@@ -2,6 +2,7 @@
 import { execFile } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
+import { gzipSync } from "node:zlib";
 
 export const BIN: string = fileURLToPath(new URL("../bin/remuda.mjs", import.meta.url));
 
@@ -20,4 +21,25 @@ export function remuda(
     );
     child.stdin?.end(input.length > 0 ? input : undefined);
   });
+}
+
+/** The forms in which tools and transfers leave a gzipped file. `isWhole` says whether it still has every plain byte. */
+export function gzipForms(plain: Uint8Array): { name: string; bytes: Buffer<ArrayBuffer>; isWhole: boolean }[] {
+  const packed = gzipSync(plain);
+  const half = plain.length >> 1;
+  const damaged = (at: number): Buffer => Buffer.from(packed).fill(0xff, at, at + 4);
+  const forms: [name: string, parts: Uint8Array[], isWhole: boolean][] = [
+    ["one-member", [packed], true],
+    ["uncompressed", [gzipSync(plain, { level: 0 })], true],
+    ["two-members", [gzipSync(plain.subarray(0, half)), gzipSync(plain.subarray(half))], true],
+    ["empty-members", [gzipSync(""), packed, gzipSync("")], true],
+    ["padded", [packed, Buffer.alloc(10_240)], true],
+    ["with-line-end", [packed, Buffer.from("\r\n")], true],
+    ["with-footer", [packed, Buffer.from("Scanned for viruses. ".repeat(10))], true],
+    ["wrong-checksum", [damaged(packed.length - 8)], true],
+    ["cut-trailer", [packed.subarray(0, -4)], true],
+    ["cut", [packed.subarray(0, -100)], false],
+    ["damaged", [damaged(packed.length >> 1)], false],
+  ];
+  return forms.map(([name, parts, isWhole]) => ({ name: `${name}.export.gz`, bytes: Buffer.concat(parts), isWhole }));
 }

@@ -16,7 +16,9 @@ import {
   resealed,
   withHeader,
 } from "../../tests-wasm/world/support/exports.js";
+import { plainChunks } from "../src/inspect/export/magic.js";
 import * as inspect from "../src/inspect.js";
+import { gzipForms } from "./audit-support.js";
 
 const VECTORS = JSON.parse(readFileSync(join(import.meta.dirname, "vectors/exports.json"), "utf8")).map((vector) => ({
   ...vector,
@@ -245,6 +247,21 @@ test("a gzipped export gives the same result, also as an earlier file, in single
   expect(remuda(["audit", "-", ...keys], packed).status).toBe(0);
   expect((await audit(packed.subarray(0, -100), trust)).problems).toEqual([expect.stringContaining("cut off")]);
   await expect(audit(gzipSync("<html></html>"), trust)).rejects.toThrow("HTML");
+});
+
+test.each(gzipForms(SIGNED.file))("$name is verified only if it has every byte", async ({ bytes, isWhole }) => {
+  const report = await audit(bytes, SIGNED.trust);
+  expect(report.result === "verified").toBe(isWhole);
+  const bytewise = ReadableStream.from(Array.from(bytes, (byte) => Uint8Array.of(byte)));
+  const { result, problems, entries } = report;
+  expect(await inspect.auditExport(bytewise, { trust: SIGNED.trust })).toMatchObject({ result, problems, entries });
+});
+
+test("gzip that expands to many buffers is unpacked whole", async () => {
+  const plain = Buffer.alloc(1 << 20, "a repeated entry ");
+  const parts: Uint8Array[] = [];
+  for await (const part of plainChunks(Buffer.concat([gzipSync(plain), gzipSync(plain)]), undefined)) parts.push(part);
+  expect(Buffer.concat(parts).equals(Buffer.concat([plain, plain]))).toBe(true);
 });
 
 test("an export of another stream is not compared", async () => {

@@ -2,9 +2,9 @@
 import { type Abortable, abortable } from "../../common/abort.js";
 import { concatenate } from "../../common/concatenate.js";
 import { type AuditSource, chunks } from "../../verify/audit-core.js";
-import { type Chunks, type FileDescription, prepend } from "../../verify/file-decoding.js";
+import { type Chunks, prepend } from "../../verify/file-decoding.js";
 import { isGzip } from "../../verify/file-kind.js";
-import { gunzip } from "../../verify/file-wrappers.js";
+import { gunzipMembers } from "./gunzip.js";
 
 export const MAGIC = "RMDAEXP1";
 /** Enough for the header of gzip, with a file name, and for the start of its data. */
@@ -23,9 +23,8 @@ export async function* plainChunks(source: AuditSource, signal: AbortSignal | un
   try {
     const head = await readAtLeast(rest, MAGIC.length);
     const whole = prepend(head, rest);
-    const unused: FileDescription = { format: "unknown", encodings: [], problem: null };
     // The audit holds one frame at a time, so the size needs no limit.
-    yield* isGzip(head) ? gunzip(whole, unused, Infinity) : whole;
+    yield* isGzip(head) ? gunzipMembers(whole) : whole;
   } finally {
     await rest.return();
   }
