@@ -8,6 +8,7 @@ import { parseArgs } from "node:util";
 import { exportFork } from "remuda/inspect";
 import { auditTogether, summarize } from "remuda/verify";
 
+import { restoreKeyArguments } from "../dist/inspect/key-line.js";
 import { addAuthors, authorLines } from "./audit-authors.mjs";
 import { EXPORT_OPTIONS, EXPORT_USAGE, runExportAudit } from "./audit-export.mjs";
 import { openAll, TRUST_OPTIONS, TRUST_USAGE, trustRoot } from "./audit-input.mjs";
@@ -34,7 +35,7 @@ const MAX_FORKS = 10;
 /** @type {(args: string[]) => Promise<number>} */
 export async function run(args) {
   const { values, positionals } = parseArgs({
-    args,
+    args: restoreKeyArguments(args),
     allowPositionals: true,
     options: {
       ...TRUST_OPTIONS,

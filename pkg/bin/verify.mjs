@@ -5,6 +5,7 @@ import { parseArgs } from "node:util";
 
 import { verifyReceipt, verifySnapshotAnchor } from "remuda/verify";
 import { concatenate } from "../dist/common/concatenate.js";
+import { restoreKeyArguments } from "../dist/inspect/key-line.js";
 import { EMPTY } from "../dist/verify/bytes.js";
 import { objectBytes } from "../dist/verify/objects.js";
 import { fileOrValue, TRUST_OPTIONS, TRUST_USAGE, trustRoot } from "./audit-input.mjs";
@@ -21,7 +22,7 @@ ${TRUST_USAGE}
 /** @type {(args: string[]) => Promise<number>} */
 export async function run(args) {
   const { values, positionals } = parseArgs({
-    args,
+    args: restoreKeyArguments(args),
     allowPositionals: true,
     options: {
       ...TRUST_OPTIONS,

@@ -8,6 +8,7 @@ import { watch } from "remuda/monitor";
 import { RemudaError } from "remuda/verify";
 
 import { shownUrl, urlArgument } from "../dist/cli/address.js";
+import { restoreKeyArguments } from "../dist/inspect/key-line.js";
 import { positive } from "./audit-input.mjs";
 import { printable, resultLine } from "./audit-summary.mjs";
 import { ACCESS_OPTIONS, ACCESS_USAGE, streamAccess } from "./stream-access.mjs";
@@ -26,7 +27,7 @@ ${ACCESS_USAGE}
 /** @type {(args: string[]) => Promise<number>} */
 export async function run(args) {
   const { values, positionals } = parseArgs({
-    args,
+    args: restoreKeyArguments(args),
     allowPositionals: true,
     options: {
       ...ACCESS_OPTIONS,

@@ -3,6 +3,7 @@ export type { AuditSource } from "./verify/audit-core.js";
 export type { AuthorReport } from "./inspect/audit-authors.js";
 export { explain } from "./inspect/explain.js";
 export { type Field, fieldLines, fieldsOf } from "./inspect/fields.js";
+export { hasKeyLine, parseKeyLine } from "./inspect/key-line.js";
 export { isExport } from "./inspect/export/magic.js";
 export { csvLine } from "./inspect/export/csv.js";
 export { quotedName } from "./inspect/export/names.js";

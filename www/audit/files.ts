@@ -1,9 +1,8 @@
 /** Takes files and folders that are dropped or chosen. */
-import { isExport } from "remuda/inspect";
+import { hasKeyLine, isExport } from "remuda/inspect";
 import { isRecording } from "remuda/verify";
 import { byTestId } from "../shared/dom.js";
 import { MAX_FIELD_BYTES, textOf } from "./forms.js";
-import { hasKeyLine } from "./key-line.js";
 import { reportFailure } from "./notice.js";
 
 export interface NamedFile {

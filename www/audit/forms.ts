@@ -1,8 +1,8 @@
 /** Reads the page's forms. */
+import { hasKeyLine } from "remuda/inspect";
 import type { TrustRoot } from "remuda/verify";
 import { hex } from "../lanes/setup.js";
 import { byTestId, element } from "../shared/dom.js";
-import { hasKeyLine } from "./key-line.js";
 import { reportFailure } from "./notice.js";
 
 export const MAX_FIELD_BYTES = 1 << 20;

@@ -1,16 +1,31 @@
 /** Applies the trust root's form. */
+import { hasKeyLine, parseKeyLine } from "remuda/inspect";
 import { byTestId, say } from "../shared/dom.js";
 import type { Chosen } from "./files.js";
 import { field, onSubmit } from "./forms.js";
-import { hasKeyLine, KEY_FIELDS, parseKeyLine } from "./key-line.js";
 import { notice, reason } from "./notice.js";
+
+/** The value of each field that a line of keys fills. */
+function fieldsOf(keys: ReturnType<typeof parseKeyLine>): Record<string, string | undefined> {
+  return {
+    "trust-key": keys.providerKey,
+    "trust-authority": keys.authority,
+    "trust-erasure": keys.erasureKey,
+    "trust-stream": keys.streamId,
+    "trust-chain": keys.context ?? keys.chainId,
+  };
+}
+
+const KEY_FIELDS = Object.keys(fieldsOf({}));
 
 /** Moves a line of keys into the single fields, also if it was pasted as the provider key. */
 function takeKeyLine(): void {
   const key = field("trust-key") ?? "";
   const line = field("trust-line") ?? (hasKeyLine(key) && key);
   if (!line) return;
-  for (const [id, value] of Object.entries(parseKeyLine(line))) byTestId<HTMLInputElement>(id).value = value;
+  const fields = fieldsOf(parseKeyLine(line));
+  // The keys of an earlier stream must not stay.
+  for (const id of KEY_FIELDS) byTestId<HTMLInputElement>(id).value = fields[id] ?? "";
   byTestId<HTMLTextAreaElement>("trust-line").value = "";
   notice(null);
 }

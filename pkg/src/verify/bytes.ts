@@ -13,6 +13,8 @@ export const EMPTY: Uint8Array<ArrayBuffer> = new Uint8Array();
 export const MAX_OBJECT_BYTES: number = 20 << 20;
 export const HEX_SEPARATORS: RegExp = /[\s"':,-]/g;
 export const BASE64_SEPARATORS: RegExp = /[\s"'=]/g;
+/** A value that is copied from a mail may end a sentence. */
+const FULL_STOP = /(?<=[\w=])\.\s*$/;
 
 export const invalid = (details: string): CommonError => CommonError.client("client/invalid-argument", details);
 
@@ -32,7 +34,7 @@ export function toBytes(value: Encoded, name: string): Uint8Array {
   if (value.length > MAX_OBJECT_BYTES) throw invalid(`${name} is larger than 20 MiB`);
   const text = typeof value === "string" ? value : asText(value);
   if (text === null) return value as Uint8Array;
-  const body = /-----BEGIN [A-Z ]+-----([^-]*)/.exec(text)?.[1] ?? text;
+  const body = /-----BEGIN [A-Z ]+-----([^-]*)/.exec(text)?.[1] ?? text.replace(FULL_STOP, "");
   const digits = body.replace(HEX_SEPARATORS, "").replace(/0x/gi, "");
   if (!/[^\da-f]/i.test(digits)) {
     if (digits.length % 2) throw invalid(`${name} has an odd number of hex digits (${digits.length}). Copy all of it`);
