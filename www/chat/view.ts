@@ -123,17 +123,25 @@ export class ChatView {
       const time = message.sentAtMs === null ? "" : `, ${TIME.format(message.sentAtMs)}`;
       return bubble(sender.installation === this.#me ? "own" : "", names([sender]) + time, message.content);
     }
-    const { added, removed } = message;
-    const changes = [added.length && `added ${names(added)}`, removed.length && `removed ${names(removed)}`];
-    if (added.length === 0 && removed[0]?.installation === sender.installation)
-      return element("li", { class: "fine" }, `${names([sender])} left`);
-    const isCreation = removed.length === 0 && added[0]?.installation === sender.installation;
-    return element(
-      "li",
-      { class: "fine" },
-      `${names([sender])} ${isCreation ? "created the group" : changes.filter(Boolean).join(" and ")}`,
-    );
+    return element("li", { class: "fine" }, `${names([sender])} ${changeWords(message)}`);
   }
+}
+
+function changeWords({ sender, added, removed }: Extract<MlsMessage, { kind: "membership-change" }>): string {
+  const isIn = (members: Member[], { installation }: Member): boolean =>
+    members.some((member) => member.installation === installation);
+  if (added.length === 0 && isIn(removed, sender)) return "left";
+  if (removed.length === 0 && isIn(added, sender)) return "created the group";
+  // One commit removes and adds a member who is invited again.
+  const renewed = added.filter((member) => isIn(removed, member));
+  const joined = added.filter((member) => !isIn(renewed, member));
+  const gone = removed.filter((member) => !isIn(renewed, member));
+  const changes = [
+    joined.length > 0 && `added ${names(joined)}`,
+    renewed.length > 0 && `invited ${names(renewed)} again`,
+    gone.length > 0 && `removed ${names(gone)}`,
+  ];
+  return changes.filter(Boolean).join(" and ");
 }
 
 const isAtEnd = (log: HTMLElement): boolean => log.scrollHeight - log.scrollTop - log.clientHeight < 80;

@@ -2,6 +2,7 @@
 import type { Page } from "@playwright/test";
 import { connectClient } from "../support/connect.js";
 import { expectUsable } from "../support/demo-pages.js";
+import type { Provider } from "../support/provider.js";
 import { expect, test } from "../support/test.js";
 
 const field = (page: Page, label = "Message") => page.getByLabel(label, { exact: true });
@@ -86,16 +87,8 @@ test("a draft stays with its group, and an unknown address shows no other group"
   await expect(page.locator("[aria-current]")).toHaveAttribute("href", new URL(page.url()).hash);
 });
 
-test("a removed member's message is shown as not sent, and can be discarded", async ({
-  page: alice,
-  browser,
-  provide,
-  watch,
-}) => {
-  const provider = await provide({ writer: 0 });
-  const context = await browser.newContext();
-  watch(context);
-  const bob = await context.newPage();
+/** Returns Bob's address. */
+async function inviteBob(provider: Provider, alice: Page, bob: Page): Promise<string> {
   await alice.goto(`${provider.url}/chat.html?name=Alice`);
   await bob.goto(`${provider.url}/chat.html?name=Bob`);
   await expect(bob.getByTestId("state")).toHaveText("Up to date");
@@ -105,6 +98,31 @@ test("a removed member's message is shown as not sent, and can be discarded", as
   await newGroup(alice);
   await submit(alice, address, "Address to invite");
   await expect(bob.getByRole("log")).toContainText("Alice added Bob");
+  return address;
+}
+
+test("a member who is invited again is not said to be removed", async ({ page: alice, context, provide }) => {
+  const bob = await context.newPage();
+  const address = await inviteBob(await provide({ writer: 0 }), alice, bob);
+  await submit(alice, address, "Address to invite");
+  await expect(alice.getByRole("log")).toContainText("Alice invited Bob again");
+  await submit(alice, "Still here?");
+  await expect(lines(bob)).toHaveText(["Still here?"]);
+  await expect(bob.getByRole("log")).toContainText("Alice invited Bob again");
+  for (const page of [alice, bob]) await expect(page.getByTestId("messages")).not.toContainText("removed");
+  await expectUsable(bob, "chat-invited-again");
+});
+
+test("a removed member's message is shown as not sent, and can be discarded", async ({
+  page: alice,
+  browser,
+  provide,
+  watch,
+}) => {
+  const context = await browser.newContext();
+  watch(context);
+  const bob = await context.newPage();
+  const address = await inviteBob(await provide({ writer: 0 }), alice, bob);
   await expect(bob.locator("body")).toHaveAttribute("data-offline", "ready");
 
   // A stream that is open outlives the switch to offline. The reload ends it.
