@@ -1,6 +1,6 @@
 /** Open files: their verdict, and the details of one of them at a time. */
 import type { Outline } from "remuda/inspect";
-import type { AuditFinding, AuditResult, JointReport, SplitView, TrustRoot } from "remuda/verify";
+import type { AuditFinding, AuditResult, JointReport, SnapshotTrustRoot, SplitView, TrustRoot } from "remuda/verify";
 import { byTestId, element, grouped, say } from "../shared/dom.js";
 import { groupHistories, receiptChains } from "./chains.js";
 import type { NamedFile } from "./files.js";
@@ -27,7 +27,7 @@ export interface Opened {
   /** The last file is the export to audit. Otherwise the dates in the files decide. */
   isOrdered?: boolean;
   /** The keys of a sample, which replace the page's trust root. */
-  sampleKeys?: TrustRoot;
+  sampleKeys?: SnapshotTrustRoot;
   /** A violation that the live client saw. The files may not show it. */
   fault?: VerdictWords | undefined;
   /** Adds to the verdict how much the files cover. */

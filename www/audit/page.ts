@@ -1,6 +1,6 @@
 /** The auditor's page: takes files and pasted objects, and shows one result at a time. */
 import { isExport } from "remuda/inspect";
-import { decodeFile, HEADLINES, verifyReceipt } from "remuda/verify";
+import { decodeFile, HEADLINES, type SnapshotTrustRoot, verifyReceipt } from "remuda/verify";
 import { byTestId } from "../shared/dom.js";
 import { AuditView, type Opened } from "./audit-view.js";
 import { sampleKeysOf, setSampleKeys } from "./copy-item.js";
@@ -50,8 +50,10 @@ export async function open(opened: Opened): Promise<void> {
   const task = { cancel: () => view.job.cancel(), repeat: () => open(opened) };
   current = task;
   byTestId("open").hidden = true;
+  // Only a pasted snapshot needs the application key. A recording names its own.
+  const { applicationKey: _, ...trust }: SnapshotTrustRoot = opened.sampleKeys ?? trustRoot();
   try {
-    await view.run(opened.sampleKeys ?? trustRoot(), again());
+    await view.run(trust, again());
   } catch (thrown) {
     if (current !== task) return;
     showStart();
@@ -86,7 +88,7 @@ async function checkPasted(): Promise<void> {
   begin({ cancel: () => end.abort(), repeat: checkPasted });
   try {
     const sampleKeys = sampleKeysOf(text);
-    const trust = { ...(sampleKeys ?? trustRoot()), applicationKey: field("trust-application") };
+    const trust = sampleKeys ?? { ...trustRoot(), applicationKey: field("trust-application") };
     drawPasted(await verifyReceipt(text, trust, { signal: end.signal }), again(), sampleKeys !== undefined);
   } catch (thrown) {
     if (!end.signal.aborted) notice(`Could not check the text: ${reason(thrown)}`);

@@ -5,7 +5,8 @@ import { pathToFileURL } from "node:url";
 import { gzipSync } from "node:zlib";
 import type { Page } from "@playwright/test";
 import { connect } from "remuda";
-import { remuda } from "../../../pkg/test/audit-support.js";
+import { auditExport } from "remuda/inspect";
+import { gzipForms, remuda } from "../../../pkg/test/audit-support.js";
 import { look } from "../support/look.js";
 import { ROOT } from "../support/root.js";
 import { expect, test } from "../support/test.js";
@@ -52,6 +53,44 @@ test("the owner's line confirms a gzipped export, pasted or as a file", async ({
   await part("trust-line").fill(LINE.replace(KEYS.streamId, "11".repeat(32)));
   await part("trust-apply").click();
   await shows(page, "violations");
+});
+
+test("a line of keys is read as a mail or an editor has left it", async ({ page }) => {
+  const part = page.getByTestId.bind(page);
+  const mailed = `${LINE.trim().replace(/.{60}/g, "$&\r\n> ")}.\r\n`;
+  const ways = [
+    () => part("trust-line").fill(mailed),
+    () => part("trust-key").fill(mailed),
+    async () => {
+      await part("file").setInputFiles(file("keys.txt", `\ufeff${mailed}`));
+      await expect(part("notice")).toContainText("Found keys");
+    },
+  ];
+  for (const giveLine of ways) {
+    await page.goto(AUDITOR);
+    await part("file").setInputFiles(file("year.export", sample("first-year.export")));
+    await part("confirm-signer").click();
+    await giveLine();
+    await part("trust-apply").click();
+    await shows(page, "verified");
+    await expect(part("trust-state")).toHaveText("key, authority, stream");
+  }
+});
+
+test("every form of gzip has the same report in the page as in Node", async ({ page }) => {
+  const part = page.getByTestId.bind(page);
+  await page.goto(AUDITOR);
+  await part("trust-state").click();
+  await part("trust-line").fill(LINE);
+  await part("trust-apply").click();
+  for (const { name, bytes } of gzipForms(sample("second-year.export"))) {
+    await part("file").setInputFiles(file(name, bytes));
+    await expect(part("verdict")).toContainText(name);
+    const [download] = await Promise.all([page.waitForEvent("download"), part("save-report").click()]);
+    const { result, entries, problems } = await auditExport(new File([bytes], name), { trust: KEYS });
+    const shown = JSON.parse(readFileSync(await download.path(), "utf8"));
+    expect.soft(shown, name).toMatchObject({ result, entries, problems });
+  }
 });
 
 test("a folder's exports are compared, and its keys count only once they are applied", async ({ page }, info) => {
@@ -131,6 +170,34 @@ test("an item is copied into the form for a receipt or proof", async ({ page, pr
   }
   await check();
   await shows(page, "nothing-verified");
+});
+
+test("a sample's pasted anchor has the sample's verdict, whatever the trust root", async ({ page, provide }) => {
+  const part = page.getByTestId.bind(page);
+  await page.goto(`${(await provide({ writer: 0 })).url}/audit.html`);
+  await part("trust-state").click();
+  for (const id of ["trust-key", "trust-application"]) await part(id).fill(KEYS.providerKey);
+  await part("trust-apply").click();
+  const copied = new Map<string, string>();
+  for (const [name, result] of [
+    ["honest-snapshot.audit", "verified"],
+    ["altered-snapshot.audit", "violations"],
+  ] as const) {
+    await page.locator(`[data-file="${name}"]`).click();
+    await shows(page, result);
+    await part("items-panel").locator("> summary").click();
+    await part("items").locator("summary").first().click();
+    await part("items").getByTestId("item-to-paste").click();
+    copied.set(result, await part("paste-text").inputValue());
+  }
+  for (const [result, text] of copied) {
+    await part("paste-text").fill(text);
+    await part("paste-check").click();
+    await expect(part("verdict")).toContainText("Pasted snapshot anchor");
+    await shows(page, result);
+    await expect(part("verdict")).toContainText(result === "verified" ? "came with this sample" : "hash");
+    await part("again").click();
+  }
 });
 
 test("the page takes the command's output, and shows the names of all lanes", async ({ page, provide }, info) => {
