@@ -5,6 +5,8 @@ import { json } from "../shared/source-view.js";
 /** It exists only in a provider with the demo's writer. */
 const ROUTE = "/demo/lie";
 const METHOD_NOT_ALLOWED = 405;
+/** While a lie is told, no record shows that another browser has ended it. */
+const POLL_MS = 1_000;
 const LOOPBACK = /^(localhost|127\.0\.0\.1|\[::1\])$/;
 
 /** The part of `GET /demo/info` that says which lies are told, and which streams of applications a lie would reach. */
@@ -15,7 +17,7 @@ interface Info {
 
 interface Listeners {
   onChange(): void;
-  /** The provider is honest again. */
+  /** The provider is honest again, whoever ended the lie. */
   onEnd(): void;
   signal: AbortSignal;
 }
@@ -23,6 +25,9 @@ interface Listeners {
 export class LieControl {
   readonly #isOwnProvider: boolean;
   readonly #listeners: Listeners;
+  /** Tells the other tabs that this one has started or ended a lie. */
+  readonly #tabs = new BroadcastChannel("remuda-demo-lies");
+  #poll: ReturnType<typeof setTimeout> | undefined;
   #isLying = false;
   #awaitsCatch = false;
   /** Counts refreshes, so that a slow one cannot overwrite a later one. */
@@ -36,6 +41,7 @@ export class LieControl {
       void (this.#isLying ? this.end() : this.#start());
     };
     byTestId("lie").addEventListener("submit", toggle, { signal: listeners.signal });
+    this.#tabs.addEventListener("message", () => void this.refresh(), { signal: listeners.signal });
   }
 
   get isLying(): boolean {
@@ -54,7 +60,7 @@ export class LieControl {
    * Resolves to whether a lie may start.
    */
   async refresh(): Promise<boolean> {
-    if (!this.#isOwnProvider) return false;
+    if (!this.#isOwnProvider || this.#listeners.signal.aborted) return false;
     const turn = ++this.#refreshes;
     try {
       const hasControl = (await fetch(ROUTE)).status === METHOD_NOT_ALLOWED;
@@ -68,13 +74,14 @@ export class LieControl {
       return mayStart;
     } catch (thrown) {
       this.#report(thrown);
+      this.#pollWhileLying();
       return false;
     }
   }
 
   async end(): Promise<void> {
     this.#awaitsCatch = false;
-    if (await this.#tell([])) this.#listeners.onEnd();
+    if (await this.#tell([])) byTestId("lie-toggle").focus();
   }
 
   async #start(): Promise<void> {
@@ -96,18 +103,27 @@ export class LieControl {
     }
     this.#refreshes += 1;
     this.#draw(lies);
+    this.#tabs.postMessage(null);
     return true;
+  }
+
+  #pollWhileLying(): void {
+    clearTimeout(this.#poll);
+    if (this.#isLying) this.#poll = setTimeout(() => void this.refresh(), POLL_MS);
   }
 
   #draw([lie]: string[]): void {
     const isLying = lie !== undefined;
+    const hasEnded = this.#isLying && !isLying;
     this.#isLying = isLying;
+    this.#pollWhileLying();
     const kind = byTestId<HTMLSelectElement>("lie-kind");
     kind.disabled = isLying;
     if ([...kind.options].some(({ value }) => value === lie)) kind.value = String(lie);
     say(byTestId("lie-toggle"), isLying ? "End the lie" : "Make the provider lie");
     say(byTestId("lie-state"), isLying ? "The provider now lies about new records, until you end the lie." : "");
     this.#listeners.onChange();
+    if (hasEnded) this.#listeners.onEnd();
   }
 
   #report(thrown: unknown): void {

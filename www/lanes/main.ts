@@ -5,6 +5,7 @@ import { save } from "../audit/save.js";
 import { byTestId, element, grouped, say } from "../shared/dom.js";
 import { openEvidence } from "../shared/evidence-request.js";
 import { button, drawNotice } from "../shared/source-view.js";
+import { KeptEvidence } from "./kept.js";
 import { LieControl } from "./lies.js";
 import type { OwnRecord } from "./model.js";
 import { Model, textOf } from "./model.js";
@@ -34,6 +35,7 @@ class Page {
   readonly #subscription: Subscription;
   readonly #model: Model;
   readonly #lies: LieControl;
+  readonly #kept = new KeptEvidence((failure) => this.#evidenceActions(failure));
   readonly #end = new AbortController();
   #key = "";
   /** The position as the database has it. */
@@ -119,6 +121,7 @@ class Page {
       this.#key = await this.#subscription.key();
       this.#boundary = await this.#subscription.boundary();
       await this.#showOutbox();
+      await this.#readEvidence();
     } catch (thrown) {
       return this.#stop(thrown);
     }
@@ -211,6 +214,16 @@ class Page {
       this.#refusal = { failure, held: await this.#subscription.boundary().catch(() => this.#boundary), batchesSince: 0, times: 1 };
     }
     this.draw();
+    if (failure.evidence) await this.#readEvidence();
+  }
+
+  async #readEvidence(): Promise<void> {
+    try {
+      this.#kept.set(await this.#remuda.evidence());
+    } catch (thrown) {
+      this.#told = { text: `The stored evidence cannot be read: ${RemudaError.from(thrown).meaning}`, atMs: Date.now() };
+    }
+    this.draw();
   }
 
   #tell(): void {
@@ -252,7 +265,9 @@ class Page {
     view.drawPosition(this.#boundary);
     view.drawEpochs(model, this.#boundary);
     view.drawOwn(model, (own) => void this.#appendAgain(own).catch((thrown) => this.#show(RemudaError.from(thrown).toFailure())));
-    view.drawRefusal(this.#isDismissed ? null : this.#refusal, this.#boundary, this.#actions());
+    const refusal = this.#isDismissed ? null : this.#refusal;
+    view.drawRefusal(refusal, this.#boundary, this.#actions(refusal));
+    this.#kept.draw(refusal?.failure.evidence !== undefined);
     // On a phone the refusal is out of sight of the button that asked for it.
     if (this.#refusal && !this.#isDismissed && this.#lies.takeRequest()) byTestId("failure").focus();
     // Before the first batch a record could be durable ahead of where the subscription begins, and would never be shown so.
@@ -260,13 +275,13 @@ class Page {
     document.body.dataset["subscription"] = this.#hasEnded ? "failed" : (this.#status?.state ?? "");
   }
 
-  #actions(): Action[] {
+  #actions(refusal: Refusal | null): Action[] {
     const dismiss = { id: "dismiss", text: "Dismiss", act: () => this.#setDismissed(true) };
-    return [...this.#evidenceActions(), ...this.#waysOut(), dismiss];
+    return [...this.#evidenceActions(refusal?.failure), ...this.#waysOut(), dismiss];
   }
 
-  #evidenceActions(): Action[] {
-    const evidence = this.#refusal?.failure.evidence;
+  #evidenceActions(failure: Failure | undefined): Action[] {
+    const evidence = failure?.evidence;
     if (!evidence) return [];
     const { providerKey, authority, streamId, context } = this.#setup.info;
     const open = () => {
@@ -297,7 +312,6 @@ class Page {
   #continue(): void {
     if (this.#needsReload) return location.reload();
     this.#tryAgain();
-    byTestId("lie-toggle").focus();
   }
 
   /** The pressed button disappears, so the focus moves to the one that undoes it. */
@@ -344,6 +358,7 @@ class Page {
       },
       { signal },
     );
+    byTestId("kept-choice").addEventListener("change", () => this.#drawNow(), { signal });
     byTestId("recount").addEventListener("click", () => void this.#recount(null), { signal });
     byTestId("export").addEventListener("click", () => void this.#export(), { signal });
   }

@@ -1,5 +1,6 @@
 /** On the first page, a visitor makes the provider lie and takes the evidence to the auditor. */
 import { basename, join } from "node:path";
+import type { Page } from "@playwright/test";
 import { expectUsable } from "../support/demo-pages.js";
 import { expect, expectWhole, Lanes, SCREENS, test } from "../support/test.js";
 
@@ -61,6 +62,81 @@ test("a picture of a caught lie, which outlives a reload and can then be ended",
   await page.getByRole("button", { name: "End the lie", exact: true }).click();
   await lanes.pass(held);
   await expect(lanes.part("failure")).toBeHidden();
+});
+
+test("tabs and browsers agree on whether the provider lies", async ({ page, context, browser, provide }) => {
+  const provider = await provide({ writer: 20 });
+  const first = await Lanes.open(page, provider);
+  await first.pass(3);
+  const second = await Lanes.open(await context.newPage(), provider);
+  const elsewhere = await Lanes.open(await browser.newPage(), provider);
+  const all = [first, second, elsewhere];
+  for (const [starter, ender] of [
+    [first, first],
+    [second, elsewhere],
+    [elsewhere, second],
+  ] as const) {
+    for (const tab of all) await tab.pass(await tab.item());
+    await starter.part("lie-toggle").click();
+    for (const tab of all) {
+      await expect(tab.part("lie-toggle")).toHaveText("End the lie");
+      await expect(tab.part("connection")).toHaveText("stopped");
+      await expect(tab.part("open-evidence")).toBeVisible();
+    }
+    await ender.part("end-lie").click();
+    for (const tab of all) {
+      await expect(tab.part("lie-toggle")).toHaveText("Make the provider lie");
+      await expect(tab.part("failure")).toBeHidden();
+      await expect(tab.part("connection")).toHaveAttribute("data-tone", "good");
+    }
+  }
+  await elsewhere.page.close();
+});
+
+test("the evidence of each lie outlives the lie and a reload", async ({ page, context, provide }) => {
+  const lanes = await Lanes.open(page, await provide({ writer: 20 }));
+  for (const [label, words] of [LIES[0], LIES[2]]) {
+    await lanes.pass(await lanes.item());
+    await lanes.part("lie-kind").selectOption({ label });
+    await lanes.part("lie-toggle").click();
+    await expect(lanes.part("failure")).toContainText(words);
+    await lanes.part("end-lie").click();
+    await expect(lanes.part("failure")).toBeHidden();
+  }
+  await page.reload();
+  await expect(lanes.part("kept")).toContainText(LIES[2][1]);
+  await expect(lanes.part("append-send")).toBeEnabled();
+  await expectUsable(page, "kept-evidence");
+  await lanes.part("kept-choice").selectOption({ index: 1 });
+  await expect(lanes.part("kept")).toContainText(LIES[0][1]);
+  const [auditor] = await Promise.all([context.waitForEvent("page"), lanes.part("open-evidence").click()]);
+  await expect(auditor.getByTestId("verdict-title")).toHaveText(LIES[0][2]);
+});
+
+test("each sample has the same verdict after the evidence of a lie", async ({ page, context, provide }) => {
+  const provider = await provide({ writer: 20 });
+  const verdictsOf = async (auditor: Page): Promise<string[]> => {
+    const samples = auditor.locator("button.sample");
+    await expect(samples.first()).toBeVisible();
+    const verdicts: string[] = [];
+    for (const sample of await samples.all()) {
+      await sample.click();
+      await expect(auditor.getByTestId("result")).toHaveAttribute("data-state", "drawn");
+      verdicts.push(await auditor.locator(".verdict-words").innerText());
+      await auditor.getByTestId("again").click();
+    }
+    return verdicts;
+  };
+  const lanes = await Lanes.open(page, provider);
+  await lanes.pass(3);
+  await lanes.part("lie-toggle").click();
+  const [auditor] = await Promise.all([context.waitForEvent("page"), lanes.part("open-evidence").click()]);
+  await expect(auditor.getByTestId("result")).toHaveAttribute("data-state", "drawn");
+  await auditor.getByTestId("again").click();
+  const verdicts = await verdictsOf(auditor);
+  expect(verdicts.filter((text) => /does not match your trust root|unconfirmed key/.test(text))).toEqual([]);
+  await page.goto(`${provider.url}/audit.html`);
+  expect(verdicts).toEqual(await verdictsOf(page));
 });
 
 test("only the page's own provider, without other streams that could lie, is offered for a lie", async ({
