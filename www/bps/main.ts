@@ -1,16 +1,17 @@
 /** The page of broadcasts: signs updates as one author, and receives that author's updates from a broker. */
 import type { Failure } from "remuda";
-import type { Publisher, Subscriber, SubscriberStatus, Update } from "remuda/bps";
+import type { SubscriberStatus, Update } from "remuda/bps";
 import { RemudaError, openPublisher, openSubscriber, ownerOf } from "remuda/bps";
 import { byTestId, digest, element, facts, grouped, say } from "../shared/dom.js";
 import { onPublish } from "../shared/publish-form.js";
 import type { Tone } from "../shared/source-view.js";
 import { Newest, badge, chip, drawFailedStart, drawFailure, drawNotice, drawRole, drawStorage, json, readable, row } from "../shared/source-view.js";
+import { untilAnswered } from "../shared/until-answered.js";
+import { Link, type Sides } from "./link.js";
 
 /** Rows that are drawn; the rest stays in the database. */
 const SHOWN = 16;
 const DRAW_MS = 120;
-const RETRY_MS = 2_000;
 
 const address = new URL(location.href).searchParams;
 const node = (address.get("node") ?? location.origin).replace(/\/+$/, "");
@@ -28,16 +29,8 @@ const STATES: Record<SubscriberStatus["state"], [Tone, string]> = {
   closed: ["quiet", "closed"],
 };
 
-interface Sides {
-  owner: string;
-  subscriber: Subscriber;
-  /** Null where the page follows another author. */
-  publisher: Publisher | null;
-  broker: string;
-}
-
 class Page {
-  readonly #sides: Sides;
+  readonly #link: Link;
   readonly #rows = new Newest("items", SHOWN);
   #stored = 0n;
   #missing = 0n;
@@ -46,22 +39,18 @@ class Page {
   #failure: Failure | null = null;
   #timer: ReturnType<typeof setTimeout> | null = null;
 
-  constructor(sides: Sides) {
-    this.#sides = sides;
-    const { subscriber, publisher } = sides;
-    subscriber.addEventListener("status", () => this.draw());
-    subscriber.addEventListener("role", () => this.draw());
-    publisher?.addEventListener("status", () => this.draw());
-    byTestId("publish").hidden = publisher === null;
+  constructor(link: Link) {
+    this.#link = link;
+    link.addEventListener("change", () => this.draw());
+    byTestId("publish").hidden = link.sides.publisher === null;
     onPublish((text) => this.#publish(text));
-    say(byTestId("where"), `node ${node} · broker ${sides.broker} · database ${database}`);
   }
 
   /** Draws every update, from the first that is stored. */
   async follow(): Promise<void> {
     this.draw();
     try {
-      for await (const update of this.#sides.subscriber.updates()) this.#add(update);
+      for await (const update of this.#link.updates()) this.#add(update);
     } catch (thrown) {
       this.#failure = RemudaError.from(thrown).toFailure();
       this.draw();
@@ -82,7 +71,7 @@ class Page {
   }
 
   async #publish(text: string): Promise<void> {
-    this.#sent = await this.#sides.publisher!.publish(new TextEncoder().encode(text));
+    this.#sent = await this.#link.publish(new TextEncoder().encode(text));
     this.draw();
   }
 
@@ -96,7 +85,8 @@ class Page {
   }
 
   async #drawNow(): Promise<void> {
-    const { subscriber, publisher, owner, broker } = this.#sides;
+    const { subscriber, publisher, owner, broker } = this.#link.sides;
+    say(byTestId("where"), `node ${node} · broker ${broker} · database ${database}`);
     const { status, role } = subscriber;
     const standing = await subscriber.standing().catch(() => null);
     if (standing) this.#index = standing.index;
@@ -135,8 +125,9 @@ class Page {
     const held = this.#index === null ? "nothing stored" : `stays at index ${this.#index}`;
     drawFailure(failure, held, () => location.reload());
     const ended = status.state === "waiting" ? status.lastEnd : null;
-    const unsent = sender?.queued ? ` Keep it open: ${grouped(sender.queued)} of your updates still wait to be sent.` : "";
-    drawNotice(ended && `${ended.code}: ${ended.meaning.replace(/\.$/, "")}. The page connects again by itself.${unsent}`);
+    const cause = ended ? `${ended.code}: ${ended.meaning.replace(/\.$/, "")}` : this.#link.isAway && `${node} does not answer`;
+    const unsent = this.#link.unsent ? ` Keep it open: ${grouped(this.#link.unsent)} of your updates still wait to be sent.` : "";
+    drawNotice(cause ? `${cause}. The page connects again by itself.${unsent}` : null);
   }
 }
 
@@ -160,19 +151,14 @@ async function open(broker: string): Promise<Sides> {
   return { owner, broker, subscriber, publisher: key && (await openPublisher({ ...common, key })) };
 }
 
+async function findBroker(): Promise<string> {
+  return (await json<{ broker: string }>(`${node}/demo/bps`)).broker;
+}
+
 async function main(): Promise<void> {
-  for (;;) {
-    try {
-      const { broker } = await json<{ broker: string }>(`${node}/demo/bps`);
-      drawNotice(null);
-      await new Page(await open(broker)).follow();
-      return;
-    } catch (thrown) {
-      if (thrown instanceof RemudaError) throw thrown;
-      drawNotice(`${node} does not answer (${String(thrown)}); trying again.`);
-      await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
-    }
-  }
+  const broker = await untilAnswered(findBroker, (thrown) => drawNotice(`${node} does not answer (${String(thrown)}); trying again.`));
+  drawNotice(null);
+  await new Page(new Link({ findBroker, open }, await open(broker))).follow();
 }
 
 main().catch((thrown: unknown) => drawFailedStart(RemudaError.from(thrown).toFailure()));

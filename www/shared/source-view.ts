@@ -89,6 +89,10 @@ export class Newest {
     this.#where.prepend(row);
     while (this.#where.childElementCount > this.#most) this.#where.lastElementChild!.remove();
   }
+
+  clear(): void {
+    this.#where.replaceChildren();
+  }
 }
 
 /** A row of a list: a number, what was said, and what was verified of it. */

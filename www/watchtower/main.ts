@@ -6,6 +6,7 @@ import { byTestId, digest, element, facts, grouped, say } from "../shared/dom.js
 import { attempt, onPublish } from "../shared/publish-form.js";
 import type { Tone } from "../shared/source-view.js";
 import { Newest, badge, button, chip, drawFailedStart, drawFailure, drawNotice, drawRole, drawStorage, json, readable, row } from "../shared/source-view.js";
+import { untilAnswered } from "../shared/until-answered.js";
 import type { Purchase } from "./purchase.js";
 
 /** Rows that are drawn; the rest stays in the database. */
@@ -53,6 +54,9 @@ class Page {
   #lastSequence: bigint | null = null;
   #equivocation: Uint8Array | null = null;
   #failure: Failure | null = null;
+  /** The search for the provider's feed, while the followed one gets no answer. */
+  #search: Promise<void> | null = null;
+  #hasRestarted = false;
   #timer: ReturnType<typeof setTimeout> | null = null;
 
   constructor(feed: Feed, info: Info, purchase: Purchase | null) {
@@ -64,15 +68,45 @@ class Page {
     byTestId("rotate").addEventListener("click", () => void attempt("Changing the key failed.", () => json(`${node}/demo/watchtower/rotate`, {})));
     byTestId("publish").hidden = stream !== null && stream !== DEMO_PAID;
     byTestId("rotate").hidden = stream !== null;
-    say(byTestId("where"), `node ${node} · stream ${info.streamId} · database ${database}`);
   }
 
   #listen(): void {
-    this.#feed.addEventListener("status", () => this.draw());
+    say(byTestId("where"), `node ${node} · stream ${this.#info.streamId} · database ${database}`);
+    this.#feed.addEventListener("status", () => {
+      this.draw();
+      if (this.#feed.status.unreachable !== null) this.#search ??= this.#takeNewFeed();
+    });
     this.#feed.addEventListener("role", () => this.draw());
     this.#feed.addEventListener("equivocation", ({ detail }) => {
       this.#equivocation = detail.evidence;
     });
+  }
+
+  /** The free feed is in the provider's memory, so a restart begins another. The paid feed changes with the provider's data. */
+  async #takeNewFeed(): Promise<void> {
+    try {
+      const { info } = await untilAnswered(find, () => this.draw());
+      if (info.streamId === this.#info.streamId) return;
+      // The purchase belongs to the old feed too.
+      if (this.#purchase) return location.reload();
+      const old = this.#feed;
+      [this.#feed, this.#info] = [await open(info), info];
+      this.#hasRestarted = true;
+      this.#listen();
+      await old.close();
+    } catch (thrown) {
+      this.#failure = RemudaError.from(thrown).toFailure();
+    } finally {
+      this.#search = null;
+      this.draw();
+    }
+  }
+
+  #forgetItems(): void {
+    this.#rows.clear();
+    this.#stored = this.#gaps = this.#verified = 0n;
+    this.#last = this.#lastSequence = this.#equivocation = this.#failure = null;
+    this.draw();
   }
 
   /** A pinned feed stops at a new key. It is opened again if the publisher confirms that key. */
@@ -90,9 +124,11 @@ class Page {
   async follow(): Promise<void> {
     this.draw();
     for (;;) {
+      const feed = this.#feed;
       try {
-        for await (const item of this.#feed.items({ after: this.#stored })) this.#add(item);
-        return;
+        for await (const item of feed.items({ after: this.#stored })) this.#add(item);
+        if (feed === this.#feed) return;
+        this.#forgetItems();
       } catch (thrown) {
         const { failure } = this.#feed.status;
         const hasUnknownKey = isPinned && failure?.code === "watchtower/key-schedule";
@@ -194,7 +230,7 @@ class Page {
         button("Get the key from the demo", () => void attempt("Getting the key failed.", () => this.#giveKey(epoch)), "give-key"),
       );
     } else {
-      drawNotice(null);
+      drawNotice(this.#hasRestarted ? "The provider restarted and began a new feed, with new keys. This page now follows it." : null);
     }
   }
 
