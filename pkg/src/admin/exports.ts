@@ -37,7 +37,7 @@ export type {
 export { StreamAdmin } from "./streams/stream.js";
 export type { ChangesOptions, TenantChange } from "./tenants/changes.js";
 export type { TenantMessage } from "./tenants/message-visit.js";
-export type { TenantMessagesOptions } from "./tenants/messages.js";
+export type { TenantMessages, TenantMessagesOptions } from "./tenants/messages.js";
 export type { DryRunOptions, RecoverOptions, Recovery, RecoveryForecast, RecoveryPlan } from "./tenants/recover.js";
 export type { RecoverTenantsOptions, TenantRecovery } from "./tenants/recover-tenants.js";
 export type { StreamSet, StreamSetOptions } from "./tenants/stream-set.js";

@@ -69,6 +69,80 @@ for (const kind of [SAFE, { class: "standard" as const }])
     expect(await run(portal)).toEqual(["a2 later"]);
   });
 
+/** Restores a copy of the provider's folder, and keeps the state. */
+async function restore(portal: Portal, backup: Folder): Promise<void> {
+  portal.provider.restart(backup.copy());
+  await portal.recover("a");
+}
+
+/** The messages and the gaps of one run. */
+async function runWithGaps(portal: Portal, options = {}): Promise<string[]> {
+  const gaps: string[] = [];
+  const seen = await run(portal, { ...options, onSkip: ({ reason }) => gaps.push(reason) });
+  return [...gaps, ...seen];
+}
+
+for (const kind of [SAFE, { class: "standard" as const }])
+  test(`a restore repeats the messages that were handled after its backup: ${JSON.stringify(kind)}`, async (world) => {
+    const portal = startPortal(world, kind);
+    await portal.say("a", "1");
+    const first = portal.provider.folder.copy();
+    await run(portal);
+    await portal.say("a", "2");
+    const second = portal.provider.folder.copy();
+    await portal.say("a", "lost");
+    await run(portal);
+    await restore(portal, second);
+    expect(await runWithGaps(portal)).toEqual(["gap", "a 2"]);
+    await portal.recover("a");
+    expect(await runWithGaps(portal), "a recovery that has lost nothing").toEqual([]);
+    await restore(portal, first);
+    await migrate(portal, "a", "a2");
+    await portal.say("a2", "3");
+    expect(await runWithGaps(portal)).toEqual(["gap", "a2 1", "a2 3"]);
+  });
+
+test("a restore repeats a message at which the loop had failed, and nothing for another loop", async (world) => {
+  const portal = startPortal(world, SAFE);
+  for (const text of ["1", "2"]) await portal.say("a", text);
+  await run(portal);
+  const finished = portal.cursor;
+  portal.cursor = null;
+  await run(portal, {}, 2);
+  const backup = portal.provider.folder.copy();
+  await run(portal);
+  await restore(portal, backup);
+  expect(await runWithGaps(portal)).toEqual(["gap", "a 2"]);
+  expect(await runWithGaps(portal, { cursor: finished })).toEqual([]);
+});
+
+test("a cursor of release 0.8.0 continues, and gets a gap for a restore", async (world) => {
+  const portal = startPortal(world, SAFE);
+  await portal.say("a", "1");
+  await run(portal);
+  const [head, mark] = portal.cursor.split("_");
+  portal.cursor = `m1.${head.split(".")[2]}_${mark.slice(0, 148)}`;
+  await portal.say("a", "2");
+  const backup = portal.provider.folder.copy();
+  expect(await run(portal)).toEqual(["a 2"]);
+  await restore(portal, backup);
+  expect(await runWithGaps(portal)).toEqual(["gap", "a 2"]);
+});
+
+test("a loop starts at the present, also across a restore", async (world) => {
+  const portal = startPortal(world, SAFE);
+  for (const lane of ["chat", "other"]) await portal.say("a", "old", lane);
+  const loop = portal.streams.messages({ from: "now" });
+  expect(await loop.next()).toMatchObject({ done: true });
+  portal.cursor = loop.cursor;
+  for (const tenant of ["a", "b"]) await portal.say(tenant, "new");
+  const backup = portal.provider.folder.copy();
+  expect(await run(portal, { from: "now" })).toEqual(["a new", "b new"]);
+  await restore(portal, backup);
+  expect(await runWithGaps(portal)).toEqual(["gap", "a new"]);
+  expect(await refusal(run(portal, { from: "end" }))).toMatch(/^client\/invalid-argument.*`from`/s);
+});
+
 test("a running loop passes a migration, a restore and an outage", async (world) => {
   const portal = startPortal(world, SAFE);
   const said: string[] = [];

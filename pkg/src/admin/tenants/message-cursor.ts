@@ -1,12 +1,16 @@
 /** The cursor of `StreamSet.messages`: a place in the log of changes, and the last handled position of each lane. */
 import { derivedNonce, laneId } from "../../access/lineage.js";
+import { UNKNOWN_PREFIX } from "../../cbqs/position.js";
 import { invalid } from "../../common/arguments.js";
+import { randomHex } from "../base/keys.js";
 import type { StoredStream } from "../state/standing.js";
 
-/** `spec/CHANGES.md` has the format. */
-const FORMAT = /^m1\.([0-9a-f]{80})?$/;
-const MARK = /^([0-9a-f]{16})([0-9a-f]{64})([0-9a-f]{16})([0-9a-f]{52})$/;
+/** `spec/CHANGES.md` has the format. Release 0.8.0 wrote `m1`. */
+const FORMAT = /^(?:m1\.|m2\.([0-9a-f]{16})\.)([0-9a-f]{80})?$/;
+const MARK = /^([0-9a-f]{16})([0-9a-f]{64})([0-9a-f]{16})([0-9a-f]{52})([0-9a-f]{16})?([0-9a-f]{52})?$/;
 const ID_DIGITS = 16;
+/** The key of the mark at which a tenant's other lanes start. No lane has it. */
+const START_KEY = "f".repeat(64);
 
 /** How far one lane was handled. */
 export interface Mark {
@@ -15,9 +19,15 @@ export interface Mark {
   /** The start of the lane's id at the last read. */
   lane: string;
   position: string;
+  /** The start of the stream's id at the last read. */
+  stream: string;
+  /** The position that a cursor of release 0.8.0 had. No stream has a note of the progress before it. */
+  unnoted: string | undefined;
 }
 
 export class MessageCursor {
+  /** Tells the loop's notes of its progress from those of other loops. */
+  readonly reader: string;
   /** Every change before this cursor of `changes()` is handled. */
   log: string | null;
   /** By the start of the id of the tenant's first stream, which outlasts a new name. Then by key. */
@@ -28,18 +38,41 @@ export class MessageCursor {
     const refuse = (): never => {
       throw invalid("cursor", "the `cursor` of an earlier message of `messages()`, or null", head || text);
     };
-    this.log = (FORMAT.exec(head) ?? refuse())[1] ?? null;
+    const [, reader, log = null] = FORMAT.exec(head) ?? refuse();
+    this.reader = reader ?? randomHex(ID_DIGITS / 2);
+    this.log = log;
     for (const mark of marks) {
-      const [, tenant = "", key = "", lane = "", position = ""] = MARK.exec(mark) ?? refuse();
-      this.#of(tenant).set(key, { key, lane, position });
+      const [, tenant = "", key = "", lane = "", position = "", stream, unnoted] = MARK.exec(mark) ?? refuse();
+      if (Boolean(stream) !== Boolean(reader)) refuse();
+      // The first stream is the earliest one in which the lane may have been read.
+      this.#of(tenant).set(key, {
+        key,
+        lane,
+        position,
+        stream: stream ?? tenant,
+        unnoted: reader ? unnoted : position,
+      });
     }
   }
 
   toString(): string {
-    let text = `m1.${this.log ?? ""}`;
+    let text = `m2.${this.reader}.${this.log ?? ""}`;
     for (const [tenant, marks] of this.#marks)
-      for (const { key, lane, position } of marks.values()) text += `_${tenant}${key}${lane}${position}`;
+      for (const { key, lane, position, stream, unnoted = "" } of marks.values())
+        text += `_${tenant}${key}${lane}${position}${stream}${unnoted}`;
     return text;
+  }
+
+  /** The position after which a lane without a mark starts. Undefined if it starts with its oldest message. */
+  startOf(stream: StoredStream): string | undefined {
+    return this.byKey(stream, START_KEY)?.position;
+  }
+
+  /** Leaves out the tenant's messages through the one at `position` of `lane`, in every lane. */
+  startAfter(stream: StoredStream, lane: string, position: string): void {
+    // A copy whose original is unknown has no order among the other lanes' records.
+    if (position.startsWith(UNKNOWN_PREFIX)) this.set(stream, lane, lane, position);
+    else if (position > (this.startOf(stream) ?? "")) this.set(stream, START_KEY, START_KEY, position);
   }
 
   /** Undefined for a new lane, and for one that has moved since its last read. */
@@ -60,8 +93,12 @@ export class MessageCursor {
     return [...this.#of(tenantOf(stream)).values()].find(isOriginal);
   }
 
-  set(stream: StoredStream, key: string, lane: string, position: string): void {
-    this.#of(tenantOf(stream)).set(key, { key, lane: lane.slice(0, ID_DIGITS), position });
+  /** Without a position, the lane is read from its start again. */
+  set(stream: StoredStream, key: string, lane: string, position: string | undefined): void {
+    const marks = this.#of(tenantOf(stream));
+    if (position === undefined) return void marks.delete(key);
+    const place = { lane: lane.slice(0, ID_DIGITS), stream: stream.streamId.slice(0, ID_DIGITS) };
+    marks.set(key, { key, ...place, position, unnoted: marks.get(key)?.unnoted });
   }
 
   forget(stream: StoredStream): void {

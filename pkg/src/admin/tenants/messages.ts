@@ -3,12 +3,14 @@
 import { invalid, toOptions } from "../../common/arguments.js";
 import { backoffMs, pause } from "../../common/backoff.js";
 import { RemudaError } from "../../common/error.js";
+import type { Owner } from "../owner/owner.js";
 import type { Directory } from "../state/directory.js";
 import { migrationOf } from "../state/life-cycle.js";
 import { findCurrent, type StoredStream } from "../state/standing.js";
 import type { StreamAdmin } from "../streams/stream.js";
 import { type ChangePages, type ChangesOptions, checkOptions, POLL_MS, type TenantChange } from "./changes.js";
 import { MessageCursor } from "./message-cursor.js";
+import { ProgressNotes } from "./message-progress.js";
 import { type LaneHead, type TenantMessage, Visit, type VisitOptions } from "./message-visit.js";
 
 /** A tenant that gives no message for this long waits for the others. Each further attempt gets twice the time. */
@@ -17,15 +19,24 @@ const LONGEST_RETRY_MS = 60_000;
 
 /** Options of `StreamSet.messages`. */
 export interface TenantMessagesOptions<T> extends Omit<ChangesOptions, "cursor" | "onError">, VisitOptions<T> {
-  /** The `cursor` of the last message that was handled. Without it, the loop starts with the oldest messages. */
+  /** The `cursor` of the last message that was handled. */
   cursor?: string | null | undefined;
+  /** Where a loop without a `cursor` starts: with the oldest messages, which is the default, or after the present ones. */
+  from?: "start" | "now" | undefined;
   /** With `follow`, gets the first failure of each outage, and of each tenant that cannot be read. Defaults to `console.error`. */
   onError?(error: RemudaError): void;
+}
+
+/** The loop of `StreamSet.messages`. */
+export interface TenantMessages<T> extends AsyncIterableIterator<TenantMessage<T>> {
+  /** Store it once the loop has ended by itself. It is the only cursor of a loop that gave no message. */
+  readonly cursor: string | null;
 }
 
 /** The parts of a stream set that the loop needs. */
 export interface Tenants {
   directory: Directory;
+  ownerOf(streamId: string): Owner;
   get(name: string): Promise<StreamAdmin>;
   changes(options: ChangesOptions): ChangePages;
 }
@@ -34,20 +45,26 @@ export interface Tenants {
 interface Backlog {
   tenant: string;
   lanes: Map<string, LaneHead>;
+  /** The progress that the stream has no note of yet. */
+  handled: Map<string, string>;
   failures: number;
   stalls: number;
   retryAtMs: number;
 }
 
-export async function* followMessages<T>(
-  tenants: Tenants,
-  options: TenantMessagesOptions<T> = {},
-): AsyncIterableIterator<TenantMessage<T>> {
-  const { cursor = null, parse, onSkip } = toOptions(options);
-  checkOptions({ ...options, cursor: null });
-  for (const [name, value] of Object.entries({ parse, onSkip }))
-    if (value !== undefined && typeof value !== "function") throw invalid(name, "a function", value);
-  yield* new Follower(tenants, new MessageCursor(cursor), options).run();
+export function followMessages<T>(tenants: Tenants, options: TenantMessagesOptions<T> = {}): TenantMessages<T> {
+  let follower: Follower<T> | undefined;
+  async function* run(): AsyncGenerator<TenantMessage<T>> {
+    const { cursor = null, from = "start", parse, onSkip } = toOptions(options);
+    checkOptions({ ...options, cursor: null });
+    if (from !== "start" && from !== "now") throw invalid("from", '"start" or "now"', from);
+    for (const [name, value] of Object.entries({ parse, onSkip }))
+      if (value !== undefined && typeof value !== "function") throw invalid(name, "a function", value);
+    follower = new Follower(tenants, new MessageCursor(cursor), options, cursor === null && from === "now");
+    yield* follower.run();
+  }
+  const get = (): string | null => follower?.storableCursor ?? options.cursor ?? null;
+  return Object.defineProperty(run(), "cursor", { get }) as AsyncGenerator<TenantMessage<T>> & TenantMessages<T>;
 }
 
 class Follower<T> {
@@ -63,8 +80,14 @@ class Follower<T> {
     private readonly tenants: Tenants,
     private readonly cursor: MessageCursor,
     private readonly options: TenantMessagesOptions<T>,
+    /** True until a loop that starts at the present has read the whole log. */
+    private isSkipping: boolean,
   ) {
     this.#log = cursor.log;
+  }
+
+  get storableCursor(): string | null {
+    return this.isSkipping ? null : this.cursor.toString();
   }
 
   async *run(): AsyncGenerator<TenantMessage<T>> {
@@ -94,6 +117,7 @@ class Follower<T> {
         this.#log = page.cursor;
       }
       this.#isInOutage = false;
+      this.isSkipping = false;
     } catch (thrown) {
       const error = RemudaError.from(thrown);
       if (signal?.aborted || !follow || error.code !== "admin/unreachable") throw thrown;
@@ -111,7 +135,9 @@ class Follower<T> {
     }
     if (change.type !== "lane" || change.position === null) return;
     const { lane, name, position } = change;
-    const backlog = this.#backlogs.get(streamId) ?? { tenant, lanes: new Map(), failures: 0, stalls: 0, retryAtMs: 0 };
+    if (this.isSkipping)
+      return this.cursor.startAfter(await findCurrent(this.tenants.directory, streamId), lane, position);
+    const backlog = this.#backlogs.get(streamId) ?? newBacklog(tenant);
     backlog.lanes.set(lane, { tenant, lane, name, position });
     this.#backlogs.set(streamId, backlog);
   }
@@ -122,7 +148,10 @@ class Follower<T> {
     const stall = new AbortController();
     const { signal: given } = this.options;
     const signal = given ? AbortSignal.any([given, stall.signal]) : stall.signal;
-    const visit = new Visit(stream, () => this.tenants.get(backlog.tenant), this.cursor, { ...this.options, signal });
+    const notes = new ProgressNotes(this.tenants.ownerOf(streamId), stream, this.cursor.reader);
+    const open = (): Promise<StreamAdmin> => this.tenants.get(backlog.tenant);
+    const handled = new Map<string, string>();
+    const visit = new Visit({ stream, open, notes, handled }, this.cursor, { ...this.options, signal });
     const watch = (): ReturnType<typeof setTimeout> =>
       setTimeout(() => stall.abort(), PATIENCE_MS * 2 ** backlog.stalls);
     let timer = watch();
@@ -135,7 +164,6 @@ class Follower<T> {
         }
         backlog.lanes.delete(head.lane);
       }
-      this.#backlogs.delete(streamId);
     } catch (thrown) {
       given?.throwIfAborted();
       if (stall.signal.aborted) backlog.stalls += 1;
@@ -143,6 +171,19 @@ class Follower<T> {
     } finally {
       clearTimeout(timer);
       await visit.close();
+      for (const [key, position] of handled) backlog.handled.set(key, position);
+      if (!given?.aborted) await this.#storeProgress(streamId, backlog, notes);
+    }
+  }
+
+  /** A backlog ends only once its stream has the notes. */
+  async #storeProgress(streamId: string, backlog: Backlog, notes: ProgressNotes): Promise<void> {
+    try {
+      await notes.store(backlog.handled);
+      backlog.handled.clear();
+      if (backlog.lanes.size === 0) this.#backlogs.delete(streamId);
+    } catch (thrown) {
+      if (await this.#readable(streamId)) this.#fail(backlog, RemudaError.from(thrown));
     }
   }
 
@@ -170,4 +211,8 @@ class Follower<T> {
   #report(error: RemudaError): void {
     (this.options.onError ?? console.error)(error);
   }
+}
+
+function newBacklog(tenant: string): Backlog {
+  return { tenant, lanes: new Map(), handled: new Map(), failures: 0, stalls: 0, retryAtMs: 0 };
 }

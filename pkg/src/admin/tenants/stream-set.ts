@@ -27,8 +27,7 @@ import { type CreateStreamOptions, createStream, findOwner, openStream } from ".
 import { addFinder } from "../streams/opened.js";
 import type { StreamAdmin } from "../streams/stream.js";
 import { type ChangePages, type ChangesOptions, followChanges } from "./changes.js";
-import type { TenantMessage } from "./message-visit.js";
-import { followMessages, type TenantMessagesOptions } from "./messages.js";
+import { followMessages, type TenantMessages, type TenantMessagesOptions } from "./messages.js";
 import { storeLineages } from "./stored-lineages.js";
 import { upgradeTenants } from "./upgrade-tenants.js";
 
@@ -64,10 +63,11 @@ export interface StreamSet {
   changes(options?: ChangesOptions): ChangePages;
   /**
    * The verified messages of every tenant since a cursor, in the order of each lane. Store each one's `cursor` after handling it.
-   * A recovery or a migration repeats none and skips none. A tenant that is being copied waits until the copy has ended.
+   * A migration repeats none and skips none. A restore repeats those that were handled after its backup, because it has undone their answers.
+   * A tenant that is being copied waits until the copy has ended.
    * It needs what {@link changes} needs, and throws as that does. Without `follow`, it also throws the failure of a tenant, after serving the others.
    */
-  messages<T = unknown>(options?: TenantMessagesOptions<T>): AsyncIterableIterator<TenantMessage<T>>;
+  messages<T = unknown>(options?: TenantMessagesOptions<T>): TenantMessages<T>;
   /**
    * A `Request` to `Response` function that answers a page's `fetchUnread`. It opens and creates no stream.
    * It needs Remuda's provider and its operator token.
@@ -221,7 +221,7 @@ export function streamSet(platform: Platform, given: StreamSetOptions): StreamSe
     addMember: (member) =>
       abortable({ ...member }, () => state.exclusive(checkUser(member?.user), () => addMember(member.user))),
     changes: (given) => followChanges(new Chain(platform, options), state.directory, migrate, given),
-    messages: (given) => followMessages({ ...set, directory: state.directory }, given),
+    messages: (given) => followMessages({ ...set, directory: state.directory, ownerOf }, given),
     unreadHandler: (given) => unreadHandler(new Chain(platform, options), state, given),
   };
   return set;
