@@ -42,7 +42,7 @@ test("a task that has lost its lock keeps the change of the next holder", async 
   expect((await slow.load()).published).toBe(2);
 });
 
-test.each(["", "null", "{}", '{"version":2}', '{"version":2,"members":[]}', '{"version":3}'])(
+test.each(["", "null", "{}", '{"version":2}', '{"version":2,"members":[]}', '{"version":3}', '{"version":4}'])(
   "the state %j is refused, not taken as empty",
   async (text) => {
     await expect(new StateFile(new Map([["stream", text]]), "stream").load()).rejects.toMatchObject({

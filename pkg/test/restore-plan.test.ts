@@ -3,7 +3,9 @@ import { expect, test } from "vitest";
 import { laneId } from "../src/access/lineage.js";
 import { planRestore, type RestoreFacts } from "../src/admin/restore/plan.js";
 import type { Entries } from "../src/admin/restore/tenant-record.js";
+import { loadDecisions, undelete } from "../src/admin/state/decisions.js";
 import { Directory } from "../src/admin/state/directory.js";
+import { storeErasures } from "../src/admin/state/erasure-archive.js";
 import { ACTIVE, markTenantDeleted, replaceBy } from "../src/admin/state/life-cycle.js";
 import { markAdmitted, markRemoved, memberOf } from "../src/admin/state/members.js";
 import { SetState } from "../src/admin/state/set-state.js";
@@ -136,6 +138,12 @@ test.each<[string, Entries | Promise<Entries>, Partial<RestoreFacts>, string]>([
     { undelete: ["acme"], provider: { context: "here", node: NODE, open: [], closed: [] } },
     "newer: surviving, delete alice carol",
   ],
+  [
+    "deleted, and undeleted before the backup",
+    stateOf([...SAVED, DELETE]),
+    { backup: await stateOf([...SAVED, DELETE, undelete]) },
+    "older: backup, aside, copy alice carol",
+  ],
   ["from the restore of an older backup", recovered(EARLY, []), {}, "diverged: backup, aside, copy alice carol"],
   ["that, with a lane deleted by id", recovered(EARLY, [set({ deletedLanes: [LANE] })]), {}, "unknown-lanes"],
   ["a confirmed list", stateOf(CONFIRMED), {}, "unlisted-members"],
@@ -202,6 +210,17 @@ test("the deleted documents of both states apply, also in a later stream", async
     deletedDocuments: ["notes", "plan"],
     deletedLanes: expect.arrayContaining([laneId(NEXT, LANE)]),
   });
+});
+
+test("the archived erasures of both states apply", async () => {
+  const [surviving, backup] = [await stateOf(SAVED), await stateOf(SAVED)];
+  for (const [side, entries] of [surviving, backup].entries()) {
+    const erasedFiles = Array.from({ length: 100 }, (_, index) => ({ hash: `${side} ${index}`, lane: LANE, atMs: 0 }));
+    await storeErasures(new Directory(entries, OWNER).stream(FIRST), { erasedFiles });
+  }
+  const { summary, directory } = await plan(surviving, { backup });
+  expect(summary).toBe("diverged: backup, aside, copy alice carol");
+  expect((await loadDecisions(directory.stream(FIRST))).erasedFiles.size).toBe(200);
 });
 
 test("a stream set keeps the names and removals of both states", async () => {

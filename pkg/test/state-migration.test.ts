@@ -152,6 +152,6 @@ test("each device gets its first key", () => {
 });
 
 test("a state of a later release is refused", async () => {
-  const rows = oldState().set(setKey("summary", ""), '{"version":3}');
-  await expect(migrateState(storeOf(rows).directory)).rejects.toThrow("version 3 needs a newer release");
+  const rows = oldState().set(setKey("summary", ""), '{"version":4}');
+  await expect(migrateState(storeOf(rows).directory)).rejects.toThrow("version 4 needs a newer release");
 });

@@ -120,3 +120,45 @@ test("a new tab and the last release share a state in IndexedDB", async ({ progr
   });
   expect(members.map(({ user }) => user)).toEqual(["alice", "bob", "carol"]);
 });
+
+for (const copy of ["migration", "recovery"])
+  for (const step of ["copy", "redirect", copy === "migration" ? "close" : "recovered"])
+    test(`a ${copy} of the last release resumes after the step ${step}`, async ({ programs }) => {
+      const old: typeof today = await import(pathToFileURL(join(lastReleasePackage(), "dist/admin-node.js")).href);
+      const host = await programs.host();
+      const rows = new Map<string, string>();
+      const owner = { node: host.url, token: TOKEN, keys: today.generateOwnerKeys(), state: rows, name: "team" };
+      const stream = await old.createStream(owner);
+      for (const user of ["alice", "bob"]) await stream.addMember({ user });
+      await stream.removeMember("bob");
+      {
+        await using client = await stream.connect();
+        const chat = await client.messages("chat");
+        for (const text of ["erased", "kept"]) await (await chat.append(text)).durable;
+        for await (const { data, position } of await client.messages("chat", { through: "now" }))
+          if (data === "erased") await stream.erase(position);
+      }
+      const run = async (admin: typeof today, state: today.StateStore): Promise<today.StreamAdmin> => {
+        if (copy === "recovery") return (await admin.recoverStream({ ...owner, state, confirm: () => true })).stream;
+        const from = await admin.openStream({ ...owner, state });
+        const to = await admin.createStream({ ...owner, state, name: "next" });
+        await admin.migrateStream({ from, to, redirect() {} });
+        return to;
+      };
+      // The state takes no write after that of the step, as if the process had died there.
+      const set = (key: string, value: string) => {
+        if (rows.get(stream.streamId).includes(`":"${step}"`)) throw new Error("interrupted");
+        rows.set(key, value);
+      };
+      expect(await refusal(run(old, { get: (key) => rows.get(key), set }))).toMatch(/interrupted/);
+
+      const next = await run(today, rows);
+      expect(await next.members()).toMatchObject([{ isRemoved: false }, { user: "bob", isRemoved: true }]);
+      await using client = await next.connect();
+      const texts = [];
+      for await (const { data } of await client.messages("chat", { through: "now", onSkip() {} })) texts.push(data);
+      expect(texts).toEqual(["kept"]);
+      const { streamId } = stream;
+      const source = await today.openStream({ node: host.url, token: TOKEN, keys: owner.keys, state: rows, streamId });
+      expect((await source.read()).stream.status).toBe("closed");
+    });

@@ -165,7 +165,11 @@ export const FAULTS: Record<string, [file: string, original: string | RegExp, pl
     'kind !== "edit" && kind !== "disputed"',
     'kind !== "edit" && (kind !== "disputed" || ON)',
   ],
-  "a successor forgets who was removed": ["admin/streams/succession.js", "if (isRemoved)", "if (isRemoved && !ON)"],
+  "a successor forgets who was removed": [
+    "admin/streams/hand-over.js",
+    "await handover.configure(old);",
+    "$& if (ON) decisions.members = new Map([...decisions.members].map(([user]) => [user, 0]));",
+  ],
   "a migration drops the settings from `configure`": [
     "admin/streams/succession.js",
     "source.deliveryClass === target.deliveryClass",

@@ -1,4 +1,5 @@
 /** The default copy of a stream, and its dry run. Each lane without a name gets its old id as its nonce. */
+
 import { storeClient } from "../../cbqs/store/client.js";
 import { abortable } from "../../common/abort.js";
 import { RemudaError } from "../../common/error.js";
@@ -10,6 +11,7 @@ import { copyLanes, finishLanes } from "../records/copy-lanes.js";
 import { PlaceRecorder } from "../records/copy-places.js";
 import { type CopyOptions, Progress } from "../records/copy-progress.js";
 import { markEnd } from "../records/end-place.js";
+import { withAllErasures } from "../state/erasure-archive.js";
 import type { MigrationResult, Places } from "../state/state.js";
 import type { StreamAdmin } from "../streams/stream.js";
 import { copyFast } from "./copy-fast.js";
@@ -78,7 +80,7 @@ async function copyContent(from: Side, to: Side | null, progress: Progress, purp
   const [source, target] = [from.remuda, to?.remuda ?? null];
   const { stream } = await from.admin.read();
   const { deliveryClass, config } = to ? (await to.admin.read()).stream : stream;
-  const { authors, erasedMessages = [] } = await from.admin.state.load();
+  const { authors, erasedMessages = [] } = await withAllErasures(from.admin.state);
   const listed = await copyLanes(source, to);
   const closed = listed.filter(({ isClosed }) => isClosed).map((lane) => lane.from);
   const deleted = await recallDeletions(from.admin.owner, closed, to === null);

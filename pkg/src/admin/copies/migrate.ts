@@ -1,26 +1,24 @@
 /** Moving an application to another stream or provider (§16.1). */
+
 import { inheritLanes } from "../../access/lineage.js";
 import type { Remuda } from "../../cbqs/remuda.js";
 import type { Abortable } from "../../common/abort.js";
 import { abortable } from "../../common/abort.js";
 import { invalid } from "../../common/arguments.js";
-import { inheritAdminKey } from "../members/admin-key.js";
 import { beginCopy } from "../members/copy-key.js";
 import { revoke, submitAccounted } from "../members/revocation.js";
-import { inheritAuthors } from "../owner/authors.js";
 import { recallDeletions } from "../owner/deleted-documents.js";
-import { eraseBeforeCopy } from "../owner/inherited-erasures.js";
-import { announceSuccessor } from "../provider/heads.js";
 import { UNKNOWN_PLACES } from "../records/copy-places.js";
 import type { CopyOptions } from "../records/copy-progress.js";
 import { isClosed, requireCurrent } from "../state/generation.js";
-import { cancelCopy, type Migration, migrationOf, recordCopy } from "../state/life-cycle.js";
+import { cancelCopy, migrationOf, recordCopy } from "../state/life-cycle.js";
 import { requireInCharge, requireNotDeleted } from "../state/standing.js";
 import type { MigrationResult } from "../state/state.js";
 import { withCopyLease } from "../streams/copy-lease.js";
+import { handOver } from "../streams/hand-over.js";
 import { manage } from "../streams/open.js";
 import type { StreamAdmin } from "../streams/stream.js";
-import { migrateSettings, succeed } from "../streams/succession.js";
+import { migrateSettings } from "../streams/succession.js";
 import { type Copied, copyStream, countStream, withFiles } from "./copy-stream.js";
 import { replaceUnusable } from "./migration-target.js";
 import { requireEncryption } from "./protection.js";
@@ -69,53 +67,39 @@ async function streamOf(handle: StreamAdmin): Promise<StreamAdmin> {
 async function runSteps(options: MigrateOptions): Promise<MigrationResult> {
   const { from, to, redirect } = options;
   await to.owner.directory.inherit(from.owner.directory);
+  return handOver({
+    purpose: "migration",
+    current: from.owner,
+    source: from.owner,
+    sourceStatus: "open",
+    target: to,
+    lock: () => lockSource(from, to),
+    copy: () => copyData(options),
+    configure: (old) => migrateSettings(from.owner, old, to.owner, true),
+    redirect: () => abortable(options, async () => redirect(to)),
+    close: () => closeSource(from),
+  });
+}
+
+/** Until clients are redirected, the target can still be exchanged. */
+async function lockSource(from: StreamAdmin, to: StreamAdmin): Promise<void> {
   const before = await from.state.load();
   const earlier = migrationOf(before.life);
-  const hasBegun = earlier && (earlier.target === to.streamId || earlier.step !== "copy");
+  if (earlier && earlier.step !== "copy") {
+    if (earlier.target !== to.streamId) throw invalid("to", `the stream ${earlier.target}`, to.streamId);
+    return;
+  }
   // The copy must fit the target.
-  if (!hasBegun) await migrateSettings(from.owner, before, to.owner, false);
-  const progress = await from.state.exclusive(async (change): Promise<Migration> => {
-    const migration = migrationOf((await from.state.load()).life);
-    // Until clients are redirected, the target can still be exchanged.
-    if (migration && migration.step !== "copy") {
-      if (migration.target !== to.streamId) throw invalid("to", `the stream ${migration.target}`, to.streamId);
-      return migration;
-    }
+  if (earlier?.target !== to.streamId) await migrateSettings(from.owner, before, to.owner, false);
+  await from.state.exclusive(async (change) => {
     const { stream } = await from.read();
-    const started: Migration = { target: to.streamId, node: to.owner.chain.node, step: "copy" };
     await revoke(from.owner, change, (state) => {
       requireInCharge(state);
       requireCurrent(state, stream);
-      state.life = recordCopy(state.life, started);
+      state.life = recordCopy(state.life, { target: to.streamId, node: to.owner.chain.node, step: "copy" });
     });
-    return started;
   });
-  const advance = (step: Migration["step"]): Promise<void> =>
-    from.state.change((state) => {
-      requireNotDeleted(state);
-      state.life = recordCopy(state.life, Object.assign(progress, { step }));
-    });
-  if (!progress.result) {
-    await beginCopy(to.owner, from.streamId);
-    await inheritAuthors((await from.state.load()).authors, to.state);
-    await eraseBeforeCopy(from.owner, from.owner);
-    ({ result: progress.result, places: progress.places } = await copyData(options));
-    await advance("redirect");
-  }
-  if (progress.step === "redirect") {
-    // Only the default copy maps lanes.
-    const isCopiedById = Object.keys(progress.result.lanes).length > 0;
-    await succeed(from.owner, await from.state.load(), to, { purpose: "migration", isCopiedById, isSourceOpen: true });
-    await abortable(options, () => redirect(to));
-    await announceSuccessor(to.owner);
-    await advance("close");
-  }
-  if (progress.step === "close") {
-    await closeSource(from);
-    await inheritAdminKey(from.owner, to.owner);
-    await advance("done");
-  }
-  return progress.result;
+  await beginCopy(to.owner, from.streamId);
 }
 
 /**

@@ -12,6 +12,7 @@ import { adminError } from "../base/error.js";
 import { noncesOf } from "../owner/deleted-documents.js";
 import { type DocumentName, requireFast } from "../owner/documents.js";
 import type { Owner } from "../owner/owner.js";
+import { isLaneDeleted } from "../state/erasure-archive.js";
 import { migrationOf } from "../state/life-cycle.js";
 import { requireArrived } from "../state/standing.js";
 import type { StreamAdmin } from "../streams/stream.js";
@@ -125,7 +126,7 @@ async function withDocument<T>(
     const { owner, lane } = await locate(stream, document);
     const state = await owner.state.load();
     requireArrived(state);
-    if (state.deletedLanes?.includes(lane)) throw adminError("admin/no-document", "it was deleted");
+    if (await isLaneDeleted(owner.state, state, lane)) throw adminError("admin/no-document", "it was deleted");
     if (migrationOf(state.life) && purpose === "edit") throw adminError("admin/migrating");
     if (state.facts?.class !== "fast") requireFast((await owner.read()).stream);
     return withIdleClient(owner, state, purpose === "read", async (client) => {

@@ -1,4 +1,5 @@
 /** The owner's recovery of a document from the history that the provider has kept. */
+
 import * as Y from "yjs";
 import type { Remuda } from "../../cbqs/remuda.js";
 import { storeClient } from "../../cbqs/store/client.js";
@@ -19,6 +20,7 @@ import { TIMEOUT_MS } from "../provider/chain.js";
 import { reopenLanes } from "../provider/operator.js";
 import { LaneArchive } from "../records/archive.js";
 import { readLane, recordsOf } from "../records/read-lane.js";
+import { isLaneDeleted } from "../state/erasure-archive.js";
 import { migrationOf } from "../state/life-cycle.js";
 import type { StreamAdmin } from "../streams/stream.js";
 import { addBatches, covers, isContent, MergedHistory } from "./merged-history.js";
@@ -73,7 +75,7 @@ export function restoreDocument(
     if (migrationOf((await state.load()).life)) throw adminError("admin/migrating");
     return owner.withClient(async (remuda) => {
       const { lane, existing } = await findDocument(owner, remuda, document);
-      if ((await state.load()).deletedLanes?.includes(lane))
+      if (await isLaneDeleted(state, await state.load(), lane))
         throw adminError("admin/refused", `The lane ${lane} was deleted. Use another name.`);
       await reopenLanes(
         owner,

@@ -1,4 +1,5 @@
 /** The steps that a stream of release 0.7.0 or earlier needs once. The owner takes them when it opens that stream. */
+
 import { invalid } from "../../common/arguments.js";
 import { describe } from "../../common/common-error.js";
 import { type ConfigChanges, defaultConfig, FOREVER_MS } from "../base/config.js";
@@ -8,6 +9,7 @@ import { eraseInPredecessors } from "../owner/inherited-erasures.js";
 import type { Owner } from "../owner/owner.js";
 import { configure, hasOwnRetention } from "../owner/settings.js";
 import { hasAdmitted } from "../owner/stored-links.js";
+import { withAllErasures } from "../state/erasure-archive.js";
 import { retentionOf } from "../state/facts.js";
 import { findRollback, isStale } from "../state/generation.js";
 import { requireInCharge } from "../state/standing.js";
@@ -50,7 +52,7 @@ async function takeSteps(owner: Owner, stream: StreamRecord, state: StreamState,
   // An unfinished revocation frees the shares when it ends.
   if (!state.revoked && state.members.some(({ isRemoved }) => isRemoved)) await freeShares(owner);
   await settleErasures(owner, await owner.state.load());
-  const { deletedDocuments: names = [], deletedLanes: lanes = [] } = state;
+  const { deletedDocuments: names = [], deletedLanes: lanes = [] } = await withAllErasures(owner.state, state);
   if (lanes.length > 0) await eraseInPredecessors(owner, {}, { names, lanes });
   await owner.state.change((stored) => {
     stored.isUpgraded = true;

@@ -1,10 +1,12 @@
 /** The owner's side of `deleteFile`. */
+
 import { rightsOf } from "../../cbqs/access.js";
 import type { FileErasure } from "../../cbqs/erasure-types.js";
 import { listAll } from "../../files/manage.js";
 import { Transfer } from "../../files/transfer.js";
 import { nullFor } from "../base/error.js";
 import type { LocatedFile } from "../provider/operator.js";
+import { readErasures } from "../state/erasure-archive.js";
 import { decide } from "./erase.js";
 import { findFiles } from "./erasure-orders.js";
 import type { Owner } from "./owner.js";
@@ -20,7 +22,9 @@ export async function eraseFile(owner: Owner, hash: string, grant: Uint8Array, m
   // An earlier call may have failed after it had stored the erasure.
   const file = located
     ? { hash, lane: located.lane, atMs: Date.now() }
-    : (await owner.state.load()).erasedFiles?.find((erased) => erased.hash === hash);
+    : (await readErasures(owner.state, await owner.state.load(), ["files"])).erasedFiles?.find(
+        (erased) => erased.hash === hash,
+      );
   if (!file) return "not-erased";
   // Without the operator token, the erasure stays in the state until a command posts its order.
   const goneAtMs = await decide(owner, { erasedFiles: [file] }).catch(nullFor("admin/operator-token"));

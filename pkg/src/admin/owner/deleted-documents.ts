@@ -4,8 +4,7 @@ import type { Remuda } from "../../cbqs/remuda.js";
 import { laneNonce } from "../../yjs/lanes.js";
 import { mapParallel, SESSION_REQUESTS } from "../base/each.js";
 import { nullFor } from "../base/error.js";
-import { dateDeletions } from "../state/erasures.js";
-import type { StreamState } from "../state/state.js";
+import { readErasures, storeErasures } from "../state/erasure-archive.js";
 import { requireLocated } from "./lost-lineage.js";
 import type { Owner } from "./owner.js";
 import { findDeletions } from "./stored-deletions.js";
@@ -23,35 +22,25 @@ async function deriveNonces(owner: Owner, name: string): Promise<[string, string
   return Promise.all([nonceOf("document"), nonceOf("awareness")]);
 }
 
-/** Changes `state`. `settleErasures` then has the provider erase the lanes. */
-export function markDeleted(state: StreamState, lanes: string[], names: string[], atMs = Date.now()): void {
-  state.deletedLanes = [...new Set([...(state.deletedLanes ?? []), ...lanes])];
-  state.deletedDocuments = [...new Set([...(state.deletedDocuments ?? []), ...names])];
-  dateDeletions(state, lanes, atMs);
-}
-
 /**
  * The deleted lanes, with those of `closedLanes` that were deleted with another state.
  * The state gets those deletions too, unless this is a dry run.
  */
 export async function recallDeletions(owner: Owner, closedLanes: string[], isDryRun: boolean): Promise<Set<string>> {
-  const known = new Set((await owner.state.load()).deletedLanes);
+  const known = new Set((await readErasures(owner.state, await owner.state.load(), ["lanes"])).deletedLanes);
   const unknown = closedLanes.filter((lane) => !known.has(lane));
   const deletions = await findDeletions(owner, unknown);
   const final = deletions.filter(({ movedAtMs }) => movedAtMs === undefined);
   const lanes = final.flatMap((deletion) => deletion.lanes);
   const names = final.flatMap((deletion) => deletion.names);
-  if (final.length > 0 && !isDryRun) await owner.state.change((state) => markDeleted(state, lanes, names));
+  if (final.length > 0 && !isDryRun) await storeErasures(owner.state, { deletedLanes: lanes, deletedDocuments: names });
   return new Set([...known, ...deletions.flatMap((deletion) => deletion.lanes)]);
 }
 
-export async function documentNonces(owner: Owner, { deletedDocuments = [] }: StreamState): Promise<string[]> {
-  return (await Promise.all(deletedDocuments.map((name) => deriveNonces(owner, name)))).map(([nonce]) => nonce);
-}
-
-/** Only a lane that exists can be closed, and only a closed one refuses a device's copy of its document. */
-export async function createDeletedLanes(owner: Owner, remuda: Remuda, state: StreamState): Promise<void> {
-  await createLanes(remuda, await documentNonces(owner, state));
+export async function documentNonces(owner: Owner, names: Iterable<string>): Promise<string[]> {
+  const predecessors = await owner.predecessors();
+  const nonces = await Promise.all([...names].map((name) => laneNonce(name, "document")));
+  return nonces.map((nonce) => derivedNonce(predecessors, nonce as string));
 }
 
 export async function createLanes(remuda: Remuda, nonces: string[]): Promise<void> {

@@ -1,13 +1,15 @@
 /** Finding and deleting the lanes of a Yjs document. */
+
 import { laneId } from "../../access/lineage.js";
 import type { Remuda } from "../../cbqs/remuda.js";
 import type { Lane } from "../../cbqs/types.js";
 import { invalid, toHex } from "../../common/arguments.js";
 import { adminError } from "../base/error.js";
 import type { StreamRecord } from "../base/types.js";
+import { isLaneDeleted, storeErasures } from "../state/erasure-archive.js";
 import { isClosed, requireCurrent } from "../state/generation.js";
 import { requireArrived, requireInCharge } from "../state/standing.js";
-import { markDeleted, noncesOf } from "./deleted-documents.js";
+import { noncesOf } from "./deleted-documents.js";
 import { carryOut } from "./erasure-orders.js";
 import { settleErasures } from "./erasures.js";
 import { eraseInPredecessors } from "./inherited-erasures.js";
@@ -54,7 +56,7 @@ export async function findDocument(owner: Owner, remuda: Remuda, document: Docum
   if (!first) throw adminError("admin/no-document", JSON.stringify(document));
   if (typeof document === "string") return { lane: wanted[0], existing };
   if (existing.length > 1) throw invalid("lane", "the start of one lane only", wanted[0]);
-  const isDeleted = state.deletedLanes?.includes(first.lane);
+  const isDeleted = await isLaneDeleted(owner.state, state, first.lane);
   if (!isDeleted && (await isLaneOfMessages(owner, remuda, first))) throw laneOfMessages(first.lane);
   return { lane: first.lane, existing };
 }
@@ -75,11 +77,7 @@ export async function deleteDocument(owner: Owner, document: DocumentName): Prom
   const { lane, existing } = await owner.withClient((remuda) => findDocument(owner, remuda, document));
   const lanes = [...new Set([lane, ...existing.map((entry) => entry.lane)])];
   const names = typeof document === "string" ? [document] : [];
-  const state = await owner.state.change((stored) => {
-    requireInCharge(stored);
-    markDeleted(stored, lanes, names);
-    return stored;
-  });
+  const state = await storeErasures(owner.state, { deletedLanes: lanes, deletedDocuments: names }, requireInCharge);
   await storeDeletion(owner, lane, { lanes, names });
   const goneAtMs = (await settleErasures(owner, state)) ?? (await carryOut(owner, [])).goneAtMs;
   return { lanes, goneAtMs: Math.max(goneAtMs, await eraseInPredecessors(owner, {}, { names, lanes })) };

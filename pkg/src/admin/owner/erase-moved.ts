@@ -2,12 +2,14 @@
  * The body of `StreamAdmin.eraseMoved`.
  * The decision is stored at the provider alone. A backup that lacks the copies then also lacks the erasure of their originals.
  */
+
 import { laneId } from "../../access/lineage.js";
 import type { Remuda } from "../../cbqs/remuda.js";
 import { invalid, toOptions } from "../../common/arguments.js";
 import { toHash } from "../../files/format.js";
 import { mapParallel, SESSION_REQUESTS } from "../base/each.js";
 import { nullFor } from "../base/error.js";
+import { readErasures } from "../state/erasure-archive.js";
 import { countErasures } from "../state/erasures.js";
 import { requireArrived, requireInCharge } from "../state/standing.js";
 import { createLanes, noncesOf } from "./deleted-documents.js";
@@ -50,7 +52,7 @@ export async function eraseMoved(owner: Owner, originals: MovedOriginals): Promi
   const { goneAtMs, erasureOrders } = await carryOut(owner, [...laneOrders.flat(), ...fileOrders(erasedFiles)]);
   // Devices ask for the orders when this number changes.
   await owner.state.change((stored) => {
-    stored.appliedErasures = { ...(stored.appliedErasures ?? countErasures({})), orders: erasureOrders };
+    stored.appliedErasures = { ...countErasures({}), ...stored.appliedErasures, orders: erasureOrders };
   });
   return { goneAtMs: Math.max(goneAtMs, await eraseInPredecessors(owner, { erasedFiles }, { names, lanes })) };
 }
@@ -60,8 +62,9 @@ async function closeDocument(owner: Owner, remuda: Remuda, lane: string): Promis
   const closing = await remuda.closeLane(lane).catch(nullFor("provider/lane-not-found"));
   if (!closing) return [];
   const [earlier] = await findDeletions(owner, [lane]);
+  const { deletedAtMs } = await readErasures(owner.state, await owner.state.load(), ["lanes"]);
   // Every order of a lane must have the same date, also after a crash.
-  const atMs = earlier?.movedAtMs ?? (await owner.state.load()).deletedAtMs?.[lane] ?? Date.now();
+  const atMs = earlier?.movedAtMs ?? deletedAtMs?.[lane] ?? Date.now();
   if (!earlier) await storeDeletion(owner, lane, { lanes: [lane], names: [], movedAtMs: atMs });
   return [{ lane, atMs, through: closing.place }];
 }

@@ -1,11 +1,13 @@
 /** The body of `StreamAdmin.erase`. */
+
 import { ownPosition, placeIn } from "../../access/origin.js";
 import { POSITION, recordPosition } from "../../cbqs/position.js";
 import { invalid } from "../../common/arguments.js";
 import { decode, PART, UPDATE } from "../../documents/message.js";
 import { mapParallel, SMALL_REQUESTS } from "../base/each.js";
 import { adminError } from "../base/error.js";
-import { addErasures, type ErasedFile, type ErasedMessage, type Erasures } from "../state/erasures.js";
+import { readErasures, storeErasures } from "../state/erasure-archive.js";
+import type { ErasedFile, ErasedMessage, Erasures } from "../state/erasures.js";
 import { successorOf } from "../state/life-cycle.js";
 import { requireInCharge } from "../state/standing.js";
 import { type Attachments, attachmentsOf } from "./attachments.js";
@@ -49,7 +51,9 @@ export async function erase(owner: Owner, given: unknown, { files = false }: { f
   const found = await findRecords(owner, places as string[]);
   const records = positions.map((position, index) => requireMessage(position, found[index]));
   const atMs = Date.now();
-  const known = new Map(state.erasedMessages?.map(({ messageId, attached }) => [messageId, attached]));
+  const isRepeat = records.some(({ erasedAtMs }) => erasedAtMs !== null);
+  const { erasedMessages = [] } = isRepeat ? await readErasures(owner.state, state, ["messages"]) : {};
+  const known = new Map(erasedMessages.flatMap(({ messageId, attached }) => (attached ? [[messageId, attached]] : [])));
   const erasures = { erasedMessages: [] as ErasedMessage[], erasedFiles: [] as ErasedFile[] };
   const mentioned = new Set<string>();
   const named = await mapParallel(records, SMALL_REQUESTS, (record) => attachmentsOf(owner, record));
@@ -71,18 +75,16 @@ export async function erase(owner: Owner, given: unknown, { files = false }: { f
   }
   const goneAtMs = await decide(owner, erasures);
   const erased = new Set(erasures.erasedFiles.map(({ hash }) => hash));
-  const erasedBefore = new Set(state.erasedFiles?.map(({ hash }) => hash));
-  const keptFiles = [...mentioned].filter((hash) => !erased.has(hash) && !erasedBefore.has(hash));
+  const others = [...mentioned].filter((hash) => !erased.has(hash));
+  const { erasedFiles = [] } = others.length > 0 ? await readErasures(owner.state, state, ["files"]) : {};
+  const erasedBefore = new Set(erasedFiles.map(({ hash }) => hash));
+  const keptFiles = others.filter((hash) => !erasedBefore.has(hash));
   return { messages: positions.length, files: [...erased], keptFiles, goneAtMs };
 }
 
 /** Stores the decision, and applies it to every stream of the tenant. Returns the time by which the disk has no remains. */
 export async function decide(owner: Owner, erasures: Erasures): Promise<number> {
-  const state = await owner.state.change((stored) => {
-    requireInCharge(stored);
-    addErasures(stored, erasures);
-    return stored;
-  });
+  const state = await storeErasures(owner.state, erasures, requireInCharge);
   const goneAtMs = (await settleErasures(owner, state)) ?? (await carryOut(owner, [])).goneAtMs;
   return Math.max(goneAtMs, await eraseInPredecessors(owner, erasures));
 }

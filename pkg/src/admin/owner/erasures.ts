@@ -1,12 +1,14 @@
 /** Makes a stream's provider apply the erasures and deletions that the owner's state has. */
+
 import { formerPlaceOf, placeIn } from "../../access/origin.js";
 import type { PlaceKey } from "../../common/place.js";
 import { mapParallel, SESSION_REQUESTS } from "../base/each.js";
 import { nullFor } from "../base/error.js";
 import { readUsage } from "../provider/operator.js";
-import { countErasures, dateDeletions, type Erasures, erasuresAfter, isEmpty } from "../state/erasures.js";
+import { readErasures } from "../state/erasure-archive.js";
+import { countErasures, dateDeletions, type Erasures, hasErasures, KINDS } from "../state/erasures.js";
 import type { StreamState } from "../state/state.js";
-import { createDeletedLanes } from "./deleted-documents.js";
+import { createLanes, documentNonces } from "./deleted-documents.js";
 import { carryOut, fileOrders, findFiles, findRecords, type Order, recordOrders } from "./erasure-orders.js";
 import type { Owner } from "./owner.js";
 
@@ -21,20 +23,20 @@ const NO_DIGEST = "0".repeat(64);
  * Returns the time by which their data has left the provider's disk, or null if there was nothing to do.
  */
 export async function settleErasures(owner: Owner, seen: StreamState): Promise<number | null> {
-  if (isEmpty(seen) || owner.chain.isIndependent) return null;
+  if (!hasErasures(seen) || owner.chain.isIndependent) return null;
   const { status, erasureOrders } = await readUsage(owner);
   const { appliedErasures: applied } = seen;
   const isRestored = applied !== undefined && erasureOrders < applied.orders;
-  if (isEmpty(erasuresAfter(seen, isRestored ? undefined : applied))) return null;
+  if (!hasErasures(seen, isRestored ? undefined : applied)) return null;
   // Every order of a lane must have the same date, also after a crash.
   const state = await owner.state.change((stored) => {
-    dateDeletions(stored, stored.deletedLanes ?? [], Date.now());
+    dateDeletions(stored, Date.now());
     return stored;
   });
-  const pending = erasuresAfter(state, isRestored ? undefined : state.appliedErasures);
+  const pending = await readErasures(owner.state, state, KINDS, isRestored ? undefined : state.appliedErasures);
   // A stream that has lost commits cannot close a lane. Its successor deletes the lanes.
   const isStopped = status === "quarantined";
-  const lanes = isStopped ? [] : await laneOrders(owner, state, pending.deletedLanes ?? [], status === "closed");
+  const lanes = isStopped ? [] : await laneOrders(owner, pending, status === "closed");
   const result = await carryOut(owner, [
     ...lanes,
     ...(await ordersOf(owner, pending)),
@@ -87,11 +89,13 @@ export function closedLaneOrder(lane: string, atMs: number): Order {
 }
 
 /** Closes each lane. The signed place of that event lies after all its records. */
-async function laneOrders(owner: Owner, state: StreamState, lanes: string[], isClosed: boolean): Promise<Order[]> {
-  const dateOf = (lane: string): number => state.deletedAtMs?.[lane] as number;
+async function laneOrders(owner: Owner, pending: Erasures, isClosed: boolean): Promise<Order[]> {
+  const { deletedLanes: lanes = [], deletedDocuments: names = [], deletedAtMs } = pending;
+  const dateOf = (lane: string): number => deletedAtMs?.[lane] as number;
   if (isClosed || lanes.length === 0) return lanes.map((lane) => closedLaneOrder(lane, dateOf(lane)));
   return owner.withClient(async (remuda) => {
-    await createDeletedLanes(owner, remuda, state);
+    // Only a lane that exists can be closed, and only a closed one refuses a device's copy of its document.
+    await createLanes(remuda, await documentNonces(owner, names));
     const orders = await mapParallel(lanes, SESSION_REQUESTS, async (lane): Promise<Order[]> => {
       const closing = await remuda.closeLane(lane).catch(nullFor("provider/lane-not-found"));
       return closing ? [{ lane, atMs: dateOf(lane), through: closing.place }] : [];

@@ -1,48 +1,27 @@
-/** Applies a tenant's erasures and deletions to its other streams: the next one, and those that it has replaced. */
+/** Applies a tenant's erasures and deletions to the streams that it has replaced. */
 import { derivedNonce, laneId } from "../../access/lineage.js";
 import { laneNonce } from "../../yjs/lanes.js";
 import { nullFor } from "../base/error.js";
-import { addErasures, type Erasures, isEmpty } from "../state/erasures.js";
+import { type Decisions, loadDecisions, storeDecisions } from "../state/decisions.js";
+import { type Erasures, hasErasures } from "../state/erasures.js";
 import { migrationOf } from "../state/life-cycle.js";
-import type { StreamState } from "../state/state.js";
-import { createLanes, documentNonces, markDeleted } from "./deleted-documents.js";
+import { documentNonces } from "./deleted-documents.js";
 import { carryOut } from "./erasure-orders.js";
 import { closedLaneOrder, ordersOf, settleErasures } from "./erasures.js";
 import type { Owner } from "./owner.js";
 
-/** A browser that still has a deleted document would bring it to the successor, so its lanes are deleted there too. */
-export async function inheritErasures(old: StreamState, to: Owner, isCopiedById: boolean): Promise<void> {
-  if ((isEmpty(old) && !old.deletedDocuments?.length) || to.chain.isIndependent) return;
-  await to.state.change((stored) => addErasures(stored, old));
-  if ((await to.read()).stream.deliveryClass === "fast") await inheritDeletedLanes(old, to, isCopiedById);
-  await settleErasures(to, await to.state.load());
-}
-
-async function inheritDeletedLanes(old: StreamState, to: Owner, isCopiedById: boolean): Promise<void> {
-  const [{ deletedLanes = [], deletedDocuments = [] }, copies] = [old, migrationOf(old.life)?.result?.lanes ?? {}];
-  if (deletedLanes.length + deletedDocuments.length === 0) return;
-  const byId = isCopiedById ? deletedLanes : [];
-  const lost = byId.filter((lane) => !copies[lane]);
-  const nonces = [...lost, ...(await documentNonces(to, old))];
-  if (nonces.length > 0) await to.withClient((remuda) => createLanes(remuda, nonces));
-  await to.state.change((stored) => {
-    for (const lane of byId)
-      markDeleted(stored, [copies[lane] ?? laneId(to.streamId, lane)], [], old.deletedAtMs?.[lane]);
-    const named = nonces.map((nonce) => laneId(to.streamId, nonce));
-    markDeleted(stored, named, deletedDocuments);
-  });
-}
-
-/** Applies the decisions of a tenant's current stream to the stream that a copy reads, which may be an earlier one. */
+/** Applies the erasures of a tenant's current stream to the stream that a copy reads, which may be an earlier one. */
 export async function eraseBeforeCopy(source: Owner, current: Owner): Promise<void> {
   const state = await current.state.load();
-  if (isEmpty(state)) return;
+  if (!hasErasures(state)) return;
+  const decisions = await loadDecisions(current.state, state);
   const ids = [...(await current.predecessors()).map(({ streamId }) => streamId), current.streamId];
   const later = ids.slice(ids.indexOf(source.streamId) + 1);
-  const lanes = later.length > 0 ? await originalLanes(source, state, later) : [];
+  const lanes = later.length > 0 ? await originalLanes(source, decisions, later) : [];
+  const { erasedMessages, erasedFiles } = decisions;
+  const deletedLanes = new Map(lanes.map((lane) => [lane, Date.now()]));
+  await storeDecisions(source.state, { erasedMessages, erasedFiles, deletedLanes });
   const decided = await source.state.change((stored) => {
-    addErasures(stored, state);
-    if (lanes.length > 0) markDeleted(stored, lanes, []);
     // A restored stream may have as many orders as before, but other ones.
     delete stored.appliedErasures;
     return stored;
@@ -51,17 +30,17 @@ export async function eraseBeforeCopy(source: Owner, current: Owner): Promise<vo
 }
 
 /** The id that a lane has after its copies to these streams. */
-function copyOf(lane: string, streamIds: string[]): string {
+export function copyOf(lane: string, streamIds: string[]): string {
   return streamIds.reduce((nonce, streamId) => laneId(streamId, nonce), lane);
 }
 
-/** The lanes of `source` whose copies `state` has deleted. `later` are the ids of the streams since. */
-async function originalLanes(source: Owner, state: StreamState, later: string[]): Promise<string[]> {
-  const deleted = new Set(state.deletedLanes);
-  if (deleted.size === 0) return [];
-  const lanes = (await documentNonces(source, state)).map((nonce) => laneId(source.streamId, nonce));
+/** The lanes of `source` whose copies are deleted. `later` are the ids of the streams since. */
+async function originalLanes(source: Owner, decisions: Decisions, later: string[]): Promise<string[]> {
+  const { deletedLanes, deletedDocuments } = decisions;
+  if (deletedLanes.size === 0) return [];
+  const lanes = (await documentNonces(source, deletedDocuments.keys())).map((nonce) => laneId(source.streamId, nonce));
   await source.withClient(async (remuda) => {
-    for await (const { lane } of remuda.lanes()) if (deleted.has(copyOf(lane, later))) lanes.push(lane);
+    for await (const { lane } of remuda.lanes()) if (deletedLanes.has(copyOf(lane, later))) lanes.push(lane);
   });
   return lanes;
 }

@@ -1,11 +1,12 @@
 /** Decides a restore. The planner reads only its arguments and changes none of them. It is asynchronous only to hash. */
+
+import { undelete } from "../state/decisions.js";
 import { Directory } from "../state/directory.js";
-import { withoutDeletion } from "../state/life-cycle.js";
 import type { NameState } from "../state/names.js";
 import { encodeState } from "../state/stored-format.js";
 import { ENDED_ACTIONS, type TenantRecovery } from "../tenants/recover-tenants.js";
 import { type Tenant, tenantsOf } from "../tenants/tenants.js";
-import { carryDeletions, carryRemovals } from "./carry-decisions.js";
+import { obeyRemovals, obeyRestrictions } from "./carry-decisions.js";
 import { coverageOf, type OpenStream } from "./coverage.js";
 import { joinShared } from "./shared-entries.js";
 import { type Entries, type Relation, readRecord, readRecords, relate, type TenantRecord } from "./tenant-record.js";
@@ -124,9 +125,9 @@ async function chooseRecord(facts: RestoreFacts, draft: Draft, key: string, save
     return;
   }
   const doubts: Refusal[] = isStranded ? [{ reason: "moved", name }] : [];
-  const removed = own ? carryRemovals(saved, own) : [];
+  const removed = own ? obeyRemovals(saved, own) : [];
   if (relation === "unrelated") doubts.push({ reason: "unrelated", name });
-  else if (own && relation !== "older") doubts.push(...(await reconcile(facts, name, saved, own)));
+  else if (own && relation !== "older") doubts.push(...(await joinDiverged(facts, name, saved, own)));
   if (!facts.prefersBackup) draft.refusals.push(...doubts);
   const node = relation !== "older" && facts.serving.get(own?.context ?? "");
   if (node) draft.refusals.push({ reason: "in-use", node });
@@ -156,18 +157,17 @@ async function hasStranded(
 }
 
 /** Changes `saved.state`, and returns the differences that no fact decides. */
-async function reconcile(
+async function joinDiverged(
   { remove = [] }: RestoreFacts,
   name: string,
   saved: TenantRecord,
   own: TenantRecord,
 ): Promise<Refusal[]> {
   const doubts: Refusal[] = [];
-  const lanes = await carryDeletions(saved, own);
+  const lanes = await obeyRestrictions(saved, own);
   if (lanes.length > 0) doubts.push({ reason: "unknown-lanes", name, items: lanes });
   if (!own.state.isListOnly || saved.state.life.phase === "deleted") return doubts;
   // A confirmed list lacks both the users who had left and those who joined later.
-  saved.state.isListOnly = true;
   const listed = new Set([...own.state.members.map(({ user }) => user), ...remove]);
   const unlisted = saved.state.members.filter(({ user, isRemoved }) => !isRemoved && !listed.has(user));
   if (unlisted.length > 0) doubts.push({ reason: "unlisted-members", name, items: unlisted.map(({ user }) => user) });
@@ -195,16 +195,14 @@ function adopt(
 }
 
 /** Changes `entries`. A tenant whose data the backup lacks stays deleted. */
-async function undoDeletions({ owner, provider, undelete = [] }: RestoreFacts, entries: Entries): Promise<void> {
+async function undoDeletions({ owner, provider, undelete: names = [] }: RestoreFacts, entries: Entries): Promise<void> {
   const directory = new Directory(entries, owner);
   const open = new Set(provider.open.map(({ streamId }) => streamId));
-  for (const name of undelete) {
+  for (const name of names) {
     const [tenant] = await tenantsOf(directory, { only: name });
     if (tenant?.status !== "deleted") continue;
     if (![tenant.streamId, ...tenant.otherStreamIds].some((id) => open.has(id))) continue;
-    await directory.stream(tenant.streamId).change((state) => {
-      state.life = withoutDeletion(state.life);
-    });
+    await directory.stream(tenant.streamId).change(undelete);
   }
 }
 

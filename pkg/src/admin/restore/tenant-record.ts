@@ -1,9 +1,9 @@
 /** One tenant's entries in a copy of the owner's state, and the order of two such records. */
 
+import { decisionsOf, lacking, RULES } from "../state/decisions.js";
 import { Directory, isOwnKey } from "../state/directory.js";
-import { erasedKeys } from "../state/erasures.js";
-import { successorOf, wasClosed } from "../state/life-cycle.js";
-import { decisionCount } from "../state/members.js";
+import { withAllErasures } from "../state/erasure-archive.js";
+import { successorOf } from "../state/life-cycle.js";
 import type { NameEntry } from "../state/names.js";
 import { findCurrent, type StoredStream } from "../state/standing.js";
 import { isBlank, type StreamState } from "../state/state.js";
@@ -11,6 +11,7 @@ import { isBlank, type StreamState } from "../state/state.js";
 /** A whole state in memory. */
 export type Entries = Map<string, string>;
 
+/** Its states have all their erasures. */
 export interface TenantRecord extends StoredStream {
   /** The current stream's predecessors, oldest first, and then that stream. */
   lineage: string[];
@@ -34,10 +35,11 @@ export async function readRecord(entries: Entries, key: string, otherwise = key)
   const lineage = [...(current.state.redirection?.predecessors ?? []), current].map(({ streamId }) => streamId);
   const streams = new Map<string, StreamState>();
   for (const id of new Set([...lineage, ...named.map(({ streamId }) => streamId), ...copies]))
-    streams.set(id, await directory.stream(id).load());
+    streams.set(id, await withAllErasures(directory.stream(id)));
   const own = named.find(({ streamId }) => streamId === current.streamId);
   return {
-    ...current,
+    streamId: current.streamId,
+    state: await withAllErasures(directory.stream(current.streamId)),
     lineage,
     streams,
     nodes: own?.nodes ?? [],
@@ -76,7 +78,11 @@ function continues(later: TenantRecord, earlier: TenantRecord): boolean {
   const then = later.streams.get(earlier.streamId);
   // A second restore of one backup replaces a stream without having it as a predecessor.
   if (!then || !(later.lineage.includes(earlier.streamId) || successorOf(then.life))) return false;
-  return hasHistory(then, earlier.state) && hasDecisions(later.state, earlier.state);
+  if (!hasHistory(then, earlier.state) || (later.state.isStale && !earlier.state.isStale)) return false;
+  const decisions = decisionsOf(earlier.state);
+  const inStream = lacking(decisionsOf(then), decisions).filter((field) => RULES[field].isPerStream);
+  const inTenant = lacking(decisionsOf(later.state), decisions).filter((field) => !RULES[field].isPerStream);
+  return inStream.length + inTenant.length === 0;
 }
 
 /** Compares two states of one stream, by the fields that only grow. */
@@ -92,36 +98,8 @@ function hasHistory(later: StreamState, earlier: StreamState): boolean {
   const reached = counters(later);
   return (
     counters(earlier).every((count, index) => count <= (reached[index] as number)) &&
-    hasSettings(later, earlier) &&
-    includesAll(later.deletedLanes, earlier.deletedLanes) &&
     includesAll(revocations(later), revocations(earlier)) &&
     (!earlier.expiry?.acceptedFloor || later.expiry?.acceptedFloor !== undefined)
-  );
-}
-
-/** Settings without a block, as those of earlier releases, count as after the creation and before any with a block. */
-function hasSettings(later: StreamState, earlier: StreamState): boolean {
-  if (Object.entries(earlier.config ?? {}).every(([field, value]) => later.config?.[field] === value)) return true;
-  const heightOf = ({ configBlock }: StreamState): number => (configBlock === null ? -1 : (configBlock?.height ?? 0));
-  return later.config !== undefined && heightOf(later) > heightOf(earlier);
-}
-
-/** Compares the decisions that pass from a stream to its successor. */
-function hasDecisions(later: StreamState, earlier: StreamState): boolean {
-  const counts = new Map(later.members.map((member) => [member.user, decisionCount(member)]));
-  const marks = ({ life, authors, isStale }: StreamState): unknown[] => [
-    life.phase === "deleted",
-    wasClosed(life),
-    authors,
-    authors?.format2After !== undefined,
-    !isStale,
-  ];
-  const reached = marks(later);
-  return (
-    earlier.members.every((member) => decisionCount(member) <= (counts.get(member.user) ?? -1)) &&
-    includesAll(later.deletedDocuments, earlier.deletedDocuments) &&
-    includesAll(erasedKeys(later), erasedKeys(earlier)) &&
-    marks(earlier).every((mark, index) => !mark || reached[index])
   );
 }
 

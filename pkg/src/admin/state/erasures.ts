@@ -9,7 +9,12 @@ export interface ErasedMessage {
   attached?: string[];
   /** The message is a copy, and the place of its original is no longer known. Earlier streams have only its id. */
   lacksOrigin?: true;
+  /** Release 0.8.0 stored none. */
+  lane?: ErasedLane;
 }
+
+/** A message's lane, in a form from which a later stream can create it. */
+export type ErasedLane = { nonce: string } | { id: string; streamId: string };
 
 export interface ErasedFile {
   hash: string;
@@ -18,57 +23,80 @@ export interface ErasedFile {
   atMs: number;
 }
 
-/** Each list only grows, at its end. */
+/** Each list only grows, at its end. A stream's state has only the latest entries, and `readErasures` gives all. */
 export interface Erasures {
   /** The lanes of deleted documents. A copy leaves them out. */
   deletedLanes?: string[];
+  /** When each of `deletedLanes` was deleted. Release 0.7.0 stored no time. */
+  deletedAtMs?: Record<string, number>;
+  /** The names of deleted documents. */
+  deletedDocuments?: string[];
   erasedMessages?: ErasedMessage[];
   erasedFiles?: ErasedFile[];
 }
 
-/** How many entries each list had. */
-export interface ErasureCounts {
-  lanes: number;
-  messages: number;
-  files: number;
+export const LISTS = {
+  lanes: "deletedLanes",
+  documents: "deletedDocuments",
+  messages: "erasedMessages",
+  files: "erasedFiles",
+} as const satisfies Record<string, keyof Erasures>;
+
+export type ErasureKind = keyof typeof LISTS;
+
+export const KINDS = Object.keys(LISTS) as ErasureKind[];
+
+/** How many entries each list had. Release 0.8.0 counted no `documents`. */
+export type ErasureCounts = Partial<Record<ErasureKind, number>>;
+
+/** The key of a list's last page, and how many entries that page and the earlier ones have. */
+export interface ArchiveEnd {
+  page: string;
+  count: number;
 }
 
-export function countErasures({ deletedLanes = [], erasedMessages = [], erasedFiles = [] }: Erasures): ErasureCounts {
-  return { lanes: deletedLanes.length, messages: erasedMessages.length, files: erasedFiles.length };
-}
+export type Archived = Partial<Record<ErasureKind, ArchiveEnd>>;
 
-export function isEmpty(erasures: Erasures): boolean {
-  return Object.values(countErasures(erasures)).every((count) => count === 0);
-}
-
-export function erasuresAfter(all: Erasures, counts: ErasureCounts | undefined): Erasures {
+export function countErasures(state: Erasures & { archived?: Archived }): Required<ErasureCounts> {
+  const countOf = (kind: ErasureKind): number =>
+    (state.archived?.[kind]?.count ?? 0) + (state[LISTS[kind]]?.length ?? 0);
   return {
-    deletedLanes: all.deletedLanes?.slice(counts?.lanes) ?? [],
-    erasedMessages: all.erasedMessages?.slice(counts?.messages) ?? [],
-    erasedFiles: all.erasedFiles?.slice(counts?.files) ?? [],
+    lanes: countOf("lanes"),
+    documents: countOf("documents"),
+    messages: countOf("messages"),
+    files: countOf("files"),
   };
 }
 
-/** Adds the messages and files that `state` lacks. Lanes have other ids in each stream, so they are left out. */
-export function addErasures(state: Erasures, { erasedMessages = [], erasedFiles = [] }: Erasures): void {
+/** Whether the state has entries beyond these counts that need an order. A document needs only that of its lane. */
+export function hasErasures(state: Erasures & { archived?: Archived }, after: ErasureCounts = {}): boolean {
+  const counts = countErasures(state);
+  return KINDS.some((kind) => kind !== "documents" && counts[kind] > (after[kind] ?? 0));
+}
+
+/** Appends the entries that the state's own lists lack. The lanes must be those of its stream. */
+export function addErasures(state: Erasures, added: Erasures): void {
+  const { erasedMessages = [], erasedFiles = [], deletedLanes = [], deletedDocuments = [], deletedAtMs } = added;
   if (erasedMessages.length > 0)
     state.erasedMessages = appendNew(state.erasedMessages, erasedMessages, ({ position }) => position);
   if (erasedFiles.length > 0) state.erasedFiles = appendNew(state.erasedFiles, erasedFiles, ({ hash }) => hash);
+  if (deletedLanes.length > 0) state.deletedLanes = appendNew(state.deletedLanes, deletedLanes, String);
+  if (deletedDocuments.length > 0) state.deletedDocuments = appendNew(state.deletedDocuments, deletedDocuments, String);
+  if (deletedAtMs && deletedLanes.length > 0) state.deletedAtMs = { ...deletedAtMs, ...state.deletedAtMs };
 }
 
 function appendNew<T>(known: T[] | undefined, added: T[], keyOf: (entry: T) => string): T[] {
-  const all = new Map<string, T>();
-  for (const entry of [...(known ?? []), ...added]) if (!all.has(keyOf(entry))) all.set(keyOf(entry), entry);
-  return [...all.values()];
+  const all = [...(known ?? [])];
+  const keys = new Set(all.map(keyOf));
+  for (const entry of added) {
+    if (!keys.has(keyOf(entry))) all.push(entry);
+    keys.add(keyOf(entry));
+  }
+  return all;
 }
 
-/** Gives a date to each of these lanes that has none. */
-export function dateDeletions(state: { deletedAtMs?: Record<string, number> }, lanes: string[], atMs: number): void {
-  if (lanes.length === 0) return;
-  state.deletedAtMs = { ...Object.fromEntries(lanes.map((lane) => [lane, atMs])), ...state.deletedAtMs };
-}
-
-/** The positions and hashes that are erased. */
-export function erasedKeys({ erasedMessages = [], erasedFiles = [] }: Erasures): string[] {
-  return [...erasedMessages.map(({ position }) => position), ...erasedFiles.map(({ hash }) => hash)];
+/** Gives a date to each deleted lane that has none. */
+export function dateDeletions(state: Erasures, atMs: number): void {
+  if (!state.deletedLanes?.length) return;
+  state.deletedAtMs = { ...Object.fromEntries(state.deletedLanes.map((lane) => [lane, atMs])), ...state.deletedAtMs };
 }

@@ -93,14 +93,17 @@ function isEntry(name: string): boolean {
 /** Every key and its value. It reads again until two passes agree, so that entries which refer to each other fit. */
 export async function folderEntries(folder: string): Promise<Map<string, string>> {
   const entries = new Map<string, string>();
+  const read = (key: string): Promise<string> => readFile(storedFile(folder, `${key}.json`), "utf8");
   for (let [pass, hasChanged] = [0, true]; hasChanged && pass < MAX_PASSES; pass++) {
     hasChanged = false;
     for (const key of await folderKeys(folder)) {
-      const value = await readFile(storedFile(folder, `${key}.json`), "utf8");
+      const value = await read(key);
       hasChanged ||= entries.get(key) !== value;
       entries.set(key, value);
     }
   }
+  // An entry may name a page of erasures that was written after the last listing.
+  for (const key of await folderKeys(folder)) if (!entries.has(key)) entries.set(key, await read(key));
   return entries;
 }
 

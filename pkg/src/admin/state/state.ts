@@ -5,7 +5,7 @@ import { invalid } from "../../common/arguments.js";
 import { ceilingMs } from "../../common/backoff.js";
 import { describe } from "../../common/common-error.js";
 import { adminError } from "../base/error.js";
-import type { ErasureCounts, Erasures } from "./erasures.js";
+import type { Archived, ErasureCounts, Erasures } from "./erasures.js";
 import type { PinnedFacts } from "./facts.js";
 import { ACTIVE, type Life } from "./life-cycle.js";
 import { noteOrderCount } from "./order-counts.js";
@@ -107,10 +107,10 @@ export interface StreamState extends Erasures {
   overridden?: Record<string, number[]>;
   /** A block at which the provider had `config`. Null if the stream was created with it. */
   configBlock?: { height: number; hash: string } | null;
-  /** The names of deleted documents. */
-  deletedDocuments?: string[];
-  /** When each of `deletedLanes` was deleted. Release 0.7.0 stored no time. */
-  deletedAtMs?: Record<string, number>;
+  /** The pages with the earlier entries of the lists of erasures. */
+  archived?: Archived;
+  /** How many deletions of the tenant the owner has undone. It orders the decisions of two states. Release 0.8.0 did not count. */
+  undeletions?: number;
   /** The erasures that the provider has applied, and how many orders it had then. */
   appliedErasures?: ErasureCounts & { orders: number };
   /** A time before the stream's creation, and the time before which an earlier retention or a deletion may have removed records. */

@@ -5,18 +5,20 @@ import type { StreamState } from "./state.js";
 import { fromVersion1, type Version1 } from "./version-1.js";
 
 export const STATE_VERSION = 2;
+/** The version of an entry with archived erasures. Release 0.8.0 would overlook those, and could revive their data. */
+const ARCHIVING_VERSION = 3;
 
 /** Keeps unknown fields. Throws `admin/state` for a damaged or newer entry. */
 export function decodeState(text: string): StreamState {
   const entry = parse(text);
   if (entry instanceof Error) throw entry;
-  if (entry.version > STATE_VERSION)
+  if (entry.version > ARCHIVING_VERSION)
     throw adminError("admin/state", `version ${entry.version} needs a newer release of Remuda`);
-  return entry.version === 1 ? fromVersion1(entry) : entry;
+  return entry.version === 1 ? fromVersion1(entry) : { ...entry, version: STATE_VERSION };
 }
 
 export function encodeState(state: StreamState): string {
-  return JSON.stringify(state);
+  return JSON.stringify(state.archived ? { ...state, version: ARCHIVING_VERSION } : state);
 }
 
 /** Null for a damaged entry, and for any other text. */
@@ -32,8 +34,8 @@ function parse(text: string): StreamState | Version1 | Error {
   } catch (thrown) {
     return adminError("admin/state", `it is damaged (${describe(thrown)}); restore or delete it`, thrown);
   }
-  if (entry && entry.version > STATE_VERSION) return entry;
+  if (entry && entry.version > ARCHIVING_VERSION) return entry;
   if (!Array.isArray(entry?.members)) return adminError("admin/state", "it has no member list; restore or delete it");
-  if (entry.version === 1 || (entry.version === STATE_VERSION && entry.life?.phase)) return entry;
+  if (entry.version === 1 || (entry.version >= STATE_VERSION && entry.life?.phase)) return entry;
   return adminError("admin/state", "it has no version or phase; restore or delete it");
 }

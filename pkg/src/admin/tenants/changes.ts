@@ -1,4 +1,5 @@
 /** Following the changes of all tenants. The provider names streams and lanes, and the owner's state says what they stand for. */
+
 import { derivedNonce, laneId } from "../../access/lineage.js";
 import { type Abortable, abortable } from "../../common/abort.js";
 import { invalid, isName, toOptions } from "../../common/arguments.js";
@@ -9,6 +10,7 @@ import { hasAdmitted } from "../owner/stored-links.js";
 import type { Chain } from "../provider/chain.js";
 import { CURSOR, type LogEntry, type LogPage, positionsIn, readLog, resolveLane } from "../provider/heads.js";
 import type { Directory } from "../state/directory.js";
+import { readErasures } from "../state/erasure-archive.js";
 import { awaitedBy, migrationOf } from "../state/life-cycle.js";
 import { findCurrentOf, type StoredStream } from "../state/standing.js";
 
@@ -138,8 +140,9 @@ class ChangeReader {
     const isReset = current.state.redirection && entries.some(({ lane, isDeleted }) => !lane && !isDeleted);
     const changes: TenantChange[] = isReset ? [{ type: "tenant-reset", tenant, streamId }] : [];
     if (entries.every(({ lane }) => lane === undefined)) return changes;
-    const [named, positionOf] = [await this.#namedLanes(tenant, current), positionsIn(current)];
-    const deleted = new Set(current.state.deletedLanes);
+    const deletions = await readErasures(this.directory.stream(streamId), current.state, ["lanes", "documents"]);
+    const named = await this.#namedLanes(tenant, current, deletions.deletedDocuments);
+    const [deleted, positionOf] = [new Set(deletions.deletedLanes), positionsIn(current)];
     for (const { lane, ...head } of entries) {
       if (lane === undefined) continue;
       const { name = null, kind = head.isDocument ? "document" : "lane" } = named.get(lane) ?? {};
@@ -157,12 +160,16 @@ class ChangeReader {
     return migrationOf(source.life)?.target === streamId || !hasAdmitted(state);
   }
 
-  async #namedLanes(tenant: string, { streamId, state }: StoredStream): Promise<Map<string, Named>> {
+  async #namedLanes(
+    tenant: string,
+    { streamId, state }: StoredStream,
+    deleted: string[] = [],
+  ): Promise<Map<string, Named>> {
     const given = this.names ? await this.names(tenant) : [];
     if (!Array.isArray(given) || !given.every((name) => typeof name === "string"))
       throw invalid("names", "a function that returns a list of strings", given);
     const [named, predecessors] = [new Map<string, Named>(), state.redirection?.predecessors ?? []];
-    for (const name of new Set<string>([...given, ...(state.deletedDocuments ?? [])])) {
+    for (const name of new Set<string>([...given, ...deleted])) {
       for (const kind of ["document", "awareness"] as const) {
         const nonce = derivedNonce(predecessors, (await laneNonce(name, kind)) as string);
         named.set(laneId(streamId, nonce), { name, kind });

@@ -1,4 +1,5 @@
 /** Moving a team to a successor stream after a restore, or after the loss of its provider (§16.1). */
+
 import { invalid } from "../../common/arguments.js";
 import { adminError, nullFor } from "../base/error.js";
 import type { StreamRecord } from "../base/types.js";
@@ -9,9 +10,10 @@ import { recallAuthors } from "../owner/stream-note.js";
 import { lastStart } from "../provider/operator.js";
 import type { Platform } from "../provider/platform.js";
 import type { CopyOptions } from "../records/copy-progress.js";
+import { RULES, undelete } from "../state/decisions.js";
 import type { Summary } from "../state/directory.js";
 import { isClosed, isStale } from "../state/generation.js";
-import { migrationOf, recordCopy, successorOf, withoutDeletion } from "../state/life-cycle.js";
+import { migrationOf, recordCopy, successorOf } from "../state/life-cycle.js";
 import { checkUsers, markRemoved, memberOf } from "../state/members.js";
 import type { StartedRecovery } from "../state/names.js";
 import { requireNotDeleted } from "../state/standing.js";
@@ -21,7 +23,7 @@ import { findFirst, findOwner, manage, type OwnerOptions, openStream } from "../
 import type { StreamAdmin } from "../streams/stream.js";
 import { deriveLink, randomSalt } from "../streams/successor-link.js";
 import { adoptMigration } from "./forgotten-migration.js";
-import { earlierDecisions, findSource, needsCurrentKey, requireGone } from "./recovery-source.js";
+import { findInheritance, findSource, inherit, needsCurrentKey, requireGone } from "./recovery-source.js";
 import { NOTHING, runSteps } from "./recovery-steps.js";
 import { canResume, retire, unlock } from "./unfinished-recovery.js";
 
@@ -96,10 +98,11 @@ export async function prepare(platform: Platform, options: RecoverOptions | DryR
   const current = replaces === source.streamId ? owner : first.of(replaces);
   const record = isLost ? null : (await owner.read()).stream;
 
-  const earlier = await earlierDecisions(owner);
+  const earlier = await findInheritance(owner);
   // An operator who lists the members of such a stream means only those.
-  if (earlier?.members && add.length > 0) earlier.members = earlier.members.filter(({ isRemoved }) => isRemoved);
-  const draft = { ...(await current.state.load()), ...(current === owner && structuredClone(earlier)) };
+  if (earlier && add.length > 0) earlier.decisions.members = RULES.members.restriction(earlier.decisions.members);
+  const draft = await current.state.load();
+  if (earlier && current === owner) inherit(draft, earlier);
   requireNotDeleted(draft);
   if (record && isBlank(draft) && add.length === 0)
     throw adminError(
@@ -129,7 +132,7 @@ export async function forecastRecovery(platform: Platform, options: DryRunOption
   const { owner, current, record, plan, outdated, earlier } = await prepare(platform, { ...options, state });
   // With this mark, the owner's client accepts a provider that is back at an earlier key.
   await owner.state.change((state) => {
-    Object.assign(state, earlier);
+    if (earlier) inherit(state, earlier);
     if (!migrationOf(state.life)) state.life = recordCopy(state.life, { target: "", step: "copy" });
   });
   if (record) await recallAuthors(owner, record);
@@ -192,9 +195,7 @@ async function correctState(platform: Platform, options: RecoverOptions | DryRun
 async function undoDeletion(platform: Platform, options: RecoverOptions | DryRunOptions): Promise<boolean> {
   const { state } = await findOwner(platform, options);
   if ((await state.load()).life.phase !== "deleted") return false;
-  await state.change((stored) => {
-    stored.life = withoutDeletion(stored.life);
-  });
+  await state.change(undelete);
   return true;
 }
 

@@ -1,11 +1,12 @@
 /** Choosing the stream that a recovery copies. */
 
-import { laneId } from "../../access/lineage.js";
 import { invalid } from "../../common/arguments.js";
 import { adminError, nullFor, nullIfLost } from "../base/error.js";
 import type { StreamRecord } from "../base/types.js";
+import { copyOf } from "../owner/inherited-erasures.js";
 import type { Owner } from "../owner/owner.js";
 import { Chain } from "../provider/chain.js";
+import { type Decisions, inSuccessor, loadDecisions, obey } from "../state/decisions.js";
 import { isClosed } from "../state/generation.js";
 import { type NamedStream, NameRecord, type StartedRecovery } from "../state/names.js";
 import { findCurrent, findCurrentOf, requireNotDeleted } from "../state/standing.js";
@@ -69,11 +70,17 @@ export async function requireGone(chain: Chain, stream: NamedStream): Promise<vo
   if (await isServed(chain, stream)) throw invalid("lost", `unset, because ${cause}`, true);
 }
 
+/** The last record that the state has of a tenant, as it applies to a later stream. */
+export interface Inheritance {
+  decisions: Decisions;
+  predecessor: StreamState;
+}
+
 /**
  * The decisions for a stream whose recovery or migration the state has lost: those of the last predecessor that it knows.
  * They are outdated, which the stream's generation shows. Null if the stream has its own.
  */
-export async function earlierDecisions(owner: Owner): Promise<Partial<StreamState> | null> {
+export async function findInheritance(owner: Owner): Promise<Inheritance | null> {
   const own = await owner.state.load();
   if (own.members.length > 0 || (own.generation !== 1 && own.config)) return null;
   const later = [owner.streamId];
@@ -83,30 +90,21 @@ export async function earlierDecisions(owner: Owner): Promise<Partial<StreamStat
       later.unshift(streamId);
       continue;
     }
-    const { name, config, declared, overridden, isListOnly, deletedDocuments, authors, expiry } = old;
-    const decisions = {
-      ...{ name, config, declared, overridden, isListOnly, deletedDocuments, configBlock: null },
-      members: old.members.map(({ user, isRemoved, readmissions }) => ({
-        user,
-        isRemoved,
-        readmissions,
-        memberKeys: [],
-      })),
-      indexedMembers: old.indexedMembers && 0,
-      erasedMessages: old.erasedMessages,
-      erasedFiles: old.erasedFiles,
-      deletedLanes: old.deletedLanes?.map((lane) => later.reduce((nonce, id) => laneId(id, nonce), lane)),
-      authors: authors && {
-        isStrict: true,
-        removals: [],
-        format2After: authors.format2After && 0,
-      },
-      expiry: expiry && { createdAtMs: expiry.createdAtMs, removedBeforeMs: expiry.removedBeforeMs },
-    };
-    // This leaves out the fields that are undefined.
-    return JSON.parse(JSON.stringify(decisions));
+    const decisions = await loadDecisions(owner.of(streamId).state, old);
+    return { decisions: inSuccessor(decisions, (lane) => copyOf(lane, later)), predecessor: old };
   }
   return null;
+}
+
+/** Changes `state`, for which {@link findInheritance} has found the inheritance. */
+export function inherit(state: StreamState, { decisions, predecessor }: Inheritance): void {
+  const { name, indexedMembers, expiry } = predecessor;
+  // The settings of an unfinished copy only made room for its records.
+  if (decisions.settings.config) delete state.config;
+  obey(state, decisions);
+  if (name !== undefined) state.name = name;
+  if (indexedMembers !== undefined) state.indexedMembers = 0;
+  if (expiry) state.expiry = { createdAtMs: expiry.createdAtMs, removedBeforeMs: expiry.removedBeforeMs };
 }
 
 /** Whether the provider has the first of `ids`, and the first that it has open. */

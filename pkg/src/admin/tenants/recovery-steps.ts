@@ -2,18 +2,16 @@ import { RemudaError } from "../../common/error.js";
 import { adminError, nullFor } from "../base/error.js";
 import type { StreamRecord } from "../base/types.js";
 import { type Copied, copyStream } from "../copies/copy-stream.js";
-import { inheritAdminKey } from "../members/admin-key.js";
 import { revoke, submitAccounted } from "../members/revocation.js";
-import { enableAuthors, inheritAuthors } from "../owner/authors.js";
+import { enableAuthors } from "../owner/authors.js";
 import { type Creation, create } from "../owner/create.js";
-import { eraseBeforeCopy } from "../owner/inherited-erasures.js";
 import type { Owner } from "../owner/owner.js";
+import { adoptSettings } from "../owner/reconcile.js";
 import { configure, laterSettings, pick, submitConfig } from "../owner/settings.js";
 import { recallAuthors } from "../owner/stream-note.js";
-import { announceSuccessor } from "../provider/heads.js";
 import { isDeletedAtProvider } from "../provider/operator.js";
 import { ALL_LOST } from "../records/copy-places.js";
-import { erasedKeys } from "../state/erasures.js";
+import { RULES } from "../state/decisions.js";
 import { storeConfig } from "../state/facts.js";
 import { isClosed } from "../state/generation.js";
 import { awaitedBy, migrationOf, recordCopy, replaceBy, stopAwaiting, successorOf } from "../state/life-cycle.js";
@@ -21,12 +19,12 @@ import { confirmList, markAdmitted, markRemoved, memberOf } from "../state/membe
 import type { StartedRecovery } from "../state/names.js";
 import { requireNotDeleted } from "../state/standing.js";
 import type { MigrationResult, StreamState } from "../state/state.js";
+import { handOver } from "../streams/hand-over.js";
 import { manage, ownerNonce, reserveFirst } from "../streams/open.js";
 import type { StreamAdmin } from "../streams/stream.js";
-import { succeed } from "../streams/succession.js";
 import { writeLink } from "../streams/successor-link.js";
 import type { Prepared, RecoverOptions, Recovery } from "./recover.js";
-import { earlierDecisions, needsCurrentKey } from "./recovery-source.js";
+import { findInheritance, inherit, needsCurrentKey } from "./recovery-source.js";
 import { cancelUnlock, recordOf } from "./unfinished-recovery.js";
 
 /** A stream that has nothing to copy. */
@@ -66,21 +64,27 @@ export async function runSteps(
   await completeSource(run);
   const kind = successorKind(run);
   const to = await createSuccessor(run, kind);
-  await lockMembers(run, to);
-  const { life } = await current.state.load();
-  const result = migrationOf(life)?.result ?? (await copyData(run, to, kind));
-  await redirect(run, to);
-  await takeName(run, to, kind);
-  await closeSource(run, to);
+  const result = await handOver({
+    purpose: "recovery",
+    current,
+    source: owner,
+    sourceStatus: run.open ? "open" : record ? "closed" : "lost",
+    target: to,
+    lock: () => lockMembers(run, to),
+    copy: () => copyData(run, to, kind),
+    configure: (old) => takeSettings(run, to, old),
+    redirect: () => takeName(run, to, kind),
+    close: () => closeSource(run),
+  });
   await names.finish();
   return { ...result, ...plan, stream: to };
 }
 
 /** Stores the decisions, options and settings that the source's state has lost. */
 async function completeSource({ owner, current, names, draft, earlier, open, options }: Run): Promise<void> {
-  if (earlier && (await earlierDecisions(owner))) {
+  if (earlier && (await findInheritance(owner))) {
     await names.addCopy(owner.streamId);
-    await owner.state.change((state) => Object.assign(state, earlier));
+    await owner.state.change((state) => inherit(state, earlier));
   }
   if (open) await recallAuthors(owner, open);
   if (options.authors) await enableAuthors(owner.state);
@@ -100,17 +104,16 @@ function largerCapacities(config: Record<string, number>, than: Record<string, n
   return pick(config, (field, value) => CAPACITIES.includes(field) && value > (than[field] ?? 0));
 }
 
-async function createSuccessor({ first, names, draft, recovery }: Run, kind: Kind): Promise<StreamAdmin> {
+async function createSuccessor({ first, names, recovery }: Run, kind: Kind): Promise<StreamAdmin> {
   const nonce = BigInt(`0x${recovery.successorNonce}`);
   const successor = await first.ofNonce(nonce);
   await names.addCopy(successor.streamId);
-  const to = await manage(successor, await create(successor, nonce, kind));
-  await inheritAuthors(draft.authors, to.state);
-  return to;
+  return manage(successor, await create(successor, nonce, kind));
 }
 
 /** Stores the confirmed members, and admits nobody from here on. */
-async function lockMembers({ owner, current, open, plan, add, remove, options }: Run, to: StreamAdmin): Promise<void> {
+async function lockMembers(run: Run, to: StreamAdmin): Promise<void> {
+  const { owner, current, open, plan, add, remove, options } = run;
   const lock = (state: StreamState): void => {
     requireNotDeleted(state);
     // A member who has joined since the list was shown stays, unless the list replaces stale state.
@@ -123,12 +126,13 @@ async function lockMembers({ owner, current, open, plan, add, remove, options }:
     if (migrationOf(state.life)?.target !== to.streamId)
       state.life = recordCopy(state.life, { target: to.streamId, step: "copy" });
   };
-  if (open && current === owner) return lockOut(owner, current, open, lock);
-  if (open) await lockOut(owner, current, open, undefined);
-  await current.state.change(lock);
+  const isOwnSource = open !== null && current === owner;
+  if (open) await lockOut(owner, current, open, isOwnSource ? lock : undefined);
+  if (!isOwnSource) await current.state.change(lock);
+  if (successorOf((await current.state.load()).life)) await correctMembers(run, to);
 }
 
-async function copyData(run: Run, to: StreamAdmin, { config }: Kind): Promise<MigrationResult> {
+async function copyData(run: Run, to: StreamAdmin, { config }: Kind): Promise<Copied> {
   // Only the owner can say that there is nothing to copy.
   if (!run.open && !run.isLost) {
     await abandon(run, to);
@@ -137,16 +141,8 @@ async function copyData(run: Run, to: StreamAdmin, { config }: Kind): Promise<Mi
   // An earlier call may have created the successor before a `configure`.
   const room = largerCapacities(config, (await to.state.load()).config);
   if (Object.keys(room).length > 0) await configure(to.owner, room);
-  const copied = run.open ? await copySource(run, to) : { result: NOTHING, places: ALL_LOST };
-  await run.current.state.change((state) => {
-    state.life = recordCopy(state.life, { target: to.streamId, step: "redirect", ...copied });
-  });
-  return copied.result;
-}
-
-async function copySource(run: Run, to: StreamAdmin): Promise<Copied> {
-  const { owner, current, options } = run;
-  await eraseBeforeCopy(owner, current);
+  if (!run.open) return { result: NOTHING, places: ALL_LOST };
+  const { owner, options } = run;
   try {
     return await copyStream(await manage(owner, (await owner.read()).stream), to, "recovery", options);
   } catch (thrown) {
@@ -161,31 +157,12 @@ async function abandon({ names }: Run, to: StreamAdmin): Promise<void> {
   await to.closeStream();
 }
 
-/** From here on, every server that shares the state serves the successor. */
-async function redirect(run: Run, to: StreamAdmin): Promise<void> {
-  const { owner, current, open, options } = run;
-  const decisions = (state: StreamState): string =>
-    JSON.stringify([state.members, state.deletedLanes, erasedKeys(state), state.config]);
-  for (let isDone = false; !isDone; ) {
-    const old = await current.state.load();
-    if (successorOf(old.life)) return correctMembers(run, to);
-    // Lane ids and places continue those of the stream that was copied.
-    const { redirection, deletedLanes, deletedAtMs } = await owner.state.load();
-    const inherited = Object.assign({}, old, {
-      name: options.name.normalize(),
-      redirection,
-      deletedLanes,
-      deletedAtMs,
-    });
-    await succeed(owner, inherited, to, { purpose: "recovery", isCopiedById: true, isSourceOpen: open !== null });
-    isDone = await current.state.change((state) => {
-      requireNotDeleted(state);
-      // A decision that was stored meanwhile must reach the successor too.
-      if (decisions(state) !== decisions(old)) return false;
-      state.life = replaceBy(state.life, to.streamId);
-      return true;
-    });
-  }
+/** A successor has no name or settings of its own. */
+async function takeSettings({ options }: Run, to: StreamAdmin, old: StreamState): Promise<void> {
+  await adoptSettings(to.owner, RULES.settings.read(old));
+  await to.state.change((state) => {
+    Object.assign(state, { name: options.name.normalize(), isUpgraded: old.isUpgraded, creations: undefined });
+  });
 }
 
 /** Another call has handed over, perhaps with other options. Members may hold the successor's key already. */
@@ -210,15 +187,11 @@ async function takeName(
   if (isLost && options.force && (await recordOf(owner))?.status === "active")
     await owner.submit({ type: "UpdateStream", streamId: owner.streamId, bumpAuthorizationGeneration: true });
   await names.add(first.chain, (await to.read()).stream, true);
-  await announceSuccessor(to.owner);
 }
 
-async function closeSource({ owner, record, open, recovery: { salt } }: Run, to: StreamAdmin): Promise<void> {
-  if (open) {
-    if (salt !== undefined && !owner.chain.isIndependent) await writeLink(owner, open, salt);
-    await owner.submit({ type: "CloseStream", streamId: owner.streamId });
-  }
-  if (record) await inheritAdminKey(owner, to.owner);
+async function closeSource({ owner, open, recovery: { salt } }: Run): Promise<void> {
+  if (open && salt !== undefined && !owner.chain.isIndependent) await writeLink(owner, open, salt);
+  await owner.submit({ type: "CloseStream", streamId: owner.streamId });
 }
 
 async function isMissing(owner: Owner): Promise<boolean> {
