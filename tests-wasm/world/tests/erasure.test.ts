@@ -369,3 +369,65 @@ for (const kind of ["fast", "standard"] as const)
     await world.sleep(10_000);
     await shows(...CHAT, "own");
   });
+
+const LOSSES = { "its record": "chat", "its lane": "aside", "the provider": "chat" };
+
+for (const kind of ["fast", "standard"] as const)
+  for (const [loss, lane] of Object.entries(LOSSES))
+    test(`no sender appends an erased message of a ${kind} stream again after the loss of ${loss}`, async (world) => {
+      const { team } = await startChat(world, { class: kind });
+      const { recoverStream } = team.server.imports.admin;
+      const readLane = async () => {
+        await using remuda = await team.join("reader");
+        const [messages, skipped] = [[], []];
+        const onSkip = ({ reason }) => skipped.push(reason);
+        for await (const message of await remuda.messages(lane, { through: "now", onSkip })) messages.push(message);
+        return { last: messages.at(-1), skipped };
+      };
+      const lost = loss === "the provider";
+      const backup = lost ? new Folder() : team.provider.folder.copy();
+      const tab = team.device("ben").open();
+      const chat = await (await tab.imports.remuda.connect("/access")).messages(lane);
+      await (await chat.append("own")).durable;
+      team.provider.folder.onWrite = (bytes) => bytes.includes("missed") && tab.device.setOnline(false);
+      for (const text of ["missed", "unsent"]) {
+        await chat.append(text);
+        await world.sleep(5_000);
+      }
+      await tab.close();
+      team.provider.folder.onWrite = undefined;
+      const { last } = await readLane();
+      expect(last.data).toBe("missed");
+      await team.admin.erase(last.position);
+
+      team.provider.restart(backup);
+      await recoverStream({ ...team.owner, confirm, lost });
+      team.admin = (await recoverStream({ ...team.owner, confirm })).stream;
+      tab.device.setOnline(true);
+      const returned = tab.device.open();
+      await returned.imports.remuda.connect("/access");
+      await world.sleep(30_000);
+      expect(await readLane()).toMatchObject({ last: { data: "unsent" }, skipped: ["erased"] });
+      expect(team.provider.folder.filesWith("missed")).toEqual([]);
+      expect(await storedText(returned)).not.toContain("missed");
+    });
+
+test("archived erasures hold after a restore of the provider and a migration", async (world) => {
+  const { team, chat } = await startChat(world);
+  const { createStream, migrateStream, recoverStream } = team.server.imports.admin;
+  const tickets = [];
+  for (let count = 0; count < 70; count++) tickets.push(await chat.append(SECRET));
+  await tickets.at(-1).durable;
+  const backup = team.provider.folder.copy();
+  const { texts, positions } = await read(team);
+  const secrets = positions.filter((_, index) => texts[index] === SECRET);
+  for (const part of [secrets.slice(0, 65), secrets.slice(65)]) await team.admin.erase(part);
+  expect(await team.admin.state.load()).toMatchObject({ archived: { messages: { count: 65 } } });
+  team.provider.restart(backup);
+  const from = (await recoverStream({ ...team.owner, confirm })).stream;
+  const to = await createStream({ ...team.owner, name: "next", encrypted: false });
+  await migrateStream({ from, to, redirect: () => (team.admin = to) });
+  expect((await read(team)).texts).toEqual(["first", "third"]);
+  expect(team.provider.folder.filesWith(SECRET)).toEqual([]);
+  expect(await to.state.load()).toMatchObject({ archived: { messages: { count: 71 } } });
+});

@@ -7,13 +7,14 @@ import { decode, PART, UPDATE } from "../../documents/message.js";
 import { mapParallel, SMALL_REQUESTS } from "../base/each.js";
 import { adminError } from "../base/error.js";
 import { readErasures, storeErasures } from "../state/erasure-archive.js";
-import type { ErasedFile, ErasedMessage, Erasures } from "../state/erasures.js";
+import type { ErasedFile, ErasedLane, ErasedMessage, Erasures } from "../state/erasures.js";
 import { successorOf } from "../state/life-cycle.js";
 import { requireInCharge } from "../state/standing.js";
 import { type Attachments, attachmentsOf } from "./attachments.js";
 import { carryOut, type FoundRecord, findRecords } from "./erasure-orders.js";
 import { settleErasures } from "./erasures.js";
 import { eraseInPredecessors } from "./inherited-erasures.js";
+import { describeLanes } from "./lost-messages.js";
 import type { Owner } from "./owner.js";
 
 /** The result of `StreamAdmin.erase`. */
@@ -55,6 +56,11 @@ export async function erase(owner: Owner, given: unknown, { files = false }: { f
   const { erasedMessages = [] } = isRepeat ? await readErasures(owner.state, state, ["messages"]) : {};
   const known = new Map(erasedMessages.flatMap(({ messageId, attached }) => (attached ? [[messageId, attached]] : [])));
   const erasures = { erasedMessages: [] as ErasedMessage[], erasedFiles: [] as ErasedFile[] };
+  const lanes = await describeLanes(
+    owner,
+    stream,
+    records.map(({ lane }) => lane),
+  );
   const mentioned = new Set<string>();
   const named = await mapParallel(records, SMALL_REQUESTS, (record) => attachmentsOf(owner, record));
   for (const [index, record] of records.entries()) {
@@ -69,6 +75,7 @@ export async function erase(owner: Owner, given: unknown, { files = false }: { f
       atMs: erasedAtMs === null ? atMs : Number(erasedAtMs),
       ...(attached.length > 0 && { attached }),
       ...(lacksOrigin && { lacksOrigin }),
+      ...(lanes.has(lane) && { lane: lanes.get(lane) as ErasedLane }),
     });
     if (files) erasures.erasedFiles.push(...attached.map((hash) => ({ hash, lane, atMs })));
     for (const hash of [...attached, ...attachments.foreign]) mentioned.add(hash);

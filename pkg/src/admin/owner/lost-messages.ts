@@ -1,0 +1,159 @@
+/**
+ * Keeps a sender from appending an erased message again after a restore has lost its record.
+ *
+ * A sender that never got its receipt searches the successor's lane for the message's id, and sends it if it is absent.
+ * The successor therefore gets an empty record with that id, which is erased like the copy of any erased message.
+ */
+import { laneId } from "../../access/lineage.js";
+import { currentForm, ownPosition, placeIn, prefixesOf } from "../../access/origin.js";
+import { copyAt } from "../../access/place-map.js";
+import type { Redirection } from "../../access/types.js";
+import type { Port } from "../../cbqs/port.js";
+import { originOfPosition } from "../../cbqs/position.js";
+import type { Remuda } from "../../cbqs/remuda.js";
+import type { NewLane } from "../../cbqs/types.js";
+import { type PlaceKey, placeKey } from "../../common/place.js";
+import { mapParallel, SMALL_REQUESTS } from "../base/each.js";
+import { nullFor } from "../base/error.js";
+import type { StreamRecord } from "../base/types.js";
+import { readUsage } from "../provider/operator.js";
+import { DEFAULT_LANE } from "../records/copy-lanes.js";
+import { Progress } from "../records/copy-progress.js";
+import { readErasures, storeErasures } from "../state/erasure-archive.js";
+import type { ErasedLane, ErasedMessage } from "../state/erasures.js";
+import { findRollback } from "../state/generation.js";
+import { findRecords } from "./erasure-orders.js";
+import { settleErasures } from "./erasures.js";
+import { copyOf } from "./inherited-erasures.js";
+import type { Owner } from "./owner.js";
+
+const MAX_KNOWN_LANES = 10_000;
+
+/** By lane id. It spares most erasures a client. */
+const knownLanes = new Map<string, ErasedLane>();
+
+/** By lane id. A stream that cannot serve a client describes only the lanes that this process has seen. */
+export async function describeLanes(
+  owner: Owner,
+  stream: StreamRecord,
+  lanes: string[],
+): Promise<Map<string, ErasedLane>> {
+  const described = new Map<string, ErasedLane>([[DEFAULT_LANE, { nonce: DEFAULT_LANE }]]);
+  for (const lane of lanes) if (knownLanes.has(lane)) described.set(lane, knownLanes.get(lane) as ErasedLane);
+  const unknown = [...new Set(lanes)].filter((lane) => !described.has(lane));
+  if (unknown.length === 0 || !(await servesClients(owner, stream))) return described;
+  if (knownLanes.size >= MAX_KNOWN_LANES) knownLanes.clear();
+  await owner.withClient((remuda) =>
+    mapParallel(unknown, SMALL_REQUESTS, async (id) => {
+      const nonce = await metadataOf(remuda, id);
+      // A named lane carries its nonce as its metadata hash.
+      const lane = nonce && laneId(owner.streamId, nonce) === id ? { nonce } : { id, streamId: owner.streamId };
+      described.set(id, lane);
+      knownLanes.set(id, lane);
+    }),
+  );
+  return described;
+}
+
+async function servesClients(owner: Owner, stream: StreamRecord): Promise<boolean> {
+  if (stream.status !== "active" || findRollback(await owner.state.load(), stream)) return false;
+  return (await readUsage(owner)).status !== "quarantined";
+}
+
+/** The provider lists lanes in the order of their ids. */
+async function metadataOf(remuda: Remuda, id: string): Promise<string | undefined> {
+  const port: Port<"listLanes"> = remuda.port;
+  const before = (BigInt(`0x${id}`) - 1n).toString(16).padStart(id.length, "0");
+  const { lanes } = await port.call("listLanes", [before, 1]);
+  return lanes[0]?.metadataHash;
+}
+
+/** Call it before the stream admits members, and after its deleted lanes were closed. It can be repeated. */
+export async function replaceLostMessages(owner: Owner): Promise<void> {
+  const state = await owner.state.load();
+  const { redirection } = state;
+  if (!redirection || owner.chain.isIndependent) return;
+  const { erasedMessages = [] } = await readErasures(owner.state, state, ["messages"]);
+  let lost = await findLost(owner, redirection, erasedMessages);
+  while (lost.length > 0) {
+    // On a standard stream, one client can use an id only once.
+    const round = new Set(new Map(lost.map((message) => [message.messageId, message])).values());
+    const standIns = await owner.withClient((remuda) => appendStandIns(remuda, redirection, [...round]));
+    await settleErasures(owner, await storeErasures(owner.state, { erasedMessages: standIns }));
+    lost = lost.filter((message) => !round.has(message));
+  }
+}
+
+/** The messages of which the stream has neither a copy nor a stand-in. */
+async function findLost(owner: Owner, redirection: Redirection, all: ErasedMessage[]): Promise<ErasedMessage[]> {
+  const keyOf = ({ lane, messageId }: ErasedMessage): string => JSON.stringify([lane, messageId]);
+  const messages = all.filter(({ lane }) => lane);
+  const lost = new Set(messages.filter(({ position }) => wasLeftOut(owner.streamId, redirection, position)));
+  const placed = messages.flatMap((message) => {
+    const place = placeIn(owner.streamId, redirection, message.position);
+    return place ? [{ message, place }] : [];
+  });
+  const records = await findRecords(
+    owner,
+    placed.map(({ place }) => place),
+  );
+  // A restored stream may have given the place to another record.
+  for (const [index, { message }] of placed.entries())
+    if ((records[index]?.messageId ?? message.messageId) !== message.messageId) lost.add(message);
+  const present = new Set(messages.filter((message) => !lost.has(message)).map(keyOf));
+  const missing = [...lost].filter((message) => !present.has(keyOf(message)));
+  return [...new Map(missing.map((message) => [keyOf(message), message])).values()];
+}
+
+/** Whether a recovery has found no record at this position. An expired record and one beyond the maps do not count. */
+function wasLeftOut(streamId: string, redirection: Redirection, position: string): boolean {
+  const origin = originOfPosition(currentForm(streamId, redirection, position));
+  const generation = prefixesOf(streamId, redirection).indexOf(origin.prefix);
+  // The restored backup is older than the record's stream.
+  if (generation < 0) return true;
+  let place: PlaceKey = origin.place;
+  for (const { streamId: from } of redirection.predecessors.slice(generation)) {
+    const map = redirection.places?.maps.find((it) => it.streamId === from);
+    if (!map) return false;
+    const copy = copyAt(map.runs, place);
+    if (!copy) return map.ends !== undefined && place > map.floor && place >= map.known;
+    place = copy;
+  }
+  return false;
+}
+
+/** A lane that is closed, or for which the stream has no room, takes no message of a member either. */
+async function appendStandIns(
+  remuda: Remuda,
+  redirection: Redirection,
+  lost: ErasedMessage[],
+): Promise<ErasedMessage[]> {
+  const { streamId } = remuda.session;
+  const existing = new Set([DEFAULT_LANE]);
+  for await (const { lane } of remuda.lanes()) existing.add(lane);
+  const creations = new Map<string, Promise<unknown>>();
+  const append = async ({ lane: described, messageId, atMs }: ErasedMessage): Promise<ErasedMessage[]> => {
+    const creation = described && creationOf(described, redirection);
+    if (!creation) return [];
+    const lane = creation.laneNonce === DEFAULT_LANE ? DEFAULT_LANE : laneId(streamId, creation.laneNonce);
+    if (!existing.has(lane) && !creations.has(lane))
+      creations.set(lane, remuda.createLane(creation).catch(nullFor("provider/lane-limit-exceeded")));
+    if ((await creations.get(lane)) === null) return [];
+    const { durable } = await remuda.append({ lane, messageId, payload: new Uint8Array() });
+    const record = await durable.catch(nullFor("provider/lane-closed"));
+    if (!record) return [];
+    const position = ownPosition(streamId, redirection, placeKey(record.brokerEpoch, record.sequence), messageId);
+    return [{ position, messageId, atMs, lane: described }];
+  };
+  // An append to a full stream would wait for ever.
+  const whenFull = new Progress().watch(remuda);
+  return (await Promise.race([whenFull, mapParallel(lost, SMALL_REQUESTS, append)])).flat();
+}
+
+/** Undefined for a lane without a name whose stream is no predecessor. Its sender cannot find its copy either. */
+function creationOf(lane: ErasedLane, { predecessors }: Redirection): (NewLane & { laneNonce: string }) | undefined {
+  if ("nonce" in lane) return { laneNonce: lane.nonce, metadataHash: lane.nonce };
+  const ids = predecessors.map(({ streamId }) => streamId);
+  const index = ids.indexOf(lane.streamId);
+  return index < 0 ? undefined : { laneNonce: copyOf(lane.id, ids.slice(index + 1)) };
+}
