@@ -1,9 +1,9 @@
 import { Editor } from "@tiptap/core";
-import Collaboration from "@tiptap/extension-collaboration";
 import StarterKit from "@tiptap/starter-kit";
 import { connect } from "remuda";
 import { getFileBlob, putFile } from "remuda/files";
 import { presence } from "remuda/presence";
+import { Collaboration } from "remuda/tiptap";
 import { RemudaProvider } from "remuda/yjs";
 import * as Y from "yjs";
 

@@ -42,6 +42,8 @@ const cipherLicence = readFileSync(new URL("LICENSE", import.meta.resolve("@nobl
 await bundle("dist/documents/encrypt-now.js", `/*! Includes @noble/ciphers.\n\n${cipherLicence}*/`);
 const joseLicence = readFileSync(new URL("LICENSE.md", import.meta.resolve("jose/package.json")), "utf8");
 await bundle("dist/admin/endpoint/jwt.js", `/*! Includes jose.\n\n${joseLicence}*/`);
+const diffLicence = readFileSync(new URL("LICENSE", import.meta.resolve("diff/package.json")), "utf8");
+await bundle("dist/tiptap/diff.js", `/*! Includes diff.\n\n${diffLicence}*/`);
 
 const worker = readFileSync(at("dist/worker.js"), "utf8").replace(/\/\/# sourceMappingURL=.*\n?$/, "");
 embed("parts.js", { WASM: packed("client/remuda_client"), WORKER: worker });

@@ -8,12 +8,14 @@ import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
 import { rolldown } from "rolldown";
 
-const ENTRIES = ["admin-node", "yjs", "yjs-keeper"];
+const ENTRIES = ["admin-node", "yjs", "yjs-keeper", "tiptap"];
 /** The file in `dist` that stands in for each peer. */
 const PEERS = { yjs: "peer-yjs", "y-protocols/awareness": "peer-awareness" };
+/** Tiptap has two copies too, so a module that imports it is also written for `require`. */
+const TIPTAP = /^@tiptap\//;
 const SPECIFIER = /(?<=\b(?:from |import ?\(?)")[^"]+/g;
 
-/** The modules below `entries` that import Yjs, directly or through others. @type {(entries: string[], dist: string) => Set<string>} */
+/** The modules below `entries` that import Yjs or Tiptap, directly or through others. @type {(entries: string[], dist: string) => Set<string>} */
 function yjsDependent(entries, dist) {
   /** @type {Map<string, string[]>} */
   const imports = new Map(entries.map((path) => [path, []]));
@@ -23,7 +25,8 @@ function yjsDependent(entries, dist) {
       found.push(target);
       if (target.startsWith(dist) && !imports.has(target)) imports.set(target, []);
     }
-  const dependent = new Set(Object.keys(PEERS));
+  const tiptap = [...imports.values()].flat().filter((name) => TIPTAP.test(name));
+  const dependent = new Set([...Object.keys(PEERS), ...tiptap]);
   for (const reached of dependent)
     for (const [path, found] of imports) if (found.includes(reached)) dependent.add(path);
   return dependent;

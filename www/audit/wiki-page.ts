@@ -1,8 +1,9 @@
 /** Reads an exported wiki page through the wiki's own layout, without its editor. */
+
+import { type Box, type Run, runsIn } from "remuda/tiptap/internal";
 import * as Y from "yjs";
-import { type Box, KINDS, layoutOf, runsIn } from "../wiki/binding/layout.js";
-import type { Run } from "../wiki/binding/stored.js";
-import { COMMENTS, NODES, TEXT, TYPISTS } from "../wiki/names.js";
+import { layoutOf, pageOf } from "../wiki/layout.js";
+import { COMMENTS, TEXT } from "../wiki/names.js";
 
 const OTHER_ELEMENTS = ["tableRow", "tableHeader", "tableCell", "image", "hardBreak"];
 
@@ -48,14 +49,15 @@ export function readWikiPage(doc: Y.Doc): WikiPage | undefined {
 /** An imported page has only its text and its comments, until somebody edits it. */
 function isPage(doc: Y.Doc): boolean {
   const roots = [...doc.share.keys()];
-  const isEdited = roots.some((name) => [NODES, TYPISTS, "versions"].includes(name));
+  const isEdited = roots.some((name) => ["nodes", "typists", "versions"].includes(name));
   if (!roots.includes(TEXT) || !(isEdited || roots.every((name) => name === TEXT || name === COMMENTS))) return false;
   return doc.getXmlFragment(TEXT).toArray().every(isKnownElement);
 }
 
 function isKnownElement(node: unknown): boolean {
   if (!(node instanceof Y.XmlElement)) return false;
-  const isKnown = Object.hasOwn(KINDS, node.nodeName) || OTHER_ELEMENTS.includes(node.nodeName);
+  const isKnown =
+    pageOf(node.doc as Y.Doc).kinds.of(node.nodeName) !== undefined || OTHER_ELEMENTS.includes(node.nodeName);
   return isKnown && node.toArray().every((child) => child instanceof Y.XmlText || isKnownElement(child));
 }
 
@@ -63,7 +65,7 @@ function blockOf(box: Box): Block {
   const { type, fields } = box;
   return {
     type,
-    spans: KINDS[type] === "text" ? spansOf(runsIn(box)) : [],
+    spans: box.kind === "text" ? spansOf(runsIn(box)) : [],
     children: box.children.map(blockOf),
     isChecked: Boolean(fields["@checked"]),
     start: Number(fields["@start"] ?? 1),

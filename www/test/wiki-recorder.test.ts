@@ -1,9 +1,9 @@
 // @vitest-environment happy-dom
 /** The history has all text that an edit removes, and few versions. */
 import { afterEach, expect, it, vi } from "vitest";
+import { type Action, backspace, both, erase, replace, undo } from "../../pkg/test/tiptap/actions.js";
 import { recordVersions } from "../wiki/history/recorder.js";
 import { History } from "../wiki/history/versions.js";
-import { type Action, backspace, both, erase, replace, undo } from "./editing/actions.js";
 import { Member, sync } from "./editing/member.js";
 import { storedPage } from "./editing/pages.js";
 

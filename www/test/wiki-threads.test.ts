@@ -2,9 +2,9 @@
 /** Threads, and the words that they quote, through edits, merges and an export. */
 import { expect, it } from "vitest";
 import * as Y from "yjs";
-import { layoutOf } from "../wiki/binding/layout.js";
 import { anchorAt, QuoteFinder } from "../wiki/comments/quotes.js";
 import { addComment, commentsOf, setOpen, threadsOf, threadsToRead } from "../wiki/comments/threads.js";
+import { layoutOf } from "../wiki/layout.js";
 import { exportWiki } from "../wiki/transfer/export.js";
 import { Member, sync } from "./editing/member.js";
 import { loose, unzip, Wiki, zipped } from "./memory-wiki.js";

@@ -7,7 +7,7 @@ import { Plugin, PluginKey } from "@tiptap/pm/state";
 import { Decoration, DecorationSet } from "@tiptap/pm/view";
 import type { EditorView } from "@tiptap/pm/view";
 import type * as Y from "yjs";
-import { readSelection } from "./binding/input.js";
+import { readSelection } from "remuda/tiptap/internal";
 import { contentOf } from "./text.js";
 
 const KEY = new PluginKey<DecorationSet>("confirmations");

@@ -3,8 +3,9 @@ import { Editor } from "@tiptap/core";
 import { Placeholder } from "@tiptap/extensions";
 import { Selection } from "@tiptap/pm/state";
 import type { EditorView } from "@tiptap/pm/view";
-import { pageBinding } from "./binding/binding.js";
-import { type CaretParts, carets } from "./binding/carets.js";
+import { Collaboration } from "remuda/tiptap";
+import type * as Y from "yjs";
+import { type CaretParts, carets } from "./carets.js";
 import { QuoteDecorations } from "./comments/quote-marks.js";
 import { Confirmations } from "./confirmed.js";
 import { Directions } from "./content/direction.js";
@@ -17,10 +18,12 @@ import { FocusableScrollers } from "./content/scrollers.js";
 import { SearchHit } from "./content/search-hit.js";
 import { INPUT_RULES, MarkShortcuts } from "./content/shortcuts.js";
 import type { FileStore } from "./files/file-store.js";
+import { TEXT } from "./names.js";
 import { HtmlPaste } from "./paste/extension.js";
 import { MarkdownPaste } from "./paste/markdown.js";
 
 export interface EditorParts extends CaretParts {
+  doc: Y.Doc;
   where: HTMLElement;
   files: FileStore;
 }
@@ -58,7 +61,8 @@ export function openEditor(parts: EditorParts): Editor {
       fileInput(files),
       imageView(files),
       Placeholder.configure({ placeholder: "Start writing, or paste Markdown." }),
-      pageBinding(doc),
+      // `merges/keep.ts` recovers the hidden text of every page, also without an editor.
+      Collaboration.configure({ document: doc, field: TEXT, recovery: false }),
       carets(parts),
       Confirmations,
       Directions,

@@ -3,7 +3,7 @@ import type { Editor } from "@tiptap/core";
 import { byTestId, type Child, element } from "../shared/dom.js";
 import type { Assurance } from "./assurance.js";
 import { Authors } from "./authors.js";
-import type { Presence } from "./binding/carets.js";
+import type { Presence } from "./carets.js";
 import { type Page, UNTITLED } from "./catalog.js";
 import { Comments } from "./comments/comments.js";
 import { markHit } from "./content/search-hit.js";

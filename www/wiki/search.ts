@@ -1,6 +1,7 @@
 /** Full-text search over every page, in this browser: the provider could not search what it cannot read (CIP-39 §16.2). */
 import type * as Y from "yjs";
-import { layoutOf, runsIn } from "./binding/layout.js";
+import { runsIn } from "remuda/tiptap/internal";
+import { layoutOf } from "./layout.js";
 import { COMMENTS, TEXT } from "./names.js";
 import type { PageText } from "./page-index.js";
 import { countTerms, rank } from "./ranking.js";

@@ -13,12 +13,14 @@ import Collaboration from "@tiptap/extension-collaboration";
 import Document from "@tiptap/extension-document";
 import Paragraph from "@tiptap/extension-paragraph";
 import Text from "@tiptap/extension-text";
+import StarterKit from "@tiptap/starter-kit";
 import { schema } from "prosemirror-schema-basic";
 import { EditorState } from "prosemirror-state";
 import { EditorView } from "prosemirror-view";
 import { StrictMode } from "react";
 import { createRoot } from "react-dom/client";
 import { connect } from "remuda";
+import * as binding from "remuda/tiptap";
 import { RemudaProvider } from "remuda/yjs";
 import { yCollab } from "y-codemirror.next";
 import { yCursorPlugin, ySyncPlugin } from "y-prosemirror";
@@ -52,6 +54,24 @@ const editors: Record<string, () => unknown> = {
   tiptap() {
     const { doc } = bound("tiptap");
     new Editor({ element: place, extensions: [Document, Paragraph, Text, Collaboration.configure({ document: doc })] });
+  },
+  "stock-page"() {
+    const { doc } = bound("page");
+    new Editor({ element: place, extensions: [StarterKit.configure({ undoRedo: false }), Collaboration.configure({ document: doc })] });
+  },
+  "remuda-page"() {
+    const { doc, provider } = bound("page");
+    const extensions = [StarterKit.configure({ undoRedo: false }), binding.Collaboration.configure({ document: doc, user: name }), binding.CollaborationCaret.configure({ provider, user })];
+    Object.assign(window, { provider, storedUpdate: () => [...Y.encodeStateAsUpdate(provider.durableDoc)] });
+    new Editor({ element: place, extensions });
+  },
+  "unstorable-schema"() {
+    const Pair = Paragraph.extend({ name: "pair", priority: 0, content: "paragraph paragraph" });
+    try {
+      new Editor({ element: place, extensions: [Document, Paragraph, Text, Pair, binding.Collaboration.configure({ document: new Y.Doc() })] });
+    } catch (error) {
+      place.replaceChildren(String(error));
+    }
   },
   codemirror() {
     let { doc, provider } = bound("codemirror");

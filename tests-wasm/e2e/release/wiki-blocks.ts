@@ -1,4 +1,4 @@
-/** The `wiki-blocks` fixture: a page with each stored form of `www/wiki/binding/README.md`, and an edited title. */
+/** The `wiki-blocks` fixture: a page with each stored form of `pkg/src/tiptap/README.md`, and an edited title. */
 import type { Editor, JSONContent } from "@tiptap/core";
 import { DEMO_PAGES } from "../support/pages.js";
 import { expect } from "../support/test.js";

@@ -92,6 +92,28 @@ test("text that is deleted key by key can be restored, also a teammate's", async
   await allSee(pair, "Access. Ask Kim. Code 4711");
 });
 
+test("a note offers each of three rival values by itself", async ({ pair }) => {
+  const [ada, ben] = pair;
+  await share(pair, "Trip", "<p>Start.</p><p>We meet on 03-14 at 10:30 and pay 95 euros.</p><p>End.</p>");
+  await apart(pair, async () => {
+    await replace(ben, "03-14", "03-20");
+    await replace(ben, "10:30", "11:00");
+    await replace(ben, "95", "120");
+    await replace(ada, "on 03-14 at 10:30 and pay 95 euros", "online");
+  });
+  const note = ben.part("displaced");
+  await expect(note.locator("q")).toHaveText(["03-20", "11:00", "120"]);
+  await look(ben.page, "three-values");
+  await note.getByRole("button", { name: "Dismiss" }).first().click();
+  await expect(note.locator("q")).toHaveText(["11:00", "120"]);
+  await ben.part("put-back").last().click();
+  await expect(note.locator("q")).toHaveText(["11:00"]);
+  await expect.poll(() => textOf(ada)).toMatch(/^Start\. We meet (online 120|120 online)\. End\.$/);
+  await ben.part("put-back").click();
+  await expect(note).toBeHidden();
+  await expect.poll(() => textOf(ada)).toMatch(/^Start\. We meet (online )?11:00 120( online)?\. End\.$/);
+});
+
 test("an offline correction survives a teammate's undo, and a restore from the history", async ({ pair }) => {
   const [ada, ben] = pair;
   await share(pair, "Trip", "<p>We meet.</p><p>Lunch costs 40 euros.</p><p>Bring forms.</p>");

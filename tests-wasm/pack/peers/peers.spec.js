@@ -1,9 +1,11 @@
+import { Node } from "@tiptap/core";
 import { createElement } from "react";
 import renderer from "react-test-renderer";
 import { connect } from "remuda";
 import { createStream, generateOwnerKeys } from "remuda/admin";
 import { useAccess, useConnection, useMessages } from "remuda/react";
 import { expect, test } from "remuda/testing/playwright";
+import { documentJSON } from "remuda/tiptap";
 import { RemudaProvider } from "remuda/yjs";
 import { editDocument, readDocument } from "remuda/yjs/keeper";
 import * as Y from "yjs";
@@ -26,6 +28,20 @@ test("Yjs and y-protocols: concurrent edits and awareness reach another member",
   await expect.poll(content, PATIENCE).toEqual(["ello", 1]);
   for (const { doc } of [ada, ben, later]) doc.destroy();
   await Promise.all(clients.map((remuda) => remuda.close()));
+});
+
+test("Tiptap: a server reads a document", () => {
+  const extensions = [
+    Node.create({ name: "doc", topNode: true, content: "paragraph+" }),
+    Node.create({ name: "paragraph", content: "text*" }),
+    Node.create({ name: "text" }),
+  ];
+  const [doc, paragraph] = [new Y.Doc(), new Y.XmlElement("paragraph")];
+  doc.getXmlFragment("default").push([paragraph]);
+  paragraph.push([new Y.XmlText("hello")]);
+  expect(documentJSON(doc, extensions).content).toEqual([
+    { type: "paragraph", content: [{ type: "text", text: "hello" }] },
+  ]);
 });
 
 test("pg: an owner keeps its state in PostgreSQL", async ({ provider }) => {

@@ -3,11 +3,10 @@ import { deepStrictEqual, ok } from "node:assert/strict";
 import type { Transaction } from "@tiptap/pm/state";
 import { fixTables } from "@tiptap/pm/tables";
 import { create, real53 } from "lib0/prng";
+import { jsonOf, Layout, patch } from "remuda/tiptap/internal";
 import { vi } from "vitest";
-import { jsonOf } from "../../wiki/binding/json.js";
-import { Layout } from "../../wiki/binding/layout.js";
-import { patch } from "../../wiki/binding/patch.js";
-import { showStranded } from "../../wiki/merges/stranded.js";
+import { SCHEMA } from "../../wiki/content/schema.js";
+import { pageOf } from "../../wiki/layout.js";
 import { LANE, Member, sync } from "./member.js";
 import { storedPage } from "./pages.js";
 import { type Dice, STEPS, type StepName, startNear, wordsIn } from "./steps.js";
@@ -132,7 +131,7 @@ class History implements Dice {
   /** With no teammate in between, undo and redo give exactly the earlier pages. */
   undoAlone(): void {
     const member = this.pick(this.members);
-    const stored = (): string => JSON.stringify(jsonOf(new Layout(member.doc).root));
+    const stored = (): string => JSON.stringify(jsonOf(new Layout(pageOf(member.doc)).root, SCHEMA));
     const pages = [stored()];
     vi.setSystemTime(Date.now() + 1_000);
     for (let count = 0; count < 3; count++) {
@@ -185,7 +184,7 @@ class History implements Dice {
     const [ada, ben] = this.members;
     this.log.push(`merged, with notes "${ada.note}" and "${ben.note}"`, `  ${ada.page}`);
     for (const member of this.members) checkStored(member);
-    deepStrictEqual(jsonOf(new Layout(ada.doc).root), jsonOf(new Layout(ben.doc).root));
+    deepStrictEqual(jsonOf(new Layout(pageOf(ada.doc)).root, SCHEMA), jsonOf(new Layout(pageOf(ben.doc)).root, SCHEMA));
     deepStrictEqual(titleWords(ada), titleWords(ben));
     return viewOf(ada.page);
   }
@@ -265,7 +264,7 @@ class History implements Dice {
     if (noted.length === 0) return;
     this.hadNote = true;
     const words = noted.flatMap(({ note }) => wordsIn(note));
-    for (const { doc, name } of noted) showStranded(doc, name);
+    for (const member of noted) member.restoreAll();
     await sync(...this.members);
     const view = this.#checkEqual();
     ok(words.every((word) => view.has(word)) && noted.every(({ note }) => !note), "The text was not put back");
@@ -274,7 +273,7 @@ class History implements Dice {
 
 /** The editor shows a valid page, and a reload would show the same. */
 function checkStored({ editor, doc, name }: Member): void {
-  const [{ tr }, stored] = [editor.state, editor.schema.nodeFromJSON(jsonOf(new Layout(doc).root))];
+  const [{ tr }, stored] = [editor.state, editor.schema.nodeFromJSON(jsonOf(new Layout(pageOf(doc)).root, SCHEMA))];
   stored.check();
   patch(tr, stored);
   ok(!tr.docChanged, `${name}'s page is stored as\n  ${tr.docChanged && stored}`);

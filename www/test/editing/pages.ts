@@ -1,15 +1,13 @@
 import { generateJSON } from "@tiptap/core";
 import { prosemirrorToYXmlFragment } from "@tiptap/y-tiptap";
 import * as Y from "yjs";
+import type { Source } from "../../../pkg/test/tiptap/pages.js";
 import { Catalog } from "../../wiki/catalog.js";
 import { CONTENT, SCHEMA } from "../../wiki/content/schema.js";
 import { writeMarkdown } from "../../wiki/markdown/write.js";
 import { TEXT } from "../../wiki/names.js";
 import { contentOf } from "../../wiki/text.js";
 import { LANE, Member } from "./member.js";
-
-/** An `imported` page is stored as every earlier release stored its pages. */
-export type Source = "imported" | "pasted";
 
 /** Markdown on one line. */
 export const shown = ({ doc }: { doc: Y.Doc }): string =>

@@ -1,10 +1,10 @@
 /** The threads below a page. They are in its document, so they travel, and are verified, with the text. */
 import type { Editor } from "@tiptap/core";
+import { shownLayout } from "remuda/tiptap/internal";
 import type { RemudaProvider } from "remuda/yjs";
 import type * as Y from "yjs";
 import { byTestId, element } from "../../shared/dom.js";
 import type { Authors, Byline } from "../authors.js";
-import { shownLayout } from "../binding/binding.js";
 import { confirmAction } from "../dialog.js";
 import type { Membership } from "../membership.js";
 import { showError } from "../note.js";

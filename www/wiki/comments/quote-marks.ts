@@ -2,9 +2,8 @@
 import { type Editor, Extension } from "@tiptap/core";
 import { Plugin, PluginKey } from "@tiptap/pm/state";
 import { Decoration, DecorationSet } from "@tiptap/pm/view";
+import { afterComposition, readSelection, shownLayout } from "remuda/tiptap/internal";
 import { byTestId, element } from "../../shared/dom.js";
-import { shownLayout } from "../binding/binding.js";
-import { afterComposition, readSelection } from "../binding/input.js";
 import { QuoteFinder } from "./quotes.js";
 import type { Fields, Thread } from "./threads.js";
 

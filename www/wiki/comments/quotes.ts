@@ -1,6 +1,5 @@
 /** Finds the words that a comment quotes, also after edits in and around them. */
-import { type Layout, runsIn } from "../binding/layout.js";
-import { append, type Range } from "../binding/stored.js";
+import { append, type Layout, type Range, runsIn } from "remuda/tiptap/internal";
 
 /** The origins of the quoted characters. They stay the same when the text is moved or restored. */
 export type Anchor = Range[];

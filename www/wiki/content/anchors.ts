@@ -5,7 +5,7 @@ import { Plugin } from "@tiptap/pm/state";
 import { Mapping } from "@tiptap/pm/transform";
 import type { EditorView } from "@tiptap/pm/view";
 import GithubSlugger from "github-slugger";
-import { isRedraw } from "../binding/redraw.js";
+import { isRedraw } from "remuda/tiptap/internal";
 import { percentDecoded } from "./addresses.js";
 
 /** A heading that has rested this long may have been linked to. */

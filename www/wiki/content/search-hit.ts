@@ -3,7 +3,7 @@ import { Extension } from "@tiptap/core";
 import type { Node } from "@tiptap/pm/model";
 import { Plugin, PluginKey } from "@tiptap/pm/state";
 import { Decoration, DecorationSet, type EditorView } from "@tiptap/pm/view";
-import { isRedraw } from "../binding/redraw.js";
+import { isRedraw } from "remuda/tiptap/internal";
 import { locate } from "../terms.js";
 
 /** Its state is the folded words to look for. The page's text may arrive after they are set. */

@@ -3,7 +3,7 @@ import type { Editor } from "@tiptap/core";
 import type { Node } from "@tiptap/pm/model";
 import type { Transaction } from "@tiptap/pm/state";
 import { ReplaceStep, type StepMap } from "@tiptap/pm/transform";
-import { isRedraw, isUndo } from "../binding/redraw.js";
+import { isRedraw, isUndo } from "remuda/tiptap/internal";
 import type { History } from "./versions.js";
 
 /** Continuous editing produces one version in this time. */

@@ -1,7 +1,6 @@
 /** Changes the editor's text to that of an earlier version. */
 import type { Editor, JSONContent } from "@tiptap/core";
-import { patch, patchWords } from "../binding/patch.js";
-import { RESTORE } from "../binding/steps.js";
+import { patch, patchWords, RESTORE } from "remuda/tiptap/internal";
 
 export function restoreContent({ state: { tr }, schema, view }: Editor, json: JSONContent): void {
   const { content } = schema.nodeFromJSON(json);

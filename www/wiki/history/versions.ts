@@ -1,8 +1,8 @@
 /** Earlier versions of a page, stored in the page's document. Each holds only its differences from an earlier one. */
 import type { JSONContent } from "@tiptap/core";
+import { keyOf } from "remuda/tiptap/internal";
 import * as Y from "yjs";
 import type { Authors, Byline, Id } from "../authors.js";
-import { keyOf } from "../binding/stored.js";
 import type { Displaced } from "../merges/displaced.js";
 import { TEXT } from "../names.js";
 import { applyDelta, type Delta, deltaOf } from "./delta.js";

@@ -4,10 +4,10 @@
  * Yjs deletes an element with everything in it, also text that the deleting member had not received. That happens to a
  * deleted comment, and to a block that an earlier release converts, joins or moves. The deleting member records what it held.
  */
+
+import { charsOf, quoted, type Range, recordTypist, runsIn, typistOf as typistOfPage } from "remuda/tiptap/internal";
 import * as Y from "yjs";
-import { layoutOf, runsIn } from "../binding/layout.js";
-import { charsOf, type Range, type Run } from "../binding/stored.js";
-import { TYPISTS } from "../names.js";
+import { layoutOf, pageOf } from "../layout.js";
 import { isProposal } from "../title-proposals.js";
 
 /** Each entry lists the content of deleted blocks, as triples of client, clock and length. */
@@ -40,8 +40,7 @@ const keyOf = ({ client, clock }: Y.ID): string => `${client}.${clock}`;
 /** A typist is named by this many digits of their key. */
 export const MEMBER_DIGITS = 12;
 
-export const typistOf = (doc: Y.Doc, client: number): string | undefined =>
-  doc.getMap<string>(TYPISTS).get(String(client));
+export const typistOf = (doc: Y.Doc, client: number): string | undefined => typistOfPage(pageOf(doc), client);
 const parentOf = (item: Y.Item): Y.Item | null => (item.parent as Y.AbstractType<unknown>)._item;
 
 function idSet(ranges: Range[]): IdSet {
@@ -79,10 +78,6 @@ function childrenOf(type: { _start: Y.Item | null }): Y.Item[] {
 const typeOf = ({ content }: Y.Item): Y.AbstractType<unknown> | null =>
   content instanceof Y.ContentType ? content.type : null;
 
-/** The Yjs clients that have added something. During a composition, the editor can write as a second client. */
-export const writersOf = ({ beforeState, afterState }: Y.Transaction): number[] =>
-  [...afterState.keys()].filter((client) => afterState.get(client) !== beforeState.get(client));
-
 /** Records who has typed in a local transaction, and what the blocks that it deleted held. Call it in `afterTransaction`. */
 export function recordEdit(transaction: Y.Transaction, member: string): void {
   const { doc, changed, origin } = transaction;
@@ -90,8 +85,7 @@ export function recordEdit(transaction: Y.Transaction, member: string): void {
     [...keys].some((key) => key !== null && (key in FIELDS || isProposal(key)));
   // The editor gives its transactions an origin.
   const isTyped = changed.size > 0 && (origin !== null || [...changed.values()].some(isField));
-  for (const client of isTyped ? [doc.clientID, ...writersOf(transaction)] : [])
-    if (!typistOf(doc, client)) doc.getMap(TYPISTS).set(String(client), member);
+  if (isTyped) recordTypist(pageOf(doc), transaction, member);
   const held = deletedItems(transaction)
     .flatMap((item) => typeOf(item) ?? [])
     .flatMap((type) => [...childrenOf(type), ...type._map.values()])
@@ -172,5 +166,3 @@ export function displacedText(before: Y.Doc, doc: Y.Doc): Displaced[] {
   }
   return [...found.values()].filter(({ text }) => text.trim());
 }
-
-export const quoted = ({ text, node }: Run): string => (!node ? text : node.type === "image" ? "[Picture]" : "\n");

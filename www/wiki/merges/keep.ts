@@ -1,19 +1,13 @@
 /** Stores displaced text in the history of its page. */
 import type { JSONContent } from "@tiptap/core";
+import { append, type Passage, showPassages, watchHiddenText } from "remuda/tiptap/internal";
 import type { RemudaProvider } from "remuda/yjs";
-import type * as Y from "yjs";
+import * as Y from "yjs";
 import { History } from "../history/versions.js";
-import { COPIES, ERASED, FORMATS, NODES } from "../names.js";
+import { pageOf } from "../layout.js";
 import { contentOf } from "../text.js";
-import { type Displaced, displacedText, hasUnsavedRemovals, lossesIn, recordEdit, writersOf } from "./displaced.js";
-import { followErasures, followMoves } from "./follow.js";
-import { followFormats } from "./follow-formats.js";
-import { followTables } from "./follow-tables.js";
+import { type Displaced, displacedText, hasUnsavedRemovals, lossesIn, recordEdit } from "./displaced.js";
 import { watchLostTitles } from "./lost-titles.js";
-import { contentWithStranded, hideStrays, strandedText } from "./stranded.js";
-
-/** A typist who is online moves their own text within this time. Two members would each make a copy. */
-const TYPIST_MS = 1_200;
 
 type Page = Pick<RemudaProvider, "doc" | "durableDoc" | "pendingDurable" | "whenLoaded" | "on">;
 
@@ -23,8 +17,8 @@ export interface Keeper {
   mayWrite(): boolean;
   page(lane: string): Page;
   onError(error: unknown): void;
-  /** Called after each change of the page, with the member's stranded text if there is any. */
-  onStranded?(text: Displaced | undefined): void;
+  /** Called after each change of the page, with the member's hidden text. */
+  onStranded?(passages: Passage[]): void;
 }
 
 /** `provider` has a page or the tree. */
@@ -69,62 +63,31 @@ export function keepDisplaced(provider: Page, keeper: Keeper): void {
   });
 }
 
+/** Stores a version with each member's hidden text, so that it outlasts the note. */
 function keepStranded(provider: Page, keeper: Keeper): void {
   const { doc } = provider;
-  let isDue = false;
-  let mayHaveErasures = true;
-  let mayHaveStrays = true;
-  let mayLackFormats = true;
-  let timer: ReturnType<typeof setTimeout> | undefined;
-  const follow = (member?: string): void => {
-    if (!keeper.mayWrite()) return;
-    if (mayHaveStrays) hideStrays(doc);
-    mayHaveStrays = false;
-    followTables(doc);
-    if (followMoves(doc, member)) {
-      timer ??= setTimeout(() => follow(), TYPIST_MS);
-      return;
-    }
-    clearTimeout(timer);
-    timer = undefined;
-    if (mayHaveErasures) followErasures(doc);
-    mayHaveErasures = false;
-    if (mayLackFormats) followFormats(doc);
-    mayLackFormats = false;
-  };
-  for (const type of [doc.getArray(COPIES), doc.getArray(FORMATS), doc.getMap(NODES)])
-    type.observe(() => {
-      mayLackFormats = true;
-    });
-  for (const name of [COPIES, ERASED])
-    doc.getArray(name).observe(() => {
-      mayHaveErasures = true;
-    });
-  doc.on("afterTransaction", (transaction: Y.Transaction) => {
-    mayHaveStrays ||= writersOf(transaction).some((client) => client !== doc.clientID);
-  });
-  doc.on("destroy", () => clearTimeout(timer));
-  const check = (): void => {
+  const onChecked = (passages: Passage[]): void => {
     const member = keeper.member();
-    follow(member);
-    const texts = strandedText(doc);
+    const byMember = new Map<string, Passage[]>();
+    for (const passage of passages) append(byMember, passage.by, passage);
     // The typist may have left, so a member who has edited the page stores the version too.
     const hasEdited = provider.pendingDurable > 0 || doc.store.clients.has(doc.clientID);
-    for (const text of keeper.mayWrite() ? texts : []) {
+    for (const [by, own] of keeper.mayWrite() ? byMember : []) {
       const history = new History(doc);
-      if ((hasEdited || text.by === member) && !history.hasDisplaced(text))
-        history.saveDisplaced(contentWithStranded(doc, text.by), text);
+      const text = own.map((passage) => passage.text).join("\n");
+      const displaced: Displaced = { key: (own[0] as Passage).key, by, kind: "text", text, isStranded: true };
+      if ((hasEdited || by === member) && !history.hasDisplaced(displaced))
+        history.saveDisplaced(contentWithStranded(doc, by), displaced);
     }
-    keeper.onStranded?.(texts.find(({ by }) => by === member));
+    keeper.onStranded?.(byMember.get(member) ?? []);
   };
-  const schedule = (): void => {
-    if (isDue) return;
-    isDue = true;
-    queueMicrotask(() => {
-      isDue = false;
-      check();
-    });
-  };
-  doc.on("update", schedule);
-  schedule();
+  watchHiddenText(pageOf(doc), { member: keeper.member, mayWrite: keeper.mayWrite, onChecked });
+}
+
+/** The page with all the member's hidden text put back. */
+function contentWithStranded(doc: Y.Doc, member: string): JSONContent {
+  const copy = new Y.Doc();
+  Y.applyUpdate(copy, Y.encodeStateAsUpdate(doc));
+  showPassages(pageOf(copy), ({ by }) => by === member);
+  return contentOf(copy);
 }

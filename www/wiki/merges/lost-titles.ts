@@ -1,6 +1,7 @@
 /** Finds the titles that have lost against a concurrent one. */
+
+import { keyOf } from "remuda/tiptap/internal";
 import * as Y from "yjs";
-import { keyOf } from "../binding/stored.js";
 import { Title } from "../title.js";
 import { isProposal } from "../title-proposals.js";
 import { type Displaced, typistOf } from "./displaced.js";

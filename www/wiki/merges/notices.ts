@@ -1,10 +1,11 @@
 /** Tells a member about their displaced text, until they put it back or dismiss the note on any device. */
 import type { Editor } from "@tiptap/core";
+import { discardPassages, type Passage, showPassages } from "remuda/tiptap/internal";
 import type { RemudaProvider } from "remuda/yjs";
-import type * as Y from "yjs";
 import { byTestId, element } from "../../shared/dom.js";
 import { action } from "../dialog.js";
 import { History, type Version } from "../history/versions.js";
+import { pageOf } from "../layout.js";
 import { showError, showNote } from "../note.js";
 import { addressOf } from "../route.js";
 import type { Workspace } from "../workspace.js";
@@ -12,7 +13,6 @@ import { archivedNotes, markOfflineEdits } from "./archived.js";
 import { type Displaced, MEMBER_DIGITS } from "./displaced.js";
 import { keepDisplaced } from "./keep.js";
 import { putBack } from "./put-back.js";
-import { discardStranded, showStranded } from "./stranded.js";
 import { openUnsentPages } from "./unsent.js";
 
 /** The keys of the displaced texts that need no note any more. */
@@ -23,14 +23,27 @@ const CAUSES: Record<Displaced["kind"], string> = {
   comment: " has a comment of yours that was changed on another device, and this edit was removed.",
 };
 
-/** Deleted text comes back from a version. Stranded text is still in the page. */
+/** Text that a merge has deleted. It comes back from a version. */
 interface Loss {
   displaced: Displaced;
-  version?: Version;
+  version: Version;
+}
+
+interface Losses {
+  deleted: Loss[];
+  /** The passages that are still in the page, but hidden. */
+  hidden: Passage[];
+}
+
+/** One quote of a note, and what its two buttons do. */
+interface Choice {
+  text: string;
+  putBack(): void;
+  dismiss(): void;
 }
 
 export class MergeNotices {
-  readonly #losses = new Map<string, Loss[]>();
+  readonly #losses = new Map<string, Losses>();
 
   /** `open` shows a page and returns its editor. */
   constructor(
@@ -51,16 +64,16 @@ export class MergeNotices {
   #follow(lane: string, provider: RemudaProvider): void {
     const { workspace } = this;
     let release: (() => void) | undefined;
-    let stranded: Displaced | undefined;
+    let hidden: Passage[] = [];
     keepDisplaced(provider, {
       member: () => this.#member,
       mayWrite: () =>
         workspace.space.mayWrite && (provider === workspace.tree || !workspace.catalog.page(lane)?.movedTo),
       page: (lane) => workspace.page(lane),
       onError: showError,
-      onStranded(text) {
-        if (text?.text === stranded?.text) return;
-        stranded = text;
+      onStranded(passages) {
+        if (JSON.stringify(passages) === JSON.stringify(hidden)) return;
+        hidden = passages;
         read();
       },
     });
@@ -73,11 +86,11 @@ export class MergeNotices {
       // Two devices can store the same loss, and only the newest title matters.
       const name = ({ displaced: { kind, key } }: Loss): string => (kind === "title" ? kind : key);
       const newest = new Map(own.reverse().map((loss) => [name(loss), loss]));
-      const open = [...newest.values()].filter(({ displaced }) => !settled.has(displaced.key));
-      if (stranded) open.push({ displaced: stranded });
+      const deleted = [...newest.values()].filter(({ displaced }) => !settled.has(displaced.key));
+      const hasNote = deleted.length + hidden.length > 0;
       release?.();
-      release = open.length > 0 ? workspace.library.hold("note", lane) : undefined;
-      if (open.length > 0) this.#losses.set(lane, open);
+      release = hasNote ? workspace.library.hold("note", lane) : undefined;
+      if (hasNote) this.#losses.set(lane, { deleted, hidden });
       else if (!this.#losses.delete(lane)) return;
       this.#draw();
     };
@@ -89,49 +102,75 @@ export class MergeNotices {
     const { catalog, space, closed } = this.workspace;
     // The copy of a moved page has the same notes.
     const present = [...this.#losses].filter(([lane]) => !closed.aborted && !catalog.page(lane)?.hasLeft);
-    const notes = present.flatMap(([lane, losses]) => losses.map((loss) => this.#note(lane, loss)));
+    const notes = present.flatMap(([lane, { deleted, hidden }]) => [
+      ...deleted.map((loss) => this.#deletedNote(lane, loss)),
+      ...(hidden.length > 0 ? [this.#hiddenNote(lane, hidden)] : []),
+    ]);
     showNote(`merge ${space.id}`, ...notes, ...(closed.aborted ? [] : archivedNotes(this.workspace)));
   }
 
-  #note(lane: string, loss: Loss): HTMLElement {
+  #deletedNote(lane: string, loss: Loss): HTMLElement {
     const { kind, key, text } = loss.displaced;
-    const { doc } = this.workspace.page(lane);
-    const settle = async (): Promise<void> =>
-      loss.version ? void doc.getMap(SETTLED).set(key, true) : discardStranded(doc, this.#member);
-    const restore = async (): Promise<void> => {
-      this.#putBack(lane, doc, loss);
-      if (loss.version) await settle();
+    const dismiss = (): void => void this.workspace.page(lane).doc.getMap(SETTLED).set(key, true);
+    const putBack = (): void => {
+      this.#putBack(lane, loss);
+      dismiss();
     };
+    return this.#note(lane, CAUSES[kind] ?? CAUSES.text, [{ text: String(text), putBack, dismiss }]);
+  }
+
+  #hiddenNote(lane: string, passages: Passage[]): HTMLElement {
+    const choices = passages.map(({ text }, at): Choice => {
+      // A note stays on screen while its words are the same, also if a move has given its passages other keys.
+      const isChosen = ({ key }: Passage): boolean => key === this.#losses.get(lane)?.hidden[at]?.key;
+      const putBack = (): void => {
+        const editor = this.#edit(lane);
+        const { doc } = this.workspace.page(lane);
+        // The text can replace a teammate's.
+        new History(doc).save(editor.getJSON());
+        showPassages(pageOf(doc), isChosen);
+      };
+      return { text, putBack, dismiss: () => discardPassages(pageOf(this.workspace.page(lane).doc), isChosen) };
+    });
+    return this.#note(lane, CAUSES.text, choices);
+  }
+
+  #note(lane: string, cause: string, choices: Choice[]): HTMLElement {
     const { catalog, space } = this.workspace;
     // A reader cannot store the dismissal.
-    const hide = async (): Promise<void> => {
+    const hide = (): void => {
       this.#losses.delete(lane);
       this.#draw();
     };
+    const rows = choices.flatMap(({ text, putBack, dismiss }) => [
+      element("q", { tabindex: "0", dir: "auto" }, text.trim()),
+      element(
+        "span",
+        { class: "buttons" },
+        action("Put it back", { "data-testid": "put-back" }, async () => putBack()),
+        action("Dismiss", { class: "plain" }, async () => (space.mayWrite ? dismiss() : hide())),
+      ),
+    ]);
     return element(
       "span",
       { class: "displaced", "data-testid": "displaced" },
       element("a", { href: addressOf({ lane }) }, catalog.page(lane)?.title ?? "A page"),
-      `${CAUSES[kind] ?? CAUSES.text} The page history keeps it. `,
-      element("q", { tabindex: "0", dir: "auto" }, String(text).trim()),
-      element(
-        "span",
-        { class: "buttons" },
-        action("Put it back", { "data-testid": "put-back" }, restore),
-        action("Dismiss", { class: "plain" }, () => (space.mayWrite ? settle() : hide())),
-      ),
+      `${cause} The page history keeps it. `,
+      ...rows,
     );
   }
 
-  #putBack(lane: string, doc: Y.Doc, loss: Loss): void {
-    const { kind, text, spots = [] } = loss.displaced;
+  /** Shows the page, and returns its editor. */
+  #edit(lane: string): Editor {
     const editor = this.open(lane);
     if (!editor?.isEditable) throw new Error("This page is read-only. Copy the text instead.");
-    if (!loss.version) {
-      // The text can replace a teammate's.
-      new History(doc).save(editor.getJSON());
-      showStranded(doc, this.#member);
-    } else if (kind === "title") this.workspace.catalog.rename(lane, text);
+    return editor;
+  }
+
+  #putBack(lane: string, loss: Loss): void {
+    const { kind, text, spots = [] } = loss.displaced;
+    const editor = this.#edit(lane);
+    if (kind === "title") this.workspace.catalog.rename(lane, text);
     else if (kind === "comment") {
       const field = byTestId<HTMLTextAreaElement>("comment-text");
       field.value = [field.value, text].filter(Boolean).join("\n\n");
@@ -139,7 +178,8 @@ export class MergeNotices {
       field.focus();
     } else {
       const { tr } = editor.state;
-      putBack(tr, editor.schema.nodeFromJSON(new History(doc).content(loss.version)), spots);
+      const history = new History(this.workspace.page(lane).doc);
+      putBack(tr, editor.schema.nodeFromJSON(history.content(loss.version)), spots);
       editor.view.focus();
       editor.view.dispatch(tr.scrollIntoView());
     }

@@ -1,8 +1,8 @@
 /** A member who is writing when their page moves continues in the old copy, until the new one can take over. */
+
+import { bookmarksAt, positionOf, shownLayout } from "remuda/tiptap/internal";
 import * as Y from "yjs";
 import { byTestId } from "../../shared/dom.js";
-import { shownLayout } from "../binding/binding.js";
-import { bookmarksAt, positionOf } from "../binding/bookmarks.js";
 import type { PageView } from "../page.js";
 import type { OpenSpaces } from "../spaces/open-spaces.js";
 import { carryTitle, isStillMoving } from "./late-titles.js";

@@ -3,7 +3,7 @@
  * A move erases the files that no other page uses, and cannot know of an unsent paste. The browser therefore stores a spare copy.
  */
 import type { Editor } from "@tiptap/core";
-import { isRedraw } from "../binding/redraw.js";
+import { isRedraw } from "remuda/tiptap/internal";
 import { filesIn } from "../files/address.js";
 import type { Spare } from "../files/spare-copies.js";
 import { whenCurrent } from "../heads.js";

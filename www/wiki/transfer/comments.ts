@@ -1,8 +1,10 @@
 /** A page's comments in an export. An import writes the text anew, so an export places each quote by its positions. */
+
+import { Layout } from "remuda/tiptap/internal";
 import * as Y from "yjs";
-import { Layout, layoutOf } from "../binding/layout.js";
 import { anchorAt, QuoteFinder, type Span } from "../comments/quotes.js";
 import { type Comment, commentsOf } from "../comments/threads.js";
+import { layoutOf, pageOf } from "../layout.js";
 
 export interface ExportedComment extends Omit<Comment, "anchor"> {
   /** Where the quote is in the page's exported content. */
@@ -24,7 +26,7 @@ export const withoutPositions = (comments: ExportedComment[]): ExportedComment[]
 /** Call it after the text is in `doc`. */
 export function importComments(doc: Y.Doc, comments: ExportedComment[]): void {
   if (comments.length === 0) return;
-  const layout = new Layout(doc);
+  const layout = new Layout(pageOf(doc));
   const anchored = comments.map(({ spans, ...comment }) =>
     spans ? { ...comment, anchor: anchorAt(layout, spans) } : comment,
   );
