@@ -25,6 +25,19 @@ describe("the badge", () => {
   ])("when %s says %s", (_, label, facts) => {
     expect(saveState({ ...calm, ...facts }).label).toBe(label);
   });
+
+  const typing = (code: RemudaError["code"]): Facts["all"] => [
+    { ...pending, stored: false, saveError: { code, meaning: "" } },
+  ];
+
+  it.each<[string, boolean, Partial<Facts>]>([
+    ["a key is being stored during an outage", false, { all: typing("client/no-progress") }],
+    ["a key is being stored, and the provider refuses it", false, { all: typing("provider/verb-denied") }],
+    ["the device is full", true, { all: typing("store/quota") }],
+    ["a write does not end", true, { all: typing("client/no-progress"), isWriteOverdue: true, isStalled: true }],
+  ])("when %s warns of a loss: %s", (_, warns, facts) => {
+    expect(saveState({ ...calm, ...facts }).detail.includes("will be lost")).toBe(warns);
+  });
 });
 
 describe("search terms", () => {

@@ -26,6 +26,8 @@ const MARK_MS = 150;
 const MANY_EDITS = 10;
 const BUSY_DRAW_MS = 100;
 const STALL_MS = 15_000;
+/** A working device stores an edit well within this time. */
+const WRITE_MS = 1_500;
 /** A provider creates 256 lanes a minute, so the pages of a large import wait that long for their turn. */
 const NEW_PAGE_STALL_MS = 60_000 + STALL_MS;
 /** The client gives up a dead connection within this time. One that stays open for longer is no outage. */
@@ -56,6 +58,8 @@ export class Assurance {
   #waitingSinceMs: number | null = null;
   /** How much of this tab's text is confirmed in each waiting document. A change is progress. */
   #confirmed = "";
+  /** When each document or file store that has unstored edits last had none. */
+  #unstoredSinceMs = new Map<object, number>();
   #markTimer: ReturnType<typeof setTimeout> | undefined;
   readonly #sheet = byTestId("assurance");
   readonly #badge = byTestId("badge");
@@ -213,9 +217,11 @@ export class Assurance {
     const areNew = connection === "open" && waiting.every(({ durableDoc }) => durableDoc.store.clients.size === 0);
     if (confirmed !== this.#confirmed || pending < Number(this.#badge.dataset.pending)) this.#waitingSinceMs = null;
     this.#confirmed = confirmed;
-    const isWaiting = connection === "open" ? pending > 0 : all.some(({ stored }) => !stored);
+    const isWaiting = connection === "open" && pending > 0;
     this.#waitingSinceMs = isWaiting ? (this.#waitingSinceMs ?? Date.now()) : null;
     const patienceMs = all.some(isUnanswered) ? SILENT_STALL_MS : areNew ? NEW_PAGE_STALL_MS : STALL_MS;
+    const unstoredMs = this.#timeUnstored([...all, ...files]);
+    const isSendingStalled = this.#waitingSinceMs !== null && Date.now() - this.#waitingSinceMs > patienceMs;
     const isRestored = status?.halted?.code === "client/stream-changed";
     const state = saveState({
       all: [...all, ...files, queue],
@@ -227,7 +233,8 @@ export class Assurance {
       isMissing: this.#shown?.isMissing ?? false,
       hasStranded,
       halted: isRestored ? RESTORED : (status?.halted?.meaning ?? null),
-      isStalled: this.#waitingSinceMs !== null && Date.now() - this.#waitingSinceMs > patienceMs,
+      isStalled: isSendingStalled || (unstoredMs > STALL_MS && (connection !== "open" || all.some(isUnanswered))),
+      isWriteOverdue: unstoredMs > WRITE_MS,
     });
     const { tone, label, detail } = this.#isCaught ? CAUGHT : state;
     for (const { verifiedRecords } of status?.subscriptions ?? [])
@@ -251,6 +258,14 @@ export class Assurance {
         ["Last proof", digest(provider.evidence)],
       ]),
     );
+  }
+
+  /** The longest time for which one of these has had unstored edits. */
+  #timeUnstored(stores: { stored: boolean }[]): number {
+    const now = Date.now();
+    const unstored = stores.filter(({ stored }) => !stored);
+    this.#unstoredSinceMs = new Map(unstored.map((it) => [it, this.#unstoredSinceMs.get(it) ?? now]));
+    return now - Math.min(now, ...this.#unstoredSinceMs.values());
   }
 
   #remedy({ library, membership, space }: Workspace): HTMLElement | null {

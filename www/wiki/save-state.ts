@@ -17,6 +17,8 @@ export interface Facts {
   halted: string | null;
   /** Whether edits have waited a long time without any being confirmed. */
   isStalled: boolean;
+  /** Whether this device has left an edit unstored for longer than a write takes. */
+  isWriteOverdue?: boolean;
   /** Whether the text of the open page has not reached this device. */
   isMissing?: boolean;
   /** Whether a lost space or a moved page has edits that cannot be sent. */
@@ -53,8 +55,11 @@ const CAUSES: Record<string, string> = {
 const cause = ({ code, meaning }: Failure): string => CAUSES[code] ?? `${meaning} (${code})`;
 
 /** Whether a document waits in vain for the provider. A dead connection counts as open for up to a minute. */
-export const isUnanswered = ({ stored, saveError }: Facts["all"][number]): boolean =>
-  stored && saveError?.code === "client/no-progress";
+export const isUnanswered = ({ saveError }: Facts["all"][number]): boolean => saveError?.code === "client/no-progress";
+
+const STORAGE_FAULTS = /^store\/|^client\/document-(store|stuck)$/;
+const failsToStore = ({ stored, saveError }: Facts["all"][number]): boolean =>
+  !stored && STORAGE_FAULTS.test(saveError?.code ?? "");
 
 const state = (tone: SaveState["tone"], label: string, detail: string): SaveState => ({ tone, label, detail });
 
@@ -64,9 +69,11 @@ export function saveState(facts: Facts): SaveState {
   const connection = isSilent && facts.connection === "open" ? "connecting" : facts.connection;
   const isStored = all.every(({ stored }) => stored);
   const isPending = !isStored || all.some(({ pendingDurable }) => pendingDurable > 0);
-  const unsent = isStored
-    ? "Your latest edits are only on this device."
-    : "Your latest edits will be lost if you close this tab. Export the page to keep them.";
+  // Each key is unstored for a moment. That is no reason for a warning.
+  const isAtRisk = !isStored && (facts.isWriteOverdue || all.some(failsToStore));
+  const unsent = isAtRisk
+    ? "Your latest edits will be lost if you close this tab. Export the page to keep them."
+    : "Your latest edits are only on this device.";
   const stopped = (label: string, reason: string): SaveState =>
     isPending ? state("bad", "Not saved", `${unsent} ${reason}`) : state("bad", label, reason);
 

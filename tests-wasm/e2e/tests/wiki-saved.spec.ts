@@ -53,6 +53,33 @@ test("a tab counts and sends the edits that a closed tab has stored without a wo
   }
 });
 
+test("two tabs that type during a long outage get no warning", async ({ team }) => {
+  const ada = await team.join("Ada", team.ownerLink);
+  await ada.addPage("Notes", "First.");
+  await ada.verified();
+  const tab = new Member(ada.context, await ada.context.newPage());
+  await tab.page.goto(ada.page.url());
+  await tab.connected();
+  // The warning would last only from a key until that key is stored.
+  const recordNotes = ({ page }: Member) =>
+    page.getByTestId("note").evaluateHandle((note) => {
+      const texts: string[] = [];
+      new MutationObserver(() => texts.push(note.textContent)).observe(note, { childList: true });
+      return texts;
+    });
+  const notes = [await recordNotes(ada), await recordNotes(tab)];
+
+  team.signalProvider("SIGSTOP");
+  // A document reports `client/no-progress` after 15 seconds.
+  for (const end = Date.now() + 25_000; Date.now() < end; )
+    for (const member of [ada, tab]) await member.write("More words.");
+  for (const member of [ada, tab]) await expect(member.part("badge-text")).toHaveText("Offline, saved here");
+  await look(tab.page, "two-tabs-offline");
+  team.signalProvider("SIGCONT");
+  for (const texts of notes) expect((await texts.jsonValue()).filter(Boolean)).toEqual([]);
+  await ada.verified();
+});
+
 test("the badge tells of a lost space's unsent edits until they are discarded for good", async ({ team }) => {
   const ada = await team.join("Ada", team.ownerLink);
   const ben = await team.join("Ben", await ada.invite());
