@@ -44,6 +44,8 @@ const joseLicence = readFileSync(new URL("LICENSE.md", import.meta.resolve("jose
 await bundle("dist/admin/endpoint/jwt.js", `/*! Includes jose.\n\n${joseLicence}*/`);
 const pakoLicence = readFileSync(new URL("LICENSE", import.meta.resolve("pako/package.json")), "utf8");
 await bundle("dist/inspect/export/gunzip.js", `/*! Includes pako.\n\n${pakoLicence}*/`);
+const diffLicence = readFileSync(new URL("LICENSE", import.meta.resolve("diff/package.json")), "utf8");
+await bundle("dist/tiptap/diff.js", `/*! Includes diff.\n\n${diffLicence}*/`);
 
 const worker = readFileSync(at("dist/worker.js"), "utf8").replace(/\/\/# sourceMappingURL=.*\n?$/, "");
 embed("parts.js", { WASM: packed("client/remuda_client"), WORKER: worker });
