@@ -4,7 +4,9 @@ import { expect, it } from "vitest";
 import * as Y from "yjs";
 import { layoutOf } from "../wiki/binding/layout.js";
 import { anchorAt, QuoteFinder } from "../wiki/comments/quotes.js";
+import { keepQuotes } from "../wiki/comments/restored-quotes.js";
 import { addComment, commentsOf, setOpen, threadsOf, threadsToRead } from "../wiki/comments/threads.js";
+import { restoreContent } from "../wiki/history/restore.js";
 import { exportWiki } from "../wiki/transfer/export.js";
 import { Member, sync } from "./editing/member.js";
 import { loose, unzip, Wiki, zipped } from "./memory-wiki.js";
@@ -88,4 +90,39 @@ it("an export keeps the threads and the place of each quote", async () => {
   const same = await imported();
   expect([outline(same.doc), quoted(same)]).toEqual([["Why?,Because"], ["They [pay half the rent] too."]]);
   expect(quoted(await imported({ "Rent.md": "Now all pay the rent." }))).toEqual(["Now all [pay the rent]."]);
+});
+
+it("a closed thread is to be read only by the members who have written in it", async () => {
+  const { ada } = await team();
+  addComment(ada.doc, BEN, { text: "Because", replyTo: threadsOf(ada.doc)[0].id });
+  setOpen(ada.doc, threadsOf(ada.doc)[0], false);
+  const counts = (member: typeof ADA): number[] => threadsToRead(ada.doc, member).map((ids) => ids.length);
+  expect([counts(ADA), counts({ holderKey: "cy", name: "Cy" })]).toEqual([[1], []]);
+});
+
+it.each<[string, (ben: Member) => unknown]>([
+  ["its paragraph was emptied", (it) => it.select("They", "too.").type("Gone")],
+  ["its last word was replaced", (it) => it.select("rent too.").type("bill too.")],
+  ["its first word was replaced", (it) => it.select("They pay").type("They owe")],
+  ["the blocks around it changed", (it) => it.at("too.").type(" Yes.").press("Enter").type("More")],
+])("a restored version has the quote again after %s", async (_, edit) => {
+  const { ada, ben } = await team();
+  const version = ada.editor.getJSON();
+  for (let round = 0; round < 2; round++) {
+    edit(ben);
+    await sync(ada, ben);
+    keepQuotes(ada.doc, ada.editor, () => restoreContent(ada.editor, version));
+    await sync(ada, ben);
+    expect(quoted(ben)).toEqual(["They [pay the rent] too."]);
+  }
+});
+
+it("a restored version without the quoted words does not mark equal words that have stayed", async () => {
+  const { ada, ben } = await team();
+  ben.select("They", "too.").type("Gone");
+  const version = ben.editor.getJSON();
+  ben.at("End").type(" of it");
+  await sync(ada, ben);
+  keepQuotes(ada.doc, ada.editor, () => restoreContent(ada.editor, version));
+  expect(quoted(ada)).toEqual([]);
 });

@@ -191,3 +191,59 @@ test("threads outlast a move and an export, and a guest gets none", async ({ tea
   await expect(ada.part("crumbs")).toHaveText("CopyRent");
   await isWhole();
 });
+
+test("a reply is unread for the asker although its writer has closed the thread", async ({ team }) => {
+  const ada = await team.join("Ada", team.ownerLink);
+  await ada.addPage("Rent", "We pay the rent");
+  await ada.comment("Which rent?");
+  await ada.addPage("Menu", "Soup");
+  const ben = await team.join("Ben", await ada.invite());
+  await ben.open("Rent");
+  await reply(ben, "Which rent?", "The office's.");
+  await thread(ben, "Which rent?").getByTestId("comment-done").click();
+  await expect(ben.part("thread")).toHaveCount(0);
+  await ben.verified();
+  await expect(inTree(ada, "Rent")).toHaveAccessibleDescription("1 unread thread");
+  await inTree(ada, "Rent").click();
+  await expect(ada.part("thread-count")).toHaveText("1 unread resolved thread");
+  await expect(ada.part("comment").last()).toContainText(/New.*The office's/);
+  await look(ada.page, "resolved-unread");
+  await ada.part("thread-count").click();
+  await expect(ada.page.locator("[data-unread]")).toHaveCount(0);
+  await expect(ada.part("comment").last()).toBeVisible();
+  for (const title of ["Menu", "Rent"]) await inTree(ada, title).click();
+  await expect(ada.part("show-resolved")).toHaveText("Show resolved (1)");
+  await expect(ada.part("thread")).toHaveCount(0);
+});
+
+test("a thread finds its words in a restored version, and a page's export keeps it", async ({ team }) => {
+  const ada = await team.join("Ada", team.ownerLink);
+  await ada.addPage("Rent", "We pay the rent");
+  await ada.write("They pay the rent");
+  await commentOn(ada, "They pay", 8, "Which rent?");
+  const ben = await team.join("Ben", await ada.invite());
+  await expect(marks(ben)).toHaveCount(1);
+  await ben.editor.click();
+  await ben.page.keyboard.press("Control+A");
+  await ben.page.keyboard.insertText("Nothing");
+  await ada.sees("Nothing");
+  await expect(marks(ada)).toHaveCount(0);
+  await ada.menu("history");
+  await ada.page.getByRole("button", { name: "Restore this version" }).click();
+  const isMarked = async (member: Member): Promise<void> => {
+    await expect(member.editor.locator("p").last().locator(MARK)).toHaveText("the rent");
+    await expect(marks(member)).toHaveCount(1);
+  };
+  for (const member of [ada, ben]) await isMarked(member);
+  await expect(ben.part("comment")).toContainText("Ada verified");
+
+  const [download] = await Promise.all([ada.page.waitForEvent("download"), ada.menu("export")]);
+  const zip = test.info().outputPath(download.suggestedFilename());
+  await download.saveAs(zip);
+  await expect(ada.part("note")).toContainText("Its comments are in wiki.json");
+  await createSpace(ada, "Copy");
+  await ada.choose(ada.part("first-import"), zip);
+  await expect(ada.part("crumbs")).toHaveText("CopyRent");
+  await expect(ada.part("comment")).toContainText("Which rent?");
+  await isMarked(ada);
+});

@@ -13,8 +13,8 @@ import { type CommentView, commentButton, commentView, type Look } from "./comme
 import type { Quoted } from "./drafts.js";
 import type { CommentForm } from "./form.js";
 import { Forms } from "./forms.js";
-import { QuoteMarks } from "./quote-marks.js";
-import { anchorAt, type Span } from "./quotes.js";
+import { QuoteMarks, quoteFinder } from "./quote-marks.js";
+import { anchorAt, MAX_QUOTE_LENGTH, type Span } from "./quotes.js";
 import { Reading } from "./reading.js";
 import {
   addComment,
@@ -27,7 +27,6 @@ import {
   threadsOf,
 } from "./threads.js";
 
-const QUOTE = 160;
 /** Any member may close a thread. A comment's author must have signed its other fields. */
 const SIGNED_FIELDS = ["text", "quote", "anchor", "replyTo", "atMs", "editedAtMs"];
 /** After these, more authors may be known. */
@@ -50,7 +49,9 @@ function quotedIn(editor: Editor): Quoted {
   // A selection of cells has a range for each.
   const spans = selection.ranges.map(({ $from, $to }): Span => [$from.pos, $to.pos]).sort(([a], [b]) => a - b);
   const quote = spans.map(([from, to]) => doc.textBetween(from, to, " ")).join(" ");
-  return quote ? { quote: quote.slice(0, QUOTE), anchor: anchorAt(shownLayout(editor), spans) } : { quote };
+  if (!quote || !spans[0]) return { quote };
+  const prefix = quoteFinder(editor).prefixOf(spans[0]);
+  return { quote: quote.slice(0, MAX_QUOTE_LENGTH), anchor: anchorAt(shownLayout(editor), spans), prefix };
 }
 
 /** Leaves the elements that stay in their place, so that a redraw loses no click, focus or selection. */
@@ -181,7 +182,8 @@ export class Comments {
     const active = document.activeElement;
     const focused = [...this.#items.children].findIndex((item) => item.contains(active));
     const isWanted = (comment: Fields): boolean => this.#forms.hasDraft(comment) || this.#hitIn(comment) !== null;
-    const shown = this.#threads.filter((it) => it.isOpen || this.#showsResolved || it.comments.some(isWanted));
+    const isShown = (it: Thread): boolean => this.#reading.shows(it) || it.comments.some(isWanted);
+    const shown = this.#showsResolved ? this.#threads : this.#threads.filter(isShown);
     const items = shown.map((thread) => this.#drawThread(thread));
     setChildren(this.#items, items);
     if (focused < 0 || active?.isConnected) return;
@@ -219,7 +221,9 @@ export class Comments {
     return view;
   }
 
-  #drawComment(comment: Fields, { comments: [first], isOpen }: Thread): HTMLLIElement {
+  #drawComment(comment: Fields, thread: Thread): HTMLLIElement {
+    const { isOpen } = thread;
+    const [first] = thread.comments;
     const look: Look = {
       comment: comment.toJSON() as Comment,
       thread: comment !== first ? null : isOpen ? "open" : "closed",
@@ -238,15 +242,15 @@ export class Comments {
       view = { ...made, look: JSON.stringify(look), form };
       this.#commentViews.set(comment, view);
     }
-    view.showHeading(bylineOf(comment, this.authors), isOpen && this.#reading.isNew(comment));
+    view.showHeading(bylineOf(comment, this.authors), this.#reading.shows(thread) && this.#reading.isNew(comment));
     return view.item;
   }
 
   #toggleThread(comment: Fields): void {
     const thread = this.#threadOf(comment);
     if (!thread) return;
-    setOpen(this.#doc, thread, !thread.isOpen);
     this.#reading.markRead(thread.comments);
+    setOpen(this.#doc, thread, !thread.isOpen);
   }
 
   #showQuote(comment: Fields): void {

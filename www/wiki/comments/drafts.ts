@@ -13,6 +13,7 @@ export interface Quoted {
   /** Empty if nothing was selected. */
   quote: string;
   anchor?: Anchor;
+  prefix?: string;
 }
 
 export interface Draft extends Quoted {

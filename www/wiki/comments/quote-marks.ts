@@ -30,6 +30,8 @@ const outline = (marks: Decoration[]): string =>
     .sort()
     .join();
 
+export const quoteFinder = (editor: Editor): QuoteFinder => new QuoteFinder(shownLayout(editor));
+
 export class QuoteMarks {
   readonly #offer = element("button", { type: "button", class: "thread-offer", hidden: "" }, "Show the thread");
   #threads: Thread[] = [];
@@ -60,7 +62,7 @@ export class QuoteMarks {
 
   /** Returns whether the text still has the comment's quoted words. */
   scrollTo(comment: Fields): boolean {
-    const [span] = new QuoteFinder(shownLayout(this.editor)).find(comment.toJSON());
+    const [span] = quoteFinder(this.editor).find(comment.toJSON());
     if (!span) return false;
     const { node } = this.editor.view.domAtPos(span[0], 1);
     (node instanceof Element ? node : node.parentElement)?.scrollIntoView({ block: "center" });
@@ -94,7 +96,7 @@ export class QuoteMarks {
 
   #marks(): Decoration[] {
     if (this.#threads.length === 0) return [];
-    const finder = new QuoteFinder(shownLayout(this.editor));
+    const finder = quoteFinder(this.editor);
     return this.#threads.flatMap(({ id, comments: [first] }) =>
       finder
         .find(first.toJSON())

@@ -7,6 +7,9 @@ export type Anchor = Range[];
 /** Positions in the editor. */
 export type Span = [from: number, to: number];
 
+/** A comment stores at most this many characters of its quote. */
+export const MAX_QUOTE_LENGTH = 160;
+const PREFIX_LENGTH = 40;
 /** Bounds the size of a comment on a long selection that many edits have written. */
 const MAX_RANGES = 200;
 
@@ -34,6 +37,19 @@ export function anchorAt({ textBlocks }: Layout, spans: readonly Span[]): Anchor
   return anchor.slice(0, MAX_RANGES);
 }
 
+/** The fields of a comment that place its quote. Any member can write them. */
+interface Placed {
+  anchor?: unknown;
+  restoredAnchor?: unknown;
+  quote?: unknown;
+}
+
+export const restoredRanges = ({ restoredAnchor }: Placed): Anchor =>
+  areTuples(restoredAnchor, 3) ? (restoredAnchor as Anchor) : [];
+
+/** A quote has other white space than the text where it spans blocks, line breaks or pictures. */
+export const lettersOf = (text: string): string => text.replace(/\s/g, "");
+
 interface Piece {
   clock: number;
   length: number;
@@ -47,9 +63,11 @@ export class QuoteFinder {
   readonly #pieces = new Map<number, Piece[]>();
   /** One character for each position. */
   #text = "";
+  /** The position of each character other than white space. */
+  #letters: number[] | undefined;
 
-  constructor({ textBlocks }: Layout) {
-    for (const [block, box] of textBlocks.entries()) {
+  constructor(private readonly layout: Layout) {
+    for (const [block, box] of layout.textBlocks.entries()) {
       this.#text = this.#text.padEnd(box.start, "\n");
       for (const { origin, text, node } of runsIn(box).filter(({ text }) => text)) {
         append(this.#pieces, origin.client, { clock: origin.clock, length: text.length, at: this.#text.length, block });
@@ -59,9 +77,40 @@ export class QuoteFinder {
   }
 
   /** Empty if the words were deleted. Without an anchor, the first occurrence of the quote counts. */
-  find({ anchor, quote }: { anchor?: unknown; quote?: unknown }): Span[] {
-    if (areTuples(anchor, 3)) return this.#anchored(anchor as Anchor);
-    return typeof quote === "string" ? this.#search(quote) : [];
+  find(comment: Placed): Span[] {
+    const { anchor, quote } = comment;
+    if (areTuples(anchor, 3)) return this.#anchored([...(anchor as Anchor), ...restoredRanges(comment)]);
+    const [first] = typeof quote === "string" ? this.search(quote) : [];
+    return first ? [first] : [];
+  }
+
+  anchorAt(span: Span): Anchor {
+    return anchorAt(this.layout, [span]);
+  }
+
+  /** Whether every character of the anchor shows. */
+  hasAll(anchor: Anchor): boolean {
+    return anchor.every(([client, first, length]) => {
+      const shared = ({ clock, length: size }: Piece): number =>
+        Math.max(0, Math.min(first + length, clock + size) - Math.max(first, clock));
+      return (this.#pieces.get(client) ?? []).reduce((sum, piece) => sum + shared(piece), 0) >= length;
+    });
+  }
+
+  textIn([from, to]: Span): string {
+    return this.#text.slice(from, to);
+  }
+
+  /** The text just before a span. It tells equal words apart. */
+  prefixOf([from]: Span): string {
+    return this.textIn([Math.max(0, from - PREFIX_LENGTH), from]);
+  }
+
+  /** Extends a span to this many characters, without counting the borders of blocks. */
+  widen([from, to]: Span, length: number): Span {
+    let end = from;
+    for (let left = length; left > 0 && end < this.#text.length; end++) if (this.#text[end] !== "\n") left--;
+    return [from, Math.max(to, end)];
   }
 
   /** One span for each block, so that it includes the words that were typed among the quoted ones. */
@@ -79,20 +128,15 @@ export class QuoteFinder {
     return [...spans.values()];
   }
 
-  /** A quote has other white space than the text where it spans blocks, line breaks or pictures. */
-  #search(quote: string): Span[] {
-    const letters = quote.replace(/\s/g, "");
-    const index = letters ? this.#text.replace(/\s/g, "").indexOf(letters) : -1;
-    if (index < 0) return [];
-    return [[this.#positionOfLetter(index), this.#positionOfLetter(index + letters.length - 1) + 1]];
-  }
-
-  #positionOfLetter(index: number): number {
-    let left = index;
-    for (const { 0: word, index: at } of this.#text.matchAll(/\S+/g)) {
-      if (left < word.length) return at + left;
-      left -= word.length;
-    }
-    return this.#text.length;
+  /** Every occurrence of the words, whatever their white space. */
+  search(words: string): Span[] {
+    const letters = lettersOf(words);
+    if (!letters) return [];
+    const text = lettersOf(this.#text);
+    this.#letters ??= Array.from(this.#text.matchAll(/\S/g), ({ index }) => index);
+    const spans: Span[] = [];
+    for (let at = text.indexOf(letters); at >= 0; at = text.indexOf(letters, at + letters.length))
+      spans.push([this.#letters[at] as number, (this.#letters[at + letters.length - 1] as number) + 1]);
+    return spans;
   }
 }

@@ -2,7 +2,7 @@
 import { counted } from "../../audit/words.js";
 import { byTestId, element, say } from "../../shared/dom.js";
 import type { ReadComments } from "./read-comments.js";
-import { type Fields, idOf, isOwn, type Thread, type Writer } from "./threads.js";
+import { concerns, type Fields, idOf, isOwn, type Thread, type Writer } from "./threads.js";
 
 export interface ReadingParts {
   read: ReadComments;
@@ -16,14 +16,17 @@ export class Reading {
   readonly #summary = element("button", { type: "button", class: "thread-count", "data-testid": "thread-count" });
   /** They keep their label until the member leaves the page. */
   readonly #readInThisVisit = new Set<string>();
-  #open: Thread[] = [];
+  /** The closed threads that had unread comments in this visit. They show until the member leaves the page. */
+  readonly #answered = new Set<string>();
+  /** The threads that concern the member. */
+  #threads: Thread[] = [];
 
   constructor(private readonly parts: ReadingParts) {
     const { signal, goTo } = parts;
     const scroller = byTestId("page");
     byTestId("article").prepend(this.#summary);
     this.#summary.addEventListener("click", () => {
-      const first = this.#unread[0] ?? this.#open[0]?.comments[0];
+      const first = this.#unread[0] ?? this.#threads.find(({ isOpen }) => isOpen)?.comments[0];
       if (first) goTo(first);
     });
     // A comment that arrives on an unattended screen stays unread, until the member acts in the page or leaves it.
@@ -38,11 +41,25 @@ export class Reading {
   }
 
   show(threads: Thread[]): void {
-    this.#open = threads.filter(({ isOpen }) => isOpen);
-    const unread = this.#open.filter(({ comments }) => comments.some((it) => this.#isUnread(it))).length;
-    this.#summary.hidden = this.#open.length === 0;
-    this.#summary.toggleAttribute("data-unread", unread > 0);
-    say(this.#summary, counted(this.#open.length, "open thread") + (unread > 0 ? `, ${unread} unread` : ""));
+    this.#threads = threads.filter((thread) => concerns(thread, this.parts.me()));
+    const unread = this.#threads.filter(({ comments }) => comments.some((it) => this.#isUnread(it)));
+    const answered = unread.filter(({ isOpen }) => !isOpen);
+    const open = threads.filter(({ isOpen }) => isOpen);
+    for (const { id } of answered) this.#answered.add(id);
+    for (const { id } of open) this.#answered.delete(id);
+    const counts = [
+      open.length > 0 && counted(open.length, "open thread"),
+      unread.length > answered.length && `${unread.length - answered.length} unread`,
+      answered.length > 0 && counted(answered.length, "unread resolved thread"),
+    ].filter(Boolean);
+    this.#summary.hidden = counts.length === 0;
+    this.#summary.toggleAttribute("data-unread", unread.length > 0);
+    say(this.#summary, counts.join(", "));
+  }
+
+  /** Whether the thread shows without **Show resolved**. */
+  shows({ id, isOpen }: Thread): boolean {
+    return isOpen || this.#answered.has(id);
   }
 
   isNew(comment: Fields): boolean {
@@ -60,7 +77,7 @@ export class Reading {
   }
 
   get #unread(): Fields[] {
-    return this.#open.flatMap(({ comments }) => comments.filter((it) => this.#isUnread(it)));
+    return this.#threads.flatMap(({ comments }) => comments.filter((it) => this.#isUnread(it)));
   }
 
   /** A comment is visible when its end is. */

@@ -20,6 +20,10 @@ export interface Comment {
   quote?: string;
   /** Where the quote is. Releases through 0.7.0 did not store it. */
   anchor?: Anchor;
+  /** The text just before the quote. Releases through 0.8.0 did not store it. */
+  prefix?: string;
+  /** Where restored versions have the quote. Any member may write it, so it is apart from the signed `anchor`. */
+  restoredAnchor?: Anchor;
   /** The id of the thread that this comment answers. */
   replyTo?: string;
   isDone?: boolean;
@@ -77,7 +81,7 @@ export function threadsOf(doc: Y.Doc): Thread[] {
 export function addComment(
   doc: Y.Doc,
   { holderKey: by, name }: Writer,
-  content: Pick<Comment, "text" | "quote" | "anchor" | "replyTo">,
+  content: Pick<Comment, "text" | "quote" | "anchor" | "prefix" | "replyTo">,
 ): void {
   const list = commentsOf(doc);
   // The author and the time make the id, and a browser can round its clock.
@@ -93,8 +97,12 @@ export function setOpen(doc: Y.Doc, { comments }: Thread, isOpen: boolean): void
   });
 }
 
-/** For each open thread, the ids of the comments that others than `member` wrote. */
+/** A member reads every open thread, and the closed ones in which they have written. */
+export const concerns = ({ isOpen, comments }: Thread, member: Writer): boolean =>
+  isOpen || comments.some((comment) => isOwn(comment, member));
+
+/** For each thread that concerns `member`, the ids of the comments that others wrote. */
 export const threadsToRead = (doc: Y.Doc, member: Writer): string[][] =>
   threadsOf(doc)
-    .filter(({ isOpen }) => isOpen)
+    .filter((thread) => concerns(thread, member))
     .map(({ comments }) => comments.filter((comment) => !isOwn(comment, member)).map(idOf));

@@ -3,6 +3,7 @@ import type { Editor } from "@tiptap/core";
 import { DOMSerializer } from "@tiptap/pm/model";
 import { type Child, element } from "../../shared/dom.js";
 import { type Authors, type Byline, byline } from "../authors.js";
+import { keepQuotes } from "../comments/restored-quotes.js";
 import { setDirections } from "../content/direction.js";
 import { loadImages } from "../content/image-view.js";
 import { followLink } from "../content/links.js";
@@ -102,7 +103,7 @@ export function openHistory(history: History, editor: Editor, authors: Authors, 
   const restore = (): void => {
     if (!editor.isEditable) throw new Error("This page is read-only.");
     history.save(editor.getJSON());
-    restoreContent(editor, selected());
+    keepQuotes(history.doc, editor, () => restoreContent(editor, selected()));
     dialog.close();
   };
   for (const menu of [select, other]) menu.addEventListener("change", draw);

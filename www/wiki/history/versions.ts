@@ -42,7 +42,7 @@ export class History {
   /** The version that was last read or saved. The next one usually builds on it. */
   #cached: { version: Version; json: string } | null = null;
 
-  constructor(private readonly doc: Y.Doc) {
+  constructor(readonly doc: Y.Doc) {
     this.#versions = doc.getArray("versions");
     this.#blocks = doc.getMap("version-blocks");
     this.#authors = doc.getMap("authors");

@@ -3,6 +3,7 @@ import { save } from "../../audit/save.js";
 import { counted } from "../../audit/words.js";
 import { element, grouped } from "../../shared/dom.js";
 import type { Page } from "../catalog.js";
+import { commentsOf } from "../comments/threads.js";
 import { changeAddresses } from "../content/addresses.js";
 import { action } from "../dialog.js";
 import { filesIn, parseFileAddress } from "../files/address.js";
@@ -18,6 +19,7 @@ import { encodingQuestion, openReport } from "./dialogs.js";
 import { type Export, exportWiki } from "./export.js";
 import { type ImportTarget, importWiki } from "./import.js";
 import { guardImport } from "./interruption.js";
+import { MANIFEST } from "./manifest.js";
 import { PageReader } from "./page-reader.js";
 import { fileName } from "./paths.js";
 import { Report } from "./report.js";
@@ -109,7 +111,7 @@ function missingFiles(missing: Export["missing"]): string {
     : "";
 }
 
-/** Saves one Markdown file that holds its images. A page with attachments, or with an unreadable image, gives a zip. */
+/** Saves one Markdown file that holds its images. A page with comments, attachments or an unreadable image gives a zip. */
 export async function exportPage(workspace: Workspace, page: Page): Promise<void> {
   const { files } = workspace;
   const doc = workspace.read(page.lane);
@@ -124,10 +126,12 @@ export async function exportPage(workspace: Workspace, page: Page): Promise<void
       : src;
   };
   await changeAddresses(content, { link: (href) => href, image });
-  if (filesIn(content).length === 0)
+  if (filesIn(content).length === 0 && commentsOf(doc).length === 0)
     return save(`${fileName(title)}.md`, new Blob([writeMarkdown(title, content)], { type: "text/markdown" }));
   const catalog = { outline: () => [{ ...page, parent: null }] };
   const { zip, missing } = await exportWiki({ catalog, files, read: () => doc }, title);
   save(`${fileName(title)}.zip`, zip);
-  if (missing.length > 0) showResult("export", `Exported the page.${missingFiles(missing)}`);
+  const threads =
+    commentsOf(doc).length > 0 ? ` Its comments are in ${MANIFEST}, and return if you import the zip.` : "";
+  if (threads || missing.length > 0) showResult("export", `Exported the page.${threads}${missingFiles(missing)}`);
 }

@@ -4,7 +4,7 @@ import { Layout, layoutOf } from "../binding/layout.js";
 import { anchorAt, QuoteFinder, type Span } from "../comments/quotes.js";
 import { type Comment, commentsOf } from "../comments/threads.js";
 
-export interface ExportedComment extends Omit<Comment, "anchor"> {
+export interface ExportedComment extends Omit<Comment, "anchor" | "restoredAnchor"> {
   /** Where the quote is in the page's exported content. */
   spans?: Span[];
 }
@@ -12,8 +12,8 @@ export interface ExportedComment extends Omit<Comment, "anchor"> {
 export function exportComments(doc: Y.Doc): ExportedComment[] {
   const comments: Comment[] = commentsOf(doc).toJSON();
   const finder = comments.some(({ anchor }) => anchor) ? new QuoteFinder(layoutOf(doc)) : null;
-  return comments.map(({ anchor, ...comment }) =>
-    anchor && finder ? { ...comment, spans: finder.find({ anchor }) } : comment,
+  return comments.map(({ anchor, restoredAnchor, ...comment }) =>
+    anchor && finder ? { ...comment, spans: finder.find({ anchor, restoredAnchor }) } : comment,
   );
 }
 
