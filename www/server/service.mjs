@@ -85,7 +85,7 @@ export function createService(wiki) {
       members.find((it) => it.holderKey === person.id)
     );
     const { roster } = team;
-    const spaces = describeSpaces(roster, person.id);
+    const spaces = describeSpaces(roster, person.id, title);
     const { deletedSpaces } = deletedFor(roster, person.id);
     const sharing = {
       spaces,

@@ -3,7 +3,7 @@ import { Hono } from "hono";
 import { logError, refusal } from "./refusal.mjs";
 import { bodyOf, isKey, nameOf, roleOf, tokenOf } from "./request.mjs";
 import { createShare, revokeShare } from "./shares.mjs";
-import { createSpace, ROLES, requireRole } from "./spaces.mjs";
+import { createSpace, ROLES, requireFreeName, requireRole } from "./spaces.mjs";
 
 /**
  * @import { Context } from "hono"
@@ -43,17 +43,19 @@ function expiryOf(lifeMs) {
 }
 
 /** @type {(wiki: Wiki, enforced: (c: Context) => Promise<Response>) => Hono} */
-export function sharingRoutes({ team, mover, sweeper, deleter, codes }, enforced) {
+export function sharingRoutes({ title, team, mover, sweeper, deleter, codes }, enforced) {
   /** @type {(c: Context) => string} */
   const callerOf = (c) => team.authenticate(tokenOf(c)).person.id;
 
   const app = new Hono();
   app.post("/spaces", async (c) => {
     const change = spaceChangeOf(await bodyOf(c));
+    requireFreeName(team.roster, callerOf(c), title, change);
     return c.json({ id: team.update((roster) => createSpace(roster, callerOf(c), change)) });
   });
   app.patch("/spaces/:space", async (c) => {
     const change = spaceChangeOf(await bodyOf(c));
+    requireFreeName(team.roster, callerOf(c), title, { ...change, id: c.req.param("space") });
     await deleter.changeSpace(c.req.param("space"), callerOf(c), change);
     return enforced(c);
   });

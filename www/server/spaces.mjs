@@ -77,13 +77,41 @@ export const mayManage = (members, person) =>
 /** @type {(roster: Roster, person: string) => Space[]} */
 export const spacesOf = ({ spaces = [] }, person) => spaces.filter(({ seats }) => seats[person]?.role);
 
-/** @type {(roster: Roster, person: string) => SpaceInfo[]} */
-export function describeSpaces(roster, person) {
-  return spacesOf(roster, person).map((space) => {
+/** @type {(name: string) => string} Names that look alike count as one. */
+const folded = (name) =>
+  name
+    .normalize("NFKC")
+    .replace(/[\s\p{Cf}]/gu, "")
+    .toLowerCase();
+
+/**
+ * A member can be added to two spaces whose makers did not know of each other. The later space then gets a number.
+ * @type {(roster: Roster, person: string, title?: string) => SpaceInfo[]} `title` names the space of all members.
+ */
+export function describeSpaces(roster, person, title = "") {
+  const spaces = spacesOf(roster, person);
+  const stored = new Set(spaces.map(({ name }) => folded(name)));
+  const taken = new Set([folded(title)]);
+  return spaces.map((space) => {
+    let { name } = space;
+    const isTaken = () => taken.has(folded(name)) || (name !== space.name && stored.has(folded(name)));
+    for (let number = 2; isTaken(); number++) name = `${space.name} (${number})`;
+    taken.add(folded(name));
     const members = membersOf(roster, space);
     const role = members[person] ?? null;
-    return { id: space.id, name: space.name, role, members, mayManage: mayManage(members, person) };
+    return { id: space.id, name, role, members, mayManage: mayManage(members, person) };
   });
+}
+
+/**
+ * Only the person's own spaces count, because a refusal would disclose the name of any other.
+ * @type {(roster: Roster, person: string, title: string, wanted: { id?: string, name: string | undefined }) => void}
+ */
+export function requireFreeName(roster, person, title, { id, name }) {
+  if (name === undefined) return;
+  const others = [...spacesOf(roster, person), ...describeSpaces(roster, person, title)].filter((it) => it.id !== id);
+  const taken = [title, ...others.map((it) => it.name)].find((it) => folded(it) === folded(name));
+  if (taken !== undefined) throw refusal(409, `A space is already named “${taken}”. Choose a different name.`);
 }
 
 /** @type {(roster: Roster, space: Space, person: string, role: Role | null) => void} Null takes the person out. */

@@ -2,6 +2,11 @@
 import { element } from "../shared/dom.js";
 import type { Child } from "../shared/dom.js";
 
+function isBeside(dialog: HTMLDialogElement, { target, clientX, clientY }: MouseEvent): boolean {
+  const { left, right, top, bottom } = dialog.getBoundingClientRect();
+  return target === dialog && (clientX < left || clientX > right || clientY < top || clientY > bottom);
+}
+
 export function openDialog(name: string, title: string, ...children: Child[]): HTMLDialogElement {
   const close = element("button", { type: "button", class: "icon", "aria-label": "Close" }, "✕");
   const dialog = element(
@@ -11,7 +16,10 @@ export function openDialog(name: string, title: string, ...children: Child[]): H
     ...children,
   );
   close.addEventListener("click", () => dialog.close());
-  dialog.addEventListener("click", (event) => event.target === dialog && dialog.close());
+  // A drag that selects text also ends in a click, whose target is the dialog.
+  let isPressedBeside = false;
+  dialog.addEventListener("pointerdown", (event) => (isPressedBeside = isBeside(dialog, event)));
+  dialog.addEventListener("click", (event) => isPressedBeside && isBeside(dialog, event) && dialog.close());
   dialog.addEventListener("close", () => {
     dialog.remove();
     // The button that opened this dialog may have been redrawn meanwhile.

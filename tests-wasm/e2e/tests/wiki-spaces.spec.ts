@@ -4,6 +4,7 @@ import { join } from "node:path";
 import AxeBuilder from "@axe-core/playwright";
 import { BlobReader, TextWriter, ZipReader } from "@zip.js/zip.js";
 import { recordWire, storedText } from "../support/browser-traces.js";
+import { look } from "../support/look.js";
 import { freePort } from "../support/ports.js";
 import { PRODUCTION } from "../support/programs.js";
 import { ROOT } from "../support/root.js";
@@ -356,4 +357,25 @@ test("the dialogs of spaces and the guest's page break no rule of axe, wide and 
   await late.sees("each spring");
   await expect(late.part("blank")).toContainText("expired");
   await look(late, "guest-ended");
+});
+
+test("a member never has two spaces with one name", async ({ team }) => {
+  const ada = await team.join("Ada", team.ownerLink);
+  const ben = await team.join("Ben", await ada.invite());
+  const isRefused = async (name: string): Promise<void> => {
+    await ada.part("space-name").fill(name);
+    await ada.part("space-name").press("Enter");
+    await expect(ada.part("space-dialog").getByRole("alert").first()).toContainText("A space is already named");
+  };
+  for (const name of ["Board", "Drafts"]) await createSpace(ada, name);
+  await ada.part("add-space").click();
+  for (const name of ["Wiki", " board "]) await isRefused(name);
+  await look(ada.page, "space-name-taken");
+  await ada.closeDialogs();
+  await section(ada, "Drafts").getByTestId("space-settings").click();
+  await isRefused("Board");
+  await ada.closeDialogs();
+  // A refusal would tell Ben of Ada's space.
+  await createSpace(ben, "Board", { Ada: "editor" });
+  await expect(ada.part("space").getByRole("heading")).toHaveText(["Board", "Drafts", "Board (2)"]);
 });

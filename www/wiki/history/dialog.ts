@@ -27,7 +27,7 @@ const credit = (label: string, people: Byline[]): Child =>
   element("p", {}, label, ...people.flatMap((person, index) => [index > 0 ? ", " : " ", byline(person)]));
 
 export function openHistory(history: History, editor: Editor, authors: Authors, files: FileStore): void {
-  const { versions } = history;
+  const versions = history.byTime;
   if (versions.length === 0) {
     openDialog("history", "Page history", element("p", {}, "No earlier versions yet. They are saved as people edit."));
     return;
@@ -116,11 +116,8 @@ export function openHistory(history: History, editor: Editor, authors: Authors, 
     submitForm(
       "Restore this version",
       restore,
-      element("label", {}, "Version", select),
-      credits,
-      preview,
-      element("label", {}, "Differences", other),
-      changes,
+      element("div", { class: "fields version" }, element("label", {}, "Version", select), credits, preview),
+      element("div", { class: "fields differences" }, element("label", {}, "Differences", other), changes),
     ),
   );
   dialog.addEventListener("close", () => open.abort());

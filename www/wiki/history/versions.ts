@@ -49,9 +49,21 @@ export class History {
     this.#slips = doc.getMap("version-slips");
   }
 
-  /** Newest first. */
+  /** The last stored one comes first. Versions that were saved offline are not stored in order of time. */
   get versions(): Version[] {
     return this.#versions.toArray().reverse();
+  }
+
+  /** Newest first. A version without a time follows the one that it builds on, or else counts as the oldest. */
+  get byTime(): Version[] {
+    const times = new Map<unknown, number>();
+    const timed = this.#versions.toArray().map((version) => {
+      const atMs = version.atMs ?? times.get(version.base) ?? 0;
+      if (version.id) times.set(version.id, atMs);
+      return { version, atMs };
+    });
+    timed.sort((left, right) => left.atMs - right.atMs);
+    return timed.map(({ version }) => version).reverse();
   }
 
   watch(changed: () => void): void {
