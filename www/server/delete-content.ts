@@ -102,6 +102,7 @@ export async function deleteItems({ stream, client }: OpenSpace, trees: TreeStor
   };
   client.tree.doc.transact(() => {
     for (const item of items) if ("page" in item) catalog.delete(item.page, item.by);
+    for (const { file, hash, by } of uploads) files.noteDeletion(file, [hash], by);
   });
   await erase({ stream, client }, trees, { pages, files: listed.map(({ file }) => file), remove });
 }

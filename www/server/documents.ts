@@ -88,7 +88,7 @@ export class Documents {
         await client.whenRead();
         for (const { lane } of pages) client.catalog.finishErasure(lane);
         for (const { lane } of deleted) client.catalog.delete(lane, spaces.deletedBy.get(lane));
-        for (const departure of departures) client.files.forgetDeparture(departure);
+        for (const departure of departures) client.files.finishDeparture(departure);
         await client.saveTree();
       });
       return obstacles;
@@ -187,6 +187,16 @@ export class Documents {
       await eraseRetiredTrees(stream, client.remuda, this.trees);
       await client.whenRead();
       await deleteItems({ stream, client }, this.trees, items);
+    };
+    return this.#inTurn(() => this.#use(stream, task));
+  }
+
+  /** A deletion or a move must not erase the file's other uploads meanwhile. */
+  returnFile(stream: StreamAdmin, id: string, content: Blob): Promise<void> {
+    const task = async (client: SpaceClient): Promise<void> => {
+      await client.whenRead();
+      await whenCurrent(client.tree);
+      await client.returnFile(id, content);
     };
     return this.#inTurn(() => this.#use(stream, task));
   }

@@ -32,7 +32,11 @@ export class GuestStream {
     const files = new FileIndex(provider.doc);
     const named = filesIn(page.content).map(({ id }) => id);
     // An owner may have deleted a file that the page still names.
-    const wanted = named.filter((id) => source.files.references.has(id) || !source.files.withdrawn.has(id));
+    const isErased = (id: string): boolean =>
+      source.files.isDeleted(id) || (!source.files.references.has(id) && source.files.withdrawn.has(id));
+    const wanted = named.filter((id) => !isErased(id));
+    // A guest gets no member's name.
+    for (const id of named.filter(isErased)) files.noteDeletion(id, []);
     for (const id of wanted) await source.copyFile(id, this.remuda, files);
     const unused = [...files.references].filter(([id]) => !wanted.includes(id));
     for (const [id] of unused) files.references.delete(id);
@@ -75,7 +79,9 @@ export class GuestStream {
     const page = new GuestCopy(earlier.doc).read();
     if (page) new GuestCopy(provider.doc).write(page);
     const files = new FileIndex(provider.doc);
-    for (const [id, reference] of new FileIndex(earlier.doc).references) files.references.set(id, reference);
+    const earlierFiles = new FileIndex(earlier.doc);
+    for (const [id, reference] of earlierFiles.references) files.references.set(id, reference);
+    for (const { id } of page ? filesIn(page.content) : []) if (earlierFiles.isDeleted(id)) files.noteDeletion(id, []);
     // Without a connection, the provider publishes no snapshot of the earlier document.
     earlier.disconnect();
     earlier.doc.destroy();

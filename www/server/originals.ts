@@ -2,7 +2,7 @@
 import * as Y from "yjs";
 import type { Copied, Page } from "../wiki/catalog.js";
 import type { Departure } from "../wiki/files/file-index.js";
-import { copyAgain, type FileFilter } from "../wiki/sharing/move-pages.js";
+import { copyAgain, type FileFilter, type Moved } from "../wiki/sharing/move-pages.js";
 import { inWaves, type SpaceClient } from "../wiki/sharing/space-client.js";
 import type { Copies, Copy, Spaces } from "./copies.js";
 import { filesUnusedBy } from "./erase.js";
@@ -56,15 +56,25 @@ export async function verifyCopies(source: SpaceClient, copies: Copies, spaces: 
     if (!copy) throw new Error("No space has the copy of a moved page, so its original stays stored.");
     const isDeleted = copy.client.catalog.isErased(copy.page.lane);
     const isWanted = undeletedFiles(spaces, page);
+    const record: Moved | undefined = catalog.copied(page.lane);
+    const isRestored = (record?.movedIn ?? record?.tree) !== tree;
     if (!isErased(page)) {
+      source.files.reopenDepartures(page.lane);
       const copied = isDeleted ? { tree, state: [] } : await verifyText(source, page, copy, tree, isWanted);
       const forwarding = copies.seal(page.lane, copy);
       copies.updateForwardings(spaces, page, copy);
       catalog.noteCopied(page.lane, { ...catalog.copied(page.lane), ...copied, forwarding, isErased: false });
       verified.pages.push(page);
     }
-    const departures = departuresOf(page);
-    for (const { id } of isDeleted ? [] : departures) if (isWanted(id)) await source.verifyFile(id, copy.client);
+    const departures: Departure[] = [];
+    for (const departure of departuresOf(page)) {
+      const { id } = departure;
+      const isLost = !isDeleted && isWanted(id) && !(await source.verifyFile(id, copy.client));
+      // An erasure would also delete the copies in browsers, which are now the only ones.
+      if (isLost && isRestored) source.files.recall(id);
+      if (!isLost || !source.files.isListed(id)) departures.push(departure);
+    }
+    await source.saveTree();
     await copy.client.saveTree();
     verified.departures.push(...departures);
   };
@@ -73,7 +83,8 @@ export async function verifyCopies(source: SpaceClient, copies: Copies, spaces: 
   const isVerified = ({ id, lane }: Departure): boolean =>
     verified.departures.some((it) => it.id === id && it.lane === lane);
   const needed = new Set(source.files.storedDepartures.filter((it) => !isVerified(it)).map(({ id }) => id));
-  const files = verified.departures.map(({ id }) => id).filter((id) => !needed.has(id));
+  const leaving = verified.departures.filter((it) => !source.files.hasStayed(it));
+  const files = leaving.map(({ id }) => id).filter((id) => !needed.has(id));
   try {
     verified.files = await filesUnusedBy(source, catalog.all, files);
   } catch (error) {

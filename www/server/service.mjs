@@ -7,6 +7,7 @@ import { NO_MEMBER } from "./admission.mjs";
 import { deletionRoutes } from "./deletion-routes.mjs";
 import { deletedFor } from "./deletions.mjs";
 import { deviceLabel } from "./device-label.mjs";
+import { fileRoutes } from "./file-routes.mjs";
 import { guestRoutes } from "./guest-routes.mjs";
 import { describeMoves } from "./mover.mjs";
 import { logSignIn } from "./oidc.mjs";
@@ -37,6 +38,7 @@ import { describeTrees } from "./sweeper.mjs";
  * @property {import("./enforcer.mjs").Enforcer} enforcer Of the space of all members.
  * @property {import("./receipts.mjs").Receipts} receipts
  * @property {import("./oidc.mjs").Oidc | null} oidc
+ * @property {() => Promise<import("./bundle.js").Documents>} documents
  */
 
 /** A receipt grows with each removal, by about 300 bytes. */
@@ -118,7 +120,10 @@ export function createService(wiki) {
     return oidc;
   };
 
-  const app = new Hono().use(bodyLimit({ maxSize: MAX_BODY_BYTES }));
+  const app = new Hono();
+  // A file has its own limit.
+  app.route("/", fileRoutes(wiki));
+  app.use(bodyLimit({ maxSize: MAX_BODY_BYTES }));
   app.get("/wiki", (c) => c.json(info));
   app.post("/join", async (c) => {
     const body = await bodyOf(c);

@@ -24,7 +24,7 @@ export async function loadBundle() {
   return import(bundle.href);
 }
 
-/** @type {(team: Team, streams: Streams, site: { root: string, data: string }) => { mover: Mover, sweeper: Sweeper, deleter: Deleter, guests: Guests, budgets: Budgets }} */
+/** @type {(team: Team, streams: Streams, site: { root: string, data: string }) => { mover: Mover, sweeper: Sweeper, deleter: Deleter, guests: Guests, budgets: Budgets, documents: () => Promise<Documents> }} */
 export function startSharing(team, streams, { root, data }) {
   /** @type {Promise<Documents> | undefined} */
   let loading;
@@ -46,11 +46,11 @@ export function startSharing(team, streams, { root, data }) {
   void repeat(() => sweeper.run());
   void repeat(() => deleter.run());
   void repeat(() => guests.sweep());
-  return { mover, sweeper, deleter, guests, budgets };
+  return { mover, sweeper, deleter, guests, budgets, documents };
 }
 
 /** @type {(task: () => Promise<void>, roundMs?: number) => Promise<never>} Logs the first failure of each outage. */
-async function repeat(task, roundMs = ROUND_MS) {
+export async function repeat(task, roundMs = ROUND_MS) {
   let wasFailing = false;
   for (;;) {
     await pause(roundMs, null, { ref: false });

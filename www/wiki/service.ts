@@ -134,6 +134,7 @@ const TIMEOUT_MS = 30_000;
 const SESSION_TIMEOUT_MS = 20_000;
 /** The server may have to read every page of the space, to see which files they use. */
 const DELETION_TIMEOUT_MS = 10 * 60_000;
+const UPLOAD_TIMEOUT_MS = 30 * 60_000;
 const BLOB_CACHE = "remuda-wiki-blobs";
 
 export class Service {
@@ -242,6 +243,11 @@ export class Service {
     await this.#request("DELETE", `spaces/${space}/files/${id}`, undefined, {}, DELETION_TIMEOUT_MS);
   }
 
+  /** Gives the server a file that a restore has lost. A reader may do that too. */
+  async returnFile(space: string, id: string, content: Blob): Promise<void> {
+    await this.#request("PUT", `spaces/${space}/files/${id}`, content, {}, UPLOAD_TIMEOUT_MS);
+  }
+
   /** Returns the id of the move, which the server has stored but not finished. Only the guest links in `shares` follow. */
   async move(from: string, page: string, to: string, shares?: string[]): Promise<string> {
     return (await (await this.#request("POST", `spaces/${from}/moves`, { page, to, shares })).json()).id;
@@ -331,14 +337,15 @@ export class Service {
     headers: Record<string, string> = {},
     timeoutMs = TIMEOUT_MS,
   ): Promise<Response> {
+    const isJson = body !== undefined && !(body instanceof Blob);
     const response = await fetch(`${this.node}/app/${path}`, {
       method,
       headers: {
-        ...(body !== undefined && { "content-type": "application/json" }),
+        ...(isJson && { "content-type": "application/json" }),
         ...(this.token && { authorization: `Bearer ${this.token}` }),
         ...headers,
       },
-      body: body === undefined ? null : JSON.stringify(body),
+      body: isJson ? JSON.stringify(body) : ((body as Blob | undefined) ?? null),
       signal: AbortSignal.timeout(timeoutMs),
     }).catch((cause: unknown) => {
       throw new ServiceError(0, `${this.node} does not answer. Check your connection and try again.`, { cause });

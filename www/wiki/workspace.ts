@@ -46,7 +46,11 @@ export class Workspace {
     const room = document && awareness ? { document, awareness } : treeName(generation);
     this.tree = this.library.open(document ?? TREE, room, { presence: true });
     this.catalog = new Catalog(this.tree.doc, membership.me.holderKey.slice(0, MEMBER_DIGITS));
-    this.files = new FileStore(this.remuda, this.tree, new Outbox(space.storageName));
+    this.files = new FileStore(this.remuda, this.tree, new Outbox(space.storageName), {
+      mayWrite: () => space.mayWrite,
+      nameOf: (person) => membership.directory.nameOfDeleter(person),
+      sendToServer: (id, content) => membership.service.returnFile(space.id, id, content),
+    });
     const start = membership.remembered.get("start");
     this.#legacyHead = start && "signed" in start ? start : null;
     this.library.addEventListener("edit", (event) => {

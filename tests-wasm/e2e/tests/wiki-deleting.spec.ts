@@ -92,10 +92,10 @@ test("an owner deletes an archived branch and a file, and nobody can read them a
     await accept(ada, "delete-file");
     await expect(ada.part("page-files")).toHaveText("None.");
     await ada.closeDialogs();
-    await expect(ada.editor.getByAltText("11")).toHaveAttribute("title", "It was deleted.");
+    await expect(ada.editor.getByAltText("11")).toHaveAttribute("title", "Ada has deleted it for good.");
     await ben.page.reload();
     await ben.open("Menu");
-    await expect(ben.editor.getByAltText("11")).toHaveAttribute("title", "It was deleted.");
+    await expect(ben.editor.getByAltText("11")).toHaveAttribute("title", "Ada has deleted it for good.");
     await ben.verified();
     expect((await readAll()).files).toBe(0);
     await guest.page.reload();
@@ -405,4 +405,51 @@ test("an editor deletes their own pages and spaces, but not those that a teammat
   expect(await remove(notes)).toBe(204);
   await ada.open("Minutes");
   await ada.sees("We agreed.");
+});
+
+test("the list of files has their names and pages, and a deleted file says so everywhere", async ({ team, visit }) => {
+  const ada = await team.join("Ada", team.ownerLink);
+  const ben = await team.join("Ben", await ada.invite());
+  const file = { name: "Pay bands 2027.pdf", mimeType: "application/pdf", buffer: Buffer.from("%PDF") };
+  for (const title of ["Old", "Pay"]) {
+    await ben.addPage(title, "See ");
+    await ben.choose(ben.page.getByRole("button", { name: "Attach a file" }), file);
+    await expect(ben.editor.getByText(file.name)).toBeVisible();
+  }
+  await addImage(ben, 11);
+  const guest = await visit(await createGuestLink(ben));
+  await seesImage(guest, 11);
+  await ben.open("Old");
+  await ben.editor.getByText("See").click({ position: { x: 2, y: 8 } });
+  await ben.page.keyboard.press("Control+A");
+  await ben.page.keyboard.insertText("Nothing");
+  await ben.verified();
+  await ada.addPage("Menu", "Soup.");
+  await ada.menu("delete-files");
+  const rows = ada.part("other-files").getByRole("listitem");
+  await expect(rows.filter({ hasText: file.name })).toContainText("In “Pay”, “Old” (history only)");
+  await expect(rows.filter({ hasText: ".svg" })).toContainText("In “Pay”");
+  await look(ada.page, "file-names");
+  for (const name of [file.name, ".svg"]) {
+    await rows.filter({ hasText: name }).getByTestId("delete-file").click();
+    await accept(ada, "delete-named-file");
+  }
+  await expect(rows).toHaveText("None.");
+  await ada.closeDialogs();
+
+  const isDeleted = async (member: Member, reason: string): Promise<void> => {
+    await expect(member.editor.getByAltText("11")).toHaveAttribute("title", reason);
+    await member.editor.getByText(file.name).click();
+    await expect(member.part("note")).toContainText(`cannot be downloaded. ${reason}`);
+  };
+  await isDeleted(guest, "It was deleted.");
+  await isDeleted(await visit(guest.page.url()), "It was deleted.");
+  await look(guest.page, "guest-deleted-file");
+  await createSpace(ben, "Board");
+  await ben.open("Pay");
+  await isDeleted(ben, "Ada has deleted it for good.");
+  await moveTo(ben, "Board");
+  await expect(ben.part("crumbs")).toHaveText("BoardPay");
+  await isDeleted(ben, "Ada has deleted it for good.");
+  await look(ben.page, "deleted-file");
 });

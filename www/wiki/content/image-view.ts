@@ -11,12 +11,24 @@ import { type FileSource, MissingFile } from "../files/file-index.js";
 /** The images of other sites that the reader has asked for since the page loaded. */
 const allowed = new Set<string>();
 const MAX_HOST_LENGTH = 24;
+const MAX_NAME_LENGTH = 22;
 
 function placeholder(...lines: string[]): string {
   const label = (text: string, index: number): string =>
     `<text x="110" y="${46 - 9 * lines.length + 18 * index}" text-anchor="middle" font-family="sans-serif" font-size="14" fill="#444">${text.replace(/[&<]/g, "?")}</text>`;
   const svg = `<svg xmlns="http://www.w3.org/2000/svg" width="220" height="64"><rect width="220" height="64" rx="8" fill="#e6e6e1"/>${lines.map(label).join("")}</svg>`;
   return `data:image/svg+xml,${encodeURIComponent(svg)}`;
+}
+
+/** The lines that show in place of an unreadable image. */
+function absenceOf(error: unknown): string[] {
+  if (!(error instanceof MissingFile)) return ["Image not available"];
+  if (!error.isErased) return ["Image not uploaded yet"];
+  if (!error.deleter) return ["Image deleted"];
+  // A lone surrogate cannot be encoded.
+  const letters = [...error.deleter.replace(/\p{Cs}/gu, "\ufffd")];
+  const isLong = letters.length > MAX_NAME_LENGTH;
+  return ["Image deleted by", letters.slice(0, MAX_NAME_LENGTH).join("") + (isLong ? "…" : "")];
 }
 
 /** A request tells the other site who reads the page, and when. So the reader decides. */
@@ -69,9 +81,7 @@ export function loadImages(root: Element, store: FileSource, signal: AbortSignal
         image.dataset.state = "shown";
         store.addEventListener(`erased ${file.id}`, () => void load(), { signal, once: true });
       } catch (error) {
-        const absence = error instanceof MissingFile && error.isErased ? "Image deleted" : "Image not uploaded yet";
-        const text = error instanceof MissingFile ? absence : "Image not available";
-        Object.assign(image, { src: placeholder(text), title: whyUnreadable(error) });
+        Object.assign(image, { src: placeholder(...absenceOf(error)), title: whyUnreadable(error) });
         image.dataset.state = "missing";
         await chance;
         void load();

@@ -1,15 +1,21 @@
 /** The dialogs in which an owner deletes an archived page or a file for good. */
-import { element } from "../../shared/dom.js";
+import type { FileReference } from "remuda/files";
+import { element, say } from "../../shared/dom.js";
 import type { Page } from "../catalog.js";
 import { action, confirmAction, openDialog, redraw } from "../dialog.js";
-import type { FileName } from "../files/address.js";
 import { download } from "../files/dialogs.js";
 import { imageExtension } from "../files/image-types.js";
-import { filesOfPage } from "../sharing/page-files.js";
+import { messageOf } from "../note.js";
 import type { Workspace } from "../workspace.js";
+import { type FileUse, FileUses } from "./file-uses.js";
 
 export const FOR_GOOD = "This cannot be undone. Earlier backups and exports keep their copies.";
 const KILOBYTES = new Intl.NumberFormat(undefined, { style: "unit", unit: "kilobyte" });
+const CAVEATS: Record<FileUses["state"], string> = {
+  reading: "Reading the pages…",
+  behind: "This device is not up to date, so more pages may use these files.",
+  read: "",
+};
 
 /** The server decides from the saved tree, which must have this member's last changes. */
 async function saveTree({ tree }: Workspace): Promise<void> {
@@ -29,44 +35,45 @@ export function askToDeletePage(workspace: Workspace, page: Page): void {
   });
 }
 
-/** Only pages name files, so the files that the open page has never had are listed by their type and size. */
 export function openFiles(workspace: Workspace, page: Page | null): void {
   const { files, membership, space } = workspace;
-  const named = page ? filesOfPage(workspace.page(page.lane).doc) : [];
+  const open = new AbortController();
+  const uses = new FileUses(workspace);
   const ofPage = element("ul", { class: "people", "data-testid": "page-files" });
   const others = element("ul", { class: "people", "data-testid": "other-files" });
-  const row = (file: FileName, size: number): HTMLElement => {
-    const { id, name } = file;
-    const consequence = `It goes for everybody. Every page and version in ${space.name} that has it will show it as deleted.`;
-    const remove = async (): Promise<void> =>
+  const caveat = element("p", { class: "fine", role: "status", "data-testid": "files-caveat" });
+  const row = ([id, { type = "", size }]: [string, FileReference]): HTMLElement => {
+    const used = uses.of(id);
+    const name = used[0]?.name ?? `Unnamed file.${imageExtension(type) ?? "bin"}`;
+    const remove = async (): Promise<void> => {
+      const consequence = `It goes for everybody. Every page and version in ${space.name} that has it will show it as deleted.`;
       confirmAction(`Delete ${name} for good?`, `${consequence} ${FOR_GOOD}`, "Delete for good", async () => {
         await saveTree(workspace);
         await membership.change((service) => service.deleteFile(space.id, id));
       });
-    const details = element("small", {}, KILOBYTES.format(Math.ceil(size / 1000)));
+    };
+    const unused = uses.state === "read" ? "No page uses it." : "No page on this device uses it.";
+    const places = used.length > 0 ? `In ${used.map((use) => describeUse(use, name)).join(", ")}` : unused;
+    const details = element("small", { dir: "auto" }, `${KILOBYTES.format(Math.ceil(size / 1000))} · ${places}`);
+    const save = (): Promise<void> => download(files, { id, name });
     return element(
       "li",
       {},
       element("div", {}, element("strong", { dir: "auto" }, name), details),
-      action("Save a copy", { class: "plain", "aria-label": `Save a copy of ${name}` }, () => download(files, file)),
+      action("Save a copy", { class: "plain", "aria-label": `Save a copy of ${name}` }, save),
       action("Delete", { class: "plain", "aria-label": `Delete ${name}`, "data-testid": "delete-file" }, remove),
     );
   };
   const drawList = (list: HTMLElement, rows: HTMLElement[]): void =>
     redraw(list, ...rows, rows.length === 0 && element("li", { class: "fine" }, "None."));
   const draw = (): void => {
-    const { references } = files;
-    const uploaded = named.filter(({ id }) => references.has(id));
-    const rest = [...references].filter(([id]) => !named.some((file) => file.id === id));
-    const nameOf = (id: string, type = ""): string => `${id.slice(0, 8)}.${imageExtension(type) ?? "bin"}`;
-    drawList(
-      ofPage,
-      uploaded.map((file) => row(file, references.get(file.id)?.size ?? 0)),
-    );
-    drawList(
-      others,
-      rest.map(([id, { type, size }]) => row({ id, name: nameOf(id, type) }, size)),
-    );
+    say(caveat, CAVEATS[uses.state]);
+    // Until every page is read, a file would seem to have fewer pages than it has.
+    if (uses.state === "reading") return;
+    const listed = [...files.references];
+    const isInPage = ([id]: [string, FileReference]): boolean => uses.of(id).some(({ lane }) => lane === page?.lane);
+    drawList(ofPage, listed.filter(isInPage).map(row));
+    drawList(others, listed.filter((file) => !isInPage(file)).map(row));
   };
   const dialog = openDialog(
     "files",
@@ -76,11 +83,19 @@ export function openFiles(workspace: Workspace, page: Page | null): void {
       {},
       "Removing a file from a page does not delete it. Members can still get it until you delete it here.",
     ),
+    caveat,
     ...(page ? [element("h3", {}, "In this page and its history"), ofPage] : []),
     element("h3", {}, page ? "Other files" : "All files"),
     others,
   );
-  files.addEventListener("available", draw);
-  dialog.addEventListener("close", () => files.removeEventListener("available", draw));
+  dialog.addEventListener("close", () => open.abort());
+  files.addEventListener("available", draw, { signal: open.signal });
+  uses.addEventListener("change", draw);
+  uses.follow(open.signal).catch((error: unknown) => say(caveat, `The pages could not be read. ${messageOf(error)}`));
   draw();
+}
+
+function describeUse({ title, name, isInText }: FileUse, shownName: string): string {
+  const notes = [name !== shownName && `as ${name}`, !isInText && "history only"].filter(Boolean);
+  return `“${title}”${notes.length > 0 ? ` (${notes.join(", ")})` : ""}`;
 }

@@ -1,13 +1,14 @@
 /** The wiki's images and attachments. A new file waits in the package's queue, and enters the index after its upload. */
 import { digest } from "lib0/hash/sha256";
 import { type Remuda, RemudaError } from "remuda";
-import { type FileQueue, type FileReference, fileQueue, getFileBlob, listFiles, putFile } from "remuda/files";
+import { type FileQueue, type FileReference, fileQueue, getFileBlob, putFile } from "remuda/files";
 import type { RemudaProvider } from "remuda/yjs";
 import { hex, sha256 } from "../bytes.js";
 import { FILES } from "../names.js";
 import { type FileName, fileAddress } from "./address.js";
 import { FileIndex } from "./file-index.js";
 import { imageExtension, imageType } from "./image-types.js";
+import { LostFiles, type Supplier } from "./lost-files.js";
 import type { Outbox } from "./outbox.js";
 
 export const MAX_FILE_BYTES = 100 << 20;
@@ -25,6 +26,11 @@ export interface Upload extends FileName {
 /** A file that only this tab's memory has. */
 type Unstored = Upload & { content: Blob; isLost: boolean };
 
+/** The member whose browser has the store. */
+export interface Holder extends Pick<Supplier, "mayWrite" | "sendToServer"> {
+  nameOf(person: string): string;
+}
+
 /** The name of a queued file starts with its id. */
 function fileNameOf({ name = "" }: FileReference): FileName {
   return { id: name.slice(0, ID_DIGITS), name: name.slice(ID_DIGITS) };
@@ -32,32 +38,35 @@ function fileNameOf({ name = "" }: FileReference): FileName {
 
 /** Emits `status` when an upload starts, fails or ends, and `available` when a read that failed may now succeed. */
 export class FileStore extends EventTarget {
-  /** The files that the provider lost in a restore, and that this browser has no copy of. */
-  readonly lost = new Set<string>();
   readonly #index: FileIndex;
+  readonly #lost: LostFiles;
   readonly #unstored = new Map<string, Unstored>();
   readonly #adding = new Map<string, Promise<void>>();
   readonly #timer: ReturnType<typeof setInterval>;
   #queue: FileQueue | null = null;
   #isListed = false;
   #isRetrying = false;
+  #isChecking = false;
+  /** Whether this tab has looked for lost files since it sent its stored tree, which can list more of them. */
+  #hasChecked = false;
   #client: Remuda | null = null;
 
   constructor(
     private readonly remuda: Promise<Remuda>,
     private readonly tree: RemudaProvider,
     private readonly outbox: Outbox,
+    private readonly holder: Holder,
   ) {
     super();
-    this.#index = new FileIndex(tree.doc);
-    this.#index.references.observe(({ keysChanged }) => {
-      for (const id of keysChanged) this.lost.delete(id);
-      this.#emit("available");
+    this.#index = new FileIndex(tree.doc, holder.nameOf);
+    this.#index.announceTo(this);
+    this.#lost = new LostFiles(tree, this.#index, {
+      ...holder,
+      read: (id) => this.read(id),
+      upload: (id, content) => this.replace(id, content),
     });
-    this.#index.withdrawn.observe(({ keysChanged }) => {
-      for (const id of keysChanged) if (!this.hasMoved(id)) this.dispatchEvent(new Event(`erased ${id}`));
-    });
-    this.#timer = setInterval(() => void this.#retryUnstored(), ROUND_MS);
+    for (const name of ["sync", "sync-status"] as const) tree.on(name, () => this.#hasChecked || this.#returnLost());
+    this.#timer = setInterval(() => this.#round(), ROUND_MS);
     void this.#start();
   }
 
@@ -67,7 +76,10 @@ export class FileStore extends EventTarget {
     let wasOpen = false;
     const look = (): void => {
       const isOpen = remuda.status.connection === "open";
-      if (isOpen && !wasOpen) this.retry();
+      if (isOpen && !wasOpen) {
+        this.#lost.reset();
+        this.retry();
+      }
       wasOpen = isOpen;
     };
     remuda.addEventListener("status", look);
@@ -76,11 +88,11 @@ export class FileStore extends EventTarget {
 
   /** A copy of the index of uploaded files. */
   get references(): Map<string, FileReference> {
-    return new Map(this.#index.references);
+    return this.#index.listed;
   }
 
   has(id: string): boolean {
-    return this.#index.references.has(id) || this.uploads.some((upload) => upload.id === id);
+    return this.#index.isListed(id) || this.uploads.some((upload) => upload.id === id);
   }
 
   /** Whether this file has left the space with a moved page. */
@@ -111,9 +123,10 @@ export class FileStore extends EventTarget {
     return this.#unstored.size === 0;
   }
 
-  /** The number of files that the provider lacks. It is at least one until the queue has been read. */
+  /** The number of files that the provider lacks. It is at least one until the queue and the provider's list are read. */
   get pendingDurable(): number {
-    return this.uploads.length + Number(!this.#isListed);
+    const mayHaveLost = !this.#hasChecked && this.isOnline && this.holder.mayWrite() && this.#index.references.size > 0;
+    return this.uploads.length + Number(!this.#isListed || (mayHaveLost && this.tree.synced));
   }
 
   /** Being offline is no error. */
@@ -158,7 +171,7 @@ export class FileStore extends EventTarget {
   retry(): void {
     this.#queue?.retry();
     this.#emit("available");
-    void this.#retryUnstored();
+    this.#round();
   }
 
   /** Gives up an upload. */
@@ -168,26 +181,10 @@ export class FileStore extends EventTarget {
     this.#emit("status");
   }
 
-  /** Uploads again the files that the provider lost in a restore, if this browser has a copy. */
-  async replaceLost(): Promise<void> {
-    const [remuda, references] = [await this.remuda, this.references];
-    if (references.size === 0) return;
-    const stored = new Set<string>();
-    for await (const { hash } of listFiles(remuda)) stored.add(hash);
-    for (const [id, reference] of references) {
-      if (stored.has(reference?.hash)) continue;
-      // Without a copy here, the page shows the file as lost until another member's browser supplies it.
-      const [copy] = await Promise.allSettled([this.read(id)]);
-      if (copy.status === "rejected") this.lost.add(id);
-      else await this.replace(id, copy.value);
-    }
-  }
-
   /** Uploads again a file that the provider has lost or erased. `source` is the space that had it. */
   async replace(id: string, content: Blob, source: FileStore = this): Promise<void> {
     const reference = source.#index.references.get(id) ?? source.#index.withdrawn.get(id);
     const extension = imageExtension(reference?.type ?? "") ?? "bin";
-    this.lost.delete(id);
     await this.#add({ id, name: `Restored file.${extension}` }, content, true);
   }
 
@@ -255,6 +252,30 @@ export class FileStore extends EventTarget {
     this.#changed();
   }
 
+  #round(): void {
+    void this.#retryUnstored();
+    void this.#returnLost();
+  }
+
+  async #returnLost(): Promise<void> {
+    if (this.#isChecking || !this.isOnline || !this.tree.synced) return;
+    const isTreeSent = (): boolean => this.tree.pendingDurable === 0;
+    const wasSent = isTreeSent();
+    this.#isChecking = true;
+    try {
+      await this.#lost.check();
+    } catch (error) {
+      console.warn("The files were not checked. The wiki keeps trying.", error);
+      return;
+    } finally {
+      this.#isChecking = false;
+    }
+    if (this.#hasChecked || !isTreeSent()) return;
+    if (!wasSent) return this.#returnLost();
+    this.#hasChecked = true;
+    this.#emit("status");
+  }
+
   async #retryUnstored(): Promise<void> {
     if (this.#isRetrying) return;
     this.#isRetrying = true;
@@ -262,7 +283,7 @@ export class FileStore extends EventTarget {
     this.#isRetrying = false;
   }
 
-  /** Offline, a cached copy counts. `replaceLost` uploads it if the provider lacks the file. */
+  /** Offline, a cached copy counts. `LostFiles` uploads it if the provider lacks the file. */
   async #isUploaded(id: string): Promise<boolean> {
     const options = { retryMs: 0, cache: !this.isOnline };
     const [copy] = await Promise.allSettled([this.#index.download(await this.remuda, id, options)]);

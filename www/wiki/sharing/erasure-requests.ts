@@ -21,7 +21,9 @@ export class ErasureRequests {
     const left = catalog.departed.map(({ lane }) => lane).filter((lane) => !catalog.isMoving(lane));
     const pages = left.filter((lane) => catalog.copied(lane)?.tree !== this.#tree);
     const files = this.#files.storedDepartures.filter(({ lane }) => catalog.isErased(lane));
-    const due = [...pages, ...files.map(({ id, lane }) => `${id} ${lane}`)];
+    // A lost file returns as a new upload.
+    const uploads = files.map(({ id, lane }) => `${id} ${lane} ${this.#files.references.get(id)?.hash}`);
+    const due = [...pages, ...uploads];
     if (due.some((it) => !this.#requested.has(it))) await membership.service.eraseOriginals(space.id);
     this.#requested = new Set(due);
   }

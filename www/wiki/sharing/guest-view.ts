@@ -104,7 +104,7 @@ class GuestView {
     const room = { document: lane, awareness: lane };
     this.#provider = new RemudaProvider(this.remuda, room, doc, { presence: false, paint: false });
     this.#index = new FileIndex(doc);
-    this.#index.references.observe(() => this.#files.dispatchEvent(new Event("available")));
+    this.#index.announceTo(this.#files);
     copy.json.observe(() => this.#drawPage(copy));
     for (const name of ["sync-status", "assurance", "sync", "status"] as const)
       this.#provider.on(name, () => drawBadge(this.#state));

@@ -87,18 +87,39 @@ export class SpaceClient {
 
   /** Uploads a file to another stream, under a new key. Resolves to false if this space lacks the file. */
   async copyFile(id: string, target: Remuda, index: FileIndex): Promise<boolean> {
-    return index.references.has(id) || this.#upload(id, this.files.references.get(id), target, index);
+    if (index.isListed(id)) return true;
+    if (!this.files.isDeleted(id)) return this.#upload(id, this.files.references.get(id), target, index);
+    index.noteDeletion(id, index.withdrawnUploads(id), this.files.deleterOf(id));
+    return false;
   }
 
-  /** Reads a file back from another space, and copies it if that space lacks it. This space may have erased it before a restore. */
-  async verifyFile(id: string, target: SpaceClient): Promise<void> {
-    const readBack = (): Promise<Blob> => target.files.download(target.remuda, id, DOWNLOAD);
+  /**
+   * Reads a file back from another space, and copies it if that space lacks it. This space may have erased it before a restore.
+   * Resolves to false if neither space has the file, although nobody has deleted it.
+   */
+  async verifyFile(id: string, target: SpaceClient): Promise<boolean> {
+    if (this.files.isDeleted(id) || (await target.#isStored(id))) return true;
+    const reference = this.files.references.get(id) ?? this.files.withdrawn.get(id);
+    if (!(await this.#upload(id, reference, target.remuda, target.files))) return false;
+    await target.files.download(target.remuda, id, DOWNLOAD);
+    return true;
+  }
+
+  /** Uploads a listed file that the provider has lost. The caller has checked that `id` is the hash of `content`. */
+  async returnFile(id: string, content: Blob): Promise<void> {
+    if (!this.files.isListed(id) || (await this.#isStored(id))) return;
+    const type = this.files.references.get(id)?.type ?? "";
+    this.files.add(id, await putFile(this.remuda, content, { lane: FILES, type, cache: false }));
+    await this.saveTree();
+  }
+
+  async #isStored(id: string): Promise<boolean> {
     try {
-      await readBack();
+      await this.files.download(this.remuda, id, DOWNLOAD);
+      return true;
     } catch (error) {
-      if (!isAbsent(error)) throw error;
-      const reference = this.files.references.get(id) ?? this.files.withdrawn.get(id);
-      if (await this.#upload(id, reference, target.remuda, target.files)) await readBack();
+      if (isAbsent(error)) return false;
+      throw error;
     }
   }
 

@@ -40,9 +40,6 @@ export class OpenSpace {
     this.#forgetDeleted();
     files.follow(await remuda);
     await tree.whenLoaded;
-    tree.whenSynced
-      .then(() => (space.mayWrite ? files.replaceLost() : undefined))
-      .catch((error: unknown) => console.warn("The files were not checked.", error));
     this.search
       .start()
       .then(() => this.loader.whenLoaded)
