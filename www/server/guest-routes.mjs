@@ -1,7 +1,7 @@
 /** The routes below `/app/guest`. Their token is the code of a guest link. */
 import { Hono } from "hono";
 import { accessHandler } from "remuda/admin";
-import { logError } from "./refusal.mjs";
+import { logError, refusal } from "./refusal.mjs";
 import { tokenOf } from "./request.mjs";
 
 const GUEST_GRANT_MS = 10 * 60_000;
@@ -15,7 +15,11 @@ const givesAccess = async (answer) => answer.ok && !("isCurrent" in (await answe
 /** @type {(wiki: import("./service.mjs").Wiki) => Hono} */
 export function guestRoutes({ team, guests, codes }) {
   /** @type {(c: import("hono").Context) => import("./roster.mjs").Share} */
-  const shareOf = (c) => codes.authenticate(team.roster, tokenOf(c));
+  const shareOf = (c) => {
+    const share = codes.authenticate(team.roster, tokenOf(c));
+    if (team.isRefused(share.person)) throw refusal(404, "This link works again after its sender has signed in.");
+    return share;
+  };
 
   const app = new Hono();
   app.get("/", async (c) => c.json({ lane: await guests.copyOf(shareOf(c)) }));

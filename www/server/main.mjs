@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { serve } from "@hono/node-server";
 import { createStream, generateOwnerKeys, openStream } from "remuda/admin";
+import { Accounts } from "./accounts.mjs";
 import { createApp, PAGES } from "./app.mjs";
 import { Enforcer } from "./enforcer.mjs";
 import { exportTo } from "./export.mjs";
@@ -17,12 +18,13 @@ import { findOne, recover } from "./recover.mjs";
 import { logError } from "./refusal.mjs";
 import { backUp, restore, returnFiles } from "./restore.mjs";
 import { ShareCodes } from "./shares.mjs";
-import { startSharing } from "./sharing.mjs";
+import { repeat, startSharing } from "./sharing.mjs";
 import { openState } from "./state.mjs";
 import { applyStorage, storageSettings } from "./storage.mjs";
 import { Streams } from "./streams.mjs";
 import { Team } from "./team.mjs";
 
+const ACCOUNT_ROUND_MS = 60_000;
 const USAGE = `Usage: remuda-wiki --data FOLDER [options]
        In a checkout: node www/server/main.mjs --data FOLDER [options]
 
@@ -202,7 +204,9 @@ async function main() {
   const page = `${values.url?.replace(/\/+$/, "") ?? `http://${host}:${address.port}`}/wiki.html`;
   const [receipts, oidc] = [new Receipts(keys.root, stream.streamId), signIn && new Oidc(signIn, page)];
   const readComments = openState(join(data, "read-comments"));
-  const app = createApp({ title, provider, readComments, team, enforcer, receipts, oidc, ...sharing });
+  const accounts = oidc && new Accounts(team, oidc, openState(join(data, "refresh-tokens")));
+  if (accounts) void repeat(() => accounts.run(), ACCOUNT_ROUND_MS);
+  const app = createApp({ title, provider, readComments, team, enforcer, receipts, oidc, accounts, ...sharing });
   if (people.length === 0 || values["new-owner"])
     console.log(`Owner link (works once): ${page}#invite=${team.invite("owner")}`);
   if (returning) console.log(`Sign-in link (works once): ${page}#device=${team.deviceLink(returning.id)}`);

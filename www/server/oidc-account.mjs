@@ -23,7 +23,7 @@ const verdictsOf = ({ email_verified, xms_edov }) => [email_verified, xms_edov].
 export const needsUserinfo = (token) => !emailOf(token) || verdictsOf(token).length === 0;
 
 /** @type {(settings: { issuer: string, clientId: string }) => boolean} */
-const isGoogle = ({ issuer, clientId }) =>
+export const isGoogle = ({ issuer, clientId }) =>
   new URL(issuer).hostname === "accounts.google.com" || clientId.endsWith(".apps.googleusercontent.com");
 
 /** @type {(token: Claims, userinfo: Claims | null, settings: { issuer: string, clientId: string, domains: string[] }) => Identity} */

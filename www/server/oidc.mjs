@@ -1,7 +1,7 @@
 /** Sign-in through OpenID Connect: the authorization code flow with PKCE. */
 import { createHmac } from "node:crypto";
 import * as client from "openid-client";
-import { identify, needsUserinfo } from "./oidc-account.mjs";
+import { identify, isGoogle, needsUserinfo } from "./oidc-account.mjs";
 import { refusal } from "./refusal.mjs";
 
 /**
@@ -13,11 +13,16 @@ import { refusal } from "./refusal.mjs";
  * @property {"editor" | "reader"} role Of people who join in that way.
  * @property {number} sessionMs
  * @typedef {{ configuration: client.Configuration, methods: client.ClientAuth[] }} Issuer Requests use the first of `methods`.
+ * @typedef {{ kind: "confirmed", refreshToken: string } | { kind: "refused", cause: string } | { kind: "unknown", cause: string }} Refreshed
+ * @typedef {import("../wiki/service.js").SignInMode} Mode
  */
 
 const LOOPBACK = /^(127(\.\d+){3}|localhost|\[::1\])$/;
 const TIMEOUT_SECONDS = 10;
 const MAX_LOG_LENGTH = 1_000;
+const SCOPE = "openid profile email";
+/** Starts the state of a silent sign-in. A random state has no dot. */
+const SILENT = "silent.";
 
 /**
  * Returns null without `--oidc-issuer`, and throws if the flags do not fit together.
@@ -72,11 +77,34 @@ function authentications({ token_endpoint_auth_methods_supported: listed }, { se
   return listed?.includes("client_secret_post") === false ? [basic(secret)] : [basic(secret), post];
 }
 
+/** @type {(mode: Mode, server: client.ServerMetadata, settings: OidcSettings) => Record<string, string>} */
+function parametersOf(mode, server, settings) {
+  if (mode === "silent") return { scope: SCOPE, prompt: "none" };
+  if (mode === "online") return { scope: SCOPE };
+  if (isGoogle(settings)) return { scope: SCOPE, access_type: "offline", prompt: "consent" };
+  if (server.scopes_supported?.includes("offline_access") === false) return { scope: SCOPE };
+  // The standard asks for the prompt. Entra ID needs none, and would refuse the users who may not give consent.
+  const isEntra = "cloud_instance_name" in server;
+  return { scope: `${SCOPE} offline_access`, ...(!isEntra && { prompt: "consent" }) };
+}
+
 /** @type {(error: unknown) => boolean} */
 const refusesClient = (error) =>
   error instanceof client.WWWAuthenticateChallengeError ||
   (error instanceof client.ResponseBodyError &&
     (error.status === 401 || /^(invalid|unauthorized)_client$/.test(error.error)));
+
+/** @type {<T>(issuer: Issuer, request: () => Promise<T>) => Promise<T>} Tries each way to present the secret. */
+async function authenticated({ methods }, request) {
+  for (;;) {
+    try {
+      return await request();
+    } catch (error) {
+      if (!refusesClient(error) || methods.length === 1) throw error;
+      methods.shift();
+    }
+  }
+}
 
 /** @type {(error: Error & { error?: string, error_description?: string }) => string} */
 function causeOf(error) {
@@ -110,13 +138,14 @@ export class Oidc {
     return { host: new URL(this.#settings.issuer).host, admitsNew: this.#settings.domains.length > 0 };
   }
 
-  /** @type {(token: string) => Promise<{ url: string, state: string }>} */
-  async begin(token) {
-    const state = client.randomState();
+  /** @type {(token: string, mode?: Mode) => Promise<{ url: string, state: string }>} */
+  async begin(token, mode = "offline") {
+    const state = (mode === "silent" ? SILENT : "") + client.randomState();
+    const { configuration } = await this.#discover();
     const { verifier, nonce } = secretsOf(token, state);
-    const url = client.buildAuthorizationUrl((await this.#discover()).configuration, {
+    const url = client.buildAuthorizationUrl(configuration, {
       redirect_uri: this.#page,
-      scope: "openid profile email",
+      ...parametersOf(mode, configuration.serverMetadata(), this.#settings),
       code_challenge: await client.calculatePKCECodeChallenge(verifier),
       code_challenge_method: "S256",
       state,
@@ -127,52 +156,71 @@ export class Oidc {
 
   /**
    * `query` is that of the page's address after the redirect. `newRole` is null if `obstacle` keeps the account from joining uninvited.
-   * @type {(token: string, query: string) => Promise<{ account: import("./roster.mjs").Account, name: string, newRole: import("./roster.mjs").Role | null, obstacle: string | null }>}
+   * @type {(token: string, query: string) => Promise<{ account: import("./roster.mjs").Account, name: string, newRole: import("./roster.mjs").Role | null, obstacle: string | null, refreshToken: string | undefined, isSilent: boolean }>}
    */
   async finish(token, query) {
     const { issuer, role } = this.#settings;
-    const [claims, userinfo] = await this.#claims(await this.#discover(), token, query).catch((error) => {
+    const [claims, userinfo, refreshToken] = await this.#claims(await this.#discover(), token, query).catch((error) => {
       const advice = refusesClient(error) ? " Check --oidc-client and WIKI_OIDC_SECRET." : "";
       logSignIn(`A sign-in failed: ${causeOf(error)}.${advice}`);
       const next = advice ? "Ask an owner to check the wiki's client id and secret." : "Try again.";
       throw refusal(403, `Signing in at ${this.info.host} failed: ${causeOf(error)}. ${next}`);
     });
     const { name, email, obstacle } = identify(claims, userinfo, this.#settings);
-    return { account: { issuer, subject: claims.sub, email }, name, newRole: obstacle ? null : role, obstacle };
+    const account = { issuer, subject: claims.sub, email };
+    const isSilent = new URLSearchParams(query).get("state")?.startsWith(SILENT) ?? false;
+    return { account, name, newRole: obstacle ? null : role, obstacle, refreshToken, isSilent };
   }
 
-  /** @type {(issuer: Issuer, token: string, query: string) => Promise<[client.IDToken, client.UserInfoResponse | null]>} */
+  /** @type {(token: string) => Promise<Refreshed>} An issuer refuses the refresh token of a disabled account. */
+  async refresh(token) {
+    try {
+      const issuer = await this.#readIssuer();
+      const tokens = await authenticated(issuer, () => client.refreshTokenGrant(issuer.configuration, token));
+      return { kind: "confirmed", refreshToken: tokens.refresh_token ?? token };
+    } catch (error) {
+      const isRefused = error instanceof client.ResponseBodyError && error.error === "invalid_grant";
+      return { kind: isRefused ? "refused" : "unknown", cause: causeOf(/** @type {Error} */ (error)) };
+    }
+  }
+
+  /** @type {(issuer: Issuer, token: string, query: string) => Promise<[client.IDToken, client.UserInfoResponse | null, string | undefined]>} */
   async #claims(issuer, token, query) {
     const { configuration } = issuer;
     const tokens = await this.#redeem(issuer, token, query);
     const claims = /** @type {client.IDToken} */ (tokens.claims());
-    if (!needsUserinfo(claims) || !configuration.serverMetadata().userinfo_endpoint) return [claims, null];
+    if (!needsUserinfo(claims) || !configuration.serverMetadata().userinfo_endpoint)
+      return [claims, null, tokens.refresh_token];
     const userinfo = await client.fetchUserInfo(configuration, tokens.access_token, claims.sub).catch((error) => {
       // A member is known by the ID token alone. A newcomer's address stays unverified.
       logSignIn(`The userinfo of ${claims.sub} could not be read: ${causeOf(error)}.`);
       return null;
     });
-    return [claims, userinfo];
+    return [claims, userinfo, tokens.refresh_token];
   }
 
   /** @type {(issuer: Issuer, token: string, query: string) => ReturnType<typeof client.authorizationCodeGrant>} */
-  async #redeem({ configuration, methods }, token, query) {
+  #redeem(issuer, token, query) {
     const url = Object.assign(new URL(this.#page), { search: query });
     const expectedState = url.searchParams.get("state") ?? "";
     const { verifier: pkceCodeVerifier, nonce: expectedNonce } = secretsOf(token, expectedState);
     const checks = { pkceCodeVerifier, expectedNonce, expectedState };
-    for (;;) {
-      try {
-        return await client.authorizationCodeGrant(configuration, url, checks);
-      } catch (error) {
-        if (!refusesClient(error) || methods.length === 1) throw error;
-        methods.shift();
-      }
-    }
+    return authenticated(issuer, () => client.authorizationCodeGrant(issuer.configuration, url, checks));
   }
 
-  /** @returns {Promise<Issuer>} Read at each sign-in, so the wiki starts while its issuer is down. */
-  async #discover() {
+  /** @returns {Promise<Issuer>} */
+  #discover() {
+    return this.#readIssuer().catch((error) => {
+      console.error(`The configuration of ${this.#settings.issuer} could not be read:`, error);
+      throw refusal(
+        502,
+        `${this.info.host} does not answer as an OpenID Connect provider. Try again, or ask an owner.`,
+      );
+    });
+  }
+
+  /** @returns {Promise<Issuer>} Read at each use, so the wiki starts while its issuer is down. */
+  async #readIssuer() {
     const { issuer, clientId, secret } = this.#settings;
     const options = {
       timeout: TIMEOUT_SECONDS,
@@ -180,15 +228,7 @@ export class Oidc {
     };
     /** @type {client.ClientAuth} */
     const authenticate = (...request) => methods[0]?.(...request);
-    const configuration = await client
-      .discovery(new URL(issuer), clientId, secret, authenticate, options)
-      .catch((error) => {
-        console.error(`The configuration of ${issuer} could not be read:`, error);
-        throw refusal(
-          502,
-          `${this.info.host} does not answer as an OpenID Connect provider. Try again, or ask an owner.`,
-        );
-      });
+    const configuration = await client.discovery(new URL(issuer), clientId, secret, authenticate, options);
     const methods = authentications(configuration.serverMetadata(), this.#settings);
     return { configuration, methods };
   }

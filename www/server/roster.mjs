@@ -17,6 +17,8 @@ import { createHash } from "node:crypto";
  * @property {number | null} removedAtMs
  * @property {number} changedAtMs The last change of `role` or `removedAtMs`, or zero.
  * @property {Account} [account]
+ * @property {number} [confirmedAtMs] When the issuer last confirmed the account.
+ * @property {number} [refusedAtMs] When the issuer last refused the account's refresh token.
  * @property {{ hash: string, madeBy: string }} [recovery] The recovery code, and the device that made it.
  *
  * @typedef {object} Device One browser. Each is a user of the stream, so it can be revoked alone.

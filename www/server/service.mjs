@@ -38,6 +38,7 @@ import { describeTrees } from "./sweeper.mjs";
  * @property {import("./enforcer.mjs").Enforcer} enforcer Of the space of all members.
  * @property {import("./receipts.mjs").Receipts} receipts
  * @property {import("./oidc.mjs").Oidc | null} oidc
+ * @property {import("./accounts.mjs").Accounts | null} accounts
  * @property {() => Promise<import("./bundle.js").Documents>} documents
  */
 
@@ -47,6 +48,9 @@ const MAX_BODY_BYTES = 1 << 20;
 const WRITER = { verbs: ["APPEND", "CONSUME", "REPLAY", "LANE_ADMIN"], closeLanes: false };
 /** @type {import("remuda/admin").Permissions} */
 const READER = { verbs: ["CONSUME", "REPLAY"] };
+
+/** @type {import("../wiki/service.js").SignInMode[]} */
+const SIGN_IN_MODES = ["offline", "online", "silent"];
 
 /** @type {(c: Context) => string} */
 const labelOf = (c) => deviceLabel(c.req.header("user-agent") ?? "");
@@ -60,7 +64,7 @@ function browserOf(c, { holderKey, hpkeKey }) {
 
 /** @type {(wiki: Wiki) => Hono} */
 export function createService(wiki) {
-  const { title, team, streams, guests, budgets, enforcer, receipts, oidc } = wiki;
+  const { title, team, streams, guests, budgets, enforcer, receipts, oidc, accounts } = wiki;
   // A new revision makes open pages present their receipts, which a restored server needs.
   const startId = newId();
   const info = { kind: "team", title, lanes: [], ...(oidc && { signIn: oidc.info }) };
@@ -121,6 +125,12 @@ export function createService(wiki) {
   };
 
   const app = new Hono();
+  // The hourly check may be overdue, because this server or the issuer was down.
+  app.use(async (c, next) => {
+    const person = accounts && team.findUnconfirmed(tokenOf(c));
+    if (person) await accounts?.check(person.id);
+    await next();
+  });
   // A file has its own limit.
   app.route("/", fileRoutes(wiki));
   app.use(bodyLimit({ maxSize: MAX_BODY_BYTES }));
@@ -135,15 +145,26 @@ export function createService(wiki) {
     return c.json(session(c));
   });
   app.post("/oidc/begin", async (c) => {
-    const { token } = browserOf(c, await bodyOf(c));
-    return c.json(await requireOidc().begin(token));
+    const body = await bodyOf(c);
+    const { token } = browserOf(c, body);
+    const mode = SIGN_IN_MODES.find((it) => it === (body.mode ?? "offline"));
+    if (!mode) throw refusal(400, `The mode must be one of: ${SIGN_IN_MODES.join(", ")}.`);
+    if (mode === "silent" && !team.findUnconfirmed(token)) throw refusal(409, "A silent sign-in cannot help here.");
+    return c.json(await requireOidc().begin(token, mode));
   });
   app.post("/oidc/finish", async (c) => {
     const body = await bodyOf(c);
     const browser = browserOf(c, body);
-    const { account, name, newRole, obstacle } = await requireOidc().finish(browser.token, String(body.query));
+    const answer = await requireOidc().finish(browser.token, String(body.query));
+    const { account, name, newRole, obstacle, refreshToken } = answer;
+    if (answer.isSilent) {
+      const person = team.findUnconfirmed(browser.token);
+      if (person?.account?.subject === account.subject) team.confirmAccount(person.id);
+      return c.json(session(c));
+    }
     try {
-      team.signIn(browser, name.slice(0, MAX_NAME_LENGTH), account, newRole);
+      const { person } = team.signIn(browser, name.slice(0, MAX_NAME_LENGTH), account, newRole);
+      accounts?.store(person, account, refreshToken);
     } catch (error) {
       if (!(error instanceof HTTPException)) throw error;
       if (error.message === NO_MEMBER) error.message = `${NO_MEMBER} ${obstacle}`;

@@ -1,8 +1,16 @@
 /** The team's people and their devices. Each change is stored here first, and `Enforcer` then applies it to the stream. */
 import { randomBytes } from "node:crypto";
-import { admitByAccount, admitByCode, changeRights, deviceOf, REMOVED, revokeDevice } from "./admission.mjs";
+import {
+  admitByAccount,
+  admitByCode,
+  changeRights,
+  confirmAccount,
+  deviceOf,
+  REMOVED,
+  revokeDevice,
+} from "./admission.mjs";
 import { refusal } from "./refusal.mjs";
-import { hash, personOf, readRoster, updateRoster } from "./roster.mjs";
+import { hasAccess, hash, personOf, readRoster, updateRoster } from "./roster.mjs";
 import { endLapsedShares } from "./shares.mjs";
 import { roleIn } from "./spaces.mjs";
 
@@ -19,6 +27,9 @@ import { roleIn } from "./spaces.mjs";
 
 const HOUR_MS = 3_600_000;
 const INVITE_MS = 7 * 24 * HOUR_MS;
+/** How long a confirmation of an account counts. A grant lasts an hour longer, which makes a day. */
+const CONFIRMED_MS = 23 * HOUR_MS;
+const UNCONFIRMED = "Your identity provider has not confirmed your account. Sign in again.";
 
 const newCode = () => randomBytes(24).toString("base64url");
 
@@ -70,7 +81,7 @@ export class Team {
         devices: own
           .filter(({ revokedAtMs }) => revokedAtMs === null)
           .map(({ id, label, origin, addedAtMs, seenAtMs }) => ({ id, label, origin, addedAtMs, seenAtMs })),
-        account: account && this.#hasAccount(person) ? (account.email ?? account.subject) : null,
+        account: account && this.hasAccount(person) ? (account.email ?? account.subject) : null,
         hasRecoveryCode: recovery !== undefined,
       };
       const keys = { holderKey: id, hpkeKey: own[0]?.hpkeKey ?? "", users: own.map(({ id }) => id) };
@@ -86,19 +97,61 @@ export class Team {
     const person = personOf(roster, device);
     if (person.removedAtMs !== null) throw refusal(403, REMOVED);
     if (device.revokedAtMs !== null) throw refusal(403, "This device was signed out.");
-    if (this.#hasAccount(person) && Date.now() > device.signedInAtMs + (this.#sessions?.sessionMs ?? 0))
-      throw refusal(401, "Your session has expired.");
+    if (this.#hasExpired({ person, device })) throw refusal(401, "Your session has expired.");
+    if (this.#isUnconfirmed({ person, device })) throw refusal(401, UNCONFIRMED);
     return { person, device };
+  }
+
+  /** @type {(token: string) => Person | null} The browser's member, if only their account's confirmation is missing. */
+  findUnconfirmed(token) {
+    const { roster } = this;
+    const device = deviceOf(roster, token);
+    if (!device || !hasAccess(roster, device)) return null;
+    const caller = { person: personOf(roster, device), device };
+    return !this.#hasExpired(caller) && this.#isUnconfirmed(caller) ? caller.person : null;
+  }
+
+  /** @type {(id: string) => void} It does not extend any session. */
+  confirmAccount(id) {
+    this.update(({ people }) => confirmAccount(find(people, id)));
+  }
+
+  /** @type {(id: string) => void} */
+  refuseAccount(id) {
+    this.update(({ people }) => {
+      find(people, id).refusedAtMs = Date.now();
+    });
+  }
+
+  /** @type {(id: string) => boolean} The person's links must then not work, because they could use them. */
+  isRefused(id) {
+    const person = find(this.roster.people, id);
+    return this.hasAccount(person) && person.refusedAtMs !== undefined;
+  }
+
+  /** @type {(caller: Caller) => boolean} */
+  #hasExpired({ person, device }) {
+    return this.hasAccount(person) && Date.now() > device.signedInAtMs + (this.#sessions?.sessionMs ?? 0);
+  }
+
+  /** @type {(caller: Caller) => boolean} An owner's sign-in link counts as a confirmation, for that device. */
+  #isUnconfirmed({ person, device }) {
+    const atMs = Math.max(person.confirmedAtMs ?? 0, device.signedInAtMs);
+    return this.hasAccount(person) && (atMs <= (person.refusedAtMs ?? -1) || Date.now() > atMs + CONFIRMED_MS);
   }
 
   /** @type {(browser: Browser, name: string, code: string) => void} */
   join(browser, name, code) {
+    const { devices, links } = this.roster;
+    const maker = devices.find(({ id }) => id === links[hash(code)]?.madeBy);
+    if (maker && this.isRefused(maker.person))
+      throw refusal(403, "This link works again after its sender has signed in. Ask them, or ask for a new link.");
     this.update((roster) => admitByCode(roster, browser, name, code));
   }
 
-  /** @type {(browser: Browser, name: string, account: import("./roster.mjs").Account, newRole: Role | null) => void} */
+  /** @type {(browser: Browser, name: string, account: import("./roster.mjs").Account, newRole: Role | null) => Device} */
   signIn(browser, name, account, newRole) {
-    this.update((roster) => admitByAccount(roster, browser, name, account, newRole));
+    return this.update((roster) => admitByAccount(roster, browser, name, account, newRole));
   }
 
   /** @type {(caller: Caller, label: string) => void} Writes at most once an hour for each device. */
@@ -143,7 +196,7 @@ export class Team {
 
   /** @type {(caller: Caller) => string} The code works until it is replaced. */
   newRecoveryCode({ person, device }) {
-    if (this.#hasAccount(person)) throw refusal(409, "You sign in with your account, so you need no recovery code.");
+    if (this.hasAccount(person)) throw refusal(409, "You sign in with your account, so you need no recovery code.");
     // People write it down, so it has no letters that look alike.
     const code = randomBytes(16).toString("hex");
     this.update(({ people }) => {
@@ -181,7 +234,7 @@ export class Team {
   }
 
   /** @type {(person: Person) => boolean} An account at an issuer that the wiki no longer uses does not count. */
-  #hasAccount({ account }) {
+  hasAccount({ account }) {
     return account !== undefined && account.issuer === this.#sessions?.issuer;
   }
 

@@ -1,6 +1,7 @@
 /** Sign-in against mocks of Google, Okta and Entra ID. Each mock follows its vendor's documented behaviour. */
 import { generateKeyPairSync, sign } from "node:crypto";
 import { afterEach, expect, it, vi } from "vitest";
+import { Accounts } from "../server/accounts.mjs";
 import { Oidc, oidcSettings } from "../server/oidc.mjs";
 import { createService } from "../server/service.mjs";
 import { Team } from "../server/team.mjs";
@@ -23,6 +24,7 @@ const part = (value: object): string => Buffer.from(JSON.stringify(value)).toStr
 afterEach(() => {
   vi.unstubAllGlobals();
   vi.restoreAllMocks();
+  vi.useRealTimers();
 });
 
 /** No request leaves the process. */
@@ -125,4 +127,65 @@ it.each([
 it("a wrong secret is logged with the fix, and without the secret", async () => {
   const { status, log } = await signIn(google({}), "wrong");
   expect([status, log]).toEqual([403, "A sign-in failed: invalid_client. Check --oidc-client and WIKI_OIDC_SECRET."]);
+});
+
+const HOUR_MS = 3_600_000;
+
+/** Ada has linked her account. The issuer gives `answers` in turn. */
+function linked(...answers: object[]) {
+  vi.spyOn(console, "error").mockReturnValue();
+  const account = { issuer: "https://id.example/", subject: "1", email };
+  const team = new Team(new Map(), { issuer: account.issuer, sessionMs: 720 * HOUR_MS });
+  const browser = (id: string) => ({ token: id, holderKey: id, hpkeKey: id, label: id });
+  const refresh = vi.fn(async () => answers.shift());
+  const accounts = new Accounts(team, { refresh }, new Map());
+  team.signIn(browser("ada"), "Ada", account, "editor");
+  accounts.store("ada", account, "first");
+  const after = (hours: number): Promise<unknown> => {
+    vi.setSystemTime(Date.now() + hours * HOUR_MS);
+    return Promise.all([accounts.run(), accounts.check("ada")]);
+  };
+  return { team, refresh, after, browser, account };
+}
+
+it("each refresh token is redeemed once, and a refusal ends the account's access and links", async () => {
+  const { team, refresh, after, browser, account } = linked(
+    { kind: "confirmed", refreshToken: "second" },
+    { kind: "refused", cause: "invalid_grant" },
+  );
+  await after(0.5);
+  await after(100);
+  const invite = team.invite("editor", team.authenticate("ada").device);
+  await after(2);
+  await after(2);
+  expect(refresh.mock.calls).toEqual([["first"], ["second"]]);
+  expect(() => team.authenticate("ada")).toThrow("not confirmed");
+  expect(() => team.join(browser("new"), "New", invite)).toThrow("its sender has signed in");
+  team.signIn(browser("phone"), "Ada", account, null);
+  expect([team.authenticate("ada").person.name, team.isRefused("ada")]).toEqual(["Ada", false]);
+});
+
+it("an issuer's outage ends access after 23 hours, and its return needs no sign-in", async () => {
+  const down = { kind: "unknown", cause: "fetch failed" };
+  const { team, after, browser } = linked(down, down, { kind: "confirmed", refreshToken: "first" });
+  await after(22);
+  expect(team.findUnconfirmed("ada")).toBeNull();
+  await after(2);
+  expect(() => team.authenticate("ada")).toThrow("not confirmed");
+  team.join(browser("phone"), "", team.deviceLink("ada"));
+  expect(team.authenticate("phone").person.name).toBe("Ada");
+  await after(1);
+  expect(team.authenticate("ada").person.name).toBe("Ada");
+});
+
+it.each([
+  ["https://accounts.google.com", {}, "openid profile email|consent|offline"],
+  ["https://okta.example", { scopes_supported: ["offline_access"] }, "openid profile email offline_access|consent|"],
+  ["https://entra.example", { cloud_instance_name: "microsoftonline.com" }, "openid profile email offline_access||"],
+  ["https://plain.example", { scopes_supported: ["openid"] }, "openid profile email||"],
+])("%s is asked for a refresh token in its own way", async (issuer, metadata, expected) => {
+  vi.stubGlobal("fetch", async () => Response.json({ issuer, authorization_endpoint: `${issuer}/a`, ...metadata }));
+  const oidc = new Oidc(oidcSettings({ "oidc-issuer": issuer, "oidc-client": CLIENT }), "https://wiki.example.org/");
+  const { searchParams } = new URL((await oidc.begin(KEY)).url);
+  expect(["scope", "prompt", "access_type"].map((name) => searchParams.get(name)).join("|")).toBe(expected);
 });

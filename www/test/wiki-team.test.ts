@@ -131,6 +131,7 @@ describe("an account", () => {
     team.signIn(browser("ben"), "B", account("b"), null);
     expect(() => team.newRecoveryCode(as("ben"))).toThrow("need no recovery code");
     later(DAY_MS - 1_000);
+    team.confirmAccount("ben");
     team.join(browser("tablet"), "", team.deviceLink("ben", as("ben").device));
     later(2_000);
     for (const token of ["ben", "tablet"]) expect(() => as(token)).toThrow("expired");

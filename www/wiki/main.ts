@@ -21,6 +21,7 @@ import { PageView, showBlank } from "./page.js";
 import { face } from "./people.js";
 import { openPlaceDialog } from "./place-dialog.js";
 import { ReadingPlace } from "./reading-place.js";
+import { restart } from "./restart.js";
 import { addressOf, addressOfSpace, linkTo, parameters, parseAddress } from "./route.js";
 import type { Found } from "./search.js";
 import { hasStatus, Service } from "./service.js";
@@ -30,7 +31,7 @@ import { handOver } from "./sharing/hand-over.js";
 import { LateEdits } from "./sharing/late-edits.js";
 import { showUnfinishedMoves } from "./sharing/move-notes.js";
 import { openShare } from "./sharing/share-dialog.js";
-import { signInChoices, takeSignInAnswer } from "./sign-in.js";
+import { confirmSilently, signInChoices, takeSignInAnswer } from "./sign-in.js";
 import { SignOuts } from "./sign-outs.js";
 import { leaveAfterSignOut } from "./signed-out.js";
 import { type Lookup, lookUp } from "./spaces/lookup.js";
@@ -74,6 +75,7 @@ class Wiki {
   async run(): Promise<void> {
     const { membership } = this;
     const { dataset } = document.body;
+    confirmSilently(membership, (leave) => restart(() => this.#spaces.all.flatMap(({ workspace }) => workspace.library.providers), leave));
     const { workspace, loader, whenConnected } = this.#spaces.openFirst();
     say(byTestId("wiki-name"), membership.info.title);
     byTestId("all-demos").hidden = membership.info.kind !== "demo";
@@ -369,7 +371,7 @@ async function main(): Promise<void> {
   const guest = inHash("guest");
   addEventListener("hashchange", () => (guest || inHash("guest") || inHash("invite") || inHash("device")) && location.reload());
   if (guest) return showToGuest(parameters(new URL(location.href), true).node, guest);
-  const answer = takeSignInAnswer();
+  const answer = await takeSignInAnswer(parameters(new URL(location.href), true));
   const address = new URL(location.href);
   new SignOuts(parameters(address, true)).send().catch(showError);
   const [code, device] = [inHash("invite"), inHash("device")];

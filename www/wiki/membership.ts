@@ -60,7 +60,10 @@ export async function applicant({ node, database }: Parameters): Promise<Applica
   return { info, service: new Service(node, token), remembered, keys };
 }
 
-/** Emits `change` when this member, their spaces or the list of members change, and `readmitted` when lost access has returned. */
+/**
+ * Emits `change` when this member, their spaces or the list of members change, and `readmitted` when lost access has returned.
+ * A check-in emits `accepted`, or `unauthorized` if a sign-in would help.
+ */
 export class Membership extends EventTarget {
   /** Whether the wiki refuses this browser. */
   isRemoved = false;
@@ -171,7 +174,8 @@ export class Membership extends EventTarget {
   async refresh(): Promise<boolean> {
     if (this.info.kind !== "team") return false;
     const [asked] = await Promise.allSettled([this.service.revision()]);
-    return asked.status === "fulfilled" && (asked.value === this.#revision || this.checkIn());
+    if (asked.status === "fulfilled") return (asked.value === this.#revision && !this.refusal) || this.checkIn();
+    return hasStatus(asked.reason, 401) && !this.refusal && this.checkIn();
   }
 
   /** Runs before each request for access. A restored server thus gets the receipt before it gives out keys. */
@@ -186,12 +190,16 @@ export class Membership extends EventTarget {
       this.#adopt(session);
       if (this.isRemoved && this.refusal) this.dispatchEvent(new Event("readmitted"));
       else this.refusal = null;
+      this.dispatchEvent(new Event("accepted"));
       return true;
     } catch (error) {
       // The request for access follows, and reports any other failure of the service.
       if (!(error instanceof ServiceError)) throw error;
       if (hasStatus(error, 401, 403)) this.refusal = error.message;
-      if (hasStatus(error, 401)) this.noteRefusal("client/access-denied");
+      if (hasStatus(error, 401)) {
+        this.noteRefusal("client/access-denied");
+        this.dispatchEvent(new Event("unauthorized"));
+      }
       return false;
     }
   }

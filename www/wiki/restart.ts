@@ -14,12 +14,12 @@ function isBusy(): boolean {
   return document.hasFocus() && Boolean(takesKeys || document.querySelector(":active"));
 }
 
-/** Every edit is stored first, so that the next start brings it along. */
-export async function restart(providers: () => RemudaProvider[]): Promise<void> {
+/** Every edit is stored first, so that the next start brings it along. `leave` may pass through another site. */
+export async function restart(providers: () => RemudaProvider[], leave = (): void => location.reload()): Promise<void> {
   const whenStored = (): Promise<unknown> => Promise.all(providers().map((provider) => provider.whenStored()));
   const now = action("Reload now", { class: "plain", "data-testid": "restart" }, async () => {
     await whenStored();
-    location.reload();
+    leave();
   });
   await whenStored();
   if (isBusy()) showNote("restart", WAITING, element("span", { class: "buttons" }, now));
@@ -27,5 +27,5 @@ export async function restart(providers: () => RemudaProvider[]): Promise<void> 
     await new Promise((resolve) => setTimeout(resolve, POLL_MS));
     await whenStored();
   }
-  location.reload();
+  leave();
 }

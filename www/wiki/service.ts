@@ -92,6 +92,9 @@ export interface ShareInfo {
   code: string | null;
 }
 
+/** `offline` also asks for a refresh token. `silent` only confirms a member's account, and shows the member nothing. */
+export type SignInMode = "offline" | "online" | "silent";
+
 export type Keys = Pick<Member, "holderKey" | "hpkeKey">;
 
 /** What the service knows about the calling browser. The demo sends only `member`. */
@@ -171,8 +174,8 @@ export class Service {
     return (await this.#request("POST", "session", { receipt }, {}, SESSION_TIMEOUT_MS)).json();
   }
 
-  async beginSignIn(keys: Keys): Promise<{ url: string; state: string }> {
-    return (await this.#request("POST", "oidc/begin", keys)).json();
+  async beginSignIn(keys: Keys, mode: SignInMode): Promise<{ url: string; state: string }> {
+    return (await this.#request("POST", "oidc/begin", { ...keys, mode })).json();
   }
 
   async finishSignIn(keys: Keys, query: string): Promise<Session> {

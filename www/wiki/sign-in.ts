@@ -3,28 +3,69 @@ import { element } from "../shared/dom.js";
 import { action, confirmAction, openDialog, submitForm } from "./dialog.js";
 import { applicant, Membership } from "./membership.js";
 import type { Parameters } from "./route.js";
-import type { SignInInfo } from "./service.js";
+import type { SignInInfo, SignInMode } from "./service.js";
 import { leave } from "./signed-out.js";
 
 const PENDING = "remuda-wiki-sign-in";
+/** Set from a silent sign-in until the server next accepts this tab, so that a failing one is not repeated. */
+const SILENT_TRIED = "remuda-wiki-silent-sign-in";
+
+interface Pending {
+  state: string;
+  hash: string;
+  mode?: SignInMode;
+}
+
+/** Resolves to a function that leaves the page for the identity provider. */
+async function prepareSignIn(parameters: Parameters, mode: SignInMode): Promise<() => void> {
+  const { service, keys } = await applicant(parameters);
+  const { url, state } = await service.beginSignIn(keys, mode);
+  return () => {
+    const pending: Pending = { state, mode, hash: location.hash.startsWith("#/") ? location.hash : "" };
+    sessionStorage.setItem(PENDING, JSON.stringify(pending));
+    location.assign(url);
+  };
+}
 
 /** Leaves the page for the identity provider. */
-export async function beginSignIn(parameters: Parameters): Promise<void> {
-  const { service, keys } = await applicant(parameters);
-  const { url, state } = await service.beginSignIn(keys);
-  sessionStorage.setItem(PENDING, JSON.stringify({ state, hash: location.hash.startsWith("#/") ? location.hash : "" }));
-  location.assign(url);
+export async function beginSignIn(parameters: Parameters, mode: SignInMode = "offline"): Promise<void> {
+  (await prepareSignIn(parameters, mode))();
+}
+
+/**
+ * Without a valid refresh token, the server cannot confirm an account. The browser then passes through the identity
+ * provider, which answers at once if the member is signed in there. `leaveWhenIdle` must store all edits first.
+ */
+export function confirmSilently(membership: Membership, leaveWhenIdle: (leave: () => void) => Promise<void>): void {
+  const confirm = async (): Promise<void> => {
+    if (!membership.info.signIn || sessionStorage.getItem(SILENT_TRIED)) return;
+    sessionStorage.setItem(SILENT_TRIED, "true");
+    try {
+      await leaveWhenIdle(await prepareSignIn(membership.parameters, "silent"));
+    } catch (error) {
+      // The page's note offers the usual sign-in.
+      console.warn("The account was not confirmed silently.", error);
+    }
+  };
+  membership.addEventListener("unauthorized", () => void confirm());
+  membership.addEventListener("accepted", () => sessionStorage.removeItem(SILENT_TRIED));
 }
 
 /** Returns the identity provider's answer once, and restores the address from before the sign-in. */
-export function takeSignInAnswer(): string | null {
+export async function takeSignInAnswer(parameters: Parameters): Promise<string | null> {
   const { search, pathname } = location;
   const query = new URLSearchParams(search);
   if (!query.has("state") || !(query.has("code") || query.has("error"))) return null;
-  const pending: { state: string; hash: string } | null = JSON.parse(sessionStorage.getItem(PENDING) ?? "null");
+  const pending: Pending | null = JSON.parse(sessionStorage.getItem(PENDING) ?? "null");
   sessionStorage.removeItem(PENDING);
   history.replaceState(null, "", pathname + (pending?.hash ?? ""));
-  return pending?.state === query.get("state") ? search : null;
+  if (pending?.state !== query.get("state")) return null;
+  // The wiki then opens with its note that asks for a sign-in.
+  if (pending.mode === "silent" && query.has("error")) return null;
+  if (pending.mode !== "offline" || query.get("error") !== "invalid_scope") return search;
+  // The issuer allows this client no refresh token. The page is leaving, so nothing follows.
+  await beginSignIn(parameters, "online");
+  return new Promise<never>(() => undefined);
 }
 
 export function signInChoices(parameters: Parameters, signIn: SignInInfo | undefined): HTMLElement {

@@ -1,20 +1,46 @@
-/** An OpenID Connect provider on loopback, with one client. Any name signs in. Arguments: the port and the redirect URI. */
+/**
+ * An OpenID Connect provider on loopback, with one client. Any name signs in, until `/disable/NAME` is requested.
+ * Arguments: the port, the redirect URI, and whether a request for a refresh token is granted (`refresh`), `refused` or ignored.
+ */
 import { createServer } from "node:http";
 import { text } from "node:stream/consumers";
-import Provider from "oidc-provider";
+import Provider, { interactionPolicy } from "oidc-provider";
 
-const [port, redirectUri] = process.argv.slice(2);
+const [port, redirectUri, tokens] = process.argv.slice(2);
 const issuer = `http://127.0.0.1:${port}`;
+const disabled = new Set();
+const policy = interactionPolicy.base();
+policy
+  .get("login")
+  .checks.add(
+    new interactionPolicy.Check("disabled", "the account is disabled", "login_required", ({ oidc }) =>
+      disabled.has(oidc.session.accountId),
+    ),
+  );
+const client = {
+  client_id: "wiki",
+  client_secret: "secret",
+  redirect_uris: [redirectUri],
+  grant_types: ["authorization_code", ...(tokens ? ["refresh_token"] : [])],
+  ...(tokens === "refused" && { scope: "openid profile email" }),
+};
 const provider = new Provider(issuer, {
-  clients: [{ client_id: "wiki", client_secret: "secret", redirect_uris: [redirectUri] }],
+  clients: [client],
+  scopes: ["openid", "offline_access", "profile", "email"],
+  rotateRefreshToken: true,
+  interactions: { policy },
   claims: { email: ["email", "email_verified"], profile: ["name"] },
   pkce: { required: () => true },
   // The built-in pages load a font from the internet.
+  renderError: (context, details) => void Object.assign(context, { body: details }),
   features: { devInteractions: { enabled: false } },
-  findAccount: (_, sub) => ({
-    accountId: sub,
-    claims: () => ({ sub, name: sub.split("@")[0], email: sub, email_verified: !sub.startsWith("Unconfirmed") }),
-  }),
+  findAccount: (_, sub) =>
+    disabled.has(sub)
+      ? undefined
+      : {
+          accountId: sub,
+          claims: () => ({ sub, name: sub.split("@")[0], email: sub, email_verified: !sub.startsWith("Unconfirmed") }),
+        },
 });
 
 /** @type {import("node:http").RequestListener} */
@@ -26,7 +52,7 @@ async function interact(request, response) {
   const accountId = new URLSearchParams(await text(request)).get("login");
   if (!accountId) return provider.interactionFinished(request, response, { error: "access_denied" });
   const grant = new provider.Grant({ accountId, clientId: "wiki" });
-  grant.addOIDCScope("openid profile email");
+  grant.addOIDCScope("openid profile email offline_access");
   return provider.interactionFinished(request, response, {
     login: { accountId },
     consent: { grantId: await grant.save() },
@@ -34,6 +60,9 @@ async function interact(request, response) {
 }
 
 const protocol = provider.callback();
-createServer((request, response) =>
-  (request.url?.startsWith("/interaction/") ? interact : protocol)(request, response),
-).listen(Number(port), "127.0.0.1", () => console.log(`listening on ${issuer}`));
+createServer((request, response) => {
+  const [, route, name] = (request.url ?? "").split("/");
+  if (route !== "disable") return (route === "interaction" ? interact : protocol)(request, response);
+  disabled.add(name);
+  return response.end();
+}).listen(Number(port), "127.0.0.1", () => console.log(`listening on ${issuer}`));
