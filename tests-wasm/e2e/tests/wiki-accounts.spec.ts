@@ -70,7 +70,8 @@ for (const [tokens, title] of [
     await expect(ben.part("sign-in-again")).toBeVisible();
     await ben.page.reload();
     await expect(ben.part("note")).toContainText("has not confirmed your account");
-    await expect(ben.editor).not.toContainText("After.");
+    // Ben's last grant has not aged, so it still runs. He gets no other.
+    expect(await statusOf(benToken, "POST", "access")).toBe(401);
     await look(ben.page, "account-disabled");
     if (tokens === "refresh") await expect((await visit(link)).part("blank")).toContainText("its sender has signed in");
   });
