@@ -302,7 +302,7 @@ test("people sign in through OpenID Connect", async ({ team, programs, visit }) 
         headers: { authorization: `Bearer ${key}` },
         body: JSON.stringify({ holderKey: key, hpkeKey: key, ...more }),
       });
-    const { url } = await (await post("begin", "a".repeat(64))).json();
+    const { url } = await (await post("begin", "a".repeat(64), { mode: "online" })).json();
     const redirect = await ben.context.request.get(url, { maxRedirects: 0 });
     const query = new URL(redirect.headers().location).search;
     expect(query).toContain("code=");
