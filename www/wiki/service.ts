@@ -92,6 +92,9 @@ export interface ShareInfo {
   code: string | null;
 }
 
+/** `offline` also asks for a refresh token. `silent` only confirms a member's account, and shows the member nothing. */
+export type SignInMode = "offline" | "online" | "silent";
+
 export type Keys = Pick<Member, "holderKey" | "hpkeKey">;
 
 /** What the service knows about the calling browser. The demo sends only `member`. */
@@ -134,6 +137,7 @@ const TIMEOUT_MS = 30_000;
 const SESSION_TIMEOUT_MS = 20_000;
 /** The server may have to read every page of the space, to see which files they use. */
 const DELETION_TIMEOUT_MS = 10 * 60_000;
+const UPLOAD_TIMEOUT_MS = 30 * 60_000;
 const BLOB_CACHE = "remuda-wiki-blobs";
 
 export class Service {
@@ -170,8 +174,8 @@ export class Service {
     return (await this.#request("POST", "session", { receipt }, {}, SESSION_TIMEOUT_MS)).json();
   }
 
-  async beginSignIn(keys: Keys): Promise<{ url: string; state: string }> {
-    return (await this.#request("POST", "oidc/begin", keys)).json();
+  async beginSignIn(keys: Keys, mode: SignInMode): Promise<{ url: string; state: string }> {
+    return (await this.#request("POST", "oidc/begin", { ...keys, mode })).json();
   }
 
   async finishSignIn(keys: Keys, query: string): Promise<Session> {
@@ -240,6 +244,11 @@ export class Service {
 
   async deleteFile(space: string, id: string): Promise<void> {
     await this.#request("DELETE", `spaces/${space}/files/${id}`, undefined, {}, DELETION_TIMEOUT_MS);
+  }
+
+  /** Gives the server a file that a restore has lost. A reader may do that too. */
+  async returnFile(space: string, id: string, content: Blob): Promise<void> {
+    await this.#request("PUT", `spaces/${space}/files/${id}`, content, {}, UPLOAD_TIMEOUT_MS);
   }
 
   /** Returns the id of the move, which the server has stored but not finished. Only the guest links in `shares` follow. */
@@ -331,14 +340,15 @@ export class Service {
     headers: Record<string, string> = {},
     timeoutMs = TIMEOUT_MS,
   ): Promise<Response> {
+    const isJson = body !== undefined && !(body instanceof Blob);
     const response = await fetch(`${this.node}/app/${path}`, {
       method,
       headers: {
-        ...(body !== undefined && { "content-type": "application/json" }),
+        ...(isJson && { "content-type": "application/json" }),
         ...(this.token && { authorization: `Bearer ${this.token}` }),
         ...headers,
       },
-      body: body === undefined ? null : JSON.stringify(body),
+      body: isJson ? JSON.stringify(body) : ((body as Blob | undefined) ?? null),
       signal: AbortSignal.timeout(timeoutMs),
     }).catch((cause: unknown) => {
       throw new ServiceError(0, `${this.node} does not answer. Check your connection and try again.`, { cause });

@@ -3,6 +3,7 @@ import type { Editor } from "@tiptap/core";
 import { DOMSerializer } from "@tiptap/pm/model";
 import { type Child, element } from "../../shared/dom.js";
 import { type Authors, type Byline, byline } from "../authors.js";
+import { keepQuotes } from "../comments/restored-quotes.js";
 import { setDirections } from "../content/direction.js";
 import { loadImages } from "../content/image-view.js";
 import { followLink } from "../content/links.js";
@@ -26,7 +27,7 @@ const credit = (label: string, people: Byline[]): Child =>
   element("p", {}, label, ...people.flatMap((person, index) => [index > 0 ? ", " : " ", byline(person)]));
 
 export function openHistory(history: History, editor: Editor, authors: Authors, files: FileStore): void {
-  const { versions } = history;
+  const versions = history.byTime;
   if (versions.length === 0) {
     openDialog("history", "Page history", element("p", {}, "No earlier versions yet. They are saved as people edit."));
     return;
@@ -102,7 +103,7 @@ export function openHistory(history: History, editor: Editor, authors: Authors, 
   const restore = (): void => {
     if (!editor.isEditable) throw new Error("This page is read-only.");
     history.save(editor.getJSON());
-    restoreContent(editor, selected());
+    keepQuotes(history.doc, editor, () => restoreContent(editor, selected()));
     dialog.close();
   };
   for (const menu of [select, other]) menu.addEventListener("change", draw);
@@ -115,11 +116,8 @@ export function openHistory(history: History, editor: Editor, authors: Authors, 
     submitForm(
       "Restore this version",
       restore,
-      element("label", {}, "Version", select),
-      credits,
-      preview,
-      element("label", {}, "Differences", other),
-      changes,
+      element("div", { class: "fields version" }, element("label", {}, "Version", select), credits, preview),
+      element("div", { class: "fields differences" }, element("label", {}, "Differences", other), changes),
     ),
   );
   dialog.addEventListener("close", () => open.abort());
