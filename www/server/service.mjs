@@ -45,9 +45,9 @@ import { describeTrees } from "./sweeper.mjs";
 /** A receipt grows with each removal, by about 300 bytes. */
 const MAX_BODY_BYTES = 1 << 20;
 /** @type {import("remuda/admin").Permissions} Writers create the lanes of new pages, but cannot freeze a page. */
-const WRITER = { verbs: ["APPEND", "CONSUME", "REPLAY", "LANE_ADMIN"], closeLanes: false };
-/** @type {import("remuda/admin").Permissions} */
-const READER = { verbs: ["CONSUME", "REPLAY"] };
+const WRITER = { verbs: ["APPEND", "CONSUME", "REPLAY", "LANE_ADMIN"], closeLanes: false, readOldEdits: true };
+/** @type {import("remuda/admin").Permissions} Every member may export the log. A page's versions have its deleted text anyway. */
+const READER = { verbs: ["CONSUME", "REPLAY"], readOldEdits: true };
 
 /** @type {import("../wiki/service.js").SignInMode[]} */
 const SIGN_IN_MODES = ["offline", "online", "silent"];
