@@ -25,16 +25,16 @@ use tokio::sync::{watch, Notify};
 
 use crate::batch::{range_root, Batch, LaneMap};
 use crate::batches::{self, CHECKPOINTS, CLEAN, FLOORS, RECORDS, TRANSITIONS};
-use crate::documents::hiding::Hidden;
 use crate::env::Env;
 use crate::epoch::{self, Head};
 use crate::lane_index::{self, Place};
+use crate::lane_map::Summaries;
 use crate::opened::Opened;
 use crate::quota::Member;
 use crate::record::StoredRecord;
 use crate::refusal::{Code, Refusal};
 use crate::retries::{self, RetryKey, Sender};
-use crate::summary::Summaries;
+use crate::statements::Statements;
 use crate::unpublished::Unpublished;
 
 /// Batches kept in memory: a live subscriber never reads the store.
@@ -104,7 +104,7 @@ pub struct Broker {
     erasures: AtomicU64,
     pub(crate) unpublished: Unpublished,
     pub(crate) summaries: Summaries,
-    pub(crate) hidden: Hidden,
+    pub(crate) statements: Statements,
 }
 
 impl Broker {
@@ -119,10 +119,10 @@ impl Broker {
             (None, false) => epoch::begin(&env, opened),
         }?);
         let (open, provisional, tails, changed, recent, erasures, unpublished, summaries) = Default::default();
-        let hidden = Hidden::read(&*env.store)?;
+        let statements = Statements::read(&*env.store)?;
         Ok(Self {
             env,
-            hidden,
+            statements,
             opened,
             open,
             provisional,

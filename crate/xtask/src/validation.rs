@@ -167,8 +167,8 @@ impl Inputs {
         page.push_str("\n## Codes\n\nWhere each is said, and by how many vectors it is expected.\n\n| code | § | said in | vectors |\n|---|---|---|---|\n");
         for (code, section) in &self.codes {
             let named: Vec<_> = self.refused_with(code, "*").collect();
-            // The simulation and `verify/tests/erasure.rs` show the codes of Remuda's extensions.
-            if named.is_empty() && !["CLAIMS", "ERASURE"].contains(&section.as_str()) {
+            // The simulation and `verify/tests/{erasure,summary}.rs` show the codes of Remuda's extensions.
+            if named.is_empty() && !["CLAIMS", "ERASURE", "SUMMARY"].contains(&section.as_str()) {
                 faults.push(format!("{code}: no vector expects it"));
             }
             let said: Vec<_> = self.said.get(code).into_iter().flatten().map(|place| format!("`{place}`")).collect();

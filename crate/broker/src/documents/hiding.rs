@@ -2,13 +2,10 @@
 //!
 //! Any writer can upload a snapshot for a chat, so edits are hidden only under the owner's signed statement.
 
-use std::collections::BTreeMap;
-use std::sync::{PoisonError, RwLock};
-
 use anyhow::Result;
 use remuda_store::{Read, Transaction};
 use remuda_wire::delivery::RecordDelivery;
-use remuda_wire::erasure::{Order, Target};
+use remuda_wire::erasure::Order;
 use remuda_wire::grant::StreamGrant;
 use remuda_wire::grant_flags::{self, OLD_EDITS, OWNER, SERVER};
 use remuda_wire::range::StreamPoint;
@@ -18,27 +15,12 @@ use serde::Deserialize;
 use super::{parse_lane, parse_place, text, Denied, Place};
 use crate::broker::Broker;
 use crate::lane_index::BATCHES;
+use crate::statements::{through, STATEMENTS};
 use crate::table::Table;
 
-/// The owner's last statement about each lane.
-const STATEMENTS: Table<Bytes32, Order> = Table::new("hidden-edits");
 /// The last batch of each lane that an old snapshot covers, until the owner has answered for it.
 const DUE: Table<Bytes32, Place> = Table::new("hideable-edits");
 const LISTED_LANES: usize = 16;
-
-/// The statements of one stream. Each delivery looks here, so they are in memory.
-#[derive(Debug)]
-pub(crate) struct Hidden(RwLock<BTreeMap<Bytes32, Order>>);
-
-impl Hidden {
-    pub fn read(source: &dyn Read) -> Result<Self> {
-        Ok(Self(RwLock::new(STATEMENTS.all(source).collect::<Result<_>>()?)))
-    }
-
-    fn get(&self, lane: &Bytes32) -> Option<Order> {
-        self.0.read().unwrap_or_else(PoisonError::into_inner).get(lane).cloned()
-    }
-}
 
 /// Which edits a grant gets.
 #[derive(Clone, Copy, Debug)]
@@ -53,7 +35,7 @@ impl Sight {
     }
 
     fn statement(self, broker: &Broker, lane: &Bytes32) -> Option<Order> {
-        (!self.has_old_edits).then(|| broker.hidden.get(lane)).flatten()
+        (!self.has_old_edits).then(|| broker.statements.get(lane)).flatten()
     }
 
     /// The lane's last batch that is hidden from it.
@@ -69,11 +51,6 @@ impl Sight {
         }
         record
     }
-}
-
-const fn through(statement: &Order) -> Option<Place> {
-    let Target::Edits(edits) = &statement.target else { return None };
-    Some(Place { epoch: edits.last.broker_epoch, sequence: edits.last.next_sequence })
 }
 
 /// Notes that a snapshot at `place` is older than the history.
@@ -98,7 +75,7 @@ pub(crate) fn due_through(source: &dyn Read) -> Result<Option<StreamPoint>> {
 /// When the store fails.
 pub fn due(broker: &Broker) -> Result<serde_json::Value> {
     let describe = |(lane, place): (Bytes32, Place)| {
-        let statement = broker.hidden.get(&lane).map(|it| hex::encode(it.to_bytes()));
+        let statement = broker.statements.get(&lane).map(|it| hex::encode(it.to_bytes()));
         serde_json::json!({ "lane": lane.to_string(), "through": text(Some(place)), "statement": statement })
     };
     let lanes = DUE.all(&*broker.env.store).take(LISTED_LANES).map(|row| row.map(describe));
@@ -135,8 +112,6 @@ pub fn hide(broker: &Broker, body: &[u8]) -> Result<(), Denied> {
         newer.iter().for_each(|statement| STATEMENTS.put(transaction, lane, statement));
         anyhow::Ok(newer)
     })?;
-    let mut hidden = broker.hidden.0.write().unwrap_or_else(PoisonError::into_inner);
-    let known = hidden.get(&lane).and_then(through);
-    hidden.extend(stored.filter(|it| through(it) > known).map(|statement| (lane, statement)));
+    stored.into_iter().for_each(|statement| broker.statements.add(statement));
     Ok(())
 }

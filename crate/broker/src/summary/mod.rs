@@ -2,13 +2,12 @@
 //!
 //! The provider checks no signature. A summary comes under the owner's own grant, and every reader checks it.
 
-mod map;
 mod opening;
 pub mod owner;
 pub mod reader;
 mod series;
 
-use std::sync::{PoisonError, RwLock};
+use std::sync::PoisonError;
 
 use anyhow::Result;
 use remuda_store::Read;
@@ -17,9 +16,9 @@ use remuda_verify::summary::Series;
 use remuda_wire::summary::Summary;
 use remuda_wire::Bytes32;
 
-use self::map::Map;
 pub(crate) use self::opening::Opener;
 use crate::broker::Broker;
+use crate::lane_map::{Current, Map, Summaries};
 use crate::table::{Cell, Table};
 
 /// It is absent while the series are deleted.
@@ -27,24 +26,12 @@ const SUMMARY: Cell<Summary> = Cell::new("summary");
 /// The root of each lane's series, by its key.
 const ROOTS: Table<Bytes32, Bytes32> = Table::new("summary-lanes");
 
-/// The summary of one stream, once it is read. Its lock keeps the stored series as they are for a reader.
-#[derive(Debug, Default)]
-pub(crate) struct Summaries(RwLock<Option<Current>>);
-
-#[derive(Debug)]
-struct Current {
-    summary: Option<Summary>,
-    map: Map,
-}
-
-impl Current {
-    fn read(source: &dyn Read) -> Result<Self> {
-        let mut current = Self { summary: SUMMARY.get(source)?, map: Map::Empty };
-        if current.summary.is_some() {
-            current.map.set(ROOTS.all(source).collect::<Result<_>>()?, 0);
-        }
-        Ok(current)
+fn read_current(source: &dyn Read) -> Result<Current> {
+    let mut current = Current { summary: SUMMARY.get(source)?, map: Map::Empty };
+    if current.summary.is_some() {
+        current.map.set(ROOTS.all(source).collect::<Result<_>>()?, 0);
     }
+    Ok(current)
 }
 
 /// Runs `work` with the stream's summary, if it has one.
@@ -56,7 +43,7 @@ pub(crate) fn open<T>(broker: &Broker, work: impl FnOnce(Option<Opener<'_>>) -> 
         }
         let mut current = lock.write().unwrap_or_else(PoisonError::into_inner);
         if current.is_none() {
-            *current = Some(Current::read(&*broker.env.store)?);
+            *current = Some(read_current(&*broker.env.store)?);
         }
     }
 }

@@ -11,9 +11,9 @@ use remuda_wire::summary::{LaneSeries, Opening, SeriesLeaf, SeriesProof, Summary
 use remuda_wire::{Bytes32, List};
 
 use super::key_of;
-use super::map::Map;
 use super::series::Stored;
 use crate::broker::Broker;
+use crate::lane_map::Map;
 
 /// An opening of the current summary, under construction.
 pub(crate) struct Opener<'a> {

@@ -14,10 +14,11 @@ use remuda_wire::transition::BrokerEpochTransition;
 use remuda_wire::{Bytes32, List, Signed, VersionOne};
 
 use super::series::{self, Stored};
-use super::{key_of, Current, Summaries, ROOTS, SUMMARY};
+use super::{key_of, read_current, ROOTS, SUMMARY};
 use crate::batches::{self, CHECKPOINTS, RECORDS};
 use crate::broker::Broker;
 use crate::documents::{hiding, outline, Denied};
+use crate::lane_map::{Current, Map, Summaries};
 use crate::table::Step;
 
 /// Fewer batches cost a reader about as much as a proof by the summary.
@@ -54,7 +55,7 @@ pub fn put(broker: &Broker, summary: &Summary) -> Result<(), Denied> {
     let (Summaries(lock), store) = (&broker.summaries, &broker.env.store);
     let mut guard = lock.write().unwrap_or_else(PoisonError::into_inner);
     // After a failure it is read again.
-    let mut current = guard.take().map_or_else(|| Current::read(&**store), Ok)?;
+    let mut current = guard.take().map_or_else(|| read_current(&**store), Ok)?;
     if summary.end <= current.summary.map_or(StreamPoint::START, |stored| stored.end).max(summary.start) {
         *guard = Some(current);
         return Ok(());
@@ -62,7 +63,7 @@ pub fn put(broker: &Broker, summary: &Summary) -> Result<(), Denied> {
     let base = current.summary.filter(|stored| stored.start == summary.start);
     let mut from = base.map_or(summary.start, |base| base.end);
     if base.is_none() {
-        current.map = super::Map::Empty;
+        current.map = Map::Empty;
         Step::repeat(store, |transaction, step| {
             SUMMARY.delete(transaction);
             ROOTS.clear(transaction, step)?;

@@ -1,12 +1,24 @@
-//! The map of a summary's lanes, in memory. `remuda_verify::summary::map` defines its hashes.
+//! A stream's summary with the map of its lanes, in memory. `remuda_verify::summary::map` defines its hashes.
+
+use std::sync::RwLock;
 
 use remuda_verify::summary::map::{lane_hash, lanes_hash, LANE_DEPTH};
 use remuda_wire::checkpoint::bit;
-use remuda_wire::summary::MapNode;
+use remuda_wire::summary::{MapNode, Summary};
 use remuda_wire::Bytes32;
 
+/// The summary of one stream, once it is read. Its lock keeps the stored series as they are for a reader.
 #[derive(Debug, Default)]
-pub(super) enum Map {
+pub(crate) struct Summaries(pub RwLock<Option<Current>>);
+
+#[derive(Debug)]
+pub(crate) struct Current {
+    pub summary: Option<Summary>,
+    pub map: Map,
+}
+
+#[derive(Debug, Default)]
+pub(crate) enum Map {
     #[default]
     Empty,
     Lane {
