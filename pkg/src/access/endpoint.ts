@@ -145,7 +145,14 @@ async function requestAnswer(
   const askedAtMs = Date.now();
   const { body, token } = await exchange(endpoint, keys, timeoutMs, stored, onToken);
   const answer = body as unknown as AccessAnswer;
-  const { facts } = answer;
+  const { facts, redirection } = answer;
+  if (redirection?.packedPlaces === "" && !("wantsPlaces" in keys)) {
+    const isSameMove =
+      stored?.streamId === answer.streamId && stored.redirection?.issuedAtMs === redirection.issuedAtMs;
+    const known = isSameMove && stored.redirection?.packedPlaces;
+    if (!known) return requestAnswer(endpoint, { ...keys, wantsPlaces: true }, timeoutMs, stored, onToken);
+    redirection.packedPlaces = known;
+  }
   if (facts) facts.deviceAheadMs = Date.now() - issuedAtMs(answer.grant);
   // The owner read its clock during the request, so a slow answer does not move a correct clock.
   if (facts?.nowMs) facts.offsetMs = facts.nowMs - Math.min(Math.max(askedAtMs, facts.nowMs), Date.now());

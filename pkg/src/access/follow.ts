@@ -7,6 +7,7 @@ import type { Former } from "./carry-subscription.js";
 import { DEFAULT_LANE, successorLane } from "./former-stream.js";
 import { inheritLanes } from "./lineage.js";
 import { lineageOf } from "./origin.js";
+import { unpackPlaces } from "./packed-places.js";
 import type { Moves } from "./place-map.js";
 import { verifiedMoves } from "./redirection.js";
 import { chooseBase, Renumbering, storedBase } from "./renumber.js";
@@ -15,9 +16,10 @@ import { type Earlier, Successor } from "./succession.js";
 import type { AccessAnswer } from "./types.js";
 
 /** Nothing moves without the owner's signature. A client without a `settler` moves no stored data at all. */
-export async function follow(remuda: Remuda, answer: AccessAnswer, settler: Settler | undefined): Promise<void> {
+export async function follow(remuda: Remuda, given: AccessAnswer, settler: Settler | undefined): Promise<void> {
+  const answer = given.redirection ? { ...given, redirection: await unpackPlaces(given.redirection) } : given;
   const predecessors = answer.redirection?.predecessors ?? [];
-  const earlier = settler ? await verifyEarlier(settler.settling) : [];
+  const earlier = settler ? await verifyEarlier(settler.settling, answer) : [];
   const verified = earlier.flatMap(({ old, moves }) => (moves ? old : []));
   const successor = settler && new Successor(settler, earlier);
   remuda.session.extend({
@@ -35,7 +37,7 @@ export async function follow(remuda: Remuda, answer: AccessAnswer, settler: Sett
   await successor?.takeOver().catch(settler.settling.report);
 }
 
-async function verifyEarlier({ remuda, answer, cache }: Settling): Promise<Earlier[]> {
+async function verifyEarlier({ remuda, cache }: Settling, answer: AccessAnswer): Promise<Earlier[]> {
   const earlier: Earlier[] = [];
   for (const old of oldestFirst(await cache.get("previous")))
     if (old.streamId !== answer.streamId) earlier.push({ old, moves: await verifiedMoves(remuda, old, answer) });

@@ -67,12 +67,23 @@ export function placeIn(
   redirection: Redirection | undefined,
   position: string,
 ): PlaceKey | undefined {
+  return possiblePlacesIn(streamId, redirection, position)[0];
+}
+
+/** As {@link placeIn}. A position without an origin has its place in one of the successors, so only the message id can choose. */
+export function possiblePlacesIn(streamId: string, redirection: Redirection | undefined, position: string): PlaceKey[] {
+  const { prefix, place } = originOfPosition(currentForm(streamId, redirection, position));
+  const generations = prefixesOf(streamId, redirection).flatMap((own, generation) => {
+    const isPossible = prefix === UNKNOWN_PREFIX ? generation > 0 : prefix === own;
+    return isPossible ? [generation] : [];
+  });
+  return generations.reverse().flatMap((generation) => latestCopy(redirection, generation, place) ?? []);
+}
+
+/** Follows a place through the moves after the first `generation` ones. */
+function latestCopy(redirection: Redirection | undefined, generation: number, first: PlaceKey): PlaceKey | undefined {
   const { predecessors = [], places } = redirection ?? {};
-  const origin = originOfPosition(currentForm(streamId, redirection, position));
-  if (origin.prefix === UNKNOWN_PREFIX) return predecessors.length > 0 ? origin.place : undefined;
-  const generation = prefixesOf(streamId, redirection).indexOf(origin.prefix);
-  if (generation < 0) return undefined;
-  let place: PlaceKey | undefined = origin.place;
+  let place: PlaceKey | undefined = first;
   for (const { streamId: from } of predecessors.slice(generation)) {
     const map = places?.maps.find((it) => it.streamId === from);
     place = place && map && copyAt(map.runs, place);
@@ -107,8 +118,20 @@ function idsOf(streamId: string, redirection: Redirection | undefined): string[]
 }
 
 /** The runs from the copies to their originals. */
-function reversed(map: PlaceMap | undefined): { runs: Run[]; lastCopy: PlaceKey } | undefined {
+interface ReversedMap {
+  runs: Run[];
+  lastCopy: PlaceKey;
+}
+
+const reversedMaps = new WeakMap<PlaceMap, ReversedMap>();
+
+function reversed(map: PlaceMap | undefined): ReversedMap | undefined {
   if (!map) return undefined;
+  if (!reversedMaps.has(map)) reversedMaps.set(map, reverse(map));
+  return reversedMaps.get(map);
+}
+
+function reverse(map: PlaceMap): ReversedMap {
   const runs = map.runs.map(([epoch, sequence, toEpoch, to, count]): Run => [toEpoch, to, epoch, sequence, count]);
   return { runs, lastCopy: copyThrough(map.runs, LAST_PLACE) };
 }

@@ -148,8 +148,16 @@ export interface Redirection {
   signatures: { adminKey: string; signature: string }[];
   /** @internal By stream id: the number that starts its positions. A first stream has none, nor has a successor from 0.7.0 or before. */
   ranks?: Record<string, number>;
-  /** @internal The maps of the latest moves, oldest first. The same keys sign them. Releases before 0.4.0 made none. */
-  places?: { maps: PlaceMap[]; signatures: Redirection["signatures"] };
+  /** @internal Releases before 0.4.0 made no maps, and those through 0.8.0 kept the latest four. */
+  places?: SignedMaps;
+  /** @internal Long maps, compressed. `places` is then only an outline. It is empty if the client must ask with `wantsPlaces`. */
+  packedPlaces?: string;
+}
+
+/** @internal The map of each move, oldest first. The keys of the redirection sign them. */
+export interface SignedMaps {
+  maps: PlaceMap[];
+  signatures: Redirection["signatures"];
 }
 
 /** @internal Consecutive records whose copies are consecutive too. A standard stream has the epoch zero. */

@@ -4,11 +4,12 @@
  * A range that ends before the stored records is read by itself.
  */
 import { RemudaError } from "../common/error.js";
+import { PAGE_BYTES } from "../runtime/items.js";
 import { readStretch } from "./message-stretch.js";
 import type { HistoryOptions } from "./pager.js";
 import { patiently } from "./patiently.js";
 import { isAppended, placeOf } from "./placed.js";
-import { isThrough, type Lineage, POSITION, positionOf, recordPosition } from "./position.js";
+import { isThrough, type Lineage, lacksOrigin, POSITION, positionOf, recordPosition } from "./position.js";
 import type { Remuda } from "./remuda.js";
 import type { Subscription } from "./subscription.js";
 import type { Item } from "./types.js";
@@ -113,6 +114,10 @@ async function findUnread(
 ): Promise<Item[] | null> {
   const first = await items.next();
   if (first.done) return null;
+  if ([after, positionIn(remuda, first.value) ?? ""].some(lacksOrigin)) {
+    const marked = await findLater(remuda, subscription, first.value, after, signal);
+    if (marked !== null) return passThrough(items, marked);
+  }
   if (through && !liesThrough(remuda, first.value, through)) {
     const read = (): Promise<Item[] | null> => readStretch(remuda, subscription.spec, { after, through }, signal);
     const stretch = await patiently(remuda, read, signal);
@@ -127,4 +132,32 @@ async function findUnread(
     page = await patiently(remuda, () => subscription.loadEarlier(count, { before, signal }), signal);
   }
   return null;
+}
+
+/** The number of the first item after `first` that lies through the mark. Without an order, only that shows which items were handled. */
+async function findLater(
+  remuda: Remuda,
+  subscription: Subscription,
+  first: Item,
+  mark: string,
+  signal: AbortSignal,
+): Promise<bigint | null> {
+  if (liesThrough(remuda, first, mark)) return null;
+  await subscription.caughtUp({ signal });
+  for (let last: Item | undefined = first; last; ) {
+    const page: Item[] = await subscription.read(last.item, PAGE_BYTES, { signal });
+    const found = page.find((item) => liesThrough(remuda, item, mark));
+    if (found) return found.item;
+    last = page.at(-1);
+  }
+  return null;
+}
+
+/** Drops the items through the one with this number. Returns a later one that it has taken. */
+async function passThrough(items: Reader["items"], number: bigint): Promise<Item[]> {
+  for (;;) {
+    const { done, value } = await items.next();
+    if (done || value.item === number) return [];
+    if (value.item > number) return [value];
+  }
 }

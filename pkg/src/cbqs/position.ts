@@ -65,10 +65,15 @@ export function isAfter(last: string, mark: string, known: readonly string[]): b
   return last > mark || !known.includes(lastStream) || !known.includes(markStream);
 }
 
+/** Such a position has no order. */
+export function lacksOrigin(position: string): boolean {
+  return position.startsWith(UNKNOWN_PREFIX);
+}
+
 /** Whether the record at `position` is known to be the one at `mark`, or an earlier one. */
 export function isThrough(position: string, mark: string): boolean {
   // A copy whose original is unknown can be recognised only by its id.
-  if (position.startsWith(UNKNOWN_PREFIX)) return position.slice(PLACE_END) === mark.slice(PLACE_END);
+  if (lacksOrigin(position) || lacksOrigin(mark)) return position.slice(PLACE_END) === mark.slice(PLACE_END);
   if (!mark.startsWith(position.slice(0, STREAM_END))) return orderOf(position) < orderOf(mark);
   return position.slice(0, PLACE_END) < mark.slice(0, PLACE_END) || position === mark;
 }

@@ -21,7 +21,7 @@ const CODES = {
   "admin/no-document": ["fix-request", "The stream has no such document. Check its name, which is case-sensitive."],
   "admin/no-message": [
     "fix-request",
-    "The stream has no message at this position, so nothing was erased. It may have expired. After a migration or recovery, read the message again for its position.",
+    "The stream has no message at this position, so nothing was erased. It may have expired, or been lost in a restore. Read the message again for its position.",
   ],
   "admin/no-stream": ["fix-request", "The provider has no such stream. Check the name, keys and URL, or create it."],
   "admin/not-confirmed": [

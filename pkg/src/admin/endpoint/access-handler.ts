@@ -15,6 +15,7 @@ import { isSameAdmission, parseToken, type RenewalToken } from "../members/renew
 import { ownRevocations } from "../members/revocation.js";
 import { resumeWithdrawal, withdraw } from "../members/withdrawals.js";
 import { eraseFile } from "../owner/delete-file.js";
+import { leaveOutLongPlaces } from "../records/pack-places.js";
 import { lastOrderCount } from "../state/order-counts.js";
 import { findCurrent, isDeletion, requireNotDeleted } from "../state/standing.js";
 import { findInSets, findOpened, noteOpened } from "../streams/opened.js";
@@ -218,6 +219,7 @@ async function admit(
   };
   const answer = await admin.access(asked);
   noteOpened(admin, answer.streamId);
+  if (body?.wantsPlaces !== true) leaveOutLongPlaces(answer);
   if (hash !== undefined) answer.fileErasure = await eraseFor(admin, answer, hash, body?.renews);
   // A page reaches a `node` of its own origin whatever its `connect-src` is, which need not hold for the provider's `--url`.
   const { node } = admin.owner.chain;

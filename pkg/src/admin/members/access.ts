@@ -15,6 +15,7 @@ import type { Owner } from "../owner/owner.js";
 import { lacksRemovalPlace, placeRemovals } from "../owner/removal-place.js";
 import { memberHolder } from "../provider/grant-nonce.js";
 import { DEFAULT_VERBS, type GrantRequest, type Permissions } from "../provider/grants.js";
+import { packPlaces } from "../records/pack-places.js";
 import { account, findRollback, isClosed, isStale, requireCurrent } from "../state/generation.js";
 import { awaitedBy, migrationOf } from "../state/life-cycle.js";
 import { checkUser, memberOf } from "../state/members.js";
@@ -129,7 +130,7 @@ export class Access {
       renewalToken: await issueToken(owner, stream, request),
       ...(signIn && { signIn }),
       ...(facts && { facts }),
-      ...(state.redirection && { redirection: state.redirection }),
+      ...(state.redirection && { redirection: await packPlaces(state.redirection) }),
     };
     const memberKey = keyStream && request.memberKey ? publicKeyHex(request.memberKey, "memberKey") : null;
     const registered = await this.#register(state, stream, request, memberKey);

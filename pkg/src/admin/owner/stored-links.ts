@@ -2,11 +2,13 @@
  * An encrypted copy of a stream's links to its tenant's other streams, at Remuda's provider.
  * A document's lane derives from the stream's predecessors. Without them, its name would open a new, empty lane.
  */
+import { unpackPlaces } from "../../access/packed-places.js";
 import { redirectionMessage } from "../../access/redirection.js";
 import type { Predecessor, Redirection } from "../../access/types.js";
 import { MIN_RANK } from "../../cbqs/position.js";
 import { describe } from "../../common/common-error.js";
 import type { StreamRecord } from "../base/types.js";
+import { packPlaces } from "../records/pack-places.js";
 import { isClosed, isStale } from "../state/generation.js";
 import { awaitedBy, replaceBy, successorOf } from "../state/life-cycle.js";
 import { type Change, isBlank, type StreamState } from "../state/state.js";
@@ -63,7 +65,7 @@ export function storeLinks(owner: Owner, links: Links): Promise<boolean> {
 
 export async function storeRedirection(owner: Owner): Promise<void> {
   const { redirection } = await owner.state.load();
-  if (!redirection || !(await storeLinks(owner, { redirection }))) return;
+  if (!redirection || !(await storeLinks(owner, { redirection: await packPlaces(redirection) }))) return;
   await owner.state.change((state) => {
     state.hasStoredLinks = true;
   });
@@ -98,7 +100,7 @@ function warnOfMissingCopy({ streamId }: Owner, thrown: unknown): void {
 /** Whether the provider has a copy of the predecessors, or of their absence. The state gets those that it lacks. */
 export async function recallLineage(owner: Owner): Promise<boolean> {
   const [links, original] = await new SealedCopies<Links>(owner).find([LINKS_ID, ORIGINAL_ID]);
-  const redirection = links?.redirection;
+  const redirection = links?.redirection && (await unpackPlaces(links.redirection));
   if (!redirection) return Boolean(links ?? original);
   await owner.state.change((state) => {
     const known = state.redirection?.predecessors.length ?? 0;
@@ -113,8 +115,9 @@ export async function recallLinks(owner: Owner): Promise<StreamState> {
   if (!isBlank(stored) || stored.redirection) return stored;
   const [links] = await new SealedCopies<Links>(owner).find([LINKS_ID]);
   if (!links) return stored;
+  const redirection = links.redirection && (await unpackPlaces(links.redirection));
   return owner.state.change((state) => {
-    if (links.redirection) state.redirection ??= links.redirection;
+    if (redirection) state.redirection ??= redirection;
     if (links.successor && !successorOf(state.life)) state.life = replaceBy(state.life, links.successor);
     return state;
   });

@@ -7,10 +7,8 @@ import type { GapItem } from "../../cbqs/types.js";
 import { NEVER, placeKey } from "../../common/place.js";
 import type { Places } from "../state/state.js";
 
-/** Every access answer carries the maps, so they hold only the latest runs, digests and moves. */
-const MAX_RUNS = 512;
+/** A map holds the digests of this many records. */
 const MAX_TAIL = 256;
-const MAX_MAPS = 4;
 
 /** The map of a stream whose provider is lost. */
 export const ALL_LOST: Places = { floor: "", known: "", runs: [], ends: [] };
@@ -24,14 +22,13 @@ function numbers(record: PlacedItem): [epoch: number, sequence: number] {
 }
 
 export function withMap(earlier: readonly PlaceMap[] = [], map: PlaceMap): PlaceMap[] {
-  return [...earlier, map].slice(-MAX_MAPS);
+  return [...earlier, map];
 }
 
 export class PlaceRecorder {
-  /** On a standard stream only a lane event or an unreadable record ends a run. Groups need all of those runs. */
+  /** Each record without a copy ends a run, such as a lane event. */
   readonly runs: Run[] = [];
   #floor = "";
-  #known = "";
   readonly #ends = new Map<number, number>();
   /** The digests of the latest records, and how many of them follow the last application record. */
   #tail: string[] = [];
@@ -59,7 +56,6 @@ export class PlaceRecorder {
     const run = this.runs.at(-1);
     if (run?.[0] === epoch && run[1] + run[4] === sequence && run[2] === toEpoch && run[3] + run[4] === to) run[4] += 1;
     else this.runs.push([epoch, sequence, toEpoch, to, 1]);
-    if (epochOf(original) !== null && this.runs.length > 2 * MAX_RUNS) this.#trim();
   }
 
   /** Takes a copy whose original has expired since. An empty run moves readers and groups at earlier places past it. */
@@ -72,15 +68,8 @@ export class PlaceRecorder {
 
   /** Only a restored provider may lack records that a client has. */
   finish(isRecovery: boolean): Places {
-    this.#trim();
     const tail = this.#tail.slice(0, this.#tail.length - this.#after).slice(-MAX_TAIL);
     const history = isRecovery && { ends: [...this.#ends], tail: tail.join("") };
-    return { floor: this.#floor, known: this.#known, runs: this.runs, ...history };
-  }
-
-  #trim(): void {
-    if (this.runs.splice(0, this.runs.length - MAX_RUNS).length === 0) return;
-    const [epoch, sequence] = this.runs[0] as Run;
-    this.#known = placeKey(epoch, sequence);
+    return { floor: this.#floor, known: "", runs: this.runs, ...history };
   }
 }
