@@ -19,6 +19,7 @@ function record(item: bigint, bytes = 1): Item {
     checkpoint: "33".repeat(32),
     lane: "11".repeat(32),
     messageId: item.toString(16).padStart(64, "0"),
+    position: "0".repeat(52),
     createdAtMs: 1n,
     expiresAtMs: 2n,
     payload: new Uint8Array(bytes),

@@ -19,6 +19,7 @@ function record(item: number, over: Partial<RecordItem> = {}): RecordItem {
     checkpoint: "c".repeat(64),
     lane: LANE,
     messageId: item.toString().padStart(64, "0"),
+    position: "0".repeat(52),
     createdAtMs: 0n,
     expiresAtMs: 0n,
     payload: new Uint8Array(),
@@ -76,7 +77,7 @@ describe("the model", () => {
     say({ state: "provisional", record });
     say({});
     expect(seen()).toEqual(["queued void, to be sent again"]);
-    say({ state: "durable", record: { ...record, durable: true, evidence: "" } });
+    say({ state: "durable", record: { ...record, durable: true, evidence: "", position: "" } });
     expect(seen()).toEqual(["durable"]);
     say({ state: "failed", failure: { code: "provider/lane-closed", remedy: "surface", rule: "", meaning: "" } });
     expect(seen()).toEqual(["failed provider/lane-closed"]);

@@ -23,7 +23,7 @@ interface CertificateEndpoint {
 }
 
 type Carrier = "record" | "provisional" | "document" | "snapshot";
-type Received = Omit<RecordFields, "item"> & { brokerEpoch?: bigint | null; sequence: bigint };
+type Received = Omit<RecordFields, "item" | "position"> & { brokerEpoch?: bigint | null; sequence: bigint };
 
 const NO_RECEIPT = new Uint8Array();
 /** A snapshot has no message id. */

@@ -12,6 +12,8 @@ interface ErasureFields {
   item: bigint;
   lane: string;
   messageId: string;
+  /** The position of this record. An erased record keeps the one that it had. */
+  position: string;
   createdAtMs: bigint;
   /** The date of the owner's order, in milliseconds since 1970. */
   erasedAtMs: bigint;
@@ -39,7 +41,7 @@ export type ErasureOrderItem = ErasureFields &
   Proven & {
     kind: "erasure-order";
     assurance: "order";
-    /** The places of the erased records. Remove those that you still show. */
+    /** The places of the erased records in this stream. `Subscription.erasedPositions` gives their positions. */
     records: readonly Place[];
     /** Whether it erases every earlier record of the lane, as for a deleted document. */
     isWholeLane: boolean;

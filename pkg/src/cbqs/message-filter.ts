@@ -1,5 +1,6 @@
 /** Turns the items of one reader into messages. The worker has judged their authors, and marked the repeats. */
 import { type PlaceKey, placeKey } from "../common/place.js";
+import type { ErasureOrderItem } from "./erasure-types.js";
 import { decodeItem, keyOf, type Message, type Parse, type Skipped } from "./message.js";
 import { isPlaced, placeOf } from "./placed.js";
 import type { Lineage } from "./position.js";
@@ -16,12 +17,25 @@ export class MessageFilter<T> {
   #givenEarlier = new Map<string, bigint>();
   /** The records that the reader got as erased items. Their orders come later, and are no news. */
   readonly #erased = new Set<PlaceKey>();
+  /** The positions of the records that each order has erased. */
+  readonly #positions = new WeakMap<Item, string[]>();
 
   constructor(
     private readonly lineage: Lineage,
     private readonly parse: Parse<T> | undefined,
     private readonly onSkip: (skipped: Skipped) => void,
   ) {}
+
+  /** Call it before `take`, so that the report of an order has its positions. */
+  async locate(items: Item[], find: (order: ErasureOrderItem) => Promise<string[]>): Promise<void> {
+    for (const item of items) {
+      if (item.kind !== "erasure-order") continue;
+      const isNews = item.records.some(
+        ({ brokerEpoch, sequence }) => !this.#erased.has(placeKey(brokerEpoch, sequence)),
+      );
+      if (isNews) this.#positions.set(item, await find(item));
+    }
+  }
 
   /** The message of an item, or none. */
   readonly take = (item: Item): Message<T>[] => {
@@ -50,6 +64,7 @@ export class MessageFilter<T> {
     const news = item.records.filter(
       ({ brokerEpoch, sequence }) => !this.#erased.delete(placeKey(brokerEpoch, sequence)),
     );
-    return news.length > 0 || item.isWholeLane ? { reason: "erased", item } : null;
+    const positions = this.#positions.get(item) ?? [];
+    return news.length > 0 || item.isWholeLane ? { reason: "erased", item, positions } : null;
   }
 }

@@ -342,11 +342,17 @@ export class MessageList<T> {
   #erase(order: ErasureOrderItem): void {
     const erase = (entry: Skipped): Skipped => {
       const item = afterOrder(entry.item, order);
-      return item === entry.item ? entry : { reason: "erased", item };
+      return item === entry.item ? entry : { reason: "erased", item, positions: entry.positions };
     };
     const erased = this.messages.filter(({ record }) => isErasedBy(order, record));
     this.messages = this.messages.filter(({ record }) => !isErasedBy(order, record));
-    const added = erased.map(({ record }): Skipped => ({ reason: "erased", item: afterOrder(record, order) }));
+    const added = erased.map(
+      ({ record }): Skipped => ({
+        reason: "erased",
+        item: afterOrder(record, order),
+        positions: [record.position],
+      }),
+    );
     this.#setSkipped(this.skipped.map(erase).concat(added));
     const missing = this.#isTrimmed ? erased.length : Math.min(erased.length, this.#shortfall);
     if (this.#hasReachedEnd && !order.isWholeLane) this.#makeUp(missing).catch(unlessOffline).catch(this.#fail);

@@ -1,13 +1,13 @@
 /** Reads old messages between two positions without the later ones (`spec/RANGE-READS.md`). */
 import type { RemudaError } from "../common/error.js";
 import { hasCode } from "../common/failure.js";
-import { NEVER } from "../common/place.js";
-import { noteHidden } from "./message.js";
+import { NEVER, type PlaceKey } from "../common/place.js";
+import { noteHidden, notePositions } from "./message.js";
 import { isUnchecked } from "./message-items.js";
 import { unpack } from "./page.js";
 import { isPlaced, placeOf } from "./placed.js";
 import type { Port } from "./port.js";
-import { liesBefore, originOfPosition, positionOf } from "./position.js";
+import { type Lineage, liesBefore, originOfPosition } from "./position.js";
 import type { Remuda } from "./remuda.js";
 import type { Item, SubscriptionSpec } from "./types.js";
 
@@ -27,19 +27,25 @@ export async function readStretch(
   const { session } = remuda;
   // A record of a replaced stream has another place in this one.
   if (![after, through].every((position) => liesBefore(session, position, NEVER))) return null;
-  const port: Port<"readStretch"> = remuda.port;
   const mark = originOfPosition(after).place;
-  const page = await port
-    .call("readStretch", [spec, mark, originOfPosition(through).place], signal)
-    .catch((error: RemudaError) => {
-      if (!hasCode(error, LEFT_TO_PAGING)) throw error;
-      return [];
-    });
-  const records = unpack(page).filter(isPlaced);
-  const items = records.filter((item) => placeOf(item) > mark);
-  const last = items.at(-1);
-  if (!last || positionOf(session, placeOf(last), last.messageId) !== through) return null;
+  const records = await readPlaces(remuda, spec, [mark, originOfPosition(through).place], signal);
+  const items = records.filter(isPlaced).filter((item) => placeOf(item) > mark);
+  if (items.at(-1)?.position !== through) return null;
   // A list judges an unchecked record again, and needs it stored for that.
   if (items.some(isUnchecked)) return null;
   return noteHidden(items.map((item, index) => ({ ...item, item: BigInt(index + 1 - items.length) })));
+}
+
+/** The verified records between two places, and perhaps earlier ones. Empty if the caller must page backwards. */
+export async function readPlaces(
+  { port, session }: { port: Port<"readStretch">; session: Lineage },
+  spec: SubscriptionSpec,
+  [first, last]: [PlaceKey, PlaceKey],
+  signal: AbortSignal | undefined,
+): Promise<Item[]> {
+  const page = await port.call("readStretch", [spec, first, last], signal).catch((error: RemudaError) => {
+    if (!hasCode(error, LEFT_TO_PAGING)) throw error;
+    return [];
+  });
+  return notePositions(unpack(page), session);
 }

@@ -3,9 +3,9 @@ import { RemudaError } from "../common/error.js";
 import { toExactJson } from "../common/json.js";
 import { isTooDeep, TOO_DEEP } from "../common/nesting.js";
 import { placeKey } from "../common/place.js";
-import { epochOf } from "./placed.js";
+import { epochOf, isPlaced } from "./placed.js";
 import { type Lineage, positionOf } from "./position.js";
-import type { Item, RecordFields, RecordItem, StandardRecordItem } from "./types.js";
+import type { AppendEvent, Item, RecordFields, RecordItem, StandardRecordItem } from "./types.js";
 
 /** A decoded record. */
 export interface Message<T, Source = RecordItem | StandardRecordItem> {
@@ -31,13 +31,21 @@ export interface Skipped {
    * - `sealed`: the record cannot be decrypted.
    * - `author`: the record is unsigned or forged, is a copy of another, or its author had no right to write it.
    * - `invalid`: the payload is not JSON, or `parse` threw.
-   * - `erased`: the owner has erased the record. If `item` is the owner's order, it lists earlier records that you may still show.
+   * - `erased`: the owner has erased the record. If `item` is the owner's order, it stands for earlier records that you may still show.
    */
   reason: "gap" | "sealed" | "author" | "invalid" | "erased";
   item: Item;
+  /**
+   * The position of the skipped record, or those of the records that an order has erased. Each equals a message's `record.position`.
+   * A gap has none, nor has the order for a whole lane.
+   */
+  positions: string[];
   /** With `invalid`, the error that was thrown. */
   error?: unknown;
 }
+
+/** Why a record is no message. */
+type Unreadable = Pick<Skipped, "reason" | "error">;
 
 /** Checks a JSON value and gives it its type. It throws to refuse the value. */
 export type Parse<T> = (value: unknown) => T;
@@ -63,7 +71,7 @@ export function decodeRecord<T, Source extends Decodable>(
   record: Source,
   parse: Parse<T> | undefined,
   lineage: Lineage,
-): Message<T, Source> | Omit<Skipped, "item"> {
+): Message<T, Source> | Unreadable {
   if (!record.payload) return { reason: "sealed" };
   if (record.isRefused || REFUSED_AUTHORSHIPS.includes(record.authorship)) return { reason: "author" };
   const parsed = parseData(record.payload, parse);
@@ -76,7 +84,7 @@ export function decodeRecord<T, Source extends Decodable>(
   return { data: parsed.data, author, createdAt, position, record };
 }
 
-export function parseData<T>(payload: Uint8Array, parse: Parse<T> | undefined): { data: T } | Omit<Skipped, "item"> {
+export function parseData<T>(payload: Uint8Array, parse: Parse<T> | undefined): { data: T } | Unreadable {
   try {
     const value = JSON.parse(decoder.decode(payload));
     return { data: parse ? parse(value) : value };
@@ -91,6 +99,21 @@ export function positionOfRecord(record: object, lineage: Lineage): string {
   return typeof sequence === "bigint" && messageId
     ? positionOf(lineage, placeKey(brokerEpoch, sequence), messageId)
     : "";
+}
+
+/** Gives each record of a page from the worker its position. */
+export function notePositions(page: Item[], lineage: Lineage): Item[] {
+  for (const item of page) if (isPlaced(item)) item.position = positionOfRecord(item, lineage);
+  return page;
+}
+
+/** Gives a durable append from the worker its position. */
+export function withPosition<T extends Pick<AppendEvent, "messageId" | "record">>(append: T, lineage: Lineage): T {
+  if (!append.record?.durable) return append;
+  const { brokerEpoch, sequence } = append.record;
+  const { copyPlace = placeKey(brokerEpoch, sequence), ...record } = append.record;
+  const position = copyPlace && positionOf(lineage, copyPlace, append.messageId);
+  return { ...append, record: { ...record, position } };
 }
 
 /** Any member can use an id, so an id alone confirms nothing. */
@@ -118,11 +141,11 @@ export function noteHidden(page: Item[]): Item[] {
 
 /** Null for an item that hides no message, such as a lane event. */
 export function decodeItem<T>(item: Item, parse: Parse<T> | undefined, lineage: Lineage): Message<T> | Skipped | null {
-  if (item.kind === "gap" || item.kind === "snapshot") return { reason: "gap", item };
-  if (item.kind === "erased") return { reason: "erased", item };
+  if (item.kind === "gap" || item.kind === "snapshot") return { reason: "gap", item, positions: [] };
+  if (item.kind === "erased") return { reason: "erased", item, positions: [item.position] };
   if (!("record" in item) || item.record !== "application") return null;
   const decoded = decodeRecord(item, parse, lineage);
-  return "reason" in decoded ? { ...decoded, item } : decoded;
+  return "reason" in decoded ? { ...decoded, item, positions: [item.position] } : decoded;
 }
 
 /** Refuses data that readers with the same `parse` would skip. */

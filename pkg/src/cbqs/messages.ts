@@ -3,6 +3,7 @@ import { type Abortable, abortable } from "../common/abort.js";
 import { RemudaError } from "../common/error.js";
 import type { ItemIterator } from "../runtime/items.js";
 import { authorError } from "./author-error.js";
+import type { ErasureOrderItem } from "./erasure-types.js";
 import { type ListedMessages, listMessages } from "./listed-messages.js";
 import type { Decodable, Message, Parse, Skipped } from "./message.js";
 import { decodeRecord, encodeData } from "./message.js";
@@ -12,6 +13,7 @@ import { prepareLatest } from "./message-latest.js";
 import type { ListListener, ListPlan, ListSource } from "./message-list.js";
 import { NEAR_END, type Reader, readRange, toRange } from "./message-range.js";
 import type { HistoryOptions } from "./pager.js";
+import { patiently } from "./patiently.js";
 import { isHole } from "./placed.js";
 import { POSITION } from "./position.js";
 import { markAt, presentEnd, untilPassed } from "./range-end.js";
@@ -117,6 +119,15 @@ function openReader<T>(
     listener?.onItem(item);
     return isHole(item) ? [] : filter.take(item);
   };
+  // Only the application's `onSkip` needs the positions of an order.
+  const locate = async (items: Item[], signal?: AbortSignal, source = subscription): Promise<void> => {
+    const find = (order: ErasureOrderItem): Promise<string[]> => {
+      const ask = (): Promise<string[]> => source.erasedPositions(order, signal && { signal });
+      // A reader that resumes may have handled a record which the device no longer stores. Others must work offline.
+      return after && !listener ? patiently(remuda, ask, signal) : ask().catch(noneIfUnreachable);
+    };
+    if (onSkip) await filter.locate(items, find);
+  };
   const itemsOf = (source: Subscription, signal: AbortSignal): ItemIterator => {
     if (through === "now") {
       const goal = presentEnd(remuda, source, lane, signal);
@@ -128,7 +139,10 @@ function openReader<T>(
       return items;
     }
     if (!listener) return source[Symbol.asyncIterator]();
-    const prepend = (earlier: Item[]): void => listener.onEarlier(earlier.flatMap(toMessages));
+    const prepend = async (earlier: Item[]): Promise<void> => {
+      await locate(earlier, signal);
+      listener.onEarlier(earlier.flatMap(toMessages));
+    };
     const caughtUp = range.after || range.through ? source.caughtUp({ signal }) : source.fillList(prepend, signal);
     const goal = caughtUp.then((isCaughtUp) => () => isCaughtUp);
     return source.iterateTowards({ goal, onReached: listener.onCaughtUp });
@@ -140,7 +154,7 @@ function openReader<T>(
   const prepare = isLatest ? prepareLatest(remuda, subscription, from.last, catchUp) : undefined;
   return {
     subscription,
-    ...pageBackwards(remuda, subscription, toMessages, prepare),
+    ...pageBackwards(remuda, subscription, { locate, toMessages }, prepare),
     async reread(number) {
       const items = await subscription.loadEarlier(1, { before: number + 1n });
       return items.filter(({ item }) => item === number).flatMap(toMessages);
@@ -156,16 +170,30 @@ function openReader<T>(
     [Symbol.asyncIterator]() {
       const end = new AbortController();
       const signal = rest.signal ? AbortSignal.any([rest.signal, end.signal]) : end.signal;
+      let current = subscription;
       const open = (from: HistoryOptions["from"] = start): Reader => {
         const source = from === start ? subscription : remuda.subscribe({ ...spec, from });
+        current = source;
         const read = (until: AbortSignal): Reader["items"] => readItems(remuda, source, reading, until);
         if (!range.through) return { subscription: source, items: read(signal) };
         const bounds = { afterItem, through: range.through, isNearEnd: from === NEAR_END };
         return { subscription: source, items: untilPassed(remuda, source, read, bounds, signal) };
       };
-      return iterate(remuda, readRange(remuda, open, range, signal, prepare), end, toMessages);
+      const decoding = { locate: (items: Item[]) => locate(items, signal, current), toMessages };
+      return iterate(remuda, readRange(remuda, open, range, signal, prepare), end, decoding);
     },
   };
+}
+
+interface Decoding<T> {
+  /** Prepares the orders among these items for `toMessages`. */
+  locate(items: Item[], signal?: AbortSignal): Promise<void>;
+  toMessages(item: Item): Message<T>[];
+}
+
+function noneIfUnreachable(error: RemudaError): string[] {
+  if (error?.remedy !== "retry") throw error;
+  return [];
 }
 
 /** Other skipped records may be no messages at all, so only `onSkip` gets them. */
@@ -181,11 +209,14 @@ function iterate<T>(
   remuda: Remuda,
   items: AsyncIterable<Item>,
   end: AbortController,
-  toMessages: (item: Item) => Message<T>[],
+  { locate, toMessages }: Decoding<T>,
 ): AsyncIterableIterator<Message<T>> {
   async function* generate(): AsyncGenerator<Message<T>, undefined> {
     try {
-      for await (const item of items) yield* toMessages(item);
+      for await (const item of items) {
+        if (item.kind === "erasure-order") await locate([item]);
+        yield* toMessages(item);
+      }
     } catch (thrown) {
       if (!end.signal.aborted) unlessClosed(remuda)(thrown);
     }
@@ -205,7 +236,7 @@ function iterate<T>(
 function pageBackwards<T>(
   remuda: Remuda,
   subscription: Subscription,
-  toMessages: (item: Item) => Message<T>[],
+  { locate, toMessages }: Decoding<T>,
   prepare?: (signal?: AbortSignal) => Promise<unknown>,
 ): Pick<ListSource<T>, "loadEarlier" | "rewind"> {
   /** The subscription gives each item once, so the messages of a call that failed wait for the next. */
@@ -223,6 +254,7 @@ function pageBackwards<T>(
           ...(signal && { signal }),
           ...(before !== undefined && { before }),
         });
+        await locate(items, signal);
         // The list has got another start meanwhile.
         if (asked !== before) continue;
         if (before !== undefined) before = items[0]?.item ?? before;

@@ -46,11 +46,11 @@ export function afterOrder(item: Item, order: ErasureOrderItem): Item {
 }
 
 export function erasedItem(item: RecordItem | StandardRecordItem, erasedAtMs: bigint): ErasedItem {
-  const { lane, messageId, sequence, createdAtMs, assurance } = item;
+  const { lane, messageId, position, sequence, createdAtMs, assurance } = item;
   const proof =
     item.kind === "record"
       ? { brokerEpoch: item.brokerEpoch, checkpoint: item.checkpoint }
       : { brokerEpoch: null, receipt: item.receipt };
-  const fields = { item: item.item, lane, messageId, sequence, createdAtMs, assurance, ...proof };
+  const fields = { item: item.item, lane, messageId, position, sequence, createdAtMs, assurance, ...proof };
   return { kind: "erased", ...fields, erasedAtMs, payload: null };
 }

@@ -33,6 +33,7 @@ import type { PushListener } from "../runtime/pushed.js";
 import { LiveIterator } from "./live.js";
 import { encryptingReasons } from "./reason-cipher.js";
 import { Requests } from "./requests.js";
+import { notePositions, positionOfRecord, withPosition } from "./message.js";
 import { type Messages, type MessagesOptions, openMessages } from "./messages.js";
 import { type HistoryOptions, type HistorySource, Pager } from "./pager.js";
 import { Subscription } from "./subscription.js";
@@ -293,6 +294,7 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
       {
         spec: rest,
         worker: this.worker as Supervisor,
+        session: this.session,
         acceptGap: (subscription, key, aborted) => acceptGap(this, subscription, key, [this.#ended.signal, aborted]),
       },
       after,
@@ -555,7 +557,7 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
       acquire: () => this.#holdings.acquire(spec),
       release: (key) => this.#holdings.release(key),
       // The worker reads whatever was subscribed to.
-      read: (...args) => this.worker.call("read", args).then((page) => this.#noteOrders(unpack(page)), this.#explain) as Promise<Numbered[]> as Promise<T[]>,
+      read: (...args) => this.worker.call("read", args).then((page) => this.#noteOrders(notePositions(unpack(page), this.session)), this.#explain) as Promise<Numbered[]> as Promise<T[]>,
       watch: (key, changed) => this.#holdings.watch(key, changed),
       failure: (key) => {
         const status = this.statuses.get(key);
@@ -570,7 +572,7 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
       ...this.#items(spec),
       readBefore: async (key, before, count) => {
         const { page, lack } = await this.worker.call("readBefore", [key, before, count]).catch(this.#explain);
-        return { page: this.#noteOrders(unpack(page)), lack };
+        return { page: this.#noteOrders(notePositions(unpack(page), this.session)), lack };
       },
     };
   }
@@ -640,9 +642,12 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
       case "group":
         if (event.config === null) this.#groups.end(event.key);
         break;
-      case "append":
-        this.#settle(event.entry, (ticket) => ticket.take(event));
-        break;
+      case "append": {
+        const append = withPosition(event, this.session);
+        this.#settle(append.entry, (ticket) => ticket.take(append));
+        this.#emit("append", append);
+        return;
+      }
       case "evidence":
         this.#keepEvidence(event.failure);
         return;
@@ -656,6 +661,7 @@ export class Remuda extends Requests<RemudaEvents> implements AsyncDisposable {
   #deliver({ type: _, key, leaseMs, receivedAtMs, ...record }: DeliveryEvent): void {
     const decide: ConstructorParameters<typeof Delivery>[1] = (decision, signal) =>
       this.worker.call("decide", [key, record.lease, decision], signal);
+    record.position = positionOfRecord(record, this.session);
     const delivery = new Delivery(record, encryptingReasons(this.session, record.sequence, decide), Number(leaseMs ?? Infinity), receivedAtMs);
     if (!record.isRefused) return this.#groups.hand(key, delivery);
     this.#groups.pass(key, delivery);

@@ -17,6 +17,7 @@ import type {
   Redriven,
 } from "./group-types.js";
 import { type ListedEntry, listsPage } from "./held.js";
+import { withPosition } from "./message.js";
 import type { StreamMethods } from "./methods.js";
 import { RateQueue } from "./rate-queue.js";
 import type { Setup } from "./setup.js";
@@ -192,7 +193,8 @@ export abstract class Requests<Events> extends TypedEventTarget<Events> {
     do {
       page = await this.worker.call("outbox", [after, OUTBOX_PAGE_BYTES], options.signal);
       for (const { hold, ...entry } of page)
-        if (!hold || (hold.streamId === session.streamId && listsPage(session.hold, hold))) yield entry;
+        if (!hold || (hold.streamId === session.streamId && listsPage(session.hold, hold)))
+          yield withPosition(entry, session);
       after = page.at(-1)?.entry ?? after;
     } while (page.length > 0);
   }

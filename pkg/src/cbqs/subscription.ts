@@ -5,13 +5,20 @@ import { retention } from "../runtime/retention.js";
 import type { Supervisor } from "../runtime/supervisor.js";
 import { type CatchUp, watchCatchUp } from "./catch-up.js";
 import { documentReceipt } from "./document-items.js";
+import { findErased } from "./erased-positions.js";
+import type { ErasureOrderItem } from "./erasure-types.js";
 import { guardNumbers } from "./item-numbers.js";
+import { notePositions } from "./message.js";
+import { readPlaces } from "./message-stretch.js";
 import type { StreamMethods } from "./methods.js";
 import { RemudaError } from "../common/error.js";
+import { hasCode } from "../common/failure.js";
 import { allowProxy } from "../common/proxy.js";
 import { ItemIterator } from "../runtime/items.js";
 import { unpack } from "./page.js";
 import type { Pager } from "./pager.js";
+import type { ClientPort } from "./port.js";
+import type { Lineage } from "./position.js";
 import { signDraft } from "./snapshots.js";
 import type { ExpectedGeneration, Hydrated, SnapshotGeneration, SnapshotPart, SnapshotSigner } from "./snapshots.js";
 import type { Boundary, Item, Recording, SubscriptionSpec } from "./types.js";
@@ -23,6 +30,7 @@ const BACKLOG_ITEMS = 256;
 export interface SubscriptionOwner {
   spec: SubscriptionSpec;
   worker: Supervisor;
+  session: Lineage;
   acceptGap(subscription: Subscription, key: string, signal?: AbortSignal): Promise<void>;
 }
 
@@ -93,14 +101,34 @@ export class Subscription implements AsyncIterable<Item> {
   }
 
   /**
+   * The positions of the records that an order of this subscription has erased. Records that the device does not store are fetched,
+   * and left out if they have expired. Throws the errors of `loadEarlier`.
+   */
+  erasedPositions(order: ErasureOrderItem, { signal }: { signal?: AbortSignal } = {}): Promise<string[]> {
+    const { spec, session, worker } = this.#owner;
+    const port = worker as ClientPort;
+    const noneIfGone = (error: RemudaError): Item[] => {
+      if (!hasCode(error, ["client/no-range-reads", "client/items-gone"])) throw error;
+      return [];
+    };
+    return this.#held(signal, (key) =>
+      findErased(order, {
+        storedBefore: async (number) => notePositions(unpack((await this.#worker.call("readBefore", [key, number, 1], signal)).page), session),
+        fetchAt: (place) => readPlaces({ port, session }, spec, [place, place], signal).catch(noneIfGone),
+        loadBefore: (number, count) => this.#source.loadEarlier(key, count, number, signal).catch(noneIfGone),
+      }),
+    );
+  }
+
+  /**
    * @internal `caughtUp` for a list. It first gives `prepend` the records that the start of `from: { last }` lacks.
    * An iterator cannot give them, because `after` does not take their item numbers.
    */
-  fillList(prepend: (earlier: Item[]) => void, signal: AbortSignal): Promise<boolean> {
+  fillList(prepend: (earlier: Item[]) => Promise<void>, signal: AbortSignal): Promise<boolean> {
     return this.#held(signal, async (key) => {
       const fill = async (): Promise<void> => {
         const earlier = await this.#source.loadShortfall(key, signal);
-        if (earlier.length > 0) prepend(earlier);
+        if (earlier.length > 0) await prepend(earlier);
       };
       // Stored records show without a connection.
       await fill();
@@ -242,7 +270,8 @@ export class Subscription implements AsyncIterable<Item> {
    * Throws `client/closed`, `client/invalid-argument`, `misuse/argument`, a `store/…` code, or the reason of `signal`.
    */
   async read(after: bigint | number, maxBytes: number, { signal }: { signal?: AbortSignal } = {}): Promise<Item[]> {
-    return this.#worker.call("read", [await this.#key(signal), toU64(after, "after"), toLimit(maxBytes)], signal).then(unpack);
+    const page = await this.#worker.call("read", [await this.#key(signal), toU64(after, "after"), toLimit(maxBytes)], signal);
+    return notePositions(unpack(page), this.#owner.session);
   }
 
   /**

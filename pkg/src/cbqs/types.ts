@@ -35,6 +35,8 @@ export interface RecordFields extends AuthorFields {
   record: "application" | "lane-created" | "lane-closed" | "key-batch-header" | "key-envelope";
   lane: string;
   messageId: string;
+  /** Names the record on every device, also after a recovery or a migration. `StreamAdmin.erase` takes it. */
+  position: string;
   createdAtMs: bigint;
   expiresAtMs: bigint;
   encryptionGeneration: bigint;
@@ -135,7 +137,7 @@ export interface Boundary {
 }
 
 /** A record of a fast stream as it came: in order within its broker epoch, and nothing of it proven. A subscription confirms it, or does not. */
-export interface PaintedRecord extends Omit<RecordFields, "item"> {
+export interface PaintedRecord extends Omit<RecordFields, "item" | "position"> {
   kind: "painted-record";
   brokerEpoch: bigint;
   sequence: bigint;
@@ -210,6 +212,10 @@ export interface DurableAppend {
   durable: true;
   /** The digest of its receipt, or on a fast stream of the checkpoint that covers it. */
   evidence: string;
+  /** The `position` that readers get for the record. It is empty for a repeat of a record whose copy the owner has not mapped. */
+  position: string;
+  /** @internal From the worker, for a record of a replaced stream: the place of its copy, or "" if that is unknown. */
+  copyPlace?: string;
 }
 
 /**

@@ -85,7 +85,8 @@ export class Deduplication {
     }
     const sent = this.sent.find(this.outbox, message);
     if (sent) {
-      const { entry, record } = sent;
+      const { entry, place } = sent;
+      const record = place === undefined ? sent.record : { ...sent.record, copyPlace: place };
       const event: AppendEvent = { type: "append", entry, messageId, state: "durable", record, failure: null };
       setTimeout(() => context.emit(event));
       return { entry, messageId };

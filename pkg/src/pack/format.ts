@@ -21,7 +21,7 @@ export function pack(parts: readonly Uint8Array[]): Uint8Array {
 }
 
 /**
- * The payloads that a `Packer` put into one record, in order. They are views of `payload`.
+ * The payloads that a `Packer` put into one record, in order. They are views of `payload`, and share that record's `position`.
  * A payload that is not packed is returned alone. Throws `client/invalid-argument` if a packed one is cut short.
  */
 export function unpack(payload: Uint8Array): Uint8Array[] {

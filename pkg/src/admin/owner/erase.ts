@@ -1,8 +1,10 @@
 /** The body of `StreamAdmin.erase`. */
-import { ownPosition, placeIn } from "../../access/origin.js";
+import { ownPosition, possiblePlacesIn } from "../../access/origin.js";
 import { POSITION, recordPosition } from "../../cbqs/position.js";
 import { invalid } from "../../common/arguments.js";
 import { decode, PART, UPDATE } from "../../documents/message.js";
+import { orNull } from "../../files/references.js";
+import { unpack } from "../../pack/format.js";
 import { mapParallel, SMALL_REQUESTS } from "../base/each.js";
 import { adminError } from "../base/error.js";
 import { addErasures, type ErasedFile, type ErasedMessage, type Erasures } from "../state/erasures.js";
@@ -16,8 +18,10 @@ import type { Owner } from "./owner.js";
 
 /** The result of `StreamAdmin.erase`. */
 export interface Erased {
-  /** How many messages the positions name. Those that were erased before count too. */
+  /** How many records the positions name. Those that were erased before count too. */
   messages: number;
+  /** How many payloads this call has erased. All payloads of a packed record go together. */
+  payloads: number;
   /** The hashes of the files that this call has erased. */
   files: string[];
   /** The hashes of the files that the messages name but that stay. With `files: true`, another member has uploaded those. */
@@ -43,11 +47,10 @@ export async function erase(owner: Owner, given: unknown, { files = false }: { f
       "admin/refused",
       `A recovery has replaced this stream. Erase in ${successor}, or by the tenant's name.`,
     );
-  const places = positions.map((position) => placeIn(owner.streamId, state.redirection, position));
-  const unplaced = positions.find((_, index) => !places[index]);
-  if (unplaced) throw adminError("admin/no-message", unplaced);
-  const found = await findRecords(owner, places as string[]);
-  const records = positions.map((position, index) => requireMessage(position, found[index]));
+  const places = positions.map((position) => possiblePlacesIn(owner.streamId, state.redirection, position));
+  const found = new Map((await findRecords(owner, places.flat())).map((record) => [record?.place, record]));
+  const candidates = places.map((possible) => possible.flatMap((place) => found.get(place) ?? []));
+  const records = positions.map((position, index) => requireMessage(position, candidates[index]));
   const atMs = Date.now();
   const known = new Map(state.erasedMessages?.map(({ messageId, attached }) => [messageId, attached]));
   const erasures = { erasedMessages: [] as ErasedMessage[], erasedFiles: [] as ErasedFile[] };
@@ -73,7 +76,7 @@ export async function erase(owner: Owner, given: unknown, { files = false }: { f
   const erased = new Set(erasures.erasedFiles.map(({ hash }) => hash));
   const erasedBefore = new Set(state.erasedFiles?.map(({ hash }) => hash));
   const keptFiles = [...mentioned].filter((hash) => !erased.has(hash) && !erasedBefore.has(hash));
-  return { messages: positions.length, files: [...erased], keptFiles, goneAtMs };
+  return { messages: positions.length, payloads: countPayloads(records), files: [...erased], keptFiles, goneAtMs };
 }
 
 /** Stores the decision, and applies it to every stream of the tenant. Returns the time by which the disk has no remains. */
@@ -91,17 +94,23 @@ function toPositions(given: unknown): string[] {
   const positions: unknown[] = Array.isArray(given) ? given : [given];
   for (const position of positions)
     if (typeof position !== "string" || !POSITION.test(position))
-      throw invalid("positions", "the `position` of a message, or a list of them", position);
+      throw invalid("positions", "the `position` of a record, or a list of them", position);
   return [...new Set((positions as string[]).map(recordPosition))];
 }
 
-function requireMessage(position: string, record: FoundRecord | null | undefined): FoundRecord {
-  if (!record?.isMessage || !record.messageId.startsWith(position.slice(-ID_DIGITS)))
-    throw adminError("admin/no-message", position);
+function requireMessage(position: string, candidates: FoundRecord[] = []): FoundRecord {
+  const record = candidates.find(({ messageId }) => messageId.startsWith(position.slice(-ID_DIGITS)));
+  if (!record?.isMessage) throw adminError("admin/no-message", position);
   const kind = record.isDocument && record.content ? decode(record.content)?.kind : undefined;
   if (kind === UPDATE || kind === PART) {
     const expected = "those of messages. Later edits depend on an edit, so erase its document with `deleteDocument`";
     throw invalid("positions", expected, position);
   }
   return record;
+}
+
+/** A record that does not decrypt or unpack counts as one. */
+function countPayloads(records: FoundRecord[]): number {
+  const countOf = ({ content }: FoundRecord): number => (content && orNull(() => unpack(content))?.length) ?? 1;
+  return records.filter(({ erasedAtMs }) => erasedAtMs === null).reduce((sum, record) => sum + countOf(record), 0);
 }

@@ -347,7 +347,7 @@ export class StreamAdmin {
   }
 
   /**
-   * Erases messages for good, by their `position`. Every proof stays valid, and an audit reports the erasure.
+   * Erases messages and other records for good, by their `position`. Every proof stays valid, and an audit reports the erasure.
    * With `files`, the files that they name go too, unless another member has uploaded them. It needs the operator token.
    * It resolves once no read gives them. Throws `admin/no-message`, and then erases nothing. After another error, call it again.
    */
