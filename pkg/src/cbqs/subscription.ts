@@ -124,7 +124,7 @@ export class Subscription implements AsyncIterable<Item> {
    * @internal `caughtUp` for a list. It first gives `prepend` the records that the start of `from: { last }` lacks.
    * An iterator cannot give them, because `after` does not take their item numbers.
    */
-  fillList(prepend: (earlier: Item[]) => Promise<void>, signal: AbortSignal): Promise<boolean> {
+  fillList(prepend: (earlier: Item[]) => void | Promise<void>, signal: AbortSignal): Promise<boolean> {
     return this.#held(signal, async (key) => {
       const fill = async (): Promise<void> => {
         const earlier = await this.#source.loadShortfall(key, signal);

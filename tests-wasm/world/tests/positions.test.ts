@@ -102,7 +102,7 @@ test("a device fetches long maps once, resumes without a gap, and has them offli
     authorize: () => ({ user: "ben" }),
     stream: () => portal.streams.get("acme"),
   });
-  const url = "https://measured.test/access";
+  const url = "http://127.0.0.1:4000/access";
   portal.server.serve(new URL(url).origin, async (request) => {
     const { wantsPlaces = false } = await request.clone().json();
     const response = await handler(request);
