@@ -124,7 +124,7 @@ export class Visit<T> {
     const mark = nonce ? this.cursor.byKey(stream, nonce) : this.cursor.byOriginal(stream, place.lane);
     if (!mark) return { key: nonce ?? place.lane };
     const { after, isUndone } = await abortable(this.options, () => notes.resume(mark));
-    if (isUndone) this.options.onSkip?.({ reason: "gap", item: structuredClone(RESTORE_GAP), ...place });
+    if (isUndone) this.options.onSkip?.({ reason: "gap", item: structuredClone(RESTORE_GAP), positions: [], ...place });
     this.cursor.set(stream, mark.key, place.lane, after);
     return { key: mark.key, position: after };
   }
