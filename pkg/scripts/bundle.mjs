@@ -7,6 +7,7 @@ import { gzipSync } from "node:zlib";
 import { rolldown } from "rolldown";
 import { writeCommands } from "./commands.mjs";
 import { writeCommonJs } from "./commonjs.mjs";
+import { bundleNodeClient } from "./node-client.mjs";
 
 const at = (path) => fileURLToPath(new URL(`../${path}`, import.meta.url));
 
@@ -55,3 +56,4 @@ embed("node.js", { MODULES, THREAD: output[0].code });
 
 await writeCommands(at("dist"));
 await writeCommonJs(at("dist"));
+await bundleNodeClient(at(""));

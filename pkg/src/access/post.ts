@@ -5,7 +5,7 @@ import { abortable } from "../common/abort.js";
 import { describe } from "../common/common-error.js";
 import { RemudaError } from "../common/error.js";
 import { bearer, isRedirect, jsonObject, readBounded } from "../common/http.js";
-import { pacedFetch } from "../common/retry-after.js";
+import { pacedFetch, type Send } from "../common/retry-after.js";
 import { accessDenied } from "./denial.js";
 import type { AccessOptions } from "./types.js";
 
@@ -50,7 +50,7 @@ export function placeOf(url: URL): string {
 /** Throws `client/access-unreachable`, or `client/access-denied` for a redirect whose target is hidden. */
 export async function post(
   url: URL,
-  options: Pick<AccessOptions, "token" | "credentials">,
+  options: Pick<AccessOptions, "token" | "credentials" | "send">,
   request: Post,
 ): Promise<Reply> {
   const { credentials = "same-origin" } = options;
@@ -62,7 +62,7 @@ export async function post(
     const headers = { "content-type": "application/json", ...bearer(token) };
     request.onToken?.(token);
     const init = { method: "POST", headers, body: JSON.stringify(request.body), credentials, signal };
-    fetched = await fetchAndFollow(url, init, request.maxBytes);
+    fetched = await fetchAndFollow(url, init, request.maxBytes, options.send);
   } catch (thrown) {
     if (RemudaError.is(thrown)) throw thrown;
     throw RemudaError.client("client/access-unreachable", `${placeOf(url)}: ${describe(thrown)}`, thrown);
@@ -82,25 +82,25 @@ export async function post(
 }
 
 /** A page that follows a redirect to another site sees only a network error, so the first request follows none. */
-async function fetchAndFollow(url: URL, init: RequestInit, maxBytes: number): Promise<Fetched> {
-  const direct = await fetchDirectly(url, init, maxBytes);
+async function fetchAndFollow(url: URL, init: RequestInit, maxBytes: number, send?: Send): Promise<Fetched> {
+  const direct = await fetchDirectly(url, init, maxBytes, send);
   if (direct) return direct;
   try {
     const response = await fetch(url.href, init);
     return { response, bytes: await readBounded(response, maxBytes), isRedirected: true };
   } catch (thrown) {
     // The network may have failed just then. The route itself is then out of reach too.
-    const again = await fetchDirectly(url, { ...init, signal: AbortSignal.timeout(RECHECK_MS) }, maxBytes);
+    const again = await fetchDirectly(url, { ...init, signal: AbortSignal.timeout(RECHECK_MS) }, maxBytes, send);
     if (again) return again;
     throw redirectRefusal(url, describe(thrown), HIDDEN_TARGET);
   }
 }
 
 /** Null for a redirect. */
-async function fetchDirectly(url: URL, init: RequestInit, maxBytes: number): Promise<Fetched | null> {
+async function fetchDirectly(url: URL, init: RequestInit, maxBytes: number, send?: Send): Promise<Fetched | null> {
   // One user's limit must not hold up the other users of this process.
   const scope = `${url.href} ${new Headers(init.headers).get("authorization")}`;
-  const response = await pacedFetch(url.href, { ...init, redirect: "manual" }, scope);
+  const response = await pacedFetch(url.href, { ...init, redirect: "manual" }, scope, send);
   if (!isRedirect(response)) return { response, bytes: await readBounded(response, maxBytes), isRedirected: false };
   await response.body?.cancel();
   return null;

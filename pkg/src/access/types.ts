@@ -1,6 +1,7 @@
 import type { AuthorsAnswer } from "../cbqs/author-types.js";
 import type { FileErasure } from "../cbqs/erasure-types.js";
 import type { ConnectOptions, DurableAppend, OwnerFacts } from "../cbqs/types.js";
+import type { Send } from "../common/retry-after.js";
 import type { Sessions } from "../runtime/sign-out/sessions.js";
 
 export type { OwnerFacts };
@@ -45,6 +46,8 @@ export interface AccessOptions extends Pick<ConnectOptions, Shared | "transport"
   onToken?(token: string | null | undefined): void;
   /** @internal Shared by the attempts of one `connect`. */
   pageStart?: PageStart;
+  /** @internal Sends the requests that follow no redirect, in place of `fetch`. */
+  send?: Send;
   /** @internal */
   firstRead?: FirstRead;
   /** @internal Shared by the attempts of one `connect`. */

@@ -13,6 +13,7 @@ import { StreamService, streamService } from "../cbqs/service.js";
 import { RemudaError } from "../common/error.js";
 import { feedsService } from "../feeds/service.js";
 import { keepRequestsAbortable } from "../node/fetch.js";
+import { httpFetch, mayFetchBeConfigured } from "../node/http-fetch.js";
 import { hasPlainProxy, trustCertificates, tunnellingAgent } from "../node/network-settings.js";
 import { CAN_SIGN_INLINE, signInline } from "../node/sign.js";
 import type { ToThread } from "../node/spawn.js";
@@ -59,7 +60,8 @@ function webSocketClass(): object {
 }
 
 Object.assign(globalThis, { WebSocket: webSocketClass() });
-keepRequestsAbortable();
+if (mayFetchBeConfigured()) keepRequestsAbortable();
+else globalThis.fetch = httpFetch;
 
 const sign: Environment["sign"] = CAN_SIGN_INLINE ? signInline : workerEnvironment.sign;
 const storage = workerData ? new ThreadStorage(workerData as Location) : null;

@@ -13,6 +13,8 @@ interface Pause {
   untilMs: number;
 }
 
+export type Send = (url: string, init: RequestInit) => Promise<Response>;
+
 const pauses = new Map<string, Pause>();
 
 /** The pause that an answer asks for, in seconds or as a date. Zero if it asks for none. */
@@ -28,7 +30,12 @@ export function requestedPauseMs(headers: Headers | undefined): number {
  * Like `fetch`, but sends nothing during a pause that an earlier answer in the same `scope` asked for.
  * It then repeats that refusal, with the rest of the pause. So no retry loop needs to read the header.
  */
-export async function pacedFetch(url: string, init: RequestInit, scope = new URL(url).origin): Promise<Response> {
+export async function pacedFetch(
+  url: string,
+  init: RequestInit,
+  scope = new URL(url).origin,
+  send: Send = fetch,
+): Promise<Response> {
   const current = pauses.get(scope);
   const leftMs = current ? remainingMs(current) : 0;
   if (current && leftMs > AWAITED_MS) {
@@ -37,7 +44,7 @@ export async function pacedFetch(url: string, init: RequestInit, scope = new URL
     return new Response(`the server has asked to wait for another ${seconds} s`, { status: current.status, headers });
   }
   if (leftMs > 0) await pause(leftMs, { signal: init.signal ?? undefined });
-  const response = await fetch(url, init);
+  const response = await send(url, init);
   if (PAUSING_STATUSES.includes(response.status)) record(scope, response);
   return response;
 }

@@ -1,6 +1,6 @@
 /** Keeps the requests of the WebAssembly abortable in Node 20, so that a stalled answer ends. */
+import { REDIRECTS } from "./http-fetch.js";
 
-const REDIRECTS = [301, 302, 303, 307, 308];
 const requests = new WeakMap<Response, Request>();
 
 /**

@@ -1,7 +1,6 @@
 /// <reference types="node" />
 /** Makes a client's thread reach the network as its process does. */
-import http from "node:http";
-import https from "node:https";
+import type { Agent } from "node:http";
 import tls from "node:tls";
 import type { WorkerOptions } from "node:worker_threads";
 
@@ -28,7 +27,7 @@ export function networkSettings(): Pick<WorkerOptions, "execArgv" | "env"> {
   });
   const env = { ...process.env };
   if (process.execArgv.includes("--use-system-ca")) env.NODE_USE_SYSTEM_CA = "1";
-  const proxy = proxyOf(https.globalAgent) ?? proxyOf(http.globalAgent);
+  const proxy = proxyOf(globalAgent("https")) ?? proxyOf(globalAgent("http"));
   if (!proxy) return { execArgv, env };
   for (const name of PROXY_VARIABLES) delete env[name];
   for (const name of PROXY_VARIABLES) if (proxy[name] !== undefined) env[name] = proxy[name];
@@ -47,17 +46,22 @@ export function trustCertificates(certificates: string[] | undefined): void {
 }
 
 /** The agent that takes a TLS connection through this thread's proxy, if it has one. Without it, `ws` connects directly. */
-export function tunnellingAgent(): https.Agent | undefined {
-  return proxyOf(https.globalAgent) && https.globalAgent;
+export function tunnellingAgent(): Agent | undefined {
+  return proxyOf(globalAgent("https")) && globalAgent("https");
 }
 
 /** Whether this thread has a proxy for plain HTTP. Node's agent opens no tunnel through that one. */
 export function hasPlainProxy(): boolean {
-  const { HTTP_PROXY, http_proxy } = proxyOf(http.globalAgent) ?? {};
+  const { HTTP_PROXY, http_proxy } = proxyOf(globalAgent("http")) ?? {};
   return Boolean(HTTP_PROXY || http_proxy);
 }
 
 /** Node sets it for `--use-env-proxy`, `NODE_USE_ENV_PROXY` and `http.setGlobalProxyFromEnv`. */
-function proxyOf(agent: http.Agent): Variables | undefined {
+function proxyOf(agent: Agent): Variables | undefined {
   return (agent as { options?: { proxyEnv?: Variables } }).options?.proxyEnv;
+}
+
+/** From Node 22 on, an `import` of these modules loads `fetch`. */
+function globalAgent(protocol: "http" | "https"): Agent {
+  return (process.getBuiltinModule(`node:${protocol}`) as typeof import("node:http")).globalAgent;
 }

@@ -4,7 +4,6 @@ import type { Profile, StoragePath } from "../common/profile.js";
 import { isDurable } from "../keys/user-store.js";
 import type { Holdable, WorkerLike } from "../runtime/supervisor.js";
 import { spawn } from "./spawn.js";
-import { Folder } from "./storage/folder.js";
 
 /** Where a client stores its data and runs. */
 export interface Placement {
@@ -27,6 +26,8 @@ export async function withFolder<T>(
   storage: unknown,
   task: (placement: Required<Placement>) => Promise<T>,
 ): Promise<T> {
+  // A client in memory needs none of these modules.
+  const { Folder } = await import("./storage/folder.js");
   const folder = Folder.at(storage);
   const release = folder.hold();
   try {

@@ -60,6 +60,13 @@ function application(condition: "node" | "browser"): string {
   return `module.exports = { ${getters.join(", ")} };`;
 }
 
+/** Faults are planted in single modules, so the source of Node's client then takes the place of its bundle. */
+function unbundled(id: string): { code: string; moduleType: "ts" } | null {
+  if (!process.env.REMUDA_PLANTED || id !== join(PACKAGE, "dist/node.js")) return null;
+  const source = readFileSync(join(PACKAGE, "src/index.ts"), "utf8");
+  return { code: source.replaceAll("#platform/client", "./platform/node/client.js"), moduleType: "ts" };
+}
+
 export type Script<Exports = unknown> = (realm: Realm) => Exports;
 
 /** `replacements` names more globals that the script reads from its realm. */
@@ -87,7 +94,7 @@ export async function script<Exports>(
           // An `import` and a `require` of a peer must get the same copy.
           return isPeer(id) ? this.resolve(id, join(ROOT, "index.js"), { kind: "import-statement" }) : null;
         },
-        load: (id) => (id === entry ? source : null),
+        load: (id) => (id === entry ? source : unbundled(id)),
         transform: (code, id) =>
           (process.env.REMUDA_PLANTED ? plant(code, id) : code)
             .replaceAll("import.meta.url", `(__scope.packageUrl + ${JSON.stringify(relative(PACKAGE, id))})`)

@@ -12,8 +12,10 @@ import { invalid } from "../../common/arguments.js";
 import { RemudaError } from "../../common/error.js";
 import type { KeyOptions } from "../../common/profile.js";
 import { restartable } from "../../common/restart.js";
+import type { Send } from "../../common/retry-after.js";
 import type { HolderKey } from "../../keys/holder-key.js";
 import { readWasm } from "../../node/files.js";
+import { httpFetch, mayFetchBeConfigured } from "../../node/http-fetch.js";
 import { openClient, withFolder } from "../../node/open.js";
 import { spawn } from "../../node/spawn.js";
 
@@ -27,11 +29,18 @@ function connect(target: ConnectOptions | string | URL, access: AccessOptions = 
     if (durable && given.worker) throw invalid("worker", "left out with `storage: { path }`", given.worker);
     const options = given && { ...given, storage, ...(durable && { profile: durable.profile, worker: spawn }) };
     const remuda = await (isUrl
-      ? base.connect(target, options as AccessOptions)
+      ? base.connect(target, { ...options, send: accessSender() } as AccessOptions)
       : base.connect(options as ConnectOptions));
     // Clients of two folders must not exchange edits as tabs do.
     return Object.assign(remuda, { identity: remuda.identity + (durable?.path ?? "") });
   });
+}
+
+/** The application may configure `fetch` after it has connected, so each request looks again. */
+function accessSender(): Send {
+  // The first look must come before this package uses `Headers`, which loads `fetch`.
+  mayFetchBeConfigured();
+  return (url, init) => (mayFetchBeConfigured() ? fetch(url, init) : httpFetch(url, init));
 }
 
 /** Adds the `storage` option to a function that makes or reads a stored key. */
