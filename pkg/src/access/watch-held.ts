@@ -54,7 +54,8 @@ export function watchHeld(settler: Settler, renewal: Renewal): void {
 
   const settle = async (): Promise<void> => {
     if (remuda.ended || remuda.session.hold?.isActive) return;
-    await settler.apply();
+    const hasHeld = await settler.apply();
+    if (!hasHeld) return;
     const pages = await settler.pages();
     for (const { page, isOpen } of pages) if (isOpen && !watched.has(page)) checkWhenClosed(page);
     if (remuda.status.connection === "waiting") return;
