@@ -58,6 +58,8 @@ const RULES = [
     rule: "Rust decodes the objects that the provider has signed",
     pattern: /\b(claim|receipt|proof|step|event)\??\.(slice|subarray|indexOf|buffer)\b|\bitem\.payload\.\w+\([1-9]/,
     example: "claim.indexOf(lane, 442)",
+    // Its steps are ProseMirror's.
+    allowed: /^tiptap\/steps\.ts/,
   },
   {
     rule: "Rust decodes grants",

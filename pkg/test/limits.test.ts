@@ -44,7 +44,8 @@ const ROWS: Record<string, [numbers: number[], ...tests: [string, string][]]> = 
     [WORLD, "keeps a record for"],
   ],
   Each: [
-    [setting("retainedBytesLimit")],
+    [setting("retainedBytesLimit"), broker("quota", "DEFAULT_RECORD_BYTES")],
+    [native("limits"), "the_default_budget_for_records"],
     [SHARES, "records of a"],
     [SHARES, "files have shares"],
     [SHARES, "snapshots have shares"],

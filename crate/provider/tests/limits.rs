@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use remuda_broker::documents::Denied;
 use remuda_broker::files::{self, Hashed};
+use remuda_broker::quota::Budget;
 use remuda_broker::record::StoredRecord;
 use remuda_wire::chain::DeliveryClass::Fast;
 use remuda_wire::grant::Verb;
@@ -22,6 +23,12 @@ async fn a_closed_stream_makes_room_for_another() {
     assert!(world.try_create(10, Fast).await.is_err());
     world.close(first).await;
     world.create(10, Fast).await;
+}
+
+#[test]
+fn the_default_budget_for_records_is_larger_and_a_chosen_one_stays() {
+    assert_eq!([1 << 30, 1 << 20, 2 << 30].map(|limit| Budget::Records.size(limit)), [32 << 30, 1 << 20, 2 << 30]);
+    assert_eq!(Budget::Files.size(1 << 30), 1 << 30);
 }
 
 #[tokio::test(start_paused = true)]
