@@ -37,7 +37,7 @@ const USAGE = `Usage: remuda-wiki --data FOLDER [options]
   --sign-in NAME  Print a link that signs one browser in as this member, by name or key.
 
   --retention-days DAYS  How long each edit is kept for audits, or "forever". Pages never expire. At first: forever
-  --budget-gib GIB       The room for each of edits, archived edits, snapshots and files. At first: 32 for edits, else 1
+  --budget-gib GIB       The room for each of edits, archived edits, snapshots and files. At first: 1. From 1 on, edits get at least 32
                          Both stay in force until you give another value.
 
   --oidc-issuer URL         Let members sign in through this OpenID Connect provider. It takes:

@@ -23,7 +23,7 @@ const SHARE: u64 = 4;
 const BOOKKEEPING_SLACK: u64 = 4 << 20;
 /// The `retained_bytes_limit` of a stream whose owner has set none.
 const DEFAULT_LIMIT: u64 = 1 << 30;
-/// The records of such a stream may take this much. Ten people type and chat less in five years.
+/// With that limit or a larger one, records may take at least this much. Ten people type and chat less in five years.
 const DEFAULT_RECORD_BYTES: u64 = 32 << 30;
 /// The largest `max_lanes` that a stream can have.
 const MOST_LANES: u64 = 16_384;
@@ -244,13 +244,13 @@ impl Budget {
     /// The budget's size in a stream whose `retained_bytes_limit` is `limit`.
     pub const fn size(self, limit: u64) -> u64 {
         match self {
-            Self::Records if limit == DEFAULT_LIMIT => DEFAULT_RECORD_BYTES,
+            Self::Records if limit >= DEFAULT_LIMIT && limit < DEFAULT_RECORD_BYTES => DEFAULT_RECORD_BYTES,
             Self::Bookkeeping => limit.saturating_add(BOOKKEEPING_SLACK),
             _ => limit,
         }
     }
 
-    /// The ways to get room in it. A `retained_bytes_limit` below the named one would shrink the budget for records.
+    /// The ways to get room in it.
     pub(crate) fn advice(self, limit: u64) -> String {
         let fix = match self {
             Self::Records => "set a shorter retentionMs",
@@ -259,7 +259,10 @@ impl Budget {
             Self::Archive => "run a keeper, wait for old history to expire",
             Self::Bookkeeping => "lower idempotencyHorizonMs, settle dead letters",
         };
-        format!("{fix} or raise retainedBytesLimit above {}", Self::Records.size(limit))
+        format!(
+            "{fix} or raise retainedBytesLimit above {}",
+            if self == Self::Records { self.size(limit) } else { limit }
+        )
     }
 
     /// The bytes in use by all members.

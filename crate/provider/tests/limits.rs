@@ -26,8 +26,11 @@ async fn a_closed_stream_makes_room_for_another() {
 }
 
 #[test]
-fn the_default_budget_for_records_is_larger_and_a_chosen_one_stays() {
-    assert_eq!([1 << 30, 1 << 20, 2 << 30].map(|limit| Budget::Records.size(limit)), [32 << 30, 1 << 20, 2 << 30]);
+fn the_default_budget_for_records_is_larger_and_no_raised_limit_shrinks_it() {
+    assert_eq!(
+        [1 << 20, 1 << 30, 2 << 30, 64 << 30].map(|limit| Budget::Records.size(limit)),
+        [1 << 20, 32 << 30, 32 << 30, 64 << 30]
+    );
     assert_eq!(Budget::Files.size(1 << 30), 1 << 30);
 }
 

@@ -190,6 +190,16 @@ export class Coverage {
     this.#extend(end, { unproven: { after: this.end }, isUnprovable: false });
   }
 
+  /** The content includes other content that ends at `end` and has this mark. The proof continues there, if that is later. */
+  continueFrom({ unproven }: ProofState, end: ProvenEnd): void {
+    const after = unproven ? unproven.after : end;
+    if (!this.#mark?.unproven || pointOf(after) <= pointOf(this.#mark.unproven.after)) return;
+    this.#mark = { ...this.#mark, unproven: { after } };
+    this.#revision += 1;
+    this.#claimed = this.#claimed.filter((it) => pointOf(it) > pointOf(after));
+    this.#storedClaims = 0;
+  }
+
   /** Forgets every proof, so that the next one starts at the stream's first batch. */
   distrust(): void {
     this.#extend(null, UNPROVEN);

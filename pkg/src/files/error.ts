@@ -20,7 +20,7 @@ const CODES = {
   ],
   "client/file-quota": [
     "surface",
-    "The stream's budget for files, or this member's share of it, is used up. Delete files, or raise `retainedBytesLimit`. A set limit also applies to records.",
+    "The stream's budget for files, or this member's share of it, is used up. Delete files, or raise `retainedBytesLimit`.",
   ],
   "client/file-too-large": [
     "fix-request",

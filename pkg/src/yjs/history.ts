@@ -2,7 +2,7 @@ import * as Y from "yjs";
 import type { Batch, Heads, PlaceKey } from "../cbqs/store/types.js";
 import { RemudaError } from "../common/error.js";
 import { hasCode, isDamage } from "../common/failure.js";
-import { later, placeKey, recordsBetween } from "../common/place.js";
+import { earlier, later, placeKey, recordsBetween } from "../common/place.js";
 import { Alarm } from "../common/scheduling.js";
 import type { Contents } from "../documents/bundle.js";
 import { entriesOf, unpack } from "../documents/content.js";
@@ -208,7 +208,13 @@ export class History {
     const needsMore = isRetry() || (!canReplay() && head.last > replica.place);
     const mayHaveNewer = options.snapshots ? head.last : head.snapshot > (replica.isExact ? "" : replica.place);
     const { revision } = this.#order;
-    const unusable = needsMore && mayHaveNewer ? await this.#hydrate(contents?.snapshot) : null;
+    // Its own proof would need edits that are hidden or gone. The snapshot's publisher may have proven them.
+    const { unproven } = replica.coverage.mark;
+    const needsMark = Boolean(
+      replica.end && unproven && (unproven.after?.place ?? "") < earlier(head.expired, head.snapshot),
+    );
+    const unusable =
+      needsMark || (needsMore && mayHaveNewer) ? await this.#hydrate(contents?.snapshot, needsMark) : null;
     signal.throwIfAborted();
     if (this.#order.revision !== revision) return;
     // The bundled page starts after the bundled snapshot.
@@ -266,7 +272,7 @@ export class History {
   }
 
   /** Returns why the snapshot cannot be used. The records that it covers may still be there. */
-  async #hydrate(bundled?: Uint8Array): Promise<RemudaError | null> {
+  async #hydrate(bundled: Uint8Array | undefined, takesMark: boolean): Promise<RemudaError | null> {
     const { stream, lane, publisher } = this;
     const { replica } = this.document;
     try {
@@ -276,7 +282,9 @@ export class History {
       if (this.#restartIfMisordered(() => entriesOf(content) ?? [])) return null;
       const updates = replica.hydrate(content, end);
       stream.noteGeneration(Number(generation));
-      publisher.noteSnapshot(end.place, Number(generation), readMarks(unpack(content)).unproven !== null);
+      const mark = readMarks(unpack(content));
+      if (takesMark) replica.coverage.continueFrom(mark, end);
+      publisher.noteSnapshot(end.place, Number(generation), mark.unproven !== null);
       this.document.showVerified(updates);
       if (replica.hasAcceptedGap) {
         // This browser may have what the snapshot's author gave up on.

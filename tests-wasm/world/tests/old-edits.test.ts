@@ -121,6 +121,42 @@ test("a snapshot that was published before its proof stays provable", async (wor
   expect(await readAll(world, viewer)).not.toContain("secret");
 });
 
+test("an editor whose own copy was never proven does not make the document unprovable", async (world) => {
+  const team = await start(world, { ...DEFAULTS, config: { retentionMs: Infinity, fastBatchMaxRecords: 1 } });
+  const alice = await team.join("alice");
+  await Promise.all(Array.from({ length: 300 }, () => put(alice, "typing")));
+  const own = team.open(alice, "runbook", { presence: false });
+  await own.type("Runbook.").whenDurable();
+  const device = team.device("ben");
+  const open = () => {
+    const tab = device.open();
+    return { tab, page: openDocument(tab.imports, tab.imports.remuda.connect("/access"), "runbook") };
+  };
+  const first = open();
+  await first.page.whenSynced;
+  expect(first.page.completeness).toBe("indexed");
+  await first.tab.close();
+  await own.whenProven();
+  await own.type(" Restart.").whenArchived();
+  await alice.close();
+  await world.skip(WEEK_MS + 60_000);
+  const { page } = open();
+  expect(await page.whenProven()).toBe("proven");
+  await page.type("!").whenArchived();
+  const read = team.open(await team.join("viewer"), "runbook", { presence: false });
+  expect([await read.whenProven(), read.text]).toEqual(["proven", "Runbook. Restart.!"]);
+});
+
+test("a restored document with hidden edits is proven for members", async (world) => {
+  const team = await start(world);
+  await leak(team);
+  await world.skip(WEEK_MS + 60_000);
+  expect(await readAll(world, await team.join("viewer"))).not.toContain("secret");
+  await team.server.imports.keeper.restoreDocument(team.admin, "runbook");
+  const page = team.open(await team.join("viewer"), "runbook", { presence: false });
+  expect([await page.whenProven(), page.text]).toEqual(["proven", "Runbook. "]);
+});
+
 for (const [name, kind] of Object.entries({ default: DEFAULTS, plain: { config: DEFAULTS.config } }))
   test(`the edits of a copied ${name} document are hidden, although nobody opens it`, async (world) => {
     const team = await start(world, kind);

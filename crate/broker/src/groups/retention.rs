@@ -10,7 +10,7 @@ use super::rows::{End, Ended, GroupId, GroupRow, Phase};
 use super::{Groups, CYCLES, CYCLE_BYTES, CYCLE_IDS, DEAD_LETTERS, GROUPS, RECEIPTS, UPDATES, UPDATE_BYTES};
 use crate::expiry::{Cutoff, CIP39_RETENTION_MS, FOREVER_MS};
 use crate::log::LANES;
-use crate::quota::{largest_share, Budget, Member};
+use crate::quota::{Budget, Member};
 use crate::table::{Step, STEP_ROWS};
 
 impl Groups {
@@ -225,9 +225,9 @@ impl Groups {
         row: &GroupRow,
         cutoff: Cutoff,
     ) -> Result<()> {
-        // A reader that restarts at the anchor could not learn how a dead letter died. Only a used-up share outweighs that.
+        // A reader that restarts at the anchor could not learn how a dead letter died. Only a half-full budget outweighs that.
         let has_dead_letters = DEAD_LETTERS.first(transaction, (group, 0)..=(group, u64::MAX))?.is_some();
-        let roomy = largest_share(Budget::Bookkeeping.size(self.log.env.limit()));
+        let roomy = Budget::Bookkeeping.size(self.log.env.limit()) / 2;
         if row.updates < 3
             || self.is_pinning(row)
             || has_dead_letters && Budget::Bookkeeping.used(transaction)? <= roomy

@@ -55,5 +55,6 @@ export function toNumbers(config: Loose<StreamConfig>): Record<string, number> {
 
 /** The budget for records on Remuda's provider. `crate/broker/src/quota.rs` has the same rule. */
 export function recordBudget(retainedBytesLimit: bigint): bigint {
-  return retainedBytesLimit === 1n << 30n ? 32n << 30n : retainedBytesLimit;
+  const least = retainedBytesLimit >= 1n << 30n ? 32n << 30n : 0n;
+  return retainedBytesLimit > least ? retainedBytesLimit : least;
 }

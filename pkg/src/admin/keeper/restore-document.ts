@@ -9,6 +9,7 @@ import { invalid } from "../../common/arguments.js";
 import { RemudaError } from "../../common/error.js";
 import { later } from "../../common/place.js";
 import { Joiner, PART_BYTES, split } from "../../documents/message.js";
+import type { ProofState } from "../../documents/proof-mark.js";
 import { Replica } from "../../yjs/replica.js";
 import { isUpdate } from "../../yjs/updates.js";
 import { mapParallel } from "../base/each.js";
@@ -127,10 +128,12 @@ interface KeptHistory extends Omit<Summary, "appendedBytes"> {
   missing: Uint8Array | null;
   /** The checkpoint through which the records were read. */
   end: Checkpoint | null;
+  /** How far those records are proven to be all. */
+  mark: ProofState;
 }
 
 async function restore(remuda: Remuda, archive: LaneArchive, partBytes: number): Promise<Summary> {
-  const { whole, missing, end: readThrough, ...summary } = await readHistory(archive);
+  const { whole, missing, end: readThrough, mark, ...summary } = await readHistory(archive);
   if (summary.snapshots + summary.records + summary.unreadable.length === 0 && !summary.hasGap)
     return { ...summary, appendedBytes: 0 };
   const restored = Y.snapshot(whole.doc);
@@ -144,6 +147,8 @@ async function restore(remuda: Remuda, archive: LaneArchive, partBytes: number):
   addBatches(whole, batches);
   // The kept snapshots may be of any history, so readers prove the result themselves.
   whole.coverage.distrust();
+  // Members may not get the old edits. The result has every record that the owner has read, so its proof holds for those.
+  if (readThrough && !mark.isUnprovable && !summary.hasGap) whole.coverage.continueFrom(mark, readThrough);
   // If the snapshot admits a gap, members who have more of the document append it.
   await archive.publish(whole.encode(summary.hasGap), end);
   const file = await archive.file();
@@ -158,7 +163,7 @@ async function readHistory(archive: LaneArchive, untilMs = Infinity): Promise<Ke
   // The snapshots are read first, so none is ahead of the records.
   const versions = await archive.keptFiles(untilMs);
   const { checkpoint: end } = await archive.index();
-  const { batches: all, expired } = await readLane(archive, end, null);
+  const { batches: all, expired, mark } = await readLane(archive, end, null);
   // It throws for a record that only lacks its key, and so is not damaged.
   recordsOf(archive, all);
   const batches = all.filter(({ committedAtMs }) => committedAtMs <= untilMs);
@@ -184,7 +189,16 @@ async function readHistory(archive: LaneArchive, untilMs = Infinity): Promise<Ke
   const missing = history.finish(readerOf(current));
   const hasGap = history.hasGap(later(expired, lastSealed));
   if (hasGap) history.keepExcessive();
-  return { whole: history.whole, missing, end, snapshots, records, unreadable, hasGap };
+  return {
+    mark,
+    whole: history.whole,
+    missing,
+    end,
+    snapshots,
+    records,
+    unreadable,
+    hasGap,
+  };
 }
 
 /** Returns the code of the error if the snapshot cannot be used. */

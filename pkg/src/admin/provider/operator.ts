@@ -15,7 +15,7 @@ export interface StreamUsage {
   problem?: string;
   /** Absent if the stream is quarantined. */
   class?: StreamClass;
-  /** The budget of records: `retainedBytesLimit`, or 32 GiB while that has its default of 1 GiB. */
+  /** The budget of records: `retainedBytesLimit`, but at least 32 GiB if that is 1 GiB or more. */
   limitBytes: number;
   /** The budget of each other kind of data: `retainedBytesLimit`. */
   otherLimitBytes: number;

@@ -56,8 +56,7 @@ function faultError(code: string, { after }: ExportOptions): RemudaError {
     return new RemudaError({ code: "provider/cursor-too-old", remedy: "retry", meaning });
   }
   if (code === "hidden") {
-    const meaning =
-      "The export needs old edits of a document. Use a grant with `readOldEdits`, as an admin has, or choose a later `from`.";
+    const meaning = "The export needs old edits of a document. Use a grant with `readOldEdits`, as an admin has.";
     return new RemudaError({ code: "admission/verb-denied", remedy: "fix-request", meaning });
   }
   if (code === "admission/erasure-authority") {
