@@ -214,3 +214,37 @@ for (const kind of ["fast", "standard"] as const) {
     }
   });
 }
+
+for (const kind of ["fast", "standard"] as const)
+  test(`${kind}: a chain may change its lanes, and a gap is named between the files that have its lane`, async (world) => {
+    const { team, write, save } = await startPlant(world, { class: kind });
+    const files: Record<string, Made> = {};
+    const both = ["pumps", "valves"];
+    const year = async (): Promise<void> => {
+      for (const lane of ["valves", "pumps", "valves"]) await write(["pass"], lane);
+    };
+    const audit = (chain: string): Promise<ExportReport> => {
+      const earlier = chain.split(" ").map((name) => new File([files[name].file as Uint8Array<ArrayBuffer>], name));
+      return team.node.imports.inspect.auditExport(earlier.pop(), { trust: files.both1.subject, earlier });
+    };
+    await year();
+    files.all1 = await save({ lanes: "all", names: both });
+    files.both1 = await save({ lanes: both });
+    files.pumps1 = await save({ lanes: ["pumps"] });
+    await year();
+    files.all2 = await save({ lanes: "all", after: files.all1.file });
+    files.added2 = await save({ lanes: both, after: files.pumps1.file });
+    files.pumps2 = await save({ lanes: ["pumps"], after: files.both1.file });
+    await year();
+    files.pumps3 = await save({ lanes: ["pumps"], after: files.pumps2.file });
+    files.both3 = await save({ lanes: both });
+    await year();
+    files.both4 = await save({ lanes: both, after: files.both3.file });
+
+    for (const chain of ["pumps1 added2", "all1 both1 all2", "both1 all1 all2"])
+      expect(await audit(chain), chain).toMatchObject({ result: "verified", problems: [] });
+    expect(await audit("both1 pumps2 pumps3 both4")).toMatchObject({
+      result: "incomplete",
+      problems: [expect.stringMatching(/^There is a gap between "both1" and "both4"/)],
+    });
+  });

@@ -15,6 +15,7 @@ use remuda_wire::claim::HeadClaim;
 use remuda_wire::range::StreamPoint;
 use remuda_wire::scope::LaneScope;
 use remuda_wire::transition::BrokerEpochTransition;
+use remuda_wire::verdict::ProtocolViolation;
 use remuda_wire::{Bytes32, Signed};
 
 use super::coverage::{Coverage, Span};
@@ -92,8 +93,10 @@ impl History {
                 Ok(None)
             }
             (Verifier::Standard(replay), key) => {
-                let receipt = replay.handle_delivery(&disclosed.record, key)?;
-                Ok(Some((vec![disclosed], self.pass(receipt.held())?)))
+                let receipt = replay.handle_delivery(&disclosed.record, key)?.held();
+                let Boundary { chain, after, .. } = self.header.boundary(&receipt).ok_or(Fault::UNLINKED)?;
+                Fault::from(ProtocolViolation::RecordOrder).unless(after > self.coverage.span(chain).reached)?;
+                Ok(Some((vec![disclosed], self.pass(receipt)?)))
             }
         }
     }
@@ -240,7 +243,10 @@ fn standard_after(header: Header, starts: &[HeldObject]) -> Verifier {
         (LaneScope::Any, [HeldObject::AppendReceipt(start)]) => after(start.digest()),
         (LaneScope::Any, [HeldObject::StandardRetentionAnchor(floor)]) => after(floor.previous_global_receipt),
         (LaneScope::Any, _) => StandardState::genesis(&context, &stream_id, &scope),
-        _ => StandardState::after_receipts(&context, &stream_id, &scope, starts),
+        // The records of one lane may precede the start of another.
+        _ => {
+            StandardState { last_sequence: None, ..StandardState::after_receipts(&context, &stream_id, &scope, starts) }
+        }
     };
     let shape = StreamShape { purpose: Purpose::Main, encrypted, authority };
     let config = StandardReplayConfig { context, stream_id, shape, subscription_id: Bytes32::ZERO, scope };

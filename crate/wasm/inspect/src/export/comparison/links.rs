@@ -38,6 +38,12 @@ impl Links {
     pub fn of(files: &Files, audited: &Reader) -> Self {
         let all = files.all(audited);
         let mut links: Vec<_> = all.iter().skip(1).map(|file| link(files, &all, *file)).collect();
+        for file in &all[1..] {
+            if let Some((later, outcome)) = through_older(files, &all, &links, *file) {
+                let link = &mut links[file.number - 1];
+                (link.later, link.outcome) = (later, outcome);
+            }
+        }
         let confirms = |link: &Link| link.later == 0 && matches!(link.outcome, Outcome::Continues { .. });
         let decides = |link: &Link| confirms(link) || matches!(link.outcome, Outcome::Differs(_));
         let lacks_reason = !links.iter().any(decides) && all.iter().all(|file| file.flaw().is_none());
@@ -102,7 +108,9 @@ fn link(files: &Files, all: &[File<'_>], file: File<'_>) -> Link {
     if lacks_lane(file, &successors, all[0]) {
         outcomes.retain(|it| !follows(it));
     }
-    let best = outcomes.into_iter().min_by_key(|(later, outcome)| rank(file, *later, *outcome));
+    // A gap in a lane ends at the next file that has this lane.
+    let leaves_gap = |later| lacks_lane(file, &[successors.as_slice(), &[later]].concat(), all[0]);
+    let best = outcomes.into_iter().min_by_key(|(later, outcome)| (rank(file, *later, *outcome), leaves_gap(*later)));
     let is_unended = file.is_unended();
     let (later, outcome) = match best {
         Some((later, Outcome::Incomparable(_))) if is_unended => {
@@ -117,6 +125,19 @@ fn link(files: &Files, all: &[File<'_>], file: File<'_>) -> Link {
     // The first order counts for an entry that several files show as erased.
     let erased = erased.into_iter().rev().collect::<BTreeMap<_, _>>().into_iter().collect();
     Link { later, outcome, damage: file.damage, is_unended, is_blamed: false, erased }
+}
+
+/// Joins a file to a later one through an older export that has its last receipts, and that the later one continues.
+fn through_older(files: &Files, all: &[File<'_>], links: &[Link], file: File<'_>) -> Option<(usize, Outcome)> {
+    let own = &links[file.number - 1];
+    if !matches!(own.outcome, Outcome::Incomparable(Obstacle::Unjoined)) {
+        return None;
+    }
+    let is_continued = |link: &Link| link.later == own.later && matches!(link.outcome, Outcome::Continues { .. });
+    let older = links.iter().zip(&all[1..]).skip(file.number).filter(|(link, _)| is_continued(link));
+    let whole = older.filter(|(_, older)| older.export().is_some_and(|it| it.history.header.chained_lanes().is_none()));
+    let mut outcomes = whole.map(|(_, older)| files.compare(file, *older, &mut ErasedSince::new()));
+    Some((own.later, outcomes.find(|it| matches!(it, Outcome::Continues { .. }))?))
 }
 
 /// Whether an export and the audited one have a lane that none of its successors has. That lane has a gap.
