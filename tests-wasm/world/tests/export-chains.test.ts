@@ -167,7 +167,12 @@ for (const kind of ["fast", "standard"] as const) {
       headline: "Incomplete: there is a gap between earlier file 1 and this export",
     });
     expect((await compare(third, first, repairs, inspections)).result).toBe("verified");
-    expect((await compare(repairs, first, inspections)).result).toBe("verified");
+    const { result, notices } = await compare(repairs, first, inspections);
+    expect(result).toBe("verified");
+    expect(notices.join()).not.toContain("Ask for");
+    // The lanes of a fast stream share one chain.
+    if (kind === "standard")
+      expect(notices).toContain("Earlier file 2 is of other lanes than this export. Audit it by itself.");
   });
 
   test(`${kind}: a claim that denies a record after its file's period is a fork`, async (world) => {

@@ -59,10 +59,13 @@ export function comparisonOf(link: Link, earlier: ChainFile, later: ChainFile, e
   };
 }
 
-function obstructionOf(obstacle: Obstacle, { damage, isUnended }: Link, earlier: ChainFile, later: ChainFile): string {
+function obstructionOf(obstacle: Obstacle, link: Link, earlier: ChainFile, later: ChainFile): string {
+  const { damage, isUnended, isBlamed } = link;
   if (damage) return damageSentence(earlier, damage, earlier.catalog?.entries ?? 0);
   if (isUnended) return unendedSentence(earlier);
   if (obstacle === "damaged") return `${subject(earlier)} is intact. Its comparison needs a file that is damaged.`;
+  if (obstacle === "nothing-shared" && !isBlamed)
+    return `${subject(earlier)} is of other lanes than ${later.shown}. Audit it by itself.`;
   return obstacleText(obstacle, earlier, later);
 }
 
