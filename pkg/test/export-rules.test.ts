@@ -29,7 +29,9 @@ test.each(VECTORS.cases)("$name", async ({ trust, file, earlier, result, links, 
   });
   expect(report).toMatchObject({ result, blamed, comparisons: links.map((result) => ({ result })) });
   expect(report.problems.length === 0).toBe(result === "verified");
-  const shownStart = report.headline.match(/lacks the start of .* before (.*) UTC$/)?.[1];
+  expect(report.headline.includes("the chain lacks the start of")).toBe(chainStart !== undefined);
+  const notices = result === "verified" ? report.notices.join("\n") : "";
+  const shownStart = notices.match(/^The chain lacks the start of .* before (.*) UTC\./m)?.[1];
   expect(shownStart).toBe(chainStart?.slice(0, 19).replace("T", " "));
   if (verdicts) expect(found).toEqual(verdicts);
 });

@@ -18,6 +18,12 @@ export const saveReport = (name: string, report: object): HTMLElement =>
     save(`${stem(name)}-report.json`, new Blob([`${JSON.stringify(report, null, 2)}\n`], { type: "application/json" })),
   );
 
+/** A browser would break a line at the hyphens of a date. */
+function withWholeDates(text: string): (string | HTMLElement)[] {
+  const parts = text.split(/(\d{4}-\d\d-\d\d)/);
+  return parts.map((part, index) => (index % 2 === 1 ? element("span", { class: "whole-date" }, part) : part));
+}
+
 export function drawVerdict({ name, tone, title, lead, data, actions, figures = [] }: VerdictView): void {
   const where = byTestId("verdict");
   Object.assign(where.dataset, { verdict: "", family: "", ...data, tone });
@@ -31,8 +37,8 @@ export function drawVerdict({ name, tone, title, lead, data, actions, figures = 
       "div",
       { class: "verdict-words" },
       element("p", { class: "of" }, name),
-      element("h2", { id: "verdict-title", "data-testid": "verdict-title" }, title),
-      element("p", { class: "verdict-lead" }, lead),
+      element("h2", { id: "verdict-title", "data-testid": "verdict-title" }, ...withWholeDates(title)),
+      element("p", { class: "verdict-lead" }, ...withWholeDates(lead)),
       element("p", { class: "actions" }, ...actions, data.result === "unconfirmed" && confirm),
     ),
     element(

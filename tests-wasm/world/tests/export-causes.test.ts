@@ -15,7 +15,7 @@ import { type Made, startPlant } from "../support/plant.js";
 import { expect, test } from "../support/test.js";
 
 const UNENDED = /^Earlier file \d does not reach an end that the provider has signed\./;
-const LACKS_START = /, in a chain of (\d) exports that lacks the start of (the log|some lanes) before (.*) UTC$/;
+const LACKS_START = /^The chain lacks the start of (the log|some lanes) before (.*) UTC\./m;
 
 function edited(made: Made, edit: (frames: Frame[]) => Frame[]): Made {
   return { ...made, file: resealed(edit(framesOf(made.file))) };
@@ -112,14 +112,15 @@ for (const kind of ["fast", "standard"] as const) {
     const startOf = async (...earlier: Made[]): Promise<string[] | undefined> => {
       const { result, headline, notices } = await compare(fourth, ...earlier);
       expect(result).toBe("verified");
-      expect(notices.join().includes("The chain lacks")).toBe(headline.includes("lacks"));
-      return headline.match(LACKS_START)?.slice(1);
+      const start = notices.join("\n").match(LACKS_START)?.slice(1);
+      expect(headline.match(/, but the chain lacks the start of (.*)$/)?.[1]).toBe(start?.[0]);
+      return start;
     };
     const from = ({ period }: Made): string => period.from.slice(0, 19).replace("T", " ");
     expect(await startOf(first, second, third)).toBeUndefined();
-    expect(await startOf(second, third)).toEqual(["3", "the log", from(second)]);
-    expect(await startOf(third)).toEqual(["2", "the log", from(third)]);
-    expect(await startOf(oneLane, second, third)).toEqual(["4", "some lanes", from(second)]);
+    expect(await startOf(second, third)).toEqual(["the log", from(second)]);
+    expect(await startOf(third)).toEqual(["the log", from(third)]);
+    expect(await startOf(oneLane, second, third)).toEqual(["some lanes", from(second)]);
     expect((await compare(await save({ lanes }), third)).headline, "it has the whole log").not.toMatch("lacks");
   });
 

@@ -90,25 +90,25 @@ export function chainNotices(findings: Findings): string[] {
   return present(
     isSound && `${subject(file)} itself is verified, with ${count(entries)}.`,
     ...(confirmation(findings) ? comparisonTexts(aside) : []),
-    chainStart &&
-      !links.some(hasProblem) &&
-      `The chain lacks ${lackingStart(chainStart)}. To audit those entries, add the exports that have them.`,
+    chainStart && !links.some(hasProblem) && lackingStartNotice(chainStart),
   );
 }
 
 export const hasProblem = ({ isBlamed, damage, isUnended }: ChainLink): boolean =>
   isBlamed || damage !== null || isUnended;
 
-function lackingStart({ atMs, isPartial }: ChainStart): string {
-  return `the start of ${isPartial ? "some lanes" : "the log"}${atMs > 0 ? ` before ${time(atMs)}` : ""}`;
+const lackingStart = ({ isPartial }: ChainStart): string => `the start of ${isPartial ? "some lanes" : "the log"}`;
+
+function lackingStartNotice(start: ChainStart): string {
+  const before = start.atMs > 0 ? ` before ${time(start.atMs)}` : "";
+  return `The chain lacks ${lackingStart(start)}${before}. To audit those entries, add the exports that have them.`;
 }
 
 /** The headline's words for a chain that is longer than one comparison, or that starts after the log does. */
 export function chainText(findings: Findings): string | undefined {
+  if (findings.chainStart) return `but the chain lacks ${lackingStart(findings.chainStart)}`;
   const length = chainLength(findings);
-  const chain = length > 1 ? `in a chain of ${length} exports` : "in a chain";
-  if (findings.chainStart) return `${chain} that lacks ${lackingStart(findings.chainStart)}`;
-  return length > 2 ? chain : undefined;
+  return length > 2 ? `in a chain of ${length} exports` : undefined;
 }
 
 /** Recordings with the same obstacle share a sentence, because a folder can have hundreds. */
