@@ -3,18 +3,17 @@
 import { createHash } from "node:crypto";
 import { mkdir, writeFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
-import { parseArgs } from "node:util";
 
 import { exportFork } from "remuda/inspect";
 import { auditTogether, summarize } from "remuda/verify";
 
-import { restoreKeyArguments } from "../dist/inspect/key-line.js";
 import { addAuthors, authorLines } from "./audit-authors.mjs";
 import { EXPORT_OPTIONS, EXPORT_USAGE, runExportAudit } from "./audit-export.mjs";
 import { openAll, TRUST_OPTIONS, TRUST_USAGE, trustRoot } from "./audit-input.mjs";
 import { assessmentLines, missingLine, printable, resultLine, signer } from "./audit-summary.mjs";
 import { auditText } from "./audit-text.mjs";
 import { evidenceText, judgeEvidence } from "./evidence.mjs";
+import { parseKeyArguments } from "./key-arguments.mjs";
 
 /** @import { AuditProgress, JointReport } from "remuda/verify" */
 
@@ -34,17 +33,13 @@ const MAX_FORKS = 10;
 
 /** @type {(args: string[]) => Promise<number>} */
 export async function run(args) {
-  const { values, positionals } = parseArgs({
-    args: restoreKeyArguments(args),
-    allowPositionals: true,
-    options: {
-      ...TRUST_OPTIONS,
-      ...EXPORT_OPTIONS,
-      json: { type: "boolean" },
-      strict: { type: "boolean" },
-      evidence: { type: "string" },
-      authors: { type: "string" },
-    },
+  const { values, positionals } = parseKeyArguments(args, {
+    ...TRUST_OPTIONS,
+    ...EXPORT_OPTIONS,
+    json: { type: "boolean" },
+    strict: { type: "boolean" },
+    evidence: { type: "string" },
+    authors: { type: "string" },
   });
   if (positionals.length === 0) throw new TypeError(USAGE);
   const trust = await trustRoot(values);

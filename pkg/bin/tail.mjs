@@ -1,14 +1,13 @@
 /** Follows a stream and prints what comes, verified unless it is told otherwise. */
 import { once } from "node:events";
-import { parseArgs } from "node:util";
 
 import { logOutages, urlArgument } from "../dist/cli/address.js";
 import { openStream } from "../dist/monitor/access.js";
 import { connect } from "../dist/node.js";
 import { withVerifier } from "../dist/verify/load-node.js";
-import { restoreKeyArguments } from "../dist/inspect/key-line.js";
 import { positive } from "./audit-input.mjs";
 import { ACCESS_OPTIONS, ACCESS_USAGE, streamAccess } from "./stream-access.mjs";
+import { parseKeyArguments } from "./key-arguments.mjs";
 
 export const USAGE = `remuda tail [URL] [--unverified] [--count N] [--json]
   Prints verified records: new ones of a fast stream, and all retained ones of a standard stream.
@@ -24,7 +23,7 @@ const hex = (bytes) => Buffer.from(bytes).toString("hex");
 /** Prints until the stream ends, a count is reached, or the process is interrupted. */
 export async function run(args) {
   const options = { ...ACCESS_OPTIONS, count: { type: "string" }, unverified: { type: "boolean" }, json: { type: "boolean" } };
-  const { values, positionals } = parseArgs({ args: restoreKeyArguments(args), allowPositionals: true, options });
+  const { values, positionals } = parseKeyArguments(args, options);
   const url = urlArgument(positionals, USAGE);
   let left = positive("count", values.count) ?? Infinity;
   const access = await streamAccess(values);

@@ -1,15 +1,14 @@
 // @ts-check
 /** Verifies one receipt, lane proof or snapshot anchor. */
 import { readFile } from "node:fs/promises";
-import { parseArgs } from "node:util";
 
 import { verifyReceipt, verifySnapshotAnchor } from "remuda/verify";
 import { concatenate } from "../dist/common/concatenate.js";
-import { restoreKeyArguments } from "../dist/inspect/key-line.js";
 import { EMPTY } from "../dist/verify/bytes.js";
 import { objectBytes } from "../dist/verify/objects.js";
 import { fileOrValue, TRUST_OPTIONS, TRUST_USAGE, trustRoot } from "./audit-input.mjs";
 import { plainDetail, printable, resultLine, trustLines } from "./audit-summary.mjs";
+import { parseKeyArguments } from "./key-arguments.mjs";
 
 export const USAGE = `remuda verify RECEIPT | CHECKPOINT PROOF... | MANIFEST RECEIPT [--json]
   Verifies one signed object. Each argument is hex, base64, a file, or - for standard input.
@@ -21,16 +20,12 @@ ${TRUST_USAGE}
 
 /** @type {(args: string[]) => Promise<number>} */
 export async function run(args) {
-  const { values, positionals } = parseArgs({
-    args: restoreKeyArguments(args),
-    allowPositionals: true,
-    options: {
-      ...TRUST_OPTIONS,
-      json: { type: "boolean" },
-      lane: { type: "string" },
-      "application-key": { type: "string" },
-      snapshot: { type: "string" },
-    },
+  const { values, positionals } = parseKeyArguments(args, {
+    ...TRUST_OPTIONS,
+    json: { type: "boolean" },
+    lane: { type: "string" },
+    "application-key": { type: "string" },
+    snapshot: { type: "string" },
   });
   if (positionals.length === 0) throw new TypeError(USAGE);
   const { lane, snapshot, "application-key": key } = values;

@@ -2,15 +2,14 @@
 /** Verifies a stream continuously, and keeps its recording and position in a folder. */
 import { mkdir, open, readFile, rename, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { parseArgs } from "node:util";
 
 import { watch } from "remuda/monitor";
 import { RemudaError } from "remuda/verify";
 
 import { shownUrl, urlArgument } from "../dist/cli/address.js";
-import { restoreKeyArguments } from "../dist/inspect/key-line.js";
 import { positive } from "./audit-input.mjs";
 import { printable, resultLine } from "./audit-summary.mjs";
+import { parseKeyArguments } from "./key-arguments.mjs";
 import { ACCESS_OPTIONS, ACCESS_USAGE, streamAccess } from "./stream-access.mjs";
 
 export const USAGE = `remuda watch [URL] [--data DIR] [--json]
@@ -26,19 +25,15 @@ ${ACCESS_USAGE}
 
 /** @type {(args: string[]) => Promise<number>} */
 export async function run(args) {
-  const { values, positionals } = parseArgs({
-    args: restoreKeyArguments(args),
-    allowPositionals: true,
-    options: {
-      ...ACCESS_OPTIONS,
-      data: { type: "string", default: "remuda-watch" },
-      segment: { type: "string" },
-      stall: { type: "string" },
-      idle: { type: "string" },
-      for: { type: "string" },
-      strict: { type: "boolean" },
-      json: { type: "boolean" },
-    },
+  const { values, positionals } = parseKeyArguments(args, {
+    ...ACCESS_OPTIONS,
+    data: { type: "string", default: "remuda-watch" },
+    segment: { type: "string" },
+    stall: { type: "string" },
+    idle: { type: "string" },
+    for: { type: "string" },
+    strict: { type: "boolean" },
+    json: { type: "boolean" },
   });
   const url = urlArgument(positionals, USAGE);
   const { data } = values;

@@ -2,6 +2,7 @@
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
+import { parseKeyArguments } from "../bin/key-arguments.mjs";
 import { hasKeyLine, parseKeyLine, restoreKeyArguments } from "../src/inspect/key-line.js";
 import { toPublicKey } from "../src/verify/bytes.js";
 import { remuda } from "./audit-support.js";
@@ -39,8 +40,25 @@ test.each(["\n", "\r\n", "=\r\n", "\r\n> "])("a line is read wherever %j breaks 
   for (let at = 0; at <= LINE.length; at++) expectRead(LINE.slice(0, at) + lineBreak + LINE.slice(at));
 });
 
-test("the command reads a mailed line", async () => {
-  const mailed = `\ufeff  ${LINE.replace(/.{72}/g, "$&\r\n")}.\r\n`;
+test.each([
+  [["a.export", ...words(`${LINE} .\n`)], ["a.export"]],
+  [[...words(`${LINE} .\r\n`), "a.export"], ["a.export"]],
+  [["a.export", `${LINE} .`], ["a.export"]],
+  [[...words(LINE), "."], ["."]],
+  [[...words(`${LINE} .`), "."], ["."]],
+  [["--csv", "a.csv", ...words(LINE), "."], ["."]],
+  [
+    ["a.export", ".", ...words(LINE)],
+    ["a.export", "."],
+  ],
+])("a lone full stop after the keys is a folder only if no file is named (%#)", (args, files) => {
+  const text = { type: "string" } as const;
+  const options = { stream: text, "provider-key": text, authority: text, csv: text };
+  expect(parseKeyArguments(args, options)).toMatchObject({ values: { authority }, positionals: files });
+});
+
+test.each([".\r\n", " .\r\n"])("the command reads a mailed line that ends with %j", async (end) => {
+  const mailed = `\ufeff  ${LINE.replace(/.{72}/g, "$&\r\n")}${end}`;
   const { code, out, err } = await remuda(["audit", samplePath("first-year.export"), ...words(mailed)]);
   expect(code, out + err).toBe(0);
 });

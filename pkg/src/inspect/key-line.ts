@@ -74,7 +74,14 @@ export function restoreKeyArguments(args: string[]): string[] {
   const restored = restore(args.join("\0")).split("\0");
   return restored.flatMap((argument) => {
     const otherText = withoutFillers(argument.replace(RESTORED_KEY, ""));
-    const isOfLine = argument !== "" && otherText === "";
-    return isOfLine ? (argument.match(RESTORED_KEY) ?? []) : [argument];
+    const keys = argument.match(RESTORED_KEY) ?? [];
+    const isOfLine = otherText === "" ? argument !== "" : otherText === "." && keys.length > 0;
+    return isOfLine ? keys : [argument];
   });
+}
+
+/** Whether an argument of `restoreKeyArguments`'s result is a lone full stop directly after a key. */
+export function isStopAfterKey(args: string[], index: number): boolean {
+  const followsKey = args[index - 1]?.search(RESTORED_KEY) === 0;
+  return followsKey && withoutFillers(args[index] ?? "") === ".";
 }
