@@ -37,6 +37,7 @@ class Page {
   #index: bigint | null = null;
   #sent: bigint | null = null;
   #failure: Failure | null = null;
+  #wasOpen = false;
   #timer: ReturnType<typeof setTimeout> | null = null;
 
   constructor(link: Link) {
@@ -90,6 +91,7 @@ class Page {
     const { status, role } = subscriber;
     const standing = await subscriber.standing().catch(() => null);
     if (standing) this.#index = standing.index;
+    this.#wasOpen ||= status.state === "open";
     const sender = publisher?.status;
     // A subscriber whose broker broke a rule is over, and so is a publisher that was offered what it does not derive.
     const failure = this.#failure ?? (sender?.state === "failed" ? sender.failure : null);
@@ -124,10 +126,17 @@ class Page {
     where.dataset["sender"] = sender?.state ?? "";
     const held = this.#index === null ? "nothing stored" : `stays at index ${this.#index}`;
     drawFailure(failure, held, () => location.reload());
-    const ended = status.state === "waiting" ? status.lastEnd : null;
-    const cause = ended ? `${ended.code}: ${ended.meaning.replace(/\.$/, "")}` : this.#link.isAway && `${node} does not answer`;
+    const cause = this.#whyWaiting(status);
     const unsent = this.#link.unsent ? ` Keep it open: ${grouped(this.#link.unsent)} of your updates still wait to be sent.` : "";
     drawNotice(cause ? `${cause}. The page connects again by itself.${unsent}` : null);
+  }
+
+  #whyWaiting({ state, lastEnd }: SubscriberStatus): string | null {
+    if (this.#link.isAway) return `${node} does not answer`;
+    if (state !== "waiting" || !lastEnd) return null;
+    // That code's advice is about a setup that has never worked.
+    if (lastEnd.code === "close/abnormal" && this.#wasOpen) return `The connection to ${node} was lost`;
+    return `${lastEnd.code}: ${lastEnd.meaning.replace(/\.$/, "")}`;
   }
 }
 

@@ -7,6 +7,7 @@ import { attempt, onPublish } from "../shared/publish-form.js";
 import type { Tone } from "../shared/source-view.js";
 import { Newest, badge, button, chip, drawFailedStart, drawFailure, drawNotice, drawRole, drawStorage, json, readable, row } from "../shared/source-view.js";
 import { untilAnswered } from "../shared/until-answered.js";
+import { Outbox } from "./outbox.js";
 import type { Purchase } from "./purchase.js";
 
 /** Rows that are drawn; the rest stays in the database. */
@@ -47,6 +48,13 @@ class Page {
   #info: Info;
   readonly #purchase: Purchase | null;
   readonly #rows = new Newest("items", SHOWN);
+  readonly #outbox = new Outbox(
+    {
+      probe: () => json(`${node}/demo/watchtower`),
+      publish: (text) => json(`${node}/demo/watchtower/${stream === null ? "publish" : "paid"}`, { text }),
+    },
+    () => this.draw(),
+  );
   #stored = 0n;
   #gaps = 0n;
   #verified = 0n;
@@ -64,7 +72,7 @@ class Page {
     this.#feed = feed;
     this.#info = info;
     this.#listen();
-    onPublish((text) => json(`${node}/demo/watchtower/${stream === null ? "publish" : "paid"}`, { text }));
+    onPublish((text) => this.#outbox.publish(text));
     byTestId("rotate").addEventListener("click", () => void attempt("Changing the key failed.", () => json(`${node}/demo/watchtower/rotate`, {})));
     byTestId("publish").hidden = stream !== null && stream !== DEMO_PAID;
     byTestId("rotate").hidden = stream !== null;
@@ -88,7 +96,10 @@ class Page {
       const { info } = await untilAnswered(find, () => this.draw());
       if (info.streamId === this.#info.streamId) return;
       // The purchase belongs to the old feed too.
-      if (this.#purchase) return location.reload();
+      if (this.#purchase) {
+        await this.#outbox.whenEmpty();
+        return location.reload();
+      }
       const old = this.#feed;
       [this.#feed, this.#info] = [await open(info), info];
       this.#hasRestarted = true;
@@ -216,7 +227,10 @@ class Page {
 
   #drawNotice(status: FeedStatus): void {
     const { cursorTooOld, missingEpochs } = status;
-    if (cursorTooOld) {
+    const { waiting } = this.#outbox;
+    if (waiting > 0) {
+      drawNotice(`${node} does not answer. The page connects again by itself. Keep it open: ${grouped(waiting)} of your updates still wait to be sent.`);
+    } else if (cursorTooOld) {
       const { floorSequence, headSequence } = cursorTooOld;
       drawNotice(
         `What comes after sequence ${status.verifiedSequence} is no longer retained: the actor has ${floorSequence} to ${headSequence}.`,

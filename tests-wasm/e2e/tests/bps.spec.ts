@@ -105,7 +105,7 @@ test("a broker that goes away is come back to, under another challenge and the n
   await publish(page, "before");
   await expect(item(page)).toHaveCount(1);
   await provider.end("SIGKILL");
-  await expect(page.getByTestId("notice")).toContainText("close/abnormal");
+  await expect(page.getByTestId("notice")).toContainText("does not answer");
   // It waits in the queue, its index taken already.
   await publish(page, "meanwhile");
   await provider.start();

@@ -31,7 +31,7 @@ for (const transport of ["bridge", "direct"]) {
     await expect(texts(page)).toHaveText(["before"]);
 
     await provider.end("SIGKILL");
-    await expect(page.getByTestId("notice")).toContainText("connects again by itself");
+    await expect(page.getByTestId("notice")).toContainText("does not answer. The page connects again by itself");
     for (const text of ["first", "second"]) await publish(page, text);
     await expect(page.getByTestId("notice")).toContainText("2 of your updates still wait");
     await provider.start();
@@ -74,15 +74,17 @@ test("both tabs of the free feed follow the feed that the provider begins", asyn
   }
   await provider.end("SIGKILL");
   await expect(page.getByTestId("state")).toHaveText("no answer, asking again");
-  await publish(page, "meanwhile");
-  await expect(page.getByTestId("publish-text")).toHaveValue("meanwhile");
+  for (const text of ["first", "second"]) await publish(page, text);
+  await expect(page.getByTestId("notice")).toContainText("2 of your updates still wait");
+  await expect(page.getByTestId("publish-text")).toHaveValue("");
+  await expectUsable(page, "watchtower-waiting");
   await provider.start();
   for (const tab of tabs) await expect(tab.getByTestId("notice")).toContainText("began a new feed");
-  await page.getByTestId("publish-text").press("Enter");
   for (const tab of tabs) {
-    await expect(texts(tab)).toHaveText([/meanwhile/]);
-    await expect(tab.getByTestId("verified")).toHaveText("1");
+    await expect(texts(tab)).toHaveText([/second/, /first/]);
+    await expect(tab.getByTestId("verified")).toHaveText("2");
   }
+  await expect(page.getByTestId("publish-problem")).toBeHidden();
   await expectUsable(page, "watchtower-restarted");
 });
 
@@ -96,9 +98,11 @@ test("the paid feed goes on, with or without the provider's data", async ({ page
   await buy();
   await provider.end("SIGKILL");
   await expect(page.getByTestId("state")).toHaveText("no answer, asking again");
+  await publish(page, "meanwhile");
+  await expect(page.getByTestId("notice")).toContainText("1 of your updates still wait");
   await provider.start();
   await publish(page, "after");
-  await expect(texts(page)).toHaveText([/after/, /For the buyers/]);
+  await expect(texts(page)).toHaveText([/after/, /meanwhile/, /For the buyers/]);
 
   await provider.end("SIGKILL");
   await startWithoutData(provider);
