@@ -8,6 +8,8 @@ const TIME = new Intl.DateTimeFormat(undefined, { dateStyle: "short", timeStyle:
 const decode = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
 const names = (members: Member[]): string => members.map(({ identity }) => decode(identity)).join(", ");
 
+type Change = Extract<MlsMessage, { kind: "membership-change" }>;
+
 export type UnsentMessage = Extract<MlsUnsentEntry, { kind: "message" }>;
 
 /** Each action reports its own failure, and resolves when it has ended. */
@@ -123,11 +125,23 @@ export class ChatView {
       const time = message.sentAtMs === null ? "" : `, ${TIME.format(message.sentAtMs)}`;
       return bubble(sender.installation === this.#me ? "own" : "", names([sender]) + time, message.content);
     }
+    // The list has one child for each message.
+    if (this.#repeatsInvitation(message)) return element("li", { hidden: "" });
     return element("li", { class: "fine" }, `${names([sender])} ${changeWords(message)}`);
+  }
+
+  /** A member who is invited again gets the commit, and then a welcome that adds them. */
+  #repeatsInvitation(change: Change): boolean {
+    const hasMe = (members: Member[]): boolean => members.some(({ installation }) => installation === this.#me);
+    if (!hasMe(change.added) || change.removed.length > 0) return false;
+    const before = this.#shown.slice(0, this.#shown.indexOf(change));
+    const changes = before.filter((message) => message.kind === "membership-change");
+    const last = changes.filter(({ added, removed }) => hasMe(added) || hasMe(removed)).at(-1);
+    return last !== undefined && hasMe(last.added) && hasMe(last.removed);
   }
 }
 
-function changeWords({ sender, added, removed }: Extract<MlsMessage, { kind: "membership-change" }>): string {
+function changeWords({ sender, added, removed }: Change): string {
   const isIn = (members: Member[], { installation }: Member): boolean =>
     members.some((member) => member.installation === installation);
   if (added.length === 0 && isIn(removed, sender)) return "left";

@@ -101,14 +101,18 @@ async function inviteBob(provider: Provider, alice: Page, bob: Page): Promise<st
   return address;
 }
 
-test("a member who is invited again is not said to be removed", async ({ page: alice, context, provide }) => {
+test("a member who is invited again is said to be so in one line", async ({ page: alice, context, provide }) => {
   const bob = await context.newPage();
   const address = await inviteBob(await provide({ writer: 0 }), alice, bob);
   await submit(alice, address, "Address to invite");
   await expect(alice.getByRole("log")).toContainText("Alice invited Bob again");
   await submit(alice, "Still here?");
   await expect(lines(bob)).toHaveText(["Still here?"]);
-  await expect(bob.getByRole("log")).toContainText("Alice invited Bob again");
+  await expect(bob.getByTestId("messages").getByRole("listitem")).toHaveText([
+    "Alice added Bob",
+    "Alice invited Bob again",
+    /Still here/,
+  ]);
   for (const page of [alice, bob]) await expect(page.getByTestId("messages")).not.toContainText("removed");
   await expectUsable(bob, "chat-invited-again");
 });
