@@ -15,9 +15,13 @@ export class KeptEvidence {
 
   constructor(private readonly actionsOf: (failure: Failure) => Action[]) {}
 
-  /** Takes the result of `remuda.evidence()`, and selects the newest lie. */
+  /**
+   * Takes the result of `remuda.evidence()`, and selects the newest lie.
+   * Each reload during a lie stores new evidence of it, so only the newest of each kind is listed.
+   */
   set(failures: Failure[]): void {
-    this.#failures = [...failures].reverse();
+    const newestFirst = [...failures].reverse();
+    this.#failures = newestFirst.filter((failure) => failure === newestFirst.find(({ code }) => code === failure.code));
     const labels = this.#failures.map(({ atMs, code }) => `${TIME.format(atMs)}, ${code}`);
     this.#choice.replaceChildren(...labels.map((label) => element("option", {}, label)));
   }

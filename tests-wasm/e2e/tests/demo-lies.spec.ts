@@ -100,11 +100,17 @@ test("the evidence of each lie outlives the lie and a reload", async ({ page, co
     await lanes.part("lie-kind").selectOption({ label });
     await lanes.part("lie-toggle").click();
     await expect(lanes.part("failure")).toContainText(words);
+    if (label === LIES[0][0]) {
+      await expect(lanes.part("kept-choice").locator("option")).toHaveCount(1);
+      await page.reload();
+      await expect(lanes.part("failure")).toContainText(words);
+    }
     await lanes.part("end-lie").click();
     await expect(lanes.part("failure")).toBeHidden();
   }
   await page.reload();
   await expect(lanes.part("kept")).toContainText(LIES[2][1]);
+  await expect(lanes.part("kept-choice").locator("option")).toHaveCount(2);
   await expect(lanes.part("append-send")).toBeEnabled();
   await expectUsable(page, "kept-evidence");
   await lanes.part("kept-choice").selectOption({ index: 1 });
