@@ -1,7 +1,7 @@
 /** Which records a move copies beside a snapshot. */
 import { expect, test } from "vitest";
 import * as Y from "yjs";
-import { lackedBy } from "../src/admin/copies/deleted-text.js";
+import { lackedBy } from "../src/admin/records/lacked-edits.js";
 import { IdSet } from "../src/documents/id-set.js";
 import { encode, split, UPDATE } from "../src/documents/message.js";
 import { contains } from "../src/yjs/updates.js";

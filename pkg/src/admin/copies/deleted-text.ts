@@ -1,12 +1,9 @@
 /** Chooses the records that a move copies, and takes the deleted text out of them. The new readers must not get it. */
-import type { Batch } from "../../cbqs/store/types.js";
-import { earlier } from "../../common/place.js";
-import { isLeftOut, updatesOf } from "../../documents/content.js";
-import { IdSet } from "../../documents/id-set.js";
-import { decode, type Entry, Joiner, PART, PART_BYTES, UPDATE } from "../../documents/message.js";
-import { readMarks } from "../../documents/proof-mark.js";
+import { isLeftOut } from "../../documents/content.js";
+import { type Entry, Joiner, PART_BYTES } from "../../documents/message.js";
 import { Redaction } from "../../documents/redaction.js";
 import type { LaneStore, Snapshot } from "../records/archive.js";
+import { isEdit, lackedBy, updateKey } from "../records/lacked-edits.js";
 import { recordsOf } from "../records/read-lane.js";
 import { splitByDigest } from "./copy-snapshot.js";
 
@@ -15,31 +12,6 @@ export function hasDeletions({ entries }: Snapshot): boolean {
   const joiner = new Joiner();
   // A Yjs update ends with its deletions. Its last byte is zero only if it has none.
   return entries.some((entry) => joiner.take(...entry)?.at(-1));
-}
-
-/**
- * The records that a copy of `snapshot` needs too. A place decides only for the snapshot's proven part.
- * Its unproven part may lack edits that the index hid, and a migration puts it before edits that it already has.
- */
-export function recordsBeside(snapshot: Snapshot, source: LaneStore, batches: Batch[]): Entry[] {
-  const { unproven } = readMarks(snapshot.entries);
-  const { place } = snapshot.end;
-  const provenPlace = unproven ? earlier(place, unproven.after?.place ?? "") : place;
-  const others = batches.filter(({ end }) => end.place > provenPlace);
-  return lackedBy(snapshot.entries, recordsOf(source, others));
-}
-
-/** Those of `records` that add to a snapshot. The snapshot may have the first parts of an update. */
-export function lackedBy(snapshot: Entry[], records: Entry[]): Entry[] {
-  const ids = new IdSet(updatesOf(snapshot));
-  const joiner = new Joiner();
-  const lacked = new Set<Entry | string>();
-  for (const entry of snapshot) joiner.take(...entry);
-  for (const entry of records) {
-    const update = joiner.take(...entry);
-    if (update && !ids.covers(update)) lacked.add(updateKey(entry));
-  }
-  return records.filter((entry) => !isEdit(entry) || lacked.has(updateKey(entry)));
 }
 
 /** The edits among `records` whose Yjs ids the document in `target` lacks. */
@@ -86,16 +58,4 @@ async function replace([, atMs, signed]: Entry, update: Uint8Array, hasOneAuthor
   if (!signed || !hasOneAuthor) return payloads.map((payload) => [payload, atMs]);
   // With one id, all parts but the first would count as repeats.
   return payloads.map((payload, index) => [payload, atMs, { ...signed, messageId: `${signed.messageId}/${index}` }]);
-}
-
-function isEdit([payload]: Entry): boolean {
-  return payload[0] === UPDATE || payload[0] === PART;
-}
-
-/** All parts of one update have the same key. */
-function updateKey(entry: Entry): Entry | string {
-  const message = decode(entry[0]);
-  if (message?.kind !== PART) return entry;
-  const [id, , count] = message.numbers;
-  return `${id}/${count}`;
 }

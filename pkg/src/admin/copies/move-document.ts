@@ -21,10 +21,11 @@ import { type LaneIndex, LaneStore } from "../records/archive.js";
 import { type Copy, copiesOf } from "../records/copy-authors.js";
 import { closeOnce } from "../records/copy-lanes.js";
 import { markEnd } from "../records/end-place.js";
+import { recordsBeside } from "../records/lacked-edits.js";
 import { type Goal, readLane, recordsOf } from "../records/read-lane.js";
 import { Tally } from "../records/tally.js";
 import { EMPTY_UPDATE, ensureSnapshot, firstBatch, marksOf, snapshotRecords } from "./copy-snapshot.js";
-import { editsLackedBy, hasDeletions, recordsBeside, unlessCopied, withoutDeleted } from "./deleted-text.js";
+import { editsLackedBy, hasDeletions, unlessCopied, withoutDeleted } from "./deleted-text.js";
 import { requireProtection } from "./protection.js";
 
 /** Appends that await their receipt together. */
