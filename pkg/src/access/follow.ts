@@ -25,7 +25,13 @@ export async function follow(remuda: Remuda, given: AccessAnswer, settler: Settl
   remuda.session.extend({
     redirection: answer.redirection,
     ...lineageOf(answer.streamId, answer.redirection),
-    formers: new Map(settler ? verified.map((old) => [old.streamId, () => settler.settling.openOffline(old)]) : []),
+    formers: settler
+      ? verified.map((old) => ({
+          streamId: old.streamId,
+          redirection: old.redirection,
+          open: () => settler.settling.openOffline(old),
+        }))
+      : [],
     predecessors: [...predecessors, ...verified].map(({ streamId }) => streamId),
     carryEdits: async () => successor?.carryEdits(),
   });

@@ -91,17 +91,6 @@ function latestCopy(redirection: Redirection | undefined, generation: number, fi
   return place;
 }
 
-/** The replaced stream in which a position's record was first appended, and its place there. */
-export function formerPlaceOf(
-  streamId: string,
-  redirection: Redirection | undefined,
-  position: string,
-): { streamId: string; place: PlaceKey } | undefined {
-  const { prefix, place } = originOfPosition(currentForm(streamId, redirection, position));
-  const former = redirection?.predecessors[prefixesOf(streamId, redirection).indexOf(prefix)];
-  return former && { streamId: former.streamId, place };
-}
-
 /** The position that a record would have if it had been first appended to this stream. */
 export function ownPosition(
   streamId: string,

@@ -66,8 +66,8 @@ interface Extensions {
   refresh?: () => Promise<void>;
   /** Whether the access endpoint admits this tab now. It is asked when the leader's renewal fails. */
   canRenew?: () => Promise<boolean>;
-  /** Opens the replaced streams that this device has data of, by their ids. */
-  formers?: ReadonlyMap<string, () => Promise<Remuda>>;
+  /** The replaced streams that this device has data of. */
+  formers?: readonly { streamId: string; redirection: unknown; open(): Promise<Remuda> }[];
   /** On a successor stream: takes over the edits that a tab on an earlier stream has stored. */
   carryEdits?: () => Promise<void>;
   /** Asks the owner to erase a stored file. */

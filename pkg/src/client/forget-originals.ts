@@ -1,6 +1,8 @@
 /** Erases the originals of erased messages, which a device keeps of the streams that this one has replaced. */
-import { originalIn } from "../access/origin.js";
+import { originalIn, placeIn } from "../access/origin.js";
+import { unpackPlaces } from "../access/packed-places.js";
 import type { Redirection } from "../access/types.js";
+import { fromUncopied } from "../access/uncopied.js";
 import type { ListedOrder } from "../cbqs/erasure-types.js";
 import type { Port } from "../cbqs/port.js";
 import type { Remuda } from "../cbqs/remuda.js";
@@ -8,13 +10,14 @@ import { bytesToHex, hexToBytes } from "../common/hex.js";
 
 export async function forgetOriginals({ session }: Remuda, orders: ListedOrder[]): Promise<void> {
   const redirection = session.redirection as Redirection | undefined;
-  for (const [streamId, open] of session.formers ?? []) {
+  for (const { streamId, redirection: packed, open } of session.formers ?? []) {
+    const lineage = packed ? await unpackPlaces(packed as Redirection) : undefined;
     const mapped = orders.flatMap(({ bytes, lane, places }) => {
-      const copies = bytesToHex(places).match(/.{32}/g) ?? [];
-      // An order for records that were never copied names their stream as its lane, and marks the first digit of each place.
-      const originalOf = (copy: string): string | undefined =>
-        lane === streamId ? `0${copy.slice(1)}` : originalIn(streamId, redirection, copy);
-      const originals = copies.flatMap((copy) => originalOf(copy) ?? []);
+      const named: string[] = bytesToHex(places).match(/.{32}/g) ?? [];
+      const originals = named.flatMap((place) => {
+        const lost = fromUncopied(lane, place);
+        return (lost ? placeIn(streamId, lineage, lost) : originalIn(streamId, redirection, place)) ?? [];
+      });
       return originals.length > 0 ? [{ bytes, originals }] : [];
     });
     if (mapped.length === 0) continue;

@@ -239,6 +239,44 @@ for (const kind of ["fast", "standard"] as const)
     await world.eventually(() => expect(texts).toEqual(['"copied"', '"lost"']));
   });
 
+for (const has of ["original", "copy"])
+  test(`a device erases a message's ${has} in a stream that a restore has forgotten`, async (world) => {
+    const team = await start(world, {});
+    const writer = team.device("ben");
+    const say = async (texts: string[]) => {
+      const { remuda, tab } = await visit(writer.open());
+      for (const text of texts) await (await (await remuda.messages("chat")).append(text)).durable;
+      await tab.close();
+    };
+    const restore = async (folder) => {
+      team.provider.restart(folder.copy());
+      await recover(team);
+    };
+    await say(["copied"]);
+    const backup = team.provider.folder.copy();
+    await say(["gone"]);
+    await restore(backup);
+    await say([SECRET, "lost"]);
+    if (has === "copy") {
+      const later = team.provider.folder.copy();
+      await say(["gone too"]);
+      await restore(later);
+    }
+    const device = team.device("ada");
+    const before = await visit(device.open());
+    const [, { position }] = await readAll(before.remuda);
+    await before.tab.close();
+    await team.admin.erase(position);
+    await restore(backup);
+
+    const returned = await visit(device.open());
+    await world.sleep(5_000);
+    expect([(await storedText(returned.tab)).includes(SECRET), await returned.messages()]).toEqual([false, ["copied"]]);
+    const { remuda } = await visit(device.open(), "/access", { offline: "previous" });
+    const { texts } = follow(remuda, "chat", { from: "start" });
+    await world.eventually(() => expect(texts).toEqual(['"copied"', '"lost"']));
+  });
+
 test("a client in memory forgets a deleted document too", async (world) => {
   const team = await start(world, { encrypted: true });
   const bot = await team.join("bot");

@@ -1,6 +1,7 @@
 /** Makes a stream's provider apply the erasures and deletions that the owner's state has. */
 
-import { formerPlaceOf, placeIn } from "../../access/origin.js";
+import { currentForm, placeIn } from "../../access/origin.js";
+import { toUncopied } from "../../access/uncopied.js";
 import type { PlaceKey } from "../../common/place.js";
 import { mapParallel, SESSION_REQUESTS } from "../base/each.js";
 import { nullFor } from "../base/error.js";
@@ -14,8 +15,6 @@ import type { Owner } from "./owner.js";
 
 /** A closed stream gets no more records, so this place is its end. */
 const LAST_PLACE: PlaceKey = "f".repeat(32);
-/** This first digit keeps a place of a replaced stream apart from every place of this one. */
-const FORMER_MARK = "8";
 const NO_DIGEST = "0".repeat(64);
 
 /**
@@ -74,12 +73,11 @@ export async function ordersOf(owner: Owner, { erasedMessages = [], erasedFiles 
   return [...recordOrders(records), ...fileOrders(files)];
 }
 
-/** A restore can lose an erased message before it is copied. Devices may still have it in the replaced stream. */
+/** A restore can lose an erased message before it is copied. Devices may still have it in a replaced stream. */
 function uncopiedOrders({ streamId }: Owner, { redirection }: StreamState, { erasedMessages = [] }: Erasures): Order[] {
   const uncopied = erasedMessages.flatMap(({ position, atMs }) => {
-    const former = formerPlaceOf(streamId, redirection, position);
-    if (!former || placeIn(streamId, redirection, position)) return [];
-    return [{ lane: former.streamId, place: FORMER_MARK + former.place.slice(1), digest: NO_DIGEST, atMs }];
+    if (placeIn(streamId, redirection, position)) return [];
+    return [{ ...toUncopied(currentForm(streamId, redirection, position)), digest: NO_DIGEST, atMs }];
   });
   return recordOrders(uncopied);
 }
