@@ -73,7 +73,11 @@ export class Binding {
     },
     view: (view) => {
       const prepare = (transaction: Y.Transaction): void => this.#prepare(view, transaction);
-      const follow = (): void => this.follow(view);
+      const follow = ({ meta }: Y.Transaction): void => {
+        const choice: Change[] | undefined = meta.get(this.page.blocks);
+        if (choice?.length) this.#rememberAlone(choice);
+        this.follow(view);
+      };
       // ProseMirror starts this view again when a plugin is added or removed.
       if (this.#fork) this.#forkUntilComposed(view, this.#fork.page);
       this.#noteSelection(view.state);
@@ -201,6 +205,13 @@ export class Binding {
     else if (undo.push({ changes, selection: this.#selection }) > MAX_UNDO_STEPS) undo.shift();
     redo.length = 0;
     this.#editedAtMs = Date.now();
+  }
+
+  /** A choice about hidden text is an undo step of its own. */
+  #rememberAlone(changes: Change[]): void {
+    this.#editedAtMs = -Infinity;
+    this.#remember(changes);
+    this.#editedAtMs = -Infinity;
   }
 
   #edit(change: (edit: Edit) => void): Change[] {

@@ -22,6 +22,8 @@ import {
 
 export type Change =
   | { kind: "insert" | "delete"; chars: Char[] }
+  /** The member has put hidden text back, or has undone that. */
+  | { kind: "show" | "hide"; chars: Char[] }
   /** `chars` have their earlier marks. */
   | { kind: "format"; chars: Char[]; name: string; after: object | null }
   | { kind: "field"; id: string; name: keyof Fields; before: unknown; after: unknown };
@@ -77,6 +79,11 @@ export function editPage(page: Page, stored: Stored, origin: Page, change: (edit
     causalityOf(page).record(transaction, edit.changes);
     return edit.changes;
   }, origin);
+}
+
+/** Makes changes outside an editor. The page's editor finds them in the transaction's `meta`, and can undo them. */
+export function editUndoably(page: Page, stored: Stored, change: (edit: Edit) => void): void {
+  page.doc.transact(({ meta }) => meta.set(page.blocks, editPage(page, stored, page, change)), page);
 }
 
 /** Lasts for one transaction, and keeps `stored.nodes` current. */

@@ -58,7 +58,7 @@ export function restoredCopies(page: Page, source: Y.ID): Y.ID[] {
 }
 
 /** The source of each restored character, by its key. */
-function restoredSources(page: Page): Map<string, Y.ID> {
+export function restoredSources(page: Page): Map<string, Y.ID> {
   const sources = new Map<string, Y.ID>();
   for (const [client, clock, length, sourceClient, sourceClock] of entriesOf(page)) {
     for (let at = 0; at < length; at++)

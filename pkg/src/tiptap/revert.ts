@@ -8,6 +8,7 @@ import { formatText } from "./formats.js";
 import { Layout } from "./layout.js";
 import { recordRestoration } from "./restorations.js";
 import { type Char, charsOf, keyOf, type Run } from "./stored.js";
+import { StrayNodes, setHidden } from "./strays.js";
 
 export function revert(edit: Edit, changes: readonly Change[], schema: Schema): void {
   const noMarks = Object.fromEntries(Object.keys(schema.marks).map((name) => [name, null]));
@@ -21,9 +22,12 @@ export function revert(edit: Edit, changes: readonly Change[], schema: Schema): 
   const atNewPlace = (char: Char): Char =>
     isOwnCut(char) ? char : { ...char, id: moved.get(keyOf(char.id)) ?? char.id };
   const restored = new Set<string>();
+  const strays = new StrayNodes(edit.stored.nodes);
   for (const change of [...changes].reverse()) {
     if (change.kind === "field") {
       const { id, name, before, after } = change;
+      // The changes `show` and `hide` stand for those of a `stray` node.
+      if (edit.get(id).range) continue;
       // A teammate may have written in the block since, so it must not hide its text.
       const soft = (value: unknown): unknown => (name === "state" && value === "removed" ? "withdrawn" : value);
       if (isSame(soft(edit.get(id)[name]), soft(after))) edit.set(id, name, soft(before));
@@ -38,12 +42,20 @@ export function revert(edit: Edit, changes: readonly Change[], schema: Schema): 
     } else if (change.kind === "insert") {
       edit.delete(change.chars.flatMap(present));
       for (const { origin } of change.chars) live.delete(keyOf(origin));
+    } else if (change.kind !== "delete") {
+      const chars = change.chars.flatMap(present);
+      const isHidden = change.kind === "show";
+      setHidden(edit, chars, isHidden);
+      if (chars.length > 0) edit.changes.push({ kind: isHidden ? "hide" : "show", chars });
+      for (const { id } of chars) restored[isHidden ? "delete" : "add"](keyOf(id));
     } else {
       const absent = change.chars.filter(({ origin }) => !live.has(keyOf(origin)));
       const byOrigin = new Map(absent.map((char) => [keyOf(char.origin), char]));
       const copies = edit.restore(absent.map(atNewPlace), noMarks);
       const sources = copies.map(({ origin }) => byOrigin.get(keyOf(origin)) as Char);
       recordRestoration(edit.page, copies, sources);
+      const putBack = copies.filter((_, at) => strays.isPutBack(sources[at] as Char));
+      if (putBack.length > 0) setHidden(edit, putBack, false);
       for (const char of copies) {
         live.set(keyOf(char.origin), char);
         restored.add(keyOf(char.id));

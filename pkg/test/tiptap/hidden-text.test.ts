@@ -70,7 +70,11 @@ it("without options, every editor has a note, also at a later visit", async () =
   ada.editor.setEditable(false);
   await sync(ada, visit);
   expect(noteOf(ada)).toBeNull();
+  const hiddenPage = shown(ada);
   noteOf(visit)?.querySelector("button")?.click();
   await sync(ada, visit);
   expect([shown(ada), noteOf(visit)]).toEqual(["Start. / <b>soon</b> / End.", null]);
+  visit.editor.commands.undo();
+  await sync(ada, visit);
+  expect([shown(ada), noteOf(visit)?.querySelector("q")?.textContent]).toEqual([hiddenPage, "<b>soon</b>"]);
 });

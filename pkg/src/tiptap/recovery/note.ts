@@ -20,6 +20,10 @@ export function noteAbove(editor: Editor): (offers: Offer[]) => void {
     note.className = "remuda-hidden-text";
     note.setAttribute("role", "alert");
     note.append("This text is hidden, because its place was changed at the same time.", ...offers.map(rowOf));
+    // The button goes away, and the next key may be an undo.
+    note.onclick = ({ target }) => {
+      if (target instanceof HTMLButtonElement) editor.view.focus();
+    };
     editor.view.dom.before(note);
   };
   editor.on("mount", () => draw(current));

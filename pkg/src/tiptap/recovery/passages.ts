@@ -2,7 +2,7 @@
 import { Layout, layoutOf } from "../layout.js";
 import type { Page } from "../page.js";
 import { append, charsOf, keyOf, type Run } from "../stored.js";
-import { change, showRuns, strandedRuns, wasTakenFrom } from "./stranded.js";
+import { choose, showRuns, strandedRuns, wasTakenFrom } from "./stranded.js";
 import { findStrays } from "./surroundings.js";
 import { typistOf } from "./typists.js";
 
@@ -107,5 +107,5 @@ export function showPassages(page: Page, isWanted: (passage: Passage) => boolean
 /** Deletes hidden passages. */
 export function discardPassages(page: Page, isWanted: (passage: Passage) => boolean): void {
   const chars = charsOf(runsOf(page, isWanted));
-  change(page, (edit) => edit.delete(chars));
+  choose(page, chars, (edit) => edit.delete(chars));
 }

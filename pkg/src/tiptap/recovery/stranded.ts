@@ -1,14 +1,14 @@
 /** Text that a member typed while a teammate removed its surroundings. It stays stored, but hidden. */
 
-import { causalityOf } from "../causality.js";
 import { type Deletion, deletionsOf, recordDeletion } from "../deletions.js";
-import { type Edit, editPage } from "../edit.js";
+import { type Edit, editPage, editUndoably } from "../edit.js";
 import { Layout, layoutOf, runsIn } from "../layout.js";
 import type { Page } from "../page.js";
 import { reveal } from "../revert.js";
 import { type Char, charsOf, keyOf, type Run } from "../stored.js";
 import { hideRun } from "../strays.js";
 import { findStrays, type Stray } from "./surroundings.js";
+import { typingOrderOf } from "./typing-order.js";
 import { typistOf } from "./typists.js";
 
 const WORD = /^[\p{Cased}\p{N}]+$/u;
@@ -18,6 +18,15 @@ export const strandedRuns = (page: Page): Set<Run> =>
 
 export function change(page: Page, run: (edit: Edit) => void): void {
   editPage(page, layoutOf(page).stored, page, run);
+}
+
+/** Applies a member's choice about hidden characters. Its undo hides them again. */
+export function choose(page: Page, chars: Char[], run: (edit: Edit) => void): void {
+  if (chars.length === 0) return;
+  editUndoably(page, layoutOf(page).stored, (edit) => {
+    edit.changes.push({ kind: "show", chars });
+    run(edit);
+  });
 }
 
 /** Text is hidden only if its typist is known, because nobody else would get a note about it. */
@@ -41,7 +50,7 @@ export function showRuns(page: Page, runs: Run[]): void {
   const isWanted = ({ id }: Run): boolean => own.has(keyOf(id));
   const strays = findStrays(page).filter((stray) => stray.runs.some(isWanted));
   const rivals = strays.flatMap((stray) => rivalText(page, stray, hidden));
-  change(page, (edit) => {
+  choose(page, charsOf(runs), (edit) => {
     reveal(edit, isWanted);
     edit.delete(rivals);
     recordDeletion(page, "erased", rivals);
@@ -59,7 +68,8 @@ export function wasTakenFrom(page: Page, member: string | undefined, run: Run): 
 /** The words that a teammate wrote at the same time. Words that were added after the merge stay. */
 function rivalText(page: Page, { runs: [own], rivals = [] }: Stray, hidden: Set<Run>): Char[] {
   const chars = charsOf(rivals.filter((run) => !hidden.has(run)));
-  const isConcurrent = chars.map(({ id }) => own !== undefined && causalityOf(page).areConcurrent(id, own.id));
+  const order = typingOrderOf(page);
+  const isConcurrent = chars.map(({ id }) => own !== undefined && order.areConcurrent(id, own.id));
   const end = chars.findIndex(({ text }, at) => at > isConcurrent.lastIndexOf(true) && /\s/.test(text));
   return end < 0 ? chars : chars.slice(0, end);
 }
@@ -68,10 +78,11 @@ function rivalText(page: Page, { runs: [own], rivals = [] }: Stray, hidden: Set<
 function separate(edit: Edit, revealed: Set<string>): void {
   const { page } = edit;
   const { textBlocks, strays } = new Layout(page);
+  const order = typingOrderOf(page);
   const isRevealed = ({ id }: Char): boolean => revealed.has(keyOf(id));
   const formsNewWord = (left: Char, right: Char): boolean => {
     const [own, other] = isRevealed(left) ? [left, right] : [right, left];
-    return !isRevealed(other) && WORD.test(left.text + right.text) && !causalityOf(page).hadSeen(own.id, other.id);
+    return !isRevealed(other) && WORD.test(left.text + right.text) && !order.hadSeen(own.id, other.id);
   };
   const wereApart = (left: Char, right: Char, between: Run[]): boolean =>
     [left, right].every((char) => char.text.trim() && (isRevealed(char) || strays.of(char))) &&

@@ -1,6 +1,6 @@
 /** Finds new words and blocks whose surrounding text a teammate has cut, moved or deleted at the same time. */
 
-import { type Causality, causalityOf } from "../causality.js";
+import { causalityOf } from "../causality.js";
 import { type Deletion, deletionsOf } from "../deletions.js";
 import { type Side, takeWhile } from "../edit.js";
 import { layoutOf } from "../layout.js";
@@ -8,6 +8,7 @@ import type { Page } from "../page.js";
 import { restoredSource } from "../restorations.js";
 import type { Run } from "../stored.js";
 import { rivalValues } from "./rival-values.js";
+import { type TypingOrder, typingOrderOf } from "./typing-order.js";
 import { type Block, type Line, linesOf, type Part, Viewpoint } from "./viewpoint.js";
 
 /** Deleted text beside which a stray belongs. */
@@ -43,9 +44,10 @@ const sharedDepth = (left: string[], right: string[]): number => left.filter((id
 export function findStrays(page: Page): Stray[] {
   if (page.seen.length < 2) return [];
   const { strays } = layoutOf(page);
+  const order = typingOrderOf(page);
   const found: Stray[] = [];
   const taken = new Set<Run>();
-  const isSettled = (run: Run): boolean => taken.has(run) || strays.of(run)?.isHidden === false;
+  const isSettled = (run: Run): boolean => taken.has(run) || strays.isPutBack(run);
   const add = (stray: Stray | null): void => {
     if (!stray || stray.runs.some(isSettled)) return;
     for (const own of stray.runs) taken.add(own);
@@ -53,15 +55,15 @@ export function findStrays(page: Page): Stray[] {
   };
   const hasDeletions = page.cut.length + page.erased.length > 0;
   for (const lines of hasDeletions ? linesOf(page) : []) {
-    for (const { index, run, deletion } of suspects(lines, causalityOf(page))) {
+    for (const { index, run, deletion } of suspects(lines, order)) {
       if (isSettled(run) || isUnchangedFor(page, run, deletion)) continue;
-      const view = new Viewpoint(page, lines, run, deletion.id);
+      const view = new Viewpoint(page, order, lines, run, deletion.id);
       const block = view.blockAt(index);
       add(view.isNew(block) ? strayBlocks(view, block) : strayWords(view, block, run));
     }
   }
   const isShown = (run: Run): boolean => !taken.has(run) && !strays.of(run)?.isHidden;
-  for (const stray of rivalValues(page)) if (stray.rivals?.every(isShown)) add(stray);
+  for (const stray of rivalValues(page, order)) if (stray.rivals?.every(isShown)) add(stray);
   return found;
 }
 
@@ -75,19 +77,20 @@ function isUnchangedFor(page: Page, run: Run, deletion: Deletion): boolean {
 }
 
 /** The runs that touch a concurrent deletion. Only the deleter's own text, and text that they had not seen, can lie in between. */
-function* suspects(lines: Line[], causality: Causality): Generator<{ index: number; run: Run; deletion: Deletion }> {
+function* suspects(lines: Line[], causality: TypingOrder): Generator<{ index: number; run: Run; deletion: Deletion }> {
   const pieces = lines.flatMap(({ pieces }, index) => pieces.map(({ run, deletions }) => ({ index, run, deletions })));
   for (const sweep of [pieces, [...pieces].reverse()]) {
     let near: Deletion[] = [];
     let isAfterText = false;
     for (const { index, run, deletions } of sweep) {
+      const reachesPast = ({ id }: Deletion): boolean => id.client === run.id.client || !causality.hadSeen(id, run.id);
       if (run.text) {
         const deletion = near.find(({ id }) => causality.areConcurrent(id, run.id));
         if (deletion) yield { index, run, deletion };
-        near = near.filter(({ id }) => id.client === run.id.client || !causality.hadSeen(id, run.id));
+        near = near.filter(reachesPast);
         isAfterText = true;
       } else if (deletions.length > 0) {
-        if (isAfterText) near = near.filter(({ id }) => causality.areConcurrent(id, run.id));
+        if (isAfterText) near = near.filter(reachesPast);
         near.push(...deletions);
         isAfterText = false;
       }

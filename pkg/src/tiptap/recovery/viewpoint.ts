@@ -1,13 +1,13 @@
 /** Reads a merged page as a typist saw it, and tells which of that text a teammate has taken away meanwhile. */
 
 import * as Y from "yjs";
-import { type Causality, causalityOf } from "../causality.js";
 import { type Deletion, deletionsOf } from "../deletions.js";
 import { groups } from "../edit.js";
 import { layoutOf, type Placed } from "../layout.js";
 import type { Page } from "../page.js";
 import { restoredCopies } from "../restorations.js";
 import { type Fields, overlap, type Run, shifted } from "../stored.js";
+import type { TypingOrder } from "./typing-order.js";
 
 /** A run whose characters have the same deletions. */
 export interface Piece {
@@ -63,16 +63,21 @@ export function linesOf(page: Page): Line[][] {
 }
 
 export class Viewpoint {
-  readonly #causality: Causality;
+  readonly #causality: TypingOrder;
+  /** Text that an undo or a redo has brought back is seen as when it was first typed. */
+  readonly #typedAt: Y.ID;
 
   /** `typed` and `deletion` are concurrent. */
   constructor(
     private readonly page: Page,
+    order: TypingOrder,
     private readonly lines: Line[],
     private readonly typed: Run,
     private readonly deletion: Y.ID,
   ) {
-    this.#causality = causalityOf(page);
+    const first = order.first(typed.id);
+    this.#causality = order;
+    this.#typedAt = order.areConcurrent(first, deletion) ? first : typed.id;
   }
 
   /** The block that has this line. */
@@ -98,7 +103,7 @@ export class Viewpoint {
     const source = shifted(run.id, end === "first" ? 0 : run.length - 1);
     const copies = role === "taken" ? restoredCopies(this.page, source) : [];
     return copies.some(
-      (id) => !Y.getItem(this.page.doc.store, id).deleted && !this.#causality.hadSeen(id, this.typed.id),
+      (id) => !Y.getItem(this.page.doc.store, id).deleted && !this.#causality.hadSeen(id, this.#typedAt),
     );
   }
 
@@ -125,7 +130,10 @@ export class Viewpoint {
     return runs.filter(({ text }) => text);
   }
 
-  /** Whether a teammate has written just before the typed run, and has deleted all that the typist deleted there. */
+  /**
+   * Whether a teammate has written just before the typed run, and has deleted all that the typist deleted there.
+   * Text that was put back also comes before a run that an undo or a redo has brought back.
+   */
   followsRival(block: Block): boolean {
     const causality = this.#causality;
     const gap = this.#gapIn(block);
@@ -133,8 +141,11 @@ export class Viewpoint {
       deletions.length > 0 &&
       causality.hadSeen(this.deletion, run.id) &&
       deletions.every(({ id }) => this.#knew(id) && !causality.hadSeen(this.deletion, id));
-    const leading = gap.find(({ run }) => run.text)?.run.id;
-    const isRival = leading !== undefined && causality.areConcurrent(leading, this.typed.id);
+    const runs = gap.flatMap(({ run }) => (run.text ? run : []));
+    const isRestored = this.#typedAt !== this.typed.id;
+    const putBack = isRestored ? runs.find((run) => layoutOf(this.page).strays.isPutBack(run)) : undefined;
+    const leading = (putBack ?? runs[0])?.id;
+    const isRival = leading !== undefined && causality.areConcurrent(leading, this.#typedAt);
     return isRival && !gap.some(isOnlyOwn);
   }
 
@@ -148,8 +159,8 @@ export class Viewpoint {
   /** Whether the typist had this edit before the deletion arrived. */
   #knew(id: Y.ID): boolean {
     const causality = this.#causality;
-    if (causality.hadSeen(this.typed.id, id)) return true;
-    return causality.hadSeen(id, this.typed.id) && !causality.hadSeen(id, this.deletion);
+    if (causality.hadSeen(this.#typedAt, id)) return true;
+    return causality.hadSeen(id, this.#typedAt) && !causality.hadSeen(id, this.deletion);
   }
 
   #continues(index: number): boolean {
@@ -163,9 +174,10 @@ export class Viewpoint {
     if (!this.#knew(run.id)) return "absent";
     if (run.text) return this.#causality.hadSeen(this.deletion, run.id) ? "kept" : "new";
     const own = deletions.find(({ id }) => this.#knew(id));
-    const isTaken = deletions.some(({ id }) => this.#causality.areConcurrent(id, this.typed.id));
+    const isTaken = deletions.some(({ id }) => this.#causality.areConcurrent(id, this.#typedAt));
     if (own) return isTaken && !own.isCut ? "replaced" : "absent";
     if (deletions.length === 0) return "absent";
-    return isTaken ? "taken" : "kept";
+    if (isTaken) return "taken";
+    return this.#causality.hadSeen(this.deletion, run.id) ? "kept" : "absent";
   }
 }

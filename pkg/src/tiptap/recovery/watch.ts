@@ -57,6 +57,8 @@ export function watchHiddenText(page: Page, watcher: Watcher): Watch {
     mayLackFormats ||= formatSources.some((type) => changed.has(type));
     mayHaveErasures ||= erasureSources.some((type) => changed.has(type));
     mayHaveStrays ||= writersOf(transaction).some((client) => client !== doc.clientID);
+    // An undo or a redo can bring back a rival of a teammate's text.
+    mayHaveStrays ||= changed.has(page.restored);
     if (transaction.origin === page && changed.size > 0) recordTypist(page, transaction, watcher.member());
   };
   const schedule = (): void => {
