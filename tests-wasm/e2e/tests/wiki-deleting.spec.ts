@@ -429,6 +429,11 @@ test("the list of files has their names and pages, and a deleted file says so ev
   const rows = ada.part("other-files").getByRole("listitem");
   await expect(rows.filter({ hasText: file.name })).toContainText("In “Pay”, “Old” (history only)");
   await expect(rows.filter({ hasText: ".svg" })).toContainText("In “Pay”");
+  await ada.page.setViewportSize({ width: 390, height: 800 });
+  const row = rows.filter({ hasText: file.name });
+  const [text, button] = [await row.locator("small").boundingBox(), await row.getByTestId("delete-file").boundingBox()];
+  expect(button.y, "a phone shows the buttons below the text").toBeGreaterThanOrEqual(text.y + text.height);
+  await ada.page.setViewportSize({ width: 1280, height: 800 });
   await look(ada.page, "file-names");
   for (const name of [file.name, ".svg"]) {
     await rows.filter({ hasText: name }).getByTestId("delete-file").click();
