@@ -1,15 +1,16 @@
 /**
  * Asks the identity provider every hour whether each member's account still works, by redeeming its refresh token.
- * The answers are stored in the roster, and `Team` refuses a member whose account is refused or long unconfirmed.
+ * The answers are stored in the roster, and `Team` refuses a member whose account is long unconfirmed.
+ * A refused token may only have expired, so the last confirmation still runs its course.
  */
 import { logSignIn } from "./oidc.mjs";
 
 /**
- * @import { Oidc } from "./oidc.mjs"
+ * @import { Oidc, Token } from "./oidc.mjs"
  * @import { Account } from "./roster.mjs"
  * @import { State } from "./state.mjs"
  * @import { Team } from "./team.mjs"
- * @typedef {Pick<Account, "issuer" | "subject"> & { refreshToken: string }} Stored
+ * @typedef {Pick<Account, "issuer" | "subject"> & Token} Stored
  */
 
 const CHECK_MS = 3_600_000;
@@ -34,9 +35,9 @@ export class Accounts {
     this.#tokens = tokens;
   }
 
-  /** @type {(person: string, account: Account, refreshToken: string | undefined) => void} Call it after a sign-in. */
-  store(person, { issuer, subject }, refreshToken) {
-    if (refreshToken) this.#tokens.set(person, JSON.stringify({ issuer, subject, refreshToken }));
+  /** @type {(person: string, account: Account, token: Token | undefined) => void} Call it after a sign-in. */
+  store(person, { issuer, subject }, token) {
+    if (token) this.#tokens.set(person, JSON.stringify({ issuer, subject, ...token }));
     else if (!this.#read(person))
       logSignIn(`The issuer gave no refresh token for ${subject}. Allow the client the refresh_token grant.`);
   }
@@ -61,7 +62,8 @@ export class Accounts {
     const { name, account, removedAtMs, confirmedAtMs = 0 } = person;
     const isLinked = this.#team.hasAccount(person) && stored.issuer === account?.issuer;
     if (!isLinked || stored.subject !== account?.subject || removedAtMs !== null) return this.#tokens.set(id, "null");
-    if (Date.now() < confirmedAtMs + CHECK_MS) return;
+    const intervalMs = Math.min(CHECK_MS, (stored.lifetimeMs ?? Infinity) / 2);
+    if (Date.now() < confirmedAtMs + intervalMs) return;
 
     const answer = await this.#oidc.refresh(stored.refreshToken);
     // A sign-in has brought a newer token meanwhile.
@@ -73,12 +75,12 @@ export class Accounts {
     }
     this.#failing.delete(id);
     if (answer.kind === "confirmed") {
-      this.store(id, account, answer.refreshToken);
-      this.#team.confirmAccount(id);
+      this.store(id, account, answer.token);
+      this.#team.confirmToken(id);
       return;
     }
-    logSignIn(`The issuer refused the account of ${name}: ${answer.cause}.`);
-    this.#team.refuseAccount(id);
+    logSignIn(`The issuer refused the refresh token of ${name}: ${answer.cause}.`);
+    this.#team.refuseToken(id);
     this.#tokens.set(id, "null");
   }
 

@@ -111,14 +111,8 @@ export function admitByAccount(roster, browser, name, account, newRole) {
   }
   // The address identifies a removed person's next account, so a sign-in that could not verify it does not erase it.
   person.account = { ...account, email: email ?? (person.account?.issuer === issuer ? person.account.email : null) };
-  confirmAccount(person);
-  return attach(roster, browser, person, "account");
-}
-
-/** @type {(person: Person) => void} */
-export function confirmAccount(person) {
   person.confirmedAtMs = Date.now();
-  delete person.refusedAtMs;
+  return attach(roster, browser, person, "account");
 }
 
 /** @type {(roster: Roster, browser: Browser, name: string, role: Role) => Person} */

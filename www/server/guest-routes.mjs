@@ -17,7 +17,7 @@ export function guestRoutes({ team, guests, codes }) {
   /** @type {(c: import("hono").Context) => import("./roster.mjs").Share} */
   const shareOf = (c) => {
     const share = codes.authenticate(team.roster, tokenOf(c));
-    if (team.isRefused(share.person)) throw refusal(404, "This link works again after its sender has signed in.");
+    if (team.hasPausedLinks(share.person)) throw refusal(404, "This link works again after its sender has signed in.");
     return share;
   };
 

@@ -13,7 +13,8 @@ import { refusal } from "./refusal.mjs";
  * @property {"editor" | "reader"} role Of people who join in that way.
  * @property {number} sessionMs
  * @typedef {{ configuration: client.Configuration, methods: client.ClientAuth[] }} Issuer Requests use the first of `methods`.
- * @typedef {{ kind: "confirmed", refreshToken: string } | { kind: "refused", cause: string } | { kind: "unknown", cause: string }} Refreshed
+ * @typedef {{ refreshToken: string, lifetimeMs?: number }} Token `lifetimeMs` is missing unless the issuer states it.
+ * @typedef {{ kind: "confirmed", token: Token } | { kind: "refused", cause: string } | { kind: "unknown", cause: string }} Refreshed
  * @typedef {import("../wiki/service.js").SignInMode} Mode
  */
 
@@ -117,6 +118,11 @@ function causeOf(error) {
   return error.cause instanceof Error ? `${error.message}: ${error.cause.message}` : error.message;
 }
 
+/** @type {(refreshToken: string, answer: client.TokenEndpointResponse) => Token} A lifetime of zero means no limit. */
+function tokenWithLifetime(refreshToken, { refresh_expires_in: seconds }) {
+  return typeof seconds === "number" && seconds > 0 ? { refreshToken, lifetimeMs: seconds * 1_000 } : { refreshToken };
+}
+
 /** @type {(text: string) => void} The text can come from a browser or an issuer, so it is kept to one line. */
 export const logSignIn = (text) => console.error(text.replace(/\p{Cc}+/gu, " ").slice(0, MAX_LOG_LENGTH));
 
@@ -156,11 +162,11 @@ export class Oidc {
 
   /**
    * `query` is that of the page's address after the redirect. `newRole` is null if `obstacle` keeps the account from joining uninvited.
-   * @type {(token: string, query: string) => Promise<{ account: import("./roster.mjs").Account, name: string, newRole: import("./roster.mjs").Role | null, obstacle: string | null, refreshToken: string | undefined, isSilent: boolean }>}
+   * @type {(token: string, query: string) => Promise<{ account: import("./roster.mjs").Account, name: string, newRole: import("./roster.mjs").Role | null, obstacle: string | null, refresh: Token | undefined, isSilent: boolean }>}
    */
   async finish(token, query) {
     const { issuer, role } = this.#settings;
-    const [claims, userinfo, refreshToken] = await this.#claims(await this.#discover(), token, query).catch((error) => {
+    const [claims, userinfo, refresh] = await this.#claims(await this.#discover(), token, query).catch((error) => {
       const advice = refusesClient(error) ? " Check --oidc-client and WIKI_OIDC_SECRET." : "";
       logSignIn(`A sign-in failed: ${causeOf(error)}.${advice}`);
       const next = advice ? "Ask an owner to check the wiki's client id and secret." : "Try again.";
@@ -169,34 +175,34 @@ export class Oidc {
     const { name, email, obstacle } = identify(claims, userinfo, this.#settings);
     const account = { issuer, subject: claims.sub, email };
     const isSilent = new URLSearchParams(query).get("state")?.startsWith(SILENT) ?? false;
-    return { account, name, newRole: obstacle ? null : role, obstacle, refreshToken, isSilent };
+    return { account, name, newRole: obstacle ? null : role, obstacle, refresh, isSilent };
   }
 
-  /** @type {(token: string) => Promise<Refreshed>} An issuer refuses the refresh token of a disabled account. */
+  /** @type {(token: string) => Promise<Refreshed>} An issuer refuses an expired token like that of a disabled account. */
   async refresh(token) {
     try {
       const issuer = await this.#readIssuer();
       const tokens = await authenticated(issuer, () => client.refreshTokenGrant(issuer.configuration, token));
-      return { kind: "confirmed", refreshToken: tokens.refresh_token ?? token };
+      return { kind: "confirmed", token: tokenWithLifetime(tokens.refresh_token ?? token, tokens) };
     } catch (error) {
       const isRefused = error instanceof client.ResponseBodyError && error.error === "invalid_grant";
       return { kind: isRefused ? "refused" : "unknown", cause: causeOf(/** @type {Error} */ (error)) };
     }
   }
 
-  /** @type {(issuer: Issuer, token: string, query: string) => Promise<[client.IDToken, client.UserInfoResponse | null, string | undefined]>} */
+  /** @type {(issuer: Issuer, token: string, query: string) => Promise<[client.IDToken, client.UserInfoResponse | null, Token | undefined]>} */
   async #claims(issuer, token, query) {
     const { configuration } = issuer;
     const tokens = await this.#redeem(issuer, token, query);
     const claims = /** @type {client.IDToken} */ (tokens.claims());
-    if (!needsUserinfo(claims) || !configuration.serverMetadata().userinfo_endpoint)
-      return [claims, null, tokens.refresh_token];
+    const refresh = tokens.refresh_token ? tokenWithLifetime(tokens.refresh_token, tokens) : undefined;
+    if (!needsUserinfo(claims) || !configuration.serverMetadata().userinfo_endpoint) return [claims, null, refresh];
     const userinfo = await client.fetchUserInfo(configuration, tokens.access_token, claims.sub).catch((error) => {
       // A member is known by the ID token alone. A newcomer's address stays unverified.
       logSignIn(`The userinfo of ${claims.sub} could not be read: ${causeOf(error)}.`);
       return null;
     });
-    return [claims, userinfo, tokens.refresh_token];
+    return [claims, userinfo, refresh];
   }
 
   /** @type {(issuer: Issuer, token: string, query: string) => ReturnType<typeof client.authorizationCodeGrant>} */

@@ -18,7 +18,7 @@ import { createHash } from "node:crypto";
  * @property {number} changedAtMs The last change of `role` or `removedAtMs`, or zero.
  * @property {Account} [account]
  * @property {number} [confirmedAtMs] When the issuer last confirmed the account.
- * @property {number} [refusedAtMs] When the issuer last refused the account's refresh token.
+ * @property {number} [refusedAtMs] When the issuer last refused the account's refresh token. It stays until a token is accepted.
  * @property {{ hash: string, madeBy: string }} [recovery] The recovery code, and the device that made it.
  *
  * @typedef {object} Device One browser. Each is a user of the stream, so it can be revoked alone.
@@ -46,11 +46,15 @@ import { createHash } from "node:crypto";
  * @property {boolean} voidsGrants
  * @property {number} generation The lowest key generation that the stream may stay at.
  *
- * @typedef {{ role: Role | null, changedAtMs: number }} Seat A person's place in a space. `role` is null once they have left.
+ * @typedef {object} Seat A person's place in a space.
+ * @property {Role | null} role Null once they have left.
+ * @property {number} changedAtMs
+ * @property {number} [joinedAtMs] Release 0.8.0 stored none.
  *
  * @typedef {object} Space A private space, which has a stream of its own.
  * @property {string} id
  * @property {string} name
+ * @property {number} [renamedAtMs]
  * @property {Record<string, Seat>} seats By person.
  * @property {Pending} [pending]
  * @property {{ streamId: string, generation: number }} [key]

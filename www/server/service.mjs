@@ -156,15 +156,18 @@ export function createService(wiki) {
     const body = await bodyOf(c);
     const browser = browserOf(c, body);
     const answer = await requireOidc().finish(browser.token, String(body.query));
-    const { account, name, newRole, obstacle, refreshToken } = answer;
+    const { account, name, newRole, obstacle, refresh } = answer;
     if (answer.isSilent) {
       const person = team.findUnconfirmed(browser.token);
-      if (person?.account?.subject === account.subject) team.confirmAccount(person.id);
+      if (person?.account?.subject === account.subject) {
+        team.confirmAccount(person.id);
+        if (refresh) accounts?.store(person.id, account, refresh);
+      }
       return c.json(session(c));
     }
     try {
       const { person } = team.signIn(browser, name.slice(0, MAX_NAME_LENGTH), account, newRole);
-      accounts?.store(person, account, refreshToken);
+      accounts?.store(person, account, refresh);
     } catch (error) {
       if (!(error instanceof HTTPException)) throw error;
       if (error.message === NO_MEMBER) error.message = `${NO_MEMBER} ${obstacle}`;

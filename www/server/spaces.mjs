@@ -84,19 +84,37 @@ const folded = (name) =>
     .replace(/[\s\p{Cf}]/gu, "")
     .toLowerCase();
 
+/** @type {(space: Space, person: string) => number} Since when the person knows the space by its name. */
+function knownSince({ seats, renamedAtMs = 0 }, person) {
+  const seat = seats[person];
+  return Math.max(seat?.joinedAtMs ?? seat?.changedAtMs ?? 0, renamedAtMs);
+}
+
 /**
- * A member can be added to two spaces whose makers did not know of each other. The later space then gets a number.
- * @type {(roster: Roster, person: string, title?: string) => SpaceInfo[]} `title` names the space of all members.
+ * A member can get two spaces of one name, from teammates who do not know of both.
+ * The space that the member knew first by that name keeps it, and the other gets a number.
+ * @type {(spaces: Space[], person: string, title: string) => Map<Space, string>}
  */
-export function describeSpaces(roster, person, title = "") {
-  const spaces = spacesOf(roster, person);
+function distinctNames(spaces, person, title) {
   const stored = new Set(spaces.map(({ name }) => folded(name)));
   const taken = new Set([folded(title)]);
-  return spaces.map((space) => {
+  const names = new Map();
+  for (const space of [...spaces].sort((left, right) => knownSince(left, person) - knownSince(right, person))) {
     let { name } = space;
     const isTaken = () => taken.has(folded(name)) || (name !== space.name && stored.has(folded(name)));
     for (let number = 2; isTaken(); number++) name = `${space.name} (${number})`;
     taken.add(folded(name));
+    names.set(space, name);
+  }
+  return names;
+}
+
+/** @type {(roster: Roster, person: string, title?: string) => SpaceInfo[]} `title` names the space of all members. */
+export function describeSpaces(roster, person, title = "") {
+  const spaces = spacesOf(roster, person);
+  const names = distinctNames(spaces, person, title);
+  return spaces.map((space) => {
+    const name = names.get(space) ?? space.name;
     const members = membersOf(roster, space);
     const role = members[person] ?? null;
     return { id: space.id, name, role, members, mayManage: mayManage(members, person) };
@@ -116,9 +134,10 @@ export function requireFreeName(roster, person, title, { id, name }) {
 
 /** @type {(roster: Roster, space: Space, person: string, role: Role | null) => void} Null takes the person out. */
 export function setSeat(roster, space, person, role) {
-  const { role: before = null, changedAtMs = 0 } = space.seats[person] ?? {};
+  const { role: before = null, changedAtMs = 0, joinedAtMs = changedAtMs } = space.seats[person] ?? {};
   if (role === before) return;
-  space.seats[person] = { role, changedAtMs: Math.max(Date.now(), changedAtMs + 1) };
+  const nowMs = Math.max(Date.now(), changedAtMs + 1);
+  space.seats[person] = { role, changedAtMs: nowMs, joinedAtMs: before === null ? nowMs : joinedAtMs };
   const pending = markPending(space);
   if (before === null) pending.admit.push(...roster.devices.filter((it) => it.person === person).map(({ id }) => id));
   else pending.voidsGrants ||= role === null || role === "reader" || before === "reader";
@@ -154,6 +173,7 @@ export function changeSpace(roster, id, caller, { name, members }) {
   const onlyLeaves = !name && Object.entries(members).every(([person, role]) => person === caller && role === null);
   if (!onlyLeaves && !mayManage(membersOf(roster, space), caller))
     throw refusal(403, "Only an owner of this space can change it.");
+  if (name && folded(name) !== folded(space.name)) space.renamedAtMs = Date.now();
   space.name = name ?? space.name;
   setSeats(roster, space, members);
 }

@@ -1,14 +1,6 @@
 /** The team's people and their devices. Each change is stored here first, and `Enforcer` then applies it to the stream. */
 import { randomBytes } from "node:crypto";
-import {
-  admitByAccount,
-  admitByCode,
-  changeRights,
-  confirmAccount,
-  deviceOf,
-  REMOVED,
-  revokeDevice,
-} from "./admission.mjs";
+import { admitByAccount, admitByCode, changeRights, deviceOf, REMOVED, revokeDevice } from "./admission.mjs";
 import { refusal } from "./refusal.mjs";
 import { hasAccess, hash, personOf, readRoster, updateRoster } from "./roster.mjs";
 import { endLapsedShares } from "./shares.mjs";
@@ -113,20 +105,35 @@ export class Team {
 
   /** @type {(id: string) => void} It does not extend any session. */
   confirmAccount(id) {
-    this.update(({ people }) => confirmAccount(find(people, id)));
+    this.update(({ people }) => {
+      find(people, id).confirmedAtMs = Date.now();
+    });
+  }
+
+  /** @type {(id: string) => void} The issuer has accepted the person's refresh token. */
+  confirmToken(id) {
+    this.update(({ people }) => {
+      const person = find(people, id);
+      person.confirmedAtMs = Date.now();
+      delete person.refusedAtMs;
+    });
   }
 
   /** @type {(id: string) => void} */
-  refuseAccount(id) {
+  refuseToken(id) {
     this.update(({ people }) => {
       find(people, id).refusedAtMs = Date.now();
     });
   }
 
-  /** @type {(id: string) => boolean} The person's links must then not work, because they could use them. */
-  isRefused(id) {
+  /**
+   * After a refused token, the account may be disabled. Its links then end with its access, because the person could use them.
+   * @type {(id: string) => boolean}
+   */
+  hasPausedLinks(id) {
     const person = find(this.roster.people, id);
-    return this.hasAccount(person) && person.refusedAtMs !== undefined;
+    const hasLapsed = Date.now() > (person.confirmedAtMs ?? 0) + CONFIRMED_MS;
+    return this.hasAccount(person) && person.refusedAtMs !== undefined && hasLapsed;
   }
 
   /** @type {(caller: Caller) => boolean} */
@@ -137,14 +144,14 @@ export class Team {
   /** @type {(caller: Caller) => boolean} An owner's sign-in link counts as a confirmation, for that device. */
   #isUnconfirmed({ person, device }) {
     const atMs = Math.max(person.confirmedAtMs ?? 0, device.signedInAtMs);
-    return this.hasAccount(person) && (atMs <= (person.refusedAtMs ?? -1) || Date.now() > atMs + CONFIRMED_MS);
+    return this.hasAccount(person) && Date.now() > atMs + CONFIRMED_MS;
   }
 
   /** @type {(browser: Browser, name: string, code: string) => void} */
   join(browser, name, code) {
     const { devices, links } = this.roster;
     const maker = devices.find(({ id }) => id === links[hash(code)]?.madeBy);
-    if (maker && this.isRefused(maker.person))
+    if (maker && this.hasPausedLinks(maker.person))
       throw refusal(403, "This link works again after its sender has signed in. Ask them, or ask for a new link.");
     this.update((roster) => admitByCode(roster, browser, name, code));
   }

@@ -140,34 +140,85 @@ function linked(...answers: object[]) {
   const refresh = vi.fn(async () => answers.shift());
   const accounts = new Accounts(team, { refresh }, new Map());
   team.signIn(browser("ada"), "Ada", account, "editor");
-  accounts.store("ada", account, "first");
+  accounts.store("ada", account, { refreshToken: "first" });
   const after = (hours: number): Promise<unknown> => {
     vi.setSystemTime(Date.now() + hours * HOUR_MS);
     return Promise.all([accounts.run(), accounts.check("ada")]);
   };
-  return { team, refresh, after, browser, account };
+  return { team, accounts, refresh, after, browser, account };
 }
 
-it("each refresh token is redeemed once, and a refusal ends the account's access and links", async () => {
+it("each refresh token is redeemed once, and a refused account's access and links end within a day", async () => {
   const { team, refresh, after, browser, account } = linked(
-    { kind: "confirmed", refreshToken: "second" },
+    { kind: "confirmed", token: { refreshToken: "second" } },
     { kind: "refused", cause: "invalid_grant" },
   );
   await after(0.5);
   await after(100);
   const invite = team.invite("editor", team.authenticate("ada").device);
   await after(2);
-  await after(2);
+  await after(21.1);
   expect(refresh.mock.calls).toEqual([["first"], ["second"]]);
   expect(() => team.authenticate("ada")).toThrow("not confirmed");
   expect(() => team.join(browser("new"), "New", invite)).toThrow("its sender has signed in");
   team.signIn(browser("phone"), "Ada", account, null);
-  expect([team.authenticate("ada").person.name, team.isRefused("ada")]).toEqual(["Ada", false]);
+  expect([team.authenticate("ada").person.name, team.hasPausedLinks("ada")]).toEqual(["Ada", false]);
+});
+
+it("an expired refresh token ends neither access nor links before the last confirmation runs out", async () => {
+  const { team, after, browser } = linked({ kind: "refused", cause: "invalid_grant" });
+  const invite = team.invite("editor", team.authenticate("ada").device);
+  await after(1.1);
+  await after(21.8);
+  expect(team.authenticate("ada").person.name).toBe("Ada");
+  team.join(browser("new"), "New", invite);
+  expect(team.authenticate("new").person.name).toBe("New");
+});
+
+it("links also pause if an account is disabled after its token expired and a browser confirmed it", async () => {
+  const { team, after } = linked({ kind: "refused", cause: "invalid_grant" });
+  await after(24);
+  team.confirmAccount("ada");
+  await after(22.9);
+  expect(team.hasPausedLinks("ada")).toBe(false);
+  await after(0.2);
+  expect(team.hasPausedLinks("ada")).toBe(true);
+});
+
+it("an outage pauses no links of an account whose new token has worked", async () => {
+  const { team, accounts, after, account } = linked(
+    { kind: "refused", cause: "invalid_grant" },
+    { kind: "confirmed", token: { refreshToken: "third" } },
+    { kind: "unknown", cause: "fetch failed" },
+  );
+  await after(2);
+  accounts.store("ada", account, { refreshToken: "second" });
+  await after(2);
+  await after(24);
+  expect(team.hasPausedLinks("ada")).toBe(false);
+});
+
+it.each([
+  [1_800, 8],
+  [86_400, 2],
+  [0, 2],
+  [undefined, 2],
+])("a token with refresh_expires_in %s is redeemed %i times in two hours", async (seconds, count) => {
+  const { accounts, refresh, after, account } = linked();
+  const { issuer } = account;
+  const tokens = { token_type: "Bearer", access_token: "access", refresh_token: "next", refresh_expires_in: seconds };
+  const metadata = { issuer, token_endpoint: `${issuer}token` };
+  vi.stubGlobal("fetch", async (url: string) => Response.json(url.endsWith("/token") ? tokens : metadata));
+  const oidc = new Oidc(oidcSettings({ "oidc-issuer": issuer, "oidc-client": CLIENT }), "https://wiki.example.org/");
+  accounts.store("ada", account, (await oidc.refresh("first")).token);
+  refresh.mockImplementation(() => oidc.refresh("next"));
+  for (let quarter = 0; quarter < 8; quarter++) await after(0.25);
+  expect(refresh).toHaveBeenCalledTimes(count);
 });
 
 it("an issuer's outage ends access after 23 hours, and its return needs no sign-in", async () => {
   const down = { kind: "unknown", cause: "fetch failed" };
-  const { team, after, browser } = linked(down, down, { kind: "confirmed", refreshToken: "first" });
+  const { team, after, browser } = linked(down, down, { kind: "confirmed", token: { refreshToken: "first" } });
   await after(22);
   expect(team.findUnconfirmed("ada")).toBeNull();
   await after(2);

@@ -59,6 +59,44 @@ it.each(Object.keys(LOSSES))("the key changes and the guest link ends when its m
   expect(() => codes.authenticate(wiki.team.roster, wiki.share.code)).toThrow("revoked");
 });
 
+/** Ada has made "Drafts", and then Ben has made his own. Each change takes a second. */
+function namesakes() {
+  const { team, space: board } = sample();
+  const later = <T>(change: (roster: typeof team.roster) => T): T => {
+    vi.setSystemTime(Date.now() + 1_000);
+    return team.update(change);
+  };
+  const create = (person: string) => later((roster) => createSpace(roster, person, { name: "Drafts", members: {} }));
+  const [ofAda, ofBen] = [create("ada"), create("ben")];
+  const change = (space: string, by: string, members: object, name?: string) =>
+    later((roster) => changeSpace(roster, space, by, { name, members }));
+  const names = () => describeSpaces(team.roster, "ben").map(({ name }) => name);
+  return { team, board, ofAda, ofBen, change, names };
+}
+
+it.each(["this release", "0.8.0"])("a space of %s keeps its name when its member joins an older one", (release) => {
+  const { team, ofAda, ofBen, change, names } = namesakes();
+  if (release === "0.8.0")
+    team.update(({ spaces }) => {
+      for (const { seats } of spaces) for (const seat of Object.values(seats)) delete seat.joinedAtMs;
+    });
+  change(ofAda, "ada", { ben: "editor" });
+  expect(names()).toEqual(["Board", "Drafts (2)", "Drafts"]);
+  change(ofBen, "ben", { cy: "owner", ben: "editor" });
+  change(ofBen, "cy", {}, "drafts");
+  expect(names()).toEqual(["Board", "Drafts (2)", "drafts"]);
+  change(ofBen, "cy", { ben: null });
+  change(ofBen, "cy", { ben: "editor" });
+  expect(names()).toEqual(["Board", "Drafts", "drafts (2)"]);
+});
+
+it("a space keeps its name when a teammate gives that name to an older one", () => {
+  const { board, change, names } = namesakes();
+  change(board, "ben", { cy: "owner" });
+  change(board, "cy", {}, "Drafts");
+  expect(names()).toEqual(["Drafts (2)", "Drafts"]);
+});
+
 it("the wiki's owner neither learns of a space nor changes it", () => {
   const { team, space, share, change } = sample();
   expect(describeSpaces(team.roster, "ada")).toEqual([]);

@@ -1,6 +1,7 @@
 /**
  * An OpenID Connect provider on loopback, with one client. Any name signs in, until `/disable/NAME` is requested.
  * Arguments: the port, the redirect URI, and whether a request for a refresh token is granted (`refresh`), `refused` or ignored.
+ * With `expiring`, it is granted and the token lasts a second.
  */
 import { createServer } from "node:http";
 import { text } from "node:stream/consumers";
@@ -28,6 +29,7 @@ const provider = new Provider(issuer, {
   clients: [client],
   scopes: ["openid", "offline_access", "profile", "email"],
   rotateRefreshToken: true,
+  ...(tokens === "expiring" && { ttl: { RefreshToken: 1 } }),
   interactions: { policy },
   claims: { email: ["email", "email_verified"], profile: ["name"] },
   pkce: { required: () => true },

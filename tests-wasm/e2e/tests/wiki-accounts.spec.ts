@@ -24,6 +24,7 @@ function age(folder: string): void {
 
 for (const [tokens, title] of [
   ["refresh", "with refresh tokens"],
+  ["expiring", "with refresh tokens that expire before their check"],
   ["refused", "at an issuer that refuses to give refresh tokens"],
 ])
   test(`a disabled account loses access within a day, ${title}`, async ({ team, programs, visit }) => {
@@ -73,5 +74,5 @@ for (const [tokens, title] of [
     // Ben's last grant has not aged, so it still runs. He gets no other.
     expect(await statusOf(benToken, "POST", "access")).toBe(401);
     await look(ben.page, "account-disabled");
-    if (tokens === "refresh") await expect((await visit(link)).part("blank")).toContainText("its sender has signed in");
+    if (tokens !== "refused") await expect((await visit(link)).part("blank")).toContainText("its sender has signed in");
   });
