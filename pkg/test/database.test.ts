@@ -107,20 +107,3 @@ test("an engine that commits past a failed request gets no early commit", async 
   await expect(late).rejects.toThrow(SessionEnded);
   expect(await keys(database)).toEqual(["ended/first", "row"]);
 });
-
-test("reads that are requested together share a transaction, unless a write lies between them", async () => {
-  const database = open();
-  await put(database, "a");
-  const transactions = vi.spyOn(IDBDatabase.prototype, "transaction");
-  const results = await Promise.all([keys(database), keys(database), put(database, "b"), keys(database)]);
-  expect([results[0], results[1], results[3]]).toEqual([["a"], ["a"], ["a", "b"]]);
-  expect(transactions.mock.calls.map(([, mode]) => mode)).toEqual(["readonly", "readwrite", "readonly"]);
-});
-
-test("a read that fails does not fail the others of its transaction", async () => {
-  const database = open();
-  await put(database, "a");
-  const bad = database.transact("readonly", (store) => store.get(Number.NaN));
-  const [failed, read] = await Promise.allSettled([bad, keys(database)]);
-  expect([failed, read]).toMatchObject([{ reason: { name: "DataError" } }, { value: ["a"] }]);
-});

@@ -18,7 +18,7 @@ class Shelf implements KeyStore {
   /** What it gives instead of what it was given. */
   spoils = (value: unknown): unknown => value;
   get = async (name: string): Promise<unknown> => this.entries.get(name);
-  add = async (name: string, value: unknown): Promise<boolean> => !this.entries.has(name) && this.put(name, value).then(() => true);
+  add = async (name: string, value: unknown): Promise<void> => void (this.entries.has(name) || this.put(name, value));
   put = async (name: string, value: unknown): Promise<void> => void this.entries.set(name, this.spoils(structuredClone(value)));
   close = (): void => undefined;
 }

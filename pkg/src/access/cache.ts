@@ -1,7 +1,7 @@
 /** The last answer of an access endpoint. All tabs read it. It is stored wrapped, because it can hold data keys. */
 import { RemudaError } from "../common/error.js";
 import { jsonObject } from "../common/http.js";
-import { storedTransferKey, transferKey } from "../keys/member-vault.js";
+import { transferKey } from "../keys/member-vault.js";
 import type { Table, UserStore } from "../keys/user-store.js";
 import type { Wrapped } from "../keys/wrapping.js";
 import { unwrap, wrap } from "../keys/wrapping.js";
@@ -44,9 +44,9 @@ export class AccessCache {
   }
 
   async get(slot: Slot): Promise<AccessAnswer | null> {
-    const [row, storedKey] = await Promise.all([this.#answers.get<Wrapped>(slot), storedTransferKey(this.store.use)]);
+    const row = await this.#answers.get<Wrapped>(slot);
     if (!row) return null;
-    const key = storedKey ?? (await transferKey(this.store.use));
+    const key = await transferKey(this.store.use);
     const bytes = await unwrap(key, row, this.#answers.entry(slot)).catch(async (thrown: unknown) => {
       await this.delete(slot);
       throw RemudaError.client("client/key-not-kept", "the cached access was deleted; connect again", thrown);
@@ -77,12 +77,6 @@ export class AccessCache {
     if (current && current[name] !== value) await this.put("current", { ...current, [name]: value });
   }
 
-  /** Stores `answer` as the current one if `mayReplace` agrees. One transaction reads the stored answer and the key. */
-  async replace(answer: AccessAnswer, mayReplace: (stored: AccessAnswer) => Promise<boolean>): Promise<void> {
-    const [stored, key] = await Promise.all([this.get("current"), transferKey(this.store.use)]);
-    if (!stored || (await mayReplace(stored))) await this.put("current", answer, key);
-  }
-
   /** Whether `migration/` has converted all that earlier releases stored for this user and endpoint. */
   async isMigrated(): Promise<boolean> {
     return Boolean(await this.#answers.get("migrated"));
@@ -96,9 +90,9 @@ export class AccessCache {
     return this.#answers.delete(slot);
   }
 
-  async put(slot: Slot, answer: AccessAnswer, key?: CryptoKey): Promise<void> {
+  async put(slot: Slot, answer: AccessAnswer): Promise<void> {
     const bytes = new TextEncoder().encode(JSON.stringify(answer));
-    const wrapped = await wrap(key ?? (await transferKey(this.store.use)), bytes, this.#answers.entry(slot));
+    const wrapped = await wrap(await transferKey(this.store.use), bytes, this.#answers.entry(slot));
     await this.#answers.put(slot, { version: 1, ...wrapped });
   }
 }

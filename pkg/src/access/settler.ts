@@ -125,11 +125,8 @@ export class Settler {
     return { pages, documents, changes };
   }
 
-  /**
-   * Carries out the stored verdicts, and releases the entries that need none. `hasAllKeys` follows a fresh answer.
-   * Returns whether it has found a page or a held entry.
-   */
-  apply(hasAllKeys = false): Promise<boolean> {
+  /** Carries out the stored verdicts, and releases the entries that need none. `hasAllKeys` follows a fresh answer. */
+  apply(hasAllKeys = false): Promise<void> {
     return this.#inTurn(() => this.#apply(hasAllKeys));
   }
 
@@ -150,7 +147,7 @@ export class Settler {
     else await this.setVerdict(listed, "release");
   }
 
-  async #apply(hasAllKeys: boolean): Promise<boolean> {
+  async #apply(hasAllKeys: boolean): Promise<void> {
     const { remuda } = this.settling;
     const { succession } = this;
     const cleared = this.#cleared;
@@ -176,7 +173,6 @@ export class Settler {
     this.#startSearches(held);
     await this.#deleteSettled(pages, held);
     await this.#adoptPages(held.filter(({ hold }) => hold.page && pages.every(({ page }) => page !== hold.page)));
-    return pages.length + held.length > 0;
   }
 
   /** The next attempt finds no held rows, so a failure in an earlier stream must not hold back those of this one. */

@@ -17,7 +17,7 @@ import { migrateHeldWork } from "./migration/migrate.js";
 import { setAside } from "./migration/set-aside.js";
 import { type Opener, readNoChain, storeOf, userOf } from "./opener.js";
 import { renewalTagOf } from "./own-grant.js";
-import { Renewal } from "./renewal.js";
+import { Renewal, storeAnswer } from "./renewal.js";
 import { FIRST_RULES, type Rules, rulesOf } from "./rules.js";
 import { Settler } from "./settler.js";
 import type { StartGuard } from "./start-guard.js";
@@ -241,21 +241,11 @@ export class Start {
     const settler = cache
       ? new Settler({ remuda, answer, cache, options, openOffline, report: this.#report })
       : undefined;
-    const readPrevious = async (): Promise<AccessAnswer | null> =>
-      (!options.offline && (await cache?.get("previous").catch(this.#report))) || null;
-    // These reads share one transaction.
-    const [isSameStream, storedPrevious, isMigrated, pages] = await Promise.all([
-      !cache || plan !== "endpoint" || this.#storeAnswer(remuda, cache),
-      readPrevious(),
-      cache?.isMigrated().catch(this.#report),
-      cache?.pages.list().catch(this.#report),
-    ]);
-    const previous = isSameStream ? storedPrevious : await readPrevious();
-    const hasFollowed = await this.#follow(remuda, previous, options.offline ? undefined : settler);
+    if (cache && plan === "endpoint") await this.#storeAnswer(remuda, cache);
+    const hasFollowed = await this.#follow(remuda, options.offline ? undefined : settler);
     if (!settler) return undefined;
-    if (isMigrated === false) await migrateHeldWork(settler.settling).catch(this.#report);
-    const mayHaveHeld = hasFollowed || !isMigrated || pages?.length !== 0;
-    if (mayHaveHeld) await this.#settle(settler, hasFollowed).catch(this.#report);
+    await migrateHeldWork(settler.settling).catch(this.#report);
+    await this.#settle(settler, hasFollowed).catch(this.#report);
     options.signal?.throwIfAborted();
     const { hold } = remuda.session;
     const isKnown = knowsUser(options, answer.user);
@@ -280,27 +270,26 @@ export class Start {
     return page;
   }
 
-  /** Returns true if the answer is stored, and has not changed the slot `previous`. */
-  async #storeAnswer(remuda: Remuda, cache: AccessCache): Promise<boolean> {
+  async #storeAnswer(remuda: Remuda, cache: AccessCache): Promise<void> {
     const { answer, last } = this.given;
     // The next start cannot use such an answer without the module.
     const isMove = answer.redirection || (last?.answer && last.answer.streamId !== answer.streamId);
     if (isMove) await loadFollow().catch(this.#report);
     this.#options.signal?.throwIfAborted();
-    const hasMoved = await remember(cache, answer).catch(this.#report);
+    await remember(cache, answer).catch(this.#report);
     if (remuda.role === "follower") remuda.shareAccess().catch(this.#report);
-    return !isMove && hasMoved === false;
   }
 
   /** Returns whether the endpoint has had another stream. */
-  async #follow(remuda: Remuda, previous: AccessAnswer | null, settler: Settler | undefined): Promise<boolean> {
+  async #follow(remuda: Remuda, settler: Settler | undefined): Promise<boolean> {
     const { answer } = this.given;
+    const previous = await settler?.settling.cache.get("previous").catch(this.#report);
     const hasMoved = Boolean(answer.redirection || previous);
     if (hasMoved) await (await loadFollow()).follow(remuda, answer, settler);
     const { session } = remuda;
     const isOfTenant = ({ streamId }: AccessAnswer): boolean =>
       streamId === answer.streamId || session.predecessors.includes(streamId);
-    session.extend({ hasOtherTenant: !oldestFirst(previous).every(isOfTenant) });
+    session.extend({ hasOtherTenant: !oldestFirst(previous || null).every(isOfTenant) });
     return hasMoved;
   }
 
@@ -323,18 +312,12 @@ function holdBeside(pages: readonly ListedPage[] = []): Hold {
   return newHold(hidden.map(({ page }) => page));
 }
 
-/** Caches an answer, and keeps the last answer for each earlier stream. Returns whether it has replaced another stream's. */
-async function remember(cache: AccessCache, answer: AccessAnswer): Promise<boolean> {
-  let hasMoved = false;
-  await cache.replace(answer, async (current) => {
-    hasMoved = current.streamId !== answer.streamId;
-    if (hasMoved) {
-      const former: FormerAnswer = { ...current, before: await cache.get("previous") };
-      await cache.put("previous", former);
-    }
-    // Another tab may have stored a later key meanwhile.
-    const stored = hasMoved ? await cache.get("current") : current;
-    return !stored || (await FIRST_RULES.admit(stored, answer)) !== "rolled-back";
-  });
-  return hasMoved;
+/** Caches an answer, and keeps the last answer for each earlier stream. */
+async function remember(cache: AccessCache, answer: AccessAnswer): Promise<void> {
+  const current = await cache.get("current");
+  if (current && current.streamId !== answer.streamId) {
+    const former: FormerAnswer = { ...current, before: await cache.get("previous") };
+    await cache.put("previous", former);
+  }
+  await storeAnswer(cache, answer, FIRST_RULES);
 }

@@ -20,8 +20,6 @@ export class Database {
   #opening: Promise<IDBDatabase> | undefined;
   #wasOpen = false;
   #ticks: number;
-  /** The reads that wait for their transaction to begin. */
-  #reads: { works: Work<unknown>[]; results: Promise<unknown[]> } | undefined;
 
   /** A list of stores is for a database whose version is set elsewhere. Each transaction covers those that exist. */
   constructor(
@@ -37,13 +35,9 @@ export class Database {
    * Runs `work` in one strict transaction, and returns its result after the commit. `work` must make all its requests at once.
    * After a failure it runs once more on a new connection, so it must be safe to repeat.
    * It throws `SessionEnded`, and writes nothing, if the database has a tombstone of `guard`.
-   * Reads that are requested together share a transaction. If it fails, each is repeated alone.
    */
   transact<T>(mode: IDBTransactionMode, work: Work<T>, guard?: Guard): Promise<T> {
-    // A later read must see this write.
-    if (mode !== "readonly") this.#reads = undefined;
-    const first = mode === "readonly" ? this.#read(work) : this.#attempt(mode, work, guard);
-    return first.catch((thrown: unknown) => {
+    return this.#attempt(mode, work, guard).catch((thrown: unknown) => {
       if (guard && (thrown as Error | null)?.name === "QuotaExceededError")
         return this.#attempt(mode, work, guard, true);
       if (isOfRequest(thrown)) throw thrown;
@@ -59,22 +53,6 @@ export class Database {
       (connection) => connection.close(),
       () => undefined,
     );
-  }
-
-  async #read<T>(work: Work<T>): Promise<T> {
-    if (!this.#reads) {
-      const works: Work<unknown>[] = [];
-      const detach = (): void => {
-        if (this.#reads?.works === works) this.#reads = undefined;
-      };
-      const runAll: Work<unknown[]> = (...given) => {
-        detach();
-        return works.map((each) => each(...given));
-      };
-      this.#reads = { works, results: this.#attempt("readonly", runAll).finally(detach) };
-    }
-    const index = this.#reads.works.push(work) - 1;
-    return (await this.#reads.results)[index] as T;
   }
 
   async #attempt<T>(mode: IDBTransactionMode, work: Work<T>, guard?: Guard, isFull = false): Promise<T> {
@@ -116,10 +94,9 @@ export class Database {
           if (guard) (isFull ? checkByReading : checkByAdding)(store, guard, () => fail(new SessionEnded()));
           const result = work(store, connection, isFull);
           const complete = (): void => {
-            const requests = [result].flat() as (IDBRequest | undefined)[];
+            const request = result as IDBRequest | undefined;
             // Chromium completes a committed transaction before it has read a value of over 64 KiB from its file.
-            const request = requests.find((it) => it?.readyState === "pending");
-            if (request) {
+            if (request?.readyState === "pending") {
               request.onsuccess = complete;
               request.onerror = () => reject(request.error);
               return;

@@ -9,8 +9,8 @@ export interface KeyStore {
   /** Whether a `CryptoKey` must be extractable to be stored. */
   needsExtractable?: boolean;
   get(name: string): Promise<unknown>;
-  /** Stores it unless there is one, and returns whether it has. `onAdded` is called before the commit, if there was none. */
-  add(name: string, value: unknown, onAdded?: () => void): Promise<boolean>;
+  /** Stores it unless there is one. `onAdded` is called before the commit, if there was none. */
+  add(name: string, value: unknown, onAdded?: () => void): Promise<void>;
   put(name: string, value: unknown): Promise<void>;
   /** Each of these two takes one transaction. */
   getAll(names: string[]): Promise<unknown[]>;
@@ -40,7 +40,7 @@ export function inSession<T>(session: StoreSession | undefined, write: (guard?: 
   });
 }
 
-/** A page retains its connections, so that the reads of its parts can share transactions. */
+/** A page retains its connections, because its start makes about twenty requests in a row. */
 const retained: Record<string, Database> = {};
 
 /**
@@ -52,15 +52,14 @@ export async function openKeyStore(databaseName: string, profile: Profile = glob
   const [database, close] = connect(databaseName, profile);
   const read = <T>(operation: (store: IDBObjectStore) => IDBRequest<T>): Promise<T> =>
     database.transact("readonly", operation).then(({ result }) => result, refuse);
-  const tryWrite = (operation: (store: IDBObjectStore) => unknown): Promise<boolean> =>
+  const write = (operation: (store: IDBObjectStore) => unknown): Promise<void> =>
     inSession(session, (guard) =>
       database.transact("readwrite", operation, guard).then(
-        () => true,
+        () => undefined,
         // Only `add` meets a constraint: another tab was first, and its value stays.
-        (thrown: Error) => (thrown?.name === "ConstraintError" ? false : refuse(thrown)),
+        (thrown: Error) => (thrown?.name === "ConstraintError" ? undefined : refuse(thrown)),
       ),
     );
-  const write = async (operation: (store: IDBObjectStore) => unknown): Promise<void> => void (await tryWrite(operation));
   return {
     needsExtractable: profile.needsExtractableKeys === true,
     get: (name) => read((store) => store.get(name)),
@@ -76,7 +75,7 @@ export async function openKeyStore(databaseName: string, profile: Profile = glob
       return names.map((name) => String(name).slice(prefix.length));
     },
     add: (name, value, onAdded) =>
-      tryWrite((store) => {
+      write((store) => {
         const request = store.add(value, name);
         request.onsuccess = () => onAdded?.();
       }),

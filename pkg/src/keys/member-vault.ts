@@ -55,11 +55,6 @@ export async function transferKey(use: UseKeys = withVaultStore): Promise<Crypto
   return key;
 }
 
-/** The transfer key as it is stored. It needs no test, if it only has to open a row. */
-export function storedTransferKey(use: UseKeys): Promise<CryptoKey | undefined> {
-  return use((store) => store.get("wrapping")) as Promise<CryptoKey | undefined>;
-}
-
 export function vault(store: Pick<KeyStore, "get" | "put">, key: CryptoKey, name: string): Vault {
   const entry = `stream:${name}`;
   return {

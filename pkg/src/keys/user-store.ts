@@ -12,8 +12,8 @@ export interface Table {
   /** Each of these two takes one transaction. */
   getAll<T>(names: string[]): Promise<(T | undefined)[]>;
   putAll(rows: [name: string, row: unknown][]): Promise<void>;
-  /** Stores the row unless there is one, and returns whether it has. */
-  add(name: string, row: unknown): Promise<boolean>;
+  /** Stores the row unless there is one. */
+  add(name: string, row: unknown): Promise<void>;
   delete(name: string): Promise<void>;
   names(): Promise<string[]>;
   /** The full name of a row. A wrapped row is bound to it. */
@@ -94,7 +94,7 @@ export class UserStore {
       putAll: async (entries) => {
         for (const [name, value] of entries) rows.set(name, value);
       },
-      add: async (name, value) => !rows.has(name) && Boolean(rows.set(name, value)),
+      add: async (name, value) => void (rows.has(name) || rows.set(name, value)),
       delete: async (name) => void rows.delete(name as string),
       names: async (prefix) => [...rows.keys()].flatMap((it) => (it.startsWith(prefix) ? it.slice(prefix.length) : [])),
       close: () => undefined,

@@ -24,8 +24,7 @@ export class LossDetector {
 
   /** Call it once the worker has opened the database, so that a mark without one means a loss. Returns that loss. */
   async opened(): Promise<RemudaError | undefined> {
-    const mark = crypto.randomUUID();
-    this.#mark ??= (await this.#rows.add(MARK, mark)) ? mark : await this.#rows.get(MARK);
+    this.#mark ??= await this.#rows.add(MARK, crypto.randomUUID()).then(() => this.#rows.get(MARK));
     return losses.splice(0).map((cause) => RemudaError.client("client/data-lost", cause))[0];
   }
 }

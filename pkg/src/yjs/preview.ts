@@ -32,7 +32,6 @@ async function firstOwner(): Promise<RowStore | undefined> {
 }
 
 interface Stored {
-  lane: string | undefined;
   edits: Row[];
   states: Row[];
 }
@@ -53,8 +52,6 @@ export class Preview {
   /** An application may open many documents once it has its first text. They load after the shown one has synced. */
   readonly turn: Promise<unknown> | undefined;
   #shownOwner: string | undefined;
-  /** Whether the preview has found the lane's name among this owner's rows. */
-  #named: { owner: string; isStored: boolean } | undefined;
   /** Undefined while the first attempt to connect runs. */
   #outcome: "fulfilled" | "rejected" | undefined;
 
@@ -98,7 +95,7 @@ export class Preview {
   async #read(store: RowStore, nonce: string | undefined): Promise<Stored> {
     const lane = nonce ? await store.laneOf(nonce) : (this.room as { document: string }).document;
     const [edits, states] = lane ? await store.readDocument(lane) : [[], []];
-    return { lane, edits, states };
+    return { edits, states };
   }
 
   async #show(document: Document, start: Start): Promise<void> {
@@ -116,12 +113,8 @@ export class Preview {
     const isSameTable = guess?.table.database === store.table.database && !client.session.stored.sessions.hasDeleted;
     const isGuessed = isSameTable && guess?.owner === store.owner;
     // A first visit has no rows, and a read would wait until their key is written.
-    const {
-      lane,
-      edits = [],
-      states = [],
-    } = usesDisk && !guess ? {} : await ((isGuessed && guessed) || this.#read(store, nonce));
-    if (usesDisk) this.#named = { owner: store.owner, isStored: lane !== undefined };
+    const { edits = [], states = [] } =
+      usesDisk && !guess ? {} : await ((isGuessed && guessed) || this.#read(store, nonce));
     if (document.link) return;
     const stored = new Replica();
     const updates = stored.restore(states);
@@ -167,8 +160,6 @@ export class Preview {
 
   /** Only the WebAssembly derives a lane from a name, so the next preview needs it stored. */
   async remember(store: RowStore, nonce: string | undefined, lane: string): Promise<void> {
-    if (!this.connection.created || !nonce) return;
-    const isStored = this.#named?.owner === store.owner ? this.#named.isStored : await store.laneOf(nonce);
-    if (!isStored) await store.nameLane(nonce, lane);
+    if (this.connection.created && nonce && !(await store.laneOf(nonce))) await store.nameLane(nonce, lane);
   }
 }

@@ -42,6 +42,7 @@ export async function setAside(cached: AccessAnswer, cache: AccessCache, openOff
 }
 
 export async function importDisputes({ remuda, cache, openOffline }: Settling): Promise<void> {
+  if (!(await cache.get("disputed"))) return;
   await remuda.session.store.profile.navigator.locks.request(`remuda/settle/${cache.id}`, async () => {
     for (const dispute of oldestFirst(await cache.get("disputed")) as Dispute[]) {
       const heldBy = await addPage(cache, dispute, dispute.unconfirmedAtMs);

@@ -61,8 +61,9 @@ export async function readSessions(profile: Profile): Promise<SessionRow[]> {
 export function addSession(key: string, profile: Profile): Promise<SessionRow | undefined> {
   return withVaultStore(async (store) => {
     const first: SessionRow = { version: 1, key, id: crypto.randomUUID(), isFirst: true };
-    const isAdded = await store.add(key, first).catch(allowFullDisk);
-    return isAdded ? first : ((await store.get(key)) as SessionRow | undefined);
+    // Both are queued in one turn, so no other write of this page delays the answer.
+    const [, row] = await Promise.all([store.add(key, first).catch(allowFullDisk), store.get(key)]);
+    return (row ?? (await store.get(key))) as SessionRow | undefined;
   }, profile);
 }
 
