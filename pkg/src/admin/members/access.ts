@@ -119,9 +119,10 @@ export class Access {
     checkUser(user);
     const signIn = await signInOf(owner, request);
     const authorIds = checkAuthorIds(request.authorIds);
-    const summarized = owner.summaries.update();
+    const summarizing = owner.summaries.hasRecord ? owner.summaries.update() : undefined;
     const { current, keyStream, state } = await this.#viewFor(request);
     const { stream } = current;
+    const summarized = summarizing ?? owner.summaries.update(stream);
     const facts = await owner.clientFacts(state);
     const answer: AccessAnswer = {
       version: 1,

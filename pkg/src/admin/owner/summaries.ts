@@ -35,6 +35,11 @@ export class Summaries {
 
   constructor(private readonly owner: Owner) {}
 
+  /** Whether an update can start without reading the stream. */
+  get hasRecord(): boolean {
+    return this.#stream !== undefined;
+  }
+
   /** Takes the next few steps. It never rejects, because readers can do without a summary. `stream` spares a read. */
   async update(stream?: StreamRecord): Promise<void> {
     if (Math.abs(Date.now() - this.#askedAtMs) >= PAUSE_MS) {
