@@ -73,6 +73,8 @@ for (const writesAfter of [false, true])
   test(`a 401 ${writesAfter ? "before a change needs a" : "after the changes needs no"} question`, async (world) => {
     const { user, visit, questions, signIn, read } = await writeOffline(world, withoutSessionId);
     user.device.cookie = "";
+    // A request with the earlier cookie may be on its way, and would confirm the changes.
+    await world.sleep(1_000);
     user.team.portal = 0;
     await world.sleep(30_000);
     if (writesAfter) await visit.remuda.append({ lane: "chat", payload: "by anybody" });
