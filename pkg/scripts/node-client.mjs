@@ -27,13 +27,13 @@ function nodeEntries(root) {
   return [...entries, ...commands].filter((path) => /\.m?js$/.test(path)).map((path) => join(root, path));
 }
 
-/** The modules that the entries reach without passing a client. @type {(entries: string[], clients: string[]) => Set<string>} */
-function sharedModules(entries, clients) {
-  const shared = new Set(entries.filter((entry) => !clients.includes(entry)));
+/** The modules that the entries reach without passing an end. @type {(entries: string[], isEnd: (path: string) => boolean) => Set<string>} */
+function sharedModules(entries, isEnd) {
+  const shared = new Set(entries.filter((entry) => !isEnd(entry)));
   for (const path of shared)
     for (const name of readFileSync(path, "utf8").match(RELATIVE_IMPORT) ?? []) {
       const target = resolve(dirname(path), name);
-      if (!clients.includes(target)) shared.add(target);
+      if (!isEnd(target)) shared.add(target);
     }
   return shared;
 }
@@ -51,8 +51,10 @@ async function bundleInPlace(input, isShared) {
 /** @type {(root: string) => Promise<void>} */
 export async function bundleNodeClient(root) {
   const client = join(root, "dist", CLIENT);
-  const shared = sharedModules(nodeEntries(root), [client, join(root, "dist", BROWSER_CLIENT)]);
-  const generated = join(root, "generated");
-  await bundleInPlace(client, (path) => shared.has(path) || path.startsWith(generated));
+  const clients = [client, join(root, "dist", BROWSER_CLIENT)];
+  // Generated modules import nothing of the package. The demo's first build has only some of them.
+  const isGenerated = (/** @type {string} */ path) => path.startsWith(join(root, "generated"));
+  const shared = sharedModules(nodeEntries(root), (path) => clients.includes(path) || isGenerated(path));
+  await bundleInPlace(client, (path) => shared.has(path) || isGenerated(path));
   await bundleInPlace(join(root, "dist", THREAD), () => false);
 }
