@@ -21,6 +21,7 @@ use crate::grant::{admit, check_context, check_standing, AdmittedGrant};
 use crate::groups::Groups;
 use crate::key_stream::KeyStream;
 use crate::lane_book::LaneBook;
+use crate::lane_index::Place;
 use crate::log::{Log, LogOf};
 use crate::opened::Opened;
 use crate::presence::Relay;
@@ -38,6 +39,7 @@ mod budget_warning;
 mod connection;
 mod erasure;
 mod groups;
+mod inbox;
 mod keys;
 mod lane_heads;
 mod lanes;
@@ -68,6 +70,8 @@ const MEMBER_SUBSCRIPTIONS: usize = 16_384;
 const MEMBER_REQUESTS: usize = 32;
 /// The large snapshots of one member that arrive at once. Each is in memory until it is stored.
 const MEMBER_UPLOADS: usize = 4;
+/// The requests of the inbox that one member has open at once. A tab has two.
+const MEMBER_INBOX_POLLS: usize = 256;
 
 /// The timeouts and periods of a stream that its chain record does not set.
 #[derive(Clone, Copy, Debug)]
@@ -117,6 +121,10 @@ pub struct Exchange {
     pub requests: Slots,
     /// A large snapshot waits for one of these before the rest of it is read.
     pub uploads: Slots,
+    /// Each request of the inbox holds one of these.
+    inbox_polls: Slots,
+    /// The last record from before the stream opened.
+    opened_at: Option<Place>,
     /// Receipts of the stream: all of a standard one, of a fast one those of lane events.
     pub log: Arc<Log>,
     /// The key stream, when there is one.
@@ -171,7 +179,7 @@ impl Exchange {
         let groups = Arc::new(Groups::open(Arc::clone(&main))?);
         let key_stream_id = env.chain.records().key_stream.as_ref().map(|stream| stream.stream_id);
         let key_log = key_stream_id.map(|id| log(LogOf::Key, id)).transpose()?;
-        Ok(Self {
+        let exchange = Self {
             broker: Broker::open(Arc::clone(&env), resumes, opened)?,
             options,
             monitor: Monitor::default(),
@@ -180,6 +188,8 @@ impl Exchange {
             subscriptions: Slots::new(MEMBER_SUBSCRIPTIONS),
             requests: Slots::new(MEMBER_REQUESTS),
             uploads: Slots::new(MEMBER_UPLOADS),
+            inbox_polls: Slots::new(MEMBER_INBOX_POLLS),
+            opened_at: None,
             key_stream: key_log.map(|log| Arc::new(KeyStream::new(log, main.stream_id))),
             groups,
             log: main,
@@ -193,7 +203,8 @@ impl Exchange {
             confirmed_ms: AtomicU64::default(),
             closing,
             env,
-        })
+        };
+        Ok(Self { opened_at: exchange.last_place()?, ..exchange })
     }
 
     /// Challenges the holder of a grant. The caller keeps the challenge for [`Self::complete`].

@@ -4,6 +4,7 @@ use std::collections::{BTreeSet, HashMap, VecDeque};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use remuda_store::{Read, Store, Transaction};
+use remuda_wire::companion::{is_companion, lane_bounds};
 use remuda_wire::lane::{LaneEvent, LaneRecord, LaneStatus};
 use remuda_wire::preimage::{lane_event_message_id, lane_id};
 use remuda_wire::receipt::AppendReceipt;
@@ -88,7 +89,8 @@ impl LaneBook {
     /// # Errors
     /// When the store fails.
     pub fn exists(&self, lane_id: &Bytes32) -> anyhow::Result<bool> {
-        Ok(lane_id.is_zero() || self.row(lane_id)?.is_some())
+        let lane_id = owner_of(&*self.store, lane_id)?;
+        Ok(lane_id.is_zero() || self.row(&lane_id)?.is_some())
     }
 
     /// The lanes of `scope` after `after`, at most `limit`; and whether there are more.
@@ -241,7 +243,20 @@ pub(crate) fn count(source: &dyn Read) -> anyhow::Result<u64> {
 /// # Errors
 /// The outer when the store fails; the inner: 3926, 3927.
 pub fn check_open(source: &dyn Read, lane_id: &Bytes32) -> anyhow::Result<Result<(), Refusal>> {
-    Ok(if lane_id.is_zero() { Ok(()) } else { check_row(LANES.get(source, *lane_id)?.as_ref()) })
+    let lane_id = owner_of(source, lane_id)?;
+    Ok(if lane_id.is_zero() { Ok(()) } else { check_row(LANES.get(source, lane_id)?.as_ref()) })
+}
+
+/// The lane that a companion belongs to. Any other id, and the companion of no lane, stay as they are.
+pub(crate) fn owner_of(source: &dyn Read, lane_id: &Bytes32) -> anyhow::Result<Bytes32> {
+    if !is_companion(lane_id) {
+        return Ok(*lane_id);
+    }
+    let (lowest, highest) = lane_bounds(lane_id);
+    if lowest.is_zero() {
+        return Ok(lowest);
+    }
+    Ok(LANES.first(source, lowest..=highest)?.map_or(*lane_id, |(owner, _)| owner))
 }
 
 fn check_row(row: Option<&LaneRow>) -> Result<(), Refusal> {

@@ -82,6 +82,11 @@ impl Entry {
         }
     }
 
+    /// The members who have written its records.
+    pub(crate) fn members(&self) -> Vec<Member> {
+        self.shares.iter().map(|share| share.member).collect()
+    }
+
     pub(crate) fn insert(&self, transaction: &Transaction<'_>, key: (Bytes32, Place)) -> Result<()> {
         BATCHES.put(transaction, key, self);
         self.shares.iter().try_for_each(|share| self.budget().charge(transaction, share.member, share.bytes))

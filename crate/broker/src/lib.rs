@@ -10,6 +10,7 @@
 //! | [`documents`], `floor` | Snapshots, archived records and fast retention (§15) |
 //! | [`files`], [`presence`] | The file store (§10), and the relay of peers' states |
 //! | [`erasure`] | The owner's orders, and the payloads that they erase |
+//! | [`inbox`] | Unread counts and read marks |
 //! | [`summary`], [`range`], [`claim`] | The owner's summary, range reads, and signed claims about heads |
 //! | [`subscription`], [`session`], [`exchange`] | Requests and deliveries over either transport (§13), and maintenance |
 
@@ -31,6 +32,7 @@ pub mod files;
 mod floor;
 pub mod grant;
 pub mod groups;
+pub mod inbox;
 pub mod key_stream;
 pub mod lane_book;
 mod lane_index;

@@ -41,8 +41,8 @@ impl Member {
     pub const NOBODY: Self = Self { high: 0, low: 0 };
     /// Owns the message ids of all clients on the owner's server. Each of them has its own share.
     pub(crate) const SERVER: Self = Self::FIRST;
-    const FIRST: Self = Self { high: 0, low: 1 };
-    const LAST: Self = Self { high: u64::MAX, low: u32::MAX };
+    pub(crate) const FIRST: Self = Self { high: 0, low: 1 };
+    pub(crate) const LAST: Self = Self { high: u64::MAX, low: u32::MAX };
 
     /// The member that 12 bytes of `bytes` name, from `offset` on.
     pub(crate) fn at(bytes: &Bytes32, offset: usize) -> Self {

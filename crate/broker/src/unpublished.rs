@@ -40,13 +40,18 @@ pub(crate) struct Changed {
 }
 
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Unpublished(Arc<Mutex<Changed>>);
+pub(crate) struct Unpublished {
+    changed: Arc<Mutex<Changed>>,
+    /// The last record of each lane that has got one since the stream opened.
+    ends: Arc<Mutex<BTreeMap<Bytes32, Place>>>,
+}
 
 impl Unpublished {
     /// Takes each record once it is durable, in order.
     pub fn add(&self, header: &RecordHeader, payload: &Payload, place: Place, committed_at_ms: u64) {
-        let mut changed = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut changed = self.changed.lock().unwrap_or_else(PoisonError::into_inner);
         changed.through = Some(place);
+        self.ends.lock().unwrap_or_else(PoisonError::into_inner).insert(header.lane_id, place);
         if let Some(last) = LastRecord::of(header, payload, place, committed_at_ms) {
             changed.lanes.insert(header.lane_id, Some(last));
         } else if Order::in_record(header, payload).is_some_and(|order| matches!(order.target, Target::Records(_))) {
@@ -57,15 +62,22 @@ impl Unpublished {
 
     /// Takes a lane that has become a document, or was deleted.
     pub fn touch(&self, lane: Bytes32) {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).lanes.entry(lane).or_default();
+        self.changed.lock().unwrap_or_else(PoisonError::into_inner).lanes.entry(lane).or_default();
     }
 
     /// Takes a lane that has had records erased.
     pub fn mark_erased(&self, lane: Bytes32) {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).erased.insert(lane);
+        self.changed.lock().unwrap_or_else(PoisonError::into_inner).erased.insert(lane);
+    }
+
+    /// The lanes that have got a record after `place` since the stream opened, and the last record since then.
+    pub fn lanes_after(&self, place: Option<Place>) -> (Vec<Bytes32>, Option<Place>) {
+        let ends = self.ends.lock().unwrap_or_else(PoisonError::into_inner);
+        let lanes = ends.iter().filter(|(_, end)| Some(**end) > place).map(|(lane, _)| *lane);
+        (lanes.collect(), ends.values().max().copied())
     }
 
     pub fn take(&self) -> Changed {
-        std::mem::take(&mut *self.0.lock().unwrap_or_else(PoisonError::into_inner))
+        std::mem::take(&mut *self.changed.lock().unwrap_or_else(PoisonError::into_inner))
     }
 }

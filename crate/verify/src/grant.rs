@@ -118,7 +118,7 @@ impl GrantUse<'_> {
         if self.verb.is_some_and(|verb| !grant.verbs.contains(verb)) {
             return Err(AdmissionRefused::VerbDenied);
         }
-        if self.lane_scope.is_some_and(|requested| !grant.lane_scope.covers(requested)) {
+        if self.lane_scope.is_some_and(|requested| !grant.lane_scope.allows_all(requested)) {
             return Err(AdmissionRefused::LaneScopeDenied);
         }
         if self.group_id.is_some_and(|group_id| !grant.group_scope.contains(group_id)) {

@@ -40,6 +40,7 @@ pub mod chain;
 pub mod checkpoint;
 pub mod claim;
 pub mod codec;
+pub mod companion;
 pub mod context;
 pub mod delivery;
 pub mod erasure;

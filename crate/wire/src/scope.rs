@@ -6,6 +6,7 @@ use core::ops::Deref;
 use crate::bound;
 use crate::bytes::Bytes32;
 use crate::codec::{Canonical, List, OverBound};
+use crate::companion::{belongs_to, is_companion};
 use crate::error::DecodeError;
 use crate::reader::Reader;
 use crate::writer::Writer;
@@ -88,6 +89,20 @@ impl LaneScope {
         match requested.lanes() {
             None => matches!(self, Self::Any),
             Some(lanes) => lanes.iter().all(|lane| self.contains(lane)),
+        }
+    }
+
+    /// Whether a grant with this scope may use a lane. It may also use the companions of its lanes.
+    pub fn allows(&self, lane_id: &Bytes32) -> bool {
+        let has_companion = |lanes: &[Bytes32]| lanes.iter().any(|lane| belongs_to(lane_id, lane));
+        self.contains(lane_id) || is_companion(lane_id) && self.lanes().is_some_and(has_companion)
+    }
+
+    /// As [`Self::covers`], for the scope of a grant.
+    pub fn allows_all(&self, requested: &Self) -> bool {
+        match requested.lanes() {
+            None => matches!(self, Self::Any),
+            Some(lanes) => lanes.iter().all(|lane| self.allows(lane)),
         }
     }
 }

@@ -98,10 +98,10 @@ pub fn parse_place(text: &[u8]) -> Result<Option<Place>, Denied> {
 /// When the lane is outside it.
 pub fn require_lane(grant: &remuda_wire::grant::StreamGrant, lane: &Bytes32) -> Result<(), Denied> {
     let outside = || Denied::Forbidden(format!("the grant does not cover lane {lane}"));
-    grant.lane_scope.contains(lane).then_some(()).ok_or_else(outside)
+    grant.lane_scope.allows(lane).then_some(()).ok_or_else(outside)
 }
 
 /// Places are hexadecimal, so they compare as text. An absent one is empty.
-fn text(place: Option<Place>) -> String {
+pub(crate) fn text(place: Option<Place>) -> String {
     place.map(|place| hex::encode(place.to_bytes())).unwrap_or_default()
 }

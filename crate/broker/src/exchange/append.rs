@@ -166,7 +166,7 @@ impl Exchange {
         if !grant.verbs.contains(Verb::Append) {
             return Err(Refusal::new(Code::VerbDenied, "the grant lacks APPEND"));
         }
-        if !grant.lane_scope.contains(&body.lane_id) {
+        if !grant.lane_scope.allows(&body.lane_id) {
             return Err(Refusal::new(Code::LaneScopeDenied, "the lane is outside the grant"));
         }
         if body.visible_after_ms != 0 || !(stream.encrypted || body.nonce.is_zero()) {

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::Result;
 use remuda_wire::chain::DeliveryClass;
+use remuda_wire::companion::is_companion;
 use remuda_wire::{object, Bytes32};
 
 use super::Exchange;
@@ -56,7 +57,11 @@ impl Exchange {
     pub fn take_heads(&self, all: bool) -> Result<TakenHeads> {
         let store = &*self.env.store;
         let unpublished = if self.is_fast() { &self.broker.unpublished } else { &self.log.unpublished };
-        let Changed { through, mut lanes, erased, orders } = unpublished.take();
+        let Changed { through, mut lanes, mut erased, mut orders } = unpublished.take();
+        // Edits and reactions are no messages, so they make no lane unread.
+        lanes.retain(|lane, _| !is_companion(lane));
+        erased.retain(|lane| !is_companion(lane));
+        orders.retain(|lane, _| !is_companion(lane));
         for lane in orders.keys() {
             lanes.entry(*lane).or_default();
         }

@@ -192,7 +192,7 @@ impl Exchange {
         if !grant.verbs.contains(verb) {
             return Err(Refusal::new(Code::VerbDenied, format!("the grant lacks {}", verb.name())));
         }
-        if !grant.lane_scope.covers(&scope_of(&body.source)) {
+        if !grant.lane_scope.allows_all(&scope_of(&body.source)) {
             return Err(Refusal::new(Code::LaneScopeDenied, "the scope is wider than the grant"));
         }
         if group.is_some_and(|group| !grant.group_scope.contains(&group)) {

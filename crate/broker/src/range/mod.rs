@@ -24,7 +24,7 @@ pub fn read(exchange: &Exchange, grant: &StreamGrant, query: &RangeQuery, may_sk
     if !grant.verbs.contains(Verb::Replay) {
         return Err(Denied::Forbidden("the grant lacks REPLAY".into()));
     }
-    if !grant.lane_scope.covers(&query.scope) {
+    if !grant.lane_scope.allows_all(&query.scope) {
         return Err(Denied::Forbidden("the range has lanes outside the grant".into()));
     }
     if matches!(query.start, RangeStart::Last(count) if count > MAX_LAST_RECORDS) {

@@ -109,7 +109,7 @@ impl Engine {
         let counts =
             |it: &Subscription| it.confirms_appends() || it.state != SubscriptionState::Failed && !lacks_start(it);
         grant.verbs.contains(Verb::Consume)
-            && grant.lane_scope.contains(lane)
+            && grant.lane_scope.allows(lane)
             && !self.subscriptions.values().any(|it| follows(it, lane) && counts(it))
     }
 

@@ -84,7 +84,7 @@ impl Engine {
         let is_allowed = |it: &Subscription| {
             it.suits_feed()
                 && it.alone_in != Some(self.sessions)
-                && grant.lane_scope.covers(&it.spec.scope())
+                && grant.lane_scope.allows_all(&it.spec.scope())
                 && (it.spec.is_fast() && !self.is_on_long_poll() || self.has_ranges(&it.spec.scope()))
         };
         self.has_many_subscriptions()

@@ -162,7 +162,7 @@ impl Engine {
             && !it.is_transient
             && self.recorder.as_ref().is_none_or(|(recorded, _)| recorded != key)
             && self.has_ranges(&it.spec.scope())
-            && self.config.grant.lane_scope.covers(&it.spec.scope())
+            && self.config.grant.lane_scope.allows_all(&it.spec.scope())
     }
 
     pub(super) fn request_range(&mut self, asker: RangeAsker, query: RangeQuery, now_ms: u64) {
@@ -191,7 +191,7 @@ impl Engine {
         let Subscription { boundary, catch_up, start, spec, .. } = subscription;
         let has_ranges = self.has_ranges(&spec.scope());
         // The session refuses a lane outside the grant, and that refusal renews the grant.
-        let is_denied = !self.config.grant.lane_scope.covers(&spec.scope());
+        let is_denied = !self.config.grant.lane_scope.allows_all(&spec.scope());
         if is_denied || catch_up.joined.is_some_and(|(session, _)| session == self.sessions) {
             return Ok(None);
         }

@@ -4,6 +4,9 @@
 //! POST /snapshots/STREAM/range          REPLAY    a RangeQuery in, a RangePage out; both stream classes
 //! POST /snapshots/STREAM/ranges         REPLAY    several of each
 //! POST /snapshots/STREAM/erasures       any       the id of an order in, the list of the next orders out; both classes
+//! POST /snapshots/STREAM/inbox          REPLAY    and CONSUME; JSON: unread counts and changed lanes; held; both classes
+//! POST /snapshots/STREAM/seek           REPLAY    JSON: a place further on in a lane; both classes
+//! POST /snapshots/STREAM/marks          owner     JSON: the members' read marks in some lanes; both classes
 //! POST /snapshots/STREAM/group          CONSUME   or GROUP_ADMIN; a lane id and a group id in, JSON out: settings and depth
 //! POST /snapshots/STREAM/groups/list    owner     JSON: every group's settings
 //! POST /snapshots/STREAM/groups/jobs    owner     JSON: a page of a group's unfinished jobs and dead letters
@@ -54,6 +57,7 @@ use crate::stream::Endpoint;
 mod compression;
 mod denied;
 mod files;
+mod inbox;
 mod presence;
 mod presence_link;
 mod proof;
@@ -88,6 +92,9 @@ async fn request(
                 return blocking(exchange, caller.admitted.member(), read).await;
             }
             ["erasures"] => return erasures_request(exchange, caller).await,
+            ["inbox"] => return inbox::poll(&exchange, caller).await,
+            ["seek"] => return inbox::seek(exchange, caller).await,
+            ["marks"] => return inbox::marks(exchange, caller).await,
             ["group"] => return group_request(exchange, caller).await,
             ["groups", action] => return transfer_request(exchange, caller, action.to_owned()).await,
             ["presence-set"] => return presence::set(&exchange, caller).await,

@@ -1,4 +1,4 @@
-//! The presence requests that a WebSocket carries between its CBQS frames. `spec/PRESENCE.md` has the format.
+//! The requests of presence and of the inbox that a WebSocket carries between its CBQS frames. `spec/PRESENCE.md` has the format.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -6,7 +6,8 @@ use anyhow::Result;
 use axum::http::StatusCode;
 use futures_util::future::{select_all, BoxFuture};
 use remuda_broker::exchange::{Ended, Exchange};
-use remuda_broker::presence::{Answer, Poll, Speaker, Update, MAX_BODY_BYTES};
+use remuda_broker::inbox;
+use remuda_broker::presence::{self, Poll, Speaker, Update, MAX_BODY_BYTES};
 use serde::{Deserialize, Serialize};
 
 use super::denied::Denied;
@@ -14,7 +15,7 @@ use crate::stream::{Endpoint, Frames, Link};
 
 /// No CBQS frame starts like this.
 const PREFIX: &[u8] = b"PR";
-/// The held polls of one connection. A tab has two.
+/// The held polls of one connection. A tab has three.
 const MAX_POLLS: usize = 256;
 /// A longer answer would delay records, so the client must fetch it over HTTP.
 const MAX_REPLY_BYTES: usize = 256 << 10;
@@ -22,12 +23,20 @@ const MALFORMED: Ended = (1002, "a presence message is malformed");
 
 static CONNECTIONS: AtomicU64 = AtomicU64::new(0);
 
-/// With neither `set` nor `poll`, it cancels the poll of this id.
+/// With only an id, it cancels the poll of this id.
 #[derive(Deserialize)]
 struct Request {
     id: u64,
     set: Option<Update>,
     poll: Option<Poll>,
+    inbox: Option<inbox::poll::Poll>,
+}
+
+#[derive(Serialize)]
+#[serde(untagged)]
+enum Answer {
+    Presence(presence::Answer),
+    Inbox(inbox::poll::Answer),
 }
 
 #[derive(Serialize)]
@@ -104,24 +113,27 @@ impl<'a> PresenceLink<'a> {
     }
 
     /// Returns the outcome, if there is one to send now.
-    fn perform(&mut self, speaker: Speaker, Request { id, set, poll }: Request) -> Option<Result<(), Denied>> {
-        let Exchange { presence, env, .. } = self.exchange;
+    fn perform(&mut self, speaker: Speaker, Request { id, set, poll, inbox }: Request) -> Option<Result<(), Denied>> {
+        let exchange @ Exchange { presence, env, .. } = self.exchange;
         self.polls.retain(|held| (held.speaker, held.id) != (speaker, id));
-        if set.is_none() && poll.is_none() {
+        if set.is_none() && poll.is_none() && inbox.is_none() {
             return None;
         }
         let Some(caller) = self.link.caller().cloned() else {
             return Some(Err(Denied::new(StatusCode::UNAUTHORIZED, "the connection has no session")));
         };
-        self.has_spoken = true;
-        let Some(poll) = poll else {
-            return set.map(|update| Ok(presence.set(env, &caller, update, Some(speaker))?));
+        self.has_spoken |= inbox.is_none();
+        let answer: BoxFuture<'a, _> = match (poll, inbox) {
+            (Some(poll), _) => {
+                Box::pin(async move { Ok(Answer::Presence(presence.poll(env, &caller, &poll, Some(speaker)).await?)) })
+            }
+            (_, Some(poll)) => Box::pin(async move { Ok(Answer::Inbox(exchange.inbox(&caller, &poll).await?)) }),
+            (None, None) => return set.map(|update| Ok(presence.set(env, &caller, update, Some(speaker))?)),
         };
         if self.polls.len() >= MAX_POLLS {
             let cause = format!("a connection holds at most {MAX_POLLS} polls");
             return Some(Err(Denied::new(StatusCode::INSUFFICIENT_STORAGE, cause)));
         }
-        let answer = Box::pin(async move { Ok(presence.poll(env, &caller, &poll, Some(speaker)).await?) });
         self.polls.push(HeldPoll { speaker, id, answer });
         None
     }

@@ -2,6 +2,7 @@
 
 use remuda_client::Keyring;
 use remuda_verify::redirection::Predecessor;
+use remuda_wire::companion::{belongs_to, companion_of, is_companion};
 use remuda_wire::preimage::lane_id;
 use remuda_wire::Bytes32;
 
@@ -31,8 +32,12 @@ impl Former {
 
     /// The default lane keeps its id, and a named lane its nonce. Any other lane needs a copy.
     pub(super) fn successor_lane(&self, lane: Bytes32, successor: &Bytes32) -> Option<Bytes32> {
-        if lane.is_zero() {
+        if belongs_to(&lane, &Bytes32::ZERO) {
             return Some(lane);
+        }
+        if is_companion(&lane) {
+            let (_, nonce) = self.named_lanes.iter().find(|(id, _)| belongs_to(&lane, id))?;
+            return Some(companion_of(&lane_id(successor, nonce)));
         }
         let named = self.named_lanes.iter().find(|(id, _)| *id == lane).map(|(_, nonce)| *nonce);
         let nonce = named.or_else(|| copy_nonce(&self.predecessors, &self.stream_id, lane))?;
@@ -68,6 +73,12 @@ mod tests {
     fn the_default_lane_and_named_lanes_need_no_copy() {
         assert_eq!(successor(Bytes32::ZERO, &[]), Some(Bytes32::ZERO));
         assert_eq!(successor(lane_id(&FIRST, &NAME), &[(FIRST, true)]), Some(lane_id(&CURRENT, &NAME)));
+    }
+
+    #[test]
+    fn a_companion_follows_its_named_lane() {
+        let companion_in = |stream_id| companion_of(&lane_id(stream_id, &NAME));
+        assert_eq!(successor(companion_in(&FIRST), &[(FIRST, true)]), Some(companion_in(&CURRENT)));
     }
 
     #[test]

@@ -160,7 +160,7 @@ async fn read_patiently(client: &Client, search: &Search<'_>, wanted: &mut [Want
 async fn read_lane(client: &Client, search: &Search<'_>, wanted: &mut [Wanted]) -> Result<bool, Finding> {
     let scope = LaneScope::Exact(search.lane_id);
     // The provider refuses these appends too, and that refusal names the cause.
-    if !client.archive().await?.grant.lane_scope.covers(&scope) {
+    if !client.archive().await?.grant.lane_scope.allows_all(&scope) {
         return Ok(true);
     }
     let (spec, mut front) = match search.class {

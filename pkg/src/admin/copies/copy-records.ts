@@ -12,7 +12,7 @@ import { type PlaceKey, placeKey } from "../../common/place.js";
 import { adminError } from "../base/error.js";
 import type { StreamClass } from "../base/types.js";
 import { type Copy, requireChecked, signatureOf } from "../records/copy-authors.js";
-import { isEqual, type LaneCopy, requireListedAsCreated } from "../records/copy-lanes.js";
+import { isEqual, type LaneCopy, requireListedAsCreated, withCompanions } from "../records/copy-lanes.js";
 import type { PlaceRecorder } from "../records/copy-places.js";
 import type { Progress } from "../records/copy-progress.js";
 import { type End, markEnd, type ProvenPlace, provenPlaceOf } from "../records/end-place.js";
@@ -82,7 +82,7 @@ export async function copyRecords(
   copyArchives?: CopyArchives,
 ): Promise<RecordCounts> {
   const { target, places, progress } = copy;
-  const lanes = new Map(chosen.map(({ from, to }) => [from, to]));
+  const lanes = new Map(withCompanions(chosen).map(({ from, to }) => [from, to]));
   const counts = { records: 0, unreadable: 0, hasGap: false };
   if (!target) {
     const send = async ({ payload }: Copy): Promise<void> => progress.add("verify", 1, payload.length);
@@ -189,7 +189,7 @@ class Originals {
 /** It checks the provider's list of lanes against the records. The pass that has `counts` also fills the place map. */
 async function* originalsOf(copy: RecordCopy, lanes: Map<string, string>, counts?: RecordCounts): Records {
   const store = storeClient(copy.source);
-  const listed = new Map(copy.lanes.map((lane) => [lane.from, lane]));
+  const listed = new Map(withCompanions(copy.lanes).map((lane) => [lane.from, lane]));
   const revocations = [...copy.revocations];
   let foreign: ProvenPlace | undefined;
   const drop = (reason: keyof Required<RecordCounts>["dropped"]): void => {

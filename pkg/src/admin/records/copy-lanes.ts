@@ -2,6 +2,7 @@
 import type { Port } from "../../cbqs/port.js";
 import type { Remuda } from "../../cbqs/remuda.js";
 import type { LaneMutation, NewLane } from "../../cbqs/types.js";
+import { companionOf } from "../../common/companion.js";
 import { RemudaError } from "../../common/error.js";
 import { chunks, mapParallel, SESSION_REQUESTS } from "../base/each.js";
 import { adminError } from "../base/error.js";
@@ -60,6 +61,11 @@ export async function mapLanes(source: Remuda, target: Remuda): Promise<LaneCopy
     copies.push({ from: lane, to, isNamed, isClosed: status === "closed", creation: { laneNonce, metadataHash } });
   }
   return copies;
+}
+
+/** A companion exists with its lane, so it is neither listed nor created. */
+export function withCompanions(copies: LaneCopy[]): LaneCopy[] {
+  return copies.flatMap((copy) => [copy, { ...copy, from: companionOf(copy.from), to: companionOf(copy.to) }]);
 }
 
 export function decodeLaneEvent(remuda: Remuda, event: Uint8Array): Promise<{ lane: string; metadataHash: string }> {
