@@ -8,7 +8,7 @@ use remuda_store::conformance::{Cost, CountingCatalog};
 use remuda_store::memory::MemoryCatalog;
 use remuda_wire::chain::DeliveryClass::{self, Fast};
 use remuda_wire::delivery::RecordDelivery;
-use remuda_wire::erasure::{NamedRecord, Order, Target, ORDER_MAGIC};
+use remuda_wire::erasure::{NamedRecord, Order, Target};
 use remuda_wire::grant::Verb;
 use remuda_wire::preimage::erased_record_digest;
 use remuda_wire::range::{RangeEntry, RangeQuery, RangeStart, StreamPoint};
@@ -21,7 +21,7 @@ use crate::world::{open_on, record, World, CLASSES};
 const LANE: Bytes32 = Bytes32::ZERO;
 
 pub fn order(stream_id: Bytes32, lane_id: Bytes32, target: Target) -> Order {
-    Order { magic: ORDER_MAGIC, stream_id, lane_id, at_ms: 1, target, signature: Signature::ZERO }
+    Order { stream_id, lane_id, at_ms: 1, target, asker: None, signature: Signature::ZERO }
 }
 
 fn order_for(exchange: &Exchange, sequence: u64) -> Order {

@@ -8,13 +8,16 @@ use crate::codec::{Canonical, List};
 use crate::error::DecodeError;
 use crate::preimage::{erased_record_digest, keccak256};
 use crate::range::StreamPoint;
+use crate::reader::Reader;
 use crate::record::{RecordHeader, RecordId, RecordKind};
+use crate::writer::Writer;
 
-/// The first four bytes of every order.
-pub const ORDER_MAGIC: u32 = 0xa745_5201;
 /// The most orders in one page of a stream's list.
 pub const MAX_PAGE_ORDERS: usize = 1_024;
 
+/// The first four bytes of an order without an asker, and of one with an asker.
+const OWN_MAGIC: u32 = 0xa745_5201;
+const ASKED_MAGIC: u32 = 0xa745_5202;
 const DOMAIN: &[u8] = b"remuda/erasure-order/v1\n";
 const READER_MARK: [u8; 8] = *b"erasures";
 
@@ -50,24 +53,54 @@ union! {
     }
 }
 
-object! {
-    /// An order, signed by the stream's authority key. Decoding checks no signature.
-    pub struct Order {
-        magic: u32,
-        stream_id: Bytes32,
-        lane_id: Bytes32,
-        /// The owner's date, in milliseconds since 1970.
-        at_ms: u64,
-        target: Target,
-        signature: Signature,
+/// An order, signed by the stream's authority key. Decoding checks no signature.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[allow(missing_docs)]
+pub struct Order {
+    pub stream_id: Bytes32,
+    pub lane_id: Bytes32,
+    /// The owner's date, in milliseconds since 1970.
+    pub at_ms: u64,
+    pub target: Target,
+    /// The id of a certificate that names the user who has asked for it. The owner's own orders have none.
+    pub asker: Option<[u8; 16]>,
+    pub signature: Signature,
+}
+
+impl Canonical for Order {
+    const MIN_BYTES: usize = 4 + 32 + 32 + 8 + Target::MIN_BYTES + Signature::MIN_BYTES;
+
+    fn read(reader: &mut Reader<'_>) -> Self {
+        let magic = u32::read(reader);
+        let order = Self {
+            stream_id: Canonical::read(reader),
+            lane_id: Canonical::read(reader),
+            at_ms: Canonical::read(reader),
+            target: Canonical::read(reader),
+            asker: (magic == ASKED_MAGIC).then(|| reader.array()),
+            signature: Canonical::read(reader),
+        };
+        reader.require(matches!(magic, OWN_MAGIC | ASKED_MAGIC), DecodeError::UnknownVersion);
+        order
     }
-    check |order: &Order| if order.magic == ORDER_MAGIC { Ok(()) } else { Err(DecodeError::UnknownVersion) };
+
+    fn encode(&self, writer: &mut Writer) {
+        if self.asker.is_some() { ASKED_MAGIC } else { OWN_MAGIC }.encode(writer);
+        self.stream_id.encode(writer);
+        self.lane_id.encode(writer);
+        self.at_ms.encode(writer);
+        self.target.encode(writer);
+        if let Some(asker) = &self.asker {
+            writer.raw(asker);
+        }
+        self.signature.encode(writer);
+    }
 }
 
 impl Order {
     /// The order that a record carries, if its payload is an order of its own lane.
     pub fn in_record(header: &RecordHeader, payload: &[u8]) -> Option<Self> {
-        if header.kind != RecordKind::Application || !payload.starts_with(&ORDER_MAGIC.to_be_bytes()) {
+        if header.kind != RecordKind::Application || !payload.starts_with(&OWN_MAGIC.to_be_bytes()[..3]) {
             return None;
         }
         Self::from_bytes(payload).ok().filter(|order| order.is_of_lane(header) && !order.only_hides())

@@ -5,7 +5,7 @@ use ed25519_dalek::Signer;
 use remuda_broker::env::Env;
 use remuda_broker::erasure;
 use remuda_wire::delivery::RecordDelivery;
-use remuda_wire::erasure::{NamedRecord, Order, Target, ORDER_MAGIC};
+use remuda_wire::erasure::{NamedRecord, Order, Target};
 use remuda_wire::payload::Erased;
 use remuda_wire::preimage::{erased_record_digest, keccak256};
 use remuda_wire::range::StreamPoint;
@@ -35,11 +35,11 @@ pub(super) fn bend(liar: &Liar, keys: &DevKeys, env: &Env, delivery: &mut Record
     let named =
         NamedRecord { place: StreamPoint::before(*record_id), digest: erased_record_digest(header, &ordered_hash) };
     let mut order = Order {
-        magic: ORDER_MAGIC,
         stream_id: header.stream_id,
         lane_id: header.lane_id,
         at_ms: 0,
         target: Target::Records(List::new(vec![named])?),
+        asker: None,
         signature: Signature::ZERO,
     };
     order.signature = Signature(signer.sign(&order.statement()).to_bytes());

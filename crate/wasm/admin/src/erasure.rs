@@ -7,7 +7,7 @@ use remuda_verify::key_derivation::{data_key, SecretBytes};
 use remuda_verify::payload::open_by_library;
 use remuda_wasm_js::object::Builder;
 use remuda_wire::delivery::RecordDelivery;
-use remuda_wire::erasure::{Edits, NamedRecord, Order, Target, ORDER_MAGIC};
+use remuda_wire::erasure::{Edits, NamedRecord, Order, Target};
 use remuda_wire::preimage::erased_record_digest;
 use remuda_wire::range::StreamPoint;
 use remuda_wire::record::RecordKind;
@@ -31,7 +31,8 @@ convert!(Edits: |it| Builder::new().with_value("first", &it.first.to_js()).with_
     Ok(Self { first: field(value, "first")?, last: field(value, "last")? })
 });
 
-/// Signs `{ streamId, lane, atMs }` with one of `records`, `through`, `edits` and `files`. Returns the order in hexadecimal.
+/// Signs `{ streamId, lane, atMs }` with one of `records`, `through`, `edits` and `files`, and perhaps an `asker`.
+/// Returns the order in hexadecimal.
 #[wasm_bindgen(js_name = signErasureOrder)]
 pub fn sign_erasure_order(of: &JsValue, seed: &JsValue) -> Thrown<String> {
     let target = match (field(of, "records")?, field(of, "through")?, field(of, "edits")?) {
@@ -40,16 +41,22 @@ pub fn sign_erasure_order(of: &JsValue, seed: &JsValue) -> Thrown<String> {
         (.., Some(edits)) => Target::Edits(edits),
         _ => Target::Files(field(of, "files")?),
     };
+    let asker = Some(js_sys::Reflect::get(of, &"asker".into())?).filter(|it| !it.is_undefined());
     let mut order = Order {
-        magic: ORDER_MAGIC,
         stream_id: field(of, "stream_id")?,
         lane_id: field(of, "lane")?,
         at_ms: field(of, "at_ms")?,
         target,
+        asker: asker.map(|it| certificate_id(&it)).transpose()?,
         signature: Signature::ZERO,
     };
     order.signature = Signature(signing_key(seed)?.sign(&order.statement()).to_bytes());
     Ok(hex::encode(order.to_bytes()))
+}
+
+fn certificate_id(value: &JsValue) -> Thrown<[u8; 16]> {
+    let bytes = hex::decode(string(value, "asker")?).unwrap_or_default();
+    bytes.try_into().map_err(|_| expected("asker", "a certificate id of 32 hexadecimal digits"))
 }
 
 /// The `{ first, last }` of a statement about edits that `{ authority, streamId, lane }` has signed.

@@ -2,13 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use remuda_verify::authors::CertificateId;
 use remuda_wire::delivery::RecordDelivery;
 use remuda_wire::erasure::{Order, Target};
 use remuda_wire::range::StreamPoint;
 use remuda_wire::Bytes32;
 use serde_json::{json, Value};
 
-/// The erasures of one lane under one date.
+/// The erasures of one lane under one date, for one asker.
 #[derive(Clone, Debug, Default)]
 struct Count {
     entries: usize,
@@ -16,6 +17,13 @@ struct Count {
     earlier: usize,
     files: usize,
     is_whole_lane: bool,
+}
+
+/// A date, a lane and an asker.
+type Group = (u64, Bytes32, Option<CertificateId>);
+
+const fn group_of(order: &Order) -> Group {
+    (order.at_ms, order.lane_id, order.asker)
 }
 
 #[derive(Clone, Debug, Default)]
@@ -28,8 +36,9 @@ pub struct Erasures {
     by_lane: BTreeMap<Bytes32, Vec<usize>>,
     /// The date of each erased file.
     files: BTreeMap<Bytes32, u64>,
-    /// By date and lane.
-    counts: BTreeMap<(u64, Bytes32), Count>,
+    counts: BTreeMap<Group, Count>,
+    /// The users whom the askers' certificates name.
+    askers: BTreeMap<CertificateId, String>,
 }
 
 impl Erasures {
@@ -40,7 +49,7 @@ impl Erasures {
         }
         let index = self.orders.len();
         self.orders.push(order.clone());
-        let count = self.counts.entry((order.at_ms, order.lane_id)).or_default();
+        let count = self.counts.entry(group_of(order)).or_default();
         match &order.target {
             Target::Records(records) => {
                 for record in records.iter() {
@@ -70,7 +79,19 @@ impl Erasures {
 
     /// Counts an entry of the file that `order` has erased.
     pub fn count_entry(&mut self, order: &Order) {
-        self.counts.entry((order.at_ms, order.lane_id)).or_default().entries += 1;
+        self.counts.entry(group_of(order)).or_default().entries += 1;
+    }
+
+    pub fn name_asker(&mut self, id: CertificateId, user: &str) {
+        self.askers.insert(id, user.to_owned());
+    }
+
+    /// Adds `askedBy` to a JSON object if there is an asker. It is null if the file lacks the certificate.
+    pub fn with_asker(&self, mut object: Value, asker: Option<CertificateId>) -> Value {
+        if let Some(id) = asker {
+            object["askedBy"] = json!(self.askers.get(&id));
+        }
+        object
     }
 
     pub const fn is_empty(&self) -> bool {
@@ -95,11 +116,12 @@ impl Erasures {
     }
 
     pub fn to_json(&self) -> Value {
-        let row = |((at_ms, lane_id), count): (&(u64, Bytes32), &Count)| {
-            json!({
+        let row = |((at_ms, lane_id, asker), count): (&Group, &Count)| {
+            let row = json!({
                 "atMs": at_ms, "lane": lane_id.to_string(), "entries": count.entries, "earlier": count.earlier,
                 "files": count.files, "isWholeLane": count.is_whole_lane,
-            })
+            });
+            self.with_asker(row, *asker)
         };
         self.counts.iter().map(row).collect()
     }

@@ -252,7 +252,7 @@ impl Reader {
         Fault::from(VerifyError::ErasureScope).unless(matches!(order.target, Target::Files(_)))?;
         check_order(header.erasure_key.as_ref(), order)?;
         self.erasures.add(order, StreamPoint::START);
-        Ok(())
+        self.note_asker(order)
     }
 
     pub(super) fn emit(&mut self, mut event: Value, content: &[u8]) {

@@ -59,10 +59,24 @@ impl Reader {
         Fault::MALFORMED.unless(subkey.is_none())?;
         Fault::from(VerifyError::ErasureScope).unless(!order.only_hides())?;
         self.erasures.add(order, history.first_of(order.lane_id));
+        self.note_asker(order)?;
         if carried.is_some() {
             self.output.orders.push(StreamPoint::before(record.record_id).next());
         } else {
             self.erased(record, order, batch);
+        }
+        Ok(())
+    }
+
+    /// A file without the certificate is incomplete, so that no exporter can hide who has asked.
+    pub(super) fn note_asker(&mut self, order: &Order) -> Result<(), Fault> {
+        let Some(id) = order.asker else { return Ok(()) };
+        if let Some(signers) = &mut self.signers {
+            signers.note_use(id, signers.count())?;
+        }
+        match self.signers.as_ref().and_then(|signers| signers.user_of(&id)) {
+            Some(user) => self.erasures.name_asker(id, user),
+            None => self.tally.uncertified += 1,
         }
         Ok(())
     }
@@ -76,7 +90,7 @@ impl Reader {
             "signedAtMs": null,
             "signer": signer_json(None), "editor": signer_json(None),
         });
-        self.emit(event, &[]);
+        self.emit(self.erasures.with_asker(event, order.asker), &[]);
         if batch.is_archived {
             return;
         }

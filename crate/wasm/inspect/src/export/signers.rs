@@ -66,6 +66,11 @@ impl Signers {
         Fault::MALFORMED.unless(*before < count)
     }
 
+    /// The user whom a certificate of the file names.
+    pub fn user_of(&self, id: &CertificateId) -> Option<&str> {
+        self.certificates.get(id).map(|(certificate, _)| certificate.user.as_str())
+    }
+
     /// Returns the user who has sealed the file, or `None` for the owner.
     pub fn sealer(&self, digest: &Bytes32, exporter: &Exporter) -> Result<Option<String>, Fault> {
         let id = exporter.certificate_id.to_be_bytes();

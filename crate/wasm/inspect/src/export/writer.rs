@@ -13,7 +13,7 @@ use remuda_wire::erasure::{Order, Target, MAX_PAGE_ORDERS};
 use remuda_wire::range::{RangeEnd, RangeEntry, RangePage, RangeQuery, RangeStart, StreamPoint};
 use remuda_wire::record::{RecordHeader, RecordKind};
 use remuda_wire::verdict::{AdmissionRefused, ProtocolViolation};
-use remuda_wire::{Bytes32, Canonical, List, VersionOne, Writer};
+use remuda_wire::{Bytes32, Canonical, List, Payload, VersionOne, Writer};
 use serde_json::json;
 use sha2::{Digest, Sha256};
 use wasm_bindgen::prelude::wasm_bindgen;
@@ -217,6 +217,7 @@ impl ExportWriter {
         for order in orders.iter() {
             let Target::Files(named) = &order.target else { continue };
             if named.iter().any(|hash| hashes.contains(&hash.to_string())) {
+                self.signers.extend(order.asker.map(hex::encode));
                 self.write(Tag::Order, order);
             }
         }
@@ -321,8 +322,10 @@ impl ExportWriter {
         Some(entries)
     }
 
-    /// Returns the subkey of a record, and notes its signer.
-    fn subkey(&mut self, header: &RecordHeader, payload: &[u8]) -> Option<Bytes32> {
+    /// Returns the subkey of a record, and notes its signer or the asker of its order.
+    fn subkey(&mut self, header: &RecordHeader, payload: &Payload) -> Option<Bytes32> {
+        let carried = Order::in_record(header, payload);
+        self.signers.extend(payload.order().or(carried.as_ref()).and_then(|order| order.asker).map(hex::encode));
         let key = self.keys.get(&header.encryption_generation);
         let (subkey, plaintext) = key.and_then(|key| disclose(key, header, payload)).unzip();
         let envelope = Envelope::parse(plaintext.as_deref().unwrap_or(payload));
