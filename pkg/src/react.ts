@@ -4,6 +4,8 @@ export { useConnection } from "./react/connection.js";
 export type { Opened } from "./react/connection.js";
 export { useDocument } from "./react/document.js";
 export type { DocumentState } from "./react/document.js";
+export { useInbox } from "./react/inbox.js";
+export type { InboxView } from "./react/inbox.js";
 export { useItems } from "./react/items.js";
 export type { Items } from "./react/items.js";
 export { useMessages } from "./react/messages.js";

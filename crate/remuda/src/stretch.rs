@@ -3,18 +3,23 @@
 use remuda_client::{EarlierReader, Failure, Finding, SubscriptionSpec};
 use remuda_position::history::{self, HistoryStore};
 use remuda_position::{PositionKey, StoredItem, StreamPoint};
+use remuda_wire::range::MAX_LAST_RECORDS;
 
 use crate::authors::Patience;
 use crate::{Client, ReadItem};
 
-/// The records that each request asks for. A longer stretch is read as stored history.
-const PAGE_RECORDS: [u32; 6] = [2, 8, 32, 128, 512, 2_048];
+/// The records that the first request asks for, unless the caller wants more. Each later one asks for four times as many.
+const FIRST_PAGE_RECORDS: u32 = 2;
+/// A longer stretch is read as stored history.
+const MAX_PAGES: usize = 6;
 
 impl Client {
     /// Verifies the records from the point `start` through the one at `last`. Earlier ones may precede them.
     /// Call it in the tab that runs the network.
     ///
-    /// `None` if the subscription `key` has stored the last one, if the stretch is long, or if its start may have expired.
+    /// With a `count`, it gives at least that many records, unless the retained history starts sooner.
+    /// Without one, it gives `None` if the subscription `key` has stored the last record, or if the start may have expired.
+    /// It also gives `None` for a long stretch.
     #[doc(hidden)]
     pub async fn read_stretch(
         &self,
@@ -22,29 +27,36 @@ impl Client {
         spec: &SubscriptionSpec,
         start: StreamPoint,
         last: StreamPoint,
+        count: u32,
     ) -> Result<Option<Vec<StoredItem>>, Finding> {
-        let stored = history::front(&*self.store, key, &spec.scope()).await?;
-        if !stored.is_some_and(|front| front.has_earlier && last < front.known_from) {
-            return Ok(None);
+        if count == 0 {
+            let stored = history::front(&*self.store, key, &spec.scope()).await?;
+            if !stored.is_some_and(|front| front.has_earlier && last < front.known_from) {
+                return Ok(None);
+            }
         }
         let mut front = None;
         let mut records = Vec::new();
-        for count in PAGE_RECORDS {
+        let mut asked = count.max(FIRST_PAGE_RECORDS);
+        for _ in 0..MAX_PAGES {
+            asked = asked.min(MAX_LAST_RECORDS);
             let archive = self.archive().await?;
             let mut reader = match front {
-                Some(front) => EarlierReader::new(&archive, spec, front, count),
-                None => EarlierReader::through(&archive, spec, last, count),
+                Some(front) => EarlierReader::new(&archive, spec, front, asked),
+                None => EarlierReader::through(&archive, spec, last, asked),
             };
             let (next, mut page) = self.read_pages(&mut reader).await?;
             page.append(&mut records);
             records = page;
-            if next.known_from <= start {
+            let has_enough = u32::try_from(records.len()).is_ok_and(|found| found >= count);
+            if next.known_from <= start && has_enough {
                 return Ok(Some(records));
             }
             if !next.has_earlier {
-                break;
+                return Ok((count > 0).then_some(records));
             }
             front = Some(next);
+            asked *= 4;
         }
         Ok(None)
     }

@@ -14,6 +14,9 @@ import type { PlaceMap, Redirection, Run } from "./types.js";
 
 const LAST_PLACE = "f".repeat(32);
 
+/** Follows a place through one copy. */
+type Move = (runs: readonly Run[], place: PlaceKey) => PlaceKey | undefined;
+
 /** The digits that start the positions of each predecessor, oldest first, and last those of this stream. */
 export function prefixesOf(streamId: string, redirection: Redirection | undefined): string[] {
   return idsOf(streamId, redirection).map((id, generation) => {
@@ -35,6 +38,7 @@ export function lineageOf(streamId: string, redirection: Redirection | undefined
   return {
     originOf: (place) => originIn(predecessors.length, place),
     currentForm: (position) => currentForm(streamId, redirection, position),
+    placeOf: (position) => possiblePlacesIn(streamId, redirection, position, copyThrough)[0],
   };
 }
 
@@ -71,22 +75,32 @@ export function placeIn(
 }
 
 /** As {@link placeIn}. A position without an origin has its place in one of the successors, so only the message id can choose. */
-export function possiblePlacesIn(streamId: string, redirection: Redirection | undefined, position: string): PlaceKey[] {
+export function possiblePlacesIn(
+  streamId: string,
+  redirection: Redirection | undefined,
+  position: string,
+  move: Move = copyAt,
+): PlaceKey[] {
   const { prefix, place } = originOfPosition(currentForm(streamId, redirection, position));
   const generations = prefixesOf(streamId, redirection).flatMap((own, generation) => {
     const isPossible = prefix === UNKNOWN_PREFIX ? generation > 0 : prefix === own;
     return isPossible ? [generation] : [];
   });
-  return generations.reverse().flatMap((generation) => latestCopy(redirection, generation, place) ?? []);
+  return generations.reverse().flatMap((generation) => latestCopy(redirection, generation, place, move) ?? []);
 }
 
 /** Follows a place through the moves after the first `generation` ones. */
-function latestCopy(redirection: Redirection | undefined, generation: number, first: PlaceKey): PlaceKey | undefined {
+function latestCopy(
+  redirection: Redirection | undefined,
+  generation: number,
+  first: PlaceKey,
+  move: Move,
+): PlaceKey | undefined {
   const { predecessors = [], places } = redirection ?? {};
   let place: PlaceKey | undefined = first;
   for (const { streamId: from } of predecessors.slice(generation)) {
     const map = places?.maps.find((it) => it.streamId === from);
-    place = place && map && copyAt(map.runs, place);
+    place = place && map && move(map.runs, place);
   }
   return place;
 }

@@ -84,7 +84,7 @@ function scopeOf(
   const verbs = VERBS.filter((_, bit) => view.getUint16(verbsAt) & (1 << bit));
   const scope = grant[verbsAt + 2];
   const [length, lanesAt] = scope === ONE_LANE ? [1, verbsAt + 3] : [view.getUint32(verbsAt + 3), verbsAt + 7];
-  const flags = hex(NONCE_AT, 7) === NONCE_PREFIX ? view.getUint8(NONCE_AT + 7) : 0;
+  const flags = flagsOf(grant);
   const groupAt = scope === ANY_LANE ? verbsAt + 3 : lanesAt + 32 * length;
   return {
     verbs,
@@ -93,4 +93,14 @@ function scopeOf(
     closeLanes: verbs.includes("LANE_ADMIN") && !(flags & 1),
     readOldEdits: (flags & 16) > 0,
   };
+}
+
+function flagsOf(grant: Uint8Array): number {
+  const hasFlags = bytesToHex(grant.subarray(NONCE_AT, NONCE_AT + 7)) === NONCE_PREFIX;
+  return hasFlags ? (grant[NONCE_AT + 7] ?? 0) : 0;
+}
+
+/** @internal Whether a client on the owner's server holds the grant. Such a client signs as the owner. */
+export function isOfOwner(grant: Uint8Array): boolean {
+  return (flagsOf(new Uint8Array(grant)) & 6) > 0;
 }

@@ -1,7 +1,7 @@
 /** The body of `Messages.list`. */
 import type { Abortable } from "../common/abort.js";
+import { Conversation, type ConversationPlan } from "./conversation/conversation.js";
 import type { Skipped } from "./message.js";
-import { type ListPlan, MessageList } from "./message-list.js";
 import type { Remuda } from "./remuda.js";
 import type { OutboxEntry } from "./types.js";
 import type { ListedMessage } from "./unsent.js";
@@ -20,12 +20,16 @@ export interface ListedMessages<T> extends AsyncIterableIterator<readonly Listed
   readonly unreadable: readonly OutboxEntry[];
   /** Adds `count` earlier messages to the front of the list, 50 by default. Resolves to the number that it found. */
   loadEarlier(count?: number, options?: Abortable): Promise<number>;
+  /** True until a list with `around` has reached the latest messages. It then follows new ones, and shows unsent ones. */
+  readonly hasLater: boolean;
+  /** Adds `count` later messages to the end of a list with `around`, 50 by default. Resolves to the number that it found. */
+  loadLater(count?: number, options?: Abortable): Promise<number>;
 }
 
-export function listMessages<T>(remuda: Remuda, plan: ListPlan<T>): ListedMessages<T> {
+export function listMessages<T>(remuda: Remuda, plan: ConversationPlan<T>): ListedMessages<T> {
   let isChanged = false;
   let wake = (): void => undefined;
-  let list = new MessageList(remuda, plan, () => {
+  const list = new Conversation(remuda, plan, () => {
     isChanged = true;
     wake();
   });
@@ -33,10 +37,7 @@ export function listMessages<T>(remuda: Remuda, plan: ListPlan<T>): ListedMessag
   let isCaughtUp = false;
   async function* generate(): AsyncGenerator<readonly ListedMessage<T>[], undefined> {
     let outcome: PromiseSettledResult<void> | undefined;
-    const followed = list.follow(true, (replacement) => {
-      list = replacement;
-    });
-    const ended = Promise.allSettled([followed]).then(([result]) => {
+    const ended = Promise.allSettled([list.follow(true)]).then(([result]) => {
       outcome = result;
       wake();
     });
@@ -59,10 +60,11 @@ export function listMessages<T>(remuda: Remuda, plan: ListPlan<T>): ListedMessag
       await ended;
     }
   }
-  const lists = generate() as ReturnType<typeof generate> & Pick<ListedMessages<T>, "unreadable">;
+  const lists = generate() as ReturnType<typeof generate> & Pick<ListedMessages<T>, "unreadable" | "hasLater">;
   const finish = lists.return.bind(lists);
   Object.defineProperty(lists, "caughtUp", { get: (): boolean => isCaughtUp });
   Object.defineProperty(lists, "unreadable", { get: (): readonly OutboxEntry[] => list.unreadable });
+  Object.defineProperty(lists, "hasLater", { get: (): boolean => list.hasLater });
   return Object.assign(lists, {
     skipped: list.skipped,
     // A generator would take `return` only after its next list.
@@ -71,5 +73,6 @@ export function listMessages<T>(remuda: Remuda, plan: ListPlan<T>): ListedMessag
       return finish(undefined);
     },
     loadEarlier: (count?: number, options?: Abortable): Promise<number> => list.loadEarlier(count, options),
+    loadLater: (count?: number, options?: Abortable): Promise<number> => list.loadLater(count, options),
   });
 }

@@ -1,4 +1,4 @@
-/** The entries of one lane as they change. `Messages.list` and `useMessages` both show this. */
+/** The entries of one lane as they change, without their edits and reactions. */
 import type { Abortable } from "../common/abort.js";
 import { RemudaError } from "../common/error.js";
 import { hasCode } from "../common/failure.js";
@@ -39,6 +39,8 @@ export interface ListPlan<T> {
   lane: string;
   open(listener: ListListener<T>): ListSource<T>;
   openUnsent(): UnsentMessages<T>;
+  /** Decodes items that come from no subscription. */
+  openFilter(onSkip: (skipped: Skipped) => void): (item: Item) => Message<T>[];
   /** The number of latest messages that the list starts with, or zero. */
   last: number;
   /** Earlier messages are added only after this item. */
@@ -100,6 +102,11 @@ export class MessageList<T> {
 
   get unreadable(): readonly OutboxEntry[] {
     return this.#unsent.unreadable;
+  }
+
+  /** Whether it has read a record. */
+  get hasPassed(): boolean {
+    return this.#passed !== "";
   }
 
   /** The messages that the user sees. */
@@ -221,8 +228,7 @@ export class MessageList<T> {
       isFirst = false;
     };
     const listener = { lane: await this.remuda.lane(lane), onRows, onError: this.#fail };
-    this.remuda.ownMessages ??= new OwnMessages(this.remuda);
-    this.remuda.ownMessages.add(listener, this.#end.signal);
+    OwnMessages.of(this.remuda).add(listener, this.#end.signal);
   }
 
   /** Judges the messages that were read while the device lacked their certificates. A connected read waits for them. */
@@ -366,6 +372,6 @@ export class MessageList<T> {
 }
 
 /** An offline list has the messages that the device has stored. */
-function unlessOffline(thrown: unknown): void {
+export function unlessOffline(thrown: unknown): void {
   if ((thrown as RemudaError | null)?.remedy !== "retry") throw thrown;
 }

@@ -37,18 +37,33 @@ export interface Reader {
 /** Opens the application's subscription, or one with another start. */
 type Open = (from?: HistoryOptions["from"]) => Reader;
 
+function refuse(details: string): never {
+  throw RemudaError.client("client/invalid-argument", details);
+}
+
+/** The position of a message's own record, in today's form. */
+export function toPosition(name: string, value: unknown, lineage: Lineage): string {
+  if (typeof value !== "string" || !POSITION.test(value))
+    refuse(`\`${name}\` is not the \`position\` of a message or a change`);
+  return lineage.currentForm?.(recordPosition(value)) ?? recordPosition(value);
+}
+
+export function toAround(
+  options: Partial<Record<"around" | "from" | "after" | "through", unknown>> | undefined,
+  lineage: Lineage,
+): string | undefined {
+  const { around, from, after, through } = options ?? {};
+  if (around === undefined) return undefined;
+  if (from || after || through) refuse("leave out `from`, `after` and `through` when you pass `around`");
+  return toPosition("around", around, lineage);
+}
+
 /** An `after` that is no position is an item number, which the subscription checks. */
 export function toRange(
   { from, after, through }: Record<"from" | "after" | "through", unknown>,
   lineage: Lineage,
 ): Range {
-  const refuse = (details: string): never => {
-    throw RemudaError.client("client/invalid-argument", details);
-  };
-  const check = (name: string, value: unknown): string =>
-    typeof value === "string" && POSITION.test(value)
-      ? (lineage.currentForm?.(recordPosition(value)) ?? recordPosition(value))
-      : refuse(`\`${name}\` is not the \`position\` of a message or a change`);
+  const check = (name: string, value: unknown): string => toPosition(name, value, lineage);
   const isPosition = typeof after === "string" && !/^\d{1,20}$/.test(after);
   if (isPosition && from !== undefined && from !== "start") refuse("leave out `from` when `after` is a position");
   if (through === "now" && from === "now") refuse('`from` and `through` cannot both be "now"');

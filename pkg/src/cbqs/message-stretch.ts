@@ -45,7 +45,7 @@ export async function readPlaces(
 ): Promise<Item[]> {
   const page = await port.call("readStretch", [spec, first, last], signal).catch((error: RemudaError) => {
     if (!hasCode(error, LEFT_TO_PAGING)) throw error;
-    return [];
+    return null;
   });
-  return notePositions(unpack(page), session);
+  return page ? notePositions(unpack(page), session) : [];
 }

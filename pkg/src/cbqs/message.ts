@@ -12,6 +12,8 @@ export interface Message<T, Source = RecordItem | StandardRecordItem> {
   data: T;
   /** The user who signed it. It is null on a stream without `authors`. On other streams `record.authorship` says why it is null. */
   author: string | null;
+  /** Whether the stream's owner has signed it. `author` is then null. */
+  isOwner: boolean;
   /** By the writer's clock, which the access endpoint corrects. If there is an `author`, it is the date that the author has signed. */
   createdAt: Date;
   /**
@@ -81,7 +83,7 @@ export function decodeRecord<T, Source extends Decodable>(
   const [, date] = (!author && DATED_ID.exec(messageId ?? "")) || [];
   const createdAt = new Date(Number(date ? `0x${date}` : createdAtMs));
   const position = positionOfRecord(record, lineage) + (lastHidden ? positionOfRecord(lastHidden, lineage) : "");
-  return { data: parsed.data, author, createdAt, position, record };
+  return { data: parsed.data, author, isOwner: record.authorship === "owner", createdAt, position, record };
 }
 
 export function parseData<T>(payload: Uint8Array, parse: Parse<T> | undefined): { data: T } | Unreadable {

@@ -3,6 +3,10 @@ import { type Abortable, abortable } from "../common/abort.js";
 import { RemudaError } from "../common/error.js";
 import type { ItemIterator } from "../runtime/items.js";
 import { authorError } from "./author-error.js";
+import { parseChange } from "./change.js";
+import { type MessageActions, messageActions } from "./conversation/actions.js";
+import { type ChangesOptions, type MessageChange, readChanges } from "./conversation/change-loop.js";
+import { type ConversationPlan, LATEST_CHANGES } from "./conversation/conversation.js";
 import type { ErasureOrderItem } from "./erasure-types.js";
 import { type ListedMessages, listMessages } from "./listed-messages.js";
 import type { Decodable, Message, Parse, Skipped } from "./message.js";
@@ -11,7 +15,7 @@ import { MessageFilter } from "./message-filter.js";
 import { readItems, unlessClosed } from "./message-items.js";
 import { prepareLatest } from "./message-latest.js";
 import type { ListListener, ListPlan, ListSource } from "./message-list.js";
-import { NEAR_END, type Reader, readRange, toRange } from "./message-range.js";
+import { NEAR_END, type Reader, readRange, toAround, toRange } from "./message-range.js";
 import type { HistoryOptions } from "./pager.js";
 import { patiently } from "./patiently.js";
 import { isHole } from "./placed.js";
@@ -34,6 +38,11 @@ export interface MessagesOptions<T> extends HistoryOptions, Omit<SubscribeOption
    * It throws `client/invalid-argument` for a position of another stream, or if the lane of a standard stream ends before it.
    */
   through?: string | null | undefined;
+  /**
+   * Opens `list()` around the message at this position, with 25 messages on each side. `loadEarlier` and `loadLater` page from there.
+   * The list throws `client/no-message` if the lane has no record there. It cannot be combined with `from`, `after` or `through`.
+   */
+  around?: string | undefined;
   /** Checks each JSON value and gives it its type, as a schema's `parse` does. Without it, `T` is only the writers' word. */
   parse?: Parse<T>;
   /**
@@ -44,7 +53,7 @@ export interface MessagesOptions<T> extends HistoryOptions, Omit<SubscribeOption
 }
 
 /** The JSON messages of one lane. Iterating yields the stored messages, then new ones, and throws the failure that ends the subscription. */
-export interface Messages<T> extends AsyncIterable<Message<T>> {
+export interface Messages<T> extends AsyncIterable<Message<T>>, MessageActions<T> {
   /** The records behind the messages, for instance for `caughtUp` and `prune`. */
   readonly subscription: Subscription;
   /** Stores `data` in the outbox. Throws `client/invalid-argument` if it is not JSON or `parse` refuses it, and the errors of `Remuda.append`. */
@@ -54,22 +63,33 @@ export interface Messages<T> extends AsyncIterable<Message<T>> {
    * Fewer mean that the retained history starts there, or that the client is not connected and no more are stored.
    */
   loadEarlier(count?: number, options?: Abortable): Promise<Message<T>[]>;
-  /** Follows the lane as one list, with the user's unsent and failed messages at its end. */
+  /** Follows the lane as one list, with edits and reactions applied, and the user's unsent and failed messages at its end. */
   list(): ListedMessages<T>;
+  /** Yields the edits and reactions of the lane's messages, in their order. `after` takes the `position` of one of them. */
+  changes(options?: ChangesOptions): AsyncIterable<MessageChange<T>>;
   /** Decodes a record from another source, such as a work queue. Returns null if it is no message. */
   decode<Source extends Decodable>(record: Source): Message<T, Source> | null;
 }
 
+/** A list around a position starts with this many messages on each side, and follows as many of the latest. */
+const AROUND = 25;
+
 export function openMessages<T>(remuda: Remuda, lane: string, options?: MessagesOptions<T>): Messages<T> {
   const { subscription, loadEarlier, [Symbol.asyncIterator]: iterator } = openReader(remuda, lane, options);
   const parse = options?.parse;
+  const isAround = toAround(options, remuda.session) !== undefined;
+  const refuse = (): never => {
+    throw RemudaError.client("client/invalid-argument", "`around` is for `list()`; a loop starts with `after`");
+  };
   return {
     subscription,
-    loadEarlier,
-    [Symbol.asyncIterator]: iterator,
+    loadEarlier: isAround ? async () => refuse() : loadEarlier,
+    [Symbol.asyncIterator]: isAround ? refuse : iterator,
     append: async (data, { signal, ...record } = {}) =>
       remuda.append({ ...record, lane, payload: encodeData(data, parse) }, signal && { signal }),
-    list: () => listMessages(remuda, listPlan(remuda, lane, options)),
+    list: () => listMessages(remuda, conversationPlan(remuda, lane, options)),
+    changes: (given) => readChanges(remuda, lane, parse, given),
+    ...actionsOf(remuda, lane, parse),
     decode(record) {
       const decoded = decodeRecord(record, parse, remuda.session);
       return "reason" in decoded ? null : decoded;
@@ -77,12 +97,37 @@ export function openMessages<T>(remuda: Remuda, lane: string, options?: Messages
   };
 }
 
-export function listPlan<T>(remuda: Remuda, lane: string, options: MessagesOptions<T> | undefined): ListPlan<T> {
+export function actionsOf<T>(remuda: Remuda, lane: string, parse: Parse<T> | undefined): MessageActions<T> {
+  const options = { ...(parse && { parse }), onSkip: () => undefined };
+  const planAround = (around: string): ConversationPlan<T> =>
+    conversationPlan(remuda, lane, { ...options, around: around ?? "" }, 0);
+  return messageActions(remuda, lane, parse, planAround);
+}
+
+/** `count` is the number of messages on each side of `around`. */
+export function conversationPlan<T>(
+  remuda: Remuda,
+  lane: string,
+  options: MessagesOptions<T> | undefined,
+  count = AROUND,
+): ConversationPlan<T> {
+  const position = toAround(options, remuda.session);
+  const onSkip = (): void => undefined;
+  return {
+    ...listPlan(remuda, lane, position ? { ...options, from: { last: AROUND } } : options),
+    around: position ? { position, count } : undefined,
+    parse: options?.parse,
+    planChanges: (companion) => listPlan(remuda, companion, { from: LATEST_CHANGES, parse: parseChange, onSkip }),
+  };
+}
+
+function listPlan<T>(remuda: Remuda, lane: string, options: MessagesOptions<T> | undefined): ListPlan<T> {
   const { parse, from, after, through } = options ?? {};
   return {
     lane,
     open: (listener) => openReader(remuda, lane, options, listener),
     openUnsent: () => new UnsentMessages(remuda, lane, parse),
+    openFilter: (onSkip) => new MessageFilter(remuda.session, parse, onSkip).take,
     last: typeof from === "object" && !after && !through ? (from?.last ?? 0) : 0,
     after: typeof after === "bigint" ? after : 0n,
     startsAtItem: Boolean(after) && !POSITION.test(String(after)),
@@ -97,7 +142,7 @@ function openReader<T>(
   options: MessagesOptions<T> | undefined,
   listener?: ListListener<T>,
 ): ListSource<T> & Pick<Messages<T>, "subscription"> {
-  const { parse, onSkip, from, after, through, onGap = "accept", ...rest } = options ?? {};
+  const { parse, onSkip, from, after, through, around: _, onGap = "accept", ...rest } = options ?? {};
   for (const [name, value] of Object.entries({ parse, onSkip }))
     if (value !== undefined && typeof value !== "function")
       throw RemudaError.client("client/invalid-argument", `\`${name}\` must be a function, not this ${typeof value}`);

@@ -114,9 +114,9 @@ export function streamMethods(service: StreamService) {
       },
       readBefore: (key: string, before: bigint, count: number): Promise<Preceding> =>
         withKeys(() => client.readBefore(key, before, count)),
-      async readStretch(spec: AnySpec, after: PlaceKey, through: PlaceKey): Promise<PackedPage> {
-        const records = await context.callLeader<Uint8Array | undefined>("verifyStretch", spec, after, through);
-        return records ? withKeys(() => client.openStretch(records)) : [];
+      async readStretch(spec: AnySpec, after: PlaceKey, through: PlaceKey, count = 0): Promise<PackedPage | null> {
+        const records = await context.callLeader<Uint8Array | undefined>("verifyStretch", spec, after, through, count);
+        return records ? withKeys(() => client.openStretch(records)) : null;
       },
       prune: (...args: Parameters<typeof client.prune>): Promise<bigint> =>
         client.prune(...args).finally(forgetInLeader),
@@ -166,8 +166,13 @@ export function streamMethods(service: StreamService) {
         withFreshFloor(() => client.loadEarlier(names.resolve(spec), count)),
       fillHole: (spec: AnySpec, hole: bigint, count: number): Promise<void> =>
         withFreshFloor(() => client.fillHole(names.resolve(spec), hole, count)),
-      verifyStretch: (spec: AnySpec, after: PlaceKey, through: PlaceKey): Promise<Uint8Array | undefined> =>
-        client.verifyStretch(names.resolve(spec), after, through).catch(refuse),
+      verifyStretch: (
+        spec: AnySpec,
+        after: PlaceKey,
+        through: PlaceKey,
+        count: number,
+      ): Promise<Uint8Array | undefined> =>
+        client.verifyStretch(names.resolve(spec), after, through, count).catch(refuse),
       hydrate: (spec: AnySpec, generation: ExpectedGeneration): Promise<Hydrated> =>
         subscriptions.hydrate(names.resolve(spec), generation),
       send: (record: AppendRecord): Promise<Place> => client.send(service.dated(names.resolve(record))),

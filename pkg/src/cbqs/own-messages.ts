@@ -36,6 +36,11 @@ export class OwnMessages {
   #stale: Stale = "nothing";
   #isReading = false;
 
+  static of(remuda: Remuda): OwnMessages {
+    remuda.ownMessages ??= new OwnMessages(remuda);
+    return remuda.ownMessages;
+  }
+
   constructor(private readonly remuda: Remuda) {
     let counts = remuda.status.outbox;
     remuda.addEventListener("append", ({ detail }) => this.#takeEvent(detail));

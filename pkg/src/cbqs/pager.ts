@@ -2,12 +2,13 @@
 
 import { invalid } from "../common/arguments.js";
 import { RemudaError } from "../common/error.js";
+import type { PlaceKey } from "../common/place.js";
 import { limited } from "../common/scheduling.js";
 import type { ItemSource } from "../runtime/items.js";
 import { noteHidden } from "./message.js";
 import type { Preceding } from "./page.js";
 import { patiently } from "./patiently.js";
-import { isHole, isPlaced } from "./placed.js";
+import { isHole, isPlaced, placeAfter } from "./placed.js";
 import type { Port } from "./port.js";
 import type { Remuda } from "./remuda.js";
 import type { Failure, Item, SubscriptionSpec, SubscriptionStatus } from "./types.js";
@@ -162,6 +163,10 @@ export class Pager implements ItemSource {
   async caughtUp(key: string, signal?: AbortSignal): Promise<boolean> {
     await this.#until(key, signal, () => this.#hasCaughtUp(key));
     return this.#status(key)?.caughtUp === true;
+  }
+
+  reach(key: string, place: PlaceKey, signal: AbortSignal): Promise<void> {
+    return this.#until(key, signal, () => placeAfter(this.#status(key)?.boundary ?? null) > place);
   }
 
   whenConnected(key: string, signal: AbortSignal): Promise<void> {

@@ -1,7 +1,7 @@
 /** The items that have a place in their stream: records, erased records and erasure orders. */
 import { type PlaceKey, placeKey } from "../common/place.js";
 import type { ErasedItem, ErasureOrderItem } from "./erasure-types.js";
-import type { GapItem, Item, RecordItem, StandardRecordItem } from "./types.js";
+import type { Boundary, GapItem, Item, RecordItem, StandardRecordItem } from "./types.js";
 
 export type PlacedItem = RecordItem | StandardRecordItem | ErasedItem | ErasureOrderItem;
 
@@ -26,6 +26,12 @@ export function epochOf(item: PlacedItem): bigint | null {
 
 export function placeOf(item: PlacedItem): PlaceKey {
   return placeKey(epochOf(item), item.sequence);
+}
+
+/** Before its first checkpoint, an epoch's boundary lies after all earlier epochs. */
+export function placeAfter(boundary: Boundary | null): PlaceKey {
+  const { brokerEpoch = null, sequence = null } = boundary ?? {};
+  return placeKey(brokerEpoch, sequence === null ? 0n : sequence + 1n);
 }
 
 /** The digest of its checkpoint on a fast stream, and of its receipt on a standard one. */

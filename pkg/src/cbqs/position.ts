@@ -15,6 +15,8 @@ export interface Lineage {
   readonly originOf?: ((place: PlaceKey) => Origin) | undefined;
   /** Set with `originOf`. Gives today's form of a position that a client of an earlier release has made. */
   readonly currentForm?: ((position: string) => string) | undefined;
+  /** Set with `originOf`. Gives the result of {@link placeOfPosition}. */
+  readonly placeOf?: ((position: string) => PlaceKey | undefined) | undefined;
 }
 
 /** A message's position may end with a second one. That is of the last hidden record which directly follows it. */
@@ -53,6 +55,15 @@ export function markPosition(position: string): string {
 
 export function originOfPosition(position: string): Origin {
   return { prefix: position.slice(0, STREAM_END), place: position.slice(STREAM_END, PLACE_END) };
+}
+
+/**
+ * The place of a position's record in the client's stream. For a record that has no copy there, it is the last copy before it.
+ * Undefined for a position of another history.
+ */
+export function placeOfPosition(lineage: Lineage, position: string): PlaceKey | undefined {
+  if (liesBefore(lineage, position, NEVER)) return originOfPosition(position).place;
+  return lineage.placeOf?.(position);
 }
 
 /** Whether a lane whose last record is at `last` has one after `mark`. `known` are the prefixes of the tenant's streams. */

@@ -3,8 +3,9 @@ import { abortable } from "../common/abort.js";
 import { Backoff } from "../common/backoff.js";
 import { RemudaError } from "../common/error.js";
 import { isInterruption } from "../common/failure.js";
-import { NEVER, type PlaceKey, placeKey } from "../common/place.js";
+import { NEVER } from "../common/place.js";
 import type { Goal } from "./catch-up.js";
+import { placeAfter } from "./placed.js";
 import type { Port } from "./port.js";
 import { isForeign, isInherited, type Lineage, liesBefore, positionOf } from "./position.js";
 import type { Remuda } from "./remuda.js";
@@ -151,12 +152,6 @@ export async function presentEnd(
   const heads = await askUntilAnswered(remuda, () => storeClient(remuda).heads(query, undefined, signal), signal);
   const last = heads.lanes[0]?.last ?? "";
   return (boundary) => placeAfter(boundary) > last;
-}
-
-/** Before its first checkpoint, an epoch's boundary lies after all earlier epochs. */
-function placeAfter(boundary: Boundary | null): PlaceKey {
-  const { brokerEpoch = null, sequence = null } = boundary ?? {};
-  return placeKey(brokerEpoch, sequence === null ? 0n : sequence + 1n);
 }
 
 /** The position of a record directly after the boundary, without its id. */

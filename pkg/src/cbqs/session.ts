@@ -79,6 +79,7 @@ interface Extensions {
   /** On a successor stream: where a record was first appended. */
   originOf?: Lineage["originOf"];
   currentForm?: Lineage["currentForm"];
+  placeOf?: Lineage["placeOf"];
   /** On a successor stream: the owner's `Redirection`. */
   redirection?: object | undefined;
   /** The ids of the streams that this one has replaced. */
@@ -197,6 +198,10 @@ export class Session {
     return this.#extensions.currentForm;
   }
 
+  get placeOf(): Extensions["placeOf"] {
+    return this.#extensions.placeOf;
+  }
+
   get redirection(): Extensions["redirection"] {
     return this.#extensions.redirection;
   }
@@ -253,7 +258,7 @@ export class Session {
 
   /** This user's rows of one kind about a stream. */
   table(
-    kind: "lane" | "author" | "items" | "evidence" | "provider" | "erasures",
+    kind: "lane" | "author" | "items" | "evidence" | "provider" | "erasures" | "inbox",
     streamId: string = this.streamId,
   ): Table {
     return this.#records.table(`${kind}:${streamId}:`);

@@ -13,9 +13,10 @@ import { readPlaces } from "./message-stretch.js";
 import type { StreamMethods } from "./methods.js";
 import { RemudaError } from "../common/error.js";
 import { hasCode } from "../common/failure.js";
+import type { PlaceKey } from "../common/place.js";
 import { allowProxy } from "../common/proxy.js";
 import { ItemIterator } from "../runtime/items.js";
-import { unpack } from "./page.js";
+import { type Preceding, unpack } from "./page.js";
 import type { Pager } from "./pager.js";
 import type { ClientPort } from "./port.js";
 import type { Lineage } from "./position.js";
@@ -113,7 +114,7 @@ export class Subscription implements AsyncIterable<Item> {
     };
     return this.#held(signal, (key) =>
       findErased(order, {
-        storedBefore: async (number) => notePositions(unpack((await this.#worker.call("readBefore", [key, number, 1], signal)).page), session),
+        storedBefore: async (number) => (await this.storedBefore(number, 1)).page,
         fetchAt: (place) => readPlaces({ port, session }, spec, [place, place], signal).catch(noneIfGone),
         loadBefore: (number, count) => this.#source.loadEarlier(key, count, number, signal).catch(noneIfGone),
       }),
@@ -136,6 +137,20 @@ export class Subscription implements AsyncIterable<Item> {
       await fill();
       return isCaughtUp;
     });
+  }
+
+  /** @internal The stored items before a number or the end, back to `count` records. It opens no subscription. */
+  async storedBefore(number: bigint | null, count: number): Promise<Preceding<Item[]>> {
+    const key = await this.key();
+    const last = number === null ? (await this.#worker.call("boundary", [key]))?.lastItem : number - 1n;
+    if (last === undefined) return { page: [], lack: "earlier" };
+    const { page, lack } = await this.#worker.call("readBefore", [key, last + 1n, count]);
+    return { page: notePositions(unpack(page), this.#owner.session), lack };
+  }
+
+  /** @internal Runs `task` once the records through a place are stored. The subscription stays open meanwhile. */
+  reach<T>(place: PlaceKey, task: () => Promise<T>, signal: AbortSignal): Promise<T> {
+    return this.#held(signal, (key) => this.#source.reach(key, place, signal).then(task));
   }
 
   /** @internal Throws the failure that ends the subscription meanwhile, or `client/closed`. */

@@ -1,24 +1,47 @@
 /** Joins the messages of a lane with the user's entries in the outbox. */
 import { RemudaError } from "../common/error.js";
 import { type PlaceKey, placeKey } from "../common/place.js";
+import { isOfOwner } from "./access.js";
 import { keyOf, type Message, type Parse, parseData } from "./message.js";
 import type { OwnRow } from "./own-messages.js";
 import type { Remuda } from "./remuda.js";
 import type { OutboxEntry } from "./types.js";
 
+/** The users who have given a message the same reaction, in the order in which they did. */
+export interface Reaction {
+  reaction: string;
+  users: readonly string[];
+}
+
 /** A message of a lane, or one that the user has appended and the lane does not show yet. */
-export interface ListedMessage<T> extends Pick<Message<T>, "data" | "author" | "createdAt"> {
+export interface ListedMessage<T> extends Pick<Message<T>, "data" | "author" | "isOwner" | "createdAt"> {
   /** Unique in the list, and the same before and after the confirmation. */
   key: string;
-  /** `confirmed` means durable at the provider, by its signature. A `failed` message stays until its entry is dismissed. */
+  /** @internal The message id. */
+  id: string;
+  /** The date of the edit that `data` is from, or null for the original. */
+  editedAt: Date | null;
+  reactions: readonly Reaction[];
+  /**
+   * `confirmed` means durable at the provider, by its signature. That includes the user's own edits and reactions.
+   * A `failed` message or change stays until its entry is dismissed.
+   */
   state: "unsent" | "failed" | "confirmed";
   /** The verified message, once it was read from the lane. */
   message: Message<T> | null;
-  /** Until then, its entry in the outbox. That has the `failure`, and the number that `Remuda.dismiss` takes. */
+  /** The outbox entry that `state` is about. That has the `failure`, and the number that `Remuda.dismiss` takes. */
   outbox: OutboxEntry | null;
 }
 
 type Own<T> = ListedMessage<T> & { outbox: OutboxEntry };
+
+const UNCHANGED = { editedAt: null, reactions: Object.freeze([]) };
+
+export function toListed<T>(message: Message<T>): ListedMessage<T> {
+  const { data, author, isOwner, createdAt, record } = message;
+  const names = { key: keyOf(record), id: record.messageId };
+  return { ...names, data, author, isOwner, createdAt, ...UNCHANGED, state: "confirmed", message, outbox: null };
+}
 
 const stateOf = ({ state }: OutboxEntry): ListedMessage<unknown>["state"] =>
   state === "durable" ? "confirmed" : state === "failed" ? state : "unsent";
@@ -73,11 +96,9 @@ export class UnsentMessages<T> {
     const changed = this.#shown.findIndex(({ message }, at) => message !== messages[at]);
     if (changed >= 0) for (const { key } of this.#shown.splice(changed)) this.#keys.delete(key);
     for (const message of messages.slice(this.#shown.length)) {
-      const { data, author, createdAt, record } = message;
-      let shown = this.#listed.get(message);
-      shown ??= { key: keyOf(record), data, author, createdAt, state: "confirmed", message, outbox: null };
+      let shown = this.#listed.get(message) ?? toListed(message);
       // Two members have sent the same bytes under one id.
-      if (this.#keys.has(shown.key)) shown = { ...shown, key: `${shown.key} ${record.item}` };
+      if (this.#keys.has(shown.key)) shown = { ...shown, key: `${shown.key} ${message.record.item}` };
       this.#keys.add(shown.key);
       this.#listed.set(message, shown);
       this.#shown.push(shown);
@@ -91,11 +112,15 @@ export class UnsentMessages<T> {
       const { hold: _, ...outbox } = row.outbox;
       const { session } = this.remuda;
       const parsed = parseData(content, this.parse);
+      const isOwner = Boolean(session.authors) && isOfOwner(session.grant);
       const own = "data" in parsed && {
         key: keyOf({ messageId: outbox.messageId, fingerprint }),
+        id: outbox.messageId,
         data: parsed.data,
-        author: session.authors ? session.user : null,
+        author: session.authors && !isOwner ? session.user : null,
+        isOwner,
         createdAt: new Date(createdAtMs),
+        ...UNCHANGED,
         state: stateOf(outbox),
         message: null,
         outbox,

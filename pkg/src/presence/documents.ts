@@ -1,15 +1,10 @@
 /** The presence of Yjs documents. */
 import type { Remuda } from "../cbqs/remuda.js";
-import { Link } from "./link.js";
 import { Poller } from "./poller.js";
 import { Presence } from "./presence.js";
 
 /** Documents have their own limit on lanes, so that they leave room for the application's `presence`. */
 const pollers = new WeakMap<Remuda, Poller>();
-
-export function isOnConnection(remuda: Remuda): Promise<boolean> {
-  return Link.of(remuda).isUsable();
-}
 
 /** Null if the client's documents already watch as many lanes as they may. */
 export function joinLane<State>(remuda: Remuda, lane: string): Presence<State> | null {

@@ -1,10 +1,9 @@
 /** One long poll for all the lanes that a client watches. It is also the heartbeat of the client's own states. */
 import type { Remuda } from "../cbqs/remuda.js";
+import { INTERVAL_MS, Link } from "../cbqs/store/link.js";
 import { RemudaError } from "../common/error.js";
 import { jsonObject } from "../common/http.js";
-import { hold, lockName, untilAborted } from "../runtime/locks.js";
 import { PresenceKeys } from "./keys.js";
-import { Link } from "./link.js";
 import { delayAfter, PACE_MS, pause, presenceError, REFUSED_DELAY_MS, request } from "./request.js";
 
 const MAX_LANES = 64;
@@ -13,12 +12,6 @@ const MAX_ANSWER_BYTES = 16 << 20;
 const WAIT_MS = 20_000;
 const TIMEOUT_MS = 10_000;
 const CONNECTING_MS = 1_000;
-/**
- * A browser opens six HTTP/1.1 connections to a host, for all its tabs. Only this many tabs hold a poll over HTTP.
- * The others ask at an interval.
- */
-const HELD_POLLS = 3;
-const INTERVAL_MS = 2_000;
 
 /** What the provider says about one lane. */
 export interface Changes {
@@ -128,7 +121,7 @@ export class Poller {
     const lanes = await Promise.all(watchers.map((watcher) => watcher.cursor()));
     const done = new AbortController();
     try {
-      const isHeld = (await Link.of(this.remuda).isUsable()) || (await this.#takeSlot(done.signal));
+      const isHeld = await Link.of(this.remuda).mayHold(done.signal);
       const waitMs = isHeld ? WAIT_MS : 0;
       const limits = { signal, maxBytes: MAX_ANSWER_BYTES, timeoutMs: waitMs + TIMEOUT_MS };
       const answer = parse(await request(this, "poll", { lanes, waitMs }, limits), lanes.length);
@@ -144,17 +137,6 @@ export class Poller {
     } finally {
       done.abort();
     }
-  }
-
-  /** Whether this tab may hold a poll until `signal` is aborted. */
-  async #takeSlot(signal: AbortSignal): Promise<boolean> {
-    const locks = globalThis.document && navigator.locks;
-    if (!locks) return true;
-    for (let slot = 0; slot < HELD_POLLS; slot++) {
-      const name = lockName("presence-poll", this.remuda.session.nodes[0] ?? null, String(slot));
-      if (await hold(locks, name, { ifAvailable: true }, untilAborted(signal))) return true;
-    }
-    return false;
   }
 }
 

@@ -1,10 +1,10 @@
 /** Requests to the provider's presence relay, and their errors. `spec/PRESENCE.md` has the format. */
 import type { Remuda } from "../cbqs/remuda.js";
 import type { Answer, RequestLimits } from "../cbqs/store/http.js";
+import { Link } from "../cbqs/store/link.js";
 import { post, readChain } from "../cbqs/store/page-request.js";
 import { backoffMs, pauseUntilOnline } from "../common/backoff.js";
 import { RemudaError } from "../common/error.js";
-import { Link } from "./link.js";
 
 const CODES = {
   "client/presence-denied": [

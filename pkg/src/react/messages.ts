@@ -1,8 +1,9 @@
 import { useCallback, useEffect, useMemo, useRef, useSyncExternalStore } from "react";
+import type { MessageActions } from "../cbqs/conversation/actions.js";
+import { Conversation } from "../cbqs/conversation/conversation.js";
 import type { Message, Parse, Skipped } from "../cbqs/message.js";
 import { encodeData } from "../cbqs/message.js";
-import { MessageList as Entries } from "../cbqs/message-list.js";
-import { listPlan, type Messages, type MessagesOptions } from "../cbqs/messages.js";
+import { actionsOf, conversationPlan, type Messages, type MessagesOptions } from "../cbqs/messages.js";
 import type { Remuda } from "../cbqs/remuda.js";
 import type { OutboxEntry } from "../cbqs/types.js";
 import type { ListedMessage } from "../cbqs/unsent.js";
@@ -11,7 +12,7 @@ import { drawSoon } from "./draw.js";
 import { DEFAULT_LIMIT, type Items, type ItemsOptions, MAX_COUNT } from "./items.js";
 
 /** The newest messages of a lane, and the state of their subscription. */
-export interface MessageList<T> extends Omit<Items, "items"> {
+export interface MessageList<T> extends Omit<Items, "items">, MessageActions<T> {
   /** Oldest first. `record.item` is a stable key. */
   messages: readonly Message<T>[];
   /** `messages`, and with the option `unsent` the user's unconfirmed ones after them. */
@@ -22,9 +23,13 @@ export interface MessageList<T> extends Omit<Items, "items"> {
   unreadable: readonly OutboxEntry[];
   /** Stores a message in the outbox. Throws `client/closed` while the client is null. */
   append: Messages<T>["append"];
+  /** True until a list with `around` has reached the latest messages. */
+  hasLater: boolean;
+  /** Adds later messages to a list with `around`, 50 by default. A failure becomes `error`. */
+  loadLater(count?: number): Promise<void>;
 }
 
-type State<T> = Omit<MessageList<T>, "append">;
+type State<T> = Omit<MessageList<T>, "append" | keyof MessageActions<T>>;
 
 const NOTHING: State<never> = {
   messages: [],
@@ -34,8 +39,16 @@ const NOTHING: State<never> = {
   error: null,
   caughtUp: false,
   hasEarlier: true,
+  hasLater: false,
   loadEarlier: async () => {},
+  loadLater: async () => {},
 };
+
+export async function notOpen(): Promise<never> {
+  throw RemudaError.client("client/closed", "it is not open yet");
+}
+
+const NOT_OPEN: Record<keyof MessageActions<never>, typeof notOpen> = { edit: notOpen, react: notOpen, get: notOpen };
 
 /**
  * Lists the JSON messages of a lane while the component is mounted. Pass null while the client is not open yet.
@@ -44,17 +57,14 @@ const NOTHING: State<never> = {
 export function useMessages<T = unknown>(
   remuda: Remuda | null,
   lane: string,
-  options: Omit<ItemsOptions, "lanes"> & { parse?: Parse<T>; unsent?: boolean } = {},
+  options: Omit<ItemsOptions, "lanes"> & { parse?: Parse<T>; unsent?: boolean; around?: string | undefined } = {},
 ): MessageList<T> {
   const { parse, unsent = false, limit = DEFAULT_LIMIT, ...rest } = options;
-  // An inline `parse` is a new function in each render.
-  const latest = useRef(parse);
-  latest.current = parse;
+  const parseLatest = useLatestParse(parse);
   // Options that are written anew in each render are the same options.
-  const name = JSON.stringify([rest.verification, rest.from, rest.prove, rest.onGap, `${rest.after}`]);
+  const name = JSON.stringify([rest.verification, rest.from, rest.prove, rest.onGap, `${rest.after}`, rest.around]);
   // biome-ignore lint/correctness/useExhaustiveDependencies: `name` stands for `rest`, and a new limit keeps the list.
   const view = useMemo(() => {
-    const parseLatest = (value: unknown): T => (latest.current ? latest.current(value) : (value as T));
     // The view shows what is skipped, so the client reports none of it.
     return new View(remuda, lane, { ...rest, parse: parseLatest, onSkip: () => undefined }, unsent, limit);
   }, [remuda, lane, name, unsent]);
@@ -62,13 +72,24 @@ export function useMessages<T = unknown>(
   const state = useSyncExternalStore(view.subscribe, view.read, () => NOTHING);
   const append = useCallback<MessageList<T>["append"]>(
     async (data, { signal, ...record } = {}) => {
-      if (!remuda) throw RemudaError.client("client/closed", "it is not open yet");
-      const payload = encodeData(data, latest.current);
+      if (!remuda) return notOpen();
+      const payload = encodeData(data, parseLatest);
       return remuda.append({ ...record, lane, payload }, signal && { signal });
     },
-    [remuda, lane],
+    [remuda, lane, parseLatest],
   );
-  return { ...state, append };
+  const actions = useMemo(
+    () => (remuda ? actionsOf(remuda, lane, parseLatest) : NOT_OPEN),
+    [remuda, lane, parseLatest],
+  );
+  return { ...state, ...actions, append };
+}
+
+/** An inline `parse` is a new function in each render. The result stays the same, and calls the latest. */
+export function useLatestParse<T>(parse: Parse<T> | undefined): Parse<T> {
+  const latest = useRef(parse);
+  latest.current = parse;
+  return useCallback((value) => (latest.current ? latest.current(value) : (value as T)), []);
 }
 
 /** A list as a store of React. */
@@ -76,7 +97,7 @@ class View<T> {
   #state: State<T> = NOTHING;
   /** How many messages `loadEarlier` has added beyond the limit. */
   #extra = 0;
-  #open: { entries: Entries<T>; signal: AbortSignal; changed(): void } | null = null;
+  #open: { entries: Conversation<T>; signal: AbortSignal; changed(): void } | null = null;
 
   constructor(
     private readonly remuda: Remuda | null,
@@ -90,7 +111,8 @@ class View<T> {
 
   readonly subscribe = (changed: () => void): (() => void) => {
     const end = new AbortController();
-    this.#state = { ...NOTHING, loadEarlier: (count = 50) => this.#loadEarlier(count, true) };
+    const loadEarlier = (count = 50): Promise<void> => this.#loadEarlier(count, true);
+    this.#state = { ...NOTHING, loadEarlier, loadLater: (count) => this.#loadLater(count) };
     this.#extra = 0;
     if (this.remuda) void this.#follow(this.remuda, end.signal, changed);
     return () => end.abort();
@@ -107,16 +129,14 @@ class View<T> {
     const show = (): void => {
       if (!signal.aborted) this.#show();
     };
-    const open = (entries: Entries<T>): void => {
+    try {
+      const plan = conversationPlan(remuda, this.lane, this.options);
+      const entries = new Conversation(remuda, plan, () => drawSoon(remuda, show));
       this.#open = { entries, signal, changed };
       signal.addEventListener("abort", () => entries.stop());
-    };
-    try {
-      const entries = new Entries(remuda, listPlan(remuda, this.lane, this.options), () => drawSoon(remuda, show));
-      open(entries);
       const unwatch = remuda.statuses.watch(null, () => remuda.hasLostUser && this.#show());
       signal.addEventListener("abort", unwatch);
-      await entries.follow(this.withUnsent, open);
+      await entries.follow(this.withUnsent);
     } catch (thrown) {
       if (signal.aborted) return;
       this.#state = { ...this.#state, error: RemudaError.from(thrown) };
@@ -130,10 +150,23 @@ class View<T> {
     const { entries, changed } = this.#open;
     entries.trim(this.limit + this.#extra);
     const list = entries.entries();
-    const { skipped, unreadable, isCaughtUp: caughtUp, hasEarlier } = entries;
-    const shown = { list, messages: [...entries.shown], skipped: [...skipped], unreadable, caughtUp, hasEarlier };
+    const { skipped, unreadable, isCaughtUp: caughtUp, hasEarlier, hasLater } = entries;
+    const messages = list.flatMap(({ message }) => message ?? []);
+    const shown = { list, messages, skipped: [...skipped], unreadable, caughtUp, hasEarlier, hasLater };
     this.#state = { ...this.#state, ...shown, ...change };
     changed();
+  }
+
+  async #loadLater(count: number | undefined): Promise<void> {
+    if (!this.#open || this.#open.signal.aborted) return;
+    const { entries, signal } = this.#open;
+    try {
+      await entries.loadLater(count, { signal });
+      const { error } = this.#state;
+      if (!signal.aborted) this.#show({ error: error?.remedy === "retry" ? null : error });
+    } catch (thrown) {
+      if (!signal.aborted) this.#show({ error: RemudaError.from(thrown) });
+    }
   }
 
   async #loadEarlier(count: number, isBeyondLimit: boolean): Promise<void> {
@@ -142,13 +175,13 @@ class View<T> {
     try {
       await entries.loadEarlier(count, { signal });
       if (signal.aborted) return;
-      if (isBeyondLimit) this.#extra = Math.max(this.#extra, entries.messages.length - this.limit);
+      if (isBeyondLimit) this.#extra = Math.max(this.#extra, entries.count - this.limit);
       const { error } = this.#state;
       this.#show({ error: error?.remedy === "retry" ? null : error });
     } catch (thrown) {
       const error = RemudaError.from(thrown);
       const isComplete = !isBeyondLimit && error.code === "client/no-range-reads";
-      if (isComplete) entries.hasEarlier = false;
+      if (isComplete) entries.markComplete();
       if (!signal.aborted) this.#show(isComplete ? {} : { error });
     }
   }

@@ -37,6 +37,7 @@ export interface Imports {
   files: typeof import("remuda/files");
   pack: typeof import("remuda/pack");
   presence: typeof import("remuda/presence");
+  inbox: typeof import("remuda/inbox");
   monitor: typeof import("remuda/monitor");
   verify: typeof import("remuda/verify");
   inspect: typeof import("remuda/inspect");
@@ -44,7 +45,19 @@ export interface Imports {
   awareness: typeof import("y-protocols/awareness");
 }
 
-const ENTRIES = ["remuda", "admin", "yjs", "keeper", "files", "pack", "presence", "monitor", "verify", "inspect"];
+const ENTRIES = [
+  "remuda",
+  "admin",
+  "yjs",
+  "keeper",
+  "files",
+  "pack",
+  "presence",
+  "inbox",
+  "monitor",
+  "verify",
+  "inspect",
+];
 const SUBPATHS = { remuda: ".", keeper: "./yjs/keeper" };
 
 /** The source of a module with one getter for each import, so that a realm evaluates only what it uses. */

@@ -129,7 +129,7 @@ impl<'a> Request<'a> {
         let (env, mut moves) = (self.stream.env, Vec::new());
         for (lane, place) in given {
             let (lane, place) = (parse_lane(lane)?, parse_place(place.as_bytes())?);
-            self.asked.insert(lane);
+            self.asked.extend(self.counts.then_some(lane));
             if self.caller.grant.lane_scope.contains(&lane) {
                 // A mark beyond the lane's end would hide later messages.
                 moves.extend(place.min(Lane::new(env, lane).end(&*env.store)?).map(|place| (lane, place)));

@@ -8,7 +8,7 @@ use serde::Deserialize;
 use serde_json::{json, Value};
 
 use super::marks;
-use super::records::{Kind, Lane};
+use super::records::Lane;
 use crate::documents::{is_document, parse_lane, parse_place, require_lane, text, Denied};
 use crate::env::Env;
 use crate::quota::Member;
@@ -25,7 +25,7 @@ struct Seek {
     count: usize,
 }
 
-/// The place of the last of the next `count` records after a place, and whether the lane has later ones.
+/// The place of the last of the next `count` records after a place.
 ///
 /// # Errors
 /// For a malformed request or a lane outside the grant.
@@ -35,18 +35,16 @@ pub fn seek(env: &Env, grant: &StreamGrant, body: &[u8]) -> Result<Value, Denied
     require_lane(grant, &lane.id)?;
     let (mut left, mut reached) = (count.clamp(1, MAX_COUNT), None);
     for part in lane.parts(&*env.store, after) {
-        for (place, kind) in lane.records(&*env.store, part?.end)? {
-            if Some(place) <= after || matches!(kind, Kind::Other) {
-                continue;
-            }
-            if left == 0 {
-                return Ok(json!({ "place": text(reached), "hasMore": true }));
-            }
+        let records = lane.records(&*env.store, part?.end)?;
+        for (place, _) in records.into_iter().filter(|(place, _)| Some(*place) > after).take(left) {
             left -= 1;
             reached = Some(place);
         }
+        if left == 0 {
+            break;
+        }
     }
-    Ok(json!({ "place": text(reached), "hasMore": false }))
+    Ok(json!({ "place": text(reached) }))
 }
 
 /// Every member's mark in each of the listed lanes. It writes nothing, so it also serves a stream that can only be read.

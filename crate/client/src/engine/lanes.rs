@@ -1,7 +1,6 @@
 //! Lanes that are created when a request first needs them, so that an append to a new lane can be queued offline.
 
 use remuda_session::{ErrorKind, ProviderError};
-use remuda_wire::companion::{belongs_to, companion_of};
 use remuda_wire::preimage::lane_id;
 use remuda_wire::request::{CreateLaneRequest, RequestBody};
 use remuda_wire::Bytes32;
@@ -18,10 +17,9 @@ impl Engine {
 
     /// Asks for the lane that `refused` lacked, once for a whole window of appends. Returns whether the lane is on its way.
     pub(super) fn create_missing_lane(&mut self, refused: &PendingRequest, error: &ProviderError, now_ms: u64) -> bool {
-        if error.kind() != ErrorKind::LaneNotFound || refused.has_awaited_lane {
-            return false;
-        }
-        let Some((lane, lane_nonce)) = self.creatable_lane(refused) else { return false };
+        let Some(lane) = lane_of(refused) else { return false };
+        let is_missing = error.kind() == ErrorKind::LaneNotFound && !refused.has_awaited_lane;
+        let Some(&lane_nonce) = self.lane_nonces.get(&lane).filter(|_| is_missing) else { return false };
         if matches!(refused.asker, Asker::Outbox(_)) {
             self.outbox.new_lanes.insert(lane);
         }
@@ -54,9 +52,7 @@ impl Engine {
         self.lane_limit = is_limit.then(|| error.clone());
         if kind == ErrorKind::LaneLimitExceeded {
             self.outbox.new_lanes.release(lane);
-            for failed in [*lane, companion_of(lane)] {
-                self.outbox.fail_lane(&failed, &Failure::from(error));
-            }
+            self.outbox.fail_lane(lane, &Failure::from(error));
         } else if kind.may_pass() {
             let is_reported = self.outbox.new_lanes.wake_at().is_some();
             self.outbox.new_lanes.postpone(*lane, now_ms);
@@ -72,14 +68,9 @@ impl Engine {
 
     /// A request that lacks its lane because of a limit on lanes fails with that cause.
     pub(super) fn refusal_of(&self, refused: &PendingRequest, error: &ProviderError) -> Failure {
-        let awaits_lane = error.kind() == ErrorKind::LaneNotFound && self.creatable_lane(refused).is_some();
+        let awaits_lane = error.kind() == ErrorKind::LaneNotFound
+            && lane_of(refused).is_some_and(|lane| self.lane_nonces.contains_key(&lane));
         Failure::from(self.lane_limit.as_ref().filter(|_| awaits_lane).unwrap_or(error))
-    }
-
-    /// The id and the nonce of the lane that a request needs. A companion exists once its lane does.
-    fn creatable_lane(&self, request: &PendingRequest) -> Option<(Bytes32, Bytes32)> {
-        let wanted = lane_of(request)?;
-        self.lane_nonces.iter().find(|(lane, _)| belongs_to(&wanted, lane)).map(|(lane, nonce)| (*lane, *nonce))
     }
 }
 

@@ -6,7 +6,6 @@
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
-use remuda_wire::companion::belongs_to;
 use remuda_wire::Bytes32;
 
 const RETRY_MS: u64 = 1_000;
@@ -21,10 +20,8 @@ pub(crate) struct NewLanes {
 }
 
 impl NewLanes {
-    /// A companion waits for its lane.
     pub fn contains(&self, lane: &Bytes32) -> bool {
-        let next = self.waiting.partition_point(|it| it < lane);
-        self.waiting.iter().skip(next.saturating_sub(1)).take(2).any(|it| belongs_to(lane, it))
+        self.waiting.binary_search(lane).is_ok()
     }
 
     /// The lane's creation is on its way.

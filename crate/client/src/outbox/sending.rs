@@ -4,6 +4,7 @@ use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use remuda_position::outbox::{AppendOrder, OutboxState};
+use remuda_wire::companion::{belongs_to, is_companion};
 use remuda_wire::request::AppendRequest;
 use remuda_wire::Bytes32;
 
@@ -46,6 +47,7 @@ impl Outbox {
         let is_held = self.held_lanes.binary_search(&lane.id).is_ok() || self.new_lanes.contains(&lane.id);
         // An append that an earlier session acknowledged may turn out void. It then goes before those that follow it.
         let end = reconciliation.and(lane.first(InLane::LeftBehind)).unwrap_or(u64::MAX);
+        let end = end.min(self.first_open_message(&lane.id));
         let mut window = Window::new(&self.entries, lane, sharing, reconciliation.is_some());
         lane.set(InLane::Waiting).iter().map_while(move |&number| {
             let entry = self.entries.get(number).filter(|it| !is_held && number < end && window.admits(number, it))?;
@@ -55,6 +57,13 @@ impl Outbox {
             let at_ms = if is_blocked { u64::MAX } else { reconciled_ms.unwrap_or(0).max(self.not_before_ms) };
             Some(Candidate { number, entry, at_ms, reconciled_ms })
         })
+    }
+
+    /// For a companion, the oldest entry of its lane that is not durable. Readers look for a change only after its message.
+    fn first_open_message(&self, companion: &Bytes32) -> u64 {
+        let lanes = if is_companion(companion) { self.entries.lanes() } else { &[] };
+        let lane = lanes.iter().find(|it| it.id != *companion && belongs_to(companion, &it.id));
+        lane.map_or(u64::MAX, |it| it.oldest().min(it.first(InLane::Provisional).unwrap_or(u64::MAX)))
     }
 
     /// Whether the provider would recognise the entry. It then need not wait for evidence before it is sent again.

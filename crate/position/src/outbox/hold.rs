@@ -9,6 +9,7 @@
 use alloc::vec::Vec;
 
 use remuda_wire::codec::VersionOne;
+use remuda_wire::companion::belongs_to;
 use remuda_wire::request::AppendRequest;
 use remuda_wire::{object, union, Bytes, Bytes32, List, Text};
 
@@ -154,8 +155,9 @@ impl Barriers {
     /// No entry is held.
     pub(super) const NONE: Self = Self { entries: 0, waiting: 0, lanes: List::EMPTY, blocks_all: false };
 
+    /// A change waits for the messages of its lane, because it may name one of them.
     fn blocks(&self, lane_id: &Bytes32) -> bool {
-        self.blocks_all || self.lanes.contains(lane_id)
+        self.blocks_all || self.lanes.iter().any(|held| belongs_to(lane_id, held))
     }
 
     /// Takes the entries of the outbox of `stream_id`, oldest first. Returns whether this one stays held.

@@ -26,11 +26,12 @@ impl Client {
         spec: JsValue,
         after: String,
         through: String,
+        count: u32,
     ) -> Result<Option<Uint8Array>, JsValue> {
         let (key, lanes) = self.subscription(&spec)?;
         let (start, end) = point_after(&after).zip(point_after(&through)).ok_or_else(|| bad_argument("not a place"))?;
         let last = StreamPoint { next_sequence: end.next_sequence.saturating_sub(1), ..end };
-        let records = self.0.read_stretch(key, &lanes, start, last).await.map_err(|it| thrown_finding(&it))?;
+        let records = self.0.read_stretch(key, &lanes, start, last, count).await.map_err(|it| thrown_finding(&it))?;
         let records = records.and_then(|records| Records::new(records).ok());
         Ok(records.map(|records| Uint8Array::from(&records.to_bytes()[..])))
     }

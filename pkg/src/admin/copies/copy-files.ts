@@ -87,7 +87,7 @@ async function listSource(source: Transfer): Promise<ListedFile[] | null> {
 }
 
 /** A user's tag differs in each stream. With the new one, the uploader can still delete a file and is still charged for it. */
-async function mapMembers(from: StreamAdmin, to: StreamAdmin): Promise<Map<string, string>> {
+export async function mapMembers(from: StreamAdmin, to: StreamAdmin): Promise<Map<string, string>> {
   const { members } = await from.state.load();
   const tags = members.map(({ user }) => Promise.all([from.owner.memberTag(user), to.owner.memberTag(user)]));
   return new Map(await Promise.all(tags));

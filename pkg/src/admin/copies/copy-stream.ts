@@ -18,6 +18,7 @@ import type { StreamAdmin } from "../streams/stream.js";
 import { copyFast } from "./copy-fast.js";
 import { copyFiles, type Side } from "./copy-files.js";
 import { copyGroups } from "./copy-groups.js";
+import { copyMarks } from "./copy-marks.js";
 import { Splitter } from "./copy-parts.js";
 import { copyRecords } from "./copy-records.js";
 import { Interruption } from "./record-sender.js";
@@ -119,6 +120,7 @@ async function copyContent(from: Side, to: Side | null, progress: Progress, purp
   };
   const splitter = new Splitter(storeClient(source), stream.config.maxMessageBytes, config.maxMessageBytes);
   const counts = await (deliveryClass === "fast" ? copyFast({ ...copy, splitter }) : copyStandard());
+  if (to) await copyMarks(from, to, lanes, places.runs);
   return {
     result: { ...counts, lanes: target ? await finishLanes(target, lanes) : {} },
     places: places.finish(purpose === "recovery"),

@@ -25,7 +25,7 @@ export async function storeRequests(owner: Owner, remuda: Remuda | null, stream:
   ]);
   const keys = { holderKey: publicKey, memberKey: member.publicKey };
   const issue = (record: typeof stream): Promise<Uint8Array> =>
-    owner.grant(record, { ...keys, verbs: ["REPLAY", "GROUP_ADMIN"] }, "owner");
+    owner.grant(record, { ...keys, verbs: ["CONSUME", "REPLAY", "GROUP_ADMIN"] }, "owner");
   let grant = await issue(stream);
   const port: Port<"readChain"> | undefined = remuda?.port;
   const access: StoreAccess = {

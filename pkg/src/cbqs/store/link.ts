@@ -1,9 +1,10 @@
-/** Carries presence requests on the client's WebSocket, whichever tab holds it. `spec/PRESENCE.md` has the format. */
-import type { Port } from "../cbqs/port.js";
-import type { Remuda } from "../cbqs/remuda.js";
-import { type Answer, type RequestLimits, unanswered } from "../cbqs/store/http.js";
-import { post, renew } from "../cbqs/store/page-request.js";
-import { jsonObject } from "../common/http.js";
+/** Carries the requests of presence and of the inbox on the client's WebSocket, whichever tab holds it. `spec/PRESENCE.md` has the format. */
+import { jsonObject } from "../../common/http.js";
+import { hold, lockName, untilAborted } from "../../runtime/locks.js";
+import type { Port } from "../port.js";
+import type { Remuda } from "../remuda.js";
+import { type Answer, type RequestLimits, unanswered } from "./http.js";
+import { post, renew } from "./page-request.js";
 
 const PREFIX_BYTES = 2;
 const TIMEOUT_MS = 10_000;
@@ -11,6 +12,12 @@ const TIMEOUT_MS = 10_000;
 const MAX_PROBES = 4;
 /** After this many connections in a row have ended without a reply, the next one is left alone. */
 const MAX_SILENT = 2;
+/**
+ * A browser opens six HTTP/1.1 connections to a host, for all its tabs. Only this many polls are held over HTTP.
+ * The others ask at an interval.
+ */
+const HELD_POLLS = 3;
+export const INTERVAL_MS = 2_000;
 
 /** What is known about one open WebSocket. */
 interface Socket {
@@ -23,6 +30,8 @@ interface Socket {
 const links = new WeakMap<Remuda, Link>();
 
 export class Link {
+  /** Whether the provider has answered the inbox over HTTP. It then needs no probe. */
+  isKnown = false;
   readonly #port: Port<"announce">;
   #socket: Socket | null = null;
   #silent = 0;
@@ -51,8 +60,19 @@ export class Link {
     return (await socket.probe) && socket === this.#socket;
   }
 
+  /** Whether this tab may have the provider hold a poll, until `signal` is aborted. */
+  async mayHold(signal: AbortSignal): Promise<boolean> {
+    const locks = globalThis.document && navigator.locks;
+    if ((await this.isUsable()) || !locks) return true;
+    for (let slot = 0; slot < HELD_POLLS; slot++) {
+      const name = lockName("presence-poll", this.remuda.session.nodes[0] ?? null, String(slot));
+      if (await hold(locks, name, { ifAvailable: true }, untilAborted(signal))) return true;
+    }
+    return false;
+  }
+
   /** Call it after `isUsable`. Throws only the reason of `signal`. */
-  async request(kind: "set" | "poll", body: object, { signal, timeoutMs }: RequestLimits): Promise<Answer> {
+  async request(kind: "set" | "poll" | "inbox", body: object, { signal, timeoutMs }: RequestLimits): Promise<Answer> {
     const [socket, id] = [this.#socket, ++this.#id];
     signal?.throwIfAborted();
     if (!socket) return unanswered("the connection is closed");
@@ -69,7 +89,7 @@ export class Link {
           .call("announce", [JSON.stringify({ id, ...message })])
           .catch((thrown: unknown) => settle(unanswered(String(thrown))));
       const cancel = (): void => {
-        if (kind === "poll") send({});
+        if (kind !== "set") send({});
         settle(unanswered("no answer in time"));
       };
       const expire = (): void => {
@@ -81,7 +101,7 @@ export class Link {
       signal?.addEventListener("abort", cancel);
       this.#pending.set(id, settle);
       // A held poll in a quiet room would look like a connection that carries no presence.
-      send({ [kind]: kind === "poll" && !socket.hasReplied ? { ...body, waitMs: 0 } : body });
+      send({ [kind]: kind !== "set" && !socket.hasReplied ? { ...body, waitMs: 0 } : body });
     });
     signal?.throwIfAborted();
     if (answer.status === 401) renew(this.remuda);
@@ -89,6 +109,7 @@ export class Link {
   }
 
   async #probe(socket: Socket): Promise<boolean> {
+    if (this.isKnown) return true;
     const limits = { signal: undefined, maxBytes: 0, timeoutMs: TIMEOUT_MS };
     const { status } = await post(this.remuda, "presence-link", new Uint8Array(), limits);
     const mayPass = status === 0 || status === 401 || status === 429 || status >= 500;

@@ -1,0 +1,178 @@
+/** A list applies edits and reactions by itself. Neither is ever a message. */
+import { collect } from "../support/demo-user.js";
+import { CLASSES, describeEntry, numbers, openList, say, startDesk } from "../support/desk.js";
+import { refusal } from "../support/team.js";
+import { expect, test } from "../support/test.js";
+
+const companionOf = (lane: string): string => `${lane.slice(0, 48)}72656d7564612f63`;
+
+for (const kind of CLASSES) {
+  test(`open lists of a ${kind} stream show edits and reactions, and loops do not`, async (world) => {
+    const { team } = await startDesk(world, kind);
+    for (const user of ["ada", "ben"]) team.rights[user] = { lanes: ["chat"] };
+    const [ada, ben] = [await team.join("ada"), await team.join("ben")];
+    const [first] = await say(ada, "chat", "helo", "bye");
+    const [adas, bens] = [await openList(world, ada, "chat"), await openList(world, ben, "chat")];
+    await Promise.all([adas.caughtUp(), bens.caughtUp()]);
+    expect(ben.status.subscriptions).toHaveLength(1);
+    const untouched = bens.entries[1];
+
+    await adas.chat.edit(adas.entries[0], "hello");
+    await bens.shows(["hello (edited)", "bye"]);
+    expect(bens.entries[1]).toBe(untouched);
+    await bens.chat.react(bens.entries[0], "👍");
+    await adas.shows(["hello (edited) 👍ben", "bye"]);
+    await adas.chat.react(adas.entries[0], "👍");
+    await bens.shows(["hello (edited) 👍ben,ada", "bye"]);
+    await (await bens.chat.react(bens.entries[0], "👍", { isOn: false })).durable;
+    await adas.shows(["hello (edited) 👍ada", "bye"]);
+
+    const messages = await collect(await ben.messages("chat", { through: "now" }));
+    expect(messages.map(({ data }) => data)).toEqual(["helo", "bye"]);
+    const changes = await collect(bens.chat.changes({ through: "now" }));
+    expect(changes.map(({ kind, author, message }) => [kind, author, message])).toEqual([
+      ["edit", "ada", first],
+      ["reaction", "ben", first],
+      ["reaction", "ada", first],
+      ["reaction", "ben", first],
+    ]);
+    expect(await collect(bens.chat.changes({ after: changes[2].position, through: "now" }))).toHaveLength(1);
+    expect(describeEntry(await bens.chat.get(first))).toBe("hello (edited) 👍ada");
+  });
+
+  test(`offline changes in a new lane of a ${kind} stream outlive a reload and a recovery`, async (world) => {
+    const { team, browser, recover } = await startDesk(world, kind);
+    const ada = browser("ada");
+    const first = await openList(world, await ada.visit(), "new");
+    await first.caughtUp();
+    ada.device.setOnline(false);
+    await first.chat.append("draft");
+    await first.shows(["draft [unsent]"]);
+    await first.chat.edit(first.entries[0], "final");
+    await first.chat.react(first.entries[0], "🎉");
+    await (await openList(world, await ada.visit(), "new")).shows(["final (edited) 🎉ada [unsent]"]);
+
+    await recover();
+    ada.device.setOnline(true);
+    await (await openList(world, await ada.visit(), "new")).shows(["final (edited) 🎉ada"]);
+    await recover();
+    const bens = await openList(world, await team.join("ben"), "new");
+    await bens.shows(["final (edited) 🎉ada"]);
+    const changes = await collect(bens.chat.changes({ through: "now" }));
+    expect(changes.map(({ message }) => message)).toEqual(Array(2).fill(bens.entries[0].message.position));
+  });
+
+  test(`a list of a ${kind} stream opens around an old message, with its later edits`, async (world) => {
+    const { team, recover } = await startDesk(world, kind);
+    const ada = await team.join("ada");
+    const positions = await say(ada, "chat", ...numbers(0, 159));
+    const adas = await ada.messages("chat");
+    await (await adas.edit(await adas.get(positions[40]), "forty")).durable;
+    const latest = await adas.get(positions[159]);
+    for (const count of numbers(1, 70)) await adas.react(latest, "👀", { isOn: count % 2 === 1 });
+    await (await adas.edit(latest, "last")).durable;
+    await recover();
+
+    const ben = await team.join("ben");
+    const bens = await openList(world, ben, "chat", { around: positions[40] });
+    const texts = (first: number, last: number) =>
+      numbers(first, last).map((at) => ({ 40: "forty (edited)", 159: "last (edited)" })[at] ?? at);
+    await bens.caughtUp();
+    await bens.shows(texts(15, 65));
+    expect([await bens.lists.loadEarlier(), await bens.lists.loadLater(10), bens.lists.hasLater]).toEqual([
+      15,
+      10,
+      true,
+    ]);
+    await team.admin.erase(positions[41]);
+    const kept = (first: number, last: number) => texts(first, last).filter((text) => text !== 41);
+    await bens.shows(kept(0, 75));
+    expect(await bens.chat.get(positions[41])).toBeNull();
+    await bens.lists.loadLater(1_000);
+    expect(bens.lists.hasLater).toBe(false);
+    await bens.chat.append(160);
+    await bens.shows(kept(0, 160));
+  });
+}
+
+test("a reloaded list never shows the text from before an edit, also offline", async (world) => {
+  const { team, browser } = await startDesk(world);
+  const ben = await team.join("ben");
+  const [position] = await say(ben, "chat", "old");
+  const bens = await ben.messages("chat");
+  await (await bens.edit(await bens.get(position), "new")).durable;
+  const ada = browser("ada");
+  await (await openList(world, await ada.visit(), "chat")).shows(["new (edited)"]);
+
+  ada.device.setOnline(false);
+  const offline = await openList(world, await ada.visit(), "chat");
+  await offline.shows(["new (edited)"]);
+  expect(offline.seen.flat()).not.toContain("old");
+  expect((await offline.chat.get(position)).data).toBe("new");
+});
+
+test("a page of earlier messages has its edits when it appears", async (world) => {
+  const { team } = await startDesk(world);
+  const ada = await team.join("ada");
+  const chat = await ada.messages("chat");
+  const [oldest] = await say(ada, "chat", "old");
+  await (await chat.edit(await chat.get(oldest), "new")).durable;
+  const [, newest] = await say(ada, "chat", "middle", "latest");
+  const message = await chat.get(newest);
+  for (const count of numbers(1, 100)) await (await chat.react(message, "👀", { isOn: count % 2 === 1 })).durable;
+
+  const bens = await openList(world, await team.join("ben"), "chat", { from: { last: 1 } });
+  await bens.caughtUp();
+  await bens.lists.loadEarlier();
+  await bens.shows(["new (edited)", "middle", "latest"]);
+  expect(bens.seen.flat()).not.toContain("old");
+});
+
+test("only its author edits a message, whatever another member appends", async (world) => {
+  const { team } = await startDesk(world);
+  team.rights.eve = { role: "viewer" };
+  const [ada, ben, eve] = [await team.join("ada"), await team.join("ben"), await team.join("eve")];
+  const owner = await team.admin.connect();
+  const [position] = await say(ada, "chat", "mine");
+  const [elsewhere] = await say(ada, "other", "elsewhere");
+  await say(owner, "chat", "notice");
+  const [bens, eves, owners] = await Promise.all([ben, eve, owner].map((it) => openList(world, it, "chat")));
+  await Promise.all([bens, eves, owners].map(({ shows }) => shows(["mine", "notice"])));
+  const [mine, notice] = bens.entries;
+  expect([mine.isOwner, notice.isOwner, notice.author]).toEqual([false, true, null]);
+
+  expect(await refusal(bens.chat.edit(mine, "yours"))).toContain("client/not-author");
+  expect(await refusal(bens.chat.edit(notice, "yours"))).toContain("client/not-author");
+  expect(await refusal(eves.chat.react(mine, "👍"))).toContain("provider/verb-denied");
+  expect(await refusal(bens.chat.react(mine, ""))).toContain("client/invalid-argument");
+  expect(await refusal(bens.chat.react(undefined, "👍"))).toContain("client/invalid-argument");
+  expect(await refusal((await ben.messages("other")).react(mine, "👍"))).toContain("client/invalid-argument");
+  expect(await refusal(bens.chat.get("latest"))).toContain("client/invalid-argument");
+  const future = position.slice(0, 36) + "f".repeat(16);
+  for (const unknown of [elsewhere, future, "1".repeat(52)])
+    expect(await refusal(bens.chat.get(unknown))).toContain("client/no-message");
+
+  const companion = companionOf(await ben.lane("chat"));
+  const id = mine.message.record.messageId;
+  const forged = [
+    { message: { id, author: "ada", position }, edit: "forged" },
+    { message: { id, author: "ben", position }, edit: "forged" },
+    { message: { id: notice.message.record.messageId, author: null }, edit: "forged" },
+    "no change",
+  ];
+  await say(ben, companion, ...forged);
+  await (await owners.chat.edit(owners.entries[1], "new notice")).durable;
+  await eves.shows(["mine", "new notice (edited)"]);
+  expect((await collect(eves.chat.changes({ through: "now" }))).map(({ data }) => data)).toEqual(["new notice"]);
+  await owner.close();
+});
+
+test("a member without the lane can neither read nor write its changes", async (world) => {
+  const { team } = await startDesk(world);
+  team.rights.ben = { lanes: ["other"] };
+  const [ada, ben] = [await team.join("ada"), await team.join("ben")];
+  await say(ada, "chat", "secret");
+  const companion = companionOf(await ada.lane("chat"));
+  expect(await refusal(say(ben, companion, "x"))).toContain("provider/lane-scope-denied");
+  expect(await (await openList(world, ben, companion)).ended).toBe("provider/lane-scope-denied");
+});
